@@ -50,11 +50,12 @@ http_dep = dependency('libmicrohttpd')
 systemd_dep = dependency('libsystemd')
 threads_dep = dependency('threads')
 
+version_args = ['-DLEAT_VERSION="@0@"'.format(meson.project_version())]
 inc_leat = include_directories('include')
 
 subdir('base')
 fs = import('fs')
-foreach folder : ['crypto', 'dataplane', 'replication', 'storage', 'client', 'node', 'tools', 'apps', 'bench', 'docs']
+foreach folder : ['crypto', 'dataplane', 'replication', 'storage', 'client', 'node', 'apps', 'tools', 'bench', 'docs']
   if fs.is_file(folder / 'meson.build')
     subdir(folder)
   endif

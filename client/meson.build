@@ -17,6 +17,7 @@ client_sources = files(
   'group/group.c', 'group/group_admin.c', 'group/group_log.c', 'group/group_state.c',
   'compact/compact.c', 'compact/image_write.c', 'compact/key_table.c', 'compact/merge.c', 'compact/refill.c',
   'call/call.c', 'call/bulk.c', 'call/feed.c', 'call/open.c',
+  'cut/completions.c', 'cut/cut.c',
   'tier/local_bytes.c', 'tier/supply.c', 'tier/sweep.c', 'tier/tier.c', 'tier/upload.c')
 # The simulator does not need these.
 call_sources = files('admin/placements.c', 'admin/version.c', 'call/admin.c')

@@ -15,6 +15,7 @@
 
 #include "base/assert.h"
 #include "base/crc.h"
+#include "dataplane/wire_cut.h"
 #include "dataplane/wire_items.h"
 #include "base/records.h"
 
@@ -37,6 +38,7 @@ static const uint16_t wire_body_bytes[LEAT_WIRE_KIND_LAST + 1] = {
     [LEAT_WIRE_REPORT] = sizeof(struct leat_wire_report),
     [LEAT_WIRE_LOGS] = sizeof(struct leat_wire_logs),
     [LEAT_WIRE_USAGE] = sizeof(struct leat_wire_usage),
+    [LEAT_WIRE_CUT] = sizeof(struct leat_wire_cut),
     [LEAT_WIRE_NOTE] = sizeof(struct leat_wire_note),
     [LEAT_WIRE_CONFLICT] = sizeof(struct leat_wire_conflict),
 };
@@ -319,6 +321,8 @@ static bool wire_body_is_valid(const struct leat_wire_header *header, const void
         return wire_report_is_valid(body, header->payload_bytes);
     case LEAT_WIRE_NOTE:
         return wire_note_is_valid(body, header->payload_bytes);
+    case LEAT_WIRE_CUT:
+        return leat_wire_cut_is_valid(body, header->payload_bytes);
     case LEAT_WIRE_CONFLICT:
         return wire_conflict_is_valid(body, header->payload_bytes);
     }

@@ -202,6 +202,8 @@ static int command_run(struct node_worker *worker, struct node_command *command)
         return worker->env.is_expelled ? LEAT_EREMOVED : admin_begin(&worker->requests, command);
     case NODE_COMMAND_FETCH:
         return fetch_begin(&worker->logs, command);
+    case NODE_COMMAND_CUT:
+        return cuts_begin(&worker->cuts, command);
     case NODE_COMMAND_TIER:
         return tiering_command(log, command);
     case NODE_COMMAND_LOG_CREATE:
@@ -230,7 +232,8 @@ static unsigned commands_run_one(struct node_worker *worker, struct node_command
     struct node_command *command = node_commands_pop(commands);
     if (!command)
         return 0;
-    command->descriptor = -1;
+    if (command->kind != NODE_COMMAND_CUT) /* which the workers share */
+        command->descriptor = -1;
     command_end(command, command_run(worker, command));
     return 1;
 }

@@ -13,13 +13,14 @@ node_folders = {
            'replay.c', 'roster.c', 'seal.c'],
   'secure': ['attempt.c', 'handshaker.c', 'requirement.c', 'sessions.c'],
   'log': ['campaigns.c', 'pager.c', 'pages.c', 'pages_free.c',
-          'absence.c', 'arena.c', 'assemble.c', 'balance.c', 'cut.c', 'dma.c', 'heartbeats.c', 'history.c', 'links.c', 'log.c',
+          'absence.c', 'arena.c', 'assemble.c', 'balance.c', 'cut.c', 'dma.c', 'heartbeats.c', 'history.c', 'holds.c', 'links.c', 'log.c',
           'log_access.c', 'log_batch.c', 'log_client.c', 'members.c', 'peer_changes.c', 'reconfigure.c', 'repair.c', 'retention.c', 'send.c', 'slow_disk.c',
           'reports.c', 'usage.c', 'fetch_ask.c', 'fetch_serve.c', 'first.c', 'tiering.c', 'worker_logs.c'],
   'txn': ['decide.c', 'drain.c', 'fetch.c', 'prepare.c', 'route.c', 'votes.c'],
+  'backup': ['cut_answer.c', 'cut_coordinate.c'],
   'request': ['admin.c', 'clients.c', 'cluster.c', 'complete.c', 'doorbells.c', 'forward.c', 'handover.c', 'inbox.c', 'intake.c', 'operate.c',
               'reassembly.c', 'session.c', 'submit.c', 'tail.c', 'topics.c'],
-  'control': ['audit.c', 'control.c', 'control_events.c', 'control_limit.c', 'control_memfd.c', 'control_serve.c',
+  'control': ['audit.c', 'control.c', 'control_cut.c', 'control_events.c', 'control_limit.c', 'control_memfd.c', 'control_serve.c',
               'control_socket.c', 'left.c', 'rings.c', 'segments.c', 'segments_table.c', 'status_cluster.c', 'status_json.c'],
   # apply/ and lifecycle/ see the worker too, so they are part of its archive.
   '.': ['apply/apply.c', 'lifecycle/caches.c', 'lifecycle/expulsion.c', 'lifecycle/lifecycle.c', 'lifecycle/lifecycle_place.c',
@@ -33,7 +34,7 @@ inc_node_private = [inc_crypto]
 node_sources = []
 node_libs = []
 node_lib_of = {}
-foreach folder : ['config', 'common', 'catalogue', 'peer', 'secure', 'log', 'txn', 'request', 'control', '.']
+foreach folder : ['config', 'common', 'catalogue', 'peer', 'secure', 'log', 'txn', 'backup', 'request', 'control', '.']
   inc_node_private += folder == '.' ? include_directories('.', 'lifecycle') : include_directories(folder)
   sources = []
   foreach name : node_folders[folder]

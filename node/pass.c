@@ -480,6 +480,8 @@ unsigned node_pass(struct node_worker *worker)
     pass_timers(worker);
     if (worker->logs.fetch.count > 0)
         work += pass_fetch(worker);
+    if (worker->cuts.is_busy)
+        work += cuts_tick(&worker->cuts);
     pass_logs(worker, &work);
     trace_point(worker, LEAT_TRACE_SENT);
     if (worker->peers.sealer)

@@ -157,6 +157,11 @@ static bool pass_take_message(struct node_worker *worker, const struct leat_pack
         pass_take_note(worker, index, link, view);
         return true;
     }
+    if (view->header->kind == LEAT_WIRE_CUT) {
+        if (peers_take_once(&worker->peers, link, view->header))
+            cuts_take(&worker->cuts, index, view);
+        return true;
+    }
     if (view->header->kind == LEAT_WIRE_LOGS) {
         if (peers_take_once(&worker->peers, link, view->header))
             pass_take_items(worker, peer, view);

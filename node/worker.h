@@ -21,6 +21,7 @@
 #define LEAT_NODE_WORKER_H
 
 #include "clients.h"
+#include "cuts.h"
 #include "requests.h"
 
 /* Events of trace.c; header NULL: off. */
@@ -74,6 +75,7 @@ struct node_worker {
     struct peer_table peers;
     struct catalogue_state catalogue;
     struct leat_wire_room wire_room;
+    struct cut_table cuts;
 };
 
 /* Points each part of a new worker at the parts below it. */
@@ -92,6 +94,7 @@ static inline void worker_join_parts(struct node_worker *worker)
     worker->clients.logs = &worker->logs;
     worker->requests.env = &worker->env;
     worker->requests.logs = &worker->logs;
+    worker->cuts.logs = &worker->logs;
 }
 
 /* logs_rest_ns(), or 0 while appends wait for a client's next step. */

@@ -49,6 +49,7 @@ void leader_begin(struct leat_core *core)
     core->clear_at = core->memory_pos; /* U1: from here on, its own log is the cluster's */
     core->append_term_due = true;
     core->term_end = 0;
+    core->commit_limit = UINT64_MAX;
     core->round = 1;
     core->transfer_to = LEAT_CORE_NOBODY;
     core->leaving = false;
@@ -315,6 +316,12 @@ static bool leader_clears(const struct leat_core *core, const struct leat_core_p
            leader_round_is_answered(core, peer->clearing_round);
 }
 
+void leat_core_limit_commits(struct leat_core *core, uint64_t position)
+{
+    LEAT_ASSERT(core->role == LEAT_LEADER && position >= core->commit_r);
+    core->commit_limit = position;
+}
+
 void leader_advance(struct leat_core *core)
 {
     if (core->role != LEAT_LEADER || core->term_end == 0)
@@ -322,6 +329,10 @@ void leader_advance(struct leat_core *core)
     uint64_t memory = quorum_position(core, false);
     uint64_t durable = quorum_position(core, true);
     LEAT_ASSERT(durable <= memory && memory <= core->memory_pos);
+    if (memory > core->commit_limit) {
+        memory = core->commit_limit;
+        durable = min_u64(durable, memory);
+    }
     if (memory >= core->term_end) /* G2: nothing commits before the own TERM frame does */
         core->commit_r = max_u64(core->commit_r, memory);
     if (durable >= core->term_end)

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-version_args = ['-DLEAT_VERSION="@0@"'.format(meson.project_version())]
 # They link with all that a node is, and see the headers of their row in ARCHITECTURE.md.
 node_links = node_dep.partial_dependency(link_args: true, links: true)
 leatd_sources = files('daemon/leatd.c', 'daemon/http.c', 'daemon/metrics.c', 'daemon/notify.c')
@@ -38,7 +37,8 @@ leat = executable('leat', 'cli/leat.c',
   'cli/backup/backup_report.c', 'cli/backup/backup_select.c', 'cli/backup/backup_usable.c',
   'cli/backup/leat_backup.c', 'cli/backup/leat_restore.c', 'cli/backup/restore_consumers.c',
   'cli/backup/restore_records.c', 'cli/backup/restore_target.c', 'cli/backup/restore_txn.c',
-  'cli/backup/restore_verdicts.c',
+  'cli/backup/backup_choose.c', 'cli/backup/backup_cut.c', 'cli/backup/backup_decisions.c',
+  'cli/backup/backup_runs.c', 'cli/backup/restore_markers.c', 'cli/backup/restore_verdicts.c',
   'cli/backup/restore_until.c',
   'cli/doctor/doctor_at_rest.c', 'cli/doctor/doctor_card.c', 'cli/doctor/doctor_disk.c',
   'cli/doctor/doctor_findings.c', 'cli/doctor/doctor_host.c', 'cli/doctor/doctor_links.c',
@@ -48,7 +48,7 @@ leat = executable('leat', 'cli/leat.c',
   include_directories: [include_directories('cli'), inc_leat, inc_base, inc_client, inc_dataplane, inc_node, inc_storage],
   link_with: [node_libs, dataplane_host_lib, dataplane_pure_lib, replication_lib],
   dependencies: [client_dep, crypto_dep, storage_dep, cjson_dep, yaml_dep, threads_dep, leat_port_deps, dependency('libcrypto'),
-    dependency('libssl')],
+    dependency('libssl'), kafka_core_dep],
   link_args: whole_program, install: true)
 install_data('cli/leat.bash', rename: 'leat',
   install_dir: get_option('datadir') / 'bash-completion' / 'completions')

@@ -299,7 +299,7 @@ static bool is_unprovable(const struct leat_reader *reader)
 
 static int told(struct leat_reader *reader, int rc)
 {
-    if (rc == LEAT_ETRIMMED)
+    if (rc == LEAT_ETRIMMED && !reader->is_held)
         return is_unprovable(reader) ? roll_back(reader) : move_to_oldest(reader);
     if (rc == LEAT_EIO)
         reader_forget_segment(reader);
@@ -332,7 +332,7 @@ static int reader_place(struct leat_reader *reader)
     if (rc == LEAT_OK)
         rc = reader_locate(reader);
     for (unsigned i = 0; i < 100 && rc == LEAT_EAGAIN && reader->arena; i++) {
-        if (reader_commit(reader) == 0)
+        if (reader_commit(reader) == 0 || reader->is_held)
             break;
         client_sleep(CLIENT_MS); /* a restarting node says what is committed later */
         rc = reader_locate(reader);
@@ -365,6 +365,13 @@ static int reader_begin(struct leat_reader *reader)
 int reader_open(struct leat_client *client, uint32_t log, enum leat_from from, uint64_t value,
                 enum leat_ack level, uint64_t store_until_ns, struct leat_reader **ret_reader)
 {
+    return reader_open_held(client, log, from, value, level, store_until_ns, NULL, ret_reader);
+}
+
+int reader_open_held(struct leat_client *client, uint32_t log, enum leat_from from, uint64_t value,
+                     enum leat_ack level, uint64_t store_until_ns, const uint64_t *held_pos,
+                     struct leat_reader **ret_reader)
+{
     if (client_is_forked(client))
         return LEAT_EFORK;
     if ((level != LEAT_ACK_DURABLE && level != LEAT_ACK_REPLICATED) ||
@@ -377,6 +384,8 @@ int reader_open(struct leat_client *client, uint32_t log, enum leat_from from, u
     reader->client = client;
     reader->log_id = log;
     reader->level = level;
+    reader->is_held = held_pos != NULL;
+    reader->held_pos = held_pos ? *held_pos : 0;
     reader->from = from;
     reader->value = from == LEAT_FROM_OFFSET ? value : 0;
     reader->time_from_ns = from == LEAT_FROM_TIME ? value : 0;

@@ -156,6 +156,7 @@ static int segment_open(struct leat_reader *reader, uint64_t position)
     struct leat_control_request request = client_request(LEAT_CONTROL_SEGMENT, reader->log_id);
     request.position = position;
     request.node_id = reader->wants_head ? LEAT_CONTROL_HEAD : 0;
+    request.ring_bytes = reader->is_held ? LEAT_CONTROL_HELD : 0;
     int rc = segment_ask(reader, &request, &reply);
     if (rc != LEAT_OK)
         return rc;
@@ -241,7 +242,7 @@ int reader_copy(struct leat_reader *reader, uint64_t position, uint64_t length, 
 {
     LEAT_ASSERT(length <= leat_segment_room(&reader->shape, position));
     reader->file_pos = READER_NO_SEGMENT;
-    if (position < client_load(&reader->arena->base_pos.value))
+    if (position < client_load(&reader->arena->base_pos.value) && !reader->is_held)
         return LEAT_ETRIMMED;
     if (reader_in_arena(reader, position) && arena_copy(reader, position, length, to))
         return LEAT_OK;
@@ -255,7 +256,7 @@ int reader_copy(struct leat_reader *reader, uint64_t position, uint64_t length, 
         rc = segment_copy(reader, position, length, to);
         rc = rc == LEAT_EIO && segment_is_emptied(reader) ? LEAT_EVERIFYING : rc;
     }
-    if (rc == LEAT_EIO && position < client_load(&reader->arena->base_pos.value))
+    if (reader_is_damage(rc) && position < client_load(&reader->arena->base_pos.value))
         return LEAT_ETRIMMED; /* while it was read: the file is empty now */
     return rc;
 }

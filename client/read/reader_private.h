@@ -42,6 +42,8 @@ struct leat_reader {
     bool is_at_end;  /* the last call read all that was committed; `arena` is mapped */
     struct leat_reader *next_open; /* of the client */
     enum leat_ack level;
+    bool is_held; /* by a backup (client/cut.h): the log begins at `held_pos` */
+    uint64_t held_pos;
     client_frame_observer *observer; /* NULL: none */
     void *observer_context;
 
@@ -112,6 +114,11 @@ static inline bool reader_is_within_frame(const struct leat_reader *reader)
     return reader->records.given < reader->records.count;
 }
 
+static inline uint64_t reader_first_pos(const struct leat_reader *reader)
+{
+    return reader->is_held ? reader->held_pos : client_load(&reader->arena->base_pos.value);
+}
+
 /* ---- reader_bytes.c ---- */
 
 /* Maps the log's arena, again when the client attached anew. 0, EAGAIN, ENOLOG, ... */
@@ -169,6 +176,10 @@ int reader_locate(struct leat_reader *reader);
 /* leat_reader_open of a reader with this store_until_ns. */
 int reader_open(struct leat_client *client, uint32_t log, enum leat_from from, uint64_t value,
                 enum leat_ack level, uint64_t store_until_ns, struct leat_reader **ret_reader);
+/* The same. `held_pos` is NULL unless it reads for a backup. */
+int reader_open_held(struct leat_client *client, uint32_t log, enum leat_from from, uint64_t value,
+                     enum leat_ack level, uint64_t store_until_ns, const uint64_t *held_pos,
+                     struct leat_reader **ret_reader);
 /* leat_reader_next without its waits for a repair. With NULL it stops before the record. */
 int reader_advance(struct leat_reader *reader, struct leat_record *ret_record);
 /* The next record of the frame that the last call gave one of. False: there is none. */

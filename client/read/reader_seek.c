@@ -336,8 +336,10 @@ static int locate_in(struct leat_reader *reader, const struct seek *seek, uint64
                      uint64_t commit)
 {
     uint64_t commit_d = client_load(&reader->arena->commit_d.value); /* before the place is found */
-    int rc = reader->from == LEAT_FROM_START ? base_chain(reader, first, &reader->chain)
-                                             : seek_run(reader, seek, first, commit);
+    int rc = reader->from != LEAT_FROM_START ? seek_run(reader, seek, first, commit)
+             : first % reader->shape.segment_bytes == 0
+                 ? base_chain(reader, first, &reader->chain)
+                 : frame_chain(reader, first, &reader->chain);
     if (rc == LEAT_ECHAIN)
         reader_forget_segment(reader); /* what is repaired is another file */
     if (rc != LEAT_OK)
@@ -360,7 +362,7 @@ static int locate_in(struct leat_reader *reader, const struct seek *seek, uint64
 static int locate_once(struct leat_reader *reader)
 {
     uint64_t commit = reader_commit(reader);
-    uint64_t first = client_load(&reader->arena->base_pos.value);
+    uint64_t first = reader_first_pos(reader);
     struct seek seek = {.by_time = reader->from == LEAT_FROM_TIME, .value = reader->value};
     if (commit == 0 || commit <= first) {
         if (reader->from == LEAT_FROM_END && commit == 0) {
@@ -382,7 +384,7 @@ int reader_locate(struct leat_reader *reader)
     reader->records.count = 0;
     for (unsigned looks = 0; looks < READER_LOOKS; looks++) {
         int rc = locate_once(reader);
-        if (rc != LEAT_ETRIMMED) /* else from the new beginning */
+        if (rc != LEAT_ETRIMMED || reader->is_held) /* else from the new beginning */
             return rc;
     }
     return LEAT_ENONODE;

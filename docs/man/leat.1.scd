@@ -443,26 +443,28 @@ resumes the wait.
 
 # BACKUPS
 
-*backup* _DEST_ [_SELECTION_]... [*--key-file* _FILE_]
+*backup* _DEST_ [_SELECTION_]... [*--key-file* _FILE_] [*--max-pause* _TIME_]
 	Copies the durable records and the settings of all logs, or of the named ones, to the directory
 	_DEST_. A later run copies only new records, and continues an interrupted one. If a log cannot
 	be copied, the command copies the others and fails. _DEST_ records that failure until the log is
-	copied or deleted. The logs of one run hold each transaction wholly or not at all, and a restore
-	keeps that, also with *--until*. A run continues behind records that were trimmed before they
+	copied or deleted. A run holds its logs as they all were at one instant. Commits wait for about a
+	round trip while it fixes that instant, and for *--max-pause* at most (1ms to 2s, by default
+	250ms). A run continues behind records that were trimmed before they
 	were copied. It changes nothing and fails if the cluster has lost something that _DEST_ holds.
 
 *backup* *--verify* _DEST_ [_SELECTION_]... [*--key-file* _FILE_]
-	Checks every checksum in _DEST_, and that each service's log has a complete snapshot. It needs no
-	cluster. It exits with 5 if a check fails, if the backup has never finished, or if the last copy
+	Checks every checksum in _DEST_, and that each service's log has a complete snapshot. It lists the
+	runs, and needs no cluster. It exits with 5 if a check fails, if the backup has never finished, or if the last copy
 	of a checked log failed.
 
-*restore* _DEST_ [_SELECTION_]... [*--until* _TIME_] [*--replicas* _N_] [*--no-retention*] [*--key-file* _FILE_]
+*restore* _DEST_ [_SELECTION_]... [*--run* _N_] [*--until* _TIME_] [*--replicas* _N_] [*--no-retention*] [*--key-file* _FILE_]
 	Verifies the backup and restores it into a running cluster, as the node's user or root. A log
 	that exists must be empty or hold a prefix of the backup. If it needs no records, it keeps its
 	retention and grants. Otherwise it must have the backup's owner, and it gets the backup's retention and
 	grants, with a warning if they differ. A log that was deleted before the last backup is restored
 	only if it is named, or if it existed at _TIME_. *--until* restores the logs and records of that
-	time. *--replicas* overrides the replication factors. *--no-retention* gives the restored logs no
+	time. *--run* restores the directory as it was after that run.
+	*--replicas* overrides the replication factors. *--no-retention* gives the restored logs no
 	retention. The command restores what it can and exits with 5 if the last copy of a wanted log
 	failed. Appends to a log wait while it is restored. If the command fails, existing logs keep their
 	settings.
@@ -475,10 +477,11 @@ groups.
 needs it. The secret is 32 to 1,024 random bytes, without trailing white space. Other users must
 have no access to _FILE_.
 
-With *--json* these commands print _path_, _cluster_, _finished_ns_, _copied_bytes_, _logs_,
+With *--json* these commands print _path_, _cluster_, _finished_ns_, _copied_bytes_, _run_, _logs_,
 _skipped_logs_ and _failed_logs_. Each of _logs_ has log, name, first_offset, next_offset,
 copied_records, missed_records (trimmed since the last run and never copied), backup_ns, deleted and
-settings_kept. The others have log and name, and a skipped log has a reason.
+settings_kept. The others have log and name, and a skipped log has a reason. *--verify* without a
+selection adds _runs_, each with run, backup_ns and the numbers copied_logs and failed_logs.
 If a failed log makes the command fail, the object also has _error_ and _text_.
 
 # DATA DIRECTORIES

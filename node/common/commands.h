@@ -100,6 +100,7 @@ struct node_log;
 struct log_placement;
 struct node_status;
 struct node_catalogue;
+struct cut_job;
 
 enum node_command_kind {
     NODE_COMMAND_ATTACH,  /* rings -> ret_offset: sessions.expire in nanoseconds */
@@ -124,6 +125,7 @@ enum node_command_kind {
     NODE_COMMAND_MIRROR_DELETE, /* as LOG_DELETE, but refused if the log is no idle mirror */
     NODE_COMMAND_FETCH,         /* log_id, fetch */
     NODE_COMMAND_TIER,          /* log_id, tier -> text: a struct leat_tier_state */
+    NODE_COMMAND_CUT,           /* cut; to all workers at once (cut_job.h) */
 };
 
 /* A command's result that is not one: it is done later. */
@@ -142,8 +144,9 @@ static inline bool node_may_take_place(uint32_t uid, uint32_t own, uint32_t left
 struct node_command {
     enum node_command_kind kind;
     uint32_t log_id;
-    bool evicts;   /* MIRROR_DELETE: placement.mirror_idle need not have passed */
-    bool converts; /* MIRROR_DELETE: its clients move to another kind of copy */
+    bool evicts;     /* MIRROR_DELETE: placement.mirror_idle need not have passed */
+    bool converts;   /* MIRROR_DELETE: its clients move to another kind of copy */
+    bool reads_held; /* SEGMENT: also one that is trimmed */
     uint32_t node_id;
     uint64_t position;
     uint32_t uid;                 /* NODE_ADMIN_OPERATOR: who operates */
@@ -158,6 +161,7 @@ struct node_command {
     struct node_remote remote;                 /* SEGMENT */
     struct node_fetch fetch;
     struct leat_tier_request tier;
+    struct cut_job *cut;
     struct node_log *log;
     struct node_status *status;
     struct node_catalogue *catalogue;

@@ -162,6 +162,10 @@ int events_watch(struct control_events *events, uint32_t log_id, int descriptor)
 /* At most every CONTROL_EVENTS_NS. */
 void events_look(struct control_events *events, const struct node_rings *rings);
 
+/* control_cut.c: makes the connection BUSY unless it fails; sets the results of a done command. */
+int control_cut_begin(struct node_control *control, struct control_connection *connection);
+void control_cut_end(struct node_command *command);
+
 /* control_memfd.c: a descriptor of the parts, or -1. */
 int control_memfd(const struct iovec *parts, unsigned count);
 

@@ -201,6 +201,7 @@ static bool push_command(struct node_control *control, struct control_connection
     command->log_id = request->log_id;
     command->node_id = request->node_id;
     command->position = request->position;
+    command->reads_held = connection->user.operates && request->ring_bytes == LEAT_CONTROL_HELD;
     command->rings = connection->attached || kind == NODE_COMMAND_ATTACH ? connection->rings : NULL;
     command->change = request->change;
     if (request->kind == LEAT_CONTROL_CLUSTER)
@@ -386,6 +387,10 @@ static bool serve_checked(struct node_control *control, struct control_connectio
         return refuse(control, connection, LEAT_EPERM, "only the node's user or root may do this");
     if (request->kind == LEAT_CONTROL_TIER)
         return push_command(control, connection, NODE_COMMAND_TIER, request);
+    if (request->kind == LEAT_CONTROL_CUT) {
+        int rc = control_cut_begin(control, connection);
+        return rc == LEAT_OK || refuse(control, connection, rc, "");
+    }
     if (request->kind == LEAT_CONTROL_SUPPLY) {
         connection->is_keeper = connection->awaits_order = true;
         segments_supplied(control, connection, (int)request->node_id);
@@ -562,6 +567,8 @@ bool serve_done(struct node_control *control, struct control_connection *connect
 {
     struct node_command *command = &connection->command;
     LEAT_ASSERT(connection->state == CONTROL_BUSY);
+    if (command->kind == NODE_COMMAND_CUT)
+        control_cut_end(command);
     bool may_not_append = connection->kind == LEAT_CONTROL_LOG && command->error == LEAT_OK &&
                           connection->request.head.node_id == LEAT_CONTROL_TO_APPEND &&
                           !(command->ret_offset & LEAT_ACCESS_APPEND);

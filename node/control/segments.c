@@ -107,6 +107,11 @@ bool segments_answer(struct node_control *control, struct control_connection *co
         command->ret_position = entry->check.base_pos;
         command->ret_offset = entry->check.chain.position;
     }
+    if (entry && entry->retry_ns == UINT64_MAX && command->reads_held) { /* BK2 */
+        command->error = LEAT_ETRIMMED;
+        cached_drop(&control->segments, entry);
+        return true;
+    }
     want_ahead(control, command);
     return is_answered || control->stopping ||
            control->now_ns - connection->heard_ns >= SEGMENTS_HOLD_NS;

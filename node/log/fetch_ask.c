@@ -60,7 +60,9 @@ static void ask_next_replica(struct node_log *log, struct fetch_ask *ask)
     }
     if (usable == 0) {
         ask_end(log->table, ask,
-                replicas != 0 && (replicas & ~fetch->bad) == 0 ? LEAT_ECORRUPT : LEAT_ENOTFOUND);
+                fetch->base_pos < log_first_pos(log)             ? LEAT_ETRIMMED
+                : replicas != 0 && (replicas & ~fetch->bad) == 0 ? LEAT_ECORRUPT
+                                                                 : LEAT_ENOTFOUND);
         return;
     }
     if (usable & ~log->table->fetch.silent)
@@ -97,7 +99,7 @@ static void ask_take_refusal(struct node_log *log, struct fetch_ask *ask, int er
     struct node_fetch *fetch = &ask->command->fetch;
     if (error == LEAT_ETRIMMED) {
         log_raise_first(log, fetch->base_pos + log->shape.segment_bytes);
-        ask_end(log->table, ask, LEAT_ETRIMMED);
+        ask_next_replica(log, ask); /* which may hold it for a backup */
     } else if (error == LEAT_EVERIFYING) {
         ask->progress_ns = log->env->now_ns;
     } else {

@@ -47,14 +47,13 @@ static void widen_for_older_reader(const struct node_log *log, struct node_comma
 bool log_answer_remote(struct node_log *log, struct node_command *command, int *ret_error)
 {
     uint64_t position = command->position;
-    if (!log_is_cache(log) && position >= log->core.base_pos)
-        return false;
     log_publish_first(log);
+    bool is_trimmed = position < log_first_pos(log) && !command->reads_held;
+    if (!log_is_cache(log) && position >= log->core.base_pos && !is_trimmed)
+        return false;
     bool is_wanted = command->kind == NODE_COMMAND_SEGMENT &&
                      command->node_id != LEAT_CONTROL_DOUBT && position < log->applied.position;
-    *ret_error = position < log_first_pos(log) ? LEAT_ETRIMMED
-                 : is_wanted                   ? LEAT_EVERIFYING
-                                               : LEAT_EAGAIN;
+    *ret_error = is_trimmed ? LEAT_ETRIMMED : is_wanted ? LEAT_EVERIFYING : LEAT_EAGAIN;
     if (*ret_error != LEAT_EVERIFYING)
         return true;
     widen_for_older_reader(log, command);

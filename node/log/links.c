@@ -236,6 +236,7 @@ __attribute__((noinline)) void links_probe(struct log_table *logs, uint64_t wall
     balance_tick(logs);
     reports_tick(logs);
     usage_tick(logs);
+    holds_tick(logs);
     if (logs->peers->clock.member_count == 0)
         peers_begin_clock(logs->peers, links_newest_time(logs));
     else if (logs->peers->cluster_size > 1 && logs->peers->clock.state != LEAT_CLOCK_CONFIRMED)

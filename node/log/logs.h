@@ -20,6 +20,7 @@
 #include "campaigns.h"
 #include "catalogue_state.h"
 #include "fetch.h"
+#include "holds.h"
 #include "log.h"
 #include "peers.h"
 #include "reports.h"
@@ -147,6 +148,7 @@ struct log_table {
     struct leat_wire_led led[NODE_LOGS_MAX];
     struct leat_wire_led reigns[NODE_LOGS_MAX]; /* by index; term 0: the log does not lead */
     struct report_table reports;
+    struct hold_table holds;
 };
 
 /* Gives a new log its worker's state. */

@@ -51,6 +51,7 @@ __attribute__((noinline)) static void retention_drop_below(struct node_log *log,
     uint64_t last_base = leat_segment_base(&log->shape, held_end - 1);
     if (trim_pos > last_base)
         trim_pos = last_base;
+    trim_pos = holds_limit(log, trim_pos);
     if (trim_pos == core->base_pos)
         return;
     LEAT_ASSERT(trim_pos > core->base_pos && trim_pos < held_end);
@@ -107,7 +108,8 @@ static uint64_t retention_by_bytes(const struct node_log *log)
 
 static uint64_t retention_oldest_end_pos(const struct node_log *log)
 {
-    return leat_segment_base(&log->shape, log->core.base_pos) + log->shape.segment_bytes;
+    return leat_segment_base(&log->shape, max_u64(log->core.base_pos, log_first_pos(log))) +
+           log->shape.segment_bytes;
 }
 
 /* Asks for the BASE frame behind a segment; the answer comes to retention_read_done(). */

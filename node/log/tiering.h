@@ -14,7 +14,8 @@ static inline bool log_is_cache(const struct node_log *log)
     return log->group.is_cache;
 }
 
-/* All below is trimmed. The files begin at the core's base, which may be higher. */
+/* All below is trimmed. The files begin at the core's base, which may be higher, or under a hold
+ * lower. */
 static inline uint64_t log_first_pos(const struct node_log *log)
 {
     return log->arena.header->base_pos.value;

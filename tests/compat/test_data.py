@@ -14,6 +14,7 @@ import test_owners as owners
 from cluster import Node, check, run_tests
 from objects import Keeper, Store
 from test_backup import records as restored_records
+from test_backup_cut import completions_restore
 from test_tiering import dropped
 
 
@@ -267,6 +268,11 @@ def backup3_restores(cluster):
     check(members.run(node, "tail", "orders", "--consumer", "billing").stdout == b"fourth\n", "the consumer")
 
 
+def backup5_restores(cluster):
+    shutil.unpack_archive(HERE / "backup5" / "completions.tar.xz", cluster.dir)
+    completions_restore(cluster.start(), cluster.dir + "/backup")
+
+
 def case(release, name, arenas, title):
     manifest = json.loads((release / f"{name}.json").read_text(encoding="utf-8"))
     test = partial(opens, release / f"{name}.tar.xz", manifest, arenas)
@@ -283,6 +289,7 @@ sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
     ("backup format 2 restores", backup2_restores, members.settings(1)),
     ("backup format 3 restores", backup3_restores, members.settings(1)),
     ("backup format 4 restores", backup4_restores, members.settings(1)),
+    ("backup format 5 restores", backup5_restores, members.settings(1)),
     ("storage format 11 opens", format11_opens, members.settings(0)),
     ("storage format 11's tiered log opens", format11_tier_opens, members.settings(0)),
     ("storage format 9 opens", format9_opens, members.settings(0, racks="abccc")),

@@ -40,6 +40,7 @@ struct table {
     }
 
 #include "fields.h"
+#include "fields_cut.h"
 #include "fields_membership.h"
 #include "fields_sealed.h"
 #include "fields_topics.h"
@@ -121,6 +122,9 @@ static const struct table tables[] = {
     TABLE(leat_wire_replica),
     TABLE(leat_wire_usage),
     TABLE(leat_wire_copy),
+    TABLE(leat_wire_cut),
+    TABLE(leat_cut_row),
+    TABLE(leat_hold),
     TABLE(leat_wire_logs),
     TABLE(leat_wire_item),
     TABLE(leat_topic_payload),

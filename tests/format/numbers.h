@@ -122,7 +122,8 @@
     N(LEAT_CONTROL_DAMAGE_ACCEPT)                                                                  \
     N(LEAT_CONTROL_SESSION_CLOSE)                                                                  \
     N(LEAT_CONTROL_CLUSTER)                                                                        \
-    N(LEAT_CONTROL_TOPIC) N(LEAT_CONTROL_PARTITIONS) N(LEAT_CONTROL_TIER) N(LEAT_CONTROL_SUPPLY)
+    N(LEAT_CONTROL_TOPIC)                                                                          \
+    N(LEAT_CONTROL_PARTITIONS) N(LEAT_CONTROL_TIER) N(LEAT_CONTROL_SUPPLY) N(LEAT_CONTROL_CUT)
 #define WIRE_KINDS(N)                                                                              \
     N(LEAT_WIRE_LOG)                                                                               \
     N(LEAT_WIRE_HELLO)                                                                             \
@@ -139,7 +140,8 @@
     N(LEAT_WIRE_OPERATED)                                                                          \
     N(LEAT_WIRE_PROBE)                                                                             \
     N(LEAT_WIRE_REPORT)                                                                            \
-    N(LEAT_WIRE_NOTE) N(LEAT_WIRE_CONFLICT) N(LEAT_WIRE_USAGE) N(LEAT_WIRE_LOGS) N(LEAT_WIRE_FETCH)
+    N(LEAT_WIRE_NOTE)                                                                              \
+    N(LEAT_WIRE_CONFLICT) N(LEAT_WIRE_USAGE) N(LEAT_WIRE_LOGS) N(LEAT_WIRE_FETCH) N(LEAT_WIRE_CUT)
 #define CONFLICTS(N)                                                                               \
     N(LEAT_CONFLICT_NONE)                                                                          \
     N(LEAT_CONFLICT_REMOVED)                                                                       \

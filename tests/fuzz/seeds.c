@@ -12,6 +12,7 @@
 #include "base/records.h"
 #include "base/ring.h"
 #include "dataplane/wire.h"
+#include "dataplane/wire_cut.h"
 #include "dataplane/wire_items.h"
 #include "fuzz.h"
 #include "net.h"
@@ -231,6 +232,9 @@ static void put_kind(unsigned kind)
         break;
     case LEAT_WIRE_NOTE:
         PUT(leat_wire_note, NULL, 0, .to_log = 1, .kind = LEAT_NOTE_VOTES, .count = 2, .to = 1);
+        break;
+    case LEAT_WIRE_CUT:
+        PUT(leat_wire_cut, NULL, 0, .run = 1, .attempt = 1, .step = LEAT_CUT_PAUSE);
         break;
     case LEAT_WIRE_CONFLICT:
         PUT(leat_wire_conflict, NULL, 0, .finding = LEAT_CONFLICT_BANNED, .to_incarnation = 1);

@@ -16,6 +16,7 @@
 #include "roster.h"
 #include "starts.h"
 #include "streams.h"
+#include "backups.h"
 #include "tiers.h"
 #include "storage/format.h"
 #include "storage/join.h"
@@ -301,6 +302,7 @@ bool cluster_power_cut(struct sim_node *node)
     clients_host_down(node->host.number);
     streams_power_cut(&node->host);
     tiers_power_cut(&node->host);
+    backups_power_cut(&node->host);
     disk_power_cut(&node->host);
     files_power_cut(&node->host);
     host_new_boot(&node->host);

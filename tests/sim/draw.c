@@ -7,6 +7,7 @@
 #include "bounds.h"
 #include "profile.h"
 #include "scenes.h"
+#include "backups.h"
 #include "tiers.h"
 #include "world.h"
 
@@ -205,6 +206,8 @@ static void draw_scene(const struct sim_overrides *overrides)
     draw.scene = world_draw(STREAM_DRAW, 2 * scenes_drawn()) + 1;
     if (overrides && profile_tiers(overrides->profile))
         draw.scene = tiers_draw_scene(draw.scene);
+    if (overrides && profile_holds(overrides->profile))
+        draw.scene = 0;
     if (overrides && overrides->set[SIM_scene])
         draw.scene = overrides->value[SIM_scene];
     else if (draw.scene > scenes_drawn() ||
@@ -356,6 +359,8 @@ void draw_make(const struct sim_overrides *overrides)
     }
     draw_depth();
     draw_beside();
+    if (!scene_is_strict())
+        backups_draw();
     if (LEAT_SESSIONS_MAX < SESSIONS_MANY && draw.session_s > 3) /* the dead make room in time */
         draw.session_s = 3;
     if (overrides)

@@ -25,7 +25,7 @@ sim_sources = files(
   'checks/check_names.c', 'checks/check_rules.c', 'checks/check_said.c', 'checks/check_txn.c', 'checks/check_words.c',
   'checks/configs.c', 'checks/converge.c', 'checks/copies.c', 'checks/digests.c', 'checks/expulsion.c',
   'checks/footprint.c', 'checks/ledger.c', 'checks/overflows.c', 'checks/roster.c', 'checks/sealing.c',
-  'checks/spread.c', 'checks/check_tier.c',
+  'checks/spread.c', 'checks/check_tier.c', 'checks/check_cut.c', 'checks/check_holds.c', 'actors/backups.c',
   'actors/answers.c', 'actors/client.c', 'actors/guests.c', 'actors/operator.c', 'actors/owners.c', 'actors/passing.c',
   'actors/reader.c', 'actors/reshape.c', 'actors/restore.c', 'actors/streams.c', 'actors/streams_catalogue.c',
   'actors/streams_feeds.c', 'actors/streams_loop.c',
@@ -78,6 +78,8 @@ sim_args = ['--jobs', '2']
 foreach name, run : {'seeds': [16, 48, []], 'beyond the atlas': [2, 8, ['--profile', 'beyond']],
     'transactions': [3, 9, ['--profile', 'transactions']], 'encryption': [2, 8, ['--profile', 'encryption']],
     'tiering': [2, 2, ['--profile', 'tiering', '--scene', 'moves-install']],
+    'backups': [2, 20, ['--profile', 'transactions', '--set', 'backups=2', '--set', 'backup_ms=100']],
+    'holds': [1, 10, ['--profile', 'holds']],
     'topics': [2, 2, ['--scene', 'topics']]}
   args = sim_args + run[2] + ['--seeds']
   test('sim ' + name, leat_sim, args: args + [run[0].to_string(), '--seed', '1'], timeout: 600, priority: 3,

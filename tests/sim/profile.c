@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "backups.h"
 #include "draw.h"
 #include "sealing.h"
 #include "streams.h"
@@ -100,6 +101,8 @@ static const struct {
     {"encryption", "swarm, and links are encrypted or become so", ~0u},
     {"topics", "membership, and programs use groups and compacted topics in every run", ~0u},
     {"tiering", "membership, and logs of large records are tiered in every run", ~0u},
+    {"holds", "calm, and a backup reads logs that are trimmed: its cuts and holds must not fail",
+     0},
     {"beyond", "swarm, and any disk may rot: right or halted is owed, not that it goes on", ~0u},
 };
 #define PROFILES (sizeof(profiles) / sizeof(profiles[0]))
@@ -129,6 +132,11 @@ bool profile_reshapes(unsigned profile)
 bool profile_tiers(unsigned profile)
 {
     return !strcmp(profiles[profile].name, "tiering");
+}
+
+bool profile_holds(unsigned profile)
+{
+    return !strcmp(profiles[profile].name, "holds");
 }
 
 bool profile_transacts(unsigned profile)
@@ -164,6 +172,8 @@ void profile_apply(unsigned profile)
         streams_draw();
     if (profile_tiers(profile))
         tiers_draw();
+    if (profile_holds(profile))
+        backups_draw_holds();
 }
 
 void profiles_list(FILE *to)

@@ -15,6 +15,7 @@ bool profile_reshapes(unsigned profile);
 bool profile_encrypts(unsigned profile);
 bool profile_transacts(unsigned profile);
 bool profile_tiers(unsigned profile);
+bool profile_holds(unsigned profile);
 /* Changes `draw`, which was drawn. 0: leaves it as it is. */
 void profile_apply(unsigned profile);
 void profiles_list(FILE *to);

@@ -18,6 +18,7 @@
 #include "reshape.h"
 #include "roster.h"
 #include "streams.h"
+#include "backups.h"
 #include "tiers.h"
 #include "transact.h"
 
@@ -269,6 +270,7 @@ static void run_phases(void)
     followers_begin();
     tiers_begin();
     faults_begin();
+    backups_begin();
     world_run(world.now_ns + draw.safety_ms * SIM_MS);
     if (draw.disaster && !world.failed)
         run_disaster();

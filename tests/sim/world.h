@@ -42,6 +42,7 @@ enum sim_stream {
     STREAM_OWNERS,  /* owner epochs */
     STREAM_TIERS,   /* tail caches and tiered storage */
     STREAM_PAGES,   /* sparse arenas */
+    STREAM_BACKUPS,
     STREAM_COUNT,
 };
 

@@ -173,9 +173,9 @@ def damage_is_found(cluster):
             with open(path, "wb") as file:
                 file.write(wrong)
             check(os.path.basename(path) in verify(dest, code=5), "the file is named")
-            refused(one, "restore", dest, saying=["corrupt"], code=5)
+            refused(one, "restore", dest, *(["--run", 1] if "/run-" in path else []), saying=["corrupt"], code=5)
         os.remove(path)
-        verify(dest, code=5 if path.endswith(".chunk") else 1)
+        verify(dest, code=1 if path.endswith("manifest.json") else 5)
         with open(path, "wb") as file:
             file.write(whole)
     check(len(ask(one, "node", "ls")["logs"]) == 2, "a corrupt backup creates no log")

@@ -12,6 +12,7 @@ import time
 
 from cluster import PATIENCE, check, library, run_tests
 from members import MIB, ask, create, healthy, refused, run, settings, spawn, until
+from relay import without_cuts
 from test_backup import (UNFINISHED_NS, another, append, append_mib, new_log, records, remove, rows, stop_when, texts,
                          trim_all, verify)
 from test_recover import lose, recover_all
@@ -228,12 +229,12 @@ def writers_wait(cluster):
     healthy(one)
 
 
-def trimmed_under_the_copy(cluster):
-    node = cluster.start()
-    dest = os.path.join(cluster.dir, "backup")
+@without_cuts
+def trimmed_under_the_copy(node, old):
+    dest = os.path.join(node.cluster.dir, "backup")
     create(node, "orders")
     append_mib(node, "orders", 40)
-    backup = spawn(node, "backup", dest)
+    backup = spawn(old, "backup", dest)
     stop_when(backup, lambda: glob.glob(dest + "/*.chunk"), "the first chunk")
     check(not os.path.exists(dest + "/manifest.json"), "the backup has finished")
     append_mib(node, "orders", 2)
@@ -251,16 +252,16 @@ def trimmed_under_the_copy(cluster):
         check(("log 'orders' ends at" in said) == is_beyond, f"--until {shift_ns:+} ns from the last record: {said}")
 
 
-def service_trimmed_to_the_planned_end(cluster):
+@without_cuts
+def service_trimmed_to_the_planned_end(node, old):
     """No record below the planned end is left, and the one above it is no snapshot."""
-    node = cluster.start()
-    dest, command = os.path.join(cluster.dir, "backup"), b"LSv1\x01".ljust(50000, b"\0")
+    dest, command = os.path.join(node.cluster.dir, "backup"), b"LSv1\x01".ljust(50000, b"\0")
     create(node, "orders")
     append_mib(node, "orders", 40)
     create(node, "service")
     run(node, "append", "--log", "service", "--raw", "--size", len(command), data=command * (MIB // len(command)))
     planned_end = ask(node, "tail-position", "service")["next_offset"]
-    backup = spawn(node, "backup", dest)
+    backup = spawn(old, "backup", dest)
     stop_when(backup, lambda: glob.glob(dest + "/*.chunk"), "the first chunk")
     run(node, "append", "--log", "service", "--raw", "--size", len(command), data=command)
     run(node, "log", "trim", "service", "--position", MIB, "--force")
@@ -269,6 +270,7 @@ def service_trimmed_to_the_planned_end(cluster):
     backup.send_signal(signal.SIGCONT)
     code, said = backup.wait(60 * PATIENCE), backup.stderr.read()
     check(code != 0 and "a complete snapshot" in said, f"exit code {code}: {said}")
+    check(b"a complete snapshot" in run(node, "backup", dest, code=1).stderr, "the same with a cut")
 
 
 TESTS = [

@@ -10,6 +10,7 @@ import time
 
 from cluster import check, run_tests
 from members import MIB, ask, create, lead, run, settings, until
+from relay import Relay
 from test_backup import another, rows, verify
 from transactions import Client, instant, texts, whole_streams
 
@@ -29,7 +30,7 @@ def restored(node, dest, names, *options):
 
 
 def under_load(cluster, window):
-    """Three clients on three leaders order their transactions differently in each log."""
+    """Three clients on three leaders order their transactions differently in each log. The second run has no cut."""
     cluster.start()
     one = cluster.nodes[0]
     dest = os.path.join(cluster.dir, "backup")
@@ -45,7 +46,7 @@ def under_load(cluster, window):
         until(lambda: one.now(logs[0])["next_offset"] > goal, "more transactions")
         moments.append(time.time_ns())
         before = [ask(node, "tail-position", log)["next_offset"] for log in logs]
-        copied = rows(ask(node, "backup", dest))
+        copied = rows(json.loads(Relay(node, is_old=node.id == 2).backup(dest, "--json").stdout))
         check(all(copied[name]["next_offset"] >= end for name, end in zip(NAMES, before)), f"{before} {copied}")
         runs.append((shutil.copytree(dest, f"{dest}{node.id}"), copied))
     for client in clients:

@@ -108,8 +108,8 @@ _leat() {
     'config init')
       options='--hosts --dir --net --interface --racks --mtu --cores --data-dir --metrics --no-encrypt' common='--json --help' ;;
     doctor) options=--config common='--json --help' ;;
-    backup) options='--log --topic --database --verify --key-file' ;;
-    restore) options='--log --topic --database --until --replicas --no-retention --key-file' ;;
+    backup) options='--log --topic --database --verify --key-file --max-pause' ;;
+    restore) options='--log --topic --database --run --until --replicas --no-retention --key-file' ;;
     recover) options='--config --lost --report --dry-run --yes' common='--json --help' ;;
     inspect) options='--identity --logs --votes --journal --segments --frames' common='--json --help' ;;
     'replica export') options='--from --length-prefix' common=--help ;;

@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "base/base_frame.h"
+#include "base/cut.h"
 #include "base/label.h"
 #include "base/tier_control.h"
 #include "base/uuid.h"
@@ -59,7 +60,9 @@ enum leat_control_kind {
     LEAT_CONTROL_TIER = 19,          /* a struct leat_control_tier -> a struct leat_tier_state */
     LEAT_CONTROL_SUPPLY = 20, /* node_id: the result of the last order -> once a reader waits, a
                                  struct leat_tier_order and a descriptor to write to */
-    LEAT_CONTROL_KIND_LAST = LEAT_CONTROL_SUPPLY,
+    LEAT_CONTROL_CUT = 21,    /* a struct leat_control_cut -> for an attempt, the descriptor of a
+                                 sealed memfd with `position` many struct leat_cut_row */
+    LEAT_CONTROL_KIND_LAST = LEAT_CONTROL_CUT,
 };
 
 #define LEAT_CONTROL_STATUS_ONE 1u
@@ -72,6 +75,8 @@ enum leat_control_kind {
 #define LEAT_CONTROL_DOORBELLS 1u
 /* As SEGMENT's node_id: the BASE frame is enough. */
 #define LEAT_CONTROL_HEAD 2u
+/* As SEGMENT's ring_bytes, from an operator: a trimmed segment is wanted too (BK1). */
+#define LEAT_CONTROL_HELD 1u
 /* As LOG's node_id: the client is about to refuse an append, unless the grants have changed. */
 #define LEAT_CONTROL_TO_APPEND 1u
 /* As LOG's position: the client reads a segment's file no further than the `offset` of SEGMENT's
@@ -110,11 +115,17 @@ struct leat_control_tier {
     struct leat_tier_request tier;
 };
 
+struct leat_control_cut {
+    struct leat_control_request head;
+    struct leat_cut_request cut;
+};
+
 union leat_control_packet {
     struct leat_control_request head;
     struct leat_control_cluster of_cluster;
     struct leat_control_topic of_topic;
     struct leat_control_tier of_tier;
+    struct leat_control_cut of_cut;
 };
 
 static inline size_t leat_control_bytes(unsigned kind)
@@ -122,6 +133,7 @@ static inline size_t leat_control_bytes(unsigned kind)
     return kind == LEAT_CONTROL_CLUSTER ? sizeof(struct leat_control_cluster)
            : kind == LEAT_CONTROL_TOPIC ? sizeof(struct leat_control_topic)
            : kind == LEAT_CONTROL_TIER  ? sizeof(struct leat_control_tier)
+           : kind == LEAT_CONTROL_CUT   ? sizeof(struct leat_control_cut)
                                         : sizeof(struct leat_control_request);
 }
 

@@ -27,6 +27,7 @@
  *   USAGE       struct leat_wire_usage     struct leat_wire_copy each; version 15
  *   LOGS        struct leat_wire_logs      items (wire_items.h); version 15
  *   FETCH       struct leat_wire_repair    -; to a node that reads version 15
+ *   CUT         struct leat_wire_cut       see wire_cut.h; version 16
  *
  * The header's CRC covers header and body. The payload of an APPEND is proved by the chain of
  * frames in it (ADR 0003), every other (RECONCILE_REPLY's runs too) by payload_crc.
@@ -46,7 +47,8 @@
 #define LEAT_WIRE_VERSION        13u         /* of every message that it can express */
 #define LEAT_WIRE_VERSION_NAMES  14u         /* adds replicas' names and requests about nodes */
 #define LEAT_WIRE_VERSION_RELAY  15u /* adds relayed notes, packs, CONFLICT, USAGE and LOGS */
-#define LEAT_WIRE_VERSION_MAX    LEAT_WIRE_VERSION_RELAY
+#define LEAT_WIRE_VERSION_CUT    16u /* adds CUT */
+#define LEAT_WIRE_VERSION_MAX    LEAT_WIRE_VERSION_CUT
 #define LEAT_WIRE_NUMBER_BITS    48u
 #define LEAT_WIRE_ALIGN          8u /* where a message in a datagram begins: a multiple of it */
 #define LEAT_WIRE_TEXT_BYTES_MAX 256u
@@ -77,7 +79,8 @@ enum leat_wire_kind {
     LEAT_WIRE_USAGE = 18,
     LEAT_WIRE_LOGS = 19,
     LEAT_WIRE_FETCH = 20,
-    LEAT_WIRE_KIND_LAST = LEAT_WIRE_FETCH,
+    LEAT_WIRE_CUT = 21,
+    LEAT_WIRE_KIND_LAST = LEAT_WIRE_CUT,
 };
 
 struct leat_wire_header {

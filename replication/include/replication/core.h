@@ -355,7 +355,8 @@ struct leat_core {
     /* leader */
     bool append_term_due;
     bool won_by_amnesiacs;
-    uint64_t term_end; /* end of the own TERM frame; 0 until it is appended */
+    uint64_t term_end;     /* end of the own TERM frame; 0 until it is appended */
+    uint64_t commit_limit; /* leat_core_limit_commits() */
     uint64_t round;
     uint8_t transfer_to;
     bool leaving;           /* it does not vote, and has tried to hand over */
@@ -449,6 +450,10 @@ uint32_t leat_core_expected_term(const struct leat_core *core, uint64_t position
  * only. */
 uint64_t leat_core_begin_round(struct leat_core *core);
 bool leat_core_round_is_answered(const struct leat_core *core, uint64_t round);
+
+/* The leader commits nothing beyond `position`, a batch's end, until the next call or its next
+ * term. It goes on appending and replicating. UINT64_MAX: no limit. */
+void leat_core_limit_commits(struct leat_core *core, uint64_t position);
 
 /* True when this node leads and its TERM frame is in: it may append up to
  * leat_core_append_limit(). During a transfer the limit stands at the end. */

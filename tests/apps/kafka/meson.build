@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 kafka_depends = [apps_depends, leat_kafka, owner]
-foreach name, suite : {'protocol': [], 'rules': [], 'format': [],
+foreach name, suite : {'protocol': [], 'rules': [], 'format': [], 'cut': [],
     'faults': ['slow'], 'operations': ['slow'], 'corners': ['slow'], 'clients': ['slow'], 'suites': ['slow']}
   program = files('test_' + name + '.py')
   test('apps kafka ' + name, python, args: program, depends: kafka_depends, env: apps_env, protocol: 'tap',
     timeout: 1800, priority: 5, suite: ['apps', 'unsanitized'] + suite)
-  if name not in ['rules', 'format', 'faults', 'operations']
+  if name not in ['rules', 'format', 'cut', 'faults', 'operations']
     test('apps kafka ' + name + ' on Kafka', python, args: [program, '--kafka'], env: apps_env, protocol: 'tap',
       timeout: 1800, suite: ['apps', 'unsanitized', 'slow'])
   endif
-  if get_option('b_sanitize') != 'none' and name not in ['operations', 'corners', 'clients', 'suites']
+  if get_option('b_sanitize') != 'none' and name not in ['cut', 'operations', 'corners', 'clients', 'suites']
     test('sanitized gateways, kafka ' + name, python, args: program, depends: leat_kafka, protocol: 'tap',
       env: {'LEAT_GATEWAYS': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}, timeout: 900,
       suite: ['nodes', 'unsanitized'])

@@ -35,6 +35,13 @@ BUGS = [
      "stamp->decision < settlement->decisions->end_offset ||", "true ||"),
     ("kf17", "operations", "apps/kafka/state/groups.c", "present->members_count == 0", "true"),
     ("kf18", "operations", "apps/kafka/server/lease.c", "blind_renewals == RENEWALS", "false"),
+    ("bk1", "../../system/backup_cut", "tools/cli/backup/backup_cut.c", "!backup->logs[i].plan.is_copied", "false"),
+    ("bk2", "../../system/backup_cut", "tools/cli/backup/backup_copy.c", "!must_keep_to_plan(log)",
+     "!(log->plan.cut = NULL)"),
+    ("bk3", "../../system/backup_cut", "client/cut/cut.c", "cut->logs[0].row.end_pos == catalogue_pos", "true"),
+    ("bk6", "../../system/backup_cut", "tools/cli/backup/leat_restore.c", "backup_complete_logs(backup)", ""),
+    ("bk7", "cut", "tools/cli/backup/backup_decisions.c", "txn->status == TXN_COMMITTED", "false"),
+    ("bk7", "cut", "tools/cli/backup/restore_markers.c", "log->end_offset += log->markers.count", ""),
 ]
 
 

@@ -58,6 +58,8 @@ bool check_txn_result(const struct leat_result *result);
 void check_txn_frame(uint32_t log, uint64_t position, const struct leat_frame *frame);
 /* NULL: it is the dishonest client's. */
 const struct sim_txn *check_txn_named(const struct leat_txn_name *name);
+/* NULL: fewer were started. */
+const struct sim_txn *check_txn_at(uint64_t index);
 /* A leader of the log has said that the part is absent. */
 void check_txn_absent(uint32_t log, const struct leat_txn_name *name);
 /* A tail query that began at asked_ns has returned this next offset. */

@@ -41,6 +41,10 @@
     X(conditions_met)                                                                              \
     X(owners)                                                                                      \
     X(disowned)                                                                                    \
+    X(backup_cuts)                                                                                 \
+    X(backup_completions)                                                                          \
+    X(holds_kept)                                                                                  \
+    X(holds_broken)                                                                                \
     X(tiers)                                                                                       \
     X(caches)                                                                                      \
     X(objects_supplied)                                                                            \

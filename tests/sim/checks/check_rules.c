@@ -9,6 +9,7 @@
 #include "draw.h"
 #include "files.h"
 #include "storage/peek.h"
+#include "backups.h"
 #include "tiers.h"
 
 #define DEAF_PASSES 50u
@@ -252,6 +253,7 @@ void check_rules(unsigned node, const struct replica *before, const struct node_
     refused_look(node, log);
     replicated_look(node, before, log);
     trim_look(node, log);
+    check_holds(node, log);
     if (before->role != LEAT_LEADER || before->term != log->core.term || before->log != log)
         leads_since_ns[node][log->id] = world.now_ns;
 }

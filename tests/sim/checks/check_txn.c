@@ -58,6 +58,11 @@ const struct sim_txn *check_txn_named(const struct leat_txn_name *name)
     return map_get(&all.indexes, key_of(name), &index) ? &all.txns[index] : NULL;
 }
 
+const struct sim_txn *check_txn_at(uint64_t index)
+{
+    return index < all.count ? &all.txns[index] : NULL;
+}
+
 /* Fails if what is known of the transaction so far contradicts itself. */
 static void txn_look(const struct sim_txn *txn)
 {

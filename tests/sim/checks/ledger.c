@@ -390,6 +390,7 @@ void ledger_committed(uint32_t log_id, uint64_t begin, uint64_t end, uint64_t of
         world_fail("C1", "append %lu lies at %lu and at %lu of log %u", (unsigned long)number,
                    (unsigned long)append->found_begin, (unsigned long)begin, log_id);
     append->found = end;
+    append->committed_ns = world.now_ns;
     append->found_begin = begin;
     append->offset = offset;
     if (append->log != log_id || append->sequence != sequence ||

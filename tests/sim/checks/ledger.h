@@ -40,7 +40,7 @@ struct ledger_append {
     bool told_position; /* its own */
     enum ledger_state state;
     uint64_t acked_before; /* the highest durable position acknowledged when it was started */
-    uint64_t started_ns, acked_ns;
+    uint64_t started_ns, acked_ns, committed_ns;
     uint64_t told;  /* position; of a batch, that of its last record */
     uint64_t found; /* end position of its frame, committed; LEDGER_NOWHERE */
     uint64_t found_begin, offset;

@@ -11,14 +11,19 @@
  *   backup_report.c    verifying and listing a backup's logs; progress
  *   backup_usable.c    whether a service or a consumer could use a range of records
  *   backup_marks.c     ends of logs that divide no transaction
- *   backup_plan.c      leat backup: how far each log is copied
+ *   backup_runs.c      the runs, and what belongs to one alone
+ *   backup_choose.c    leat backup: the cluster's logs
+ *   backup_cut.c       leat backup: their ends at one instant, and the hold
+ *   backup_plan.c      leat backup: their ends, where the cluster gives no cut
+ *   backup_decisions.c  leat backup: Kafka's commits that await markers
  *   backup_copy.c      leat backup: the records of one log
  *   leat_backup.c      leat backup
  *   leat_restore.c     leat restore: logs and their settings
  *   restore_target.c   leat restore: what the cluster has already
  *   restore_until.c    leat restore: the logs and records of a point in time
  *   restore_txn.c      leat restore: whole transactions
- *   restore_verdicts.c  leat restore: whole transactions of gateways
+ *   restore_markers.c  leat restore: the ends of Kafka's open transactions
+ *   restore_verdicts.c  leat restore: whole Kafka transactions, where their decisions are unknown
  *   restore_records.c  leat restore: the records of one log
  *   restore_consumers.c  leat restore: consumers that are older than their source
  *
@@ -31,14 +36,15 @@
 #include <string.h>
 
 #include "base/uuid.h"
-#include "client/catalogue.h"
+#include "client/cut.h"
 #include "client/stamp.h"
 #include "client/topic_names.h"
 #include "common/leat_cli.h"
 
 #define BACKUP_MANIFEST    "manifest.json" /* the last backup that finished */
 #define BACKUP_PARTIAL     "partial.json"  /* a backup that is running or was interrupted */
-#define BACKUP_CHUNK_BYTES (64u << 20)     /* a chunk ends with the record that reaches this size */
+#define BACKUP_RUN_PREFIX  "run-"
+#define BACKUP_CHUNK_BYTES (64u << 20) /* a chunk ends with the record that reaches this size */
 #define BACKUP_NAME_BYTES  64u
 #define BACKUP_PATIENCE_NS (30 * CLI_SECOND_NS) /* without progress */
 
@@ -64,7 +70,15 @@ struct backup_chunk {
     uint64_t count;
     uint64_t bytes;
     uint32_t crc;
+    uint32_t run;    /* whose completions it holds; 0: it holds the log's own records */
+    bool is_shifted; /* the log had other records before or between those completions */
 };
+
+static inline bool backup_chunk_is_sane(const struct backup_chunk *chunk)
+{
+    return chunk->count > 0 && chunk->count <= chunk->bytes && chunk->bytes <= UINT32_MAX &&
+           chunk->first_offset <= UINT64_MAX - chunk->count;
+}
 
 /* A transaction's records in one log. */
 struct backup_part {
@@ -88,6 +102,33 @@ struct backup_shift {
 struct backup_span {
     uint64_t first_offset, end_offset;
     uint64_t copied_ns;
+};
+
+/* BK7: the COMMIT markers that a partition may have lacked at the cut. */
+struct backup_decisions {
+    bool are_known;
+    struct leat_stamp *commits;
+    size_t count;
+};
+
+/* The markers that a restore appends behind a log's records. */
+struct backup_markers {
+    struct leat_stamp *all;
+    size_t count;
+    uint64_t first_offset, time_ns;
+};
+
+/* A log in the present pass of leat backup. */
+struct backup_plan {
+    int exit_code;
+    uint64_t began_ns; /* 0: the log is copied alone, to its end */
+    uint64_t settled_offset, end_offset, next_offset;
+    bool has_open_end;
+    struct cut_log *cut; /* NULL: the pass has none. The rest is what backup_accept() stores */
+    bool is_copied;
+    uint64_t oldest_offset;
+    struct backup_chunk completion;
+    struct backup_decisions decisions;
 };
 
 struct backup_log {
@@ -118,6 +159,9 @@ struct backup_log {
     size_t chunk_count;
     struct backup_span *earlier; /* in order of offset */
     size_t earlier_count;
+    uint32_t run;                   /* that set end_offset; 0: one of an older release */
+    struct backup_chunk completion; /* BK6: records to follow end_offset; count 0: none */
+    struct backup_decisions decisions;
 
     /* Not stored: */
     bool is_local; /* the node has a replica */
@@ -139,12 +183,8 @@ struct backup_log {
         bool is_changed; /* its settings may differ from `entry` now */
     } found;
     uint64_t moved_records; /* by this command */
-    struct {
-        uint64_t began_ns; /* 0: the log is copied alone, to its end */
-        uint64_t settled_offset, end_offset, next_offset;
-        bool has_open_end;
-        int exit_code;
-    } plan;
+    struct backup_plan plan;
+    struct backup_markers markers;
     struct backup_shift *shifts; /* in order */
     size_t shift_count;
     uint64_t *aborts; /* stored offsets of COMMIT markers that are read as ABORT, in order */
@@ -164,6 +204,8 @@ struct backup {
     int directory;
     char cluster[LEAT_UUID_TEXT_BYTES];
     uint64_t finished_ns;
+    uint32_t run;                    /* the number of the last that finished */
+    cJSON *runs;                     /* for the report of --verify; else NULL */
     struct backup_failure *failures; /* at most one for each id */
     size_t failure_count;
     struct backup_log *logs; /* in order of id */
@@ -173,6 +215,10 @@ struct backup {
     uint64_t progress_ns;
     struct leat_client *client; /* backup_client.c */
     unsigned client_uses;
+    struct client_cut cut;           /* backup_cut.c */
+    const char *lacks_cut;           /* why the planner chooses the ends; NULL: it does not */
+    const struct cut_log *decisions; /* NULL: no selected log needs them, or there are none */
+    uint64_t max_pause_ns, held_ns;
     uint8_t secret[1025];
     size_t secret_bytes; /* 0: the backup is not encrypted */
 };
@@ -215,6 +261,9 @@ void backup_client_end(struct backup *backup, const struct backup_log *log, int 
  * gets the last backup that finished. Call backup_close() in either case. */
 int backup_open(struct backup *backup, bool writes);
 void backup_close(struct backup *backup);
+void backup_free_logs(struct backup *backup);
+/* Reads the manifest `name`. That of a run takes its chunks from `newest`, which is else NULL. */
+int backup_load(struct backup *backup, const char *name, const struct backup *newest);
 /* Replaces the file `name` atomically and durably. */
 int backup_save(const struct backup *backup, const char *name);
 /* Finds a log or inserts an empty one. Moves the other logs. */
@@ -235,20 +284,37 @@ int backup_fail_file(const struct backup *backup, const char *verb, const char *
 /* realloc() that ends the process when there is no memory. */
 void *backup_grow(void *memory, size_t bytes);
 
+/* ---- backup_runs.c ---- */
+
+void backup_add_commit(struct backup_decisions *decisions, int64_t producer, int16_t epoch,
+                       uint64_t decision);
+void backup_run_put(cJSON *object, const struct backup_log *log);
+/* False: it is malformed. */
+bool backup_run_take(struct backup_log *log, const cJSON *object);
+/* Numbers the run that is finishing, and writes its file. */
+int backup_run_add(struct backup *backup);
+/* Goes back to the directory as it was after that run. */
+int backup_run_choose(struct backup *backup, uint64_t run);
+/* Checks the files of all runs, and sets `runs`. */
+int backup_runs_verify(struct backup *backup);
+/* For a restore: each log's completions become its last records. */
+void backup_complete_logs(struct backup *backup);
+
 /* ---- backup_chunk.c ---- */
 
 struct chunk_writer {
     const struct backup *backup;
     uint32_t log;
-    int descriptor; /* -1: no chunk is open */
-    struct backup_chunk chunk;
-    void *cipher; /* of the open chunk; NULL: it is not encrypted */
+    int descriptor;            /* -1: no chunk is open */
+    struct backup_chunk chunk; /* the caller sets `run` */
+    void *cipher;              /* of the open chunk; NULL: it is not encrypted */
     uint8_t *buffer;
     size_t filled_bytes;
     uint64_t written_bytes;
 };
 
-const char *chunk_name(uint32_t log, uint64_t first_offset, char name[BACKUP_NAME_BYTES]);
+const char *chunk_name(uint32_t log, const struct backup_chunk *chunk,
+                       char name[BACKUP_NAME_BYTES]);
 /* Opens a chunk if none is open. */
 int chunk_write(struct chunk_writer *writer, const struct leat_record *record,
                 const struct backup_traits *traits);
@@ -267,9 +333,10 @@ struct chunk_reader {
     uint64_t capacity, size, at;
     uint64_t stored_offset;      /* of the record at `at` */
     struct backup_traits traits; /* of the record that was read last */
+    uint8_t marker[64];
 };
 
-/* A chunk must hold reader->offset. Offsets follow the log's shifts. */
+/* A chunk or the log's markers must hold reader->offset. Offsets follow the log's shifts. */
 int chunk_read(struct chunk_reader *reader, struct leat_record *ret_record);
 void chunk_reader_end(struct chunk_reader *reader);
 /* Reports the log's first chunk that is missing or has another size. Reads none. */
@@ -382,6 +449,26 @@ void marks_lower(const struct backup_marks *marks, uint64_t *ends, size_t log_co
 /* Does some part of the mark's transaction lie below its log's end? */
 bool marks_reach_below(const struct backup_marks *marks, size_t index, const uint64_t *ends);
 
+/* ---- backup_choose.c ---- */
+
+/* Brings the backup's logs up to the catalogue, selects those to copy, and saves that. */
+int backup_choose(struct backup *backup, const struct client_catalogue *catalogue,
+                  const struct backup_names *names);
+/* A finished manifest lists no log that was neither chosen nor copied. */
+void backup_drop_unchosen(struct backup *backup);
+
+/* ---- backup_cut.c ---- */
+
+/* Chooses the logs and sets their plans, or else sets `lacks_cut`. */
+int backup_cut(struct backup *backup, const struct backup_names *names);
+/* Renews the hold when it is due. `log`, which may be NULL, is copied up to that position. */
+void backup_hold(struct backup *backup, const struct backup_log *log, uint64_t position);
+
+/* ---- backup_decisions.c ---- */
+
+/* Sets the decisions in the plans of the copied logs. May return BACKUP_AGAIN. */
+int backup_read_decisions(struct backup *backup, bool is_last_pass);
+
 /* ---- backup_plan.c ---- */
 
 /* Sets the plan of every selected log, if there are several or the backup is full. Prints the
@@ -399,10 +486,28 @@ int backup_reader_next(struct leat_reader *reader, struct leat_record *ret_recor
  * all. `until_ns` is NULL without --until. */
 int restore_keep_whole(struct backup *backup, const uint64_t *until_ns);
 
+/* ---- restore_markers.c ---- */
+
+/* The same for transactions with stamps. Sets `markers` and `aborts`, and with --until can move the
+ * ends of the decisions and of images. Call it after restore_keep_whole(). */
+int restore_end_transactions(struct backup *backup, const uint64_t *until_ns);
+
 /* ---- restore_verdicts.c ---- */
 
-/* KF16: the same for transactions with stamps. Sets `aborts`, and with --until lowers the ends of
- * the decisions and of images. Call it after restore_keep_whole(). */
+#define RESTORE_SKEW_NS CLI_SECOND_NS /* between the times of two logs */
+
+typedef void restore_stamp_visit(void *context, struct backup_log *log,
+                                 const struct leat_record *record, const struct leat_stamp *stamp);
+
+bool restore_has_stamps(const struct backup_log *log);
+uint64_t restore_unshifted_end(const struct backup_log *log);
+/* Visits the provisional records and markers between two stored offsets, as they are stored. */
+int restore_stamps_visit(struct backup *backup, struct backup_log *log, uint64_t begin,
+                         uint64_t end, restore_stamp_visit *visit, void *context);
+void restore_abort_add(struct backup_log *log, uint64_t offset);
+void restore_warn_of_aborts(const struct backup *backup, const struct backup_log *log,
+                            const char *why);
+/* KF16, without the decisions of a cut. */
 int restore_settle_verdicts(struct backup *backup, const uint64_t *until_ns);
 
 /* ---- backup_copy.c ---- */
@@ -410,6 +515,10 @@ int restore_settle_verdicts(struct backup *backup, const uint64_t *until_ns);
 /* Copies a log up to its planned end, or without a plan up to its end. Returns BACKUP_AGAIN and
  * sets `lack` if a later end is needed. The log then keeps the state of its last whole copy. */
 int backup_copy(struct backup *backup, struct backup_log *log);
+/* A cut's copy becomes the log's restorable state only by this call, when its pass is the last. */
+int backup_accept(struct backup *backup, struct backup_log *log);
+/* The exit code of a read. BK2: a trim or a deletion gives BACKUP_AGAIN. */
+int backup_read_result(const struct backup *backup, struct backup_log *log, int rc);
 /* The offsets that a log of the cluster holds: from *ret_oldest to a durable end that a quorum
  * confirmed. */
 int backup_log_range(const struct cli_common *common, struct leat_client *client, uint32_t log,

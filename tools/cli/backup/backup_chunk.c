@@ -16,6 +16,7 @@
 #include "backup/backup.h"
 #include "base/crc.h"
 #include "base/frame.h"
+#include "base/keyed.h"
 
 #define BUFFER_BYTES (1u << 20)
 #define WRONG_SIZE   "is corrupt: its size is not the recorded one"
@@ -32,10 +33,14 @@ struct __attribute__((packed)) record_head {
     uint32_t length;
 };
 
-const char *chunk_name(uint32_t log, uint64_t first_offset, char name[BACKUP_NAME_BYTES])
+const char *chunk_name(uint32_t log, const struct backup_chunk *chunk, char name[BACKUP_NAME_BYTES])
 {
-    (void)snprintf(name, BACKUP_NAME_BYTES, "log-%" PRIu32 "-%020" PRIu64 ".chunk", log,
-                   first_offset);
+    if (chunk->run != 0)
+        (void)snprintf(name, BACKUP_NAME_BYTES,
+                       BACKUP_RUN_PREFIX "%" PRIu32 "-log-%" PRIu32 ".chunk", chunk->run, log);
+    else
+        (void)snprintf(name, BACKUP_NAME_BYTES, "log-%" PRIu32 "-%020" PRIu64 ".chunk", log,
+                       chunk->first_offset);
     return name;
 }
 
@@ -44,8 +49,7 @@ const char *chunk_name(uint32_t log, uint64_t first_offset, char name[BACKUP_NAM
 static int writer_fail(const struct chunk_writer *writer)
 {
     char name[BACKUP_NAME_BYTES];
-    return backup_fail_file(writer->backup, "write",
-                            chunk_name(writer->log, writer->chunk.first_offset, name));
+    return backup_fail_file(writer->backup, "write", chunk_name(writer->log, &writer->chunk, name));
 }
 
 static int writer_flush(struct chunk_writer *writer)
@@ -85,10 +89,10 @@ static int writer_open(struct chunk_writer *writer, uint64_t first_offset)
     struct cipher_head head;
     if (!writer->buffer)
         writer->buffer = backup_grow(NULL, BUFFER_BYTES);
-    writer->chunk = (struct backup_chunk){.first_offset = first_offset};
+    writer->chunk = (struct backup_chunk){.first_offset = first_offset, .run = writer->chunk.run};
     writer->written_bytes = writer->filled_bytes = 0;
     writer->descriptor =
-        backup_create_file(writer->backup, chunk_name(writer->log, first_offset, name));
+        backup_create_file(writer->backup, chunk_name(writer->log, &writer->chunk, name));
     if (writer->descriptor < 0)
         return writer_fail(writer);
     if (writer->backup->secret_bytes == 0)
@@ -140,8 +144,7 @@ void chunk_writer_end(struct chunk_writer *writer)
     char name[BACKUP_NAME_BYTES];
     if (writer->descriptor >= 0) {
         close(writer->descriptor);
-        unlinkat(writer->backup->directory,
-                 chunk_name(writer->log, writer->chunk.first_offset, name), 0);
+        unlinkat(writer->backup->directory, chunk_name(writer->log, &writer->chunk, name), 0);
     }
     cipher_end(writer->cipher, NULL);
     free(writer->buffer);
@@ -183,7 +186,7 @@ int chunks_look(struct backup *backup, const struct backup_log *log)
     for (size_t i = 0; i < log->chunk_count; i++) {
         char name[BACKUP_NAME_BYTES];
         struct stat status;
-        chunk_name(log->entry.log, log->chunks[i].first_offset, name);
+        chunk_name(log->entry.log, &log->chunks[i], name);
         if (fstatat(backup->directory, name, &status, 0) != 0)
             return errno == ENOENT ? reader_corrupt(&reader, name, "is missing")
                                    : backup_fail_file(backup, "read", name);
@@ -244,7 +247,7 @@ static int reader_load(struct chunk_reader *reader, uint64_t offset)
     do
         chunk = &reader->log->chunks[reader->index++];
     while (chunk->first_offset + chunk->count <= offset);
-    chunk_name(reader->log->entry.log, chunk->first_offset, name);
+    chunk_name(reader->log->entry.log, chunk, name);
     int descriptor = openat(reader->backup->directory, name, O_RDONLY | O_CLOEXEC);
     if (descriptor < 0)
         return errno == ENOENT ? reader_corrupt(reader, name, "is missing")
@@ -284,9 +287,28 @@ static int by_offset(const void *left, const void *right)
     return (a > b) - (a < b);
 }
 
+static void marker_read(struct chunk_reader *reader, struct leat_record *ret_record)
+{
+    const struct backup_markers *markers = &reader->log->markers;
+    const struct leat_stamp *stamp = &markers->all[reader->offset - markers->first_offset];
+    const struct leat_keyed_prefix prefix = {
+        .value_at = (uint32_t)(sizeof(prefix) + stamp_bytes(stamp->flags)),
+        .flags = (uint16_t)(stamp->flags << LEAT_KEYED_STAMP_SHIFT)};
+    stamp_encode(stamp, mempcpy(reader->marker, &prefix, sizeof(prefix)));
+    reader->traits = (struct backup_traits){.is_keyed = true};
+    *ret_record = (struct leat_record){.data = reader->marker,
+                                       .length = prefix.value_at,
+                                       .offset = reader->offset++,
+                                       .time_ns = markers->time_ns};
+}
+
 int chunk_read(struct chunk_reader *reader, struct leat_record *ret_record)
 {
     struct record_head head;
+    if (reader->log->markers.count > 0 && reader->offset >= reader->log->markers.first_offset) {
+        marker_read(reader, ret_record);
+        return CLI_OK;
+    }
     uint64_t offset = offset_as_stored(reader->log, reader->offset);
     int exit_code = reader_holds(reader, offset) ? CLI_OK : reader_load(reader, offset);
     if (exit_code != CLI_OK)

@@ -13,7 +13,24 @@
 #include "common/leat_view.h"
 
 #define PROGRESS_RECORDS 1024u
-#define COPY_TRIMMED     (-2) /* beside the exit codes: a trim has overtaken the reader */
+#define HOLD_LOOK_BYTES  (1u << 20)
+
+int backup_read_result(const struct backup *backup, struct backup_log *log, int rc)
+{
+    if (rc != LEAT_ETRIMMED && (rc != LEAT_ENOLOG || !log->plan.cut))
+        return rc == LEAT_OK ? CLI_OK : cli_fail_error(backup->common, rc);
+    log->lack = rc == LEAT_ETRIMMED ? "the records that were trimmed while it was copied"
+                                    : "the records that were deleted with it";
+    return BACKUP_AGAIN;
+}
+
+/* `cut` may be NULL. */
+static int reader_open(struct leat_client *client, uint32_t log, const struct cut_log *cut,
+                       enum leat_from from, uint64_t value, struct leat_reader **ret_reader)
+{
+    return cut ? cut_reader_open(client, log, cut->row.start_pos, from, value, ret_reader)
+               : leat_reader_open(client, log, from, value, LEAT_ACK_DURABLE, ret_reader);
+}
 
 static int log_end(const struct cli_common *common, struct leat_client *client, uint32_t log,
                    uint64_t *ret_end)
@@ -27,25 +44,26 @@ static int log_end(const struct cli_common *common, struct leat_client *client, 
     return rc == LEAT_OK ? CLI_OK : cli_fail_error(common, rc);
 }
 
-static int log_oldest(struct leat_client *client, uint32_t log, bool awaits_segment,
-                      uint64_t *ret_oldest, uint64_t *io_end, bool *io_is_service)
+static int log_oldest(struct leat_client *client, uint32_t log, const struct cut_log *cut,
+                      bool awaits_segment, uint64_t *ret_oldest, uint64_t *io_end,
+                      bool *io_is_service)
 {
     struct leat_reader *reader = NULL;
     struct leat_record record;
-    int rc = leat_reader_open(client, log, LEAT_FROM_START, 0, LEAT_ACK_DURABLE, &reader);
+    int rc = reader_open(client, log, cut, LEAT_FROM_START, 0, &reader);
     if (rc != LEAT_OK)
         return rc;
     do { /* a restored log begins above the offset that its first segment names */
         rc = leat_reader_next(reader, &record);
         if (rc == LEAT_ENONODE || (rc == LEAT_EVERIFYING && awaits_segment))
             rc = leat_reader_wait(reader, BACKUP_PATIENCE_NS, &record);
-    } while (rc == LEAT_ETRIMMED);
+    } while (rc == LEAT_ETRIMMED && !cut);
     if (rc == LEAT_OK && io_is_service) /* a trim up to the copy's end leaves it no other record */
         *io_is_service |= backup_is_service_record(&record);
     leat_reader_close(reader);
     if (rc != LEAT_OK && rc != LEAT_EAGAIN)
         return rc;
-    *ret_oldest = rc == LEAT_OK ? record.offset : *io_end;
+    *ret_oldest = rc == LEAT_OK && (!cut || record.offset < *io_end) ? record.offset : *io_end;
     if (*ret_oldest > *io_end) /* retention has passed the end meanwhile */
         *io_end = *ret_oldest;
     return LEAT_OK;
@@ -55,8 +73,8 @@ int backup_log_range(const struct cli_common *common, struct leat_client *client
                      uint64_t *ret_oldest, uint64_t *ret_end)
 {
     int exit_code = log_end(common, client, log, ret_end);
-    int rc =
-        exit_code == CLI_OK ? log_oldest(client, log, true, ret_oldest, ret_end, NULL) : LEAT_OK;
+    int rc = exit_code == CLI_OK ? log_oldest(client, log, NULL, true, ret_oldest, ret_end, NULL)
+                                 : LEAT_OK;
     return rc == LEAT_OK ? exit_code : cli_fail_error(common, rc);
 }
 
@@ -85,8 +103,8 @@ static void copy_begin_anew(struct copy *copy)
     struct backup_log *log = copy->log;
     char name[BACKUP_NAME_BYTES];
     for (size_t i = 0; i < log->chunk_count; i++)
-        (void)unlinkat(copy->backup->directory,
-                       chunk_name(log->entry.log, log->chunks[i].first_offset, name), 0);
+        (void)unlinkat(copy->backup->directory, chunk_name(log->entry.log, &log->chunks[i], name),
+                       0);
     log->chunk_count = 0;
     log->moved_records = 0;
     log->first_offset = log->next_offset = copy->oldest_offset;
@@ -131,9 +149,10 @@ static int copy_next(struct copy *copy, struct leat_record *ret_record)
     int rc = backup_reader_next(copy->reader, ret_record);
     if (rc == LEAT_OK)
         rc = copy_traits(copy, ret_record);
-    if (rc == LEAT_ETRIMMED)
-        return COPY_TRIMMED;
-    return rc == LEAT_OK ? CLI_OK : cli_fail_error(copy->backup->common, rc);
+    const struct cut_log *cut = copy->log->plan.cut;
+    if (rc == LEAT_OK && cut && ret_record->time_ns > cut->row.time_ns)
+        rc = LEAT_ERESTORED; /* its offset was reused after the cut */
+    return backup_read_result(copy->backup, copy->log, rc);
 }
 
 /* Reads the backup's last record again if the cluster still holds it, and compares the two. */
@@ -149,12 +168,10 @@ static int copy_open(struct copy *copy, struct leat_client *client)
         return fail_history(copy);
     bool overlaps =
         span_first_offset(log) < log->next_offset && log->next_offset > copy->oldest_offset;
-    int rc = leat_reader_open(client, log->entry.log, LEAT_FROM_OFFSET, log->next_offset - overlaps,
-                              LEAT_ACK_DURABLE, &copy->reader);
-    if (rc != LEAT_OK)
-        return cli_fail_error(copy->backup->common, rc);
-    if (!overlaps)
-        return CLI_OK;
+    int rc = reader_open(client, log->entry.log, log->plan.cut, LEAT_FROM_OFFSET,
+                         log->next_offset - overlaps, &copy->reader);
+    if (rc != LEAT_OK || !overlaps)
+        return backup_read_result(copy->backup, log, rc);
     int exit_code = copy_next(copy, &record);
     if (exit_code == CLI_OK && (record.time_ns != log->last_time_ns ||
                                 leat_crc32c(0, record.data, record.length) != log->last_crc))
@@ -182,6 +199,7 @@ static int copy_records(struct copy *copy)
     struct chunk_writer writer = {
         .backup = copy->backup, .log = copy->log->entry.log, .descriptor = -1};
     struct leat_record record;
+    uint64_t look_pos = 0;
     int exit_code = CLI_OK;
     for (uint64_t offset = copy->log->next_offset; offset < copy->end_offset && exit_code == CLI_OK;
          offset++) {
@@ -191,6 +209,10 @@ static int copy_records(struct copy *copy)
         if (exit_code == CLI_OK &&
             (writer.chunk.bytes >= BACKUP_CHUNK_BYTES || offset + 1 == copy->end_offset))
             exit_code = copy_chunk_end(copy, &writer, &record);
+        if (exit_code == CLI_OK && record.position >= look_pos) {
+            look_pos = record.position + HOLD_LOOK_BYTES;
+            backup_hold(copy->backup, copy->log, record.position);
+        }
         if (offset % PROGRESS_RECORDS == 0)
             backup_progress(copy->backup, "copying", copy->log, offset, copy->end_offset);
     }
@@ -215,19 +237,19 @@ static int copy_until(struct copy *copy, struct leat_client *client, uint64_t wa
         uint64_t oldest_before = copy->oldest_offset;
         uint64_t live_end = 0;
         if (copy->oldest_offset > wanted_end)
-            return COPY_TRIMMED;
+            return BACKUP_AGAIN;
         copy->end_offset = wanted_end;
         int exit_code = copy_open(copy, client);
         if (exit_code == CLI_OK)
             exit_code = copy_records(copy);
         leat_reader_close(copy->reader);
         copy->reader = NULL;
-        if (exit_code != COPY_TRIMMED)
+        if (exit_code != BACKUP_AGAIN)
             return exit_code;
         exit_code = backup_log_range(copy->backup->common, client, copy->log->entry.log,
                                      &copy->oldest_offset, &live_end);
         if (exit_code != CLI_OK || copy->oldest_offset <= oldest_before)
-            return exit_code == CLI_OK ? COPY_TRIMMED : exit_code;
+            return exit_code == CLI_OK ? BACKUP_AGAIN : exit_code;
     }
 }
 
@@ -238,7 +260,8 @@ static int copy_accept(struct copy *copy, uint64_t began_ns, uint64_t end_offset
     uint64_t first = span_first_offset(log);
     uint64_t oldest = copy->oldest_offset > first ? copy->oldest_offset : first;
     if (oldest > end_offset)
-        return COPY_TRIMMED;
+        return BACKUP_AGAIN;
+    log->lack = NULL;
     bool has_snapshot = log->snapshot_offset >= oldest && log->is_service;
     int exit_code =
         has_snapshot ? CLI_OK : backup_find_lack(copy->backup, log, oldest, end_offset, &log->lack);
@@ -255,6 +278,10 @@ static int copy_accept(struct copy *copy, uint64_t began_ns, uint64_t end_offset
     log->end_offset = end_offset;
     log->settled_offset = log->plan.began_ns != 0 ? log->plan.settled_offset : end_offset;
     log->has_open_end = log->plan.has_open_end;
+    log->run = copy->backup->run + 1;
+    log->completion = log->plan.completion;
+    free(log->decisions.commits);
+    log->decisions = log->plan.decisions;
     return CLI_OK;
 }
 
@@ -263,21 +290,20 @@ static int copy_accept(struct copy *copy, uint64_t began_ns, uint64_t end_offset
 static int copy_range(struct copy *copy, struct leat_client *client)
 {
     const struct cli_common *common = copy->backup->common;
-    const struct backup_log *log = copy->log;
+    struct backup_log *log = copy->log;
     cJSON *state = NULL;
-    int exit_code = log_end(common, client, log->entry.log, &copy->end_offset);
-    if (exit_code == CLI_OK && log->copied_ns != 0)
-        exit_code = cli_copy_state(common, log->entry.log, &state);
-    uint64_t begin_pos = cli_json_number(state, "base");
+    int exit_code = log->copied_ns != 0 ? cli_copy_state(common, log->entry.log, &state) : CLI_OK;
+    uint64_t begin_pos =
+        log->plan.cut ? log->plan.cut->row.start_pos : cli_json_number(state, "base");
     bool is_stored = begin_pos < cli_json_number(state, "local_start");
     cJSON_Delete(state);
     copy->oldest_offset = log->oldest_offset;
     if (exit_code != CLI_OK || (is_stored && begin_pos == 0))
         return exit_code;
-    int rc = log_oldest(client, log->entry.log, !is_stored, &copy->oldest_offset, &copy->end_offset,
-                        &copy->log->is_service);
+    int rc = log_oldest(client, log->entry.log, log->plan.cut, !is_stored, &copy->oldest_offset,
+                        &copy->end_offset, &copy->log->is_service);
     if (!is_stored || (rc != LEAT_EVERIFYING && rc != LEAT_ECORRUPT))
-        return rc == LEAT_OK ? CLI_OK : cli_fail_error(common, rc);
+        return backup_read_result(copy->backup, log, rc);
     cli_warn(common,
              "log '%s': the object store does not give its oldest segment, so a restore may bring "
              "back records that were trimmed since the last backup",
@@ -285,37 +311,115 @@ static int copy_range(struct copy *copy, struct leat_client *client)
     return CLI_OK;
 }
 
+/* ---- with a cut ---- */
+
+struct completion {
+    struct copy copy;
+    struct chunk_writer writer;
+};
+
+/* Returns a negative error, or an exit code. */
+static int completion_write(void *context, struct leat_reader *reader, struct leat_record *record)
+{
+    struct completion *completion = context;
+    completion->copy.reader = reader;
+    int rc = copy_traits(&completion->copy, record);
+    if (rc == LEAT_OK)
+        rc = chunk_write(&completion->writer, record, &completion->copy.traits);
+    struct backup_chunk *chunk = &completion->writer.chunk;
+    chunk->is_shifted = record->offset >= completion->copy.log->plan.end_offset + chunk->count;
+    return rc;
+}
+
+/* BK6 */
+static int completion_copy(struct backup *backup, struct backup_log *log)
+{
+    struct completion completion = {
+        {.backup = backup, .log = log},
+        {.backup = backup, .log = log->entry.log, .descriptor = -1, .chunk.run = backup->run + 1}};
+    int rc =
+        cut_complete(&backup->cut, backup->client, log->plan.cut, completion_write, &completion);
+    if (rc == LEAT_OK && completion.writer.descriptor >= 0)
+        rc = chunk_finish(&completion.writer);
+    chunk_writer_end(&completion.writer);
+    log->plan.completion = completion.writer.chunk;
+    log->plan.completion.first_offset = log->plan.end_offset;
+    if (rc == LEAT_EDEADLINE)
+        return cli_fail(cli_exit_for(rc), rc,
+                        "backup: a transaction in log '%s' stays undecided: see leat txn ls",
+                        log->entry.name);
+    return rc < 0 ? backup_read_result(backup, log, rc) : rc;
+}
+
+static int copy_cut(struct copy *copy, struct leat_client *client)
+{
+    struct backup_log *log = copy->log;
+    log->lack = NULL;
+    cli_about_log = log->entry.log;
+    backup_hold(copy->backup, NULL, 0);
+    copy->end_offset = log->plan.end_offset;
+    int exit_code =
+        backup_read_result(copy->backup, log, cut_await(&copy->backup->cut, client, log->plan.cut));
+    if (exit_code == CLI_OK)
+        exit_code = copy_range(copy, client);
+    if (exit_code == CLI_OK)
+        exit_code = completion_copy(copy->backup, log);
+    if (exit_code == CLI_OK)
+        exit_code = copy_open(copy, client);
+    if (exit_code == CLI_OK)
+        exit_code = copy_records(copy);
+    leat_reader_close(copy->reader);
+    log->plan.oldest_offset = copy->oldest_offset;
+    log->plan.is_copied = exit_code == CLI_OK;
+    return exit_code;
+}
+
+int backup_accept(struct backup *backup, struct backup_log *log)
+{
+    struct copy copy = {.backup = backup, .log = log, .oldest_offset = log->plan.oldest_offset};
+    int exit_code = copy_accept(&copy, log->plan.began_ns, log->plan.end_offset);
+    if (exit_code == CLI_OK)
+        log->fence_epoch = log->plan.cut->row.fence_epoch;
+    return exit_code == BACKUP_AGAIN
+               ? cli_fail(CLI_FAILED, LEAT_ETRIMMED,
+                          "backup: log '%s' lacks %s: it was trimmed by hand or by a retention",
+                          log->entry.name, log->lack)
+               : exit_code;
+}
+
+/* ---- with a plan ---- */
+
 /* Copies up to the planned end, or with `is_planned` false up to the log's present end. */
 static int copy_attempt(struct copy *copy, struct leat_client *client, uint64_t began_ns,
                         bool is_planned)
 {
     struct backup_log *log = copy->log;
     log->lack = NULL;
-    int exit_code = copy_range(copy, client);
+    int exit_code = log_end(copy->backup->common, client, log->entry.log, &copy->end_offset);
+    if (exit_code == CLI_OK)
+        exit_code = copy_range(copy, client);
     if (exit_code == CLI_OK)
         exit_code = copy_fence(copy);
     if (exit_code == CLI_OK)
         exit_code = copy_until(copy, client, is_planned ? log->plan.next_offset : copy->end_offset);
     if (exit_code == CLI_OK && !is_planned && log->plan.began_ns != 0 && log->has_parts)
-        exit_code = COPY_TRIMMED; /* this end may divide a transaction */
+        exit_code = BACKUP_AGAIN; /* this end may divide a transaction */
     if (exit_code == CLI_OK)
         exit_code =
             copy_accept(copy, began_ns, is_planned ? log->plan.end_offset : copy->end_offset);
-    if (exit_code != COPY_TRIMMED)
-        return exit_code;
-    log->lack = "the records that were trimmed while it was copied";
-    return BACKUP_AGAIN;
+    return exit_code == BACKUP_AGAIN && !log->lack
+               ? backup_read_result(copy->backup, log, LEAT_ETRIMMED)
+               : exit_code;
 }
 
-/* KF16: a later end could hold a decision whose records the other copies lack. */
-static bool must_keep_to_plan(const struct backup *backup, const struct backup_log *log)
+/* A later end could hold a part or a decision (KF16) whose other records the backup lacks. A
+ * compaction hides parts. Any other log may leave its plan, which can be seconds old by now. */
+static bool must_keep_to_plan(const struct backup_log *log)
 {
-    const struct backup_log *partition =
-        log->label.role == LEAT_LABEL_IMAGE ? backup_parent(backup, log) : NULL;
-    return log->has_parts || backup_holds_decisions(log) || (partition && partition->has_verdicts);
+    return log->plan.cut || log->has_parts || backup_holds_decisions(log) ||
+           backup_is_compacted(log) || log->label.role == LEAT_LABEL_IMAGE;
 }
 
-/* A log without transactions need not keep to the plan, which may be seconds old by now. */
 int backup_copy(struct backup *backup, struct backup_log *log)
 {
     struct copy copy = {.backup = backup, .log = log};
@@ -328,8 +432,9 @@ int backup_copy(struct backup *backup, struct backup_log *log)
                         log->entry.name);
     int exit_code = backup_client_begin(backup);
     if (exit_code == CLI_OK)
-        exit_code = copy_attempt(&copy, backup->client, began_ns, is_planned);
-    if (exit_code == BACKUP_AGAIN && !must_keep_to_plan(backup, log))
+        exit_code = log->plan.cut ? copy_cut(&copy, backup->client)
+                                  : copy_attempt(&copy, backup->client, began_ns, is_planned);
+    if (exit_code == BACKUP_AGAIN && !must_keep_to_plan(log))
         exit_code = copy_attempt(&copy, backup->client, began_ns, false);
     backup_client_end(backup, log, exit_code);
     return exit_code;

@@ -17,7 +17,8 @@
 #include "backup/backup.h"
 #include "base/crc.h"
 
-#define MANIFEST_FORMAT     4u
+#define MANIFEST_FORMAT     5u
+#define FORMAT_WITH_LABELS  4u
 #define FORMAT_WITH_GAPS    3u
 #define FORMAT_WITHOUT_GAPS 2u /* which release 0.2.0 reads */
 #define MANIFEST_TEMPORARY  "manifest.tmp"
@@ -38,6 +39,7 @@
     X("replication_factor", replication_factor)                                                    \
     X("fence_epoch", fence_epoch)                                                                  \
     X("deleted_ns", deleted_ns)                                                                    \
+    X("run", run)                                                                                  \
     X("copied_ns", copied_ns)                                                                      \
     X("first_offset", first_offset)                                                                \
     X("oldest_offset", oldest_offset)                                                              \
@@ -61,11 +63,23 @@ int backup_fail_file(const struct backup *backup, const char *verb, const char *
                     backup->path, name[0] ? "/" : "", name, strerror(errno));
 }
 
+/* Of the first log with this id or a higher one. */
+static size_t log_index(const struct backup *backup, uint32_t id)
+{
+    size_t low = 0, high = backup->log_count;
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (backup->logs[middle].entry.log < id)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 struct backup_log *backup_log_at(struct backup *backup, uint32_t id)
 {
-    size_t at = 0;
-    while (at < backup->log_count && backup->logs[at].entry.log < id)
-        at++;
+    size_t at = log_index(backup, id);
     if (at < backup->log_count && backup->logs[at].entry.log == id)
         return &backup->logs[at];
     backup->logs = backup_grow(backup->logs, (backup->log_count + 1) * sizeof(*backup->logs));
@@ -104,6 +118,12 @@ static bool log_has_gaps(const struct backup_log *log)
     const struct backup_chunk *last = &log->chunks[log->chunk_count - 1];
     return log->chunks[0].first_offset != log->first_offset ||
            backup_log_reach(log, log->first_offset) != last->first_offset + last->count;
+}
+
+/* An older release would ignore a run's completions and decisions. */
+static bool log_needs_runs(const struct backup_log *log)
+{
+    return log->run != 0 && (log->has_parts || log->decisions.are_known);
 }
 
 void backup_set_failed(struct backup *backup, const struct leat_log_entry *entry, bool has_failed)
@@ -149,7 +169,7 @@ static cJSON *array_add_object(cJSON *array)
     return object;
 }
 
-static void log_put(cJSON *object, const struct backup_log *log)
+static void log_put(cJSON *object, const struct backup_log *log, bool is_of_run)
 {
     cli_add_number(object, "log", log->entry.log);
     cJSON_AddStringToObject(object, "name", log->entry.name);
@@ -163,6 +183,7 @@ static void log_put(cJSON *object, const struct backup_log *log)
     LOG_NUMBERS(PUT)
 #undef PUT
     backup_label_put(object, log);
+    backup_run_put(object, log);
     cJSON *grants = cJSON_AddArrayToObject(object, "grants");
     for (unsigned i = 0; i < LEAT_LOG_GRANTS; i++) {
         const struct leat_grant *grant = &log->entry.grants[i];
@@ -179,6 +200,10 @@ static void log_put(cJSON *object, const struct backup_log *log)
         cli_add_number(one, "first_offset", log->earlier[i].first_offset);
         cli_add_number(one, "end_offset", log->earlier[i].end_offset);
         cli_add_number(one, "copied_ns", log->earlier[i].copied_ns);
+    }
+    if (is_of_run) {
+        cli_add_number(object, "chunk_count", log->chunk_count);
+        return;
     }
     cJSON *chunks = cJSON_AddArrayToObject(object, "chunks");
     for (size_t i = 0; i < log->chunk_count; i++) {
@@ -228,17 +253,20 @@ static bool manifest_write(const struct backup *backup, const char *rest, const 
 int backup_save(const struct backup *backup, const char *name)
 {
     cJSON *root = cJSON_CreateObject();
-    bool has_gaps = false, needs_labels = false;
+    bool has_gaps = false, needs_labels = false, needs_runs = false;
     for (size_t i = 0; i < backup->log_count; i++) {
         has_gaps |= log_has_gaps(&backup->logs[i]);
+        needs_runs |= log_needs_runs(&backup->logs[i]);
         needs_labels |= backup_needs_labels(&backup->logs[i]);
     }
     cli_add_number(root, "format",
-                   needs_labels ? MANIFEST_FORMAT
-                   : has_gaps   ? FORMAT_WITH_GAPS
-                                : FORMAT_WITHOUT_GAPS);
+                   needs_runs     ? MANIFEST_FORMAT
+                   : needs_labels ? FORMAT_WITH_LABELS
+                   : has_gaps     ? FORMAT_WITH_GAPS
+                                  : FORMAT_WITHOUT_GAPS);
     cJSON_AddStringToObject(root, "cluster", backup->cluster);
     cli_add_number(root, "finished_ns", backup->finished_ns);
+    cli_add_number(root, "run", backup->run);
     cJSON *failures = cJSON_AddArrayToObject(root, "failed_logs");
     for (size_t i = 0; i < backup->failure_count; i++) {
         cJSON *one = array_add_object(failures);
@@ -248,7 +276,7 @@ int backup_save(const struct backup *backup, const char *name)
     }
     cJSON *logs = cJSON_AddArrayToObject(root, "logs");
     for (size_t i = 0; i < backup->log_count; i++)
-        log_put(array_add_object(logs), &backup->logs[i]);
+        log_put(array_add_object(logs), &backup->logs[i], strstr(name, BACKUP_RUN_PREFIX) == name);
     char *text = leat_json_print(root);
     int exit_code = text && manifest_write(backup, text + 1, name)
                         ? CLI_OK
@@ -261,10 +289,18 @@ int backup_save(const struct backup *backup, const char *name)
 /* ---- reading ---- */
 
 /* Before format 3, a chunk begins where the one before it ends. */
-static bool chunks_take(struct backup_log *log, const cJSON *object)
+static bool chunks_take(struct backup_log *log, const cJSON *object, const struct backup *newest)
 {
     const cJSON *item;
+    uint64_t count = cli_json_number(object, "chunk_count");
+    size_t at = newest ? log_index(newest, log->entry.log) : 0;
+    if (count > 0 &&
+        (!newest || at == newest->log_count || newest->logs[at].entry.log != log->entry.log ||
+         newest->logs[at].chunk_count < count))
+        return false;
     log->next_offset = log->first_offset;
+    for (uint64_t i = 0; i < count; i++)
+        backup_log_add_chunk(log, &newest->logs[at].chunks[i]);
     cJSON_ArrayForEach(item, cJSON_GetObjectItemCaseSensitive(object, "chunks"))
     {
         struct backup_chunk chunk = {.first_offset = log->next_offset,
@@ -273,8 +309,7 @@ static bool chunks_take(struct backup_log *log, const cJSON *object)
                                      .crc = (uint32_t)cli_json_number(item, "crc32c")};
         if (cJSON_HasObjectItem(item, "first_offset"))
             chunk.first_offset = cli_json_number(item, "first_offset");
-        if (chunk.count == 0 || chunk.count > chunk.bytes || chunk.bytes > UINT32_MAX ||
-            chunk.first_offset > UINT64_MAX - chunk.count ||
+        if (!backup_chunk_is_sane(&chunk) ||
             (log->chunk_count > 0 && chunk.first_offset < log->next_offset))
             return false;
         backup_log_add_chunk(log, &chunk);
@@ -302,7 +337,7 @@ static bool spans_take(struct backup_log *log, const cJSON *object)
             log->end_offset <= backup_log_reach(log, log->first_offset));
 }
 
-static bool log_take(struct backup_log *log, const cJSON *object)
+static bool log_take(struct backup_log *log, const cJSON *object, const struct backup *newest)
 {
     const cJSON *item;
     unsigned grants = 0;
@@ -325,10 +360,12 @@ static bool log_take(struct backup_log *log, const cJSON *object)
                                 .id = (uint32_t)cli_json_number(item, "id"),
                                 .may = (uint32_t)cli_json_number(item, "may")};
     }
-    return backup_label_take(log, object) && chunks_take(log, object) && spans_take(log, object);
+    return backup_label_take(log, object) && backup_run_take(log, object) &&
+           chunks_take(log, object, newest) && spans_take(log, object);
 }
 
-static int manifest_take(struct backup *backup, const char *name, const char *text, size_t bytes)
+static int manifest_take(struct backup *backup, const char *name, const char *text, size_t bytes,
+                         const struct backup *newest)
 {
     char head[HEAD_BYTES + 1] = "";
     const cJSON *item;
@@ -341,6 +378,7 @@ static int manifest_take(struct backup *backup, const char *name, const char *te
     (void)snprintf(backup->cluster, sizeof(backup->cluster), "%s",
                    cli_json_string(root, "cluster"));
     backup->finished_ns = cli_json_number(root, "finished_ns");
+    backup->run = (uint32_t)cli_json_number(root, "run");
     cJSON_ArrayForEach(item, cJSON_GetObjectItemCaseSensitive(root, "failed_logs"))
     {
         struct leat_log_entry entry = {.log = (uint32_t)cli_json_number(item, "log"),
@@ -352,7 +390,7 @@ static int manifest_take(struct backup *backup, const char *name, const char *te
     {
         size_t before = backup->log_count;
         struct backup_log *log = backup_log_at(backup, (uint32_t)cli_json_number(item, "log"));
-        is_sound = is_sound && backup->log_count > before && log_take(log, item);
+        is_sound = is_sound && backup->log_count > before && log_take(log, item, newest);
     }
     cJSON_Delete(root);
     if (format > MANIFEST_FORMAT)
@@ -366,7 +404,8 @@ static int manifest_take(struct backup *backup, const char *name, const char *te
 }
 
 /* With a key, a cleartext manifest is refused: anybody could have written it. */
-static int manifest_open(struct backup *backup, const char *name, char *text, size_t bytes)
+static int manifest_open(struct backup *backup, const char *name, char *text, size_t bytes,
+                         const struct backup *newest)
 {
     const char *command = backup->common->name;
     bool is_encrypted = cipher_recognizes(text, bytes);
@@ -374,7 +413,7 @@ static int manifest_open(struct backup *backup, const char *name, char *text, si
         return cli_fail(CLI_FAILED, LEAT_EINVAL,
                         "%s: %s is encrypted: give its key with --key-file", command, backup->path);
     if (backup->secret_bytes == 0)
-        return manifest_take(backup, name, text, bytes);
+        return manifest_take(backup, name, text, bytes, newest);
     if (text[0] == '{')
         return cli_fail(CLI_FAILED, LEAT_EINVAL,
                         "%s: %s is not encrypted: omit --key-file, or name another directory",
@@ -388,21 +427,23 @@ static int manifest_open(struct backup *backup, const char *name, char *text, si
         return cli_fail(CLI_DAMAGE, LEAT_ECORRUPT, "%s: %s/%s is corrupt: it fails authentication",
                         command, backup->path, name);
     text[bytes - CIPHER_EXTRA_BYTES] = 0;
-    return manifest_take(backup, name, text, bytes - CIPHER_EXTRA_BYTES);
+    return manifest_take(backup, name, text, bytes - CIPHER_EXTRA_BYTES, newest);
 }
 
-static int manifest_load(struct backup *backup, const char *name)
+int backup_load(struct backup *backup, const char *name, const struct backup *newest)
 {
     struct stat status;
     int descriptor = openat(backup->directory, name, O_RDONLY | O_CLOEXEC);
     if (descriptor < 0)
-        return backup_fail_file(backup, "open", name);
+        return errno == ENOENT ? cli_fail(CLI_DAMAGE, LEAT_ECORRUPT, "%s: %s/%s is missing",
+                                          backup->common->name, backup->path, name)
+                               : backup_fail_file(backup, "open", name);
     size_t size = fstat(descriptor, &status) == 0 ? (size_t)status.st_size : 0;
     char *text = backup_grow(NULL, size + 1);
     ssize_t bytes = read(descriptor, text, size);
     text[bytes > 0 ? bytes : 0] = 0;
     int exit_code = bytes < 0 ? backup_fail_file(backup, "read", name)
-                              : manifest_open(backup, name, text, (size_t)bytes);
+                              : manifest_open(backup, name, text, (size_t)bytes, newest);
     close(descriptor);
     free(text);
     return exit_code;
@@ -445,7 +486,7 @@ static int open_to_read(struct backup *backup)
                         backup->common->name, backup->path,
                         is_interrupted ? "holds an interrupted backup: run leat backup again"
                                        : "holds no backup: it has no " BACKUP_MANIFEST);
-    int exit_code = manifest_load(backup, BACKUP_MANIFEST);
+    int exit_code = backup_load(backup, BACKUP_MANIFEST, NULL);
     if (exit_code == CLI_OK && is_interrupted)
         cli_warn(backup->common, "the newest backup was interrupted: using the one of %s",
                  cli_date_text(backup->finished_ns, date));
@@ -483,21 +524,29 @@ int backup_open(struct backup *backup, bool writes)
     if (!writes)
         return open_to_read(backup);
     if (has_file(backup, BACKUP_PARTIAL))
-        return manifest_load(backup, BACKUP_PARTIAL);
-    return has_file(backup, BACKUP_MANIFEST) ? manifest_load(backup, BACKUP_MANIFEST)
+        return backup_load(backup, BACKUP_PARTIAL, NULL);
+    return has_file(backup, BACKUP_MANIFEST) ? backup_load(backup, BACKUP_MANIFEST, NULL)
                                              : require_empty(backup);
 }
 
-void backup_close(struct backup *backup)
+void backup_free_logs(struct backup *backup)
 {
     for (size_t i = 0; i < backup->log_count; i++) {
         free(backup->logs[i].chunks);
         free(backup->logs[i].earlier);
         free(backup->logs[i].shifts);
         free(backup->logs[i].aborts);
+        free(backup->logs[i].markers.all);
+        free(backup->logs[i].decisions.commits);
     }
     free(backup->logs);
     free(backup->failures);
+}
+
+void backup_close(struct backup *backup)
+{
+    backup_free_logs(backup);
+    cJSON_Delete(backup->runs);
     leat_detach(backup->client);
     explicit_bzero(backup->secret, sizeof(backup->secret));
     if (backup->directory >= 0)

@@ -37,7 +37,12 @@ int backup_verify(struct backup *backup)
 {
     int exit_code = CLI_OK;
     for (size_t i = 0; i < backup->log_count; i++) {
-        int result = backup->logs[i].selected ? log_verify(backup, &backup->logs[i]) : CLI_OK;
+        struct backup_log *log = &backup->logs[i];
+        const struct backup_log completion = {
+            .entry = log->entry, .chunks = &log->completion, .chunk_count = 1};
+        int result = log->selected ? log_verify(backup, log) : CLI_OK;
+        if (result == CLI_OK && log->selected && log->completion.count > 0)
+            result = log_verify(backup, &completion);
         exit_code = exit_code == CLI_OK ? result : exit_code;
     }
     if (exit_code == CLI_OK && cli_interrupted)
@@ -75,6 +80,9 @@ static void report_json(const struct backup *backup, const char *failure)
     cJSON_AddStringToObject(root, "cluster", backup->cluster);
     cli_add_number(root, "finished_ns", backup->finished_ns);
     cli_add_number(root, "copied_bytes", backup->moved_bytes);
+    cli_add_number(root, "run", backup->run);
+    if (backup->runs)
+        cJSON_AddItemReferenceToObject(root, "runs", backup->runs);
     cJSON *logs = cJSON_AddArrayToObject(root, "logs");
     cJSON *skipped = cJSON_AddArrayToObject(root, "skipped_logs");
     cJSON *failed = cJSON_AddArrayToObject(root, "failed_logs");
@@ -105,6 +113,14 @@ static void report_json(const struct backup *backup, const char *failure)
 static void report_table(const struct backup *backup)
 {
     char date[32];
+    const cJSON *run;
+    cJSON_ArrayForEach(run, backup->runs)
+    {
+        uint64_t count = cli_json_number(run, "copied_logs");
+        printf("run %" PRIu64 ": %" PRIu64 " log%s as of %s%s\n", cli_json_number(run, "run"),
+               count, count == 1 ? "" : "s", cli_date_text(cli_json_number(run, "backup_ns"), date),
+               cli_json_number(run, "failed_logs") > 0 ? " (incomplete)" : "");
+    }
     printf("%-5s %-20s %12s %12s %12s  %s\n", "log", "name", "first offset", "next offset",
            "copied", "backed up");
     for (size_t i = 0; i < backup->log_count; i++) {

@@ -10,41 +10,13 @@
 #include <unistd.h>
 
 #include "backup/backup.h"
+#include "backup/service_records.h"
 
-#define SERVICE_MAGIC    0x3176534cu /* "LSv1" */
 #define PROGRESS_RECORDS 1024u
-
-enum service_kind { SERVICE_COMMAND = 1, SERVICE_SEAL, SERVICE_CHUNK, SERVICE_MANIFEST };
-
-struct service_head {
-    uint32_t magic;
-    uint32_t kind;
-    uint64_t writer, sequence, snapshot;
-};
-
-struct service_manifest {
-    struct service_head head;
-    uint64_t offset; /* of the first record that the snapshot does not include */
-    uint8_t state[176];
-    uint8_t hash[32];
-};
-_Static_assert(sizeof(struct service_manifest) == 248, "no padding");
-
-/* The kind is 0 if libleat-service did not write the record. */
-static struct service_head head_of(const struct leat_record *record)
-{
-    struct service_head head = {0};
-    if (record->length >= sizeof(head))
-        memcpy(&head, record->data, sizeof(head));
-    if (head.magic != SERVICE_MAGIC || head.kind > SERVICE_MANIFEST ||
-        (head.kind == SERVICE_MANIFEST && record->length != sizeof(struct service_manifest)))
-        head.kind = 0;
-    return head;
-}
 
 bool backup_is_service_record(const struct leat_record *record)
 {
-    return head_of(record).kind != 0;
+    return service_head_of(record).kind != 0;
 }
 
 static int record_read(struct chunk_reader *reader, uint64_t end, struct leat_record *ret_record)
@@ -60,17 +32,10 @@ static int manifest_find(struct backup *backup, const struct backup_log *log, ui
                          uint64_t end, struct service_manifest *found)
 {
     struct chunk_reader reader = {.backup = backup, .log = log, .offset = first};
-    struct service_manifest manifest;
     struct leat_record record;
     int exit_code = CLI_OK;
-    while (reader.offset < end && (exit_code = record_read(&reader, end, &record)) == CLI_OK) {
-        if (head_of(&record).kind != SERVICE_MANIFEST)
-            continue;
-        memcpy(&manifest, record.data, sizeof(manifest));
-        if (manifest.offset >= first && manifest.offset <= record.offset &&
-            (found->head.kind == 0 || manifest.offset > found->offset))
-            *found = manifest;
-    }
+    while (reader.offset < end && (exit_code = record_read(&reader, end, &record)) == CLI_OK)
+        service_manifest_note(&record, first, found);
     chunk_reader_end(&reader);
     return exit_code;
 }
@@ -94,7 +59,7 @@ static int snapshot_check(struct backup *backup, const struct backup_log *log, u
     EVP_MD_CTX *context = EVP_MD_CTX_new();
     hash_require(context && EVP_DigestInit_ex(context, EVP_sha256(), NULL));
     while (reader.offset < end && (exit_code = record_read(&reader, end, &record)) == CLI_OK) {
-        struct service_head head = head_of(&record);
+        struct service_head head = service_head_of(&record);
         if (head.kind < SERVICE_CHUNK || head.writer != manifest->head.writer ||
             head.snapshot != manifest->head.snapshot)
             continue;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * leat backup: chooses the logs, copies them and finishes the manifest. A trim can leave nothing of
- * use below a log's planned end. The run then makes another pass, with later ends for all logs.
+ * leat backup: chooses the logs, copies them and finishes the manifest. If a trim or a deletion
+ * takes records away first, the run makes another pass, with later ends for all logs (BK2).
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,155 +14,24 @@
 
 #define PLAN_ATTEMPTS 4u
 #define PASSES_MAX    8u
+#define MAX_PAUSE_NS  (CLI_SECOND_NS / 4)
 
 static const char help[] =
     "usage: leat backup [--verify] DEST [--log LOG]... [--topic TOPIC]... [--database NAME]...\n"
-    "                   [--key-file FILE]\n"
+    "                   [--key-file FILE] [--max-pause TIME]\n"
     "\n"
     "Copies the durable records and the settings of logs from a running cluster to the directory\n"
     "DEST. A later run with the same DEST copies only the new records. leat restore reads DEST.\n"
-    "The logs of one run hold each transaction wholly or not at all.\n"
+    "A run holds its logs as they all were at one instant.\n"
     "\n" BACKUP_NAMES_HELP
     "  --verify         copy nothing: check every checksum of DEST, and that each service's log\n"
-    "                   has a complete snapshot; needs no cluster\n"
+    "                   has a complete snapshot; lists the runs; needs no cluster\n"
     "  --key-file FILE  encrypt DEST with the secret in FILE, made by 'openssl rand -hex 32'\n"
+    "  --max-pause TIME the longest that commits may wait while that instant is fixed [250ms]\n"
     "\n"
     "examples:\n"
     "  leat backup /mnt/backup/leat\n"
     "  leat backup --verify /mnt/backup/leat\n";
-
-/* A topic's marker changes its name when the topic grows. */
-static bool is_same_log(const struct leat_log_entry *entry, const struct leat_log_entry *other)
-{
-    char stem[LEAT_LOG_NAME_BYTES];
-    return entry->created_ns == other->created_ns &&
-           (strcmp(entry->name, other->name) == 0 ||
-            (topic_of_marker(entry, stem) > 0 && topic_marker_count(other, stem) > 0));
-}
-
-/* Within one history, a log's id is never given again and the highest id never falls. Otherwise the
- * logs of the backup would pass for deleted ones. A node of release 0.2.0 has no last_log_id. */
-static int history_check(struct backup *backup, const struct leat_log_entry *entries, size_t count,
-                         const cJSON *view)
-{
-    uint64_t last_id = cli_json_number(view, "last_log_id");
-    for (size_t i = 0, at = 0; i < backup->log_count; i++) {
-        const struct leat_log_entry *stored = &backup->logs[i].entry;
-        while (at < count && entries[at].log < stored->log)
-            at++;
-        bool is_taken = at < count && entries[at].log == stored->log;
-        backup->has_other_history =
-            backup->logs[i].copied_ns != 0 &&
-            (is_taken ? !is_same_log(stored, &entries[at]) : last_id != 0 && stored->log > last_id);
-        if (backup->has_other_history && is_taken)
-            return cli_fail(CLI_FAILED, LEAT_EDIVERGED,
-                            "backup: log '%s' has number %" PRIu32
-                            ", under which %s holds an earlier log '%s'" BACKUP_OTHER_HISTORY,
-                            entries[at].name, stored->log, backup->path, stored->name);
-        if (backup->has_other_history)
-            return cli_fail(CLI_FAILED, LEAT_EDIVERGED,
-                            "backup: %s holds log '%s' with number %" PRIu32
-                            ", which the cluster has never had" BACKUP_OTHER_HISTORY,
-                            backup->path, stored->name, stored->log);
-    }
-    return CLI_OK;
-}
-
-static void catalogue_take_log(struct backup *backup, const struct client_catalogue *catalogue,
-                               uint32_t row, const cJSON *placement, uint32_t node_id)
-{
-    const struct leat_log_entry *entry = &catalogue->entries[row];
-    const struct leat_title_row *title = client_catalogue_title(catalogue, entry->log);
-    struct backup_log *log = backup_log_at(backup, entry->log);
-    if (!is_same_log(&log->entry, entry)) {
-        log->chunk_count = 0;
-        log->is_service = false;
-    }
-    log->entry = *entry;
-    log->has_label = catalogue->has_labels;
-    log->is_sparse = (catalogue->rows[row].flags & LEAT_BASE_SPARSE) != 0;
-    log->label = catalogue->labels[row];
-    log->title = title ? *title : (struct leat_title_row){0};
-    log->deleted = false;
-    log->deleted_ns = 0;
-    const struct cli_ids replicas = cli_ids_of(placement, "replicas");
-    log->is_local = cli_ids_has(&replicas, node_id);
-    log->local_bytes = cli_json_number(placement, "local_bytes");
-    log->replication_factor = (uint32_t)cli_json_number(placement, "replication_factor");
-}
-
-/* A log that was deleted can never be copied, and a restore would leave it out. */
-static void failures_prune(struct backup *backup, const struct leat_log_entry *entries,
-                           size_t count)
-{
-    size_t kept = 0;
-    for (size_t i = 0; i < backup->failure_count; i++) {
-        const struct backup_failure *failure = &backup->failures[i];
-        bool exists = false;
-        for (size_t j = 0; j < count; j++)
-            exists |=
-                entries[j].log == failure->log && entries[j].created_ns == failure->created_ns;
-        if (exists)
-            backup->failures[kept++] = *failure;
-        else
-            cli_warn(backup->common, "log '%s' was deleted before it could be copied",
-                     failure->name);
-    }
-    backup->failure_count = kept;
-}
-
-static void catalogue_take_logs(struct backup *backup, const struct client_catalogue *catalogue,
-                                const cJSON *view)
-{
-    const cJSON *at = NULL;
-    uint64_t now_ns = backup_now_ns();
-    for (size_t i = 0; i < backup->log_count; i++)
-        backup->logs[i].deleted = true;
-    for (uint32_t i = 0; i < catalogue->count; i++) {
-        if (catalogue->entries[i].log != 0)
-            catalogue_take_log(backup, catalogue, i,
-                               cli_view_seek(view, catalogue->entries[i].log, &at),
-                               (uint32_t)cli_json_number(view, "node_id"));
-    }
-    for (size_t i = 0; i < backup->log_count; i++) {
-        if (backup->logs[i].deleted && backup->logs[i].deleted_ns == 0)
-            backup->logs[i].deleted_ns = now_ns;
-    }
-    failures_prune(backup, catalogue->entries, catalogue->count);
-}
-
-static int catalogue_take(struct backup *backup, const cJSON *view)
-{
-    const char *cluster = cli_json_string(view, "cluster");
-    if (backup->cluster[0] && strcmp(backup->cluster, cluster) != 0)
-        return cli_fail(CLI_FAILED, LEAT_EINVAL,
-                        "backup: %s holds a backup of cluster %s, and this is cluster %s: name a "
-                        "new directory",
-                        backup->path, backup->cluster, cluster);
-    (void)snprintf(backup->cluster, sizeof(backup->cluster), "%s", cluster);
-    struct client_catalogue *catalogue = backup_grow(NULL, sizeof(*catalogue));
-    int rc = client_catalogue_read(backup->common->socket, catalogue);
-    int exit_code = rc == LEAT_OK
-                        ? history_check(backup, catalogue->entries, catalogue->count, view)
-                        : cli_fail_look(backup->common, rc);
-    if (exit_code == CLI_OK)
-        catalogue_take_logs(backup, catalogue, view);
-    free(catalogue);
-    return exit_code;
-}
-
-/* A finished manifest lists no log that was neither chosen nor copied. */
-static void drop_unchosen(struct backup *backup)
-{
-    size_t kept = 0;
-    for (size_t i = 0; i < backup->log_count; i++) {
-        if (backup->logs[i].selected || backup->logs[i].copied_ns != 0)
-            backup->logs[kept++] = backup->logs[i];
-        else
-            free(backup->logs[i].chunks);
-    }
-    backup->log_count = kept;
-}
 
 /* A log that failed in one pass is not tried in the next. */
 static int log_copy(struct backup *backup, struct backup_log *log, bool is_last_pass)
@@ -171,14 +40,14 @@ static int log_copy(struct backup *backup, struct backup_log *log, bool is_last_
     if (exit_code == BACKUP_AGAIN && is_last_pass)
         exit_code = cli_fail(CLI_FAILED, LEAT_ETRIMMED,
                              "backup: log '%s': the copy lacks %s, after %u attempts: check the "
-                             "log's retention and the speed of %s",
+                             "nodes' free disk space, the log's retention and the speed of %s",
                              log->entry.name, log->lack, PASSES_MAX, backup->path);
-    if (exit_code != BACKUP_AGAIN)
-        log->plan.exit_code = exit_code;
+    log->plan.exit_code = exit_code == BACKUP_AGAIN ? CLI_OK : exit_code;
     return exit_code;
 }
 
-/* CP4: a compaction between the copies of a partition and of its image needs another pass. */
+/* CP4: without a cut, a compaction between the copies of a partition and of its image needs another
+ * pass. */
 static int images_join(struct backup *backup, bool is_last_pass)
 {
     int result = CLI_OK;
@@ -189,15 +58,24 @@ static int images_join(struct backup *backup, bool is_last_pass)
             continue;
         log->plan.exit_code = backup_join_image(backup, log, true, &lack);
         if (lack && is_last_pass)
-            log->plan.exit_code =
-                cli_fail(CLI_FAILED, LEAT_ETRIMMED,
-                         "backup: log '%s': the copy lacks %s, after %u attempts: see leat topic "
-                         "compact --accept-loss, and check the speed of %s",
-                         log->entry.name, lack, PASSES_MAX, backup->path);
+            log->plan.exit_code = cli_fail(
+                CLI_FAILED, LEAT_ETRIMMED,
+                "backup: log '%s': the copy lacks %s: see leat topic compact --accept-loss",
+                log->entry.name, lack);
         else if (lack)
             result = BACKUP_AGAIN;
     }
     return result;
+}
+
+static int cut_accept(struct backup *backup, bool is_last_pass)
+{
+    int exit_code = backup_read_decisions(backup, is_last_pass);
+    for (size_t i = 0; i < backup->log_count && exit_code == CLI_OK; i++) {
+        if (backup->logs[i].plan.is_copied)
+            backup->logs[i].plan.exit_code = backup_accept(backup, &backup->logs[i]);
+    }
+    return exit_code == CLI_OK ? images_join(backup, true) : exit_code;
 }
 
 /* Logs that the last pass could not copy come first. A log that fails does not stop the others. */
@@ -216,8 +94,8 @@ static int logs_copy(struct backup *backup, bool is_last_pass)
         result = exit_code == BACKUP_AGAIN ? exit_code : result;
     }
     cli_about_log = -1;
-    if (result == CLI_OK)
-        result = images_join(backup, is_last_pass);
+    if (result == CLI_OK && !cli_interrupted)
+        result = (backup->lacks_cut ? images_join : cut_accept)(backup, is_last_pass);
     return cli_interrupted ? cli_fail(CLI_INTERRUPTED, LEAT_ECLOSED,
                                       "backup: interrupted: run the command again to continue")
                            : result;
@@ -254,9 +132,11 @@ static int backup_finish(struct backup *backup)
     if (!is_whole && backup->finished_ns == 0)
         return cli_say(failure, "backup: the backup is incomplete: run the command again, or "
                                 "choose logs with --log");
-    drop_unchosen(backup);
+    backup_drop_unchosen(backup);
     backup->finished_ns = backup_now_ns();
-    int exit_code = backup_save(backup, BACKUP_PARTIAL);
+    int exit_code = backup_run_add(backup);
+    if (exit_code == CLI_OK)
+        exit_code = backup_save(backup, BACKUP_PARTIAL);
     if (exit_code == CLI_OK &&
         (renameat(backup->directory, BACKUP_PARTIAL, backup->directory, BACKUP_MANIFEST) != 0 ||
          fsync(backup->directory) != 0))
@@ -266,21 +146,12 @@ static int backup_finish(struct backup *backup)
 
 static int logs_choose(struct backup *backup, const struct backup_names *names)
 {
-    cJSON *view = NULL;
     int exit_code = cli_view_refresh(backup->common);
-    if (exit_code == CLI_OK)
-        exit_code = cli_view(backup->common, &view);
-    if (exit_code == CLI_OK && backup->directory < 0)
-        exit_code = backup_open(backup, true);
-    if (exit_code == CLI_OK)
-        exit_code = catalogue_take(backup, view);
-    cJSON_Delete(view);
-    if (exit_code == CLI_OK)
-        exit_code = backup_select(backup, names, BACKUP_OF_CLUSTER);
     if (exit_code != CLI_OK)
         return exit_code;
-    drop_unchosen(backup);
-    return backup_save(backup, BACKUP_PARTIAL);
+    int rc = client_catalogue_read(backup->common->socket, backup->cut.catalogue);
+    return rc == LEAT_OK ? backup_choose(backup, backup->cut.catalogue, names)
+                         : cli_fail_look(backup->common, rc);
 }
 
 /* An error is left to the copy, which meets it too. */
@@ -328,16 +199,42 @@ static int files_look(struct backup *backup, const struct backup_names *names)
                               "that file back, or name a new directory");
 }
 
+static int passes_make(struct backup *backup, const struct backup_names *names)
+{
+    int exit_code = BACKUP_AGAIN;
+    backup->cut =
+        (struct client_cut){.socket = backup->common->socket,
+                            .catalogue = backup_grow(NULL, sizeof(*backup->cut.catalogue)),
+                            .patience_ns = BACKUP_PATIENCE_NS};
+    for (unsigned pass = 1; exit_code == BACKUP_AGAIN; pass++) {
+        exit_code = backup->lacks_cut ? CLI_OK : backup_cut(backup, names);
+        if (exit_code == CLI_OK && backup->lacks_cut)
+            exit_code = logs_plan(backup, names);
+        if (exit_code == CLI_OK)
+            exit_code = logs_copy(backup, pass == PASSES_MAX);
+    }
+    cut_release(&backup->cut);
+    free(backup->cut.catalogue);
+    size_t count = 0;
+    for (size_t i = 0; i < backup->log_count; i++)
+        count += backup->logs[i].selected;
+    if (exit_code == CLI_OK && backup->lacks_cut && count > 1)
+        cli_warn(backup->common,
+                 "this run does not hold its logs as of one instant, because %s: it may have an "
+                 "output without its input",
+                 backup->lacks_cut);
+    return exit_code;
+}
+
 static int backup_make(struct backup *backup, const struct backup_names *names)
 {
     char summary[96];
     char bytes[32];
-    int exit_code = BACKUP_AGAIN;
-    for (unsigned pass = 1; exit_code == BACKUP_AGAIN; pass++) {
-        exit_code = logs_plan(backup, names);
-        if (exit_code == CLI_OK)
-            exit_code = logs_copy(backup, pass == PASSES_MAX);
-    }
+    int exit_code = cli_view_refresh(backup->common);
+    if (exit_code == CLI_OK)
+        exit_code = backup_open(backup, true);
+    if (exit_code == CLI_OK)
+        exit_code = passes_make(backup, names);
     /* Nothing of the other history stays. The chunks that this run wrote are listed nowhere. */
     if (backup->has_other_history && backup->finished_ns != 0)
         (void)unlinkat(backup->directory, BACKUP_PARTIAL, 0);
@@ -361,6 +258,8 @@ static int backup_check(struct backup *backup, const struct backup_names *names)
         backup->logs[i].selected = true;
     if (exit_code == CLI_OK)
         exit_code = backup_verify(backup);
+    if (exit_code == CLI_OK && !backup_has_names(names))
+        exit_code = backup_runs_verify(backup);
     if (exit_code == CLI_OK)
         exit_code = backup_require_usable(backup);
     if (exit_code != CLI_OK)
@@ -376,12 +275,16 @@ int cli_backup(int count, char **arguments)
     struct backup_names names = {.logs.count = 0};
     bool verify = false;
     const char *key_file = NULL;
+    uint64_t max_pause_ns = MAX_PAUSE_NS;
     const struct cli_option options[] = {
-        {"log", CLI_LIST, &names.logs, NULL},           {"topic", CLI_LIST, &names.topics, NULL},
-        {"database", CLI_LIST, &names.databases, NULL}, {"verify", CLI_FLAG, &verify, NULL},
+        {"log", CLI_LIST, &names.logs, NULL},
+        {"topic", CLI_LIST, &names.topics, NULL},
+        {"database", CLI_LIST, &names.databases, NULL},
+        {"verify", CLI_FLAG, &verify, NULL},
         {"key-file", CLI_TEXT, &key_file, NULL},
+        {"max-pause", CLI_SECONDS, &max_pause_ns, NULL},
     };
-    int exit_code = cli_read(&common, options, 5, count, arguments);
+    int exit_code = cli_read(&common, options, 6, count, arguments);
     if (common.done)
         return exit_code;
     if (common.operand_count == 0)
@@ -389,7 +292,13 @@ int cli_backup(int count, char **arguments)
     exit_code = cli_operands_at_most(&common, 1, "one DEST; choose logs with --log");
     if (exit_code != CLI_OK)
         return exit_code;
-    struct backup backup = {.common = &common, .path = common.operands[0], .directory = -1};
+    if (max_pause_ns < CLI_SECOND_NS / 1000 || max_pause_ns > LEAT_CUT_PAUSE_NS_MAX)
+        return cli_usage(&common, "--max-pause is %gs, expected 1ms to 2s",
+                         (double)max_pause_ns / 1e9);
+    struct backup backup = {.common = &common,
+                            .path = common.operands[0],
+                            .directory = -1,
+                            .max_pause_ns = max_pause_ns};
     exit_code = backup_key_load(&backup, key_file);
     if (exit_code == CLI_OK)
         exit_code = verify ? backup_check(&backup, &names) : backup_make(&backup, &names);

@@ -18,12 +18,14 @@
 
 static const char help[] =
     "usage: leat restore DEST [--log LOG]... [--topic TOPIC]... [--database NAME]...\n"
-    "                         [--until TIME] [--replicas N] [--no-retention] [--key-file FILE]\n"
+    "                         [--run N] [--until TIME] [--replicas N] [--no-retention]\n"
+    "                         [--key-file FILE]\n"
     "\n"
     "Restores a backup of leat backup into a running cluster that does not have its records.\n"
     "Offsets, timestamps, settings, owners, grants and fences are kept. Run the command again to\n"
     "continue an interrupted restore. A log that has all its records already is not changed.\n"
     "\n" BACKUP_NAMES_HELP
+    "  --run N          the state of that run; leat backup --verify lists them [the last]\n"
     "  --until TIME     only the records stamped at or before TIME, such as '2026-11-24 15:50'\n"
     "  --replicas N     replicas of each log that is created: 1, 3, 5 or 7 [as in the backup]\n"
     "  --no-retention   give the logs no retention, so that old records are not trimmed\n"
@@ -39,7 +41,8 @@ struct restore {
     struct backup_names names;
     uint64_t until_ns;
     uint64_t replicas;
-    bool has_until;
+    uint64_t run;
+    bool has_until, has_run;
     bool no_retention;
     struct restore_target target;
     unsigned node_count;
@@ -115,6 +118,10 @@ static int restore_prepare(struct restore *restore)
     if (!may_restore(backup->common))
         return cli_fail(CLI_FAILED, LEAT_EPERM, RESTORE_DENIED);
     int exit_code = backup_open(backup, false);
+    if (exit_code == CLI_OK && restore->has_run)
+        exit_code = backup_run_choose(backup, restore->run);
+    if (exit_code == CLI_OK)
+        backup_complete_logs(backup);
     if (exit_code == CLI_OK)
         exit_code = backup_select(backup, &restore->names,
                                   restore->has_until ? BACKUP_OF_ANY_TIME : BACKUP_OF_DIRECTORY);
@@ -130,7 +137,8 @@ static int restore_prepare(struct restore *restore)
     if (exit_code == CLI_OK)
         exit_code = restore_keep_whole(backup, restore->has_until ? &restore->until_ns : NULL);
     if (exit_code == CLI_OK)
-        exit_code = restore_settle_verdicts(backup, restore->has_until ? &restore->until_ns : NULL);
+        exit_code =
+            restore_end_transactions(backup, restore->has_until ? &restore->until_ns : NULL);
     if (exit_code == CLI_OK)
         exit_code = backup_require_usable(backup);
     for (size_t i = 0; i < backup->log_count && restore->no_retention; i++) {
@@ -435,11 +443,12 @@ int cli_restore(int count, char **arguments)
         {"topic", CLI_LIST, &restore.names.topics, NULL},
         {"database", CLI_LIST, &restore.names.databases, NULL},
         {"until", CLI_TEXT, &until, &restore.has_until},
+        {"run", CLI_NUMBER, &restore.run, &restore.has_run},
         {"replicas", CLI_NUMBER, &restore.replicas, &has_replicas},
         {"no-retention", CLI_FLAG, &restore.no_retention, NULL},
         {"key-file", CLI_TEXT, &key_file, NULL},
     };
-    int exit_code = cli_read(&common, options, 7, count, arguments);
+    int exit_code = cli_read(&common, options, 8, count, arguments);
     if (common.done)
         return exit_code;
     if (common.operand_count == 0)

@@ -159,6 +159,9 @@ static int log_find(struct backup *backup, const struct restore_target *target,
         log->found.fence_epoch = log->fence_epoch;
         return CLI_OK;
     }
+    if (log->markers.count > 0 && next_offset == log->markers.first_offset &&
+        found.retention_ns != LEAT_RETENTION_RESTORING) /* its producers may still commit */
+        log->end_offset = next_offset;
     if (exit_code == CLI_OK)
         exit_code = log_check_state(backup, log, next_offset);
     return exit_code == CLI_OK ? log_judge(common, target, log, next_offset) : exit_code;

@@ -68,13 +68,20 @@ static void ends_complete(struct backup *backup, const struct backup_marks *mark
         if (mark->offset >= ends[mark->log_index] && marks_reach_below(marks, i, ends))
             log_extend(&backup->logs[mark->log_index], mark);
     }
+}
+
+static void warn_of_shifts(const struct backup *backup)
+{
     for (size_t i = 0; i < backup->log_count; i++) {
         const struct backup_log *log = &backup->logs[i];
-        if (log->shift_count > 0)
+        uint64_t first = log->shift_count > 0         ? log->shifts[0].restored_offset
+                         : log->completion.is_shifted ? log->completion.first_offset
+                                                      : UINT64_MAX;
+        if (log->selected && first < log->end_offset)
             cli_warn(backup->common,
                      "log '%s': the last %" PRIu64 " records complete transactions of other logs, "
                      "and get lower offsets than they had",
-                     log->entry.name, log->end_offset - log->shifts[0].restored_offset);
+                     log->entry.name, log->end_offset - first);
     }
 }
 
@@ -84,8 +91,7 @@ static void warn_of_older_logs(const struct backup *backup, const uint64_t *unti
     const struct backup_log *newest = NULL;
     for (size_t i = 0; i < backup->log_count; i++) {
         const struct backup_log *log = &backup->logs[i];
-        if (log->selected && (log->has_parts || log->has_verdicts || backup_holds_decisions(log)) &&
-            (!newest || log->copied_ns > newest->copied_ns))
+        if (log->selected && (!newest || log->copied_ns > newest->copied_ns))
             newest = log;
     }
     for (size_t i = 0; newest && i < backup->log_count; i++) {
@@ -94,18 +100,17 @@ static void warn_of_older_logs(const struct backup *backup, const uint64_t *unti
             (!until_ns || log->copied_ns < *until_ns))
             cli_warn(backup->common,
                      "log '%s' was copied before log '%s', and may lack its part of later "
-                     "transactions",
+                     "transactions, or the input of later records",
                      log->entry.name, newest->entry.name);
     }
 }
 
-int restore_keep_whole(struct backup *backup, const uint64_t *until_ns)
+static int ends_fit(struct backup *backup, const uint64_t *until_ns)
 {
     struct backup_marks marks = {0};
     size_t count = 0;
     bool is_divided = until_ns != NULL;
     int exit_code = CLI_OK;
-    warn_of_older_logs(backup, until_ns);
     for (size_t i = 0; i < backup->log_count; i++) {
         count += backup->logs[i].selected && backup->logs[i].has_parts;
         is_divided |= backup->logs[i].selected && backup->logs[i].has_open_end;
@@ -125,5 +130,13 @@ int restore_keep_whole(struct backup *backup, const uint64_t *until_ns)
     }
     free(ends);
     free(marks.all);
+    return exit_code;
+}
+
+int restore_keep_whole(struct backup *backup, const uint64_t *until_ns)
+{
+    warn_of_older_logs(backup, until_ns);
+    int exit_code = ends_fit(backup, until_ns);
+    warn_of_shifts(backup);
     return exit_code;
 }

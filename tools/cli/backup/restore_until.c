@@ -233,6 +233,7 @@ static int span_choose(struct backup *backup, struct backup_log *log, uint64_t u
         log->copied_ns = span.copied_ns;
         log->next_offset = backup_log_reach(log, span.first_offset);
         log->last_time_ns = UINT64_MAX;
+        log->decisions.are_known = false;
     }
     return CLI_OK;
 }

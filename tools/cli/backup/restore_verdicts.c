@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * leat restore: KF16. Finds the COMMIT markers whose transactions the restored logs may hold only
- * in part (docs/internals/backup.md). Tests: tests/system/test_backup_verdicts.py.
+ * in part, if no cut has stored their decisions (docs/internals/backup.md).
+ * Tests: tests/system/test_backup_verdicts.py.
  */
 #include <inttypes.h>
 #include <search.h>
@@ -9,7 +10,6 @@
 
 #include "backup/backup.h"
 
-#define SKEW_NS          CLI_SECOND_NS /* between the times of two logs */
 #define PROGRESS_RECORDS 1024u
 
 /* What a producer has in one log, or with `log` NULL in all logs of one run. */
@@ -32,12 +32,9 @@ struct settlement {
     bool has_open_batch; /* in the log that is read */
 };
 
-typedef void stamp_visit(struct settlement *settlement, struct backup_log *log,
-                         const struct leat_record *record, const struct leat_stamp *stamp);
-
 static uint64_t skew_before(uint64_t time_ns)
 {
-    return time_ns > SKEW_NS ? time_ns - SKEW_NS : 0;
+    return time_ns > RESTORE_SKEW_NS ? time_ns - RESTORE_SKEW_NS : 0;
 }
 
 static void settled_lower(struct settlement *settlement, uint64_t time_ns)
@@ -46,25 +43,25 @@ static void settled_lower(struct settlement *settlement, uint64_t time_ns)
         settlement->settled_ns = skew_before(time_ns);
 }
 
-static bool is_judged(const struct backup_log *log)
+bool restore_has_stamps(const struct backup_log *log)
 {
     return log->selected && log->has_verdicts && !log->is_added_later;
 }
 
 /* Only records of Leat's own transactions lie behind a shift. */
-static uint64_t unshifted_end(const struct backup_log *log)
+uint64_t restore_unshifted_end(const struct backup_log *log)
 {
     return log->shift_count > 0 ? log->shifts[0].restored_offset : log->end_offset;
 }
 
-static int stamps_visit(struct settlement *settlement, struct backup_log *log, uint64_t begin,
-                        uint64_t end, stamp_visit *visit)
+int restore_stamps_visit(struct backup *backup, struct backup_log *log, uint64_t begin,
+                         uint64_t end, restore_stamp_visit *visit, void *context)
 {
     struct backup_log stored = *log;
-    struct chunk_reader reader = {.backup = settlement->backup, .log = &stored, .offset = begin};
+    struct chunk_reader reader = {.backup = backup, .log = &stored, .offset = begin};
     struct leat_record record;
     int exit_code = CLI_OK;
-    stored.shift_count = stored.abort_count = 0;
+    stored.shift_count = stored.abort_count = stored.markers.count = 0;
     while (reader.offset < end && exit_code == CLI_OK) {
         if (reader.offset % PROGRESS_RECORDS == 0)
             backup_progress(reader.backup, "finding transactions in", log, reader.offset, end);
@@ -73,7 +70,7 @@ static int stamps_visit(struct settlement *settlement, struct backup_log *log, u
             continue;
         const struct leat_stamp stamp = stamp_parse(record.data, record.length);
         if (stamp.flags & STAMP_PROVISIONAL)
-            visit(settlement, log, &record, &stamp);
+            visit(context, log, &record, &stamp);
     }
     chunk_reader_end(&reader);
     return exit_code;
@@ -81,8 +78,8 @@ static int stamps_visit(struct settlement *settlement, struct backup_log *log, u
 
 /* ---- how far the decisions are settled ---- */
 
-static void note_omitted(struct settlement *settlement, struct backup_log *log,
-                         const struct leat_record *record, const struct leat_stamp *stamp)
+static void note_omitted(void *settlement, struct backup_log *log, const struct leat_record *record,
+                         const struct leat_stamp *stamp)
 {
     (void)log;
     (void)stamp;
@@ -96,12 +93,12 @@ static int ends_lower(struct settlement *settlement, uint64_t until_ns)
     int exit_code = CLI_OK;
     for (size_t i = 0; i < backup->log_count && exit_code == CLI_OK; i++) {
         struct backup_log *log = &backup->logs[i];
-        if (!is_judged(log))
+        if (!restore_has_stamps(log))
             continue;
         if (log->next_offset < log->settled_offset) /* an earlier span */
             settled_lower(settlement, until_ns);
-        exit_code =
-            stamps_visit(settlement, log, unshifted_end(log), log->next_offset, note_omitted);
+        exit_code = restore_stamps_visit(settlement->backup, log, restore_unshifted_end(log),
+                                         log->next_offset, note_omitted, settlement);
     }
     for (size_t i = 0;
          i < backup->log_count && exit_code == CLI_OK && settlement->settled_ns < until_ns; i++) {
@@ -109,7 +106,7 @@ static int ends_lower(struct settlement *settlement, uint64_t until_ns)
         const struct backup_log *partition = log->selected && log->label.role == LEAT_LABEL_IMAGE
                                                  ? backup_parent(backup, log)
                                                  : NULL;
-        if (log == settlement->decisions || (partition && is_judged(partition)))
+        if (log == settlement->decisions || (partition && restore_has_stamps(partition)))
             exit_code = restore_cut(backup, log, settlement->settled_ns);
     }
     return exit_code;
@@ -153,9 +150,10 @@ static struct producer *producer_of(struct settlement *settlement, int64_t id,
     return *found;
 }
 
-static void note_stamp(struct settlement *settlement, struct backup_log *log,
-                       const struct leat_record *record, const struct leat_stamp *stamp)
+static void note_stamp(void *context, struct backup_log *log, const struct leat_record *record,
+                       const struct leat_stamp *stamp)
 {
+    struct settlement *settlement = context;
     if (stamp->flags & (LEAT_STAMP_SPLIT | LEAT_STAMP_VOID))
         settlement->has_open_batch = !(stamp->flags & (LEAT_STAMP_LAST | LEAT_STAMP_VOID));
     if (stamp->flags & LEAT_STAMP_TXN)
@@ -176,13 +174,13 @@ static int log_survey(struct settlement *settlement, struct backup_log *log)
 {
     const struct producer *of_earlier_logs = settlement->producers;
     settlement->has_open_batch = false;
-    int exit_code =
-        stamps_visit(settlement, log, log->first_offset, unshifted_end(log), note_stamp);
+    int exit_code = restore_stamps_visit(settlement->backup, log, log->first_offset,
+                                         restore_unshifted_end(log), note_stamp, settlement);
     bool is_open = settlement->has_open_batch;
     for (const struct producer *here = settlement->producers; here != of_earlier_logs;
          here = here->next)
         is_open |= here->log && here->time_ns != 0;
-    if (exit_code == CLI_OK && is_open)
+    if (exit_code == CLI_OK && is_open && settlement->decisions)
         cli_warn(settlement->backup->common,
                  "log '%s' ends within a Kafka transaction or batch: its readers wait there until "
                  "leat-kafka runs",
@@ -215,30 +213,41 @@ static bool commit_stands(struct settlement *settlement, const struct backup_log
     return stamp->decision < all->decided - all->is_doubtful;
 }
 
-static void judge_marker(struct settlement *settlement, struct backup_log *log,
-                         const struct leat_record *record, const struct leat_stamp *stamp)
+void restore_abort_add(struct backup_log *log, uint64_t offset)
 {
     size_t count = log->abort_count;
-    if (stamp->flags != LEAT_STAMP_COMMIT || commit_stands(settlement, log, record, stamp))
-        return;
     if ((count & (count + 1)) == 0)
         log->aborts = backup_grow(log->aborts, (2 * count + 1) * sizeof(*log->aborts));
-    log->aborts[log->abort_count++] = record->offset;
+    log->aborts[log->abort_count++] = offset;
+}
+
+void restore_warn_of_aborts(const struct backup *backup, const struct backup_log *log,
+                            const char *why)
+{
+    if (log->abort_count > 0)
+        cli_warn(backup->common,
+                 "log '%s': %zu Kafka transaction%s restored as aborted, from the marker at offset "
+                 "%" PRIu64 " on: %s",
+                 log->entry.name, log->abort_count, log->abort_count == 1 ? " is" : "s are",
+                 log->aborts[0], why);
+}
+
+static void judge_marker(void *settlement, struct backup_log *log, const struct leat_record *record,
+                         const struct leat_stamp *stamp)
+{
+    if (stamp->flags == LEAT_STAMP_COMMIT && !commit_stands(settlement, log, record, stamp))
+        restore_abort_add(log, record->offset);
 }
 
 static int log_judge(struct settlement *settlement, struct backup_log *log)
 {
-    int exit_code =
-        stamps_visit(settlement, log, log->first_offset, unshifted_end(log), judge_marker);
-    if (exit_code == CLI_OK && log->abort_count > 0)
-        cli_warn(settlement->backup->common,
-                 "log '%s': %zu Kafka transaction%s restored as aborted, from the marker at offset "
-                 "%" PRIu64 " on: %s",
-                 log->entry.name, log->abort_count, log->abort_count == 1 ? " is" : "s are",
-                 log->aborts[0],
-                 settlement->decisions ? "the copy of '" LEAT_DECISIONS_LOG
-                                         "' ends before the commit"
-                                       : "other logs may lack the commit");
+    int exit_code = restore_stamps_visit(settlement->backup, log, log->first_offset,
+                                         restore_unshifted_end(log), judge_marker, settlement);
+    if (exit_code == CLI_OK)
+        restore_warn_of_aborts(settlement->backup, log,
+                               settlement->decisions ? "the copy of '" LEAT_DECISIONS_LOG
+                                                       "' ends before the commit"
+                                                     : "other logs may lack the commit");
     return exit_code;
 }
 
@@ -247,7 +256,7 @@ static int logs_each(struct settlement *settlement,
 {
     int exit_code = CLI_OK;
     for (size_t i = 0; i < settlement->backup->log_count && exit_code == CLI_OK; i++) {
-        if (is_judged(&settlement->backup->logs[i]))
+        if (restore_has_stamps(&settlement->backup->logs[i]))
             exit_code = step(settlement, &settlement->backup->logs[i]);
     }
     return exit_code;
@@ -262,9 +271,9 @@ int restore_settle_verdicts(struct backup *backup, const uint64_t *until_ns)
         struct backup_log *log = &backup->logs[i];
         if (log->selected && backup_holds_decisions(log))
             settlement.decisions = log;
-        if (is_judged(log) && newest_ns < log->copied_ns)
+        if (restore_has_stamps(log) && newest_ns < log->copied_ns)
             newest_ns = log->copied_ns;
-        sharers += is_judged(log) || log == settlement.decisions ||
+        sharers += restore_has_stamps(log) || log == settlement.decisions ||
                    (log->selected && log->label.role == LEAT_LABEL_PARTITION);
     }
     if (newest_ns == 0)

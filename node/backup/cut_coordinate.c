@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * One attempt at a cut. See cuts.h. Each worker of the node asks the workers that it has links to.
+ * The cut's instant is when the last of them stops accepting answers to its PAUSE.
+ *
+ *   PAUSING -> MEETING     all sources have answered, or half of the pause is over
+ *   MEETING -> COLLECTING  no worker of this node is PAUSING
+ */
+#include "cuts.h"
+#include "storage/blocks.h"
+
+#define RETRY_NS  1000000u
+#define SILENT_NS 1000000000u /* then a source's rows are given up */
+
+static void cut_send(struct peer_table *peers, unsigned peer, unsigned worker,
+                     const struct leat_wire_cut *body, const void *payload, size_t payload_bytes)
+{
+    struct leat_wire_header header;
+    peers_header(peers, peer, LEAT_WIRE_CUT, &header);
+    header.version = LEAT_WIRE_VERSION_CUT;
+    peers_send_link(peers, peer, worker, &header, body, sizeof(*body), payload,
+                    (uint32_t)payload_bytes);
+}
+
+static bool link_reads_cuts(const struct peer_table *peers, const struct node_peer *peer,
+                            unsigned worker)
+{
+    return peer->wire_version >= LEAT_WIRE_VERSION_CUT && link_is_needed(peers, peer, worker) &&
+           peer->links[worker].known && peers_is_live(peers, peer);
+}
+
+/* ---- asking ---- */
+
+static void source_hear(struct cut_table *cuts, struct cut_source *source,
+                        const struct leat_wire_cut *body, const struct leat_cut_row *rows,
+                        uint32_t row_count)
+{
+    struct cut_job *job = cuts->command->cut;
+    if (!source->is_awaited || body->run != job->request.run ||
+        body->attempt != job->request.attempt)
+        return;
+    if (body->step == LEAT_CUT_PAUSED && cuts->phase == CUT_PAUSING) {
+        source->serial = body->serial;
+        source->is_awaited = false;
+    }
+    if (body->step != LEAT_CUT_ROWS || cuts->phase != CUT_COLLECTING ||
+        body->cursor != source->cursor)
+        return;
+    uint32_t at = atomic_fetch_add(&job->row_count, row_count);
+    for (uint32_t i = 0; i < row_count && at + i < CUT_ROWS_MAX; i++)
+        job->rows[at + i] = rows[i];
+    source->heard_ns = cuts->logs->env->now_ns;
+    source->asked_ns = body->next_cursor == source->cursor ? source->asked_ns : 0;
+    source->cursor = body->next_cursor;
+    source->is_awaited = body->next_cursor != LEAT_CUT_END;
+}
+
+static void source_ask(struct cut_table *cuts, struct cut_source *source)
+{
+    const struct node_env *env = cuts->logs->env;
+    const struct leat_cut_request *request = &cuts->command->cut->request;
+    const struct leat_wire_cut body = {.run = request->run,
+                                       .serial = source->serial,
+                                       .attempt = request->attempt,
+                                       .step = cuts->phase == CUT_PAUSING ? LEAT_CUT_PAUSE
+                                                                          : LEAT_CUT_COLLECT,
+                                       .pause_ns = request->pause_ns,
+                                       .cursor = source->cursor};
+    source->asked_ns = env->now_ns;
+    if (source->node_id == env->config->node_id) {
+        struct cut_reply reply;
+        reply.row_room = CUT_PAGE_ROWS;
+        cut_answer(cuts, &body, 0, 1, &reply);
+        source_hear(cuts, source, &reply.body, reply.rows, reply.row_count);
+    } else if (cuts->logs->peers->all[source->peer].node_id == source->node_id) {
+        cut_send(cuts->logs->peers, source->peer, source->worker, &body, NULL, 0);
+    }
+}
+
+/* True: no answer is awaited any more. */
+static bool sources_ask(struct cut_table *cuts)
+{
+    uint64_t now_ns = cuts->logs->env->now_ns;
+    bool is_done = true;
+    for (uint32_t i = 0; i < cuts->source_count; i++) {
+        struct cut_source *source = &cuts->sources[i];
+        if (source->is_awaited && (source->asked_ns == 0 || now_ns - source->asked_ns >= RETRY_NS))
+            source_ask(cuts, source);
+        if (cuts->phase == CUT_COLLECTING && now_ns - source->heard_ns > SILENT_NS)
+            source->is_awaited = false;
+        is_done &= !source->is_awaited;
+    }
+    return is_done;
+}
+
+/* ---- the phases ---- */
+
+/* BK3: a source that has not answered by now gives no rows. */
+static void collect_begin(struct cut_table *cuts)
+{
+    cuts->phase = CUT_COLLECTING;
+    for (uint32_t i = 0; i < cuts->source_count; i++) {
+        struct cut_source *source = &cuts->sources[i];
+        source->is_awaited = source->serial != 0;
+        source->asked_ns = 0;
+        source->heard_ns = cuts->logs->env->now_ns;
+    }
+}
+
+/* Nothing wakes a worker when the others are ready, so it polls while commits wait. */
+static unsigned attempt_step(struct cut_table *cuts)
+{
+    const struct node_env *env = cuts->logs->env;
+    struct node_command *command = cuts->command;
+    struct cut_job *job = command->cut;
+    uint64_t age_ns = env->now_ns - cuts->began_ns;
+    if (cuts->phase == CUT_PAUSING &&
+        (env->draining || sources_ask(cuts) || age_ns >= job->request.pause_ns / 2)) {
+        cuts->phase = CUT_MEETING;
+        cut_job_paused(job);
+    }
+    if (cuts->phase == CUT_MEETING && job->pausing_count == 0)
+        collect_begin(cuts);
+    if (!env->draining && (cuts->phase != CUT_COLLECTING || !sources_ask(cuts)))
+        return cuts->phase == CUT_MEETING && age_ns < job->request.pause_ns;
+    cuts->command = NULL;
+    cut_job_leave(command, env->draining ? LEAT_ECLOSED : LEAT_OK);
+    return 1;
+}
+
+__attribute__((noinline)) unsigned cuts_tick(struct cut_table *cuts)
+{
+    unsigned work = cuts->command ? attempt_step(cuts) : 0;
+    cuts->is_busy = cut_notes_tick(cuts) || cuts->command;
+    return work;
+}
+
+/* ---- commands and messages ---- */
+
+static int attempt_begin(struct cut_table *cuts, struct node_command *command)
+{
+    const struct peer_table *peers = cuts->logs->peers;
+    if (cuts->command || peers->env->is_expelled)
+        return cuts->command ? LEAT_EAGAIN : LEAT_EREMOVED;
+    cuts->source_count = 0;
+    for (unsigned i = 0; i < peers->count; i++) {
+        const struct node_peer *peer = &peers->all[i];
+        bool is_older = peer->wire_version != 0 ? peer->wire_version < LEAT_WIRE_VERSION_CUT
+                                                : peers_ignores_probes(peer);
+        if (is_older && peers_is_live(peers, peer))
+            return LEAT_EVERSION;
+        for (unsigned worker = 0; worker < peer->worker_count; worker++) {
+            if (link_reads_cuts(peers, peer, worker))
+                cuts->sources[cuts->source_count++] = (struct cut_source){
+                    peer->node_id, (uint8_t)i, (uint8_t)worker, .is_awaited = true};
+        }
+    }
+    cuts->sources[cuts->source_count++] =
+        (struct cut_source){peers->env->config->node_id, .is_awaited = true};
+    cuts->command = command;
+    cuts->phase = CUT_PAUSING;
+    cuts->began_ns = peers->env->now_ns;
+    cuts->is_busy = true;
+    return NODE_COMMAND_LATER;
+}
+
+/* The next renewal makes up for a lost message. */
+static int hold_spread(struct log_table *logs, const struct leat_cut_request *request)
+{
+    const struct leat_wire_cut body = {.run = request->run, .step = LEAT_CUT_HOLD};
+    holds_set(logs, request->run, &request->hold);
+    for (unsigned i = 0; i < logs->peers->count; i++) {
+        const struct node_peer *peer = &logs->peers->all[i];
+        for (unsigned worker = 0; worker < peer->worker_count; worker++) {
+            if (link_reads_cuts(logs->peers, peer, worker))
+                cut_send(logs->peers, i, worker, &body, &request->hold, sizeof(request->hold));
+        }
+    }
+    return LEAT_OK;
+}
+
+int cuts_begin(struct cut_table *cuts, struct node_command *command)
+{
+    struct cut_job *job = command->cut;
+    int rc = job->request.attempt == 0 ? hold_spread(cuts->logs, &job->request)
+                                       : attempt_begin(cuts, command);
+    if (rc != NODE_COMMAND_LATER) {
+        cut_job_paused(job);
+        cut_job_leave(command, rc);
+    }
+    return NODE_COMMAND_LATER;
+}
+
+static void peer_answer(struct cut_table *cuts, unsigned peer, const struct leat_wire_view *view)
+{
+    const struct leat_wire_header *header = view->header;
+    struct cut_reply reply;
+    size_t room_bytes =
+        path_datagram_bytes(cuts->logs->peers, peer) - sizeof(*header) - sizeof(reply.body);
+    reply.row_room = (uint32_t)min_u64(room_bytes / sizeof(reply.rows[0]), CUT_PAGE_ROWS);
+    cut_answer(cuts, view->body, header->worker, header->worker_count, &reply);
+    cut_send(cuts->logs->peers, peer, header->worker, &reply.body, reply.rows,
+             reply.row_count * sizeof(reply.rows[0]));
+}
+
+__attribute__((noinline)) void cuts_take(struct cut_table *cuts, unsigned peer,
+                                         const struct leat_wire_view *view)
+{
+    const struct leat_wire_cut *body = view->body;
+    const void *payload = view->payload;
+    if (body->step == LEAT_CUT_HOLD) {
+        holds_set(cuts->logs, body->run, payload);
+        return;
+    }
+    if (body->step == LEAT_CUT_PAUSE || body->step == LEAT_CUT_COLLECT) {
+        peer_answer(cuts, peer, view);
+        return;
+    }
+    for (uint32_t i = 0; cuts->command && i < cuts->source_count; i++) {
+        struct cut_source *source = &cuts->sources[i];
+        if (source->node_id == view->header->from_node && source->worker == view->header->worker)
+            source_hear(cuts, source, body, payload,
+                        view->payload_bytes / (uint32_t)sizeof(struct leat_cut_row));
+    }
+}

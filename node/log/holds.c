@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See holds.h.
+ */
+#include "logs.h"
+#include "storage/blocks.h"
+
+/* Holds leave a tenth of the disk free, up to this. The free space is known a second late. */
+#define RESERVE_BYTES_MAX (UINT64_C(8) << 30)
+
+void holds_set(struct log_table *logs, uint64_t run, const struct leat_hold *hold)
+{
+    struct hold_lease *leases = logs->holds.leases, *lease = leases;
+    uint64_t any = 0;
+    for (unsigned i = 1; i < HOLDS_MAX && lease->run != run; i++) {
+        if (leases[i].run == run || leases[i].until_ns < lease->until_ns)
+            lease = &leases[i];
+    }
+    for (unsigned i = 0; i < LEAT_HOLD_WORDS; i++)
+        any |= hold->logs[i];
+    if (any != 0)
+        *lease = (struct hold_lease){run, logs->env->now_ns + LEAT_HOLD_NS, *hold};
+    else if (lease->run == run)
+        lease->until_ns = 0;
+}
+
+static bool space_is_short(const struct log_table *logs)
+{
+    const struct leat_storage *storage = logs->env->storage;
+    uint64_t room_bytes = leat_storage_room_bytes(storage);
+    return logs->disk_full || leat_storage_is_full(storage) ||
+           (room_bytes != 0 &&
+            room_bytes < min_u64(leat_storage_disk_bytes(storage) / 10, RESERVE_BYTES_MAX));
+}
+
+static uint64_t held_from(const struct node_log *log)
+{
+    uint64_t position = UINT64_MAX;
+    for (unsigned i = 0; i < HOLDS_MAX; i++) {
+        const struct hold_lease *lease = &log->table->holds.leases[i];
+        if (log->env->now_ns < lease->until_ns && leat_hold_has(&lease->hold, log->id))
+            position = min_u64(position, lease->hold.log_id == log->id ? lease->hold.position : 0);
+    }
+    return max_u64(leat_segment_base(&log->shape, position), log->core.base_pos);
+}
+
+/* Files that go without a trim are in the object store, where the backup finds them. */
+uint64_t holds_limit(struct node_log *log, uint64_t position)
+{
+    uint64_t held_pos = held_from(log), trim_pos = min_u64(position, log->committed.trim_pos);
+    if (held_pos >= trim_pos || log_is_cache(log) || space_is_short(log->table))
+        return position;
+    log_raise_first(log, trim_pos);
+    log->table->holds.keeping[log->index / 64] |= UINT64_C(1) << log->index % 64;
+    return held_pos;
+}
+
+void holds_tick(struct log_table *logs)
+{
+    for (uint32_t word = 0; word * 64 < logs->count; word++) {
+        while (logs->holds.keeping[word] != 0) {
+            struct node_log *log =
+                logs->all[word * 64 + leat_member_take(&logs->holds.keeping[word])];
+            if (log)
+                worker_wake(log);
+        }
+    }
+}

@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The runs of a backup directory, and what belongs to one run alone: the completions of its
+ * transactions (BK6) and Kafka's decisions (BK7). Each run keeps a copy of its manifest, without
+ * the lists of chunks.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "backup/backup.h"
+
+static const char *run_name(uint64_t run, char name[BACKUP_NAME_BYTES])
+{
+    (void)snprintf(name, BACKUP_NAME_BYTES, BACKUP_RUN_PREFIX "%" PRIu64 ".json", run);
+    return name;
+}
+
+/* ---- in the manifest ---- */
+
+void backup_add_commit(struct backup_decisions *decisions, int64_t producer, int16_t epoch,
+                       uint64_t decision)
+{
+    decisions->commits =
+        backup_grow(decisions->commits, (decisions->count + 1) * sizeof(*decisions->commits));
+    decisions->commits[decisions->count++] = (struct leat_stamp){
+        .flags = LEAT_STAMP_COMMIT, .producer = producer, .epoch = epoch, .decision = decision};
+}
+
+void backup_run_put(cJSON *object, const struct backup_log *log)
+{
+    if (log->completion.count > 0) {
+        cJSON *completion = cJSON_AddObjectToObject(object, "completion");
+        cli_add_number(completion, "records", log->completion.count);
+        cli_add_number(completion, "bytes", log->completion.bytes);
+        cli_add_number(completion, "crc32c", log->completion.crc);
+        cJSON_AddBoolToObject(completion, "shifted", log->completion.is_shifted);
+    }
+    cJSON *commits = log->decisions.are_known ? cJSON_AddArrayToObject(object, "commits") : NULL;
+    for (size_t i = 0; i < log->decisions.count; i++) {
+        const struct leat_stamp *stamp = &log->decisions.commits[i];
+        cJSON *one = cJSON_CreateObject();
+        cJSON_AddItemToArray(commits, one);
+        cli_add_number(one, "producer", (uint64_t)stamp->producer);
+        cli_add_number(one, "epoch", (uint16_t)stamp->epoch);
+        cli_add_number(one, "decision", stamp->decision);
+    }
+}
+
+bool backup_run_take(struct backup_log *log, const cJSON *object)
+{
+    const cJSON *completion = cJSON_GetObjectItemCaseSensitive(object, "completion");
+    const cJSON *commits = cJSON_GetObjectItemCaseSensitive(object, "commits"), *item;
+    log->decisions.are_known = commits != NULL;
+    cJSON_ArrayForEach(item, commits)
+    {
+        backup_add_commit(&log->decisions, (int64_t)cli_json_number(item, "producer"),
+                          (int16_t)cli_json_number(item, "epoch"),
+                          cli_json_number(item, "decision"));
+    }
+    log->completion =
+        (struct backup_chunk){.first_offset = log->end_offset,
+                              .count = cli_json_number(completion, "records"),
+                              .bytes = cli_json_number(completion, "bytes"),
+                              .crc = (uint32_t)cli_json_number(completion, "crc32c"),
+                              .run = log->run,
+                              .is_shifted = cli_json_number(completion, "shifted") != 0};
+    return !completion || (log->run != 0 && backup_chunk_is_sane(&log->completion));
+}
+
+/* ---- the runs' files ---- */
+
+int backup_run_add(struct backup *backup)
+{
+    char name[BACKUP_NAME_BYTES];
+    backup->run++;
+    return backup_save(backup, run_name(backup->run, name));
+}
+
+/* Call backup_free_logs() in either case. */
+static int run_load(const struct backup *backup, uint32_t run, struct backup *ret_earlier)
+{
+    char name[BACKUP_NAME_BYTES];
+    *ret_earlier = *backup;
+    ret_earlier->logs = NULL;
+    ret_earlier->failures = NULL;
+    ret_earlier->log_count = ret_earlier->failure_count = 0;
+    int exit_code = backup_load(ret_earlier, run_name(run, name), backup);
+    if (exit_code == CLI_OK &&
+        (ret_earlier->run != run || strcmp(ret_earlier->cluster, backup->cluster) != 0))
+        return cli_fail(CLI_DAMAGE, LEAT_ECORRUPT, "%s: %s/%s belongs to another run",
+                        backup->common->name, backup->path, name);
+    return exit_code;
+}
+
+int backup_run_choose(struct backup *backup, uint64_t run)
+{
+    struct backup earlier;
+    if (backup->run == 0)
+        return cli_fail(CLI_FAILED, LEAT_ENOTFOUND,
+                        "%s: --run: an older release wrote %s, and kept only its last run",
+                        backup->common->name, backup->path);
+    if (run == 0 || run > backup->run)
+        return cli_fail(CLI_FAILED, LEAT_ENOTFOUND,
+                        "%s: --run is %" PRIu64 ", and %s has the runs 1 to %" PRIu32,
+                        backup->common->name, run, backup->path, backup->run);
+    int exit_code = run_load(backup, (uint32_t)run, &earlier);
+    backup_free_logs(backup);
+    *backup = earlier;
+    return exit_code;
+}
+
+/* ---- completions ---- */
+
+void backup_complete_logs(struct backup *backup)
+{
+    for (struct backup_log *log = backup->logs; log < backup->logs + backup->log_count; log++) {
+        if (log->completion.count == 0)
+            continue;
+        while (log->chunk_count > 0 && /* of a later copy that failed */
+               log->chunks[log->chunk_count - 1].first_offset >= log->end_offset)
+            log->chunk_count--;
+        backup_log_add_chunk(log, &log->completion);
+        log->end_offset = log->next_offset;
+        log->last_time_ns = UINT64_MAX;
+    }
+}
+
+static int run_verify(struct backup *earlier, cJSON *runs)
+{
+    cJSON *one = cJSON_CreateObject();
+    uint64_t time_ns = earlier->finished_ns, count = 0;
+    for (struct backup_log *log = earlier->logs; log < earlier->logs + earlier->log_count; log++) {
+        log->selected = log->run == earlier->run;
+        log->chunk_count = 0; /* the newest run has those too */
+        count += log->selected;
+        time_ns = log->selected ? log->copied_ns : time_ns;
+    }
+    cli_add_number(one, "run", earlier->run);
+    cli_add_number(one, "backup_ns", time_ns);
+    cli_add_number(one, "copied_logs", count);
+    cli_add_number(one, "failed_logs", earlier->failure_count);
+    cJSON_AddItemToArray(runs, one);
+    return backup_verify(earlier);
+}
+
+int backup_runs_verify(struct backup *backup)
+{
+    int exit_code = CLI_OK;
+    backup->runs = cJSON_CreateArray();
+    for (uint32_t run = 1; run <= backup->run && exit_code == CLI_OK; run++) {
+        struct backup earlier;
+        exit_code = run_load(backup, run, &earlier);
+        if (exit_code == CLI_OK)
+            exit_code = run_verify(&earlier, backup->runs);
+        backup_free_logs(&earlier);
+    }
+    return exit_code;
+}
