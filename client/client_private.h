@@ -36,6 +36,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "append/chain.h"
 #include "base/arena.h"
 #include "base/base_frame.h"
 #include "base/control.h"
@@ -52,6 +53,7 @@
 #define CLIENT_REQUEST_NS       (2000 * CLIENT_MS) /* the worker answers within a pass or two */
 #define CLIENT_TAIL_NS          (7000 * CLIENT_MS) /* ... but asks others first, for 5 s at most */
 #define CLIENT_LOOK_NS          (10 * CLIENT_MS)   /* between looks at the socket */
+#define CLIENT_UNPOLLED_NS      (100 * CLIENT_MS)  /* then a start drives the connection */
 #define CLIENT_LOG_PLACES       16u                /* at first; a power of two */
 #define CLIENT_SPINS            64u
 #define CLIENT_YIELD_NS         (CLIENT_MS / 2) /* ADR 0016 */
@@ -164,6 +166,7 @@ struct client_log {
     uint32_t places_mask; /* of as many places as it ever needed: see log_hold() */
     uint64_t *places;     /* sequence & places_mask -> count of the append; table_count of them */
     struct client_tail tail;
+    struct client_chain chain;
 };
 
 struct leat_client {
@@ -188,6 +191,8 @@ struct leat_client {
     bool has_used_cache;       /* a tail cache, whose records no forced recovery keeps (TC2) */
     uint32_t reopens;          /* MAPPED: place + 1 of the log that is asked for; 0: READY is */
     uint64_t looked_ns;
+    uint64_t driven_ns;
+    char refusal[128]; /* the node's explanation of the last failed attach */
     uint64_t asked_ns;
     uint64_t retry_ns;
     uint64_t backoff_ns;
@@ -218,6 +223,7 @@ struct leat_client {
     struct client_txn *txn;      /* NULL: none was begun yet */
     uint64_t level_attach_count; /* when the node was last known to have feature level 3 */
     bool has_owners;             /* the cluster has feature level 4 */
+    bool has_chains;             /* every node can judge LEAT_CHAINED */
 
     struct client_log *logs;
     uint32_t log_count;
@@ -368,6 +374,8 @@ void client_wake_close(struct leat_client *client);
 
 /* Drives the connection; never blocks. */
 void client_drive(struct leat_client *client, uint64_t now_ns);
+/* Attaches again if the node has restarted. It waits only for a node that listens. */
+void client_reconnect(struct leat_client *client, uint64_t timeout_ns);
 
 /* ---- connection.c ---- */
 
@@ -393,6 +401,7 @@ struct client_reply {
     struct leat_control_reply head;
     char *text; /* text_bytes + 1, a zero behind; the caller's; NULL: not wanted */
     int descriptors[2];
+    char brief[128]; /* the beginning of the text, if `text` is NULL */
 };
 
 /* The socket's path: the argument, $LEAT_SOCKET or the default. */
@@ -561,7 +570,7 @@ void client_result_begin(struct leat_result *result, uint32_t log, const struct 
 
 /* ---- results.c ---- */
 
-/* Ends everything unended; the client is FAILED. */
+/* Ends everything unended; the client is FAILED, or about to detach. */
 void client_end_all(struct leat_client *client, int error, uint64_t now_ns);
 /* All appends ended and their results were taken. */
 bool client_all_taken(const struct leat_client *client);

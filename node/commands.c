@@ -14,6 +14,17 @@
 #include "topics.h"
 #include "worker.h"
 
+/* Chains change no stored format, so it is enough that each node supports the level. */
+static bool nodes_know_chains(const struct node_log *log)
+{
+    const struct peer_table *peers = log->table->peers;
+    for (unsigned i = 0; i < peers->count; i++) {
+        if (peers->all[i].node_id != 0 && peers->all[i].feature_level <= LEAT_FEATURE_LEVEL_TOPICS)
+            return log_has_level(log, LEAT_FEATURE_LEVEL_TOPICS + 1);
+    }
+    return true;
+}
+
 static int command_log_fd(struct node_command *command, struct node_log *log)
 {
     /* a descriptor that can only read, of a file that only this uid can open (H2) */
@@ -28,6 +39,7 @@ static int command_log_fd(struct node_command *command, struct node_log *log)
             1ull << command->rings->connection % 64;
     int rc = log_user_verbs(log, command->user, &verbs);
     command->ret_offset = verbs;
+    command->ret_position = nodes_know_chains(log) ? LEAT_CONTROL_CHAINS : 0;
     return rc;
 }
 

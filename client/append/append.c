@@ -68,12 +68,21 @@ static inline int log_room(struct leat_client *client, const struct client_log *
     return ring_reserve(client, leat_ring_extent((uint32_t)length), ret_position);
 }
 
-static int append_room(struct leat_client *client, uint32_t log_id, size_t length,
+/* A program that does not poll would otherwise fill the ring of a node that has ended. An event
+ * loop learns of that from its descriptor. */
+static inline void append_prepare(struct leat_client *client, uint64_t now_ns)
+{
+    if (client->first == client->next)
+        client_check_expiry(client, client_now_ns());
+    if (client->wake < 0 && now_ns >= client->driven_ns + CLIENT_UNPOLLED_NS)
+        client_reconnect(client, CLIENT_REQUEST_NS);
+}
+
+static int append_room(struct leat_client *client, uint32_t log_id, size_t length, uint64_t now_ns,
                        uint32_t *ret_place, uint64_t *ret_position)
 {
     uint32_t place;
-    if (client->first == client->next)
-        client_check_expiry(client, client_now_ns());
+    append_prepare(client, now_ns);
     int rc = client_log_to_append(client, log_id, &place);
     if (rc == LEAT_OK)
         rc = log_room(client, &client->logs[place], length, ret_position);
@@ -82,11 +91,14 @@ static int append_room(struct leat_client *client, uint32_t log_id, size_t lengt
     return rc;
 }
 
-static int check_level(const struct client_log *log, enum leat_ack ack)
+static inline int check_wish(const struct leat_client *client, struct client_log *log,
+                             const struct client_wish *wish)
 {
-    if (ack != LEAT_ACK_DURABLE && ack != LEAT_ACK_REPLICATED)
+    if (wish->ack != LEAT_ACK_DURABLE && wish->ack != LEAT_ACK_REPLICATED)
         return LEAT_EINVAL;
-    return ack == LEAT_ACK_REPLICATED && !log->accepts_replicated ? LEAT_ELEVEL : LEAT_OK;
+    if (wish->ack == LEAT_ACK_REPLICATED && !log->accepts_replicated)
+        return LEAT_ELEVEL;
+    return wish->conditional ? client_chain_admit(client, log, wish) : LEAT_OK;
 }
 
 /* Of a first append, so that its session is told from those that were closed before: how far the
@@ -130,7 +142,7 @@ append_note(struct leat_client *client, uint32_t place, uint64_t position, uint3
         .log_id = log->log_id,
         .writer_epoch = (uint32_t)epoch,
         .sequence = log->next_sequence,
-        .condition = wish->conditional ? wish->condition : append_began(log),
+        .condition = wish->conditional ? client_chain_link(client, log, wish) : append_began(log),
     };
     if (leat_ring_kind_restores(wish->kind)) {
         record.condition = wish->condition;
@@ -162,9 +174,10 @@ append_note(struct leat_client *client, uint32_t place, uint64_t position, uint3
 
 /* The record at `position` is whole but for its header. */
 static uint64_t append_enter(struct leat_client *client, uint32_t place, uint64_t position,
-                             uint32_t payload_bytes, const struct client_wish *wish)
+                             uint32_t payload_bytes, const struct client_wish *wish,
+                             uint64_t now_ns)
 {
-    uint64_t sequence = append_note(client, place, position, payload_bytes, wish, client_now_ns());
+    uint64_t sequence = append_note(client, place, position, payload_bytes, wish, now_ns);
     ring_publish(&client->rings, position + leat_ring_extent(payload_bytes),
                  wish->ack == LEAT_ACK_DURABLE);
     return sequence;
@@ -179,15 +192,16 @@ int client_start(struct leat_client *client, uint32_t log, const void *data, siz
         return LEAT_EFORK;
     if (client->claimed || (length > 0 && !data))
         return LEAT_EINVAL;
-    int rc = append_room(client, log, length, &place, &position);
+    uint64_t now_ns = client_now_ns();
+    int rc = append_room(client, log, length, now_ns, &place, &position);
     if (rc == LEAT_OK)
-        rc = check_level(&client->logs[place], wish->ack);
+        rc = check_wish(client, &client->logs[place], wish);
     if (rc != LEAT_OK)
         return rc;
     if (length > 0)
         memcpy(ring_at(client, &client->rings, position) + sizeof(struct leat_ring_record), data,
                length);
-    uint64_t sequence = append_enter(client, place, position, (uint32_t)length, wish);
+    uint64_t sequence = append_enter(client, place, position, (uint32_t)length, wish, now_ns);
     if (ret_sequence)
         *ret_sequence = sequence;
     return LEAT_OK;
@@ -210,9 +224,9 @@ int client_stage(struct leat_client *client, uint32_t log, const void *data, uin
     uint64_t position;
     int rc = stage_continues(client, log, &place)
                  ? log_room(client, &client->logs[place], length, &position)
-                 : append_room(client, log, length, &place, &position);
+                 : append_room(client, log, length, now_ns, &place, &position);
     if (rc == LEAT_OK)
-        rc = check_level(&client->logs[place], wish->ack);
+        rc = check_wish(client, &client->logs[place], wish);
     if (rc != LEAT_OK)
         return rc;
     memcpy(ring_at(client, &client->rings, position) + sizeof(struct leat_ring_record), data,
@@ -266,7 +280,8 @@ int client_claim(struct leat_client *client, uint32_t log, size_t length)
         return LEAT_EFORK;
     if (client->claimed)
         return LEAT_EINVAL;
-    int rc = append_room(client, log, length, &place, &position);
+    int rc =
+        append_room(client, log, length, client->wake < 0 ? client_now_ns() : 0, &place, &position);
     if (rc != LEAT_OK)
         return rc;
     client->claimed = true;
@@ -318,7 +333,7 @@ int client_publish(struct leat_client *client, const struct client_wish *wish,
     if (client->state == CLIENT_FAILED)
         return client->error;
     struct client_log *log = &client->logs[client->claim_log];
-    int rc = check_level(log, wish->ack);
+    int rc = check_wish(client, log, wish);
     if (rc == LEAT_OK && client->identity != CLIENT_ID_GOOD) /* a session ended since the claim */
         rc = LEAT_EAGAIN;
     if (rc == LEAT_OK)
@@ -326,8 +341,8 @@ int client_publish(struct leat_client *client, const struct client_wish *wish,
     if (rc != LEAT_OK)
         return rc;
     client->claimed = false;
-    uint64_t sequence =
-        append_enter(client, client->claim_log, client->claim_pos, client->claim_bytes, wish);
+    uint64_t sequence = append_enter(client, client->claim_log, client->claim_pos,
+                                     client->claim_bytes, wish, client_now_ns());
     if (ret_sequence)
         *ret_sequence = sequence;
     return LEAT_OK;
@@ -345,8 +360,9 @@ int leat_publish(struct leat_client *client, enum leat_ack ack, uint64_t timeout
 int client_parts_reserve(struct leat_client *client, unsigned count, uint64_t extent)
 {
     uint64_t position;
-    if (client->first == client->next)
-        client_check_expiry(client, client_now_ns());
+    append_prepare(client, client_now_ns());
+    if (client->state == CLIENT_FAILED)
+        return client->error;
     if (extent > client->ring_bytes)
         return LEAT_ETOOBIG;
     if (client->in_flight >= client->in_flight_max ||
@@ -390,7 +406,7 @@ int client_close_session(struct leat_client *client, uint32_t place)
     if (rc != LEAT_OK)
         return rc;
     struct client_append *append = client_at(client, client->next);
-    append_enter(client, place, position, 0, &wish);
+    append_enter(client, place, position, 0, &wish, client_now_ns());
     append->ended = true;
     append->taken = CLIENT_TAKEN;
     client->in_flight--;

@@ -228,6 +228,34 @@ static const struct {
     [LEAT_ADMIN_PLACEMENTS] = {placements_list, CALL_LOOKS, false},
 };
 
+/* A node's explanations name the options of the leat tool. */
+static const struct {
+    const char *option, *field;
+} fields[] = {
+    {"--replicas", "replicas"},
+    {"--segment", "segment_bytes"},
+    {"--arena", "arena_bytes"},
+    {"--largest-entry", "entry_bytes_max"},
+    {"--retention-bytes", "retention_bytes"},
+    {"--retention-age", "retention_ns"},
+    {"--compact-lag", "compact_lag_ns"},
+};
+
+static void name_fields(struct leat_call *call)
+{
+    char *text = call->explanation, rest[sizeof(call->explanation)];
+    for (size_t at = 0; text[at] != 0; at++) {
+        for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
+            size_t length = strlen(fields[i].option);
+            if ((at > 0 && text[at - 1] != ' ') ||
+                strncmp(text + at, fields[i].option, length) != 0)
+                continue;
+            (void)snprintf(rest, sizeof(rest), "%s", text + at + length);
+            (void)client_invalid(text + at, sizeof(rest) - at, "`%s`%s", fields[i].field, rest);
+        }
+    }
+}
+
 static int admin_run(void *argument)
 {
     struct leat_call *call = argument;
@@ -236,6 +264,7 @@ static int admin_run(void *argument)
     do
         rc = operations[given->operation].run(call, &given->resource);
     while (call_retries(call, rc));
+    name_fields(call);
     return rc;
 }
 

@@ -2,7 +2,7 @@
  *
  * The connection to the node: attach, notice its end, attach again under the same identity, or
  * under a new one after a session's end (states: client_private.h). Nothing here blocks but
- * leat_attach, which drives the same machine.
+ * leat_attach and client_reconnect, which drive the same machine.
  *
  * Appends that the old ring's node had not answered are put into the new ring with their sequences,
  * so that the session sorts out which of them it has.
@@ -50,10 +50,13 @@ static int await_reply(struct leat_client *client, enum leat_control_kind kind,
         return LEAT_EAGAIN;
     if (rc == LEAT_EAGAIN)
         rc = LEAT_EDEADLINE;
-    if (rc == LEAT_OK)
+    bool is_refused = rc == LEAT_OK && reply->head.error != LEAT_OK;
+    if (is_refused)
         rc = reply->head.error; /* a refusal carries no descriptors */
     if (rc != LEAT_OK)
         client_hang_up(client, rc, now_ns);
+    if (is_refused)
+        memcpy(client->refusal, reply->brief, sizeof(client->refusal));
     return rc;
 }
 
@@ -178,13 +181,9 @@ static void identity_renew(struct leat_client *client)
     client->identity = CLIENT_ID_FRESH;
 }
 
-void client_drive(struct leat_client *client, uint64_t now_ns)
+static void drive_connection(struct leat_client *client, uint64_t now_ns)
 {
-    if (client->first == client->next)
-        client_check_expiry(client, now_ns);
-    if (client->identity == CLIENT_ID_SPENT && client->state != CLIENT_FAILED &&
-        client_all_taken(client) && client_goodbye(client, now_ns))
-        identity_renew(client);
+    client->driven_ns = now_ns;
     switch (client->state) {
     case CLIENT_DOWN:
         drive_down(client, now_ns);
@@ -200,6 +199,33 @@ void client_drive(struct leat_client *client, uint64_t now_ns)
         break;
     case CLIENT_FAILED:
         break;
+    }
+}
+
+void client_drive(struct leat_client *client, uint64_t now_ns)
+{
+    if (client->first == client->next)
+        client_check_expiry(client, now_ns);
+    if (client->identity == CLIENT_ID_SPENT && client->state != CLIENT_FAILED &&
+        client_all_taken(client) && client_goodbye(client, now_ns))
+        identity_renew(client);
+    drive_connection(client, now_ns);
+}
+
+void client_reconnect(struct leat_client *client, uint64_t timeout_ns)
+{
+    struct client_pace pace = {.looks = CLIENT_SPINS - 1}; /* no spinning */
+    uint64_t now_ns = client_now_ns(), deadline_ns = now_ns + timeout_ns;
+    if (client->state == CLIENT_UP)
+        client_look(client, now_ns);
+    if (client->state == CLIENT_UP && client->looked_ns != now_ns && client_node_is_gone(client))
+        client_hang_up(client, LEAT_ECLOSED, now_ns);
+    client->retry_ns = 0;
+    drive_connection(client, now_ns);
+    while ((client->state == CLIENT_ASKED || client->state == CLIENT_MAPPED) &&
+           !client_is_late(deadline_ns)) {
+        client_pause(&pace);
+        drive_connection(client, client_now_ns());
     }
 }
 
@@ -221,8 +247,8 @@ static int client_make(const struct leat_options *options, struct leat_client **
     if (ring_bytes < LEAT_RING_BYTES_MIN || ring_bytes > LEAT_RING_BYTES_MAX ||
         (ring_bytes & (ring_bytes - 1)) != 0 || in_flight > LEAT_RING_COMPLETIONS_MAX ||
         strlen(path) >= sizeof(((struct leat_client *)NULL)->path) ||
-        (options->reserved[0] | options->reserved[1] | options->reserved[2] |
-         options->reserved[3]) != 0)
+        (options->reserved[0] | options->reserved[1]) != 0 ||
+        (options->explanation == NULL) != (options->explanation_bytes == 0))
         return LEAT_EINVAL;
     struct leat_client *client = calloc(1, sizeof(*client));
     if (!client)
@@ -250,6 +276,18 @@ static int client_make(const struct leat_options *options, struct leat_client **
     return LEAT_OK;
 }
 
+static int attach_explain(const struct leat_options *options, int error, const char *refusal)
+{
+    if (options->explanation && error == LEAT_ENONODE)
+        snprintf(options->explanation, options->explanation_bytes,
+                 "no node answers at %s: start leatd, or set LEAT_SOCKET to its socket",
+                 client_socket_path(options->socket));
+    else if (options->explanation)
+        snprintf(options->explanation, options->explanation_bytes, "%s",
+                 refusal[0] ? refusal : leat_error_text(error));
+    return error;
+}
+
 int leat_attach(const struct leat_options *options, struct leat_client **ret_client)
 {
     static const struct leat_options defaults;
@@ -258,7 +296,7 @@ int leat_attach(const struct leat_options *options, struct leat_client **ret_cli
         options = &defaults;
     int rc = client_make(options, &client);
     if (rc != LEAT_OK)
-        return rc;
+        return attach_explain(options, rc, "");
     uint64_t timeout_ns =
         options->attach_timeout_ns ? options->attach_timeout_ns : CLIENT_ATTACH_NS;
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
@@ -271,10 +309,12 @@ int leat_attach(const struct leat_options *options, struct leat_client **ret_cli
              : client->error != LEAT_OK     ? client->error
                                             : LEAT_EDEADLINE;
         if (client->state != CLIENT_UP && rc != LEAT_OK) {
+            attach_explain(options, rc, client->refusal);
             leat_detach(client);
             return rc;
         }
-        client_pause(&pace);
+        if (client->state != CLIENT_UP)
+            client_await(client, &pace, 0, deadline_ns);
     }
     *ret_client = client;
     return LEAT_OK;
@@ -304,6 +344,8 @@ void leat_detach(struct leat_client *client)
         return;
     if (client->is_nonblocking)
         tasks_finish(client);
+    if (!client_is_forked(client) && client->in_flight > 0)
+        client_reconnect(client, CLIENT_GOODBYE_NS);
     if (!client_is_forked(client))
         client_goodbye_and_wait(client);
     client_socket_close(client);

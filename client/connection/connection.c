@@ -8,6 +8,7 @@
  */
 #include <poll.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -75,11 +76,15 @@ static bool is_final(int error)
 }
 
 /* A child that lives on holds the descriptor too, so closing ours is no end: the node would keep
- * this client's place. In the child it is the parent's connection. */
+ * this client's place, and the epoll set would stay readable. In the child it is the parent's
+ * connection. */
 void client_socket_close(struct leat_client *client)
 {
-    if (client->socket >= 0 && !client_is_forked(client))
+    if (client->socket >= 0 && !client_is_forked(client)) {
+        if (client->wake >= 0)
+            (void)epoll_ctl(client->wake, EPOLL_CTL_DEL, client->socket, NULL);
         (void)shutdown(client->socket, SHUT_RDWR);
+    }
     if (client->socket >= 0)
         close(client->socket);
     client->socket = -1;
@@ -98,6 +103,7 @@ void client_hang_up(struct leat_client *client, int error, uint64_t now_ns)
         return;
     client_disconnect(client);
     client->error = error;
+    client->refusal[0] = 0;
     client->backoff_ns = client->backoff_ns == 0 ? CLIENT_BACKOFF_FIRST_NS : 2 * client->backoff_ns;
     if (client->backoff_ns > CLIENT_BACKOFF_LAST_NS)
         client->backoff_ns = CLIENT_BACKOFF_LAST_NS;

@@ -65,6 +65,7 @@ static int map_arena(struct leat_client *client, uint32_t log_id, uint32_t purpo
     }
     *ret_header = map;
     client->has_used_cache |= ((*ret_header)->flags & LEAT_ARENA_CACHE) != 0;
+    client->has_chains = reply.head.position & LEAT_CONTROL_CHAINS;
     *ret_bytes = bytes;
     *ret_verbs = (unsigned)reply.head.offset;
     return LEAT_OK;
@@ -133,6 +134,7 @@ void client_logs_begin(struct leat_client *client)
         struct client_log *log = &client->logs[i];
         log->session_ended = false;
         log->next_sequence = 1;
+        log->chain.sequence = 0;
         log->deliver = 1;
         log->held = 0;
         log->ready = false;

@@ -87,10 +87,9 @@ CLIENT_READS_ERRNO int client_receive(int descriptor, unsigned kind, struct clie
                                       char *text)
 {
     struct client_reply reply = {.descriptors = {-1, -1}, .text = text};
-    char ignored[256]; /* an explanation that is not wanted; what is longer is cut off */
     struct iovec parts[2] = {
         {&reply.head, sizeof(reply.head)},
-        {text ? text : ignored, text ? LEAT_CONTROL_TEXT_BYTES_MAX : sizeof(ignored)}};
+        {text ? text : reply.brief, text ? LEAT_CONTROL_TEXT_BYTES_MAX : sizeof(reply.brief) - 1}};
     union {
         struct cmsghdr align;
         char bytes[CMSG_SPACE(4 * sizeof(int))];

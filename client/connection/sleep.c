@@ -89,6 +89,17 @@ static bool sleep_spin(struct leat_client *client, struct client_pace *pace)
     return true;
 }
 
+/* Without a connection, nothing happens before the next attempt to attach. False: that is due. */
+static bool sleep_until_retry(const struct leat_client *client, uint64_t until_ns)
+{
+    uint64_t now_ns = client_now_ns();
+    if (client->retry_ns < until_ns)
+        until_ns = client->retry_ns;
+    if (until_ns > now_ns)
+        client_sleep(until_ns - now_ns < SLEEP_MAX_NS ? until_ns - now_ns : SLEEP_MAX_NS);
+    return until_ns > now_ns;
+}
+
 void client_await(struct leat_client *client, struct client_pace *pace, uint64_t follows,
                   uint64_t until_ns)
 {
@@ -102,7 +113,8 @@ void client_await(struct leat_client *client, struct client_pace *pace, uint64_t
     if (client->state != CLIENT_UP || client->identity != CLIENT_ID_GOOD ||
         !client->rings.doorbells.are_open) {
         pace->ticket = 0;
-        client_pause(pace);
+        if (client->state != CLIENT_DOWN || !sleep_until_retry(client, until_ns))
+            client_pause(pace);
         return;
     }
     if (pace->ticket == 0 && sleep_spin(client, pace))

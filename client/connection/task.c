@@ -37,6 +37,8 @@ __attribute__((noinline)) struct client_task *client_task_current(void)
 /* Setting the timer clears its expiry, so it is only ever moved forward here. */
 void client_remind(struct leat_client *client, uint64_t due_ns)
 {
+    if (client_is_forked(client))
+        return; /* the timer is the parent's too */
     due_ns = due_ns > 0 ? due_ns : 1;
     if (due_ns < client->tasks.remind_ns)
         client->tasks.remind_ns = due_ns;

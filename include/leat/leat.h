@@ -77,7 +77,9 @@ struct leat_options {
                                    order, and those behind the oldest may still count: for several
                                    logs take twice what is to be in flight */
     uint64_t attach_timeout_ns; /* 0: 5 s; the node may still be starting */
-    uint64_t reserved[4];       /* for later options; not zero: EINVAL */
+    char *explanation;          /* gets one line about why leat_attach failed; may be NULL */
+    size_t explanation_bytes;
+    uint64_t reserved[2]; /* for later options; not zero: EINVAL */
 };
 
 struct leat_result {
@@ -105,11 +107,26 @@ struct leat_result {
  * when no other client left in time. */
 LEAT_API int leat_attach(const struct leat_options *options, struct leat_client **ret_client);
 
-/* Lets go; what has not ended by now ends as unknown, unreported. The node is asked to close the
- * client's sessions, and waited for: for a commit as a rule, for 200 ms at most (a log without a
- * leader, a full disk, appends that do not end). What is not closed then expires. The readers that
- * were opened on it are closed before. NULL is fine. */
+/* Lets go; what has not ended by now ends as unknown, unreported (see leat_close). The node is
+ * asked to close the client's sessions, and waited for: for a commit as a rule, for 200 ms at most
+ * (a log without a leader, a full disk, appends that do not end). What is not closed then expires.
+ * The readers that were opened on it are closed before. NULL is fine. */
 LEAT_API void leat_detach(struct leat_client *client);
+
+/* Waits up to `timeout_ns` for all appends to end, and then detaches. Returns how many of the
+ * results that were not taken are failures, and writes up to `max` of those. An append that has not
+ * ended in time fails with LEAT_ECLOSED. Returns 0 for NULL, and in a child after fork(). */
+LEAT_API unsigned leat_close(struct leat_client *client, uint64_t timeout_ns,
+                             struct leat_result *failures, unsigned max);
+
+enum leat_state_flag {
+    LEAT_STATE_NODE_UP = 1, /* a node listens at the socket. Finding out takes system calls */
+    LEAT_STATE_BUSY = 2,    /* appends, or members that leave, need further calls of leat_poll */
+    LEAT_STATE_OPENING = 4, /* it is attaching again, or asking the node about a log or a feature */
+};
+
+/* Returns those of `flags` that hold now. It does not wait. None holds in a child after fork(). */
+LEAT_API unsigned leat_state(const struct leat_client *client, unsigned flags);
 
 /* Starts an append of `length` bytes (zero is legal), and does not wait for it. The bytes are
  * copied. `user` comes back in the result. Errors: EAGAIN (ring or in-flight limit full, or a new
@@ -178,6 +195,13 @@ LEAT_API int leat_poll_fd(struct leat_client *client);
  * with LEAT_ECONDITION, and `detail` is the next offset that the leader found: certainly not in the
  * log, and that is itself in the log, at the level asked for, so no later leader decides otherwise.
  */
+
+/* Added to the `offset` of a conditional append or batch, this makes a pipeline stop at its first
+ * failed condition. The client's previous append to the log must have had a condition too, and must
+ * have stored the record before `offset`. Otherwise this one ends with LEAT_ECONDITION. While a
+ * node may be older than release 0.4, the start gives LEAT_EAGAIN until that append has its answer.
+ */
+#define LEAT_CHAINED (1ull << 63)
 
 /* leat_append_start with a condition. */
 LEAT_API int leat_append_at(struct leat_client *client, uint32_t log, uint64_t offset,

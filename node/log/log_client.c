@@ -121,8 +121,15 @@ static struct leat_refused_payload owner_judge(const struct node_log *log,
     return (struct leat_refused_payload){.error = LEAT_OK};
 }
 
+static bool chain_holds(const struct node_log *log, uint32_t session, uint64_t condition)
+{
+    const struct leat_session_row *row = leat_sessions_row(log->tail.sessions, session);
+    return condition == (log->chain.next_offset | LEAT_RING_CHAINED) &&
+           row->last_error == LEAT_OK && row->last_offset + 1 == log->chain.next_offset;
+}
+
 /* Judged against the log's end, so the answer is the log's: it stands when its frame commits. */
-static struct leat_refused_payload log_judge(const struct node_log *log,
+static struct leat_refused_payload log_judge(const struct node_log *log, uint32_t session,
                                              const struct node_append *append)
 {
     if (append->traits & LEAT_RING_OWNED)
@@ -132,7 +139,8 @@ static struct leat_refused_payload log_judge(const struct node_log *log,
     if (fenced)
         return (struct leat_refused_payload){.error = LEAT_EFENCEDOUT,
                                              .detail = log->tail.fence_epoch};
-    if (append->conditional && append->condition != log->chain.next_offset)
+    if (append->conditional && append->condition != log->chain.next_offset &&
+        !chain_holds(log, session, append->condition))
         return (struct leat_refused_payload){.error = LEAT_ECONDITION,
                                              .detail = log->chain.next_offset};
     return (struct leat_refused_payload){.error = LEAT_OK};
@@ -214,7 +222,7 @@ int log_append_client(struct node_log *log, uint32_t session, const struct node_
         return LEAT_EAGAIN;
     if (leat_ring_kind_restores(append->kind))
         return restore_append(log, session, append);
-    struct leat_refused_payload refused = log_judge(log, append);
+    struct leat_refused_payload refused = log_judge(log, session, append);
     LEAT_ASSERT(append->records <= 1 || refused.error == LEAT_OK); /* see client_join() */
     uint32_t flags =
         append_flags(append) | (append->conditional ? LEAT_FRAME_FLAG_CONDITIONAL : 0u);

@@ -20,12 +20,15 @@
 #define LEAT_CONTROL_VERSION        4u /* of rings and frames too */
 #define LEAT_CONTROL_TEXT_BYTES_MAX (48u << 10)
 
+#define LEAT_CONTROL_CHAINS 1u /* every node of the cluster knows LEAT_RING_CHAINED */
+
 enum leat_control_kind {
     LEAT_CONTROL_ATTACH = 1,   /* client, ring_bytes, completion_count, log_id: rings served by
                                   the worker that hosts that log (id modulo worker count) -> 2
                                   descriptors: client region, node region; position: the node's
                                   worker count; to be followed by READY */
-    LEAT_CONTROL_LOG = 2,      /* log_id -> descriptor of the arena file, read-only */
+    LEAT_CONTROL_LOG = 2,      /* log_id -> descriptor of the arena file, read-only; position:
+                                  LEAT_CONTROL_CHAINS or 0 */
     LEAT_CONTROL_SEGMENT = 3,  /* log_id, position -> descriptor of the sealed segment that holds
                                   position; LEAT_EAGAIN: not sealed, LEAT_ETRIMMED. node_id
                                   LEAT_CONTROL_DOUBT: what it holds there does not verify -> the

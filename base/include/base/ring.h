@@ -139,6 +139,10 @@ enum leat_ring_flag {
     LEAT_RING_FLAG_WIDE = 8,  /* the epoch has more than 32 bits: see leat_ring_widen() */
 };
 
+/* In the condition of an APPEND or a BATCH: also only if the session's previous append stored the
+ * log's last record. A leader of release 0.3 sees a wrong offset, and refuses. */
+#define LEAT_RING_CHAINED (1ull << 63)
+
 static inline bool leat_ring_traits_are_legal(unsigned kind, unsigned traits, unsigned flags)
 {
     const unsigned both = LEAT_RING_OWNED | LEAT_RING_PROVISIONAL;
