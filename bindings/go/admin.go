@@ -7,6 +7,7 @@ import "C"
 
 import (
 	"context"
+	"strings"
 	"time"
 	"unsafe"
 )
@@ -25,6 +26,12 @@ type Settings struct {
 	CompactLag         time.Duration
 	TombstoneRetention time.Duration
 }
+
+// settingNames turns the fields of libleat's explanations into those of Settings.
+var settingNames = strings.NewReplacer("`replicas`", "Settings.Replicas", "`entry_bytes_max`", "Settings.MaxEntryBytes",
+	"`segment_bytes`", "Settings.SegmentBytes", "`arena_bytes`", "Settings.ArenaBytes",
+	"`retention_bytes`", "Settings.RetentionBytes", "`retention_ns`", "Settings.Retention",
+	"`compact_lag_ns`", "Settings.CompactLag")
 
 // A Placement has the node ids of a log.
 type Placement struct {

@@ -22,9 +22,10 @@ type Position struct {
 	Offset    uint64
 }
 
-// An AppendOption is [Replicated] or [At].
+// An AppendOption is [Replicated], [At] or [Chained].
 type AppendOption struct {
 	replicated bool
+	awaited    bool // the caller waits at once, so it needs no courier
 	flags      C.uint32_t
 	offset     uint64
 }
@@ -34,6 +35,18 @@ func Replicated() AppendOption { return AppendOption{replicated: true} }
 
 // At makes an append to a log depend on that log's next offset.
 func At(offset uint64) AppendOption { return AppendOption{flags: C.LEAT_FLAT_AT, offset: offset} }
+
+// Chained is At for a pipeline that stops at its first failed condition. The client's previous
+// append to the log must also have met a condition, and must end at this offset.
+func Chained(offset uint64) AppendOption { return At(offset | C.LEAT_CHAINED) }
+
+// offsetOf is the condition of a call's append with that index.
+func (o AppendOption) offsetOf(index int) uint64 {
+	if index == 0 {
+		return o.offset
+	}
+	return o.offset + uint64(index) | C.LEAT_CHAINED
+}
 
 func (o AppendOption) with(others []AppendOption) AppendOption {
 	for _, other := range others {
@@ -57,9 +70,10 @@ type flight struct {
 	client   *Client
 	index    uint32 // in the client's flights, while some are in flight
 	inFlight int
+	givenUp  int // of those in flight, how many a Wait has called unknown
 	left     int // appends that have not ended
 	rows     []row
-	errs     map[int]error
+	errs     map[int]setback
 	ended    atomic.Bool // nothing changes any more, so reading needs no lock
 }
 
@@ -67,9 +81,10 @@ type row struct {
 	offset    uint64
 	partition uint32
 	ended     bool
+	told      bool // a Wait has returned for it
 }
 
-// A Pending is an append that was started. It ends by its deadline, whether or not anyone waits.
+// A Pending is an append that was started. It is delivered whether or not anyone waits.
 type Pending struct {
 	flight *flight
 	row    int
@@ -82,22 +97,36 @@ func (p Pending) Wait(ctx context.Context) (Position, error) {
 		return Position{own.partition, own.offset}, nil
 	}
 	err := f.client.wait(ctx, time.Time{}, func() (bool, error) { return own.ended, nil })
-	if !f.ended.Load() {
-		f.client.mu.Lock()
-		defer f.client.mu.Unlock()
+	if f.ended.Load() && f.errs == nil {
+		return Position{own.partition, own.offset}, nil
 	}
-	if !own.ended {
+	f.client.mu.Lock()
+	defer f.client.mu.Unlock()
+	f.client.dispatch()
+	if !own.told && !own.ended {
+		f.givenUp++
+	} else if counted := f.errs[p.row].counted; !own.told && counted != nil {
+		counted.count--
+	}
+	if own.told = true; !own.ended {
 		return Position{}, unknownAfter(err)
 	}
-	return Position{own.partition, own.offset}, f.errs[p.row]
+	return Position{own.partition, own.offset}, f.errs[p.row].err
 }
 
 func (f *flight) end(row int, offset uint64, err error) {
+	if f.rows[row].told {
+		f.givenUp--
+	}
 	if err != nil {
 		if f.errs == nil {
-			f.errs = map[int]error{}
+			f.errs = map[int]setback{}
 		}
-		f.errs[row] = err
+		failed := setback{err: err}
+		if !f.rows[row].told {
+			failed.counted = f.client.lose(err)
+		}
+		f.errs[row] = failed
 	}
 	f.rows[row].offset, f.rows[row].ended = offset, true
 	if f.left--; f.left == 0 {
@@ -119,7 +148,7 @@ func (c *Client) finish(result *C.struct_leat_result) {
 
 // Append appends a record and waits for the outcome.
 func (s *stream) Append(ctx context.Context, message Message, options ...AppendOption) (Position, error) {
-	return s.Start(ctx, message, options...).Wait(ctx)
+	return Pending{flight: s.start(ctx, []Message{message}, 1, AppendOption{awaited: true}.with(options))}.Wait(ctx)
 }
 
 // Start copies a record and starts its append, which gets the deadline of ctx. It waits only for
@@ -128,7 +157,8 @@ func (s *stream) Start(ctx context.Context, message Message, options ...AppendOp
 	return Pending{flight: s.start(ctx, []Message{message}, 1, AppendOption{}.with(options))}
 }
 
-// StartAll is Start for each message, with fewer calls into C. With [At], the conditions count up.
+// StartAll is Start for each message, with fewer calls into C. With [At] or [Chained], the
+// later messages are chained, so none is stored after one that has failed.
 func (s *stream) StartAll(ctx context.Context, messages []Message, options ...AppendOption) []Pending {
 	started, all := s.start(ctx, messages, 1, AppendOption{}.with(options)), make([]Pending, len(messages))
 	for i := range all {
@@ -142,6 +172,9 @@ func (s *stream) start(ctx context.Context, messages []Message, width int, how A
 	total, next, deadline := len(messages)/width, 0, s.client.deadline(ctx)
 	f := &flight{client: s.client, left: total, rows: make([]row, total)}
 	err := s.client.wait(ctx, deadline, func() (bool, error) {
+		if s.client.closing {
+			return false, closed("client")
+		}
 		for next < total {
 			left, err := timeLeft(ctx, deadline)
 			if err != nil {
@@ -187,9 +220,9 @@ func (s *stream) startSome(f *flight, first int, messages []Message, width int, 
 		var longer []byte
 		var err error
 		if width == 1 {
-			longer, err = messages[i].encode(buffer, s.log, how.flags, how.offset+uint64(i))
+			longer, err = messages[i].encode(buffer, s.log, how.flags, how.offsetOf(i))
 		} else {
-			longer, err = s.encode(buffer, messages[i*width:][:width], how.flags, how.offset+uint64(i))
+			longer, err = s.encode(buffer, messages[i*width:][:width], how.flags, how.offsetOf(i))
 		}
 		if err != nil && i == first {
 			return 0, err
@@ -217,6 +250,9 @@ func (s *stream) startSome(f *flight, first int, messages []Message, width int, 
 	}
 	f.inFlight += int(rc)
 	c.disarm()
+	if !how.awaited {
+		c.dispatch()
+	}
 	return int(rc), nil
 }
 

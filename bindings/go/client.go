@@ -14,7 +14,7 @@ import "C"
 import (
 	"cmp"
 	"context"
-	"os"
+	"errors"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -35,6 +35,7 @@ type Client struct {
 	descriptor C.int
 	users      atomic.Int32 // goroutines in wait
 	closed     atomic.Bool
+	pumps      atomic.Uint64
 
 	mu      sync.Mutex // guards the rest, and every call into libleat
 	raw     *C.struct_leat_client
@@ -45,6 +46,10 @@ type Client struct {
 	free    []uint32 // indexes of flights
 	scratch []byte
 	out     *outputs
+
+	lost       *losses
+	closing    bool // it starts no more appends
+	hasCourier bool // a goroutine drives it while nobody waits
 }
 
 // outputs are libleat's ret_ arguments. Local variables would be allocated at each call.
@@ -57,39 +62,86 @@ type outputs struct {
 // LibraryVersion returns the release of libleat.
 func LibraryVersion() string { return C.GoString(C.leat_version()) }
 
-// Attach connects to the node. It waits up to 5 s for one that is starting.
+// Attach connects to the node. It waits for one that is starting: until the deadline of ctx, else
+// for [Options.Timeout] if that is given, else for 5 s.
 func Attach(ctx context.Context, options Options) (*Client, error) {
-	c := &Client{timeout: cmp.Or(options.Timeout, 30*time.Second), results: make([]C.struct_leat_result, 256), out: new(outputs)}
-	left, err := timeLeft(ctx, c.deadline(ctx))
-	if err = cmp.Or(err, checkName(options.Socket)); err != nil {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		deadline = time.Now().Add(cmp.Or(options.Timeout, 5*time.Second))
+	}
+	if err := checkName(options.Socket); err != nil {
 		return nil, err
 	}
-	given := C.struct_leat_options{in_flight_max: C.uint32_t(options.MaxInFlight), attach_timeout_ns: min(left, 5e9)}
+	var reason error
+	for slice := C.uint64_t(250e6); ; { // nothing cancels leat_attach
+		left, err := timeLeft(ctx, deadline)
+		if errors.Is(err, context.Canceled) {
+			return nil, err
+		} else if err != nil {
+			return nil, cmp.Or(reason, err)
+		}
+		c, failure := attach(options, min(left, slice))
+		if failure == nil {
+			return c, nil
+		}
+		switch failure.Code {
+		case C.LEAT_EDEADLINE: // the node is slow
+			slice, reason = 2*slice, cmp.Or[error](reason, failure)
+		case ErrNoNode, ErrTimeout, ErrClosed, C.LEAT_EQUOTA:
+			reason = failure
+		default:
+			return nil, failure
+		}
+	}
+}
+
+func attach(options Options, timeout C.uint64_t) (*Client, *Error) {
+	c := &Client{timeout: cmp.Or(options.Timeout, 30*time.Second), results: make([]C.struct_leat_result, 256), out: new(outputs), lost: new(losses)}
+	given := C.struct_leat_options{in_flight_max: C.uint32_t(options.MaxInFlight), attach_timeout_ns: timeout, explanation_bytes: 256}
+	given.explanation = (*C.char)(C.malloc(given.explanation_bytes))
+	defer C.free(unsafe.Pointer(given.explanation))
 	if options.Socket != "" {
 		given.socket = C.CString(options.Socket)
 		defer C.free(unsafe.Pointer(given.socket))
 	}
 	var raw *C.struct_leat_client
-	if rc := C.leat_attach(&given, &raw); rc == C.LEAT_ENONODE {
-		path := cmp.Or(options.Socket, os.Getenv("LEAT_SOCKET"), "/run/leat/leat.sock")
-		return nil, &Error{Code: ErrNoNode, text: "no node answers at " + path + ": start leatd, or set LEAT_SOCKET to its socket"}
-	} else if rc < 0 {
-		return nil, errorOf(rc)
+	if rc := C.leat_attach(&given, &raw); rc < 0 {
+		return nil, &Error{Code: Code(rc), text: C.GoString(given.explanation)}
 	}
 	c.raw, c.descriptor = raw, C.leat_nonblocking(raw)
 	if c.descriptor < 0 {
 		C.leat_detach(raw)
-		return nil, errorOf(c.descriptor)
+		return nil, &Error{Code: Code(c.descriptor)}
 	}
 	return c, nil
 }
 
-// Close also closes the client's topics and readers. The outcome of appends in flight is unknown.
-func (c *Client) Close() error {
+// IsNodeUp reports whether the client is open, and a node listens at its socket.
+func (c *Client) IsNodeUp() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.raw == nil || c.closed.Load() {
-		return nil
+	return c.isIn(C.LEAT_STATE_NODE_UP)
+}
+
+// Close is Shutdown within [Options.Timeout].
+func (c *Client) Close() error { return c.Shutdown(context.Background()) }
+
+// Shutdown flushes, and closes the client with its topics and readers. It closes them also if it
+// returns an [UndeliveredError].
+func (c *Client) Shutdown(ctx context.Context) error {
+	defer c.detach()
+	_ = c.locked(func() error { c.closing = true; return nil })
+	if err := c.flush(ctx, func(f *flight) int { return f.inFlight - f.givenUp }); !errors.Is(err, ErrClosed) {
+		return err
+	}
+	return nil
+}
+
+func (c *Client) detach() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.isOpen() {
+		return
 	}
 	c.closed.Store(true)
 	if woken := c.sleeper; woken != nil {
@@ -103,7 +155,6 @@ func (c *Client) Close() error {
 	}
 	C.leat_detach(c.raw)
 	c.raw, c.flights = nil, nil
-	return nil
 }
 
 func (c *Client) isOpen() bool { return c.raw != nil && !c.closed.Load() }

@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 )
 
 // A Code is a value of leat/error.h. Test for one with [errors.Is].
@@ -19,7 +20,7 @@ const (
 	ErrInvalid    Code = C.LEAT_EINVAL
 	ErrTimeout    Code = C.LEAT_EAGAIN // the context ended, and nothing has changed
 	ErrClosed     Code = C.LEAT_ECLOSED
-	ErrNoNode     Code = C.LEAT_ENONODE
+	ErrNoNode     Code = C.LEAT_ENONODE // also matches a timeout while the node is down
 	ErrTooBig     Code = C.LEAT_ETOOBIG
 	ErrNoLog      Code = C.LEAT_ENOLOG
 	ErrNoTopic    Code = C.LEAT_ENOTFOUND
@@ -40,16 +41,25 @@ func (c Code) Name() string { return C.GoString(C.leat_error_name(C.int(c))) }
 
 // An Error means that the change was not made.
 type Error struct {
-	Code   Code
-	Detail uint64
-	text   string
-	cause  error // the context's
+	Code     Code
+	Detail   uint64
+	text     string
+	cause    error // the context's
+	nodeDown bool
 }
 
-func (e *Error) Error() string { return "leat: " + cmp.Or(e.text, e.Code.Error()) }
+func (e *Error) Error() string {
+	text := "leat: " + cmp.Or(e.text, e.Code.Error())
+	if e.nodeDown {
+		text += " (the node is down)"
+	}
+	return text
+}
 
 // Is matches the code, and the error of a context that ended.
-func (e *Error) Is(target error) bool { return target == e.Code || target == e.cause }
+func (e *Error) Is(target error) bool {
+	return target == e.Code || target == e.cause || e.nodeDown && target == ErrNoNode
+}
 
 // ErrUnknownOutcome matches every [UnknownOutcomeError].
 var ErrUnknownOutcome = errors.New("leat: the outcome is unknown")
@@ -69,6 +79,20 @@ func (e *UnknownOutcomeError) Error() string {
 func (e *UnknownOutcomeError) Is(target error) bool {
 	return target == ErrUnknownOutcome || target == e.cause
 }
+
+// An UndeliveredError means that a flush or a close found appends that failed unnoticed, or that
+// did not end in time. It matches [ErrUnknownOutcome].
+type UndeliveredError struct {
+	Count int
+	Code  Code // of the newest failure
+}
+
+func (e *UndeliveredError) Error() string {
+	return fmt.Sprintf("leat: %d of the appends may not be stored: %v", e.Count, e.Code)
+}
+
+// Is matches [ErrUnknownOutcome].
+func (e *UndeliveredError) Is(target error) bool { return target == ErrUnknownOutcome }
 
 func errorOf(rc C.int) error {
 	if rc >= 0 {

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -75,10 +76,11 @@ func TestACancelledWaitHasAnUnknownOutcome(t *testing.T) {
 	client, log := open(t)
 	cancelled, cancel := context.WithCancel(ctx)
 	cancel()
+	sleeper := make(chan struct{}) // nobody takes the result meanwhile
+	_ = client.locked(func() error { client.sleeper = sleeper; return nil })
 	pending := log.Start(ctx, x)
-	client.sleeper = make(chan struct{}) // nobody takes the result meanwhile
 	_, err := pending.Wait(cancelled)
-	client.sleeper = nil
+	_ = client.locked(func() error { client.sleeper = nil; close(sleeper); return nil })
 	expect(t, err, ErrUnknownOutcome)
 	expect(t, err, context.Canceled)
 	if errors.Is(err, ErrTimeout) {
@@ -126,4 +128,17 @@ func TestRecordsOfManyGoroutinesOutliveTheirClient(t *testing.T) {
 			t.Fatalf("offset %d does not have record %d", offset, i)
 		}
 	}
+}
+
+func TestMessagesNameTheSettings(t *testing.T) {
+	client, _ := open(t)
+	if err := client.CreateLog(ctx, "wrong", Settings{SegmentBytes: 5}); !strings.Contains(err.Error(), "Settings.SegmentBytes") {
+		t.Error(err)
+	}
+}
+
+func TestACancellationEndsAnAttach(t *testing.T) {
+	limited, cancel := context.WithCancel(ctx)
+	time.AfterFunc(10*time.Millisecond, cancel)
+	expect(t, failure(Attach(limited, Options{Socket: t.TempDir() + "/none", Timeout: time.Hour})), context.Canceled)
 }

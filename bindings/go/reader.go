@@ -188,6 +188,7 @@ func (f *feed) Close() error {
 		f.closed.Store(true)
 		C.leat_feed_close(f.raw)
 		f.client.disarm()
+		f.client.dispatch()
 		return nil
 	})
 	return nil

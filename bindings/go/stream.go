@@ -62,7 +62,7 @@ func (l *Log) AppendBatch(ctx context.Context, messages []Message, options ...Ap
 	if len(messages) == 0 {
 		return Position{}, invalid("a batch needs at least one record")
 	}
-	return Pending{flight: l.start(ctx, messages, len(messages), AppendOption{}.with(options))}.Wait(ctx)
+	return Pending{flight: l.start(ctx, messages, len(messages), AppendOption{awaited: true}.with(options))}.Wait(ctx)
 }
 
 // Fence shuts out all clients with a lower epoch.

@@ -37,11 +37,11 @@ func (c *Client) wait(ctx context.Context, deadline time.Time, step func() (bool
 	defer c.mu.Unlock()
 	for c.isOpen() {
 		if done, err := step(); done || err != nil {
-			return err
+			return c.diagnose(err)
 		}
 		if c.armed || c.sleeper != nil {
 			if err := c.sleep(ctx, deadline); err != nil {
-				return err
+				return c.diagnose(err)
 			}
 		} else if c.users.Load() == 1 {
 			c.pump(spinAlone)
@@ -50,6 +50,14 @@ func (c *Client) wait(ctx context.Context, deadline time.Time, step func() (bool
 		}
 	}
 	return closed("client")
+}
+
+// diagnose marks a timeout if the node is down.
+func (c *Client) diagnose(err error) error {
+	if failure, ok := err.(*Error); ok && failure.Code == ErrTimeout && c.isOpen() {
+		failure.nodeDown = !c.isIn(C.LEAT_STATE_NODE_UP)
+	}
+	return err
 }
 
 // disarm asks for a pump before anyone sleeps on.
@@ -64,6 +72,7 @@ func (c *Client) disarm() {
 func (c *Client) pump(spin time.Duration) {
 	results, room := &c.results[0], C.unsigned(len(c.results))
 	count := C.int(0)
+	c.pumps.Add(1)
 	if spin > 0 && C.leat_in_flight(c.raw) > 0 {
 		count = C.leat_wait(c.raw, results, room, C.uint64_t(spin))
 	}
@@ -149,13 +158,16 @@ func (c *Client) call(ctx context.Context, kind effect, start starter) (result a
 		}
 		defer C.leat_call_close(call)
 		result = answer{uint64(got.value), got.handle, C.GoBytes(got.items, C.int(got.item_count*got.item_bytes)), int(got.item_bytes)}
-		return true, outcomeOf(uint32(got.outcome), Error{Code: Code(got.error), Detail: result.value, text: C.GoString(got.explanation)})
+		return true, outcomeOf(uint32(got.outcome), Error{Code: Code(got.error), Detail: result.value, text: settingNames.Replace(C.GoString(got.explanation))})
 	})
 	if !ended {
 		_ = c.locked(func() error { C.leat_call_close(call); return nil }) // or Close has done it
 		if kind == changes {
 			err = unknownAfter(err)
 		}
+	}
+	if err != nil {
+		_ = c.locked(func() error { c.dispatch(); return nil }) // it may have left appends behind
 	}
 	return result, err
 }

@@ -10,6 +10,7 @@ import threading
 import time
 from pathlib import Path
 
+import delivery
 from binding import (CALM, PATIENCE, ROOT, SAMPLES, Driver, Record, built, check, contents, dev, library,
                      library_environment, run, same, texts, wait_for)
 from crossings import CROSSINGS
@@ -447,10 +448,10 @@ SHORT = [logs_are_created_listed_and_deleted, records_of_every_shape_come_back_e
          a_group_resumes_at_its_commits_and_shares_partitions, a_member_that_lost_its_lease_cannot_commit,
          a_transaction_that_spans_a_revocation_cannot_commit,
          threads_share_a_client, closed_handles_give_errors, the_bank_keeps_its_total, its_own_tests_pass,
-         a_silent_node_gives_timeouts_and_unknown_outcomes]
+         *delivery.SHORT, a_silent_node_gives_timeouts_and_unknown_outcomes]
 SLOW = [audited_load_survives_a_kill_of_the_leader, audited_load_survives_a_restart_of_its_own_node,
         ten_million_records_leak_nothing, the_example_runs_from_a_built_package, the_example_runs_from_a_git_url,
-        nodes_that_poll_wake_it_too, a_wrong_socket_is_named]
+        nodes_that_poll_wake_it_too, a_wrong_socket_is_named, *delivery.SLOW]
 SETTINGS = {a_wrong_socket_is_named: {"count": 1}, nodes_that_poll_wake_it_too: {"idle": "yield", **CALM},
             **CROSSINGS}
 # Slow scenarios of one language.

@@ -9,10 +9,10 @@ except ImportError as error:
 
 from ._blocking import Client, Log, Member, Pending, Reader, Topic, Transaction, attach
 from ._types import Batch, Level, Message, Placement, Position, Settings, Start
-from .errors import (AlreadyExists, Closed, ConditionFailed, Conflict, Error, FencedOut, Forked, Incomplete, NotFound,
-                     OutcomeUnknown, Revoked, RolledBack, Stale, Timeout, Trimmed)
+from .errors import (AlreadyExists, Closed, ConditionFailed, Conflict, Error, FencedOut, Forked, Incomplete, NodeDown,
+                     NotFound, OutcomeUnknown, Revoked, RolledBack, Stale, Timeout, Trimmed, Undelivered)
 
 __all__ = ["LIBRARY_VERSION", "AlreadyExists", "Batch", "Client", "Closed", "ConditionFailed", "Conflict", "Error",
-           "FencedOut", "Forked", "Incomplete", "Level", "Log", "Member", "Message", "NotFound", "OutcomeUnknown",
-           "Pending", "Placement", "Position", "Reader", "Record", "Revoked", "RolledBack", "Settings", "Stale",
-           "Start", "Timeout", "Topic", "Transaction", "Trimmed", "attach"]
+           "FencedOut", "Forked", "Incomplete", "Level", "Log", "Member", "Message", "NodeDown", "NotFound",
+           "OutcomeUnknown", "Pending", "Placement", "Position", "Reader", "Record", "Revoked", "RolledBack",
+           "Settings", "Stale", "Start", "Timeout", "Topic", "Transaction", "Trimmed", "Undelivered", "attach"]

@@ -8,11 +8,13 @@ from functools import partial
 from typing import Generic, Optional, Self, TypeVar, cast
 
 from . import _native
-from ._appends import Flight, finish
+from ._appends import Flight, finish, flush
+from ._connection import DEFAULT_TIMEOUT, attach_slices, reconcile
 from ._handles import READ_LIMIT, MemberBase, ReaderBase, StreamBase, TransactionBase, keyed
 from ._native import Record
 from ._threads import ThreadConnection
 from ._types import Batch, Bytes, Item, Level, Placement, Position, Settings, Start
+from .errors import Error, Undelivered
 
 R = TypeVar("R")
 
@@ -70,20 +72,25 @@ class _Stream(StreamBase[ThreadConnection], Generic[R]):
         return cast(R, self._connection.run(finish(self._start_atomic((keyed(value, key),), at, level, timeout))))
 
     def submit(self, value: Item | None, *, key: Bytes | None = None, at: int | None = None,
-               level: Level = "durable", timeout: float | None = None) -> Pending[R]:
-        """Starts an append, and waits only for room. Appends keep the order of their starts."""
-        flight = self._connection.run(self._start_atomic((keyed(value, key),), at, level, timeout))
-        return Pending(self._connection, flight)
+               chained: bool = False, level: Level = "durable", timeout: float | None = None) -> Pending[R]:
+        """Starts an append, and waits only for room. Appends keep the order of their calls.
 
-    def append_many(self, values: Iterable[Item], *, level: Level = "durable",
+        If `chained`, the client's previous append to the log must have met its condition, and end at `at`.
+        A timeout of 0 does not wait for room, and gives the append the client's timeout.
+        """
+        start = self._start_atomic((keyed(value, key),), at, level, timeout, True, chained)
+        return Pending(self._connection, self._connection.run(start))
+
+    def append_many(self, values: Iterable[Item], *, at: int | None = None, level: Level = "durable",
                     timeout: float | None = None) -> list[R]:
-        """Pipelines an append for each value. Raises Incomplete if any fails."""
-        return cast("list[R]", self._connection.run(finish(self._start(tuple(values), level, timeout))))
+        """Pipelines an append for each value. Raises Incomplete if any fails. With `at`, they form a chain."""
+        return cast("list[R]", self._connection.run(finish(self._start_many(values, at, level, timeout))))
 
-    def submit_many(self, values: Iterable[Item], *, level: Level = "durable",
-                    timeout: float | None = None) -> Pending[list[R]]:
+    def submit_many(self, values: Iterable[Item], *, at: int | None = None, chained: bool = False,
+                    level: Level = "durable", timeout: float | None = None) -> Pending[list[R]]:
         """Starts append_many(), and waits only for room."""
-        return Pending(self._connection, self._connection.run(self._start(tuple(values), level, timeout)))
+        start = self._start_many(values, at, level, timeout, True, chained)
+        return Pending(self._connection, self._connection.run(start))
 
     def read(self, start: Start = "first", *, follow: bool = False, level: Level = "durable",
              timeout: float | None = None) -> Reader:
@@ -147,12 +154,23 @@ class Client:
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self.close()
+    def __exit__(self, *details: object) -> None:
+        try:
+            self.close()
+        except Undelivered as error:
+            reconcile(error, details)
 
-    def close(self) -> None:
-        """Also closes its readers. The outcome of appends in flight is unknown."""
-        self._connection.close()
+    def flush(self, *, timeout: float | None = None) -> None:
+        """Waits for all earlier appends. Raises Undelivered for those that are late, or failed unnoticed."""
+        self._connection.run(flush(self._connection, timeout))
+
+    def close(self, *, timeout: float | None = None) -> None:
+        """Flushes, and closes the client and its readers. It closes them also if it raises Undelivered."""
+        self._connection.close(timeout)
+
+    def is_node_up(self) -> bool:
+        """Whether a node listens at the socket."""
+        return self._connection.is_in(_native.STATE_NODE_UP)
 
     def log(self, name: str, *, timeout: float | None = None) -> Log:
         rows = self._connection.run(self._connection.admin(_native.ADMIN_LOG_OPEN, timeout, name))
@@ -196,7 +214,16 @@ class Client:
         return self._connection.run(self._connection.placements(timeout))
 
 
-def attach(socket: str | os.PathLike[str] | None = None, *, timeout: float = 30,
+def attach(socket: str | os.PathLike[str] | None = None, *, timeout: float = DEFAULT_TIMEOUT,
            in_flight_max: int = 4096) -> Client:
-    """Connects to the node at `socket`, else at $LEAT_SOCKET, else at /run/leat/leat.sock."""
-    return Client(ThreadConnection(socket, timeout, in_flight_max))
+    """Connects to the node at `socket`, else at $LEAT_SOCKET, else at /run/leat/leat.sock.
+
+    `timeout` is the default of each call. The attach itself waits that long for a node, or 5 s if it is not given.
+    """
+    slices = attach_slices(timeout)
+    slice_ns = next(slices)
+    while True:
+        try:
+            return Client(ThreadConnection(socket, timeout, in_flight_max, slice_ns))
+        except Error as error:
+            slice_ns = slices.send(error)

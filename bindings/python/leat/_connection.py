@@ -2,29 +2,36 @@
 """A connection and its calls, for threads and for asyncio alike.
 
 An operation is a generator. Where it has to wait, it yields the monotonic time at which it must be resumed at the
-latest. Its runner resumes it after every pump, and throws into it whatever ends the wait.
+latest. Its runner resumes it after every pump, and throws into it whatever ends the wait. With a flight's ticket
+beside the time, it need only be resumed for news of that flight.
 """
 from __future__ import annotations
 
+import atexit
 import itertools
 import math
 import os
+import re
 import threading
 import time
+import warnings
 import weakref
 from abc import ABC, abstractmethod
+from collections import deque
 from collections.abc import Callable, Generator
 from functools import partial
 from typing import Any, TypeAlias, TypeVar
 
 from . import _native
 from ._types import Placement, Settings, nanoseconds, settings_numbers, unsigned
-from .errors import Closed, Error, Forked, OutcomeUnknown, Timeout, error_of
+from .errors import Closed, Error, Forked, NodeDown, OutcomeUnknown, Timeout, Undelivered, error_of
 
 T = TypeVar("T")
-Operation: TypeAlias = Generator[float, None, T]
+Wait: TypeAlias = float | tuple[float, int]
+Operation: TypeAlias = Generator[Wait, None, T]
 
 _LOOKS = _native.ADMIN_LOG_OPEN, _native.ADMIN_LOG_LIST, _native.ADMIN_TOPIC_LIST, _native.ADMIN_PLACEMENTS
+_PASSING = "LEAT_ENONODE", "LEAT_EQUOTA", "LEAT_EAGAIN", "LEAT_EDEADLINE", "LEAT_ECLOSED"
 _connections: weakref.WeakSet[Connection] = weakref.WeakSet()
 
 
@@ -34,7 +41,20 @@ def _mark_forked() -> None:
         connection.lock = threading.RLock()  # its holder may not exist in the child
 
 
+def _abandon_all() -> None:
+    for connection in list(_connections):
+        connection.abandon()
+
+
 os.register_at_fork(after_in_child=_mark_forked)
+atexit.register(_abandon_all)
+
+
+class _Default(int):
+    """Tells a default from the same number that a caller gave."""
+
+
+DEFAULT_TIMEOUT = _Default(30)
 
 
 def time_left_ns(deadline: float) -> int:
@@ -42,6 +62,14 @@ def time_left_ns(deadline: float) -> int:
     if left <= 0:
         raise Timeout(_native.EAGAIN, 0, "the time ran out, and nothing has changed")
     return int(min(left, 4e9) * 1e9)
+
+
+def reconcile(error: Undelivered, details: tuple[object, ...]) -> None:
+    """The failed close of a `with` block does not replace the block's own exception."""
+    raised = details[1] if details else None
+    if not isinstance(raised, BaseException):
+        raise error
+    raised.add_note(str(error))
 
 
 def unknown_after(interruption: BaseException) -> BaseException:
@@ -52,23 +80,56 @@ def unknown_after(interruption: BaseException) -> BaseException:
     return interruption
 
 
+def attach_slices(timeout: float) -> Generator[int, Error, None]:
+    """Nothing interrupts leat_attach, so it runs in slices. This yields their nanoseconds, and gets their errors."""
+    deadline_ns = time.monotonic_ns() + nanoseconds("timeout", 5 if timeout is DEFAULT_TIMEOUT else timeout or 5)
+    slice_ns, reason = 250_000_000, None
+    while True:
+        error = yield max(1, min(slice_ns, deadline_ns - time.monotonic_ns()))
+        if error.code == _native.EDEADLINE:
+            slice_ns *= 2  # the node is slow
+        else:
+            reason = error
+        if time.monotonic_ns() >= deadline_ns or error.name not in _PASSING:
+            raise reason or error
+
+
 class Connection(ABC):
-    def __init__(self, socket: str | os.PathLike[str] | None, timeout: float, in_flight_max: int) -> None:
-        try:
-            self.handle, self.descriptor = _native.attach(
-                None if socket is None else os.fspath(socket), unsigned("in_flight_max", in_flight_max, 32),
-                min(nanoseconds("timeout", timeout), 5_000_000_000))
-        except Error as error:
-            if error.name == "LEAT_ENONODE":
-                path = socket or os.environ.get("LEAT_SOCKET") or "/run/leat/leat.sock"
-                error.explanation = f"no node answers at {path}: start leatd, or set LEAT_SOCKET to its socket"
-            raise
+    is_closed = True  # until it is attached
+
+    def __init__(self, socket: str | os.PathLike[str] | None, timeout: float, in_flight_max: int,
+                 attach_ns: int) -> None:
+        self.flights: dict[int, bytearray] = {}
+        self.handle, self.descriptor = _native.attach(
+            None if socket is None else os.fspath(socket), unsigned("in_flight_max", in_flight_max, 32), attach_ns,
+            self.flights, deque())
+        self.pumps = 0
         self.timeout = timeout
         self.lock = threading.RLock()
         self.tickets = itertools.count()
-        self.is_closed = self.is_forked = False
+        self.is_closing = self.is_forked = self.is_closed = False
         self.is_armed = False  # nothing was started since a pump found no results
         _connections.add(self)
+
+    def __del__(self) -> None:
+        self.abandon()
+
+    def abandon(self) -> None:
+        """The program has ended, or dropped the client, without a close."""
+        try:
+            if not self.is_closed and not self.is_forked:
+                self.flush_last()
+        except Undelivered as error:
+            warnings.warn(f"a client of Leat was not closed, and {error}", RuntimeWarning)
+
+    @abstractmethod
+    def flush_last(self) -> None:
+        """Blocks the thread."""
+
+    def is_in(self, state: int) -> bool:
+        with self.lock:
+            self.check()
+            return _native.state(self.handle, state)
 
     def check(self) -> None:
         if self.is_forked:
@@ -79,8 +140,11 @@ class Connection(ABC):
     def disarm(self) -> None:
         self.is_armed = False
 
+    def dispatch(self) -> None:
+        """Has outstanding work go on without further calls."""
+
     @abstractmethod
-    async def advance(self, deadline: float) -> None:
+    async def advance(self, wait: Wait) -> None:
         """Waits for the next pump, or until the deadline."""
 
     async def drive(self, operation: Operation[T]) -> T:
@@ -98,6 +162,14 @@ class Connection(ABC):
         except StopIteration as end:
             result: T = end.value
             return result
+        except Timeout as error:
+            if self.is_closed or self.is_in(_native.STATE_NODE_UP):
+                raise
+            raise NodeDown(error.code, 0, "the time ran out, and the node is down") from None
+        except BaseException as interruption:
+            if not isinstance(interruption, Error):
+                operation.throw(interruption)  # a signal's exception may have bypassed it
+            raise
 
     def deadline(self, timeout: float | None) -> float:
         return time.monotonic() + nanoseconds("timeout", self.timeout if timeout is None else timeout) / 1e9
@@ -117,7 +189,7 @@ class Connection(ABC):
         finally:
             _native.release(call)
         if answer[0]:
-            raise error_of(*answer)
+            raise error_of(*answer[:3], re.sub(r"`(\w+?)(?:_ns)?`", r"Settings.\1", answer[3]))
         return answer[2]
 
     def admin(self, operation: int, timeout: float | None, name: str = "", partitions: int = 0,

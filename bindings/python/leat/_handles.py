@@ -18,6 +18,7 @@ from .errors import Closed, Error, Revoked
 C = TypeVar("C", bound=Connection)
 T = TypeVar("T")
 READ_LIMIT = 1024
+CHAINED = 1 << 63  # LEAT_CHAINED
 
 
 def keyed(item: Item | None, key: Bytes | None) -> Item:
@@ -42,24 +43,30 @@ class StreamBase(Generic[C]):
             _native.topic_route(self._topic, records)
         return records
 
-    def _start(self, items: tuple[Item, ...], level: Level, timeout: float | None, flags: int = 0, offset: int = 0
-               ) -> Operation[Flight]:
-        """Without flags, each item is an append of its own."""
-        flight = Flight(self._connection, 1 if flags else len(items), not flags, self._topic is not None)
-        yield from flight.start(self._pack(items, flags, offset, flight.ticket), level_number(level),
-                                self._connection.deadline(timeout))
+    def _start(self, items: tuple[Item, ...], level: Level, timeout: float | None, flags: int = 0, offset: int = 0,
+               submits: bool = False) -> Operation[Flight]:
+        is_many = not flags & (_native.FLAT_JOINED | _native.FLAT_FENCE)
+        flight = Flight(self._connection, len(items) if is_many else 1, is_many, self._topic is not None)
+        yield from flight.start(self._pack(items, flags, offset, flight.ticket), level_number(level), timeout, submits)
         return flight
 
-    def _start_atomic(self, items: Iterable[Item], at: int | None, level: Level, timeout: float | None
-                      ) -> Operation[Flight]:
+    def _start_many(self, items: Iterable[Item], at: int | None, level: Level, timeout: float | None,
+                    submits: bool = False, chained: bool = False, flags: int = 0) -> Operation[Flight]:
+        if at is None and chained:
+            raise ValueError("chained needs at")
+        if at is None:
+            return self._start(tuple(items), level, timeout, flags, 0, submits)
+        if self._topic:
+            raise ValueError("a condition needs a log, and this is a topic")
+        offset = unsigned("at", at) | (CHAINED if chained else 0)
+        return self._start(tuple(items), level, timeout, flags | _native.FLAT_AT, offset, submits)
+
+    def _start_atomic(self, items: Iterable[Item], at: int | None, level: Level, timeout: float | None,
+                      submits: bool = False, chained: bool = False) -> Operation[Flight]:
         items = tuple(items)
         if not items:
             raise ValueError("a batch needs at least one record")
-        if at is None:
-            return self._start(items, level, timeout, _native.FLAT_JOINED)
-        if self._topic:
-            raise ValueError("a condition needs a log, and this is a topic")
-        return self._start(items, level, timeout, _native.FLAT_JOINED | _native.FLAT_AT, unsigned("at", at))
+        return self._start_many(items, at, level, timeout, submits, chained, _native.FLAT_JOINED)
 
     def _start_fence(self, epoch: int, timeout: float | None) -> Operation[Flight]:
         return self._start((b"",), "durable", timeout, _native.FLAT_FENCE, unsigned("epoch", epoch))
@@ -125,6 +132,7 @@ class ReaderBase(Generic[C]):
             if not self._connection.is_closed and not self._connection.is_forked:
                 _native.release(self._feed)
                 _native.wake(self._connection.handle)
+                self._connection.dispatch()
 
 
 class MemberBase(ReaderBase[C]):

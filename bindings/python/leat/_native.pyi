@@ -1,4 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
+from collections import deque
+from threading import RLock
 from typing import Any, Literal, NamedTuple, NewType
 
 _Handle = NewType("_Handle", object)
@@ -15,18 +17,29 @@ class Record(NamedTuple):
     in_transaction: bool
 
 def describe(error: int, /) -> tuple[str, str]: ...
-def attach(socket: str | None, in_flight_max: int, timeout_ns: int, /) -> tuple[_Handle, int]: ...
+# libleat's client and its descriptor. The client keeps its unended flights and its queue in the last two arguments.
+def attach(socket: str | None, in_flight_max: int, timeout_ns: int, flights: dict[int, bytearray],
+           queue: deque[object], /) -> tuple[_Handle, int]: ...
+# Whether all these flags of leat_state hold.
+def state(client: _Handle, flags: int, /) -> bool: ...
+# Sleeps on the descriptor, or else until the thread that does so has woken.
+def sleep(lock: RLock, sleepers: bytearray, descriptor: int, sleep_ns: int, /) -> None: ...
 def detach(client: _Handle, /) -> None: ...
 def wake(client: _Handle, /) -> None: ...
 def release(child: _Handle, /) -> None: ...
 
-# `flags` and `offset` are the first record's. FLAT_JOINED makes all of them one batch.
+# `flags` and `offset` are the first record's. FLAT_JOINED makes all of them one batch, and FLAT_AT alone a chain.
 def pack(items: tuple[object, ...], log: int, flags: int, offset: int, ticket: int, /) -> bytearray: ...
-# Returns how many more appends were started or refused.
-def append(client: _Handle, ticket: int, flight: bytearray, records: bytearray, level: int, timeout_ns: int, /
-           ) -> int: ...
-# Takes results. True: there were none, and the descriptor is armed.
-def pump(client: _Handle, spin_ns: int, /) -> bool: ...
+# Starts or queues a flight: its ticket, state, records, level and deadline in ns, and whether its start is news.
+def append(client: _Handle, start: tuple[int, bytearray, bytearray, int, int, bool], /) -> None: ...
+# Fails the appends that are not sent yet.
+def withdraw(client: _Handle, ticket: int, flight: bytearray, error: int, /) -> None: ...
+# The flight's failures no longer count as losses.
+def tell(client: _Handle, flight: bytearray, /) -> None: ...
+# Their count since the last call, and the newest one's error.
+def take_losses(client: _Handle, /) -> tuple[int, int]: ...
+# Takes results, and starts queued flights. `news` gets the tickets of those that ended. True: the descriptor is armed.
+def pump(client: _Handle, spin_ns: int, news: list[int] | None, /) -> bool: ...
 
 # These start a call. None: try again later.
 def admin(client: _Handle, operation: int, name: str, partitions: int, settings: tuple[int, ...], timeout_ns: int, /
@@ -57,6 +70,9 @@ EDEADLINE: int
 ECLOSED: int
 EREVOKED: int
 EFORK: int
+STATE_NODE_UP: int
+STATE_BUSY: int
+STATE_OPENING: int
 ACK_DURABLE: int
 ACK_REPLICATED: int
 FROM_OFFSET: int

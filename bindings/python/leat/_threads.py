@@ -1,28 +1,37 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs operations for any number of threads. One sleeps on the descriptor, and the others wait for it."""
+"""Runs operations for any number of threads. One sleeps on the descriptor, and the others wait for it.
+
+While appends are outstanding and no thread waits, a courier thread drives the client.
+"""
+import _thread
+import math
 import os
-import select
 import threading
 import time
 
 from . import _native
-from ._connection import Connection, Operation, T
+from ._appends import flush
+from ._connection import Connection, Operation, T, Wait
 from .errors import Error
 
 SPIN_ALONE_NS, SPIN_SHARED_NS = 10_000_000, 50_000
+COURIER_SECONDS = 0.01  # without a pump, before the courier steps in
 
 
 class ThreadConnection(Connection):
-    def __init__(self, socket: str | os.PathLike[str] | None, timeout: float, in_flight_max: int) -> None:
-        super().__init__(socket, timeout, in_flight_max)
-        self.woken = threading.Condition(self.lock)
+    def __init__(self, socket: str | os.PathLike[str] | None, timeout: float, in_flight_max: int,
+                 attach_ns: int) -> None:
         self.users: set[int] = set()
-        self.sleeper: int | None = None
-        self.poller = select.poll()
-        self.poller.register(self.descriptor, select.POLLIN)
+        self.sleepers = bytearray(8)  # struct sleepers (native/sleep.c)
+        self.has_courier = False
+        super().__init__(socket, timeout, in_flight_max, attach_ns)
+
+    @property
+    def sleeper(self) -> int:
+        return self.sleepers[0]
 
     def disarm(self) -> None:
-        if self.is_armed and self.sleeper:
+        if self.is_armed and self.sleepers[0] and not self.is_closed:
             _native.wake(self.handle)
         self.is_armed = False
 
@@ -34,43 +43,82 @@ class ThreadConnection(Connection):
         try:
             self.users.add(thread)
             with self.lock:
-                self.drive(operation).send(None)
+                try:
+                    return self.complete(operation)
+                finally:
+                    self.dispatch()
+        finally:
+            self.users.discard(thread)
+
+    def complete(self, operation: Operation[T]) -> T:
+        try:
+            self.drive(operation).send(None)
             raise AssertionError("advance() blocks, and never suspends")
         except StopIteration as end:
             result: T = end.value
             return result
-        finally:
-            self.users.discard(thread)
 
-    async def advance(self, deadline: float) -> None:
-        seconds = min(max(0, deadline - time.monotonic()), 3600)
-        if self.sleeper:
-            self.woken.wait(seconds)
-        elif not self.is_armed:
-            spin_ns = SPIN_ALONE_NS if len(self.users) == 1 else SPIN_SHARED_NS
-            self.is_armed = _native.pump(self.handle, min(spin_ns, int(seconds * 1e9)))
+    async def advance(self, wait: Wait) -> None:
+        self.step(wait[0] if isinstance(wait, tuple) else wait,
+                  SPIN_ALONE_NS if len(self.users) == 1 else SPIN_SHARED_NS)
+
+    def step(self, deadline: float, spin_ns: int) -> None:
+        left_ns = int(min(max(0, deadline - time.monotonic()), 3600) * 1e9)
+        if self.sleepers[0] or self.is_armed:
+            _native.sleep(self.lock, self.sleepers, self.descriptor, left_ns)
+            if not self.sleepers[0]:
+                self.is_armed = False
         else:
-            self.sleep(seconds)
+            self.pumps += 1
+            self.is_armed = _native.pump(self.handle, min(spin_ns, left_ns), None)
 
-    def sleep(self, seconds: float) -> None:
-        self.sleeper = threading.get_ident()
+    def is_busy(self) -> bool:
+        return not self.is_closed and not self.is_forked and _native.state(self.handle, _native.STATE_BUSY)
+
+    def dispatch(self) -> None:
+        if self.has_courier or not self.is_busy():
+            return
         try:
-            self.lock.release()
-            self.poller.poll(seconds * 1000)
-        finally:
-            try:
-                self.lock.acquire()
-            finally:
-                self.sleeper, self.is_armed = None, False
-                self.woken.notify_all()
+            self.has_courier = True
+            _thread.start_new_thread(self.deliver, ())  # a signal could interrupt Thread.start() halfway
+        except RuntimeError:  # the next call tries again, and the close flushes
+            self.has_courier = False
 
-    def close(self) -> None:
+    def deliver(self) -> None:
+        while True:
+            pumps = self.pumps
+            time.sleep(COURIER_SECONDS)
+            if pumps != self.pumps:
+                continue
+            with self.lock:
+                while self.is_busy() and not self.sleepers[0] and not self.is_armed:
+                    self.step(math.inf, 0)
+                if not self.is_busy():
+                    self.has_courier = False
+                    return
+                self.step(math.inf, 0)
+
+    def flush_last(self, timeout: float | None = None) -> None:
+        with self.lock:
+            self.complete(flush(self, timeout, is_last=True))
+
+    def close(self, timeout: float | None) -> None:
         with self.lock:
             if self.is_closed or self.is_forked:
                 return
-            self.is_closed = True
-            _native.wake(self.handle)
-            self.woken.wait_for(lambda: self.sleeper in (None, threading.get_ident()))
-            while not _native.pump(self.handle, 0):
-                pass
-            _native.detach(self.handle)
+            self.deadline(timeout)  # a wrong argument closes nothing
+            try:
+                self.is_closing = True
+                self.flush_last(timeout)
+            finally:
+                if not self.is_closed and not self.is_forked:
+                    self.detach()
+
+    def detach(self) -> None:
+        _native.wake(self.handle)
+        self.is_closed = True
+        while self.sleepers[0]:
+            self.step(math.inf, 0)
+        while not _native.pump(self.handle, 0, None):
+            pass
+        _native.detach(self.handle)

@@ -9,12 +9,13 @@ from functools import partial
 from typing import Generic, Optional, Self, TypeVar, cast
 
 from . import _native
-from ._appends import Flight, finish
-from ._connection import Operation
+from ._appends import Flight, finish, flush
+from ._connection import DEFAULT_TIMEOUT, Operation, attach_slices, reconcile
 from ._handles import READ_LIMIT, MemberBase, ReaderBase, StreamBase, TransactionBase, keyed
 from ._loop import LoopConnection
 from ._native import Record
 from ._types import Batch, Bytes, Item, Level, Placement, Position, Settings, Start
+from .errors import Error, Undelivered
 
 R = TypeVar("R")
 
@@ -65,17 +66,18 @@ class _Stream(StreamBase[LoopConnection], Generic[R]):
         return cast(R, await self._connection.run(finish(self._start_atomic((keyed(value, key),), at, level, timeout))))
 
     async def submit(self, value: Item | None, *, key: Bytes | None = None, at: int | None = None,
-                     level: Level = "durable", timeout: float | None = None) -> Pending[R]:
-        flight = await self._connection.run(self._start_atomic((keyed(value, key),), at, level, timeout))
-        return Pending(self._connection, flight)
+                     chained: bool = False, level: Level = "durable", timeout: float | None = None) -> Pending[R]:
+        start = self._start_atomic((keyed(value, key),), at, level, timeout, True, chained)
+        return Pending(self._connection, await self._connection.run(start))
 
-    async def append_many(self, values: Iterable[Item], *, level: Level = "durable",
+    async def append_many(self, values: Iterable[Item], *, at: int | None = None, level: Level = "durable",
                           timeout: float | None = None) -> list[R]:
-        return cast("list[R]", await self._connection.run(finish(self._start(tuple(values), level, timeout))))
+        return cast("list[R]", await self._connection.run(finish(self._start_many(values, at, level, timeout))))
 
-    async def submit_many(self, values: Iterable[Item], *, level: Level = "durable",
-                          timeout: float | None = None) -> Pending[list[R]]:
-        return Pending(self._connection, await self._connection.run(self._start(tuple(values), level, timeout)))
+    async def submit_many(self, values: Iterable[Item], *, at: int | None = None, chained: bool = False,
+                          level: Level = "durable", timeout: float | None = None) -> Pending[list[R]]:
+        start = self._start_many(values, at, level, timeout, True, chained)
+        return Pending(self._connection, await self._connection.run(start))
 
     async def read(self, start: Start = "first", *, follow: bool = False, level: Level = "durable",
                    timeout: float | None = None) -> Reader:
@@ -124,11 +126,21 @@ class Client:
     async def __aenter__(self) -> Self:
         return self
 
-    async def __aexit__(self, *_: object) -> None:
-        await self.close()
+    async def __aexit__(self, *details: object) -> None:
+        try:
+            await self.close()
+        except Undelivered as error:
+            reconcile(error, details)
 
-    async def close(self) -> None:
-        await self._connection.close()
+    async def flush(self, *, timeout: float | None = None) -> None:
+        await asyncio.sleep(0)  # tasks that were created before start their appends
+        await self._connection.run(flush(self._connection, timeout))
+
+    async def close(self, *, timeout: float | None = None) -> None:
+        await self._connection.close(timeout)
+
+    def is_node_up(self) -> bool:
+        return self._connection.is_in(_native.STATE_NODE_UP)
 
     async def log(self, name: str, *, timeout: float | None = None) -> Log:
         rows = await self._connection.run(self._connection.admin(_native.ADMIN_LOG_OPEN, timeout, name))
@@ -168,8 +180,15 @@ class Client:
         return await self._connection.run(self._connection.placements(timeout))
 
 
-async def attach(socket: str | os.PathLike[str] | None = None, *, timeout: float = 30,
+async def attach(socket: str | os.PathLike[str] | None = None, *, timeout: float = DEFAULT_TIMEOUT,
                  in_flight_max: int = 4096) -> Client:
-    connection = await asyncio.to_thread(LoopConnection, socket, timeout, in_flight_max)
-    connection.watch()
-    return Client(connection)
+    slices = attach_slices(timeout)
+    slice_ns = next(slices)
+    while True:
+        try:
+            connection = await asyncio.to_thread(LoopConnection, socket, timeout, in_flight_max, slice_ns)
+        except Error as error:
+            slice_ns = slices.send(error)
+        else:
+            connection.watch()
+            return Client(connection)

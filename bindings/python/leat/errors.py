@@ -22,6 +22,14 @@ class OutcomeUnknown(Error):
     """The change may have been made, or may still be made. Repeating it can duplicate records."""
 
 
+class Undelivered(OutcomeUnknown):
+    """A flush or a close found appends that failed unnoticed, or that did not end in time."""
+
+    @property
+    def count(self) -> int:
+        return self.detail
+
+
 class Incomplete(Error):
     """Some of many appends failed. `results` has each one's offset, position or error."""
     results: Sequence[object] = ()
@@ -57,6 +65,10 @@ class AlreadyExists(Error):
 
 class Timeout(Error):
     """The time ran out, and nothing has changed."""
+
+
+class NodeDown(Timeout):
+    """The time ran out, and no node listens at the socket. The client attaches again when one does."""
 
 
 class Closed(Error):

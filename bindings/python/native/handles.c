@@ -4,8 +4,7 @@
  */
 #include "native.h"
 
-#define CONNECTION "leat.connection"
-#define CHILD      "leat.child"
+#define CHILD "leat.child"
 
 struct connection *connection_of(PyObject *capsule)
 {
@@ -94,6 +93,7 @@ static void connection_close(struct connection *connection)
     leat_detach(client);
     PyEval_RestoreThread(thread);
     Py_CLEAR(connection->flights);
+    Py_CLEAR(connection->queue);
 }
 
 static void connection_collect(PyObject *capsule)
@@ -107,9 +107,11 @@ static void connection_collect(PyObject *capsule)
 
 NATIVE(attach)
 {
-    struct leat_options options = {0};
-    if (!PyArg_ParseTuple(arguments, "zIK", &options.socket, &options.in_flight_max,
-                          &options.attach_timeout_ns))
+    char why[256] = "";
+    struct leat_options options = {.explanation = why, .explanation_bytes = sizeof(why)};
+    PyObject *flights, *queue;
+    if (!PyArg_ParseTuple(arguments, "zIKOO", &options.socket, &options.in_flight_max,
+                          &options.attach_timeout_ns, &flights, &queue))
         return NULL;
     struct connection *connection = calloc(1, sizeof(*connection));
     PyObject *capsule =
@@ -123,10 +125,12 @@ NATIVE(attach)
     if (rc == LEAT_OK)
         rc = leat_nonblocking(connection->client);
     PyEval_RestoreThread(thread);
-    if (rc >= 0 && (connection->flights = PyDict_New()))
+    connection->flights = Py_NewRef(flights);
+    connection->queue = Py_NewRef(queue);
+    if (rc >= 0)
         return Py_BuildValue("Ni", capsule, rc);
     Py_DECREF(capsule);
-    return rc < 0 ? native_fail(rc) : NULL;
+    return native_explain(rc, why);
 }
 
 NATIVE(detach)
@@ -149,10 +153,19 @@ NATIVE(wake)
     Py_RETURN_NONE;
 }
 
+NATIVE(state)
+{
+    PyObject *capsule;
+    struct connection *connection;
+    unsigned flags;
+    if (!PyArg_ParseTuple(arguments, "OI", &capsule, &flags) ||
+        !(connection = connection_of(capsule)))
+        return NULL;
+    return PyBool_FromLong(leat_state(connection->client, flags) == flags);
+}
+
 PyMethodDef handle_functions[] = {
-    {"attach", attach, METH_VARARGS, NULL},
-    {"detach", detach, METH_VARARGS, NULL},
-    {"wake", wake, METH_VARARGS, NULL},
-    {"release", release, METH_VARARGS, NULL},
-    {0},
+    {"state", state, METH_VARARGS, NULL},     {"attach", attach, METH_VARARGS, NULL},
+    {"detach", detach, METH_VARARGS, NULL},   {"wake", wake, METH_VARARGS, NULL},
+    {"release", release, METH_VARARGS, NULL}, {0},
 };

@@ -6,8 +6,15 @@
 
 PyObject *native_fail(int error)
 {
+    return native_explain(error, "");
+}
+
+PyObject *native_explain(int error, const char *explanation)
+{
     PyObject *errors = PyImport_ImportModule("leat.errors");
-    PyObject *raised = errors ? PyObject_CallMethod(errors, "error_of", "i", error) : NULL;
+    PyObject *raised = errors ? PyObject_CallMethod(errors, "error_of", "iiiN", error, 0, 0,
+                                                    PyUnicode_DecodeFSDefault(explanation))
+                              : NULL;
     if (raised)
         PyErr_SetObject((PyObject *)Py_TYPE(raised), raised);
     Py_XDECREF(raised);
@@ -38,6 +45,9 @@ static const struct {
     CONSTANT(ECLOSED),
     CONSTANT(EREVOKED),
     CONSTANT(EFORK),
+    CONSTANT(STATE_NODE_UP),
+    CONSTANT(STATE_BUSY),
+    CONSTANT(STATE_OPENING),
     CONSTANT(ACK_DURABLE),
     CONSTANT(ACK_REPLICATED),
     CONSTANT(FROM_OFFSET),
@@ -70,6 +80,7 @@ PyMODINIT_FUNC PyInit__native(void)
                   PyModule_AddFunctions(module, call_functions) ||
                   PyModule_AddFunctions(module, append_functions) ||
                   PyModule_AddFunctions(module, record_functions) ||
+                  PyModule_AddFunctions(module, sleep_functions) ||
                   PyModule_AddStringConstant(module, "VERSION", leat_version());
     for (size_t i = 0; !failed && i < sizeof(constants) / sizeof(constants[0]); i++)
         failed = PyModule_AddIntConstant(module, constants[i].name, constants[i].value);

@@ -18,6 +18,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define CONNECTION "leat.connection" /* the name of its capsule */
+
 enum kind { KIND_CALL, KIND_TOPIC, KIND_FEED };
 
 struct child {
@@ -31,11 +33,16 @@ struct connection {
     struct leat_client *client; /* NULL: it is closed */
     bool is_busy;
     struct child *orphans; /* collected while it was busy */
-    PyObject *flights;     /* by ticket, the results of appends of which some are in flight */
+    PyObject *flights;     /* by ticket, the results of appends of which some have not ended */
+    PyObject *queue;       /* a deque of the arguments of append() that wait for room */
+    int64_t lost;          /* failures that the program was not told of */
+    int lost_error;        /* of the newest */
+    int64_t reports;       /* how often `lost` was taken */
 };
 
 /* Raises leat.errors.error_of(error), and returns NULL. */
 PyObject *native_fail(int error);
+PyObject *native_explain(int error, const char *explanation);
 
 /* These raise and return NULL if the capsule or its connection is closed. */
 struct connection *connection_of(PyObject *capsule);
@@ -46,7 +53,8 @@ PyObject *child_new(PyObject *owner, enum kind kind, void *pointer);
 void connection_close_orphans(struct connection *connection);
 
 int records_init(PyObject *module);
-extern PyMethodDef handle_functions[], call_functions[], append_functions[], record_functions[];
+extern PyMethodDef handle_functions[], call_functions[], append_functions[], record_functions[],
+    sleep_functions[];
 
 #define NATIVE(name) static PyObject *name(PyObject *Py_UNUSED(module), PyObject *arguments)
 

@@ -113,7 +113,9 @@ NATIVE(pack)
             head.flags &= ~(uint32_t)LEAT_FLAT_JOINED;
         head.user = (uint64_t)ticket << 32 | (uint32_t)i;
         is_put = record_pack(&packer, PyTuple_GetItem(items, i), head);
-        head.flags &= LEAT_FLAT_JOINED;
+        bool chains = (head.flags & (LEAT_FLAT_AT | LEAT_FLAT_JOINED)) == LEAT_FLAT_AT;
+        head.flags &= chains ? LEAT_FLAT_AT : LEAT_FLAT_JOINED;
+        head.offset = chains ? (head.offset + 1) | LEAT_CHAINED : 0;
     }
     if (!is_put || PyByteArray_Resize(packer.array, (Py_ssize_t)packer.used) != 0)
         Py_CLEAR(packer.array);

@@ -49,7 +49,34 @@ class Driver:
         return [leat.LIBRARY_VERSION]
 
     def close(self) -> None:
-        self.client.close()
+        self.client.close(timeout=self.seconds)
+
+    def flush(self) -> None:
+        self.client.flush(timeout=self.seconds)
+
+    def node(self) -> Words:
+        return ["up" if self.client.is_node_up() else "down"]
+
+    def submit(self, log: str, *records: str) -> None:
+        for record in records:
+            self.log(log).submit(parse(record), timeout=self.seconds)
+
+    def chain(self, log: str, at: str, first: str, *records: str) -> Words:
+        started = (self.log(log).submit_many([parse(first)], at=int(at)),
+                   self.log(log).submit_many(map(parse, records), at=int(at) + 1, chained=True))
+        words: Words = []
+        for pending in started:
+            try:
+                words += map(outcome, pending.result())
+            except leat.Incomplete as error:
+                words += map(outcome, error.results)
+        return words
+
+    def why(self, log: str) -> Words:
+        try:
+            return self.end(log)
+        except leat.Timeout as error:
+            return ["down" if isinstance(error, leat.NodeDown) else "up"]
 
     def timeout(self, milliseconds: str) -> None:
         self.seconds = int(milliseconds) / 1000

@@ -15,6 +15,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 import leat
 import leat.aio
@@ -79,13 +80,59 @@ class Threads(unittest.TestCase):
                 close()
                 self.assertRaises(leat.Closed, waiting.result)
 
-    def test_an_append_in_flight_at_the_close_is_never_reported_as_refused(self) -> None:
+    def test_a_close_delivers(self) -> None:
         pending = self.log.submit(b"x")
         self.client.close()
-        try:
-            self.assertIsNotNone(pending.result())
-        except leat.OutcomeUnknown as error:
-            self.assertEqual(error.name, "LEAT_ECLOSED")
+        self.assertIsNotNone(pending.result())
+
+    def test_a_failed_close_keeps_the_exception_of_its_block(self) -> None:
+        with self.assertRaises(KeyError) as caught, self.client:
+            self.log.submit_many([b"x", bytes(2 << 20)])
+            raise KeyError
+        self.assertIn("1 of the appends", caught.exception.__notes__[0])
+
+    def test_a_program_that_ends_without_a_close_flushes_and_warns(self) -> None:
+        end = self.log.end()
+        program = "import leat; leat.attach().log('default').submit_many([bytes(2 << 20), b'x'])"
+        done = subprocess.run([sys.executable, "-c", program], cwd="/", capture_output=True, text=True, check=True)
+        self.assertIn("1 of the appends", done.stderr)
+        self.assertEqual(self.log.end(), end + 1)
+
+    def test_a_submit_without_time_needs_only_room(self) -> None:
+        for key in None, b"the first key":
+            self.assertIsNotNone(self.log.submit(b"x", key=key, timeout=0).result())
+
+    def test_messages_name_the_settings(self) -> None:
+        for name, settings in ("replicas", leat.Settings(replicas=7)), ("segment_", leat.Settings(segment_bytes=5)):
+            self.assertRaisesRegex(leat.Error, f"^Settings.{name}", self.client.create_log, "wrong", settings)
+
+    def test_an_attach_waits_for_its_whole_timeout(self) -> None:
+        def absent(*arguments: Any) -> None:
+            clock.return_value += arguments[2]
+            raise leat.Error(-44)
+        with mock.patch("time.monotonic_ns", return_value=0) as clock, mock.patch("leat._native.attach", absent):
+            self.assertRaises(leat.Error, leat.attach, timeout=12)
+            self.assertEqual(clock.return_value, 12e9)
+            self.assertRaises(leat.Error, leat.attach)
+            self.assertEqual(clock.return_value, 17e9)
+
+    def test_an_interrupt_keeps_its_type_while_another_thread_has_the_lock(self) -> None:
+        def interrupt(*_: object) -> None:
+            signal.signal(signal.SIGUSR1, lambda *_: None)
+            raise KeyboardInterrupt
+
+        def send() -> None:
+            self.await_sleeper()
+            with self.client._connection.lock:
+                self.client._connection.disarm()
+                for _ in range(3):
+                    time.sleep(0.01)  # lets the woken thread get to the lock
+                    signal.pthread_kill(main, signal.SIGUSR1)
+        reader, main = self.log.read(1 << 40, follow=True), threading.get_ident()
+        signal.signal(signal.SIGUSR1, interrupt)
+        threading.Thread(target=send).start()
+        self.assertRaises(KeyboardInterrupt, next, reader)
+        self.log.append(b"x")
 
     def test_a_signal_handler_interrupts_or_closes(self) -> None:
         def send() -> None:
@@ -152,6 +199,27 @@ class Tasks(unittest.IsolatedAsyncioTestCase):
         read = {record.offset: record.value async for record in await self.log.read(offsets[0])}
         self.assertEqual(read, dict(zip(offsets, values)))
         self.assertEqual((await first).values(), [b"0"])
+
+    async def test_tasks_keep_the_order_of_their_calls(self) -> None:
+        tasks = []
+        for i in range(300):  # the first key waits for an answer of the node, and a plain record would not
+            tasks.append(asyncio.create_task(self.log.append(b"x", key=None if i % 2 else b"k")))
+            await asyncio.sleep(0)
+        offsets: list[Any] = await asyncio.gather(*tasks)
+        self.assertEqual(offsets, sorted(offsets))
+
+    async def test_a_task_is_resumed_once_however_many_wait(self) -> None:
+        with mock.patch.object(self.client._connection, "advance", wraps=self.client._connection.advance) as advance:
+            await asyncio.gather(*(self.log.append(b"x") for _ in range(200)))
+        self.assertEqual(advance.call_count, 200)
+
+    async def test_a_close_delivers_the_appends_of_waiting_tasks_but_not_of_cancelled_ones(self) -> None:
+        end = await self.log.end()
+        tasks = [asyncio.create_task(self.log.append(b"x")) for _ in range(200)]
+        await asyncio.sleep(0)
+        tasks.pop(190).cancel()
+        await self.client.close()
+        self.assertEqual(await asyncio.gather(*tasks), list(range(end, end + 199)))
 
     async def test_a_cancelled_append_has_an_unknown_outcome(self) -> None:
         with self.assertRaises(TimeoutError):

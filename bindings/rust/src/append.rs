@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-//! Appends from their start to their results. An append's `user` is the index of its slot.
+//! Appends from their start to their results.
 use crate::connection::{Owner, State};
 use crate::error::{Code, Error, Result, check, outcome};
-use crate::op::{Op, Progress, Step};
+use crate::op::{Op, Progress, Step, nanoseconds};
+use crate::slots::{Heir, Queued, Slot};
 use crate::sys::{self, leat_flat};
 use crate::{Batch, Message, Stream, reactor};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
+use std::time::{Duration, Instant};
 
 /// Where a record was appended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,73 +20,46 @@ pub struct Position {
     pub offset: Option<u64>,
 }
 
-#[derive(Clone, Copy)]
-enum Slot {
-    InFlight {
-        partition: u32,
-    },
-    /// `value` is the offset, or the error's detail.
-    Ended {
-        partition: u32,
-        error: i16,
-        value: u64,
-    },
-    Abandoned,
-}
-
-#[derive(Default)]
-pub struct Slots {
-    all: Vec<Slot>,
-    free: Vec<usize>,
-}
-
-impl Slots {
-    /// The slot that is occupied after `skipped` others.
-    #[inline]
-    pub fn vacant(&self, skipped: usize) -> usize {
-        self.free.iter().nth_back(skipped).copied().unwrap_or_else(|| self.all.len() + skipped - self.free.len())
-    }
-
-    #[inline]
-    pub fn occupy(&mut self, partition: u32) -> usize {
-        let slot = self.vacant(0);
-        match self.free.pop() {
-            Some(_) => self.all[slot] = Slot::InFlight { partition },
-            None => self.all.push(Slot::InFlight { partition }),
-        }
-        slot
-    }
-
-    pub fn finish(&mut self, result: &sys::leat_result) {
-        let (slot, value) = (result.user as usize, if result.error == 0 { result.offset } else { result.detail });
-        match self.all[slot] {
-            Slot::InFlight { partition } => {
-                self.all[slot] = Slot::Ended { partition, error: result.error as i16, value }
-            }
-            _ => self.free.push(slot),
-        }
-    }
-
-    pub fn abandon(&mut self, slot: usize) {
-        if let Slot::Ended { .. } = std::mem::replace(&mut self.all[slot], Slot::Abandoned) {
-            self.free.push(slot);
-        }
-    }
-}
-
 #[inline]
 pub fn take(state: &mut State, held: &mut Option<usize>) -> Poll<Result<Position>> {
     let slot = held.ok_or_else(|| Error::invalid("the append has already given its result"))?;
-    let Slot::Ended { partition, error, value } = state.slots.all[slot] else {
+    let Slot::Ended { partition, error, value, .. } = state.slots.all[slot] else {
         state.client().map_err(|_| Error::OutcomeUnknown(Code::CLOSED))?;
         return Poll::Pending;
     };
     *held = None;
-    state.slots.free.push(slot);
+    state.slots.release(slot);
     if error != 0 {
         outcome(sys::leat_outcome(error.into()), error.into(), value, "")?;
     }
     Poll::Ready(Ok(Position { partition, offset: (error == 0 && value != u64::MAX).then_some(value) }))
+}
+
+#[inline]
+fn started(state: &mut State, rc: i32, partition: u32) -> Poll<Result<usize>> {
+    check(rc)?;
+    state.disarm();
+    Poll::Ready(Ok(state.slots.occupy(partition, false)))
+}
+
+/// An offer waits only for one pump, and for the answers that the first use of a log needs.
+fn await_room(state: &mut State, progress: &mut Progress, slot: usize) -> Poll<Result<usize>> {
+    let is_patient =
+        || !progress.is_offer || progress.pumps == state.pumps || state.is_in(sys::STATE_OPENING | sys::STATE_NODE_UP);
+    let result = match state.slots.all[slot] {
+        Slot::Unended { is_queued: true, .. } => match state.client().and(progress.left_ns()) {
+            Ok(_) if is_patient() => return Poll::Pending,
+            other => other.and(Err(Code::TIMEOUT.into())),
+        },
+        Slot::Rejected(rc) => Err(Code(rc).into()),
+        _ => Ok(slot),
+    };
+    progress.queued = None;
+    if result.is_err() {
+        state.slots.abandon(slot, Heir::Nobody);
+        state.disarm(); // the next in the queue may fit
+    }
+    Poll::Ready(result)
 }
 
 /// An append that was started. Wait for it or await it. Dropping it does not stop the append.
@@ -112,7 +87,7 @@ impl Pending {
     fn release(&self) {
         let Ok(mut state) = self.owner.0.lock() else { return };
         if let Some(slot) = self.slot {
-            state.slots.abandon(slot);
+            state.slots.abandon(slot, Heir::Flush);
         }
         let waker = self.key.and_then(|key| state.reactor.wakers.remove(&key));
         drop((state, waker));
@@ -156,6 +131,7 @@ impl Stream {
         mark: Mark,
     ) -> Op<'_, impl Step<Pending>> {
         Op::new(&self.owner, move |state, progress| {
+            progress.allow_offer();
             let slot = ready!(self.start(state, progress, batch.as_ref(), mark))?;
             Poll::Ready(Ok(Pending { owner: self.owner.clone(), slot: Some(slot), key: None }))
         })
@@ -175,31 +151,54 @@ impl Stream {
         })
     }
 
+    /// The timeout of an append that is started now.
     #[inline]
-    fn start(&self, state: &mut State, progress: &Progress, batch: &[Message], mark: Mark) -> Poll<Result<usize>> {
-        let (client, ns, slot, ack) = (state.client()?, progress.left_ns()?, state.slots.vacant(0), self.level as u32);
-        let mut partition = 0;
-        let rc = if let ([Message { value: Some(value), key: None, headers: [], create_time_ns: None }], 0, None) =
-            (batch, mark.0, &self.topic)
+    pub(crate) fn append_ns(&self, state: &State, progress: &Progress) -> Result<u64> {
+        if state.is_closing {
+            return Err(Code::CLOSED.into());
+        }
+        if progress.is_offer { Ok(nanoseconds(self.owner.0.timeout)) } else { progress.left_ns() }
+    }
+
+    #[inline]
+    pub(crate) fn start(
+        &self,
+        state: &mut State,
+        progress: &mut Progress,
+        batch: &[Message],
+        mark: Mark,
+    ) -> Poll<Result<usize>> {
+        if let Some(slot) = progress.queued {
+            return await_room(state, progress, slot);
+        }
+        let (client, ns) = (state.client()?, self.append_ns(state, progress)?);
+        let (slot, ack, is_next) = (state.slots.vacant(0), self.level as u32, state.slots.queue.is_empty());
+        if let ([Message { value: Some(value), key: None, headers: [], create_time_ns: None }], 0, None, true) =
+            (batch, mark.0, &self.topic, is_next)
         {
             // SAFETY: the client is open and locked.
-            unsafe {
+            let rc = unsafe {
                 sys::leat_append_start(client, self.log, value.as_ptr(), value.len(), ack, ns, slot as u64, &mut 0)
+            };
+            if rc != sys::EAGAIN {
+                return started(state, rc, 0);
             }
-        } else {
-            let mut words = std::mem::take(&mut state.scratch);
-            words.clear();
-            partition = self.encode(state, &mut words, batch, mark, slot as u64)?;
-            state.scratch = words;
-            // SAFETY: the client is open and locked.
-            unsafe { sys::leat_bulk_append(client, state.scratch.as_ptr(), 8 * state.scratch.len(), ack, ns, &mut 0) }
-        };
-        if rc == sys::EAGAIN {
-            return Poll::Pending;
         }
-        check(rc)?;
-        state.disarm();
-        Poll::Ready(Ok(state.slots.occupy(partition)))
+        let mut words = std::mem::take(&mut state.scratch);
+        words.clear();
+        let partition = self.encode(state, &mut words, batch, mark, slot as u64)?;
+        if is_next {
+            // SAFETY: the client is open and locked.
+            let rc = unsafe { sys::leat_bulk_append(client, words.as_ptr(), 8 * words.len(), ack, ns, &mut 0) };
+            if rc != sys::EAGAIN {
+                state.scratch = words;
+                return started(state, rc, partition);
+            }
+        }
+        let deadline = Instant::now().checked_add(Duration::from_nanos(ns));
+        state.slots.queue.push_back(Queued { slot, words, ack, deadline });
+        (progress.queued, progress.pumps) = (Some(state.slots.occupy(partition, true)), state.pumps);
+        Poll::Pending
     }
 
     /// `state` is this stream's.

@@ -48,7 +48,7 @@ pub fn step(
         if check(sys::leat_call_poll(call, &mut answer))? == 0 {
             return Poll::Pending;
         }
-        CStr::from_ptr(answer.explanation).to_string_lossy()
+        CStr::from_ptr(answer.explanation).to_string_lossy().replace("_ns`", "`") // as Settings names them
     };
     Poll::Ready(outcome(answer.outcome, answer.error, answer.value, &explanation).map(|()| answer))
 }

@@ -4,11 +4,12 @@ use crate::call::{Effect, c_name, call};
 use crate::connection::{Child, Connection, Owner};
 use crate::op::{Op, Step, nanoseconds};
 use crate::sys::{self, leat_placement, leat_resource};
-use crate::{Code, Error, Log, Result, Stream, Topic, Transaction};
+use crate::{Error, Log, Result, Stream, Topic, Transaction, Undelivered};
 use std::collections::BTreeMap;
 use std::ffi::{CStr, CString};
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
 /// How to attach.
@@ -31,26 +32,29 @@ impl Default for Options {
 impl Options {
     /// Connects to the node. It blocks up to 5 s for one that is starting.
     pub fn attach(&self) -> Result<Client> {
+        self.attach_within(Duration::from_secs(5))
+    }
+
+    /// Connects to the node, and blocks that long for one that is starting.
+    pub fn attach_within(&self, timeout: Duration) -> Result<Client> {
+        let mut why = [0; 256];
         let socket = self.socket.as_ref().map(|path| CString::new(path.as_os_str().as_encoded_bytes())).transpose();
         let socket = socket.map_err(|_| Error::invalid("the socket's path has a zero byte"))?;
         let options = sys::leat_options {
             socket: socket.as_deref().map_or(std::ptr::null(), CStr::as_ptr),
             in_flight_max: self.in_flight_max,
+            attach_timeout_ns: nanoseconds(timeout),
+            explanation: why.as_mut_ptr(),
+            explanation_bytes: why.len(),
             ..Default::default()
         };
-        // SAFETY: `socket` outlives the call.
-        let connection = unsafe { Connection::attach(&options, self.timeout) }.map_err(|error| self.explain(error))?;
-        Ok(Client(Arc::new(Owner(Arc::new(connection)))))
-    }
-
-    fn explain(&self, error: Error) -> Error {
-        if !error.is(Code::NO_NODE) {
-            return error;
+        // SAFETY: `socket` and `why` outlive the call.
+        match unsafe { Connection::attach(&options, self.timeout) } {
+            Err(Error::Failed { code, detail, .. }) => {
+                Err(Error::Failed { code, detail, explanation: name_of(&why).into() })
+            }
+            other => Ok(Client(Arc::new(Owner(Arc::new(other?))))),
         }
-        let variable = std::env::var_os("LEAT_SOCKET").filter(|path| !path.is_empty()).map(PathBuf::from);
-        let path = self.socket.clone().or(variable).unwrap_or("/run/leat/leat.sock".into());
-        let text = format!("no node answers at {}: start leatd, or set LEAT_SOCKET to its socket", path.display());
-        Error::Failed { code: Code::NO_NODE, detail: 0, explanation: text.into() }
     }
 }
 
@@ -139,7 +143,34 @@ fn admin(
 }
 
 impl Client {
-    /// Closes the connection for all its handles. The outcome of appends in flight is unknown.
+    /// Waits for all earlier appends. The outcome is unknown if one is late, or has failed unnoticed.
+    pub fn flush(&self) -> Op<'_, impl Step<()>> {
+        let mut number = None;
+        Op::new(&self.0, move |state, progress| {
+            if number.is_none() {
+                state.client()?;
+                state.slots.flushes += 1;
+                number = Some(state.slots.flushes);
+            }
+            let is_late = progress.misses > 0 && state.client().and(progress.left_ns()).is_err();
+            if !is_late && state.slots.unended(number).next().is_some() {
+                return Poll::Pending;
+            }
+            Poll::Ready(Ok(state.slots.report(number)?))
+        })
+    }
+
+    /// Whether the client is open, and a node listens at its socket. This tells a dead node from a quiet log.
+    pub fn is_node_up(&self) -> bool {
+        self.0.0.lock().is_ok_and(|state| state.is_in(sys::STATE_NODE_UP))
+    }
+
+    /// Flushes, and then closes the connection for all its handles, also after an error. It blocks the thread.
+    pub fn close_within(&self, timeout: Duration) -> std::result::Result<(), Undelivered> {
+        self.0.0.close_within(timeout)
+    }
+
+    /// [`Client::close_within`] the client's timeout. Like the last drop, it writes a failure to standard error.
     pub fn close(&self) {
         self.0.0.close();
     }

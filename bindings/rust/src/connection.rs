@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //! A client's lock, and waiting under it. One thread sleeps on the descriptor, and the others wait for that one.
-use crate::append::Slots;
-use crate::error::{Code, Result, check};
+use crate::error::{Code, Result, Undelivered, check};
 use crate::op::nanoseconds;
 use crate::reactor::Reactor;
+use crate::slots::Slots;
 use crate::sys::{self, Handle};
+use std::io::Write;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, Once, PoisonError};
 use std::time::{Duration, Instant};
@@ -12,6 +13,8 @@ use std::time::{Duration, Instant};
 /// How long a thread keeps the lock while it expects results.
 const SPIN_ALONE_NS: u64 = 10_000_000;
 const SPIN_SHARED_NS: u64 = 50_000;
+/// How long outstanding appends go without a pump before the courier steps in.
+const COURIER_DELAY: Duration = Duration::from_millis(10);
 
 static FORKS: AtomicU64 = AtomicU64::new(0);
 
@@ -27,6 +30,11 @@ pub struct State {
     /// Nothing was started since leat_poll found no results.
     is_armed: bool,
     has_sleeper: bool,
+    /// A thread drives the client while nobody waits.
+    has_courier: bool,
+    /// It takes no more appends.
+    pub(crate) is_closing: bool,
+    pub(crate) pumps: u64,
     results: Vec<sys::leat_result>,
     pub(crate) slots: Slots,
     pub(crate) scratch: Vec<u64>,
@@ -38,6 +46,18 @@ impl State {
     #[inline]
     pub(crate) fn client(&self) -> Result<Handle> {
         self.client.ok_or_else(|| Code::CLOSED.into())
+    }
+
+    /// Whether the client is open, and all these flags of leat_state hold.
+    #[inline]
+    pub(crate) fn is_in(&self, flags: u32) -> bool {
+        // SAFETY: the client is open and locked.
+        self.client.is_some_and(|client| unsafe { sys::leat_state(client, flags) } == flags)
+    }
+
+    #[inline]
+    fn is_busy(&self) -> bool {
+        self.is_in(sys::STATE_BUSY) || self.client.is_some() && !self.slots.queue.is_empty()
     }
 
     /// Asks for a pump before anyone sleeps on.
@@ -62,11 +82,12 @@ impl State {
                 count = sys::leat_poll(client, results, max);
             }
         }
-        self.is_armed = count <= 0;
+        self.pumps += 1;
         self.reactor.note_pump();
         for result in &self.results[..count.max(0) as usize] {
             self.slots.finish(result);
         }
+        self.is_armed = !(self.client.is_some() && self.slots.start_queued(client)) && count <= 0;
     }
 }
 
@@ -142,7 +163,66 @@ impl Connection {
         Ok(state)
     }
 
+    /// Has outstanding work go on without further calls. If no thread can be started, the next call tries again.
+    #[inline]
+    pub fn dispatch(self: &Arc<Self>, state: &mut State) {
+        if !state.has_courier && state.is_busy() {
+            let (connection, pumps) = (self.clone(), state.pumps);
+            let builder = std::thread::Builder::new().name("leat".into());
+            state.has_courier = builder.spawn(move || connection.deliver(pumps)).is_ok();
+        }
+    }
+
+    fn deliver(&self, mut pumps: u64) -> Result<()> {
+        loop {
+            std::thread::sleep(COURIER_DELAY);
+            let mut state = self.lock()?;
+            let client = state.client()?;
+            if std::mem::replace(&mut pumps, state.pumps) != state.pumps {
+                continue;
+            }
+            while !state.has_sleeper && !state.is_armed {
+                state.pump(client, 0);
+            }
+            if !state.is_busy() {
+                state.has_courier = false;
+                return Ok(());
+            }
+            pumps = self.advance(state, None)?.pumps;
+        }
+    }
+
+    /// The outer error: it is closed already, or belongs to the parent process.
+    fn flush_last(&self, timeout: Duration) -> Result<std::result::Result<(), Undelivered>> {
+        let (mut state, until) = (self.lock()?, Instant::now().checked_add(timeout));
+        state.client()?;
+        state.is_closing = true;
+        state.disarm();
+        let pumps = state.pumps;
+        while state.slots.unended(None).next().is_some() && state.client.is_some() {
+            let until = until.filter(|_| state.pumps != pumps && (state.is_armed || state.has_sleeper));
+            if until.is_some_and(|until| until <= Instant::now()) {
+                break;
+            }
+            state = self.advance(state, until)?;
+        }
+        Ok(state.slots.report(None))
+    }
+
+    pub fn close_within(&self, timeout: Duration) -> std::result::Result<(), Undelivered> {
+        let report = self.flush_last(timeout).unwrap_or(Ok(()));
+        self.detach();
+        report
+    }
+
+    /// Its callers cannot return an error, and a loss must not be silent.
     pub fn close(&self) {
+        if let Err(report) = self.close_within(self.timeout) {
+            let _ = writeln!(std::io::stderr(), "leat: a client was closed, and {report}");
+        }
+    }
+
+    fn detach(&self) {
         let Ok(mut state) = self.lock() else { return };
         state.disarm();
         let Some(client) = state.client.take() else { return };
@@ -181,10 +261,11 @@ pub struct Child {
 
 impl Drop for Child {
     fn drop(&mut self) {
-        let Ok(state) = self.owner.0.lock() else { return };
+        let Ok(mut state) = self.owner.0.lock() else { return };
         if state.client.is_some() {
             // SAFETY: the client is open and locked, and this is the handle's only owner.
             unsafe { (self.close)(self.handle) }
+            self.owner.0.dispatch(&mut state);
         }
     }
 }

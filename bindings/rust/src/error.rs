@@ -55,6 +55,9 @@ impl fmt::Debug for Code {
 
 impl fmt::Display for Code {
     fn fmt(&self, out: &mut fmt::Formatter) -> fmt::Result {
+        if *self == Code::TIMEOUT {
+            return out.write_str("the time ran out, and nothing has changed");
+        }
         // SAFETY: every number has a static text.
         out.write_str(&unsafe { CStr::from_ptr(sys::leat_error_text(self.0)) }.to_string_lossy())
     }
@@ -104,6 +107,29 @@ impl fmt::Display for Error {
 }
 
 impl std::error::Error for Error {}
+
+/// A close found appends that failed unnoticed, or that did not end in time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Undelivered {
+    /// How many.
+    pub count: usize,
+    /// The reason for one of them.
+    pub code: Code,
+}
+
+impl fmt::Display for Undelivered {
+    fn fmt(&self, out: &mut fmt::Formatter) -> fmt::Result {
+        write!(out, "{} of the appends may not be stored: {}", self.count, self.code)
+    }
+}
+
+impl std::error::Error for Undelivered {}
+
+impl From<Undelivered> for Error {
+    fn from(report: Undelivered) -> Error {
+        Error::OutcomeUnknown(report.code)
+    }
+}
 
 #[inline]
 pub(crate) fn check(rc: i32) -> Result<i32> {

@@ -15,13 +15,14 @@ mod pipeline;
 mod reactor;
 mod reader;
 mod record;
+mod slots;
 mod stream;
 mod sys;
 mod transaction;
 
 pub use append::{Pending, Position};
 pub use client::{Client, Options, Placement, Settings, attach, library_version};
-pub use error::{Code, Error, Result};
+pub use error::{Code, Error, Result, Undelivered};
 pub use op::{Op, Step};
 pub use pipeline::Pipeline;
 pub use reader::{Member, Reader, Start};

@@ -2,11 +2,15 @@
 //! An operation is a step that is repeated under the lock, by a thread or as a future.
 use crate::connection::{Connection, Owner, State};
 use crate::error::{Code, Error, Result};
+use crate::slots::Heir;
 use crate::{reactor, sys};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
+
+/// As long as libleat waits for an answer of its node.
+const OPENING: Duration = Duration::from_secs(2);
 
 #[derive(Default)]
 pub struct Progress {
@@ -17,6 +21,10 @@ pub struct Progress {
     /// What was started. libleat ends it by the timeout.
     pub(crate) call: Option<sys::Handle>,
     pub(crate) slot: Option<usize>,
+    /// The slot of an append that waits for room, and the client's pumps when that began.
+    pub(crate) queued: Option<usize>,
+    pub(crate) pumps: u64,
+    pub(crate) is_offer: bool,
     key: Option<u64>,
     has_ended: bool,
 }
@@ -31,6 +39,14 @@ impl Progress {
     pub(crate) fn left_ns(&self) -> Result<u64> {
         let left = self.deadline.map_or(self.timeout, |deadline| deadline.saturating_duration_since(Instant::now()));
         if left.is_zero() { Err(Code::TIMEOUT.into()) } else { Ok(nanoseconds(left)) }
+    }
+
+    /// For a start whose timeout of zero means that it does not wait for room.
+    #[inline]
+    pub(crate) fn allow_offer(&mut self) {
+        if self.timeout.is_zero() {
+            (self.is_offer, self.timeout) = (true, OPENING);
+        }
     }
 
     /// Returns when the step must run again at the latest.
@@ -53,12 +69,14 @@ impl Progress {
         }
     }
 
-    fn release(&mut self, connection: &Connection) {
+    fn release(&mut self, connection: &Arc<Connection>) {
         let Ok(mut state) = connection.lock() else { return };
         self.close_call(&state);
-        if let Some(slot) = self.slot {
-            state.slots.abandon(slot);
+        if let Some(slot) = self.slot.or(self.queued) {
+            state.slots.abandon(slot, Heir::Nobody);
+            state.disarm();
         }
+        connection.dispatch(&mut state);
         let waker = self.key.and_then(|key| state.reactor.wakers.remove(&key));
         drop((state, waker));
     }
@@ -112,6 +130,9 @@ impl<'a, T, S: FnMut(&mut State, &mut Progress) -> Poll<Result<T>>> Op<'a, S> {
         }
         let result = (self.step)(state, &mut self.progress);
         self.progress.has_ended = result.is_ready();
+        if result.is_ready() {
+            self.connection.dispatch(state);
+        }
         result
     }
 }
@@ -126,6 +147,7 @@ impl<T, S: FnMut(&mut State, &mut Progress) -> Poll<Result<T>> + Unpin> Future f
         let result = op.attempt(&mut state);
         if result.is_pending() {
             op.progress.key = Some(key);
+            op.connection.dispatch(&mut state); // it may not be polled again
             let until = op.progress.miss(&mut state);
             let previous = reactor::register(&mut state, key, context.waker(), until);
             drop((state, previous));

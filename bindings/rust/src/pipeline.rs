@@ -3,9 +3,10 @@
 use crate::append::take;
 use crate::connection::State;
 use crate::error::check;
+use crate::slots::Heir;
 use crate::{Batch, Message, Op, Position, Result, Step, Stream, sys};
 use std::collections::VecDeque;
-use std::task::Poll;
+use std::task::{Poll, ready};
 use std::time::Duration;
 
 const CHUNK_WORDS: usize = 2 << 10;
@@ -45,18 +46,23 @@ impl Pipeline {
     pub fn send(&mut self, messages: &[Message]) -> Op<'_, impl Step<usize>> {
         let (stream, slots) = (&self.stream, &mut self.slots);
         Op::new(&stream.owner, move |state, progress| {
-            let (client, ns) = (state.client()?, progress.left_ns()?);
-            encode(stream, state, messages)?;
-            let (words, ack) = (&state.scratch, stream.level as u32);
-            // SAFETY: the client is open and locked.
-            let count = match unsafe { sys::leat_bulk_append(client, words.as_ptr(), 8 * words.len(), ack, ns, &mut 0) }
-            {
-                sys::EAGAIN => return Poll::Pending,
-                rc => check(rc)? as usize,
-            };
-            slots.extend(Batch { words, count }.take(count).map(|record| state.slots.occupy(record.partition())));
-            state.disarm();
-            Poll::Ready(Ok(count))
+            progress.allow_offer();
+            if messages.is_empty() || progress.queued.is_none() && state.slots.queue.is_empty() {
+                let (client, ns) = (state.client()?, stream.append_ns(state, progress)?);
+                encode(stream, state, messages)?;
+                let (words, ack) = (&state.scratch, stream.level as u32);
+                // SAFETY: the client is open and locked.
+                let rc = unsafe { sys::leat_bulk_append(client, words.as_ptr(), 8 * words.len(), ack, ns, &mut 0) };
+                if rc != sys::EAGAIN {
+                    let count = check(rc)? as usize;
+                    let started = Batch { words, count }.take(count);
+                    slots.extend(started.map(|record| state.slots.occupy(record.partition(), false)));
+                    state.disarm();
+                    return Poll::Ready(Ok(count));
+                }
+            }
+            slots.push_back(ready!(stream.start(state, progress, &messages[..1], (0, 0)))?);
+            Poll::Ready(Ok(1))
         })
     }
 
@@ -79,7 +85,7 @@ impl Pipeline {
 impl Drop for Pipeline {
     fn drop(&mut self) {
         if let Ok(mut state) = self.stream.owner.0.lock() {
-            self.slots.iter().for_each(|&slot| state.slots.abandon(slot));
+            self.slots.iter().for_each(|&slot| state.slots.abandon(slot, Heir::Flush));
         }
     }
 }

@@ -42,7 +42,8 @@ impl Stream {
         self.append_all([message.into()], (0, 0))
     }
 
-    /// Starts an append, and waits only for room. Appends keep the order of their starts.
+    /// Starts an append, and waits only for room. Appends keep the order of their waits or first polls.
+    /// A timeout of zero does not wait for room, and gives the append the client's timeout.
     pub fn submit<'m>(&self, message: impl Into<Message<'m>>) -> Op<'_, impl Step<Pending>> {
         self.submit_all([message.into()], (0, 0))
     }
@@ -89,6 +90,12 @@ impl Log {
     /// Starts [`Log::append_at`], and waits only for room.
     pub fn submit_at<'m>(&self, offset: u64, message: impl Into<Message<'m>>) -> Op<'_, impl Step<Pending>> {
         self.submit_all([message.into()], (sys::FLAT_AT, offset))
+    }
+
+    /// [`Log::submit_at`] for a pipeline that stops at its first failed condition. The client's previous append to
+    /// the log must also have met a condition, and must end at `offset`.
+    pub fn submit_chained<'m>(&self, offset: u64, message: impl Into<Message<'m>>) -> Op<'_, impl Step<Pending>> {
+        self.submit_at(offset | sys::CHAINED, message)
     }
 
     /// Appends up to 1,024 records atomically, under the condition `at`. The position is the last one's.

@@ -61,6 +61,7 @@ declare! {
     const EAGAIN: i32 = -2;
     const ETOOBIG: i32 = -3;
     const ENOLOG: i32 = -4;
+    const EDEADLINE: i32 = -6;
     const EROLLBACK: i32 = -10;
     const ETRIMMED: i32 = -11;
     const ECLOSED: i32 = -13;
@@ -77,6 +78,10 @@ declare! {
     const ESTALE: i32 = -57;
     const ACK_DURABLE: u32 = 1;
     const ACK_REPLICATED: u32 = 2;
+    const STATE_NODE_UP: u32 = 1;
+    const STATE_BUSY: u32 = 2;
+    const STATE_OPENING: u32 = 4;
+    const CHAINED: u64 = 1 << 63;
     const END_OK: u32 = 0;
     const END_NO: u32 = 1;
     const FROM_OFFSET: u32 = 0;
@@ -85,7 +90,8 @@ declare! {
     const FROM_TIME: u32 = 3;
 
     struct leat_options {
-        socket: *const c_char, ring_bytes: usize, in_flight_max: u32, attach_timeout_ns: u64, reserved: [u64; 4]
+        socket: *const c_char, ring_bytes: usize, in_flight_max: u32, attach_timeout_ns: u64, explanation: *mut u8,
+        explanation_bytes: usize, reserved: [u64; 2]
     }
     struct leat_result {
         sequence: u64, position: u64, offset: u64, user: u64, log: u32, error: i32, ack: u32, last_sequence: u64,
@@ -145,6 +151,7 @@ unsafe extern "C" {
     pub fn leat_attach(options: &leat_options, client: &mut Handle) -> i32;
     pub fn leat_nonblocking(client: Handle) -> i32;
     pub fn leat_detach(client: Handle);
+    pub fn leat_state(client: Handle, flags: u32) -> u32;
     pub fn leat_wake(client: Handle);
     pub fn leat_in_flight(client: Handle) -> u32;
     pub fn leat_poll(client: Handle, results: *mut leat_result, max: u32) -> i32;

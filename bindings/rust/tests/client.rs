@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //! What the shared scenarios cannot ask: misuse and futures. Needs a node at `$LEAT_SOCKET`, and one test at a time.
-use leat::{Client, Code, Error, Log, Message, Options, Start};
+use leat::{Client, Code, Log, Message, Options, Start};
 use std::pin::{Pin, pin};
 use std::sync::{Arc, mpsc};
 use std::task::{Context, Poll, Wake, Waker};
@@ -87,8 +87,7 @@ fn a_borrowed_record_outlives_a_closed_client() -> leat::Result<()> {
     let (record, pending) = (reader.record().wait()?.unwrap(), log.submit("in flight").wait()?);
     client.close();
     assert!(record.value() == large);
-    assert!(matches!(pending.wait(), Ok(_) | Err(Error::OutcomeUnknown(Code::CLOSED))));
-    Ok(())
+    pending.wait().map(drop)
 }
 
 #[test]
@@ -144,4 +143,33 @@ fn a_child_process_gets_an_error() -> leat::Result<()> {
     }
     assert_eq!((waitpid(child, &mut status, 0), status), (child, 0));
     log.append_at(end + 1, "parent").wait().map(drop)
+}
+
+#[test]
+fn futures_keep_the_order_of_their_first_polls() -> leat::Result<()> {
+    let ((_, log), mut context) = (open(), Context::from_waker(Waker::noop()));
+    let end = log.end().wait()?;
+    let mut appends: Vec<_> = (0..100).map(|_| log.append(Message::keyed("key", "value"))).collect();
+    assert!(appends.iter_mut().all(|append| Pin::new(append).poll(&mut context).is_pending()));
+    assert_eq!(log.append("newcomer").wait()?.offset, Some(end + 100));
+    for (i, append) in appends.into_iter().enumerate().rev() {
+        assert_eq!(block_on(append, || ())?.offset, Some(end + i as u64));
+    }
+    Ok(())
+}
+
+#[test]
+fn a_submit_without_time_needs_only_room() -> leat::Result<()> {
+    let (_, log) = open();
+    log.submit("plain").timeout(Duration::ZERO).wait()?.wait()?;
+    log.submit(Message::keyed("the first key", "")).timeout(Duration::ZERO).wait()?.wait().map(drop)
+}
+
+#[test]
+fn messages_name_the_settings_and_the_timeout() -> leat::Result<()> {
+    let ((client, log), settings) = (open(), leat::Settings { segment_bytes: 5, ..Default::default() });
+    assert!(client.create_log("wrong", settings).wait().unwrap_err().to_string().starts_with("`segment_bytes`"));
+    let error = log.follow(Start::Offset(1 << 40)).wait()?.record().timeout(Duration::ZERO).wait().unwrap_err();
+    assert!(error.to_string().starts_with("the time ran out"));
+    Ok(())
 }

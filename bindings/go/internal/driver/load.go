@@ -11,8 +11,15 @@ import (
 	"leat.local/leat"
 )
 
-func pipeline(w []string) {
-	for _, pending := range log(w[0]).StartAll(ctx, parse(w[2:]...), options(w[1], "-")...) {
+func pipeline(w []string) { await(log(w[0]).StartAll(ctx, parse(w[2:]...), options(w[1], "-")...)) }
+
+func chain(w []string) {
+	first := log(w[0]).StartAll(ctx, parse(w[2:4]...), leat.At(number(w[1])))
+	await(append(first, log(w[0]).StartAll(ctx, parse(w[4:]...), leat.Chained(number(w[1])+2))...))
+}
+
+func await(all []leat.Pending) {
+	for _, pending := range all {
 		switch position, err := pending.Wait(ctx); {
 		case errors.Is(err, leat.ErrUnknownOutcome):
 			say("unknown")

@@ -74,13 +74,24 @@ func read(w []string) {
 	}
 }
 
+func sayUp(isUp bool) { say(map[bool]string{true: "up", false: "down"}[isUp]) }
+
+func why(w []string) {
+	if _, err := log(w[0]).End(ctx); errors.Is(err, leat.ErrTimeout) {
+		sayUp(!errors.Is(err, leat.ErrNoNode))
+	}
+}
+
 var commands = map[string]func(w []string){
 	"attach": func(w []string) {
 		client = must(leat.Attach(ctx, leat.Options{Socket: w[0]}))
 		clear(streams)
 		say(leat.LibraryVersion())
 	},
-	"close":        func([]string) { check(client.Close()) },
+	"close":        func([]string) { check(client.Shutdown(ctx)) },
+	"flush":        func([]string) { check(client.Flush(ctx)) },
+	"node":         func([]string) { sayUp(client.IsNodeUp()) },
+	"submit":       func(w []string) { log(w[0]).StartAll(ctx, parse(w[1:]...)) },
 	"timeout":      func(w []string) { timeout = time.Duration(number(w[0])) * time.Millisecond },
 	"create-log":   func(w []string) { check(client.CreateLog(ctx, w[0], leat.Settings{AcceptsReplicated: true})) },
 	"delete-log":   func(w []string) { check(client.DeleteLog(ctx, w[0])) },
@@ -122,7 +133,7 @@ var commands = map[string]func(w []string){
 	"rewind":       func(w []string) { check(members[w[0]].Rewind()) },
 	"close-feed":   func(w []string) { check(readers[w[0]].Close()) },
 
-	"commit": commit, "read": read, "pipeline": pipeline, "threads": threads,
+	"commit": commit, "read": read, "pipeline": pipeline, "chain": chain, "threads": threads, "why": why,
 	"bench-append": benchAppend, "bench-read": benchRead, "bench-latency": benchLatency,
 }
 
@@ -135,6 +146,8 @@ func run(words []string) {
 			fmt.Println("error", err.Code.Name(), "no", err.Detail)
 		case *leat.UnknownOutcomeError:
 			fmt.Println("error", err.Code.Name(), "unknown 0")
+		case *leat.UndeliveredError:
+			fmt.Println("error", err.Code.Name(), "unknown", err.Count)
 		default:
 			panic(err)
 		}

@@ -96,6 +96,17 @@ impl Driver {
         if command == "batch" {
             return self.log(w[0])?.append_batch(w[1].parse().ok(), messages).timeout(timeout).wait().map(offset);
         }
+        if command == "submit" {
+            let log = self.log(w[0])?;
+            messages.iter().try_for_each(|&message| log.submit(message).timeout(timeout).wait().map(drop))?;
+            return Ok(String::new());
+        }
+        if command == "chain" {
+            let (log, at) = (self.log(w[0])?, number(w[1]));
+            let mut started = vec![log.submit_at(at, messages[0]).wait()];
+            started.extend(messages[1..].iter().zip(at + 1..).map(|(&next, at)| log.submit_chained(at, next).wait()));
+            return Ok(spaced(started.into_iter().map(|pending| outcome(pending.and_then(leat::Pending::wait)))));
+        }
         let log = self.log(w[0])?.with_level(level(w[1]));
         if command == "pipeline" {
             let started: Vec<_> = messages.iter().map(|&message| log.submit(message).timeout(timeout).wait()).collect();
@@ -111,7 +122,7 @@ impl Driver {
     fn act(&mut self, command: &str, w: &[&str]) -> Result<()> {
         let (timeout, settings) = (self.timeout, Settings { accepts_replicated: true, ..Settings::default() });
         match command {
-            "close" => self.client().close(),
+            "flush" => self.client().flush().timeout(timeout).wait()?,
             "timeout" => self.timeout = Duration::from_millis(number(w[0])),
             "create-log" => self.client().create_log(w[0], settings).timeout(timeout).wait()?,
             "delete-log" => self.client().delete_log(w[0]).timeout(timeout).wait()?,
@@ -151,7 +162,12 @@ impl Driver {
         let mut append = |messages: &[Message]| self.append(command, w, messages);
         match command {
             "append" | "produce" => with_messages(&w[w.len() - 1..], &mut append),
-            "batch" | "pipeline" => with_messages(&w[2..], &mut append),
+            "node" => Ok(if self.client().is_node_up() { "up" } else { "down" }.into()),
+            "why" => self
+                .run("end", w)
+                .or_else(|error| if error.is(Code::TIMEOUT) { self.run("node", w) } else { Err(error) }),
+            "submit" => with_messages(&w[1..], &mut append),
+            "batch" | "pipeline" | "chain" => with_messages(&w[2..], &mut append),
             "attach" => {
                 let client = Some(Options { socket: Some(w[0].into()), ..Options::default() }.attach()?);
                 *self = Driver { client, timeout: self.timeout, ..Driver::default() };
@@ -188,6 +204,13 @@ fn main() {
     let mut driver = Driver { timeout: Options::default().timeout, ..Driver::default() };
     for line in std::io::stdin().lines().map(std::io::Result::unwrap) {
         let words: Vec<&str> = line.split(' ').collect();
+        if words[0] == "close" {
+            match driver.client().close_within(driver.timeout) {
+                Ok(()) => println!("ok"),
+                Err(report) => println!("error {:?} unknown {}", report.code, report.count),
+            }
+            continue;
+        }
         match driver.run(words[0], &words[1..]) {
             Ok(answer) => println!("ok {answer}"),
             Err(Error::Failed { code, detail, .. }) => println!("error {code:?} no {detail}"),

@@ -42,6 +42,9 @@ final class Abi {
     static final int ESTALE = -57;
     static final int ACK_DURABLE = 1;
     static final int ACK_REPLICATED = 2;
+    static final int STATE_NODE_UP = 1;
+    static final int STATE_BUSY = 2;
+    static final long CHAINED = 1L << 63;
     static final int END_OK = 0;
     static final int END_NO = 1;
     static final int FROM_OFFSET = 0;
@@ -97,6 +100,9 @@ final class Abi {
     interface Options {
         int SOCKET = 0;
         int IN_FLIGHT_MAX = 16;
+        int ATTACH_TIMEOUT_NS = 24;
+        int EXPLANATION = 32;
+        int EXPLANATION_BYTES = 40;
         int SIZEOF = 64;
     }
 

@@ -6,6 +6,8 @@ import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
 import java.lang.foreign.MemorySegment;
 import java.util.Objects;
+import java.util.function.LongSupplier;
+import java.util.stream.LongStream;
 
 /**
  * Pipelined appends that allocate nothing, unless they have headers or fail. The appender belongs to the thread that
@@ -39,6 +41,11 @@ public final class Appender implements AutoCloseable {
     private long queued;
     private long queuedBytes;
     private boolean isClosed;
+    private boolean isSending;
+    /** It is among the appenders of the client's delivery. */
+    private boolean isListed;
+    /** A flush of the client has looked for failures up to this count. */
+    private long noted;
 
     private final Flights.Receiver receiver = new Flights.Receiver() {
         @Override
@@ -47,6 +54,12 @@ public final class Appender implements AutoCloseable {
             if (errors[tag] != error) {
                 errors[tag] = error;
             }
+        }
+
+        @Override
+        LongSupplier unended(boolean isLast) {
+            long end = started;
+            return () -> LongStream.range(ended, end).filter(i -> offsets[(int) i & mask] == IN_FLIGHT).count();
         }
 
         @Override
@@ -116,6 +129,7 @@ public final class Appender implements AutoCloseable {
             }
             report();
         }
+        list(false);
     }
 
     /** Flushes. */
@@ -123,6 +137,37 @@ public final class Appender implements AutoCloseable {
     public void close() {
         flush();
         isClosed = true;
+    }
+
+    private void list(boolean wanted) {
+        if (isListed == wanted) {
+            return;
+        }
+        connection.lock.lock();
+        try {
+            isListed = wanted;
+            if (wanted) {
+                connection.delivery.appenders.add(this);
+                connection.delivery.entrust();
+            } else {
+                connection.delivery.appenders.remove(this);
+            }
+        } finally {
+            connection.lock.unlock();
+        }
+    }
+
+    long unsent() {
+        return queued - started;
+    }
+
+    /** Counts the failures that are not on their way to the listener. */
+    void noteLosses() {
+        for (noted = Math.max(noted, ended); noted < started && offsets[(int) noted & mask] != IN_FLIGHT; noted++) {
+            if (errors[(int) noted & mask] != null) {
+                connection.delivery.lose(errors[(int) noted & mask]);
+            }
+        }
     }
 
     private void checkThread() {
@@ -144,6 +189,7 @@ public final class Appender implements AutoCloseable {
     }
 
     private void enter(long token) {
+        list(true);
         tokens[(int) queued++ & mask] = token;
         queuedBytes = flats.used;
         if (queuedBytes >= QUEUE_BYTES) {
@@ -158,9 +204,22 @@ public final class Appender implements AutoCloseable {
         }
         connection.lock.lock();
         try {
+            sendIfOwn(connection.timeoutNs);
+        } finally {
+            connection.lock.unlock();
+        }
+    }
+
+    /** The same under the lock. It leaves the records of another live thread alone. */
+    void sendIfOwn(long timeoutNs) {
+        if (Thread.currentThread() != owner && owner.isAlive() || started == queued || isSending) {
+            return;
+        }
+        isSending = true;
+        try {
             flats.used = queuedBytes;
             to.route(flats);
-            long leftNs = connection.timeoutNs;
+            long leftNs = timeoutNs;
             for (long at = sendFrom(0, leftNs); started < queued; at = sendFrom(at, leftNs)) {
                 leftNs = connection.advanceWithin(leftNs);
             }
@@ -170,7 +229,8 @@ public final class Appender implements AutoCloseable {
             }
         } finally {
             queuedBytes = 0;
-            connection.lock.unlock();
+            isSending = false;
+            connection.watcher.dispatch();
         }
     }
 

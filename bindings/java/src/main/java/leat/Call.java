@@ -33,6 +33,9 @@ final class Call {
             long call = connection.out.get(JAVA_LONG, 0);
             try (Arena arena = Arena.ofConfined()) {
                 return copy(await(connection, effect, call, arena.allocate(Abi.Answer.SIZEOF, 8)));
+            } catch (LeatException error) {
+                connection.dispatchIfBusy();
+                throw connection.diagnose(error);
             } finally {
                 if (connection.isOpen()) {
                     Native.CALL_CLOSE.call(call);
@@ -58,7 +61,7 @@ final class Call {
     private static Answer copy(MemorySegment answer) {
         long value = answer.get(JAVA_LONG, Abi.Answer.VALUE);
         var error = LeatException.of(answer.get(JAVA_INT, Abi.Answer.OUTCOME), answer.get(JAVA_INT, Abi.Answer.ERROR),
-            value, Native.string(answer.get(JAVA_LONG, Abi.Answer.EXPLANATION)));
+            value, Settings.rename(Native.string(answer.get(JAVA_LONG, Abi.Answer.EXPLANATION))));
         if (error != null) {
             throw error;
         }

@@ -31,6 +31,7 @@ final class Child {
                 close.call(handle);
                 handle = 0;
                 connection.disarm();
+                connection.dispatchIfBusy();
             }
         });
     }

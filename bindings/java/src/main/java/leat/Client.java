@@ -11,6 +11,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 
 /** A connection to the node on this host. It survives restarts of that node. Threads may share it. */
 public final class Client implements AutoCloseable {
@@ -32,7 +34,28 @@ public final class Client implements AutoCloseable {
 
     /** Also limits the appends in flight. */
     public static Client attach(Path socket, int inFlightMax) {
-        return new Client(new Connection(socket, (int) Native.unsigned("inFlightMax", inFlightMax)));
+        return attach(socket, inFlightMax, Duration.ofSeconds(5));
+    }
+
+    /** Also says how long to wait for a node that is starting. */
+    public static Client attach(Path socket, int inFlightMax, Duration timeout) {
+        int window = (int) Native.unsigned("inFlightMax", inFlightMax);
+        long attachNs = Native.nanoseconds("timeout", timeout);
+        // leat_attach would pin a virtual thread's carrier, and ignore an interrupt.
+        var attached = CompletableFuture.supplyAsync(() -> new Client(new Connection(socket, window, attachNs)),
+            Thread.ofPlatform().daemon().name("leat-attach")::start);
+        try {
+            return attached.get();
+        } catch (InterruptedException error) {
+            attached.thenAccept(Client::close);
+            Thread.currentThread().interrupt();
+            throw LeatException.interrupted();
+        } catch (ExecutionException error) {
+            if (error.getCause() instanceof Error cause) {
+                throw cause;
+            }
+            throw (RuntimeException) error.getCause().fillInStackTrace();
+        }
     }
 
     /** The release of libleat. */
@@ -114,10 +137,24 @@ public final class Client implements AutoCloseable {
         return placements;
     }
 
-    /** Also closes the client's topics and readers. The outcome of appends in flight is unknown. */
+    /** Whether the client is open, and a node listens at its socket. This tells a dead node from a quiet log. */
+    public boolean isNodeUp() {
+        return connection.get(() -> connection.isIn(Abi.STATE_NODE_UP));
+    }
+
+    /**
+     * Waits for all earlier appends.
+     *
+     * @throws UndeliveredException for those that are late, or that have failed unnoticed
+     */
+    public void flush() {
+        connection.run(connection.delivery::flush);
+    }
+
+    /** Flushes, and closes the client with its topics and readers. It closes them also if the flush throws. */
     @Override
     public void close() {
-        connection.run(connection::close);
+        connection.run(() -> connection.delivery.close(connection.timeoutNs));
     }
 
     private List<MemorySegment> look(int operation, String name) {

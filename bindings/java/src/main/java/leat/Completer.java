@@ -5,6 +5,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Condition;
 
 /** The thread that drives a client while futures wait, and completes them outside the lock. */
@@ -17,7 +20,11 @@ final class Completer {
 
     /** A future, or a stage that depends on one, for which the completing thread cannot wait. */
     private class Guarded<T> extends CompletableFuture<T> {
+        /** The program has asked for the outcome. */
+        void notice() { }
+
         private void refuseDeadlock() {
+            notice();
             if (Thread.currentThread() == thread && !isDone()) {
                 throw new IllegalStateException("a dependent action cannot wait for a future of its own client; "
                         + "use thenCompose, or an Async method");
@@ -37,7 +44,38 @@ final class Completer {
         }
 
         @Override
+        public T get(long time, TimeUnit unit) throws InterruptedException, ExecutionException, TimeoutException {
+            notice();
+            return super.get(time, unit);
+        }
+
+        @Override
+        public T getNow(T absent) {
+            notice();
+            return super.getNow(absent);
+        }
+
+        @Override
+        public boolean isCompletedExceptionally() {
+            notice();
+            return super.isCompletedExceptionally();
+        }
+
+        @Override
+        public State state() {
+            notice();
+            return super.state();
+        }
+
+        @Override
+        public Throwable exceptionNow() {
+            notice();
+            return super.exceptionNow();
+        }
+
+        @Override
         public <U> CompletableFuture<U> newIncompleteFuture() {
+            notice();
             return new Guarded<>();
         }
     }
@@ -45,15 +83,40 @@ final class Completer {
     final class Promise extends Flight {
         final CompletableFuture<Position> future = new Guarded<>() {
             @Override
+            void notice() {
+                forgive();
+            }
+
+            @Override
             public boolean cancel(boolean mayInterrupt) {
+                isGivenUp = true;
+                forgive();
                 completeExceptionally(new OutcomeUnknownException(Abi.EDEADLINE, "the wait was cancelled"));
                 return false;
             }
         };
+        private boolean isNoticed;
+        private AtomicLong countedIn;
+
+        private synchronized void forgive() {
+            if (!isNoticed && countedIn != null) {
+                countedIn.decrementAndGet();
+            }
+            isNoticed = true;
+        }
+
+        synchronized void lose(LeatException failure) {
+            if (!isNoticed && future.getNumberOfDependents() == 0) {
+                countedIn = connection.delivery.lose(failure);
+            }
+        }
 
         @Override
         void end(int tag, long at, LeatException failure) {
             super.end(tag, at, failure);
+            if (failure != null) {
+                lose(failure);
+            }
             inFlight--;
             ended.add(this);
         }
@@ -77,6 +140,7 @@ final class Completer {
 
     void started() {
         inFlight++;
+        connection.delivery.entrust();
         wake();
     }
 

@@ -18,7 +18,7 @@ final class Connection {
     /** How long a thread keeps the lock while it expects results. */
     private static final long SPIN_ALONE_NS = 10_000_000;
     private static final long SPIN_SHARED_NS = 50_000;
-    /** An interrupt does not end poll(2). */
+    /** An interrupt does not end poll(2), so a longer sleep is the watcher's. */
     private static final long SLEEP_MAX_MS = 100;
     private static final int RESULTS_MAX = 256;
 
@@ -30,6 +30,9 @@ final class Connection {
     final ArrayDeque<MemorySegment> spareBuffers = new ArrayDeque<>();
     final Flights flights = new Flights();
     final Completer completer = new Completer(this);
+    final Watcher watcher = new Watcher(this);
+    final Delivery delivery = new Delivery(this);
+    long pumps;
     volatile long timeoutNs = 30_000_000_000L;
 
     private final Condition woken = lock.newCondition();
@@ -40,19 +43,24 @@ final class Connection {
     /** Nothing was started since leat_poll found no results. */
     private boolean isArmed;
     private boolean hasSleeper;
+    /** The last sleep lasted until its timeout. */
+    private boolean isQuiet;
 
-    Connection(Path socket, int inFlightMax) {
+    Connection(Path socket, int inFlightMax, long attachNs) {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment options = arena.allocate(Abi.Options.SIZEOF, 8);
             if (socket != null) {
                 options.set(JAVA_LONG, Abi.Options.SOCKET, Native.name(arena, socket.toString()).address());
             }
             options.set(JAVA_INT, Abi.Options.IN_FLIGHT_MAX, inFlightMax);
+            MemorySegment why = arena.allocate(256);
+            options.set(JAVA_LONG, Abi.Options.ATTACH_TIMEOUT_NS, attachNs);
+            options.set(JAVA_LONG, Abi.Options.EXPLANATION, why.address());
+            options.set(JAVA_LONG, Abi.Options.EXPLANATION_BYTES, why.byteSize());
             int code = Native.ATTACH.call(options.address(), out.address());
-            if (code == Abi.ENONODE) {
-                throw LeatException.noNode(socket);
+            if (code < 0) {
+                throw new LeatException(code, 0, why.getString(0));
             }
-            LeatException.check(code);
         }
         client = out.get(JAVA_LONG, 0);
         int descriptor = Native.NONBLOCKING.call(client);
@@ -105,7 +113,41 @@ final class Connection {
         }
     }
 
+    /** The same for all results that are there. */
+    void catchUp() {
+        do {
+            look();
+        } while (!isArmed && !hasSleeper && !isClosed);
+    }
+
+    boolean isIn(int state) {
+        return !isClosed && Native.STATE.fast(client, state, 0, 0, 0, 0) != 0;
+    }
+
+    /** Replaces a timeout if the node is down. */
+    LeatException diagnose(LeatException error) {
+        boolean isLate = error.is(LeatException.Reason.TIMEOUT) && !Thread.currentThread().isInterrupted();
+        return isLate && get(() -> !isClosed && !isIn(Abi.STATE_NODE_UP)) ? LeatException.nodeDown() : error;
+    }
+
+    void dispatchIfBusy() {
+        if (isIn(Abi.STATE_BUSY)) {
+            watcher.dispatch();
+        }
+    }
+
+    /** The watcher's step while nobody waits. Returns whether work is left. */
+    boolean attend() {
+        catchUp();
+        boolean isBusy = isIn(Abi.STATE_BUSY);
+        if (isBusy && !hasSleeper) {
+            poll(-1);
+        }
+        return isBusy;
+    }
+
     private void pump(long spinNs) {
+        pumps++;
         int count = 0;
         if (spinNs > 0 && Native.IN_FLIGHT.fast(client, 0, 0, 0, 0, 0) > 0) {
             count = Native.WAIT.fast(client, results.address(), RESULTS_MAX, spinNs, 0, 0);
@@ -121,19 +163,19 @@ final class Connection {
     void advance(long leftNs) {
         client();
         if (Thread.currentThread().isInterrupted()) {
-            throw new LeatException(Abi.EAGAIN, 0, "the thread was interrupted");
+            throw LeatException.interrupted();
         }
-        if (hasSleeper) {
-            try {
-                woken.awaitNanos(leftNs);
-            } catch (InterruptedException error) {
-                Thread.currentThread().interrupt();
-            }
-        } else if (isArmed) {
-            sleep(Math.min(Math.ceilDiv(leftNs, 1_000_000), SLEEP_MAX_MS));
-        } else {
-            pump(Math.min(leftNs, lock.hasQueuedThreads() || completer.isRunning() ? SPIN_SHARED_NS : SPIN_ALONE_NS));
+        step(leftNs);
+    }
+
+    /** The same for an open client, without an exception. */
+    void step(long leftNs) {
+        if (hasSleeper || isArmed) {
+            sleep(leftNs);
+            return;
         }
+        boolean isShared = lock.hasQueuedThreads() || completer.isRunning() || Thread.currentThread().isVirtual();
+        pump(Math.min(leftNs, isShared ? SPIN_SHARED_NS : SPIN_ALONE_NS));
     }
 
     /** A step of a wait for something that has not started. Returns the time that is left then. */
@@ -142,18 +184,39 @@ final class Connection {
         advance(leftNs);
         long rest = deadline - System.nanoTime();
         if (rest <= 0) {
-            throw LeatException.timeout();
+            throw diagnose(LeatException.timeout());
         }
         return rest;
     }
 
-    private void sleep(long milliseconds) {
+    private void sleep(long leftNs) {
+        long milliseconds = Math.ceilDiv(Math.max(0, leftNs), 1_000_000);
+        boolean isLong = isQuiet && milliseconds > SLEEP_MAX_MS;
+        if (!hasSleeper && (milliseconds == 0 || !isLong && !Thread.currentThread().isVirtual())) {
+            poll(Math.min(milliseconds, SLEEP_MAX_MS));
+            return;
+        }
+        if (!hasSleeper) {
+            watcher.watch();
+            hasSleeper = true;
+        }
+        try {
+            woken.awaitNanos(leftNs);
+        } catch (InterruptedException error) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** Sleeps on the descriptor. -1 is no timeout. */
+    void poll(long milliseconds) {
+        int ready = 0;
         hasSleeper = true;
         lock.unlock();
         try {
-            Native.SLEEP.fast(pollfd.address(), 1, milliseconds, 0, 0, 0);
+            ready = Native.SLEEP.fast(pollfd.address(), 1, milliseconds, 0, 0, 0);
         } finally {
             lock.lock();
+            isQuiet = ready == 0;
             hasSleeper = false;
             isArmed = false;
             woken.signalAll();
@@ -175,5 +238,6 @@ final class Connection {
         Native.DETACH.call(client);
         flights.abandon();
         completer.wake();
+        watcher.wake();
     }
 }

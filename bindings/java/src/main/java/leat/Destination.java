@@ -97,11 +97,14 @@ public abstract sealed class Destination permits Log, Topic {
         connection.lock.lock();
         try {
             Completer.Promise promise = connection.completer.promise();
-            promise.partition = start(promise, batch, flags, offset);
-            connection.completer.started();
+            try {
+                promise.partition = start(promise, batch, flags, offset);
+                connection.completer.started();
+            } catch (LeatException error) {
+                promise.lose(error);
+                promise.future.completeExceptionally(error);
+            }
             return promise.future;
-        } catch (LeatException error) {
-            return CompletableFuture.failedFuture(error);
         } finally {
             connection.lock.unlock();
         }
@@ -129,6 +132,9 @@ public abstract sealed class Destination permits Log, Topic {
 
     /** leat_bulk_append of the records from `at` on. The connection's `out` gets their bytes. */
     int send(Flights.Receiver receiver, Flats flats, long at, long timeoutNs) {
+        if (connection.delivery.isClosing) {
+            throw LeatException.closed("client");
+        }
         int rc = Native.BULK_APPEND.fast(connection.client(), flats.memory.address() + at, flats.used - at, level.ack,
             timeoutNs, connection.out.address());
         if (rc > 0) {

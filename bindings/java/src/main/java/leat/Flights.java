@@ -5,6 +5,9 @@ import static java.lang.foreign.ValueLayout.JAVA_INT;
 import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
 import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.LongSupplier;
 
 /** Who gets the results of a client's appends. An append's `user` is its receiver's index, and below it a tag. */
 final class Flights {
@@ -18,6 +21,9 @@ final class Flights {
 
         /** Ends all its appends that are in flight. */
         abstract void abandon(LeatException error);
+
+        /** Counts those of its present appends that a flush still waits for. */
+        abstract LongSupplier unended(boolean isLast);
     }
 
     private Receiver[] receivers = {};
@@ -59,6 +65,10 @@ final class Flights {
                 Native.MEMORY.get(JAVA_LONG, at + Abi.Result.DETAIL), "");
             receiver.end((int) user, Native.MEMORY.get(JAVA_LONG, at + Abi.Result.OFFSET), error);
         }
+    }
+
+    List<LongSupplier> unended(boolean isLast) {
+        return Arrays.stream(receivers).filter(Objects::nonNull).map(receiver -> receiver.unended(isLast)).toList();
     }
 
     void abandon() {

@@ -10,6 +10,7 @@ public sealed class LeatException extends RuntimeException permits OutcomeUnknow
         /** The time ran out, or the thread was interrupted. */
         TIMEOUT(Abi.EAGAIN),
         CLOSED(Abi.ECLOSED),
+        /** Also a timeout while the node is down. */
         NO_NODE(Abi.ENONODE),
         INVALID(Abi.EINVAL),
         TOO_BIG(Abi.ETOOBIG),
@@ -40,6 +41,7 @@ public sealed class LeatException extends RuntimeException permits OutcomeUnknow
 
     final int code;
     private final long detail;
+    private boolean isNodeDown;
 
     LeatException(int code, long detail, String explanation) {
         super(explanation.isEmpty() ? Native.string(Native.ERROR_TEXT.pointer(code)) : explanation);
@@ -49,7 +51,8 @@ public sealed class LeatException extends RuntimeException permits OutcomeUnknow
 
     /** Whether the change was certainly not made, for this reason. */
     public boolean is(Reason reason) {
-        return code == reason.code && !(this instanceof OutcomeUnknownException);
+        return code == reason.code && !(this instanceof OutcomeUnknownException)
+            || isNodeDown && reason == Reason.NO_NODE;
     }
 
     /** The error's name in leat/error.h, such as LEAT_ENOLOG. */
@@ -82,10 +85,14 @@ public sealed class LeatException extends RuntimeException permits OutcomeUnknow
         return new LeatException(Abi.ECLOSED, 0, "the " + what + " is closed");
     }
 
-    static LeatException noNode(Object socket) {
-        String path = socket != null ? socket.toString() : System.getenv().getOrDefault("LEAT_SOCKET", "");
-        return new LeatException(Abi.ENONODE, 0, "no node answers at " + (path.isEmpty() ? "/run/leat/leat.sock" : path)
-                + ": start leatd, or set LEAT_SOCKET to its socket");
+    static LeatException nodeDown() {
+        var error = new LeatException(Abi.EAGAIN, 0, "the time ran out, and the node is down");
+        error.isNodeDown = true;
+        return error;
+    }
+
+    static LeatException interrupted() {
+        return new LeatException(Abi.EAGAIN, 0, "the thread was interrupted");
     }
 
     static LeatException timeout() {

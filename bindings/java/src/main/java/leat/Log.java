@@ -25,6 +25,14 @@ public final class Log extends Destination {
         return appendAsync(List.of(message), Abi.FLAT_AT, Native.unsigned("offset", offset));
     }
 
+    /**
+     * {@link #appendAtAsync} for a pipeline that stops at its first failed condition. The client's previous append to
+     * the log must also have met a condition, and must end at this offset.
+     */
+    public CompletableFuture<Position> appendChainedAsync(long offset, Message message) {
+        return appendAsync(List.of(message), Abi.FLAT_AT, Native.unsigned("offset", offset) | Abi.CHAINED);
+    }
+
     /** Appends up to 1,024 records atomically, and returns the last one's position. */
     public Position appendBatch(List<Message> messages) {
         return append(List.copyOf(messages), 0, 0);

@@ -48,6 +48,7 @@ final class Native {
     static final Function NONBLOCKING = find(LIBRARY, "leat_nonblocking", 1);
     static final Function OUTCOME = find(LIBRARY, "leat_outcome", 1);
     static final Function POLL = find(LIBRARY, "leat_poll", 3);
+    static final Function STATE = find(LIBRARY, "leat_state", 2);
     static final Function TOPIC_CLOSE = find(LIBRARY, "leat_topic_close", 1);
     static final Function TOPIC_OPEN_START = find(LIBRARY, "leat_topic_open_start", 4);
     static final Function TOPIC_REFRESH_START = find(LIBRARY, "leat_topic_refresh_start", 3);

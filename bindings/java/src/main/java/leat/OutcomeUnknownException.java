@@ -2,7 +2,7 @@
 package leat;
 
 /** The change may have been made, or may still be made. Repeating it can duplicate records. */
-public final class OutcomeUnknownException extends LeatException {
+public sealed class OutcomeUnknownException extends LeatException permits UndeliveredException {
     private static final long serialVersionUID = 1;
 
     OutcomeUnknownException(int code, String explanation) {

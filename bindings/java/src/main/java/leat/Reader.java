@@ -149,7 +149,7 @@ public sealed class Reader implements Iterable<LogRecord>, AutoCloseable permits
         try {
             int rc = fill(follows ? Connection.FOREVER_NS : connection.timeoutNs);
             if (rc == 0) {
-                throw LeatException.timeout();
+                throw connection.diagnose(LeatException.timeout());
             }
             return rc > 0 && give(limit, handler) == limit;
         } finally {

@@ -50,6 +50,17 @@ public final class Settings {
         return flag(Abi.RESOURCE_COMPACTED);
     }
 
+    /** Turns the fields of libleat's explanation into these methods. */
+    static String rename(String explanation) {
+        return explanation.replace("`replicas`", "Settings.replicas")
+            .replace("`entry_bytes_max`", "Settings.entryBytesMax")
+            .replace("`segment_bytes`", "Settings.segmentBytes")
+            .replace("`arena_bytes`", "Settings.arenaBytes")
+            .replace("`retention_bytes`", "Settings.retentionBytes")
+            .replace("`retention_ns`", "Settings.retention")
+            .replace("`compact_lag_ns`", "the lag of Settings.compacted");
+    }
+
     private Settings flag(int flag) {
         return setInt(Abi.Resource.FLAGS, "flags", resource.get(JAVA_INT, Abi.Resource.FLAGS) | flag);
     }

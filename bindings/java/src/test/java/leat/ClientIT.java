@@ -93,7 +93,7 @@ public final class ClientIT {
     }
 
     @Test
-    public void anInterruptACancellationAndACloseLeaveTheOutcomeUnknown() {
+    public void anInterruptAndACancellationLeaveTheOutcomeUnknown() {
         long first = log.append(SAMPLE).offset();
         Thread.currentThread().interrupt();
         assertFalse(assertThrows(OutcomeUnknownException.class, () -> log.append(SAMPLE)).is(Reason.TIMEOUT));
@@ -104,9 +104,39 @@ public final class ClientIT {
             assertTrue(failure(future) instanceof OutcomeUnknownException);
         });
         assertEquals(first + 4, log.appendAsync(SAMPLE).thenApply(position -> log.append(SAMPLE)).join().offset());
-        var last = log.appendAsync(SAMPLE);
-        client.close();
-        assertTrue(last.handle((position, error) -> error == null || error instanceof OutcomeUnknownException).join());
+    }
+
+    @Test
+    public void anInterruptedThreadsCloseDeliversFuturesAndQueuedRecords() {
+        long end = log.end();
+        try (Client other = Client.attach()) {
+            Log own = other.log("default");
+            own.appendAsync(SAMPLE);
+            own.appender(8, (token, partition, offset, error) -> { }).queue(0, MemorySegment.NULL, 0, 0);
+            Thread.currentThread().interrupt();
+        }
+        assertTrue(Thread.interrupted());
+        assertEquals(end + 2, log.end());
+    }
+
+    @Test(timeout = 60_000)
+    public void anIdleFollowerParks() throws InterruptedException {
+        for (Thread.Builder kind : List.of(Thread.ofVirtual(), Thread.ofPlatform())) {
+            var waiting = new FutureTask<>(log.follow(Start.offset(log.end())).iterator()::hasNext);
+            Thread thread = kind.start(waiting);
+            while (thread.getState() != Thread.State.TIMED_WAITING) {
+                Thread.sleep(1);
+            }
+            log.append(SAMPLE);
+            thread.join();
+            assertTrue(waiting.resultNow());
+        }
+    }
+
+    @Test
+    public void messagesNameTheSettings() {
+        var error = assertThrows(LeatException.class, () -> client.createLog("wrong", new Settings().segmentBytes(5)));
+        assertTrue(error.getMessage(), error.getMessage().startsWith("Settings.segmentBytes"));
     }
 
     @Test

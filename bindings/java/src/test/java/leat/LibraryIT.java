@@ -22,7 +22,7 @@ public final class LibraryIT {
     }
 
     private static String claim(String expression, Field field) throws IllegalAccessException {
-        return "_Static_assert(" + expression + " == " + field.get(null) + ", \"" + expression + "\");";
+        return "_Static_assert(" + expression + " == " + field.get(null) + "ull, \"" + expression + "\");";
     }
 
     @Test

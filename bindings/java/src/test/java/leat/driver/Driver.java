@@ -9,7 +9,9 @@ import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
@@ -26,6 +28,7 @@ import leat.Settings;
 import leat.Start;
 import leat.Topic;
 import leat.Transaction;
+import leat.UndeliveredException;
 
 /** The driver of the shared scenarios (bindings/README.md). */
 public final class Driver {
@@ -88,6 +91,20 @@ public final class Driver {
         }
     }
 
+    private void chain(Log log, long at, List<Message> all) {
+        IntStream.range(0, all.size())
+            .mapToObj(i -> i == 0 ? log.appendAtAsync(at, all.get(i)) : log.appendChainedAsync(at + i, all.get(i)))
+            .toList().forEach(future -> say(future.handle(Words::outcome).join()));
+    }
+
+    private void why(Log log) {
+        try {
+            say(log.end());
+        } catch (LeatException error) {
+            say(error.is(LeatException.Reason.TIMEOUT) && error.is(LeatException.Reason.NO_NODE) ? "down" : "up");
+        }
+    }
+
     private static void threads(Log log, int threads, int count) {
         IntStream.range(0, threads).mapToObj(thread -> CompletableFuture.runAsync(
             () -> IntStream.range(0, count).forEach(i -> log.append((thread + "-" + i).getBytes(UTF_8))),
@@ -104,6 +121,8 @@ public final class Driver {
                 say(Client.libraryVersion());
             }
             case "close" -> client.close();
+            case "flush" -> client.flush();
+            case "node" -> say(client.isNodeUp() ? "up" : "down");
             case "timeout" -> timeout = Duration.ofMillis(parseLong(w[1]));
             case "create-log" -> client.createLog(w[1], new Settings().acceptReplicated());
             case "delete-log" -> client.deleteLog(w[1]);
@@ -136,6 +155,9 @@ public final class Driver {
                 : log(w[1]).appendBatchAt(parseLong(w[2]), Words.messages(w))).offset());
             case "pipeline" -> Words.messages(w).stream().map(log(w[1]).withLevel(Words.level(w[2]))::appendAsync)
                 .toList().forEach(future -> say(future.handle(Words::outcome).join()));
+            case "submit" -> Arrays.stream(w).skip(2).map(Words::message).forEach(log(w[1])::appendAsync);
+            case "chain" -> chain(log(w[1]), parseLong(w[2]), Words.messages(w));
+            case "why" -> why(log(w[1]));
             case "threads" -> threads(log(w[1]), parseInt(w[2]), parseInt(w[3]));
             case "fence" -> log(w[1]).fence(parseLong(w[2]));
             case "end" -> say(log(w[1]).end());
@@ -167,6 +189,8 @@ public final class Driver {
                 driver.answer.setLength(0);
                 driver.run(line.split(" "));
                 System.out.println("ok" + driver.answer);
+            } catch (UndeliveredException error) {
+                System.out.println("error " + error.name() + " unknown " + error.count());
             } catch (LeatException error) {
                 System.out.println("error " + error.name() + " " + Words.outcome(null, error) + " " + error.detail());
             }
