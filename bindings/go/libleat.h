@@ -7,7 +7,7 @@
 #include <leat/bulk.h>
 #else
 #error                                                                                             \
-    "leat needs libleat 0.3 or later. Install Leat's Debian package libleat-dev, or run `sudo meson install -C build` in Leat's source. For another prefix, set CGO_CFLAGS and CGO_LDFLAGS."
+    "leat needs libleat 0.4 or later. Install Leat's Debian package libleat-dev, or run `sudo meson install -C build` in Leat's source. For another prefix, set CGO_CFLAGS and CGO_LDFLAGS."
 #endif
 
 #include <poll.h>

@@ -12,7 +12,7 @@ def flags(kind: str) -> list[str]:
     try:
         return shlex.split(subprocess.check_output(["pkg-config", kind, "leat > 0.2.99"], text=True))
     except (OSError, subprocess.CalledProcessError):
-        sys.exit("leat needs pkg-config, and libleat 0.3 or later. Install Leat's Debian package libleat-dev, or run "
+        sys.exit("leat needs pkg-config, and libleat 0.4 or later. Install Leat's Debian package libleat-dev, or run "
                  "`sudo meson install -C build` in Leat's source. For another prefix, set PKG_CONFIG_PATH.")
 
 

@@ -10,7 +10,7 @@ fn main() {
             println!("cargo::rustc-link-lib=dylib=leat");
         }
         _ => println!(
-            "cargo::error=leat needs pkg-config, and libleat 0.3 or later. Install Leat's Debian package libleat-dev, \
+            "cargo::error=leat needs pkg-config, and libleat 0.4 or later. Install Leat's Debian package libleat-dev, \
              or run `sudo meson install -C build` in Leat's source. For another prefix, set PKG_CONFIG_PATH."
         ),
     }

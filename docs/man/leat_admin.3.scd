@@ -41,7 +41,7 @@ LEAT_EDEADLINE, LEAT_ECLOSED
 	There was no answer. The change may have been made.
 
 LEAT_EINVAL
-	A size or a setting is wrong. The answer's explanation says which.
+	A size or a setting is wrong. The answer's explanation names the field, between backquotes.
 
 *leat_log*(3) and *leat_topic*(3) have the other errors.
 

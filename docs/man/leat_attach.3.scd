@@ -13,6 +13,9 @@ leat_attach - connect to the node on this host
 ```
 int leat_attach(const struct leat_options *options, struct leat_client **ret_client);
 void leat_detach(struct leat_client *client);
+unsigned leat_close(struct leat_client *client, uint64_t timeout_ns, struct leat_result *failures,
+        unsigned max);
+unsigned leat_state(const struct leat_client *client, unsigned flags);
 const char *leat_error_text(int error);
 const char *leat_error_name(int error);
 const struct leat_limits *leat_limits(void);
@@ -22,10 +25,30 @@ const struct leat_limits *leat_limits(void);
 
 *leat_attach* creates a client, which shares two rings with the node. _options_ may be NULL, and a
 zero field selects the default. One thread at a time may use a client. In a child after *fork*(2),
-every call except *leat_detach* returns LEAT_EFORK.
+every call that can fail returns LEAT_EFORK. If the attach fails, _options->explanation_ gets the
+reason, such as the quota that is exhausted.
 
 When the node restarts, the client reconnects and resubmits its pending appends. If the node's data
 directory was restored or formatted meanwhile, appends and readers fail with LEAT_ERESTORED.
+
+The library has no thread, so it reconnects only within a call: in one that polls or waits, and in
+*leat_detach*. Starting an append also does if the client has no *leat_poll_fd*(3) and was not polled
+for 100 ms. That waits up to 2 s for a node that listens. Call *leat_flush* before going idle.
+
+*leat_close* waits up to _timeout_ns_ for all appends, and then detaches. It returns how many of the
+results that were not taken are failures, and writes up to _max_ of them. An append that has not
+ended in time fails with LEAT_ECLOSED, and its outcome is unknown.
+
+*leat_state* returns those of _flags_ that hold:
+
+LEAT_STATE_NODE_UP
+	A node listens at the socket. After a reader's timeout, this tells a quiet log from a dead node.
+
+LEAT_STATE_BUSY
+	Appends, or members that leave their groups, need further calls of *leat_poll*.
+
+LEAT_STATE_OPENING
+	The client is attaching again, or asking the node about a log or a feature.
 
 *leat_detach* disconnects. Pending appends may still commit; their results are not delivered. Close
 all readers first (*leat_reader_close*). *leat_detach* asks the node to close the client's sessions,

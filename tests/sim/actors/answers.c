@@ -112,3 +112,11 @@ void answers_wait(struct sim_client *self, uint64_t timeout_ns)
     if (sleep_wait(self->client, &result, 1, timeout_ns) > 0)
         answers_take(self, &result);
 }
+
+void answers_draw_chain(const struct sim_client *self, uint32_t log_id, uint64_t *condition)
+{
+    const struct client_log *log = client_log_find(self->client, log_id);
+    if (log && log->chain.sequence != 0 && log->chain.sequence + 1 == log->next_sequence &&
+        world_chance(STREAM_CLIENTS, 500000))
+        *condition = log->chain.end_offset | LEAT_CHAINED;
+}

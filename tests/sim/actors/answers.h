@@ -48,4 +48,7 @@ void answers_note_connection(struct sim_client *self);
 /* It has this identity, and has kept that connection. */
 bool answers_stayed(const struct sim_client *self, const struct leat_uuid *id);
 
+/* May replace the condition with a chained one, if the client's last append had a condition. */
+void answers_draw_chain(const struct sim_client *self, uint32_t log_id, uint64_t *condition);
+
 #endif

@@ -213,6 +213,7 @@ static bool actor_append(struct sim_client *self)
     if (txn_is_drawn() && actor_transact(self))
         return true;
     wish_draw(&wish);
+    answers_draw_chain(self, wish.log, &wish.condition);
     if (world_chance(STREAM_CLIENTS, draw.batch_ppm))
         count = (unsigned)world_between(STREAM_CLIENTS, 2, BATCH_MAX);
     wish_restore(self, &wish, count);

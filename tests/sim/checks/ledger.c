@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/ring.h"
 #include "check.h"
 #include "leat/error.h"
 #include "map.h"
@@ -277,6 +278,10 @@ static void check_order(const struct ledger_append *append, uint64_t number)
             "C4", "append %lu is sequence %lu of its session in log %u and was committed after %lu",
             (unsigned long)number, (unsigned long)append->sequence, append->log,
             (unsigned long)*last);
+    if (append->condition != LEDGER_NOWHERE && (append->condition & LEAT_RING_CHAINED) &&
+        append->record == 0 && (*last == 0 || *last + 1 != append->sequence))
+        world_fail("CONDITION", "chained append %lu lies in log %u, but its predecessor does not",
+                   (unsigned long)number, append->log);
     *last = append->sequence;
 }
 
@@ -302,7 +307,8 @@ void ledger_boundary(uint32_t log_id, uint64_t position)
 static void check_wishes(const struct ledger_log *log, const struct ledger_append *append,
                          uint64_t number, uint64_t offset)
 {
-    if (append->condition != LEDGER_NOWHERE && append->record == 0 && append->condition != offset)
+    if (append->condition != LEDGER_NOWHERE && append->record == 0 &&
+        (append->condition & ~LEAT_RING_CHAINED) != offset)
         world_fail("CONDITION", "append %lu asked for offset %lu of log %u and got %lu",
                    (unsigned long)number, (unsigned long)append->condition, append->log,
                    (unsigned long)offset);

@@ -161,6 +161,8 @@ const char *cli_log_suggestion(const struct cli_common *common, const char *name
 
 /* ---- requests.c ---- */
 
+extern char cli_attach_refusal[128]; /* why the last attach failed */
+
 /* Attaches with a small ring, for what appends little or nothing. */
 int cli_attach(const struct cli_common *common, struct leat_client **ret_client);
 

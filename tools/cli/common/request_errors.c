@@ -19,6 +19,8 @@ const char *cli_socket_path(const struct cli_common *common)
     return path && path[0] ? path : LEAT_DEFAULT_SOCKET;
 }
 
+char cli_attach_refusal[128];
+
 static int fail_with(const struct cli_common *common, int error, int exit_code)
 {
     const char *path = cli_socket_path(common);
@@ -31,6 +33,9 @@ static int fail_with(const struct cli_common *common, int error, int exit_code)
                         "%s: no node answers at %s: start leatd, or name the socket of one that "
                         "runs (--socket, --config, $LEAT_SOCKET), or run leat cluster up",
                         common->name, path);
+    if (error == LEAT_EQUOTA && cli_attach_refusal[0] != 0)
+        return cli_fail(exit_code, error, "%s: %s (%s)", common->name, leat_error_text(error),
+                        cli_attach_refusal);
     if (error == LEAT_ENOLOG && cli_about_log >= 0)
         return cli_fail(exit_code, error, "%s: no such log: %" PRId64 "%s", common->name,
                         cli_about_log, cli_advice(error));

@@ -13,11 +13,9 @@
 
 int cli_attach(const struct cli_common *common, struct leat_client **ret_client)
 {
-    struct leat_options options = {.socket = common->socket,
-                                   .ring_bytes = 64u << 10,
-                                   .in_flight_max = 64,
-                                   .attach_timeout_ns = ATTACH_NS};
-    int rc = leat_attach(&options, ret_client);
+    struct leat_options options = {
+        .socket = common->socket, .ring_bytes = 64u << 10, .in_flight_max = 64};
+    int rc = cli_attach_within(&options, ATTACH_NS, ret_client);
     return rc == LEAT_OK ? CLI_OK : cli_fail_look(common, rc);
 }
 
@@ -25,6 +23,8 @@ int cli_attach_within(struct leat_options *options, uint64_t timeout_ns,
                       struct leat_client **ret_client)
 {
     options->attach_timeout_ns = ATTACH_NS;
+    options->explanation = cli_attach_refusal;
+    options->explanation_bytes = sizeof(cli_attach_refusal);
     int rc = leat_attach(options, ret_client);
     if (rc != LEAT_EDEADLINE || timeout_ns <= ATTACH_NS)
         return rc;

@@ -86,7 +86,7 @@ final class Native {
     }
 
     private static UnsatisfiedLinkError missing(String reason) {
-        return new UnsatisfiedLinkError("leat needs libleat 0.3 or later (" + reason + "). Install Leat's Debian "
+        return new UnsatisfiedLinkError("leat needs libleat 0.4 or later (" + reason + "). Install Leat's Debian "
             + "package libleat0, or run `sudo meson install -C build` in Leat's source. For another prefix, set "
             + "LD_LIBRARY_PATH.");
     }
