@@ -4,7 +4,7 @@ use std::process::Command;
 
 fn main() {
     println!("cargo::rerun-if-env-changed=PKG_CONFIG_PATH");
-    match Command::new("pkg-config").args(["--variable=libdir", "leat > 0.2.99"]).output() {
+    match Command::new("pkg-config").args(["--variable=libdir", "leat > 0.3.99"]).output() {
         Ok(found) if found.status.success() => {
             println!("cargo::rustc-link-search=native={}", String::from_utf8_lossy(&found.stdout).trim());
             println!("cargo::rustc-link-lib=dylib=leat");

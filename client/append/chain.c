@@ -4,6 +4,7 @@
  */
 #include "client_private.h"
 
+/* NOLINTNEXTLINE(misc-redundant-expression) */
 _Static_assert(LEAT_CHAINED == LEAT_RING_CHAINED, "one flag, two headers");
 
 #define NEVER  UINT64_MAX /* a condition that no log meets */

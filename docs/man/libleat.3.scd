@@ -98,7 +98,7 @@ each restart of the node. Inside a call (*leat_async*(3)), every wait suspends t
 |  leat_detach
 :  200 ms
 :  the same, and 1 s for groups
-|  leat_wait, leat_call_wait
+|  leat_wait, leat_call_wait, leat_close
 :  for the timeout
 :  the same
 |  leat_append_start, leat_bulk_append, leat_claim, leat_batch_begin, leat_txn_add, leat_log_info, leat_watch, leat_tail_start

@@ -32,7 +32,7 @@ def locked(name):
 def library_environment():
     """As if the build's libleat were installed in a prefix of its own."""
     libraries, include = Path(BUILD).resolve() / "client", SOURCE / "include"
-    text = (f"includedir={include}\nlibdir={libraries}\nName: leat\nDescription: libleat\nVersion: 0.3.0\n"
+    text = (f"includedir={include}\nlibdir={libraries}\nName: leat\nDescription: libleat\nVersion: 0.4.0\n"
             "Cflags: -I${includedir}\nLibs: -L${libdir} -lleat\n")
     with locked("pkgconfig"):
         if not (OUT / "leat.pc").exists() or (OUT / "leat.pc").read_text(encoding="utf-8") != text:

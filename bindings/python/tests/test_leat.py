@@ -74,7 +74,7 @@ class Threads(unittest.TestCase):
     def test_closing_ends_the_wait_of_another_thread(self) -> None:
         first, second = (self.log.read("end", follow=True) for _ in range(2))
         with ThreadPoolExecutor() as pool:
-            for reader, close in (first, first.close), (second, self.client.close):
+            for reader, close in (first, first.close), (second, lambda: self.client.close()):
                 waiting = pool.submit(reader.batch)
                 self.await_sleeper()
                 close()
