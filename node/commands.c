@@ -19,8 +19,8 @@ static bool nodes_know_chains(const struct node_log *log)
 {
     const struct peer_table *peers = log->table->peers;
     for (unsigned i = 0; i < peers->count; i++) {
-        if (peers->all[i].node_id != 0 && peers->all[i].feature_level < LEAT_FEATURE_LEVEL_CUT)
-            return log_has_level(log, LEAT_FEATURE_LEVEL_CUT);
+        if (peers->all[i].node_id != 0 && peers->all[i].feature_level <= LEAT_FEATURE_LEVEL_TOPICS)
+            return log_has_level(log, LEAT_FEATURE_LEVEL_TOPICS + 1);
     }
     return true;
 }
