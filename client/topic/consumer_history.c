@@ -210,6 +210,8 @@ static int resume_in_image(const struct source *source, const struct consumer_pl
 {
     struct image_view view = {.manifest_offset = IMAGE_NO_MANIFEST};
     int rc = LEAT_ETRIMMED;
+    if (source->client->is_nonblocking && source->store_until_ns == READER_STORE_NEVER)
+        return LEAT_EVERIFYING; /* the lane's own task is to wait for the image's leader */
     while (rc == LEAT_ETRIMMED) {
         uint64_t trimmed = view.manifest_offset;
         rc = image_view_load(source->client, source->image_log, source->uuid, source->deadline_ns,
@@ -469,7 +471,8 @@ bool history_place(const struct leat_topic_reader *reader, uint32_t partition,
     if (lane && offset > 0 && offset == lane->last_given.end_offset &&
         lane->last_given.time_ns > whole_ns) {
         stamp = lane->last_given.time_ns;
-    } else if (offset != stored_offset || whole_ns != 0) {
+    } else if (offset != stored_offset ||
+               (lane && whole_ns != 0 && (stamp & ~STAMP_IMAGE) < lane->last_given.time_ns)) {
         const struct source source = source_of(
             reader->topic, partition, client_now_ns() + READER_PATIENCE_NS, READER_STORE_ONCE);
         stamp = stamp_find(&source, offset, whole_ns);

@@ -38,7 +38,8 @@ int topic_lane_open(struct topic_lane *lane, const struct leat_topic *topic, uin
 void topic_lane_move(struct topic_lane *lane, uint64_t offset)
 {
     struct leat_reader *reader = lane->reader;
-    LEAT_ASSERT(reader->from == LEAT_FROM_OFFSET && !reader->task && !lane->image);
+    LEAT_ASSERT(!lane->has_keys && !lane->image);
+    reader->from = LEAT_FROM_OFFSET;
     reader->placed = false;
     reader->pending = LEAT_OK;
     reader->value = reader->image_offset = offset;

@@ -100,7 +100,7 @@ def reused_offsets(cluster: Cluster) -> None:
     for log in logs:
         move(three, log, [3])
     table.write(three, range(10))
-    for options in STORED:
+    for options in *STORED, ("--group", "fed"):
         table.verify(three, *options)
     overtake(three, table)
     run(three, "tail", "--topic", "t", "--consumer", "within", "--count", 5)
@@ -115,6 +115,7 @@ def reused_offsets(cluster: Cluster) -> None:
     overtake(one, table)
     for options in *STORED, ("--consumer", "within"):
         table.verify(one, *options)
+    check(until(Feed(one, "t", "fed").next, "a record") == (0, 0), "a member's feed skips records")
 
 
 def restored_offset(cluster: Cluster) -> None:

@@ -268,7 +268,7 @@ void streams_begin(void)
         world_fail("SIM", "libleat cannot mark its process");
     streams.phase = STREAMS_FOUNDING;
     streams.lag_ns = stream_any(2) * world_log_uniform(STREAM_TOPICS, 50, 500) * SIM_MS;
-    streams.tombstone_ns = world_log_uniform(STREAM_TOPICS, 200, 3000) * SIM_MS;
+    streams.tombstone_ns = world_log_uniform(STREAM_TOPICS, 50, 2000) * SIM_MS;
     streams.lease_ns = world_log_uniform(STREAM_TOPICS, 100, 1000) * SIM_MS + 8 * draw_append_ns();
     stream_operator_begin();
     stream_group_begin();

@@ -171,7 +171,7 @@ void stream_table_live(struct stream_life *life)
 {
     struct stream_table tables[STREAM_PARTITIONS_MAX] = {0};
     struct leat_topic_reader *reader;
-    uint64_t rest_ns = stream_any(3) * stream_any(streams.tombstone_ns);
+    uint64_t rest_ns = stream_any(3) * stream_any(SIM_S + streams.tombstone_ns);
     if (leat_topic_reader_open(life->topic, LEAT_FROM_START, 0, LEAT_ACK_DURABLE, &reader) !=
         LEAT_OK)
         return;
