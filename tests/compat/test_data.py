@@ -268,6 +268,15 @@ def backup3_restores(cluster):
     check(members.run(node, "tail", "orders", "--consumer", "billing").stdout == b"fourth\n", "the consumer")
 
 
+def purged_restores(cluster):
+    node, dest = cluster.start(), os.path.join(cluster.dir, "backup")
+    shutil.unpack_archive(HERE / "purged" / "backup.tar.xz", dest)
+    leat(node, "restore", dest, "--topic", "t")
+    members.refused(node, "tail", "--topic", "t", "--consumer", "slow", saying=["start over"])
+    row = members.ask(node, "tail", "--topic", "t", "--consumer", "within", "--count", 1)
+    check(row["key"] == "second", f"a consumer within the image goes on at {row}")
+
+
 def backup5_restores(cluster):
     shutil.unpack_archive(HERE / "backup5" / "completions.tar.xz", cluster.dir)
     completions_restore(cluster.start(), cluster.dir + "/backup")
@@ -290,6 +299,7 @@ sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
     ("backup format 3 restores", backup3_restores, members.settings(1)),
     ("backup format 4 restores", backup4_restores, members.settings(1)),
     ("backup format 5 restores", backup5_restores, members.settings(1)),
+    ("an image with a purged tombstone restores", purged_restores, members.settings(1)),
     ("storage format 11 opens", format11_opens, members.settings(0)),
     ("storage format 11's tiered log opens", format11_tier_opens, members.settings(0)),
     ("storage format 9 opens", format9_opens, members.settings(0, racks="abccc")),
