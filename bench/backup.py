@@ -47,10 +47,10 @@ def evict(folder: Path) -> None:
 
 
 @contextlib.contextmanager
-def node(leat: Path, folder: Path) -> Iterator[list[str]]:
-    """Yields the options that name a new cluster of one node."""
+def node(leat: Path, folder: Path, count: int = 1) -> Iterator[list[str]]:
+    """Yields the options that name the first node of a new cluster."""
     try:
-        call(leat, "cluster", "up", "--dir", folder, "--nodes", 1, "--net", "udp")
+        call(leat, "cluster", "up", "--dir", folder, "--nodes", count, "--net", "udp")
         yield ["--config", str(folder / "node1.yaml")]
     finally:
         subprocess.run([leat, "cluster", "down", "--dir", folder, "--purge"], stdout=subprocess.DEVNULL, check=False)

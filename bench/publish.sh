@@ -47,6 +47,7 @@ measure bindings env LEAT_BUILD="$(realpath "$build")" bench/bindings.py --round
 measure rack bench/rack.py --rounds 9
 measure cipher "$build/bench/cipher"
 measure backup bench/backup.py --build "$build" --mib 1024 --runs 3
+measure cut bench/cut.py --build "$build"
 echo "[$SECONDS s] finished"
 if [ ${#failed[@]} -gt 0 ]; then
   echo "publish.sh: these failed, see their files in $out: ${failed[*]}" >&2
