@@ -56,6 +56,8 @@ static int rows_read(struct client_cut *cut, const struct client_reply *reply)
             (ssize_t)sizeof(row))
             return LEAT_EPROTO;
         struct cut_log *log = cut_find(cut, row.log_id);
+        if (log && log->has_row) /* BK5 confirms one leader at most */
+            return LEAT_EPROTO;
         if (log)
             *log = (struct cut_log){.row = row, .has_row = true};
     }

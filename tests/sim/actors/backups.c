@@ -133,7 +133,10 @@ static void backup_make(struct sim_backup *backup)
         backup->committed_pos[log] = check_committed_end(log);
     uint64_t pause_ns =
         draw.holds_last ? 200 * SIM_MS : world_log_uniform(STREAM_BACKUPS, SIM_MS / 4, 50 * SIM_MS);
-    if (cut_take(&backup->cut, (uint32_t)pause_ns) != LEAT_OK)
+    int rc = cut_take(&backup->cut, (uint32_t)pause_ns);
+    if (rc == LEAT_EPROTO && backup->cut.count > 0)
+        world_fail("BK5", "two leaders of one log confirm their notes");
+    if (rc != LEAT_OK)
         return;
     reached.backup_cuts++;
     check_cut_rows(backup);
@@ -146,7 +149,7 @@ static void backup_make(struct sim_backup *backup)
     if ((!draw.holds_last && any(2) == 0) || leat_attach(&options, &client) != LEAT_OK)
         return;
     bool holds = any(4) != 0;
-    int rc = logs_read(backup, client, holds);
+    rc = logs_read(backup, client, holds);
     reached.holds_broken += rc == LEAT_ETRIMMED;
     if (rc == LEAT_ETRIMMED && holds && draw.holds_last)
         world_fail("BK1", "a trim overtakes a backup, and no fault has broken its hold");
