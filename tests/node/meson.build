@@ -14,7 +14,7 @@ wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram
 with_core = [node_dep.partial_dependency(compile_args: true, includes: true), replication_dep, base_dep]
 needs = {'lifecycle': node_dep, 'heartbeats': with_core, 'absence': with_core, 'slow_disk': with_core,
   'probe': with_core, 'items': with_core}
-foreach name : ['catalogue', 'replay', 'receive', 'doubt', 'forward', 'gather', 'lifecycle', 'budget', 'held', 'access', 'heartbeats', 'absence', 'slow_disk', 'pages', 'part_fetch', 'probe', 'items', 'placement', 'forced', 'topics', 'reassembly', 'repair']
+foreach name : ['catalogue', 'replay', 'receive', 'doubt', 'forward', 'gather', 'lifecycle', 'budget', 'held', 'access', 'heartbeats', 'absence', 'slow_disk', 'pages', 'part_fetch', 'probe', 'items', 'placement', 'forced', 'topics', 'reassembly', 'repair', 'cut']
   sources = ['test_' + name + '.c']
   foreach source : alone.get(name, [])
     sources += '../../node/' + source + '.c'

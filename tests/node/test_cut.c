@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * BK5 at a leader that does not know whether it was deposed. The simulator rarely reaches that
+ * while the coordinator still hears it.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "cuts.h"
+
+#define TERM    7u
+#define END_POS 4096u
+
+static struct node_env env = {.now_ns = 1};
+static struct log_table logs;
+static struct cut_table cuts;
+static struct node_log led;
+static struct leat_wire_cut asked;
+static struct cut_reply reply = {.row_room = CUT_PAGE_ROWS};
+
+static int log_add(void **state)
+{
+    (void)state;
+    logs.env = &env;
+    cuts.logs = &logs;
+    led = (struct node_log){
+        .id = 1, .active = true, .tail_is_valid = true, .chain.position = END_POS};
+    log_bind(&led, &logs);
+    worker_add_log(&logs, &led);
+    logs_note_reign(&led, TERM);
+    return 0;
+}
+
+static void collect(void)
+{
+    for (unsigned i = 0; i < 2; i++) {
+        (void)cut_notes_tick(&cuts);
+        cut_answer(&cuts, &asked, 0, 1, &reply);
+    }
+}
+
+/* The leader of three has committed all, and its followers have answered every earlier round. */
+static int release(void **state)
+{
+    (void)state;
+    led.core = (struct leat_core){.role = LEAT_LEADER,
+                                  .term = TERM,
+                                  .term_end = 1,
+                                  .transfer_to = LEAT_CORE_NOBODY,
+                                  .voters = {.mask = 7, .count = 3},
+                                  .members = 7,
+                                  .followers = 6,
+                                  .memory_pos = END_POS,
+                                  .commit_r = END_POS,
+                                  .commit_d = END_POS};
+    asked = (struct leat_wire_cut){.run = asked.run + 1, .attempt = 1, .step = LEAT_CUT_PAUSE};
+    cut_answer(&cuts, &asked, 0, 1, &reply);
+    asked.step = LEAT_CUT_COLLECT;
+    asked.serial = reply.body.serial;
+    collect();
+    return 0;
+}
+
+static void test_a_quorum_confirms_the_note(void **state)
+{
+    (void)state;
+    collect();
+    assert_int_equal(reply.body.next_cursor, 0);
+    led.core.peers[2].round_acked = led.core.round;
+    collect();
+    assert_int_equal(reply.row_count, 1);
+    assert_int_equal(reply.rows[0].end_pos, END_POS);
+}
+
+static void test_silent_followers_void_it(void **state)
+{
+    (void)state;
+    env.now_ns += LEAT_HOLD_NS;
+    collect();
+    assert_int_equal(reply.body.next_cursor, LEAT_CUT_END);
+    assert_int_equal(reply.row_count, 0);
+}
+
+static void test_a_later_term_voids_it(void **state)
+{
+    (void)state;
+    led.core.term += 2;
+    led.core.peers[2].round_acked = led.core.round;
+    collect();
+    assert_int_equal(reply.body.next_cursor, LEAT_CUT_END);
+    assert_int_equal(reply.row_count, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(test_a_quorum_confirms_the_note, release),
+        cmocka_unit_test_setup(test_silent_followers_void_it, release),
+        cmocka_unit_test_setup(test_a_later_term_voids_it, release),
+    };
+    return cmocka_run_group_tests(tests, log_add, NULL);
+}
