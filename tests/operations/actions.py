@@ -77,7 +77,7 @@ def trim(rack, _rng):
 
 
 def move(rack, rng):
-    log = rng.choice(rng.choice(rack.subjects).logs)
+    log = rng.choice(rack.logs(rng))
     to = sorted(node.id for node in rng.sample(rack.cluster.nodes, 3))
     run(rack.home, "log", "move", log, "--to", ",".join(map(str, to)))
     row = placement(rack.home, log)

@@ -77,6 +77,21 @@ class Rack:
         for subject in self.subjects:
             subject.create()
             subject.start()
+        self.verify()
+
+    def step(self, action, rng):
+        description = action(self, rng)
+        self.verify()
+        return description
+
+    def finish(self):
+        self.stop_load()
+        if not any(subject.doubtful for subject in self.subjects):
+            run(self.home, "verify", "--transactions")
+        self.site.stop_gateways()
+
+    def logs(self, rng):
+        return rng.choice(self.subjects).logs
 
     def give_disk(self, node):
         self.disks[node] = Disk(self.cluster, node, DISK_BYTES)

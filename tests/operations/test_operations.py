@@ -8,13 +8,16 @@ import argparse
 import random
 import sys
 import time
+from functools import partial
 
 import subjects  # noqa: F401 (it sets the import path)
-from actions import ACTIONS
+import actions
+import pipeline_rack
 from cluster import run_tests
 from links import enter_namespace
-from members import run
 from rack import FOUNDERS, Rack, cluster_settings
+
+LOADS = {"pipeline": (pipeline_rack.PipelineRack, pipeline_rack.ACTIONS), "subjects": (Rack, actions.ACTIONS)}
 
 
 def draw(rng, names, steps):
@@ -22,25 +25,21 @@ def draw(rng, names, steps):
     return (rng.sample(names, len(names)) + rng.choices(names, k=steps))[:steps]
 
 
-def sequence(cluster, seed, names, steps):
-    rng, rack = random.Random(seed), Rack(cluster)
+def sequence(load, seed, names, steps, cluster):
+    kind, known = LOADS[load]
+    rng, rack = random.Random(seed), kind(cluster)
     try:
         rack.start()
-        rack.verify()
-        for name in draw(rng, names, steps):
+        for name in draw(rng, names, steps or len(names)):
             began = time.monotonic()
             print(f"# seed {seed}: {name}", end="", flush=True)
             try:
-                print(f" {ACTIONS[name](rack, rng)}", end="")
-                rack.verify()
+                print(f" {rack.step(known[name], rng)}", end="")
             finally:
                 print(f" ({time.monotonic() - began:.1f} s)", flush=True)
-        rack.stop_load()
-        if not any(subject.doubtful for subject in rack.subjects):
-            run(rack.home, "verify", "--transactions")
-        rack.site.stop_gateways()
+        rack.finish()
     except Exception:
-        for gateway in rack.site.gateways.values():
+        for gateway in cluster.gateways:
             if gateway.port:
                 print(f"# leat-{gateway.kind}: {gateway.said()[-2000:]}", file=sys.stderr)
         raise
@@ -51,18 +50,22 @@ def sequence(cluster, seed, names, steps):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 31), help="of the first sequence")
-    parser.add_argument("--steps", type=int, default=len(ACTIONS), help="actions in a sequence")
+    parser.add_argument("--steps", type=int, help="actions in a sequence (default: each once)")
     parser.add_argument("--minutes", type=float, default=0, help="start sequences with further seeds for so long")
-    parser.add_argument("--only", nargs="+", choices=list(ACTIONS), default=list(ACTIONS), metavar="ACTION")
+    parser.add_argument("--only", nargs="+", choices=[*(actions.ACTIONS | pipeline_rack.ACTIONS)], metavar="ACTION")
+    parser.add_argument("--load", nargs="+", choices=list(LOADS), default=list(LOADS))
     given = parser.parse_args()
+    chosen = {load: [name for name in given.only or LOADS[load][1] if name in LOADS[load][1]] for load in given.load}
+    if not any(chosen.values()):
+        parser.error("--only names no action of that --load")
     enter_namespace()
     del sys.argv[1:]  # run_tests would choose tests by these words
     end = time.monotonic() + 60 * given.minutes
     seed = given.seed
     while True:
-        failed = run_tests([(f"operator actions of seed {seed}",
-                             lambda cluster: sequence(cluster, seed, given.only, given.steps),
-                             cluster_settings(FOUNDERS))])
+        failed = run_tests([(f"operator actions of seed {seed} on the {load}",
+                             partial(sequence, load, seed, names, given.steps), cluster_settings(FOUNDERS))
+                            for load, names in chosen.items() if names])
         if failed or time.monotonic() >= end:
             return failed
         seed += 1
