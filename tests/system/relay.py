@@ -1,95 +1,72 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A relay before a node's control socket, with which a test acts between the steps of a backup."""
-import concurrent.futures
-import contextlib
-import os
+"""A test's own network on loopback: a relay between the nodes that records and injects datagrams.
+
+Each node is configured with the relay's addresses for its peers. The nodes need one worker each.
+"""
 import select
 import socket
 import struct
-import types
+import threading
 
-from members import run
+from members import address
 
-CUT, KIND_AT, ATTEMPT_AT = 21, 6, 216  # base/control.h
+PORT = 7400
+SEALED, HANDSHAKE, CLEARTEXT = b"LSAL", b"LSHK", b"LEAT"
+HANDSHAKE_HEADER = struct.Struct("<4sIIBBBBQQQHH")  # and a CRC
+
+
+def crc32c(data):
+    crc = 0xffffffff
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82f63b78 if crc & 1 else 0)
+    return crc ^ 0xffffffff
+
+
+def handshake(sender, receiver, flight, echo, attempt, piece):
+    header = HANDSHAKE_HEADER.pack(HANDSHAKE, sender, receiver, 1, flight, 1, 0, attempt, echo, attempt, len(piece), 0)
+    return header + struct.pack("<I", crc32c(header + piece)) + piece
 
 
 class Relay:
-    """Calls `before` ahead of the first attempt at a cut, and `after` between the cut and the copy. With
-    `breaks_hold` the first hold ends there. With `is_old` the node answers as one without cuts does."""
+    def __init__(self, cluster):
+        self.real = {node.id: address(cluster, node.id) for node in cluster.nodes}
+        self.sockets, self.seen, self.stops = {}, [], False  # seen: (sender, receiver, datagram)
+        for node_id, real in self.real.items():
+            self.sockets[node_id] = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+            self.sockets[node_id].setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4 << 20)
+            self.sockets[node_id].bind((f"{real.rsplit('.', 1)[0]}.{200 + node_id}", PORT))
+        self.thread = threading.Thread(target=self._run)
 
-    def __init__(self, node, before=None, after=None, breaks_hold=False, is_old=False):
-        self.node, self.before, self.after, self.breaks_hold, self.is_old = node, before, after, breaks_hold, is_old
-        self.is_open, self.ends = True, {}
+    def __enter__(self):
+        self.thread.start()
+        return self
 
-    def connect(self):
-        end = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-        end.connect(self.node.socket)
-        return end
+    def __exit__(self, *_):
+        self.stops = True
+        self.thread.join()
+        for one in self.sockets.values():
+            one.close()
 
-    def cut_request(self, packet):
-        """Returns the packet to pass on."""
-        is_attempt = struct.unpack_from("<I", packet, ATTEMPT_AT)[0] != 0
-        if is_attempt and self.before:
-            self.before, _ = None, self.before()
-        if not is_attempt and self.after:
-            if self.breaks_hold:
-                with self.connect() as end:
-                    end.send(packet[:ATTEMPT_AT].ljust(len(packet), b"\0"))
-                    end.recv(4096)
-            self.after, _ = None, self.after()
-        return packet + b"\0" * self.is_old
+    def addresses(self, node):
+        return [f"ip: {real if node_id == node.id else self.sockets[node_id].getsockname()[0]}"
+                for node_id, real in self.real.items()]
 
-    def forward(self, end):
-        packet = b""
-        with contextlib.suppress(ConnectionError):
-            packet, descriptors, _, _ = socket.recv_fds(end, 1 << 16, 2)
-            if len(packet) > ATTEMPT_AT and packet[KIND_AT] == CUT:
-                packet = self.cut_request(packet)
-            if packet:
-                socket.send_fds(self.ends[end], [packet], descriptors)
-            for descriptor in descriptors:
-                os.close(descriptor)
-        if not packet:
-            self.ends.pop(other := self.ends.pop(end)).close()
-            other.close()
+    def send(self, sender, receiver, datagram):
+        self.sockets[sender].sendto(datagram, (self.real[receiver], PORT))
 
-    def serve(self, listener):
-        try:
-            while self.is_open:
-                for end in select.select([listener, *self.ends], [], [], 0.01)[0][:1]:
-                    if end is listener:
-                        near, far = listener.accept()[0], self.connect()
-                        self.ends |= {near: far, far: near}
-                    else:
-                        self.forward(end)
-        finally:
-            for end in listener, *self.ends:
-                end.close()
+    def newest(self, sender, receiver, magic):
+        return next(data for a, b, data in reversed(self.seen) if (a, b, data[:4]) == (sender, receiver, magic))
 
-    @contextlib.contextmanager
-    def front(self):
-        """Yields a stand-in for the node, for `run` and `spawn`."""
-        front = types.SimpleNamespace(id=self.node.id, cluster=self.node.cluster, socket=self.node.socket + ".relay")
-        listener = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-        listener.bind(front.socket)
-        listener.listen()
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            serving = pool.submit(self.serve, listener)
-            try:
-                yield front
-            finally:
-                self.is_open = False
-                os.unlink(front.socket)
-                serving.result()
+    def capture(self, since=0):
+        return b"".join(data for _, _, data in self.seen[since:])
 
-    def backup(self, *words, **options):
-        with self.front() as front:
-            return run(front, "backup", *words, **options)
-
-
-def without_cuts(test):
-    """For a test of the planner, which takes a node and a stand-in that knows no cuts."""
-    def start(cluster):
-        with Relay(node := cluster.start(), is_old=True).front() as old:
-            test(node, old)
-    return start
+    def _run(self):
+        senders = {real: node_id for node_id, real in self.real.items()}
+        receivers = {one: node_id for node_id, one in self.sockets.items()}
+        while not self.stops:
+            for one in select.select(list(receivers), [], [], 0.05)[0]:
+                data, (source, _) = one.recvfrom(65536)
+                self.send(senders[source], receivers[one], data)
+                self.seen.append((senders[source], receivers[one], data))

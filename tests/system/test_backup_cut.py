@@ -9,7 +9,7 @@ import sys
 from cluster import Skip, check, run_tests
 from disks import Disks
 from members import MIB, ask, create, move, refused, run, settings, until
-from relay import Relay
+from control_relay import Relay
 from test_backup import another, append, append_mib, new_log, records, remove, rows, trim_all, verify
 from test_owners import same
 from test_txn import committed_but_undecided

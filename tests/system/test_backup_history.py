@@ -12,7 +12,7 @@ import time
 
 from cluster import PATIENCE, check, library, run_tests
 from members import MIB, ask, create, healthy, refused, run, settings, spawn, until
-from relay import without_cuts
+from control_relay import without_cuts
 from test_backup import (UNFINISHED_NS, another, append, append_mib, new_log, records, remove, rows, stop_when, texts,
                          trim_all, verify)
 from test_recover import lose, recover_all

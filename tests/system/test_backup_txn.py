@@ -10,7 +10,7 @@ import time
 
 from cluster import check, run_tests
 from members import MIB, ask, create, lead, run, settings, until
-from relay import Relay
+from control_relay import Relay
 from test_backup import another, rows, verify
 from transactions import Client, instant, texts, whole_streams
 

@@ -1,0 +1,95 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A relay before a node's control socket, with which a test acts between the steps of a backup."""
+import concurrent.futures
+import contextlib
+import os
+import select
+import socket
+import struct
+import types
+
+from members import run
+
+CUT, KIND_AT, ATTEMPT_AT = 21, 6, 216  # base/control.h
+
+
+class Relay:
+    """Calls `before` ahead of the first attempt at a cut, and `after` between the cut and the copy. With
+    `breaks_hold` the first hold ends there. With `is_old` the node answers as one without cuts does."""
+
+    def __init__(self, node, before=None, after=None, breaks_hold=False, is_old=False):
+        self.node, self.before, self.after, self.breaks_hold, self.is_old = node, before, after, breaks_hold, is_old
+        self.is_open, self.ends = True, {}
+
+    def connect(self):
+        end = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        end.connect(self.node.socket)
+        return end
+
+    def cut_request(self, packet):
+        """Returns the packet to pass on."""
+        is_attempt = struct.unpack_from("<I", packet, ATTEMPT_AT)[0] != 0
+        if is_attempt and self.before:
+            self.before, _ = None, self.before()
+        if not is_attempt and self.after:
+            if self.breaks_hold:
+                with self.connect() as end:
+                    end.send(packet[:ATTEMPT_AT].ljust(len(packet), b"\0"))
+                    end.recv(4096)
+            self.after, _ = None, self.after()
+        return packet + b"\0" * self.is_old
+
+    def forward(self, end):
+        packet = b""
+        with contextlib.suppress(ConnectionError):
+            packet, descriptors, _, _ = socket.recv_fds(end, 1 << 16, 2)
+            if len(packet) > ATTEMPT_AT and packet[KIND_AT] == CUT:
+                packet = self.cut_request(packet)
+            if packet:
+                socket.send_fds(self.ends[end], [packet], descriptors)
+            for descriptor in descriptors:
+                os.close(descriptor)
+        if not packet:
+            self.ends.pop(other := self.ends.pop(end)).close()
+            other.close()
+
+    def serve(self, listener):
+        try:
+            while self.is_open:
+                for end in select.select([listener, *self.ends], [], [], 0.01)[0][:1]:
+                    if end is listener:
+                        near, far = listener.accept()[0], self.connect()
+                        self.ends |= {near: far, far: near}
+                    else:
+                        self.forward(end)
+        finally:
+            for end in listener, *self.ends:
+                end.close()
+
+    @contextlib.contextmanager
+    def front(self):
+        """Yields a stand-in for the node, for `run` and `spawn`."""
+        front = types.SimpleNamespace(id=self.node.id, cluster=self.node.cluster, socket=self.node.socket + ".relay")
+        listener = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        listener.bind(front.socket)
+        listener.listen()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            serving = pool.submit(self.serve, listener)
+            try:
+                yield front
+            finally:
+                self.is_open = False
+                os.unlink(front.socket)
+                serving.result()
+
+    def backup(self, *words, **options):
+        with self.front() as front:
+            return run(front, "backup", *words, **options)
+
+
+def without_cuts(test):
+    """For a test of the planner, which takes a node and a stand-in that knows no cuts."""
+    def start(cluster):
+        with Relay(node := cluster.start(), is_old=True).front() as old:
+            test(node, old)
+    return start
