@@ -34,6 +34,13 @@ def opens(release, cluster):
         started.append(Gateway(node, "kafka", metrics=True).start())
     missing = set(manifest["interfaces"]) - gateway_data.interfaces(node, started)
     check(not missing, f"options and metrics that are gone: {sorted(missing)}")
+    dest = os.path.join(cluster.dir, "backup")
+    shutil.unpack_archive(release / "backup.tar.xz", dest)
+    logs = leat(node, "backup", dest)[0]["logs"]
+    check(any(0 < log["copied_records"] < log["next_offset"] - log["first_offset"] for log in logs),
+          f"the release's backup directory takes a further run: {logs}")
+    done = run("backup", "--verify", dest)
+    check(done.returncode == 0, f"verify: {done.stdout} {done.stderr}")
 
 
 def restores(release, cluster):

@@ -10,6 +10,7 @@ from wire import ROOT
 from brokers import Producer, equal, leat, nodes
 from gateways import run_gateway_tests
 from cluster import CALM, Cluster
+from control_relay import Relay
 from members import ask, lead, run, until
 
 
@@ -68,11 +69,11 @@ def format_5(cluster):
     markers_restore(cluster.start(), cluster.dir + "/backup")
 
 
-def an_open_transaction(cluster):
+def an_open_transaction(cluster, is_old=False):
     brokers, node, dest = leat(cluster), cluster.nodes[0], cluster.dir + "/backup"
     partition, producer = brokers.topic(), Producer(brokers)
     producer.write(partition, b"open")
-    run(node, "backup", dest)
+    Relay(node, is_old=is_old).backup(dest)
     run(node, "restore", dest, "--topic", partition.topic)  # a topic that lacks nothing is not touched
     equal((producer.end(True), partition.await_stable().values()), ("OK", [b"open"]))
     run(node, "topic", "rm", partition.topic, "--yes")
@@ -106,6 +107,7 @@ def until_keeps_commits(cluster):
 TESTS = [
     ("bk7 a cut lies between two markers", a_missing_marker, nodes() | CALM),
     ("bk7 an open transaction never joins a later one", an_open_transaction, nodes(1)),
+    ("the same after a run without a cut", lambda cluster: an_open_transaction(cluster, True), nodes(1)),
     ("the decisions of backup format 5 restore", format_5, nodes(1)),
     ("--until keeps every commit whose records it has", until_keeps_commits, nodes(1)),
 ]

@@ -490,7 +490,8 @@ int restore_keep_whole(struct backup *backup, const uint64_t *until_ns);
 
 /* The same for transactions with stamps. Sets `markers` and `aborts`, and with --until can move the
  * ends of the decisions and of images. Call it after restore_keep_whole(). */
-int restore_end_transactions(struct backup *backup, const uint64_t *until_ns);
+int restore_end_transactions(struct backup *backup, const struct client_catalogue *target,
+                             const uint64_t *until_ns);
 
 /* ---- restore_verdicts.c ---- */
 
@@ -507,8 +508,8 @@ int restore_stamps_visit(struct backup *backup, struct backup_log *log, uint64_t
 void restore_abort_add(struct backup_log *log, uint64_t offset);
 void restore_warn_of_aborts(const struct backup *backup, const struct backup_log *log,
                             const char *why);
-/* KF16, without the decisions of a cut. */
-int restore_settle_verdicts(struct backup *backup, const uint64_t *until_ns);
+/* KF16, without the decisions of a cut. `leaves_open`: the restore adds no markers. */
+int restore_settle_verdicts(struct backup *backup, const uint64_t *until_ns, bool leaves_open);
 
 /* ---- backup_copy.c ---- */
 

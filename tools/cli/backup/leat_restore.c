@@ -137,8 +137,8 @@ static int restore_prepare(struct restore *restore)
     if (exit_code == CLI_OK)
         exit_code = restore_keep_whole(backup, restore->has_until ? &restore->until_ns : NULL);
     if (exit_code == CLI_OK)
-        exit_code =
-            restore_end_transactions(backup, restore->has_until ? &restore->until_ns : NULL);
+        exit_code = restore_end_transactions(backup, restore->target.catalogue,
+                                             restore->has_until ? &restore->until_ns : NULL);
     if (exit_code == CLI_OK)
         exit_code = backup_require_usable(backup);
     for (size_t i = 0; i < backup->log_count && restore->no_retention; i++) {

@@ -192,7 +192,18 @@ static int log_close(struct closing *closing, struct backup_log *log, bool has_d
     return exit_code;
 }
 
-int restore_end_transactions(struct backup *backup, const uint64_t *until_ns)
+static bool has_kafka(const struct client_catalogue *catalogue)
+{
+    for (uint32_t i = 0; i < catalogue->count; i++) {
+        if (strcmp(catalogue->entries[i].name, LEAT_DECISIONS_LOG) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Unknown outcomes are left to the first gateway, unless the cluster keeps producers of its own. */
+int restore_end_transactions(struct backup *backup, const struct client_catalogue *target,
+                             const uint64_t *until_ns)
 {
     struct closing closing = {backup, until_ns ? *until_ns : UINT64_MAX, .most_end = UINT64_MAX};
     struct backup_log *decisions = NULL, *end = backup->logs + backup->log_count;
@@ -203,9 +214,11 @@ int restore_end_transactions(struct backup *backup, const uint64_t *until_ns)
         knows_outcomes &=
             !restore_has_stamps(log) ||
             (log->decisions.are_known && (!decisions || decisions->copied_ns == log->copied_ns));
-    int exit_code = knows_outcomes ? CLI_OK : restore_settle_verdicts(backup, until_ns);
-    if (!knows_outcomes && decisions)
-        return exit_code; /* the first gateway finds them there */
+    bool leaves_open = !knows_outcomes && (decisions || !has_kafka(target));
+    int exit_code =
+        knows_outcomes ? CLI_OK : restore_settle_verdicts(backup, until_ns, leaves_open);
+    if (leaves_open)
+        return exit_code;
     for (struct backup_log *log = backup->logs; log < end && exit_code == CLI_OK; log++)
         exit_code = restore_has_stamps(log) ? log_survey(&closing, log, knows_outcomes) : CLI_OK;
     if (decisions)

@@ -27,6 +27,7 @@ struct settlement {
     struct backup *backup;
     struct backup_log *decisions; /* NULL: they are not restored */
     uint64_t settled_ns;          /* no later marker is settled */
+    bool leaves_open;
     void *tree;
     struct producer *producers;
     bool has_open_batch; /* in the log that is read */
@@ -180,7 +181,7 @@ static int log_survey(struct settlement *settlement, struct backup_log *log)
     for (const struct producer *here = settlement->producers; here != of_earlier_logs;
          here = here->next)
         is_open |= here->log && here->time_ns != 0;
-    if (exit_code == CLI_OK && is_open && settlement->decisions)
+    if (exit_code == CLI_OK && is_open && settlement->leaves_open)
         cli_warn(settlement->backup->common,
                  "log '%s' ends within a Kafka transaction or batch: its readers wait there until "
                  "leat-kafka runs",
@@ -262,9 +263,10 @@ static int logs_each(struct settlement *settlement,
     return exit_code;
 }
 
-int restore_settle_verdicts(struct backup *backup, const uint64_t *until_ns)
+int restore_settle_verdicts(struct backup *backup, const uint64_t *until_ns, bool leaves_open)
 {
-    struct settlement settlement = {.backup = backup, .settled_ns = UINT64_MAX};
+    struct settlement settlement = {
+        .backup = backup, .settled_ns = UINT64_MAX, .leaves_open = leaves_open};
     uint64_t newest_ns = 0;
     size_t sharers = 0; /* logs that a transaction may span */
     for (size_t i = 0; i < backup->log_count; i++) {
