@@ -14,13 +14,13 @@
 #include "topics.h"
 #include "worker.h"
 
-/* Chains change no stored format, so it is enough that each node supports the level. */
+/* Chains change no stored format, so they need no feature level. */
 static bool nodes_know_chains(const struct node_log *log)
 {
     const struct peer_table *peers = log->table->peers;
     for (unsigned i = 0; i < peers->count; i++) {
-        if (peers->all[i].node_id != 0 && peers->all[i].feature_level <= LEAT_FEATURE_LEVEL_TOPICS)
-            return log_has_level(log, LEAT_FEATURE_LEVEL_TOPICS + 1);
+        if (peers->all[i].node_id != 0 && peers->all[i].wire_version < LEAT_WIRE_VERSION_CUT)
+            return false;
     }
     return true;
 }

@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Scenarios about appends for which nobody waits, chains, and a node that is down (scenarios.py)."""
+import re
+import time
+from pathlib import Path
+
 from binding import Record, contents, running_cluster, same, texts, wait_for
 
 
@@ -29,6 +33,22 @@ def a_flush_and_a_close_report_each_unnoticed_failure_once(stage):
     one.fails("EFENCEDOUT", "close", outcome="unknown", detail=2)
 
 
+def is_asleep(driver):
+    """Whether no thread runs for 0.1 s, apart from those of the Java runtime."""
+    process = Path(f"/proc/{driver.process.pid}")
+
+    def turns():
+        files = (path.read_text(encoding="utf-8") for path in process.glob("task/*/status"))
+        return sum(int(count) for text in files if re.match(r"Name:\s+(python|driver|java|leat)", text)
+                   for count in re.findall(r"ctxt_switches:\s+(\d+)", text))
+    try:
+        before = turns()
+        time.sleep(0.1)
+        return turns() == before
+    except OSError:  # a thread has ended
+        return False
+
+
 def appends_that_nobody_waits_for_survive_a_restart(stage):
     idle, closing, hasty, reader = drivers = [stage.driver() for _ in range(4)]
     with running_cluster(count=1) as cluster:
@@ -46,12 +66,14 @@ def appends_that_nobody_waits_for_survive_a_restart(stage):
             same(hasty("node") + hasty("why", "default"), ["down", "down"], "a dead node")
             hasty.fails("EDEADLINE", "flush", outcome="unknown")
             hasty.fails("EDEADLINE", "close", outcome="unknown", detail=3)
+        wait_for(lambda: is_asleep(idle), "a client to sleep while its node is down")
         node.start()
         closing.result()
         same(reader("node"), ["up"], "a restarted node")
         reader("submit", "default", *texts("later", range(3)))  # its client has slept through the restart
         hasty.attach(node)
         wait_for(lambda: hasty.number("end", "default") == 13, "the records of idle clients")
+        wait_for(lambda: is_asleep(idle), "a client to sleep after its delivery")
         stored = contents(hasty.read_all("log", "default", 4))
         for prefix in "idle", "closing", "later":
             same([each for each in stored if each.value.startswith(prefix.encode())], texts(prefix, range(3)), prefix)
