@@ -45,6 +45,13 @@ int leat_poll(struct leat_client *client, struct leat_result *results, unsigned 
     return (int)count;
 }
 
+/* Without a node, tasks wait only for their timeouts. */
+static uint64_t tasks_look_ns(uint64_t deadline_ns)
+{
+    uint64_t look_ns = client_now_ns() + CLIENT_LOOK_NS;
+    return look_ns < deadline_ns ? look_ns : deadline_ns;
+}
+
 int leat_wait(struct leat_client *client, struct leat_result *results, unsigned max,
               uint64_t timeout_ns)
 {
@@ -61,7 +68,10 @@ int leat_wait(struct leat_client *client, struct leat_result *results, unsigned 
             return count;
         if (client_is_late(deadline_ns))
             return LEAT_EDEADLINE;
-        if (has_tasks && client->tasks.first)
+        if (has_tasks && client->tasks.first && client->state == CLIENT_DOWN)
+            client_await(client, &pace, 0,
+                         client_next_deadline(client, tasks_look_ns(deadline_ns)));
+        else if (has_tasks && client->tasks.first)
             client_pause(&pace);
         else
             client_await(client, &pace, 0, client_next_deadline(client, deadline_ns));
@@ -124,7 +134,9 @@ int client_run(struct leat_client *client, client_starter *start, uint32_t log, 
         if (rc != LEAT_EAGAIN || left.timeout_ns == 0 || client->claimed ||
             client_is_late(UINT64_MAX))
             return rc;
-        client_await(client, &pace, 0, now_ns + CLIENT_MS); /* or the node was busy */
+        /* A node that was busy does not wake the client. */
+        client_await(client, &pace, 0,
+                     client->state == CLIENT_DOWN ? deadline_ns : now_ns + CLIENT_MS);
         (void)leat_poll(client, NULL, 0);
     }
     /* Its own deadline ends it. Others' results stay to be taken. */

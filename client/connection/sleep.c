@@ -104,7 +104,8 @@ void client_await(struct leat_client *client, struct client_pace *pace, uint64_t
                   uint64_t until_ns)
 {
     if (client_task_current()) {
-        uint64_t look_ns = client_now_ns() + SLEEP_TASK_NS;
+        uint64_t look_ns =
+            client_now_ns() + (client->state == CLIENT_DOWN ? SLEEP_MAX_NS : SLEEP_TASK_NS);
         client_task_wait((struct client_wait){.until_ns = until_ns < look_ns ? until_ns : look_ns,
                                               .descriptor = -1,
                                               .on_poll = true});

@@ -52,20 +52,31 @@ static void test_detach_reconnects(void **state)
     WAIT_UNTIL(atomic_load(&node->record_count) == 2);
 }
 
+static long sleeps_of_a_wait(struct leat_client *client)
+{
+    struct leat_result result;
+    struct rusage before, after;
+    getrusage(RUSAGE_THREAD, &before);
+    (void)leat_wait(client, &result, 1, 100 * FAKE_MS);
+    getrusage(RUSAGE_THREAD, &after);
+    return after.ru_nvcsw - before.ru_nvcsw;
+}
+
 static void test_a_wait_for_a_dead_node_sleeps(void **state)
 {
     struct fake_node *node = *state;
     struct leat_client *client = fake_attach(node, 0, 0);
-    struct leat_result result;
-    struct rusage before, after;
+    struct leat_call *call;
     go_down(node);
-    (void)leat_wait(client, &result, 1, 20 * FAKE_MS);
-    getrusage(RUSAGE_THREAD, &before);
-    int rc = leat_wait(client, &result, 1, 200 * FAKE_MS);
-    getrusage(RUSAGE_THREAD, &after);
+    WAIT_UNTIL(leat_poll(client, NULL, 0) == 0 && leat_state(client, LEAT_STATE_OPENING));
+    long plain = sleeps_of_a_wait(client);
+    (void)leat_nonblocking(client);
+    int rc = leat_log_end_start(client, 1, LEAT_ACK_DURABLE, 30 * SECOND, &call);
+    long with_call = sleeps_of_a_wait(client);
     fake_node_come_up(node);
-    assert_int_equal(rc, LEAT_EDEADLINE);
-    assert_in_range(after.ru_nvcsw - before.ru_nvcsw, 0, 50);
+    assert_int_equal(rc, LEAT_OK);
+    assert_in_range(plain, 0, 50);
+    assert_in_range(with_call, 0, 50);
     leat_detach(client);
 }
 

@@ -149,7 +149,13 @@ def withdrawn_under_load(cluster):
     cluster.audit()
 
 
+def refused_attach(cluster):
+    said = run(start(cluster), WRITER, "append", code=1, data=b"x\n")
+    check(said["error"] == "LEAT_EQUOTA" and "quotas.memory" in str(said), f"{said}")
+
+
 TESTS = [("who is named may do what is said", granted, CLIENTS), ("a log is its owner's", owned, CLIENTS),
+         ("a refused attach names its quota", refused_attach, {"count": 1, "more": CLIENTS["more"] + "quotas: {memory: 1MiB}\n"}),
          ("what was allowed is withdrawn", withdrawn, CLIENTS),
          ("and withdrawn under load", withdrawn_under_load, {**CLIENTS, "workers": 2, "segment": "1MiB", "arena": "4MiB", "window": "1MiB"})]
 
