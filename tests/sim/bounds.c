@@ -66,6 +66,8 @@ static const struct sim_bounds table[] = {
     {"segment_cache_kib", 1024, 1u << 20, SIM_ANY},
     {"backups", 0, 3, SIM_ANY},
     {"holds_last", 0, 1, SIM_ANY},
+    {"late_topics", 0, 1, SIM_ANY},
+    {"late_move", 0, 1, SIM_ANY},
     {"loose", 0, 1, SIM_ANY},
     {"encrypt", 0, 2, SIM_ANY},
     {"epoch_bits", 0, 24, SIM_ANY},

@@ -259,7 +259,6 @@ void cluster_readdress(struct sim_node *node)
 {
     int own = leat_config_node_index(&node->config, node->config.node_id);
     node->ipv4 += SIM_HOSTS_MAX;
-    node->has_moved = true;
     node->config.nodes[own].ipv4 = node->ipv4;
     world_trace("node %u moves to address %x", node->host.number + 1, node->ipv4);
     fault_counts.readdress++;

@@ -31,7 +31,6 @@ struct sim_node {
     bool removed; /* from the node table; it may run on for a while */
     bool gone;    /* its host never runs again */
     uint32_t ipv4;
-    bool has_moved;     /* to another address, which a node that left earlier does not know */
     bool away;          /* of the minority that the others have to do without; it does not start */
     bool stopped_clean; /* its last life ended so */
     bool died_in_pass;  /* its last life ended between two of its calls */

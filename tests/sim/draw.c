@@ -93,7 +93,7 @@ static void draw_cluster(void)
         draw.payload_bytes = pick(16384, 65536);
     draw.in_flight = pick(1, 128);
     draw.replicated_ppm = maybe(10000, 1000000);
-    draw.safety_ms = pick(4000, 10000);
+    draw.safety_ms = pick(4000, DRAW_FAULTS_MS_MAX);
     draw.segment_kib = 1024;
     draw.arena_kib = 2048u << world_draw(STREAM_DRAW, 2);
     draw.entry_kib = draw.payload_bytes / 1024 + 1;

@@ -12,6 +12,9 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#define DRAW_FAULTS_MS_MAX 10000u /* of safety_ms, unless a scene sets it */
+#define DRAW_RETURN_MS     15000u /* after the faults, for all nodes to come back */
+
 /* X(name, what it is). Names that end in _ms are times or, of faults, means between two of them (0:
  * none); _ppm: chances of a million. */
 #define SIM_PARAMETERS(X)                                                                          \
@@ -174,6 +177,8 @@
     X(backups, "backups that run at a time, up to 3")                                              \
     X(backup_ms, "each takes a cut")                                                               \
     X(holds_last, "1: no fault spoils a cut or breaks a hold; not drawn")                          \
+    X(late_topics, "1: topics are created while a minority is away; not drawn")                    \
+    X(late_move, "1: log 1 leaves node 1 during the last audit; needs five nodes; not drawn")      \
     X(loose, "1: about a fourth of the scene's numbers are drawn instead")
 
 struct sim_draw {

@@ -100,16 +100,17 @@ test('sim restores, fresh seeds', leat_sim,
   suite: ['sim', 'unsanitized', 'slow'], timeout: 600)
 test('sim encryption, fresh seeds', leat_sim, args: sim_args + ['--seeds', '50', '--profile', 'encryption', '--twice'],
   suite: ['sim', 'unsanitized', 'slow'], timeout: 900)
-test('sim encryption, large records in small datagrams', leat_sim, args: ['--seed', '3856734224', '--profile', 'encryption'],
-  suite: ['sim', 'unsanitized', 'slow'], timeout: 600)
-test('sim, a new log waits after log 0', leat_sim, args: ['--seed', '1405364623'],
-  suite: ['sim', 'unsanitized', 'slow'], timeout: 600)
-test('sim, damage is found before the other replicas are known', leat_sim,
-  args: ['--profile', 'encryption', '--seed', '4246164310'], suite: ['sim', 'unsanitized', 'slow'], timeout: 600)
-test('sim, a tail cache replaces a mirror during the audit', leat_sim, args: ['--seed', '2401230490'],
-  suite: ['sim', 'unsanitized', 'slow'], timeout: 600)
-test('sim topics, with a scene of minutes', leat_sim, args: ['--seed', '881031078', '--profile', 'topics'],
-  suite: ['sim', 'unsanitized', 'slow'], timeout: 600)
+# Most seeds of these settings reach a rare end of a run, which the checks must accept.
+foreach name, sets : {'the feature level waits for a node': ['late_topics=1'],
+    'a tail cache replaces a mirror during the audit': ['late_move=1', 'stream_ms=0', 'nodes=5', 'logs=1',
+      'full_mirrors=0', 'delay_us=2000', 'bandwidth_kib_ms=20', 'payload_bytes=16000', 'same_bytes=1']}
+  args = sim_args + ['--seed', '1', '--seeds', '6', '--scene', 'topics', '--profile', 'calm']
+  foreach set : sets + ['safety_ms=100', 'appends=24']
+    args += ['--set', set]
+  endforeach
+  test('sim, ' + name, leat_sim, args: args, suite: ['sim', 'unsanitized'], timeout: 300)
+endforeach
+test('sim draws', python, args: [files('test_draws.py'), leat_sim], protocol: 'tap', suite: ['sim', 'unsanitized'])
 test('sim topics, fresh seeds', leat_sim, args: sim_args + ['--seeds', '20', '--profile', 'topics', '--twice'],
   suite: ['sim', 'unsanitized', 'slow'], timeout: 900)
 foreach name, args : {'fresh seeds': ['--twice'], 'forced recoveries': ['--scene', 'disaster'],
@@ -134,8 +135,6 @@ if sim_variants
     timeout: 120, suite: ['sim', 'unsanitized', 'slow'])
   test('sim small ring', leat_sim_small_ring, args: sim_args + ['--seed', '1', '--seeds', '16'],
     timeout: 300, suite: ['sim', 'unsanitized', 'slow'])
-  test('sim topics, the feature level waits for a node', leat_sim_few_sessions,
-    args: ['--seed', '3822534165', '--profile', 'topics'], suite: ['sim', 'unsanitized', 'slow'], timeout: 600)
   test('sim few sessions, transactions', leat_sim_few_sessions,
     args: sim_args + ['--seed', '1', '--seeds', '6', '--profile', 'transactions'], timeout: 600, suite: ['sim', 'unsanitized', 'slow'])
   test('sim few sessions', leat_sim_few_sessions, args: sim_args + ['--seed', '1', '--seeds', '16'],

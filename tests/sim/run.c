@@ -29,6 +29,9 @@
 #define STEP_NS     (10 * SIM_MS)
 #define QUIET       8u /* least election timeouts */
 
+_Static_assert((DRAW_FAULTS_MS_MAX + DRAW_RETURN_MS) * SIM_MS * 2 + 10 * SIM_S <= CONVERGE_NS,
+               "a new log's recovery wait can follow that of log 0, and moves follow both");
+
 /* True: it came to be within `most_ns`. */
 static bool run_until(bool (*done)(const char **ret_why), uint64_t most_ns, const char **ret_why)
 {
@@ -71,14 +74,11 @@ static bool answered_all_the_same(const char **ret_why)
     return clients_are_done();
 }
 
-/* A stuck disk cannot create the mirror that a client needs, or a log that does not exist yet. */
-static bool may_need_mirror(unsigned node)
+/* A stuck disk cannot create a mirror, or a log that does not exist yet. */
+static bool needs_stuck_disk(unsigned node, uint32_t log)
 {
-    for (uint32_t id = 1; id <= draw.logs; id++) {
-        if (!check_log_exists(id) || roster_name(id, node) == LEAT_NAME_MIRROR)
-            return clients_attached(node) > 0;
-    }
-    return false;
+    return node == stuck_node &&
+           (!check_log_exists(log) || roster_name(log, node) == LEAT_NAME_MIRROR);
 }
 
 /* L4: a leader's disk is stuck, and all else is well: others lead soon, and appends end meanwhile.
@@ -87,12 +87,11 @@ static void run_stuck(void)
 {
     uint64_t begun_ns = world.now_ns, handed_ns = 16 * draw.election_ms * SIM_MS;
     const char *why = "";
-    if (!check_leader(1, &stuck_node) || !check_may_be_stuck(stuck_node) ||
-        may_need_mirror(stuck_node))
+    if (!check_leader(1, &stuck_node) || !check_may_be_stuck(stuck_node))
         return;
     fault_counts.stuck++;
     cluster.nodes[stuck_node].host.stuck_until_ns = begun_ns + SIM_S + handed_ns;
-    clients_close();
+    clients_close(needs_stuck_disk);
     world_run(begun_ns + SIM_S - SIM_MS);
     check_stuck_begin(stuck_node);
     world_run(begun_ns + SIM_S + handed_ns - SIM_MS);
@@ -134,7 +133,7 @@ static void send_minority_away(void)
     if (draw_minority() == 0)
         return;
     uint64_t wanted = world_between(STREAM_LATER, 1, draw_minority());
-    if (world_draw(STREAM_LATER, 2) || draw.beyond)
+    if ((world_draw(STREAM_LATER, 2) && !draw.late_topics) || draw.beyond)
         return;
     for (unsigned tries = 0; tries < 4 * cluster.count && wanted > 0; tries++) {
         struct sim_node *node = &cluster.nodes[world_draw(STREAM_LATER, cluster.count)];
@@ -241,6 +240,14 @@ static void run_founding(void)
         (void)run_until(streams_are_founded, START_NS, &why);
 }
 
+/* After a restart, the majority does not know which feature level the others support. */
+static void run_late_founding(void)
+{
+    for (unsigned i = 0; i < cluster.count; i++)
+        cluster_kill(&cluster.nodes[i]);
+    streams_begin();
+}
+
 static void run_disaster(void)
 {
     const char *why = "";
@@ -265,7 +272,8 @@ static void run_phases(void)
     create_logs();
     if (draw.idle_logs > 0)
         run_fill();
-    run_founding();
+    if (!draw.late_topics)
+        run_founding();
     clients_begin();
     followers_begin();
     tiers_begin();
@@ -280,6 +288,8 @@ static void run_phases(void)
     check_healed();
     cluster_start_all();
     send_minority_away();
+    if (draw.late_topics)
+        run_late_founding();
     clients_hurry();
     streams_finish();
     create_logs();
@@ -298,7 +308,7 @@ static void run_phases(void)
     run_detours();
     if (halted)
         return;
-    clients_close();
+    clients_close(NULL);
     if (!run_until(converged, CONVERGE_NS, &why) && !world.failed)
         world_fail("L3", "a healed cluster does not take each client's last append: %s", why);
     run_stuck();

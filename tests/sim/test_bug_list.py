@@ -67,6 +67,13 @@ def a_missing_or_ambiguous_match_is_refused(folder):
     refused("2 times", mutate, folder, {"b.c": LIMIT}, ("limit", "a > 1", "1"))
 
 
+def the_floor_follows_the_list(_folder):
+    counts = Path(__file__).resolve().parents[1].joinpath("expected-counts.txt").read_text(encoding="utf-8")
+    floor = int(counts.split("\nplanted.bugs ")[1].split()[0])
+    hunted = sum(not bug.equivalent for bug in read_bugs().values())
+    assert floor <= hunted <= floor + 20, f"{hunted} bugs are hunted, and expected-counts.txt has the floor {floor}"
+
+
 def a_bad_list_is_refused(folder):
     good = "[bug]\nabout = 'x'\nfunction = 'f'\nold = 'a'\nnew = 'b'\n"
     for text, says in ((good + "seed = 3", "unknown key 'seed'"), (good + "seeds = 'x'", "type int"),
@@ -81,4 +88,5 @@ def a_bad_list_is_refused(folder):
 if __name__ == "__main__":
     sys.exit(tap.run_tests([every_bug_matches_the_source_once, the_readme_names_only_bugs_that_exist,
                             a_bug_follows_a_moved_and_reformatted_function, several_substitutions_apply_together,
-                            a_missing_or_ambiguous_match_is_refused, a_bad_list_is_refused]))
+                            a_missing_or_ambiguous_match_is_refused, a_bad_list_is_refused,
+                            the_floor_follows_the_list]))

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """leat-sql beside a real MariaDB server: a long comparison, and dumps in both directions."""
 import os
+import random
 import subprocess
 import sys
 
@@ -34,7 +35,9 @@ DEFINITIONS = ("SHOW FULL COLUMNS FROM people", "SHOW FULL COLUMNS FROM orders",
 
 
 def long_comparison(cluster):
-    compare.agree(cluster, 1000, 10000)
+    seed = int(os.environ.get("LEAT_SQL_SEED", random.randrange(1 << 30)))
+    print(f"# LEAT_SQL_SEED={seed}", flush=True)
+    compare.agree(cluster, seed, 30000)
 
 
 def planted_rounding(cluster):
@@ -86,7 +89,7 @@ def dumps(cluster):
 
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([
-        ("more generated statements give MariaDB's answers", long_comparison, {"count": 1}),
+        ("generated statements with a fresh seed give MariaDB's answers", long_comparison, {"count": 1}),
         ("the comparison finds a planted wrong rounding", planted_rounding, {"count": 1}),
         ("a database goes from MariaDB to Leat and back by mariadb-dump", dumps, {"count": 1}),
     ]))

@@ -36,6 +36,7 @@ static struct {
     struct sim_client clients[CLIENTS_MAX];
     unsigned count; /* of honest ones; a dishonest one lies behind them */
     bool hurry, stop;
+    bool (*is_excused)(unsigned node, uint32_t log);
     uint64_t rush_until_ns;
 } all;
 
@@ -253,11 +254,11 @@ static bool actor_close(struct sim_client *self)
 {
     uint32_t bytes = LEDGER_BYTES_MIN;
     uint64_t sequence, number = ledger_number();
-    struct wish wish = {.log = self->closed + 1,
-                        .ack = LEAT_ACK_DURABLE,
-                        .timeout_ns = CLOSE_NS,
-                        .condition = LEDGER_NOWHERE};
-    int rc = start_one(self, &wish, number, bytes, &sequence);
+    struct wish wish = {
+        .ack = LEAT_ACK_DURABLE, .timeout_ns = CLOSE_NS, .condition = LEDGER_NOWHERE};
+    wish.log = self->closed + 1;
+    bool skips = all.is_excused && all.is_excused(self->node, wish.log);
+    int rc = skips ? LEAT_ENOLOG : start_one(self, &wish, number, bytes, &sequence);
     if (rc == LEAT_OK)
         actor_started(self, &wish, number, &bytes, 1, sequence);
     self->closed += rc == LEAT_ENOLOG;
@@ -581,15 +582,13 @@ void clients_trace(void)
 
 bool clients_are_done(void)
 {
-    if (!operators_are_done())
-        return false;
     for (unsigned i = 0; i < all.count; i++) {
         const struct sim_client *self = &all.clients[i];
         if (self->left > 0 || (self->client && leat_in_flight(self->client) > 0) ||
             actor_closes(self))
             return false;
     }
-    return true;
+    return operators_are_done();
 }
 
 void clients_hurry(void)
@@ -604,8 +603,9 @@ void clients_hurry(void)
     }
 }
 
-void clients_close(void)
+void clients_close(bool (*is_excused)(unsigned node, uint32_t log))
 {
+    all.is_excused = is_excused;
     answers_close_ns = world.now_ns;
     for (unsigned i = 0; i < all.count; i++) {
         all.clients[i].closes = all.clients[i].client != NULL;

@@ -42,8 +42,9 @@ bool clients_are_done(void);
 void clients_trace(void);
 /* Start what is left at once: the faults are over. Over slow links it is less. */
 void clients_hurry(void);
-/* Who is attached appends once more to each log; clients_are_done() waits for it. */
-void clients_close(void);
+/* Who is attached appends once more to each log; clients_are_done() waits for it. `is_excused`
+ * names the appends to leave out, and may be NULL. */
+void clients_close(bool (*is_excused)(unsigned node, uint32_t log));
 void clients_stop(void);
 
 enum operator_wish {

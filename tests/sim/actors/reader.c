@@ -332,15 +332,31 @@ static struct leat_reader *mirror_await(struct leat_client *client, unsigned nod
     return reader;
 }
 
+/* Begins to turn the node's replica into a mirror. Returns a reader that keeps it in use. */
+static struct leat_reader *move_away(struct leat_client *client, unsigned node, uint32_t log)
+{
+    static const uint32_t others[] = {2, 3, 4};
+    struct leat_reader *reader = NULL;
+    (void)leat_reader_open(client, log, LEAT_FROM_END, 0, LEAT_ACK_DURABLE, &reader);
+    while (leat_log_move(cluster_socket(node), log, others, 3, NULL, 0) != LEAT_OK)
+        thread_sleep(AWAY_NS);
+    return reader;
+}
+
 /* A node whose disk was hurt says so, gives nothing that is wrong, and has repaired it soon. */
 static void read_log(struct leat_client *client, unsigned node, uint32_t log)
 {
     uint64_t count = ledger.logs[log].record_count;
-    struct leat_reader *keeper = whole_is_owed ? mirror_await(client, node, log) : NULL;
+    bool moves = draw.late_move && node == 0 && log == 1;
+    struct leat_reader *keeper = moves           ? move_away(client, node, log)
+                                 : whole_is_owed ? mirror_await(client, node, log)
+                                                 : NULL;
     uint64_t expected = check_first_offset(node, log);
     if (expected < ledger.logs[log].origin)
         expected = ledger.logs[log].origin;
     bool was_full = check_has_full_copy(node, log);
+    while (moves && !draw.full_mirrors && check_has_full_copy(node, log))
+        thread_sleep(SIM_S / 2); /* the reader opens when the mirror is gone */
     int rc = read_on(client, node, log, LEAT_FROM_START, &expected);
     /* A reader that opens while the copy is replaced gets the new one before it has caught up. */
     bool is_replaced = rc == LEAT_ENONODE || (rc == LEAT_EAGAIN && expected < count && was_full &&

@@ -38,8 +38,8 @@ static bool define(const char *socket, const char *name, uint32_t partitions, ui
         .segment_bytes = 1u << 20, .arena_bytes = 2u << 20, .entry_bytes_max = 41u << 10};
     int rc = leat_topic_define(socket, &info, STREAM_CALL_NS, why, sizeof(why));
     world_trace("the topic '%s' is defined: %s %s", name, leat_error_name(rc), why);
-    if (flags & LEAT_TOPIC_COMPACTED)
-        streams.lacks_level = rc == LEAT_EVERSION;
+    if (rc != LEAT_OK && rc != LEAT_EEXISTS)
+        streams.lacks_level = rc == LEAT_EVERSION || strstr(why, "has not announced it");
     return rc == LEAT_OK || rc == LEAT_EEXISTS;
 }
 

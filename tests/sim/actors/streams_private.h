@@ -33,7 +33,7 @@ enum stream_phase { STREAMS_FOUNDING, STREAMS_RUNNING, STREAMS_FINISHING, STREAM
 struct sim_streams {
     enum stream_phase phase;
     bool is_healed;
-    bool lacks_level; /* the last attempt to define the compacted topic got LEAT_EVERSION */
+    bool lacks_level; /* the last refusal of a topic was for the feature level */
     uint64_t lag_ns, tombstone_ns, lease_ns;
     const char *awaited; /* by the auditor */
 };

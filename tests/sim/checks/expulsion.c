@@ -84,11 +84,24 @@ static bool lists(const struct node_worker *worker, unsigned node)
     return directory->feature_level == 0 && node < draw.nodes;
 }
 
+/* A node that has left does not learn of later moves. */
+static bool knows_address(const struct node_worker *worker, unsigned node)
+{
+    const struct node_directory *directory = &worker->peers.directory;
+    uint32_t ipv4 = cluster.nodes[node].ipv4;
+    for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
+        if (directory->nodes[i].node_id == node + 1 && directory->nodes[i].address.ipv4 == ipv4)
+            return true;
+    }
+    int index = leat_config_node_index(worker->env.config, node + 1);
+    return index >= 0 && worker->env.config->nodes[index].ipv4 == ipv4;
+}
+
 static bool can_be_told(unsigned node, unsigned by)
 {
     const struct node_worker *worker = first_worker(node), *teller = first_worker(by);
     return teller && !has_left(by) && !cluster_is_out(&cluster.nodes[by]) &&
-           !cluster.nodes[by].has_moved && !cluster.nodes[by].host.hurt &&
+           knows_address(worker, by) && !cluster.nodes[by].host.hurt &&
            !cluster.nodes[node].host.hurt && !network.links[node][by].cut &&
            !network.links[by][node].cut && lists(worker, by) && lists(worker, node) &&
            !worker->peers.sealer == !teller->peers.sealer;
@@ -97,7 +110,7 @@ static bool can_be_told(unsigned node, unsigned by)
 bool expulsion_is_complete(const char **ret_why)
 {
     *ret_why = "a node that has left the cluster still serves";
-    for (unsigned node = 0; node < cluster.count && !(draw.reshapes & RESHAPE_READDRESS); node++) {
+    for (unsigned node = 0; node < cluster.count; node++) {
         const struct node_worker *worker = first_worker(node);
         if (!worker || worker->env.is_expelled || !has_left(node) || cluster.nodes[node].lost)
             continue;
