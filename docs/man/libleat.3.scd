@@ -8,81 +8,112 @@ libleat - client library of Leat, a replicated log
 
 # SYNOPSIS
 
-*#include <leat/leat.h>*
+*#include <leat/leat.h>*++
+*#include <leat/admin.h>*++
+*#include <leat/bulk.h>*
 
 cc ... $(pkg-config --cflags --libs leat)
 
 # DESCRIPTION
 
-libleat appends to and reads from logs through shared memory with the node on this host. leat/leat.h
-and the headers that it includes document each function's units, errors and thread rules. These
-pages group the functions:
+libleat appends to and reads from logs through shared memory with the node on this host. The headers
+document each function's units, errors and thread rules.
 
-*leat_attach*(3)
-	Connect to the node on this host.
+# THE CORE
 
-*leat_append*(3)
-	Append records to a log.
+An application needs only these functions. A new client blocks, which is enough for plain logs:
 
-*leat_batch*(3)
-	Append several records atomically.
+Connect, and handle errors
+	*leat_attach*(3), *leat_close*(3), *leat_detach*(3),
+	*leat_outcome*(3), *leat_error_text*(3)
 
-*leat_fence*(3)
-	Exclude older writers from a log.
+Find a log and append to it
+	*leat_log_find*(3), *leat_append*(3), *leat_append_if*(3),
+	*leat_fence*(3)
 
-*leat_reader*(3)
-	Read and follow a log.
+Keep many appends in flight, also with keys, headers and atomic batches
+	*leat_append_start*(3), *leat_bulk_append*(3), *leat_poll*(3),
+	*leat_wait*(3)
 
-*leat_txn*(3)
-	Append to several logs atomically.
+Read a log
+	*leat_reader_open*(3), *leat_reader_next*(3), *leat_reader_wait*(3),
+	*leat_reader_close*(3), *leat_tail*(3)
 
-*leat_message*(3)
-	Write and read keys and headers.
+Append to several logs atomically
+	*leat_txn_begin*(3), *leat_txn_add*(3), *leat_txn_expect*(3),
+	*leat_txn_commit*(3), *leat_txn_abort*(3)
 
-*leat_topic*(3)
-	Create topics and append to them.
+Topics, groups and event loops use a non-blocking client. It keeps appends in flight as above. Every
+other operation that takes time is a _call_, which the program polls or waits for:
 
-*leat_consumer*(3)
-	Read a topic, and store offsets in the cluster.
+Stop blocking, and finish calls
+	*leat_nonblocking*(3), *leat_call_poll*(3), *leat_call_wait*(3),
+	*leat_call_close*(3)
 
-*leat_group*(3)
-	Share a topic among several processes.
+Create, list, change and delete logs and topics; find a log's end
+	*leat_admin_start*(3), *leat_log_end_start*(3)
 
-*leat_stream*(3)
-	Null values, labels, growing and compacted topics.
+Choose a topic's partitions for records
+	*leat_topic_open_start*(3), *leat_topic_refresh_start*(3), *leat_topic_close*(3),
+	*leat_bulk_route*(3)
 
-*leat_log*(3)
-	Create, delete, configure and list logs.
+Read a log, a topic, or a group's share of a topic
+	*leat_feed_open_start*(3), *leat_feed_read*(3), *leat_feed_close*(3)
 
-*leat_restore*(3)
-	Append records with their original offsets and timestamps.
+Store a group's offsets, renew its lease, or read again
+	*leat_feed_commit_start*(3), *leat_feed_renew_start*(3), *leat_feed_rewind*(3)
 
-*leat_watch*(3)
-	Watch the leadership of a log.
+Commit a transaction, optionally with a group's offsets
+	*leat_bulk_commit_start*(3)
+
+# EXAMPLE
+
+```
+struct leat_client *client;
+struct leat_result result;
+if (leat_attach(NULL, &client) == LEAT_OK) {
+	leat_append(client, LEAT_DEFAULT_LOG, "hello", 5, LEAT_ACK_DURABLE, 1000000000, &result);
+	leat_detach(client);
+}
+```
+
+# BEYOND THE CORE
+
+All other functions remain supported. The pages of the core also describe variants, such as
+*leat_claim*(3), which saves a copy.
+
+## Alternatives to the core
+
+*leat_batch*(3), *leat_message*(3), *leat_stream*(3)
+	Batches, keys, headers and null values, one record at a time. The core uses flat records.
+
+*leat_log*(3), *leat_topic*(3)
+	Blocking administration, and grants. The core uses *leat_admin*(3).
+
+*leat_group*(3), *leat_consumer*(3)
+	Blocking readers of topics. The core uses feeds. Prefer a group to a consumer.
 
 *leat_poll_fd*(3)
-	Wait for a client in an event loop.
+	A descriptor for a client that may block. The core uses *leat_async*(3).
 
-*leat_async*(3)
-	Use a client without blocking.
+## For operators' tools
 
-*leat_admin*(3)
-	Administer logs and topics by name, with timeouts.
+*leat_status*(3), *leat_watch*(3)
+	Inspect and operate a node, and watch the leadership of a log.
 
-*leat_bulk*(3)
-	Append and read many records with one function call.
+*leat_cluster*(3)
+	Add and remove nodes, and move logs between them.
 
-*leat_tier*(3)
-	Tiered storage.
+## For Leat's own programs
 
 *leat_owner*(3)
 	Append on behalf of remote producers, as a gateway does.
 
-*leat_status*(3)
-	Inspect and operate a node.
+*leat_restore*(3)
+	Append records with their original offsets and timestamps.
 
-*leat_cluster*(3)
-	Add and remove nodes, and move logs between them.
+*leat_tier*(3)
+	Move segments to and from an object store.
 
 # WHAT WAITS
 
@@ -155,17 +186,6 @@ leat/names.h has consistent names for some functions and errors:
 :  LEAT_EUNKNOWN, which is a success
 |  LEAT_ESTOPPED
 :  LEAT_EFENCED, which is about a node
-
-# EXAMPLE
-
-```
-struct leat_client *client;
-struct leat_result result;
-if (leat_attach(NULL, &client) == LEAT_OK) {
-	leat_append(client, LEAT_DEFAULT_LOG, "hello", 5, LEAT_ACK_DURABLE, 1000000000, &result);
-	leat_detach(client);
-}
-```
 
 # SEE ALSO
 

@@ -17,6 +17,7 @@ FROZEN = "tests/compat/b7d519a/", "tests/compat/5ebc2217/", "tests/compat/ac7928
 RULE = re.compile(r"(?<![\w%-])((?:CE|CM|PR|RB|WK|[ABCDEFGHJKLMNOPRSTUVWX])[0-9]{1,2}[abc]?)\b")
 NOT_RULES = {"C11"}  # the language standard
 PERFORMANCE, PERFORMANCE_WORDS_MAX = "docs/performance.md", 1500
+LIBRARY_PAGE, CORE_FUNCTIONS_MAX = "docs/man/libleat.3.scd", 40
 
 
 def read_tree():
@@ -84,6 +85,21 @@ def performance_problems(files):
     return problems
 
 
+def core_problems(files):
+    """The top of libleat(3) names the core of the C API. The README, the guide and the examples use nothing else."""
+    def functions(text):
+        return exported & set(re.findall(r"\bleat_\w+", text))
+    exported = set(re.findall(r"\bleat_\w+", (ROOT / "client/libleat.map").read_text(encoding="utf-8") +
+                              (ROOT / "include/leat/names.h").read_text(encoding="utf-8")))
+    core = functions(files[LIBRARY_PAGE].split("\n# BEYOND THE CORE\n")[0])
+    problems = [f"{name}: {function} is not in the core" for name, text in files.items()
+                if name.startswith(("README.md", "docs/guide.md", "examples/"))
+                for function in sorted(functions(text) - core)]
+    if len(core) > CORE_FUNCTIONS_MAX:
+        problems.append(f"the core has more than {CORE_FUNCTIONS_MAX} functions")
+    return problems
+
+
 CHECKS = (undefined_rules, unknown_adrs, unlisted_adrs, missing_paths, broken_links)
 
 
@@ -115,6 +131,14 @@ def a_stale_figure_and_a_long_page_are_found(_folder):
         "README.md: 30,000 is not in docs/performance.md", "docs/performance.md: 1501 words, of at most 1500"]
 
 
+def newcomers_meet_only_the_core(_folder):
+    files = read_tree()
+    assert not core_problems(files), "\n".join(core_problems(files))
+    assert core_problems({**files, "examples/a.c": "leat_claim("}) == ["examples/a.c: leat_claim is not in the core"]
+    whole = files[LIBRARY_PAGE].replace("BEYOND", "")
+    assert core_problems({LIBRARY_PAGE: whole}) == ["the core has more than 40 functions"]
+
+
 if __name__ == "__main__":
-    sys.exit(tap.run_tests([every_citation_resolves, each_kind_of_bad_citation_is_found,
+    sys.exit(tap.run_tests([every_citation_resolves, each_kind_of_bad_citation_is_found, newcomers_meet_only_the_core,
                             the_readme_repeats_a_short_performance_page, a_stale_figure_and_a_long_page_are_found]))

@@ -337,7 +337,7 @@ def examples(cluster):
         copies[turn % 2] = program(cluster.nodes[turn % 2], "example_exactly_once", "words", "loud", "shouter")
         if turn == 1:
             three.kill()
-    until(lambda: ask(one, "consumer", "ls")["consumers"][0].get("lag") == 0 and copied() >= 4000, "all input")
+    until(lambda: ask(one, "group", "ls")["groups"][0].get("lag") == 0 and copied() >= 4000, "all input")
     found = records(one, "--topic", "loud")
     check(numbers_of(found) == list(range(4000)) and all(r["data"][0] == "V" for r in found), f"{len(found)} records")
     check_key_order(found)
