@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "base/assert.h"
 #include "compact/compact_private.h"
 #include "include/client/stamp.h"
 
@@ -253,6 +254,8 @@ static int image_make(struct compaction *compaction, const struct place *first,
     if (rc == LEAT_OK && compaction->cut > 0)
         rc = whole_time_find(compaction, &manifest->whole_ns);
     manifest->partition = *compaction->partition;
+    LEAT_ASSERT(compaction->view.manifest.cut <= compaction->cut); /* a cut never goes back */
+    LEAT_ASSERT(compaction->cut <= cut->offset);                   /* CP2 */
     manifest->cut = compaction->cut;
     manifest->compact_lag_ns = compaction->settings.compact_lag_ns;
     manifest->tombstone_ns = compaction->settings.tombstone_ns;
@@ -261,6 +264,7 @@ static int image_make(struct compaction *compaction, const struct place *first,
         rc = image_writer_finish(&compaction->writer);
     if (rc != LEAT_OK)
         return rc;
+    LEAT_ASSERT(manifest->head.kind == IMAGE_MANIFEST); /* CP1: before any trim */
     run->cut = compaction->cut;
     run->due_records = compaction->is_held ? 0 : cut->offset - compaction->cut;
     run->young_records -= compaction->cut + run->due_records - first->offset;

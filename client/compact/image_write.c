@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "base/assert.h"
 #include "base/crc.h"
 #include "compact/compact_private.h"
 
@@ -103,6 +104,8 @@ static int chunk_flush(struct image_writer *writer)
 {
     struct image_head head = writer->manifest.head;
     int rc = LEAT_OK;
+    LEAT_ASSERT(head.kind == IMAGE_BEGIN && writer->next_offset > writer->manifest.begin);
+    LEAT_ASSERT(writer->chunk_bytes <= writer->chunk_room);
     head.kind = IMAGE_CHUNK;
     head.piece_count =
         (uint32_t)((writer->chunk_bytes + writer->piece_bytes - 1) / writer->piece_bytes);

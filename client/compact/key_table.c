@@ -8,6 +8,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "base/assert.h"
 #include "base/rng.h"
 #include "compact/compact_private.h"
 
@@ -67,6 +68,7 @@ static void waiting_store(struct key_table *table, uint64_t most)
     for (; table->put_count - table->stored_count > most; table->stored_count++) {
         const struct key_slot *key = &table->waiting[table->stored_count % KEYS_AHEAD];
         struct key_slot *slot = slot_of(table, key);
+        LEAT_DASSERT(table->room > 0 || slot->end_offset != 0);
         table->room -= slot->end_offset == 0;
         *slot = *key;
     }
@@ -81,6 +83,7 @@ bool key_table_put(struct key_table *table, const void *key, size_t length, uint
     if (table->room == 0 && slot_of(table, &hashed)->end_offset == 0)
         return false;
     __builtin_prefetch(&table->slots[home_of(table, &hashed)], 1);
+    LEAT_DASSERT(table->put_count - table->stored_count < KEYS_AHEAD);
     table->waiting[table->put_count++ % KEYS_AHEAD] = hashed;
     return true;
 }
@@ -88,6 +91,7 @@ bool key_table_put(struct key_table *table, const void *key, size_t length, uint
 void key_table_finish(struct key_table *table, uint64_t first, uint64_t *bits)
 {
     waiting_store(table, 0);
+    LEAT_ASSERT(table->room < table->slot_count);
     for (uint64_t i = 0; i < table->slot_count; i++) {
         uint64_t bit = table->slots[i].end_offset - 1 - first;
         if (table->slots[i].end_offset != 0)

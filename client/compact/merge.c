@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "base/assert.h"
 #include "compact/compact_private.h"
 #include "include/client/stamp.h"
 #include "read/reader_private.h"
@@ -150,6 +151,7 @@ int merge_survey(struct compaction *compaction)
     int rc = records_visit(compaction, note_key);
     if (rc != LEAT_OK)
         return rc;
+    LEAT_ASSERT(!compaction->newest && compaction->first <= compaction->cut);
     compaction->newest = calloc((compaction->cut - compaction->first) / 64 + 1, sizeof(uint64_t));
     if (!compaction->newest)
         return LEAT_ENOMEM;
@@ -235,6 +237,7 @@ static int previous_merge(struct compaction *compaction)
 
 int merge_write(struct compaction *compaction)
 {
+    LEAT_ASSERT(compaction->newest && compaction->keys.put_count == compaction->keys.stored_count);
     int rc = compaction->view.manifest_offset == IMAGE_NO_MANIFEST ? LEAT_OK
                                                                    : previous_merge(compaction);
     return rc == LEAT_OK ? records_visit(compaction, keep_newest) : rc;

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "append/txn_private.h"
 #include "base/rng.h"
 #include "group/group_private.h"
@@ -133,6 +134,9 @@ static bool next_make(struct leat_group *group, bool commits)
     }
     bool has_place = group_renew(next, &group->own, commits ? none : group->is_held);
     unsigned member = group_find(next, group->own.id);
+    LEAT_ASSERT(has_place == (member != GROUP_NOBODY));
+    LEAT_ASSERT(next->stored.version == state->stored.version); /* CG1 */
+    LEAT_ASSERT(next->stored.count >= state->stored.count);     /* CG3 */
     for (uint32_t i = 0; i < next->stored.count; i++)
         group->reader->lanes[i].is_paused |= next->owners[i] != member;
     group->synced_version = 0; /* the write may fail */

@@ -5,7 +5,17 @@
  */
 #include <string.h>
 
+#include "base/assert.h"
 #include "group/group_private.h"
+
+/* group_parse() refuses a record that would break this, and every change keeps it. */
+static void state_assert(const struct group_state *state)
+{
+    LEAT_ASSERT(state->member_count <= LEAT_GROUP_MEMBERS);
+    LEAT_ASSERT(state->stored.count <= LEAT_TOPIC_PARTITIONS_MAX);
+    for (uint32_t i = 0; i < state->stored.count; i++)
+        LEAT_ASSERT(state->owners[i] == GROUP_NOBODY || state->owners[i] < state->member_count);
+}
 
 /* ---- records ---- */
 
@@ -73,6 +83,7 @@ size_t group_format(const struct group_state *state, uint8_t to[GROUP_RECORD_BYT
     const struct consumer_stored *stored = &state->stored;
     const struct group_head head = {GROUP_MAGIC, (uint16_t)stored->count,
                                     (uint16_t)state->member_count};
+    state_assert(state);
     uint8_t *at = put(to, &head, sizeof(head));
     at = put(at, state->members, state->member_count * sizeof(state->members[0]));
     at = put(at, stored->places.offsets, stored->count * sizeof(uint64_t));
@@ -108,6 +119,7 @@ uint64_t group_first_expiry(const struct group_state *state, uint64_t id)
 
 void group_remove(struct group_state *state, unsigned member)
 {
+    LEAT_ASSERT(member < state->member_count);
     for (uint32_t i = 0; i < state->stored.count; i++) {
         uint8_t *owner = &state->owners[i];
         if (*owner != GROUP_NOBODY && *owner >= member)
@@ -115,6 +127,7 @@ void group_remove(struct group_state *state, unsigned member)
     }
     memmove(&state->members[member], &state->members[member + 1],
             (--state->member_count - member) * sizeof(state->members[0]));
+    state_assert(state);
 }
 
 void group_evict(struct group_state *state, uint64_t id)
@@ -129,6 +142,7 @@ void group_evict(struct group_state *state, uint64_t id)
 
 void group_widen(struct group_state *state, uint32_t partitions)
 {
+    LEAT_ASSERT(partitions <= LEAT_TOPIC_PARTITIONS_MAX);
     for (struct consumer_stored *stored = &state->stored; stored->count < partitions;
          stored->count++) {
         stored->places.offsets[stored->count] = 0;
@@ -142,6 +156,7 @@ void group_widen(struct group_state *state, uint32_t partitions)
 uint32_t group_share(const struct group_state *state, unsigned member)
 {
     uint32_t held[GROUP_NOBODY + 1] = {0};
+    LEAT_ASSERT(member < state->member_count);
     for (uint32_t i = 0; i < state->stored.count; i++)
         held[state->owners[i]]++;
     uint32_t least = state->stored.count / state->member_count;
@@ -178,11 +193,14 @@ bool group_renew(struct group_state *state, const struct group_member *own,
     uint32_t wanted = group_surplus(state, member, surplus);
     for (uint32_t i = 0; i < state->stored.count; i++) {
         if (surplus[i] && !is_held[i]) {
+            LEAT_ASSERT(state->owners[i] == member); /* it releases only its own */
             state->owners[i] = GROUP_NOBODY;
         } else if (state->owners[i] == GROUP_NOBODY && wanted > 0) {
             state->owners[i] = (uint8_t)member;
             wanted--;
         }
     }
+    LEAT_ASSERT(wanted == 0);
+    state_assert(state);
     return true;
 }

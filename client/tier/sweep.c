@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/assert.h"
 #include "tier/tier_private.h"
 
 #define LISTED_ENOUGH 1
@@ -52,6 +53,7 @@ static int note_visit(void *target, const char *name, uint64_t bytes)
         sweep->notes = notes;
         sweep->room *= 2;
     }
+    LEAT_ASSERT(sweep->count < sweep->room);
     sweep->notes[sweep->count++] = note;
     return LEAT_OK;
 }
@@ -165,6 +167,7 @@ static int group_delete_below(const struct group *group, uint64_t position)
 {
     int rc = LEAT_OK;
     for (const struct tier_note *note = group->begin; note < group->end && rc == LEAT_OK; note++) {
+        LEAT_ASSERT(by_log(note, &group->log) == 0); /* never another log's objects */
         uint64_t end_pos = group->is_deleted ? TIER_NO_END : claimed_end(group, note->history);
         struct walk walk = {.tier = group->sweep->tier,
                             .end_pos = end_pos < position ? end_pos : position};
@@ -202,6 +205,7 @@ static int group_sweep(const struct group *group, uint64_t dead_pos)
             note->end_pos > ripe_pos)
             ripe_pos = note->end_pos;
     }
+    LEAT_ASSERT(ripe_pos <= noted_pos && noted_pos <= dead_pos); /* TS3 */
     int rc = group_delete_below(group, ripe_pos);
     if (rc == LEAT_OK && ripe_pos == TIER_NO_END)
         return group_forget(group);

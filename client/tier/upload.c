@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/crc.h"
 #include "base/segment_check.h"
 #include "tier/tier_private.h"
@@ -127,6 +128,7 @@ static int object_store(const struct tier_log *log, const char *name, uint64_t b
 {
     const struct leat_store *store = &log->tier->store;
     uint64_t bytes = log->state.shape.segment_bytes;
+    LEAT_ASSERT(log->tier->buffer && log->tier->buffer_bytes >= bytes); /* it holds the segment */
     for (unsigned puts = 0;; puts++) {
         uint32_t stored_crc = crc;
         int rc = store->get(store->context, name, bytes, sink_compare, log->tier->buffer);
@@ -177,6 +179,7 @@ static int segment_store(const struct tier_log *log)
     char name[TIER_NAME_BYTES];
     uint64_t base_pos = log->state.upload_pos;
     uint32_t crc = 0;
+    LEAT_ASSERT(base_pos < log->state.active_pos); /* only a sealed segment is stored */
     int rc = segment_load(log, base_pos, &crc);
     if (rc == LEAT_OK)
         rc = claims_put(log);

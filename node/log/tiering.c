@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "commands.h"
 #include "logs.h"
 #include "storage/blocks.h"
@@ -63,6 +64,10 @@ static int tier_append(struct node_log *log, struct leat_tier_payload tier,
 {
     uint64_t start_pos = min_u64(drop_limit(log, &tier), checked_end_pos);
     tier.local_start_pos = max_u64(tier.local_start_pos, start_pos);
+    LEAT_ASSERT(tier.stored_end_pos >= log->tail.tier.stored_end_pos);
+    LEAT_ASSERT(tier.local_start_pos >= log->tail.tier.local_start_pos);
+    LEAT_ASSERT(tier.local_start_pos <=
+                max_u64(tier.stored_end_pos, log->tail.tier.local_start_pos)); /* TS2 */
     if (memcmp(&tier, &log->tail.tier, sizeof(tier)) == 0)
         return LEAT_OK;
     return log_append(log, LEAT_FRAME_TIER, 0, 0, &tier, sizeof(tier));
@@ -127,6 +132,7 @@ static int take_stored(struct node_log *log, const struct leat_tier_request *req
     if (!leat_tier_extend(&tier, request->position, request->position + log->shape.segment_bytes,
                           request->value, log->tail.trim_pos))
         return LEAT_EBUDGET;
+    LEAT_ASSERT(leat_tier_history(&tier, request->position) == request->value); /* TS1 */
     return tier_append(log, tier, checked_end(log, request));
 }
 

@@ -50,6 +50,8 @@ static int seal_commit(struct node_log *log, const struct leat_part_row *row,
     bool is_part =
         leat_part_parse(prepare + 1, prepare->length_bytes - LEAT_FRAME_HEADER_BYTES, &view);
     LEAT_ASSERT(is_part); /* sealed or checked here */
+    LEAT_ASSERT(!(row->flags & LEAT_PART_COMMITTED));
+    LEAT_ASSERT(votes_prepared(log, row) == leat_txn_everyone(row->count)); /* TX1 */
     payload.decide.record_count = view.head.record_count;
     for (unsigned i = 0; i < view.head.count && view.head.record_count > 0; i++) {
         if (view.participants[i].record_count > 0)
@@ -68,6 +70,8 @@ static int seal_commit(struct node_log *log, const struct leat_part_row *row,
              continues ? position : 0, &payload, bytes);
     seal_records(log, &view, (const uint8_t *)(prepare + 1) + leat_part_items_at(view.head.count),
                  position);
+    LEAT_ASSERT(row->flags & LEAT_PART_COMMITTED);
+    LEAT_ASSERT(leat_segment_base(&log->shape, log->chain.position - 1) <= position); /* TX7 */
     /* A write of its own would delay the next part. If none comes, a lazy write publishes them. */
     log->durable_wanted = log->parts.votes->parts_follow_closely ? wanted : log->chain.position;
     log->parts.votes->decided_pos = log->chain.position;
@@ -80,8 +84,10 @@ static int seal_removal(struct node_log *log, const struct leat_part_row *row,
 {
     const struct leat_decide_payload decide = verdict_on(row, verdict);
     uint64_t wanted = log->durable_wanted;
+    LEAT_ASSERT((verdict == LEAT_VERDICT_FORGET) == ((row->flags & LEAT_PART_COMMITTED) != 0));
     int rc = log_append(log, LEAT_FRAME_DECIDE, 0, 0, &decide, sizeof(decide));
     log->durable_wanted = wanted;
+    LEAT_ASSERT(rc != LEAT_OK || !leat_parts_at(log->tail.parts, decide.slot));
     return rc;
 }
 

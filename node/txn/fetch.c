@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "base/assert.h"
 #include "txn.h"
 
 #define FETCH_READ_BYTES (512u << 10)
@@ -49,6 +50,7 @@ static void fetch_read(struct txn_fetch *fetch, struct node_log *log)
 {
     uint64_t bytes = block_below(row_end(&fetch->row) + LEAT_BLOCK_BYTES - 1) - fetch->read_pos;
     uint8_t *to = fetch->buffer + (fetch->read_pos - block_below(fetch->row.position));
+    LEAT_ASSERT(!fetch->reading && !fetch->is_whole && fetch->read_pos < row_end(&fetch->row));
     if (leat_storage_read(log->env->storage, log->index, fetch->read_pos,
                           bytes < FETCH_READ_BYTES ? (uint32_t)bytes : FETCH_READ_BYTES, to,
                           fetch) == LEAT_OK)
@@ -113,6 +115,7 @@ void part_read_done(struct txn_table *txns, int64_t result)
     static _Thread_local struct logger_rate rate;
     struct txn_fetch *fetch = &txns->fetch;
     struct node_log *log = fetch->reading;
+    LEAT_ASSERT(log && !fetch->is_whole);
     fetch->reading = NULL;
     if (txns->logs->all[log->index] != log)
         return;

@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/scatter.h"
 #include "commands.h"
 #include "txn.h"
@@ -156,6 +157,8 @@ int txn_prepare(struct txn_table *txns, struct node_log *log, uint32_t session,
         head->error = LEAT_ECONFLICT; /* this node may lack a new grant, so a retry can succeed */
     uint32_t bytes = append->payload_bytes;
     if (head->error == LEAT_OK) {
+        LEAT_ASSERT(!log->tail.parts->is_closed && !log->tail.parts->is_locked); /* TX8, TX11 */
+        LEAT_ASSERT(log->tail.parts->count < LEAT_PARTS_MAX);
         head->slot = (uint16_t)leat_parts_free_slot(log->tail.parts);
         head->flags = append->conditional ? LEAT_PART_LOCKS : 0;
     } else {

@@ -10,6 +10,7 @@
  */
 #include <string.h>
 
+#include "base/assert.h"
 #include "txn.h"
 
 static uint64_t bit_of(unsigned index)
@@ -46,6 +47,7 @@ static struct txn_memo *memo_make(struct txn_table *txns, const struct node_log 
 void votes_mark(struct node_log *log, uint32_t slot, unsigned duties)
 {
     struct log_votes *votes = log->parts.votes;
+    LEAT_ASSERT(slot < LEAT_PARTS_MAX && votes->term == log->core.term);
     votes->of[slot].duties |= (uint8_t)duties;
     votes->marked[slot / 64] |= 1ull << slot % 64;
     votes->has_news = true;
@@ -54,6 +56,7 @@ void votes_mark(struct node_log *log, uint32_t slot, unsigned duties)
 static struct part_votes *votes_reset(struct node_log *log, uint32_t slot, uint64_t ask_ns)
 {
     struct log_votes *votes = log->parts.votes;
+    LEAT_ASSERT(slot < LEAT_PARTS_MAX && votes->term == log->core.term);
     votes->of[slot] = (struct part_votes){.since_ns = log->env->now_ns, .ask_ns = ask_ns};
     if (ask_ns < votes->due_ns)
         votes->due_ns = ask_ns;
@@ -80,6 +83,7 @@ struct log_votes *votes_of(struct node_log *log)
 
 void votes_begin(struct txn_table *txns, struct node_log *log, const struct leat_part_row *row)
 {
+    LEAT_ASSERT(row && !(row->flags & LEAT_PART_COMMITTED));
     const struct txn_memo *memo = memo_find(txns, log, &row->name);
     struct part_votes *known =
         votes_reset(log, row->slot, log->env->now_ns + log->env->config->heartbeat_ns / 4);
@@ -128,6 +132,7 @@ static void votes_learn(struct node_log *log, const struct leat_part_row *row, u
     known->prepared |= prepared & others;
     known->published |= published & others;
     known->is_aborted |= aborts;
+    LEAT_ASSERT(((known->prepared | known->published) & ~others) == 0); /* never its own vote */
     if (aborts || had_prepared != (votes_prepared(log, row) == everyone) ||
         had_published != (votes_published(log, row) == everyone))
         votes_mark(log, row->slot, row->self == 0 && row->count > 2 ? PART_TELL : 0);
@@ -219,6 +224,7 @@ static void bar_answer(struct txn_table *txns, struct log_votes *votes,
     const struct leat_wire_note asked = votes->askers[votes->bars_committed % LEAT_PARTS_MAX];
     if (votes->bars_committed == votes->bars_sealed || !leat_txn_name_equal(&asked.name, name))
         return; /* an earlier leader sealed it */
+    LEAT_ASSERT(votes->bars_sealed - votes->bars_committed <= LEAT_PARTS_MAX);
     votes->bars_committed++;
     note_answer(txns, &asked, (struct leat_wire_note){.kind = LEAT_NOTE_ABSENT});
 }

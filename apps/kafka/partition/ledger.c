@@ -35,6 +35,7 @@ static void producer_forget_oldest(struct ledger *ledger, int64_t now_ms)
     if (!oldest || (HASH_COUNT(ledger->producers) < LEDGER_PRODUCERS &&
                     oldest->row.seen_ms > now_ms - PRODUCER_IDLE_MS))
         return;
+    assert(ledger->open != oldest);
     HASH_DEL(ledger->producers, oldest);
     assert(ledger->producers != oldest);
     free(oldest);
@@ -58,6 +59,7 @@ static struct producer *producer_touch(struct ledger *ledger, int64_t id, int64_
     if (!is_last)
         HASH_ADD_BYHASHVALUE(hh, ledger->producers, row.id, sizeof(id), (unsigned)(id ^ id >> 40),
                              producer);
+    assert(!producer->hh.next && producer->row.batches == producer->batches);
     producer->row.seen_ms = now_ms;
     return producer;
 }
@@ -114,6 +116,7 @@ static void mark_add(struct ledger *ledger)
         }
         memmove(&marks[least], &marks[least + 1], (--ledger->mark_count - least) * sizeof(*marks));
     }
+    assert(ledger->mark_count < LEDGER_MARKS);
     marks[ledger->mark_count++] = (struct time_mark){ledger->end, ledger->highest_ms};
     ledger->unmarked_bytes = 0;
 }
@@ -149,6 +152,7 @@ static void marker_add(struct ledger *ledger, const struct ledger_record *record
     if (producer->row.open_offset != NO_OFFSET)
         DL_DELETE(ledger->open, producer);
     producer->row.open_offset = NO_OFFSET;
+    assert(ledger->open != producer); /* KF10: it no longer holds the stable offset */
     producer->row.decision = MAX(producer->row.decision, (int64_t)record->stamp.decision);
 }
 
@@ -162,6 +166,7 @@ static void batch_complete(struct ledger *ledger, int64_t now_ms)
             sizeof(producer->batches) - sizeof(*producer->batches));
     producer->batches[0] = ledger->newest;
     producer->row.batches_count += producer->row.batches_count < LEDGER_BATCHES;
+    assert(producer->row.batches_count <= LEDGER_BATCHES);
 }
 
 bool ledger_add(struct ledger *ledger, const struct ledger_record *record)
@@ -225,6 +230,7 @@ void ledger_save(struct ledger *ledger, struct gateway_buffer *out)
                                .highest_ms = ledger->highest_ms,
                                .marks = ledger->marks,
                                .marks_count = ledger->mark_count};
+    assert(ledger->split_offset == NO_OFFSET); /* a checkpoint has no field for it */
     POOL_ROOM(&pool, saved.producers, HASH_COUNT(ledger->producers));
     for (const struct producer *producer = ledger->producers; producer;
          producer = producer->hh.next)

@@ -6,6 +6,7 @@
  */
 #include "replica/store.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -64,6 +65,7 @@ static void release_frame(struct image *image)
 {
     if (image->frame == NONE)
         return;
+    assert(cache.frames[image->frame].image == image);
     cache.frames[image->frame].image = NULL;
     cache.frames[image->frame].next_free = cache.first_free;
     cache.first_free = image->frame;
@@ -74,6 +76,7 @@ static void free_image(struct store *store, struct image *image)
 {
     release_slot(store, image);
     release_frame(image);
+    assert(store->image_count > 0);
     store->image_count--;
     free(image);
 }
@@ -107,6 +110,7 @@ static bool spill(struct frame *frame)
     } else {
         image->slot = store->slot_count++;
     }
+    assert(image->slot < store->slot_count);
     errno = ENOSPC; /* the cause of a short write */
     if (pwrite(store->file, frame->bytes, PAGE_BYTES, (off_t)image->slot * PAGE_BYTES) ==
         PAGE_BYTES)
@@ -126,6 +130,7 @@ static bool evict(void)
         }
         if (frame->image->slot == NONE && !spill(frame))
             return false;
+        assert(frame->image->slot != NONE); /* the file has the only copy now */
         release_frame(frame->image);
         return true;
     }
@@ -143,6 +148,7 @@ static uint8_t *load(struct store *store, struct image *image, bool keep)
         if (cache.first_free == NONE && !evict())
             return NULL;
         struct frame *frame = &cache.frames[cache.first_free];
+        assert(!frame->image && (!keep || image->slot != NONE));
         errno = EIO;
         if (keep && pread(store->file, frame->bytes, PAGE_BYTES, (off_t)image->slot * PAGE_BYTES) !=
                         PAGE_BYTES)
@@ -170,6 +176,7 @@ static void add_image(struct layer *layer, struct image *image)
         layer->image_capacity = layer->image_capacity * 2 + 8;
         layer->images = memory_resize(layer->images, layer->image_capacity * sizeof(void *));
     }
+    assert(!image->older || image->older->version < layer->version); /* newest first */
     image->version = layer->version;
     layer->images[layer->image_count++] = image;
 }
@@ -225,6 +232,7 @@ void store_truncate(struct store *store, uint32_t page_count)
     uint32_t kept = 0;
     for (uint32_t i = 0; i < top->image_count; i++) {
         struct image *image = top->images[i];
+        assert(store->newest[image->page] == image && image->version == top->version);
         if (image->page < page_count) {
             top->images[kept++] = image;
         } else {
@@ -258,6 +266,7 @@ static void free_layer(struct layer *layer)
 void store_pop(struct store *store)
 {
     struct layer *top = store->top;
+    assert(top != store->bottom && !top->above);
     store_truncate(store, 0);
     store->top = top->below;
     store->top->above = NULL;
@@ -267,6 +276,7 @@ void store_pop(struct store *store)
 void store_merge(struct store *store)
 {
     struct layer *top = store->top, *below = top->below;
+    assert(below && below->version < top->version);
     for (uint32_t i = 0; i < top->image_count; i++) {
         struct image *image = top->images[i], *older = image->older;
         if (!older || older->version != below->version) {
@@ -293,6 +303,7 @@ void store_collect(struct store *store, uint64_t version)
     while (store->bottom->above && store->bottom->above->version <= version) {
         struct layer *layer = store->bottom->above;
         for (uint32_t i = 0; i < layer->image_count; i++) {
+            assert(layer->images[i]->version == layer->version);
             free_chain(store, layer->images[i]->older);
             layer->images[i]->older = NULL;
         }
@@ -317,6 +328,7 @@ void store_free(struct store *store)
 {
     for (uint32_t page = 0; page < store->page_capacity; page++)
         free_chain(store, store->newest[page]);
+    assert(store->image_count == 0);
     for (struct layer *layer = store->bottom, *above; layer; layer = above) {
         above = layer->above;
         free_layer(layer);
