@@ -19,7 +19,8 @@
 _Static_assert(sizeof(struct gcm_key_data) <= sizeof(struct leat_aead_key), "the key fits");
 
 /* Only its table of functions is used, so all threads share it. It lives until the process ends.
- * intel-ipsec-mb before 1.4 also writes its global imb_errno in each call (docs/limits.md). */
+ * intel-ipsec-mb before 1.4 also writes its global imb_errno in each call
+ * (docs/internals/edge-cases.md). */
 static IMB_MGR *aead_manager;
 
 int leat_aead_start(void)

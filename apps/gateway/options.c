@@ -13,6 +13,8 @@
 
 #define GO_ON (-1)
 
+#define HELP_COLUMN 26
+
 struct gateway_settings gateway_settings = {.connections_max = 1024,
                                             .timeout_ms = 10000,
                                             .unhealthy_ms = 2000,
@@ -25,16 +27,17 @@ static const struct gateway_option common_options[] = {
      .text = &gateway_settings.socket},
     {"listen", "ADDRESS:PORT  where to accept clients (127.0.0.1)",
      .text = &gateway_settings.listen},
-    {"dir", "DIRECTORY  for local files, which can be rebuilt", .text = &gateway_settings.dir},
+    {"dir", "DIRECTORY  where to keep local files, which can be rebuilt",
+     .text = &gateway_settings.dir},
     {"tls-cert", "FILE  the certificate chain, as PEM", .text = &gateway_settings.certificate},
     {"tls-key", "FILE  its private key, as PEM", .text = &gateway_settings.key},
     {"metrics", "ADDRESS:PORT  where to serve /metrics and /health (off)",
      .text = &gateway_settings.metrics},
-    {"max-connections", "COUNT  (1024)", NULL, &gateway_settings.connections_max, 1, 1000000},
-    {"timeout-ms", "MILLISECONDS  how long a request waits for the cluster (10000)", NULL,
+    {"max-connections", "COUNT  the most clients at a time (1024)", NULL,
+     &gateway_settings.connections_max, 1, 1000000},
+    {"timeout-ms", "MS  how long a request waits for the cluster (10000)", NULL,
      &gateway_settings.timeout_ms, 100, 3600000},
-    {"unhealthy-ms",
-     "MILLISECONDS  without the cluster, after which the gateway is unhealthy (2000)", NULL,
+    {"unhealthy-ms", "MS  report unhealthy after this long without the cluster (2000)", NULL,
      &gateway_settings.unhealthy_ms, GATEWAY_TICK_MS, 3600000},
     {"snapshot-bytes", "BYTES  the least log growth between snapshots (64MiB)", NULL,
      &gateway_settings.snapshot_bytes, 4096, 1ull << 50},
@@ -45,8 +48,12 @@ static const struct gateway_option common_options[] = {
 
 static void options_print(const struct gateway_option *option)
 {
-    for (; option && option->name; option++)
-        printf("  --%s %s\n", option->name, option->help);
+    for (; option && option->name; option++) {
+        int value_length = (int)strcspn(option->help, " "); /* two spaces and the text follow */
+        int width = printf("  --%s %.*s", option->name, value_length, option->help);
+        printf("%*s%s\n", width < HELP_COLUMN ? HELP_COLUMN - width : 0, "",
+               option->help + value_length);
+    }
 }
 
 static void usage_print(void)
@@ -60,7 +67,7 @@ static void usage_print(void)
            name, name, name, name, name);
     options_print(common_options);
     options_print(gateway_program->options);
-    printf("  --allow-insecure  listen beyond loopback without users or TLS\n"
+    printf("  --allow-insecure          listen beyond loopback without users or TLS\n"
            "  --help, --version\n\nThe default port is %u. See %s(8).\n",
            gateway_program->port, name);
 }

@@ -162,10 +162,10 @@ static struct leat_log_entry partition_settings(const struct leat_topic_info *in
 static int define_raise(const struct change *change, bool needs_labels)
 {
     if (needs_labels)
-        return topic_require_labels(
-            change->socket,
-            "compaction, over 512 partitions, and names that are no log's of at most 37 bytes,",
-            &change->why);
+        return topic_require_labels(change->socket,
+                                    "topics with compaction, over 512 partitions, a name over 37 "
+                                    "bytes, or a name that is invalid for a log",
+                                    &change->why);
     int rc = leat_cluster_upgrade(change->socket, NULL, change->why.text, change->why.bytes);
     if (rc == LEAT_EPERM)
         topic_explain(&change->why, rc,

@@ -308,7 +308,7 @@ a topic: run it again.
 	Like the *log* commands, for all partitions. *topic rm* also deletes consumers and groups.
 
 *consumer ls* [_NAME_] [*--topic* _TOPIC_|*--log* _LOG_] [*--partitions*]
-	Lists consumers and their lag: the number of records behind their stored offsets. The lag is
+	Lists consumers and their lag: the number of records after their stored offsets. The lag is
 	unknown if a log has no leader or may not be read. The JSON object then has _error_ instead of
 	_lag_.
 

@@ -131,6 +131,11 @@ def a_stale_figure_and_a_long_page_are_found(_folder):
         "README.md: 30,000 is not in docs/performance.md", "docs/performance.md: 1501 words, of at most 1500"]
 
 
+def the_limits_stay_short(_folder):
+    words = len((ROOT / "docs/limits.md").read_text(encoding="utf-8").split())
+    assert words <= 1200, f"docs/limits.md has {words} words: move rare cases to docs/internals/edge-cases.md"
+
+
 def newcomers_meet_only_the_core(_folder):
     files = read_tree()
     assert not core_problems(files), "\n".join(core_problems(files))
@@ -141,4 +146,5 @@ def newcomers_meet_only_the_core(_folder):
 
 if __name__ == "__main__":
     sys.exit(tap.run_tests([every_citation_resolves, each_kind_of_bad_citation_is_found, newcomers_meet_only_the_core,
+                            the_limits_stay_short,
                             the_readme_repeats_a_short_performance_page, a_stale_figure_and_a_long_page_are_found]))

@@ -15,7 +15,7 @@ static const char ls_help[] =
     "usage: leat consumer ls [NAME] [--topic TOPIC | --log LOG] [--partitions] [--json]\n"
     "                        [--socket PATH | --config FILE]\n"
     "\n"
-    "Lists consumers. LAG is the number of records behind a consumer's stored offsets. It is '?'\n"
+    "Lists consumers. LAG is the number of records after a consumer's stored offsets. It is '?'\n"
     "if a log has no leader or may not be read.\n"
     "\n"
     "  --topic TOPIC  only the consumers of this topic\n"

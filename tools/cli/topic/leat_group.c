@@ -16,7 +16,7 @@ static const char ls_help[] =
     "usage: leat group ls [NAME] [--topic TOPIC] [--partitions] [--json]\n"
     "                     [--socket PATH | --config FILE]\n"
     "\n"
-    "Lists groups and their members. LAG is the number of offsets behind the stored ones. It is\n"
+    "Lists groups and their members. LAG is the number of offsets after the stored ones. It is\n"
     "'?' if a log has no leader or may not be read.\n"
     "\n"
     "  --topic TOPIC  only the groups of this topic\n"

@@ -22,7 +22,7 @@ static const char create_help[] =
     "249 letters, digits, '.', '_' or '-'. It raises the feature level (see leat node upgrade).\n"
     "\n"
     "  --partitions N          1 to 1024; leat topic grow adds more\n"
-    "  --compact               keep only the newest record of each key, in time\n"
+    "  --compact               eventually keep only the newest record of each key\n"
     "  --compact-lag TIME      records younger than this are not compacted [15m]\n"
     "  --tombstone-age TIME    how long a compacted topic keeps a null value [1d]\n"
     "  --replicas N            of each partition: 1, 3, 5 or 7 [every node, up to 7; 3 in a\n"
