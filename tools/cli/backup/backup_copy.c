@@ -55,7 +55,9 @@ static int log_oldest(struct leat_client *client, uint32_t log, const struct cut
         return rc;
     do { /* a restored log begins above the offset that its first segment names */
         rc = leat_reader_next(reader, &record);
-        if (rc == LEAT_ENONODE || (rc == LEAT_EVERIFYING && awaits_segment))
+        /* A node that has just restarted knows less to be committed. */
+        bool is_early = rc == LEAT_EAGAIN && leat_reader_offset(reader) < *io_end;
+        if (is_early || rc == LEAT_ENONODE || (rc == LEAT_EVERIFYING && awaits_segment))
             rc = leat_reader_wait(reader, BACKUP_PATIENCE_NS, &record);
     } while (rc == LEAT_ETRIMMED && !cut);
     if (rc == LEAT_OK && io_is_service) /* a trim up to the copy's end leaves it no other record */
