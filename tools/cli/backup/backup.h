@@ -11,7 +11,8 @@
  *   backup_report.c    verifying and listing a backup's logs; progress
  *   backup_usable.c    whether a service or a consumer could use a range of records
  *   backup_marks.c     ends of logs that divide no transaction
- *   backup_runs.c      the runs, and what belongs to one alone
+ *   backup_runs.c      the manifests of earlier runs
+ *   backup_pending.c   what a log had pending at the cut
  *   backup_choose.c    leat backup: the cluster's logs
  *   backup_cut.c       leat backup: their ends at one instant, and the hold
  *   backup_plan.c      leat backup: their ends, where the cluster gives no cut
@@ -284,13 +285,16 @@ int backup_fail_file(const struct backup *backup, const char *verb, const char *
 /* realloc() that ends the process when there is no memory. */
 void *backup_grow(void *memory, size_t bytes);
 
-/* ---- backup_runs.c ---- */
+/* ---- backup_pending.c ---- */
 
 void backup_add_commit(struct backup_decisions *decisions, int64_t producer, int16_t epoch,
                        uint64_t decision);
-void backup_run_put(cJSON *object, const struct backup_log *log);
+void backup_pending_put(cJSON *object, const struct backup_log *log);
 /* False: it is malformed. */
-bool backup_run_take(struct backup_log *log, const cJSON *object);
+bool backup_pending_take(struct backup_log *log, const cJSON *object);
+
+/* ---- backup_runs.c ---- */
+
 /* Numbers the run that is finishing, and writes its file. */
 int backup_run_add(struct backup *backup);
 /* Goes back to the directory as it was after that run. */

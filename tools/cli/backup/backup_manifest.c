@@ -183,7 +183,7 @@ static void log_put(cJSON *object, const struct backup_log *log, bool is_of_run)
     LOG_NUMBERS(PUT)
 #undef PUT
     backup_label_put(object, log);
-    backup_run_put(object, log);
+    backup_pending_put(object, log);
     cJSON *grants = cJSON_AddArrayToObject(object, "grants");
     for (unsigned i = 0; i < LEAT_LOG_GRANTS; i++) {
         const struct leat_grant *grant = &log->entry.grants[i];
@@ -360,7 +360,7 @@ static bool log_take(struct backup_log *log, const cJSON *object, const struct b
                                 .id = (uint32_t)cli_json_number(item, "id"),
                                 .may = (uint32_t)cli_json_number(item, "may")};
     }
-    return backup_label_take(log, object) && backup_run_take(log, object) &&
+    return backup_label_take(log, object) && backup_pending_take(log, object) &&
            chunks_take(log, object, newest) && spans_take(log, object);
 }
 
