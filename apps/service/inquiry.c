@@ -21,20 +21,27 @@ struct inquiry {
     uint64_t retry_ns, deadline_ns;
 };
 
-static int log_is_restoring(void *context)
+static int age_read(const struct inquiry *inquiry, uint64_t *ret_retention_ns)
 {
-    const struct inquiry *inquiry = context;
     size_t count = 0, max = leat_limits()->logs_max;
     struct leat_log_entry *entries = calloc(max, sizeof(*entries));
     int rc = entries ? leat_logs(inquiry->host->socket, entries, max, &count) : LEAT_ENOMEM;
     size_t at = 0;
     while (rc == LEAT_OK && at < count && at < max && entries[at].log != inquiry->log)
         at++;
+    if (rc == LEAT_OK && (at == count || at == max))
+        rc = LEAT_ENOLOG;
     if (rc == LEAT_OK)
-        rc = at == count || at == max ? LEAT_ENOLOG
-                                      : entries[at].retention_ns == LEAT_RETENTION_RESTORING;
+        *ret_retention_ns = entries[at].retention_ns;
     free(entries);
     return rc;
+}
+
+static int log_is_restoring(void *context)
+{
+    uint64_t age_ns = 0;
+    int rc = age_read(context, &age_ns);
+    return rc == LEAT_OK ? age_ns == LEAT_RETENTION_RESTORING : rc;
 }
 
 /* LEAT_EPENDING: a node lists a new log a moment before it has created its replica. */
@@ -45,11 +52,11 @@ static int log_admit(void *context)
     int rc = leat_log_info(inquiry->host->client, inquiry->log, &info);
     if (rc != LEAT_OK)
         return rc == LEAT_ENOLOG && log_is_restoring(context) != LEAT_ENOLOG ? LEAT_EPENDING : rc;
-    if (log_is_restoring(context) == 1) {
-        (void)leat_logs_sync(
-            inquiry->host->socket); /* the restore may have ended on another node */
-        if (log_is_restoring(context) == 1)
-            return LEAT_EAGAIN;
+    uint64_t age_ns = 0;
+    if (age_read(inquiry, &age_ns) == LEAT_OK && age_ns != 0) {
+        (void)leat_logs_sync(inquiry->host->socket); /* it may have changed on another node */
+        if (age_read(inquiry, &age_ns) == LEAT_OK && age_ns != 0)
+            return age_ns == LEAT_RETENTION_RESTORING ? LEAT_EAGAIN : LEAT_ERETENTION;
     }
     return (int)info.entry_bytes_max;
 }

@@ -71,7 +71,8 @@ extern "C" {
     X(LEAT_EBLOCKS, -54, "the call waits, and the client is non-blocking: use leat_call_start")    \
     X(LEAT_EEND, -55, "the feed has given all its records")                                        \
     X(LEAT_EDISOWNED, -56, "the log has another owner epoch")                                      \
-    X(LEAT_ESTALE, -57, "a compaction dropped deletions that the reader had not read: start over")
+    X(LEAT_ESTALE, -57, "a compaction dropped deletions that the reader had not read: start over") \
+    X(LEAT_ERETENTION, -58, "the log's retention could destroy the service's state: remove it")
 
 enum leat_error {
 #define LEAT_ERROR_ENUM(name, value, sentence) name = value,

@@ -41,7 +41,9 @@ def append(node, *records):
 def test_counter(cluster):
     cluster.start()
     first, second, _ = cluster.nodes
-    log = library().must_create(first, "counter", segment_bytes=1 << 20)
+    log = library().must_create(first, "counter", segment_bytes=1 << 20, retention_ns=3600 * 10**9)
+    check("retention" in counter(first, 1).stderr, "a log with an age limit is accepted")
+    expect(library().configure(first, log)[0], 0)
 
     def fill_and_trim(*then):
         """The filling is not the library's, so it is skipped."""

@@ -105,8 +105,8 @@ LEAT_API bool leat_host_is_due(const struct leat_host *host);
 LEAT_API bool leat_host_is_idle(const struct leat_host *host);
 
 /* Starts to replay a log. The log must have no retention limit. Waits up to 10 s if the node is
- * still creating its replica. Errors: as leat_log_info, EEXISTS (the host has it open), and EAGAIN
- * (leat restore has not finished the log). */
+ * still creating its replica. Errors: as leat_log_info, EEXISTS (the host has it open), ERETENTION
+ * (it has an age limit), and EAGAIN (leat restore has not finished the log). */
 LEAT_API int leat_service_open(struct leat_host *host, const struct leat_service_options *options,
                                struct leat_service **ret_service);
 /* Does the waiting of leat_service_open in the host's steps. Repeat it while it gives EPENDING.
