@@ -18,7 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 from subjects import records
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "apps", "kafka"))
-from brokers import Brokers, Partition, Producer  # noqa: E402
+from brokers import Brokers, Partition, Producer, only  # noqa: E402
 from cluster import BUILD, Failure, Node, check  # noqa: E402
 from fake_store import FakeStore  # noqa: E402
 from gateways import Gateway  # noqa: E402
@@ -40,6 +40,20 @@ def expect_none(items: Collection[object], what: str) -> None:
 
 def transaction_of(item: Input) -> int:
     return int(item[2].split(".")[0])
+
+
+class MovingBrokers(Brokers):
+    """NOT_COORDINATOR is an error here. A Producer would ask the same gateway again."""
+
+    def coordinator(self, key: str, kind: int = 0) -> Callable[..., object]:
+        connection = super().coordinator(key, kind)
+
+        def request(api: str, **fields: object) -> object:
+            reply = connection(api, **fields)
+            error = (only(reply) if api == "add_partitions_to_txn" else reply).error
+            check(error != "NOT_COORDINATOR", error)
+            return reply
+        return request
 
 
 class Source:
@@ -92,7 +106,7 @@ class Pipeline:
         self.partitions = {topic: sum(f"{topic}.{index}" in names for index in range(INPUTS)) for topic in TOPICS}
         for gateway in [gateway.spawn() for gateway in self.gateways]:
             gateway.options += ["--listen", f"127.0.0.1:{gateway.ready().port}"]
-        self.brokers = Brokers(self.home.cluster, [gateway.port for gateway in self.gateways], self.gateways)
+        self.brokers = MovingBrokers(self.home.cluster, [gateway.port for gateway in self.gateways], self.gateways)
         for node in self.home.cluster.nodes:
             self.start_keeper(node)
         for node in self.nodes:
@@ -130,7 +144,13 @@ class Pipeline:
 
     def advances(self) -> None:
         goal = len(self.committed) + 5
-        until(lambda: len(self.committed) >= goal, "Kafka's transactions")
+        self.await_source(lambda: len(self.committed) >= goal)
+
+    def await_source(self, condition: Callable[[], int | None]) -> int:
+        try:
+            return until(condition, "Kafka's commits")
+        except Failure as failure:
+            raise Failure(f"{failure}; the last error: {self.last_error}") from None
 
     def outputs(self, topic: str) -> list[Input]:
         rows = map(str.split, run(self.home, "tail", "--topic", topic, "--key-separator", " ").stdout.decode()
@@ -144,7 +164,7 @@ class Pipeline:
 
     def drain(self) -> None:
         """Each producer commits once more, which settles its earlier transactions. The group then catches up."""
-        last = max(until(source.transact, "a commit") for source in self.sources)
+        last = max(self.await_source(source.transact) for source in self.sources)
         until(lambda: self.has_processed(last), f"the group to process transaction {last}")
         for log in self.logs():
             run(self.home, "tail-position", log)

@@ -75,7 +75,7 @@ class PipelineRack:
                 copy.start()
                 copy.drain()
             except Failure as failure:
-                raise Failure(f"after a restore, {failure} {copy.last_error}") from None
+                raise Failure(f"after a restore, {failure}") from None
             copy.stop()
             cluster.is_sound()
 
