@@ -55,7 +55,8 @@ extern "C" {
     X(LEAT_EWORKER, -40, "the log is hosted by another worker of this node")                       \
     X(LEAT_EFORK, -41, "the client was attached before a fork: attach again in the child")         \
     X(LEAT_EDELETED, -42, "the log was deleted: the append may have been in it")                   \
-    X(LEAT_EVERIFYING, -43, "segment verification in progress; retry")                             \
+    X(LEAT_EVERIFYING, -43,                                                                        \
+      "the segment is being verified or fetched, or the object store is down; retry")              \
     X(LEAT_ENONODE, -44, "no node answers at the socket: is leatd running?")                       \
     X(LEAT_EACCESS, -45, "the log's owner has not granted this access (leat log allow)")           \
     X(LEAT_EDIVERGED, -46, "this node's replica has diverged from the cluster: use another node")  \
