@@ -14,7 +14,7 @@ client_sources = files(
   'topic/consumer.c', 'topic/consumer_history.c', 'topic/consumer_stored.c', 'topic/image_read.c', 'topic/outputs.c',
   'topic/topic.c', 'topic/topic_admin.c', 'topic/topic_by_logs.c', 'topic/topic_lane.c', 'topic/topic_list.c',
   'topic/topic_names.c', 'topic/topic_offset.c', 'topic/topic_reader.c',
-  'group/group.c', 'group/group_admin.c', 'group/group_log.c', 'group/group_state.c',
+  'group/group.c', 'group/group_admin.c', 'group/group_commit.c', 'group/group_log.c', 'group/group_state.c',
   'compact/compact.c', 'compact/image_write.c', 'compact/key_table.c', 'compact/merge.c', 'compact/refill.c',
   'call/call.c', 'call/bulk.c', 'call/feed.c', 'call/open.c',
   'cut/completions.c', 'cut/cut.c',

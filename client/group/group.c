@@ -12,8 +12,7 @@
 
 #include "base/assert.h"
 #include "append/txn_private.h"
-#include "base/rng.h"
-#include "group/group_private.h"
+#include "group/member_private.h"
 #include "read/reader_private.h"
 
 #define SECOND_NS    (1000 * CLIENT_MS)
@@ -22,36 +21,9 @@
 #define LEASE_NS_MAX (3600 * SECOND_NS)
 #define WRITE_NS     SECOND_NS        /* for a renewal */
 #define LOOK_NS      CLIENT_MS        /* between two looks at the group's log, while records come */
-#define IDLE_NS      (20 * CLIENT_MS) /* and while none do; also between two probes of log time */
+#define IDLE_NS      (20 * CLIENT_MS) /* the least between idle looks, and probes of log time */
 #define REFRESH_NS   (SECOND_NS / 2)  /* between two looks at the number of partitions */
 #define BACKOFF_NS   200000u          /* doubles with each lost race, six times */
-
-struct leat_group {
-    struct leat_topic *topic;
-    struct leat_topic_reader *reader;
-    struct client_task *step; /* of a non-blocking client: group_step() */
-    struct leat_rng rng;
-    struct group_member own;
-    bool was_member;   /* under this id */
-    bool is_unsettled; /* a write of this member may still be appended */
-    bool needs_rewind; /* once that is settled */
-    bool wants_change; /* it can take or release a partition */
-    bool is_revoked;   /* a renewal has found that, and no read has followed */
-    uint64_t synced_version;
-    uint64_t renewed_ns; /* when its last successful write began */
-    uint64_t look_ns, refresh_ns;
-    uint64_t stepped_ns;                     /* when its step last began, or wrote */
-    bool is_held[LEAT_TOPIC_PARTITIONS_MAX]; /* it has given records there since its last commit */
-    struct topic_outputs outputs;
-    struct group_log log;
-    struct group_state next;
-};
-
-static bool is_transient(int error)
-{
-    return error == LEAT_EAGAIN || error == LEAT_ENONODE || error == LEAT_EVERIFYING ||
-           error == LEAT_ENOLEADER || error == LEAT_EDEADLINE || error == LEAT_ECLOSED;
-}
 
 /* ---- lanes ---- */
 
@@ -111,7 +83,7 @@ static int lanes_sync(struct leat_group *group)
     return LEAT_OK;
 }
 
-static int group_look(struct leat_group *group, uint64_t deadline_ns)
+int member_look(struct leat_group *group, uint64_t deadline_ns)
 {
     int rc = group_log_follow(&group->log, deadline_ns);
     return rc == LEAT_OK ? lanes_sync(group) : rc;
@@ -119,8 +91,7 @@ static int group_look(struct leat_group *group, uint64_t deadline_ns)
 
 /* ---- writing ---- */
 
-/* Makes `next` of the state. False: the group is full. */
-static bool next_make(struct leat_group *group, bool commits)
+bool member_next_make(struct leat_group *group, bool commits)
 {
     static const bool none[LEAT_TOPIC_PARTITIONS_MAX];
     const struct group_state *state = &group->log.state;
@@ -143,7 +114,7 @@ static bool next_make(struct leat_group *group, bool commits)
     return has_place;
 }
 
-static void write_ended(struct leat_group *group, int rc, uint64_t began_ns)
+void member_write_ended(struct leat_group *group, int rc, uint64_t began_ns)
 {
     if (rc == LEAT_OK)
         group->renewed_ns = began_ns;
@@ -151,7 +122,7 @@ static void write_ended(struct leat_group *group, int rc, uint64_t began_ns)
         group->is_unsettled = rc != LEAT_OK;
 }
 
-static bool backs_off(struct leat_group *group, unsigned races, uint64_t deadline_ns)
+bool member_backs_off(struct leat_group *group, unsigned races, uint64_t deadline_ns)
 {
     uint64_t pause_ns = leat_rng_below(&group->rng, BACKOFF_NS << (races < 6 ? races : 6));
     if (races > 0)
@@ -181,7 +152,7 @@ static int group_maintain(struct leat_group *group, uint64_t deadline_ns)
 {
     bool has_probed = false, has_written = false;
     for (unsigned races = 0;;) {
-        int rc = group_look(group, deadline_ns);
+        int rc = member_look(group, deadline_ns);
         if (rc == LEAT_OK && group->needs_rewind && !group->is_unsettled) {
             group->needs_rewind = false;
             (void)lanes_close(group);
@@ -193,14 +164,15 @@ static int group_maintain(struct leat_group *group, uint64_t deadline_ns)
         if (has_written && now_ns >= deadline_ns)
             return LEAT_OK; /* a lease below the time of a write is always due */
         group->stepped_ns = now_ns;
-        bool has_place = next_make(group, false);
+        bool has_place = member_next_make(group, false);
         if (!has_place && has_probed)
             return LEAT_ESESSIONS;
         rc = group_log_append(&group->log, &group->next, deadline_ns);
-        write_ended(group, rc, now_ns);
+        member_write_ended(group, rc, now_ns);
         has_probed = !has_place;
         has_written |= rc == LEAT_OK;
-        if (rc != LEAT_OK && (rc != LEAT_ECONDITION || !backs_off(group, races++, deadline_ns)))
+        if (rc != LEAT_OK &&
+            (rc != LEAT_ECONDITION || !member_backs_off(group, races++, deadline_ns)))
             return rc == LEAT_ECONDITION ? LEAT_EDEADLINE : rc;
     }
 }
@@ -316,7 +288,7 @@ static int group_leave(void *argument)
         group->next = group->log.state;
         group_remove(&group->next, member);
         if (group_log_append(&group->log, &group->next, deadline_ns) != LEAT_ECONDITION ||
-            !backs_off(group, races++, deadline_ns))
+            !member_backs_off(group, races++, deadline_ns))
             break;
     }
     group_free(group);
@@ -377,6 +349,16 @@ static int group_step(struct leat_group *group, uint64_t now_ns)
     return is_passing ? LEAT_ENOLEADER : rc;
 }
 
+/* When an idle member needs its next step. A record of the group's log wakes it earlier. */
+static uint64_t idle_until_ns(const struct leat_group *group, uint64_t now_ns)
+{
+    bool is_settled = group->look_ns > now_ns && group->synced_version != 0 && !group->step;
+    uint64_t rest_ns = is_settled && group->refresh_ns > now_ns ? group->refresh_ns - now_ns : 0;
+    while (rest_ns > IDLE_NS && write_is_due(group, now_ns + rest_ns))
+        rest_ns /= 2;
+    return now_ns + (rest_ns > IDLE_NS ? rest_ns : IDLE_NS);
+}
+
 static int step_run(void *group)
 {
     return group_step(group, client_now_ns());
@@ -388,20 +370,10 @@ static int step_try(struct leat_group *group, uint64_t now_ns)
     struct leat_client *client = group->topic->client;
     if (client_is_forked(client))
         return LEAT_EFORK;
-    client_remind(client, now_ns + IDLE_NS);
-    return client_task_try(client, &group->step, step_run, group);
-}
-
-/* Before a commit or a renewal. Any error but a revocation comes again. */
-static int step_finish(struct leat_group *group)
-{
-    while (group->step && !group->step->has_ended && !client_is_late(UINT64_MAX))
-        client_task_wait((struct client_wait){
-            .until_ns = UINT64_MAX, .descriptor = -1, .condition = &group->step->has_ended});
-    int rc = group->step ? client_task_take(&group->step) : LEAT_OK;
-    if (rc == LEAT_EPENDING)
-        return LEAT_EAGAIN;
-    return rc == LEAT_EREVOKED || group->is_revoked ? LEAT_EREVOKED : LEAT_OK;
+    bool is_old = group->step != NULL; /* the log may have moved since that step read it */
+    int rc = client_task_try(client, &group->step, step_run, group);
+    client_remind(client, is_old ? now_ns + IDLE_NS : idle_until_ns(group, now_ns));
+    return rc;
 }
 
 /* Only for a moment, because the step needs its caller to poll. More than half of the lease must be
@@ -455,7 +427,7 @@ int leat_group_wait(struct leat_group *group, uint64_t timeout_ns, struct leat_r
     struct client_pace pace = {0};
     for (;;) {
         int rc = leat_group_next(group, ret_record, partition);
-        uint64_t now_ns = client_now_ns();
+        uint64_t now_ns = client_now_ns(), until_ns = idle_until_ns(group, now_ns);
         if (rc != LEAT_EAGAIN && rc != LEAT_ENONODE && rc != LEAT_EVERIFYING &&
             rc != LEAT_ENOLEADER && rc != LEAT_EPENDING)
             return rc;
@@ -465,7 +437,7 @@ int leat_group_wait(struct leat_group *group, uint64_t timeout_ns, struct leat_r
             (void)topic_pause(deadline_ns);
         else
             topic_reader_await(group->reader, &pace, leat_ring_log_bit(group->log.id),
-                               deadline_ns - now_ns < IDLE_NS ? deadline_ns : now_ns + IDLE_NS);
+                               deadline_ns < until_ns ? deadline_ns : until_ns);
     }
 }
 
@@ -483,127 +455,4 @@ uint32_t leat_group_assigned(const struct leat_group *group, uint32_t *ret_share
     if (ret_share)
         *ret_share = member == GROUP_NOBODY ? 0 : group_share(&group->log.state, member);
     return count;
-}
-
-/* ---- committing ---- */
-
-void leat_group_rewind(struct leat_group *group)
-{
-    group->needs_rewind = true;
-    group->look_ns = 0;
-}
-
-enum write_kind { WRITE_LEASE, WRITE_OFFSETS, WRITE_TXN };
-
-static int commit_once(struct leat_group *group, enum write_kind kind, uint64_t deadline_ns,
-                       struct leat_result *result)
-{
-    *result = (struct leat_result){.log = group->log.id,
-                                   .ack = LEAT_ACK_DURABLE,
-                                   .position = UINT64_MAX,
-                                   .offset = UINT64_MAX};
-    int rc = group_look(group, deadline_ns);
-    if (rc == LEAT_OK && !group->was_member) /* CG1 */
-        rc = LEAT_EREVOKED;
-    if (rc != LEAT_OK) /* nothing was sent, so the outcome is "no" */
-        return result->error = is_transient(rc) ? LEAT_EAGAIN : rc;
-    uint64_t began_ns = client_now_ns();
-    (void)next_make(group, kind != WRITE_LEASE);
-    if (kind == WRITE_TXN)
-        rc = group_log_commit(&group->log, &group->next, deadline_ns, result);
-    else
-        rc = result->error = group_log_append(&group->log, &group->next, deadline_ns);
-    write_ended(group, rc, began_ns);
-    return rc;
-}
-
-static int group_write(struct leat_group *group, enum write_kind kind, uint64_t deadline_ns,
-                       struct leat_result *result)
-{
-    unsigned races = 0;
-    int rc;
-    do
-        rc = commit_once(group, kind, deadline_ns, result);
-    while (group_lost_race(&group->log, result) && backs_off(group, races++, deadline_ns));
-    group->look_ns = 0;
-    return rc;
-}
-
-int leat_group_renew(struct leat_group *group, uint64_t timeout_ns)
-{
-    if (!client_may_wait(group->topic->client))
-        return LEAT_EBLOCKS;
-    struct leat_result result;
-    uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
-    int rc = step_finish(group);
-    if (rc == LEAT_OK)
-        rc = group_write(group, WRITE_LEASE, deadline_ns, &result);
-    group->is_revoked = rc == LEAT_EREVOKED;
-    if (group->is_revoked)
-        return client_txn_fail(group->topic->client, group->log.id, rc);
-    return rc == LEAT_ECONDITION || rc == LEAT_ECONFLICT || is_transient(rc) ? LEAT_EAGAIN : rc;
-}
-
-static int group_commit(struct leat_group *group, bool is_txn, uint64_t deadline_ns,
-                        struct leat_result *result)
-{
-    int rc = group_write(group, is_txn ? WRITE_TXN : WRITE_OFFSETS, deadline_ns, result);
-    if (rc == LEAT_OK) {
-        memset(group->is_held, 0, sizeof(group->is_held));
-        return LEAT_OK;
-    }
-    if (group_lost_race(&group->log, result))
-        rc = result->error = LEAT_ECONFLICT;
-    if (is_txn) /* aborted transactions fill the log too, so a record must follow */
-        group->is_unsettled = true;
-    leat_group_rewind(group);
-    return rc;
-}
-
-static bool lanes_have_moved(struct leat_group *group)
-{
-    const struct consumer_places *stored = &group->log.state.stored.places;
-    for (uint32_t i = 0; i < group->topic->count; i++) {
-        const struct leat_reader *lane = group->reader->lanes[i].reader;
-        if (group->is_held[i] || (lane && history_offset(lane) != stored->offsets[i]))
-            return true;
-    }
-    return false;
-}
-
-int leat_group_commit(struct leat_group *group, uint64_t timeout_ns)
-{
-    if (!client_may_wait(group->topic->client))
-        return LEAT_EBLOCKS;
-    struct leat_result result;
-    int rc = step_finish(group);
-    if (rc != LEAT_OK)
-        leat_group_rewind(group);
-    else if (group->needs_rewind)
-        rc = LEAT_EINVAL;
-    else if (lanes_have_moved(group))
-        rc = group_commit(group, false, client_deadline(client_now_ns(), timeout_ns), &result);
-    return rc == LEAT_EREVOKED ? client_txn_fail(group->topic->client, group->log.id, rc) : rc;
-}
-
-int leat_group_commit_txn(struct leat_group *group, uint64_t timeout_ns, struct leat_result *result)
-{
-    if (!client_may_wait(group->topic->client))
-        return result->error = LEAT_EBLOCKS;
-    struct leat_client *client = group->topic->client;
-    uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
-    int rc = step_finish(group);
-    if (rc == LEAT_OK)
-        rc = group->needs_rewind || !client->txn || client->txn->state != TXN_OPEN
-                 ? LEAT_EINVAL
-                 : topic_outputs_settle(&group->outputs, client, deadline_ns);
-    if (rc == LEAT_OK) {
-        rc = group_commit(group, true, deadline_ns, result);
-    } else {
-        client_result_begin(result, group->log.id, &(struct client_wish){.ack = LEAT_ACK_DURABLE});
-        result->error = rc;
-        leat_group_rewind(group);
-    }
-    leat_txn_abort(client); /* if it is still open */
-    return rc;
 }

@@ -62,6 +62,6 @@ class Feed:
 
     def next(self) -> Got | None:
         flat = c_void_p()
-        call("poll", self.client, None, 0)
+        call("poll", self.client, (c_uint64 * 16)(), 1)
         result = call("feed_read", self.feed, 1, byref(flat), byref(c_size_t()))
         return struct.unpack("16xI12xQ", ctypes.string_at(flat, 40)) if result == 1 else result or None

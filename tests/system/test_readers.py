@@ -2,7 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Readers, consumers, groups and feeds that meet a compaction, a restore, a rival or an outage of the store."""
 import os
+import select
 import sys
+import time
 from collections.abc import Callable
 from ctypes import c_size_t, c_uint64
 from functools import partial
@@ -211,6 +213,18 @@ def an_outage_of_the_store(cluster: Cluster) -> None:
         check(offsets[0] == first, f"{options} goes on at {offsets}")
 
 
+def an_idle_member(cluster: Cluster) -> None:
+    """It wakes to look for added partitions, twice a second. A slow host only lowers the count."""
+    node, wakes = cluster.start(), 0
+    topic(node, "t", 1)
+    feed = Feed(node, "t", "g")
+    descriptor, end = call("poll_fd", feed.client), time.monotonic() + 1
+    while time.monotonic() < end:
+        check(feed.next() is None and select.select([descriptor], [], [], 60)[0], "it is woken in time")
+        wakes += 1
+    check(wakes <= 25, f"an idle member woke {wakes} times in a second")
+
+
 def wide_topic(cluster: Cluster) -> None:
     node, table = cluster.start(), (c_uint64 * 513)(*[7] * 513)
     topic(node, "t", 513)
@@ -230,6 +244,7 @@ TESTS = [
     ("a member renews its lease, or loses its transaction", leases, settings(1)),
     ("a member's feed gives its backlog at once", a_backlog_has_no_empty_reads, settings(1)),
     ("an outage of the store delays only its partitions", an_outage_of_the_store, settings(1)),
+    ("an idle member sleeps", an_idle_member, settings(1)),
     ("a table of 512 offsets is not overrun", wide_topic, settings(1)),
 ]
 
