@@ -9,7 +9,7 @@ subdir('keeper')
 
 inc_service = include_directories('service/include')
 service_sources = files('service/append.c', 'service/barrier.c', 'service/host.c', 'service/inquiry.c',
-  'service/replay.c', 'service/snapshot.c', 'service/witness.c')
+  'service/limit.c', 'service/replay.c', 'service/snapshot.c', 'service/witness.c')
 libservice = shared_library('leat-service', service_sources, include_directories: [inc_leat, inc_service],
   link_with: libleat.get_shared_lib(), dependencies: [apps_crypto_dep, threads_dep],
   version: '0.1.0', soversion: '0', install: true)

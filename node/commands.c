@@ -181,7 +181,7 @@ static int command_of_log(struct node_worker *worker, struct node_log *log,
     case NODE_COMMAND_TAIL:
         return tail_begin(&worker->requests, log, command);
     case NODE_COMMAND_LOG_CONFIGURE:
-        log_configure(log, &command->change.row);
+        log_configure(log, command);
         log_place(log, command->placement);
         return LEAT_OK;
     default:

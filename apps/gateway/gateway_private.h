@@ -28,7 +28,7 @@
 
 struct gateway_settings {
     const char *config, *socket, *listen, *dir, *metrics, *certificate, *key;
-    uint64_t connections_max, timeout_ms, unhealthy_ms, snapshot_bytes, uid;
+    uint64_t connections_max, timeout_ms, unhealthy_ms, snapshot_bytes, log_limit_bytes, uid;
     bool allows_insecure;
     struct sockaddr_storage address, metrics_address;
     bool is_loopback;

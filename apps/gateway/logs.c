@@ -205,15 +205,17 @@ int logs_ensure(const struct leat_log_entry *settings, struct leat_log_entry *re
             uv_sleep(ENSURE_PAUSE_MS);
     } while (is_passing(rc) && uv_hrtime() < deadline_ns);
     rc = rc == LEAT_OK ? LEAT_EDEADLINE : rc;
-    gateway_say("cannot find or create the log %s: %s", settings->name,
-                explanation[0] ? explanation : leat_error_text(rc));
+    gateway_say("cannot find or create the log %s: %s%s", settings->name,
+                explanation[0] ? explanation : leat_error_text(rc),
+                rc == LEAT_EQUOTA ? " (see --log-limit)" : "");
     return rc;
 }
 
 int gateway_log_ensure(const char *name, uint64_t segment_bytes, uint32_t *ret_log)
 {
     struct leat_log_entry entry = {.segment_bytes = segment_bytes,
-                                   .arena_bytes = 2 * segment_bytes};
+                                   .arena_bytes = 2 * segment_bytes,
+                                   .retention_bytes = gateway_log_limit()};
     if (strlen(name) >= sizeof(entry.name)) {
         gateway_say("the log name %s has more than %zu bytes", name, sizeof(entry.name) - 1);
         return LEAT_EINVAL;

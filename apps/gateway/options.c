@@ -41,6 +41,8 @@ static const struct gateway_option common_options[] = {
      &gateway_settings.unhealthy_ms, GATEWAY_TICK_MS, 3600000},
     {"snapshot-bytes", "BYTES  the least log growth between snapshots (64MiB)", NULL,
      &gateway_settings.snapshot_bytes, 4096, 1ull << 50},
+    {"log-limit", "BYTES  the size limit of each log that it creates for its state (none)", NULL,
+     &gateway_settings.log_limit_bytes, 32u << 20, 1ull << 50},
     {"uid", "UID  user add: whose grants the user has (your own)", NULL, &gateway_settings.uid, 0,
      UINT32_MAX - 1},
     {0},
@@ -279,6 +281,11 @@ int options_parse(int argc, char **argv)
 const char *gateway_socket(void)
 {
     return gateway_settings.socket;
+}
+
+uint64_t gateway_log_limit(void)
+{
+    return gateway_settings.log_limit_bytes;
 }
 
 const char *gateway_dir(void)

@@ -11,6 +11,7 @@
 
 #include "gateway_private.h"
 
+#define USERS_LIMIT_BYTES   (16u << 20)
 #define USERS_SEGMENT_BYTES (1u << 20)
 #define USERS_OPEN_TRIES    6
 #define WAITING             1
@@ -169,7 +170,9 @@ int users_open(struct leat_host *host)
                                                 .restore_end = users_refuse_restore,
                                                 .stopped = users_stopped};
     static int outcome;
-    struct leat_log_entry log = {.name = USERS_LOG, .segment_bytes = USERS_SEGMENT_BYTES};
+    struct leat_log_entry log = {.name = USERS_LOG,
+                                 .segment_bytes = USERS_SEGMENT_BYTES,
+                                 .retention_bytes = gateway_log_limit() ? USERS_LIMIT_BYTES : 0};
     int rc = logs_ensure(&log, &log);
     if (rc != LEAT_OK)
         return rc;

@@ -86,6 +86,10 @@ static int level_raise(void)
             gateway_say("run leat-kafka as the node's user");
             return rc;
         }
+        struct leat_log_label label = {.size = sizeof(label)};
+        if (rc == LEAT_OK && leat_log_label(gateway_socket(), 0, &label) == LEAT_OK &&
+            label.history != 0)
+            return LEAT_OK; /* it has that level, and a higher one is the operator's choice */
         rc = leat_cluster_upgrade(gateway_socket(), &level, explanation, sizeof(explanation));
         if (rc == LEAT_OK && level >= FEATURE_LEVEL)
             return LEAT_OK;

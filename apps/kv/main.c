@@ -165,11 +165,6 @@ static int kv_start(void)
     if (rc != LEAT_OK)
         return rc;
     const struct leat_log_entry *entry = gateway_log_find(kv.log_name);
-    if (entry->retention_bytes != 0 || entry->retention_ns != 0) {
-        gateway_say("the log %s has a retention limit, which would lose keys; remove the limit",
-                    kv.log_name);
-        return LEAT_EINVAL;
-    }
     sentinel_start(entry->created_ns);
     struct leat_service_options options = gateway_service_options(kv.log);
     options.machine = &machine;

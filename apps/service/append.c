@@ -36,6 +36,7 @@ bool append_end(struct leat_service *service, uint64_t sequence, void **ret_user
     if (pending->has_ended)
         return false;
     pending->has_ended = true;
+    service->pending_bytes -= pending->length + sizeof(struct record_head);
     pending_drop_copy(service, pending);
     *ret_user = pending->user;
     while (pendings->first < pendings->next && pending_at(service, pendings->first)->has_ended)
@@ -95,7 +96,7 @@ static int record_send(struct leat_service *service, enum record_kind kind, uint
 /* A command that is sent before the newest seals are known may be void. */
 static bool may_send(const struct leat_service *service)
 {
-    return service->info.is_ready && !service->needs_seal;
+    return service->info.is_ready && !service->needs_seal && limit_admits(service);
 }
 
 int leat_service_append(struct leat_service *service, const void *data, size_t length, void *user)
@@ -127,6 +128,7 @@ int leat_service_append(struct leat_service *service, const void *data, size_t l
         service->host->is_due = true;
     }
     *pending_at(service, service->pendings.next++) = pending;
+    service->pending_bytes += length + sizeof(struct record_head);
     return LEAT_OK;
 }
 
@@ -168,7 +170,9 @@ void append_step(struct leat_service *service)
     while (service_runs(service) && pendings->first < pendings->next &&
            pending_at(service, pendings->first)->deadline_ns <= host->now_ns)
         append_fail(service, pendings->first,
-                    pendings->first < service->first_unsent ? LEAT_EDEADLINE : LEAT_ENOLEADER);
+                    pendings->first < service->first_unsent ? LEAT_EDEADLINE
+                    : limit_is_reached(service)             ? LEAT_EQUOTA
+                                                            : LEAT_ENOLEADER);
     if (pendings->first == service->first_unsent && !service->seal_is_sent)
         service->needs_seal = false; /* nothing is left to settle */
     if (service->needs_seal && !service->seal_is_sent && host->now_ns >= service->seal_retry_ns)

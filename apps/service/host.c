@@ -252,6 +252,13 @@ static bool host_take_results(struct leat_host *host)
     return count > 0;
 }
 
+static void limit_step(struct leat_service *service)
+{
+    int rc = limit_ask(service);
+    if (rc != LEAT_OK)
+        service_stop(service, rc);
+}
+
 static void services_step(struct leat_host *host, void (*step)(struct leat_service *service))
 {
     for (struct leat_service *service = host->services; service; service = service->next) {
@@ -270,6 +277,7 @@ int leat_host_step(struct leat_host *host)
     inquiries_expire(host, host->now_ns);
     services_step(host, replay_step);
     services_step(host, barrier_step);
+    services_step(host, limit_step);
     services_step(host, append_step);
     services_step(host, snapshot_step);
     services_step(host, barrier_ask);

@@ -44,6 +44,14 @@ static int log_is_restoring(void *context)
     return rc == LEAT_OK ? age_ns == LEAT_RETENTION_RESTORING : rc;
 }
 
+static int log_protect(void *context)
+{
+    const struct inquiry *inquiry = context;
+    uint64_t bytes = 0;
+    int rc = leat_log_protect(inquiry->host->socket, inquiry->log, &bytes);
+    return rc == 1 && bytes >> 20 < INT32_MAX ? rc + (int)(bytes >> 20) : rc;
+}
+
 /* LEAT_EPENDING: a node lists a new log a moment before it has created its replica. */
 static int log_admit(void *context)
 {
@@ -63,15 +71,17 @@ static int log_admit(void *context)
 
 static int inquiry_poll(struct inquiry *inquiry, bool waits)
 {
+    static int (*const calls[])(void *) = {[QUESTION_RESTORING] = log_is_restoring,
+                                           [QUESTION_ADMIT] = log_admit,
+                                           [QUESTION_PROTECT] = log_protect};
     struct leat_answer answer = {.size = sizeof(answer)};
     uint64_t now_ns = service_now_ns();
     int rc = LEAT_OK;
     if (!inquiry->call && now_ns < inquiry->retry_ns)
         return LEAT_EPENDING;
     if (!inquiry->call)
-        rc = leat_call_start(inquiry->host->client,
-                             inquiry->question == QUESTION_ADMIT ? log_admit : log_is_restoring,
-                             inquiry, TIMEOUT_NS, &inquiry->call);
+        rc = leat_call_start(inquiry->host->client, calls[inquiry->question], inquiry, TIMEOUT_NS,
+                             &inquiry->call);
     if (rc == LEAT_OK && waits)
         (void)leat_call_wait(inquiry->call, &answer);
     if (rc == LEAT_OK)

@@ -4,6 +4,7 @@
  *
  *   host.c      the connection, the step, opening and closing
  *   inquiry.c   asking the node about a log
+ *   limit.c     protection from retention, and the size limit
  *   append.c    commands from the call to their outcome
  *   barrier.c   linearizable reads
  *   replay.c    applying the log, and restoring from a snapshot
@@ -93,6 +94,7 @@ struct snapshot {
     unsigned in_flight;
     uint64_t rest_until_ns; /* after a failure, or while another process writes one */
     uint64_t looked_ns;
+    uint64_t begin_position; /* of the log, at that time */
     /* Where the newest snapshot begins. A manifest's own position is wrong in a restored log. */
     uint64_t located_offset, located_position;
     struct leat_reader *locator; /* while it waits for the record at `locator_offset` */
@@ -120,6 +122,12 @@ struct trim {
     uint64_t due_ns; /* 0: no trim is planned */
 };
 
+struct limit {
+    bool is_asking, is_known, is_protected;
+    uint64_t bytes;                 /* 0: none */
+    uint64_t answered_ns, position; /* when the node last answered, and how far the log was read */
+};
+
 struct leat_service {
     struct leat_host *host;
     struct leat_service *next;
@@ -144,6 +152,7 @@ struct leat_service {
 
     struct queue pendings;
     uint64_t first_unsent;
+    uint64_t pending_bytes; /* queued or sent, with their heads */
     bool needs_seal, seal_is_sent;
     uint64_t seal_retry_ns;
 
@@ -156,6 +165,7 @@ struct leat_service {
 
     struct snapshot snapshot;
     struct trim trim;
+    struct limit limit;
 };
 
 struct leat_host {
@@ -207,11 +217,19 @@ void service_stop(struct leat_service *service, int error);
 enum question {
     QUESTION_RESTORING, /* 1 if leat restore has not finished the log, 0, or ENOLOG */
     QUESTION_ADMIT,     /* the log's largest entry, or an error of leat_service_open */
+    QUESTION_PROTECT,   /* leat_log_protect's result, plus the limit in MiB */
 };
 enum asking { ASK_TAKE, ASK_PEEK /* a success stays to be taken */, ASK_WAIT };
 /* Returns the answer, an error of leat_logs, or LEAT_EPENDING: ask again after the next step. */
 int host_ask(struct leat_host *host, uint32_t log, enum question question, enum asking how);
 void inquiries_expire(struct leat_host *host, uint64_t now_ns);
+
+/* limit.c */
+/* An error is to stop the service. */
+int limit_ask(struct leat_service *service);
+bool limit_is_reached(const struct leat_service *service);
+/* A further command may be sent. */
+bool limit_admits(const struct leat_service *service);
 
 /* append.c */
 void append_step(struct leat_service *service);

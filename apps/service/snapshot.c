@@ -13,6 +13,7 @@
 
 #define CHUNK_BYTES      (256u << 10) /* with its head */
 #define CHUNKS_IN_FLIGHT 4u
+#define GROWTHS_IN_LIMIT 10u /* two, and a state of a quarter, stay below half of it */
 #define LOOK_NS          (50 * SERVICE_MS)
 #define RETRY_NS         (1000 * SERVICE_MS)
 #define TRIM_DELAY_NS    (1000 * SERVICE_MS) /* for replicas that lag a little */
@@ -178,6 +179,8 @@ static bool snapshot_is_due(const struct leat_service *service, bool leads)
     uint64_t growth = 2 * state_bytes > service->options.snapshot_bytes
                           ? 2 * state_bytes
                           : service->options.snapshot_bytes;
+    if (service->limit.bytes != 0 && growth > service->limit.bytes / GROWTHS_IN_LIMIT)
+        growth = service->limit.bytes / GROWTHS_IN_LIMIT;
     return service->state.position >
            service->snapshot.located_position + state_bytes + (leads ? growth : 2 * growth);
 }
@@ -228,16 +231,18 @@ void snapshot_step(struct leat_service *service)
 {
     struct snapshot *snapshot = &service->snapshot;
     struct leat_log_info log;
-    if (!service->options.machine->state_bytes || !service->info.is_ready)
+    bool takes_snapshots = service->options.machine->state_bytes != NULL;
+    if ((!takes_snapshots && service->limit.bytes == 0) || !service->info.is_ready)
         return;
     if (service->host->now_ns - snapshot->looked_ns >= LOOK_NS &&
         leat_log_info(service->host->client, service->options.log, &log) == LEAT_OK) {
         bool leads = log.role == LEAT_ROLE_LEADER;
         snapshot->looked_ns = service->host->now_ns;
-        bool is_located = snapshot_locate(service, &log);
-        if (is_located && (leads || service->info.snapshots > 0))
+        snapshot->begin_position = log.begin_position;
+        bool may_act = snapshot_locate(service, &log) && takes_snapshots;
+        if (may_act && (leads || service->limit.bytes != 0 || service->info.snapshots > 0))
             trim_step(service, &log);
-        if (is_located && snapshot->id == 0 && snapshot_is_due(service, leads))
+        if (may_act && snapshot->id == 0 && snapshot_is_due(service, leads))
             snapshot_begin(service);
     }
     if (snapshot->id != 0)

@@ -10,7 +10,8 @@
 
 #include "admin/logs_private.h"
 
-#define CHANGE_NS (12000 * CLIENT_MS) /* the node gives up after ten seconds */
+#define PROTECT_NS (2000 * CLIENT_MS)  /* a service starts without the catalogue's leader too */
+#define CHANGE_NS  (12000 * CLIENT_MS) /* the node gives up after ten seconds */
 
 _Static_assert((int)LEAT_LOG_TOPIC == (int)LEAT_LABEL_TOPIC &&
                    (int)LEAT_LOG_SERVICE == (int)LEAT_LABEL_SERVICE &&
@@ -27,6 +28,7 @@ static int tables_read(const struct client_reply *reply, struct client_catalogue
     if (reply->head.position == 0 || reply->head.position > LEAT_LOGS_MAX)
         return LEAT_EPROTO;
     catalogue->count = (uint32_t)reply->head.position;
+    catalogue->feature_level = (uint32_t)reply->head.offset;
     catalogue->has_labels = reply->head.offset >= LEAT_FEATURE_LEVEL_TOPICS;
     catalogue->title_count = 0;
     ssize_t rows_bytes = (ssize_t)(catalogue->count * sizeof(catalogue->rows[0]));
@@ -161,6 +163,36 @@ int client_log_create_labelled(const char *socket, const struct leat_log_entry *
         rc = client_log_await(socket, log, deadline_ns);
     if (rc == LEAT_OK)
         *ret_log = log;
+    return rc;
+}
+
+static int protect(const char *socket, const struct client_catalogue *catalogue, uint32_t index)
+{
+    const struct leat_catalogue_row *row = &catalogue->rows[index];
+    if (catalogue->labels[index].role == LEAT_LABEL_SERVICE)
+        return 1;
+    if (row->retention_ns != 0)
+        return row->retention_ns == LEAT_ROW_RESTORING ? LEAT_EAGAIN : LEAT_ERETENTION;
+    int rc = catalogue->feature_level < LEAT_FEATURE_LEVEL_SERVICES
+                 ? LEAT_EVERSION
+                 : client_topic_ask(socket, &(struct leat_catalogue_row){.log_id = row->log_id},
+                                    &(struct leat_topic_request){.operation = LEAT_TOPIC_PROTECT},
+                                    PROTECT_NS, NULL, NULL, 0);
+    if (rc == LEAT_OK || row->retention_bytes == 0)
+        return rc == LEAT_OK;
+    return rc == LEAT_EVERSION || rc == LEAT_EPERM || rc == LEAT_EINVAL ? LEAT_ERETENTION : rc;
+}
+
+int leat_log_protect(const char *socket, uint32_t log, uint64_t *ret_limit_bytes)
+{
+    struct client_catalogue *catalogue = malloc(sizeof(*catalogue));
+    int rc = catalogue ? client_catalogue_read(socket, catalogue) : LEAT_ENOMEM;
+    uint32_t row = rc == LEAT_OK ? client_catalogue_row(catalogue, log) : LEAT_NO_ROW;
+    if (rc == LEAT_OK)
+        rc = row == LEAT_NO_ROW ? LEAT_ENOLOG : protect(socket, catalogue, row);
+    if (rc >= 0 && row != LEAT_NO_ROW)
+        *ret_limit_bytes = catalogue->rows[row].retention_bytes;
+    free(catalogue);
     return rc;
 }
 

@@ -186,7 +186,10 @@ int leat_cluster_upgrade(const char *socket, uint32_t *ret_level, char *explanat
                                 explanation_bytes);
     if (rc != LEAT_EINVAL && rc != LEAT_EPERM)
         return rc;
-    rc = client_raise_level(socket, LEAT_FEATURE_LEVEL_TRANSACTIONS, ret_level, why, sizeof(why));
+    for (uint32_t level = LEAT_FEATURE_LEVEL_MAX - 1;
+         level >= LEAT_FEATURE_LEVEL_TRANSACTIONS && (rc == LEAT_EINVAL || rc == LEAT_EPERM);
+         level--)
+        rc = client_raise_level(socket, level, ret_level, why, sizeof(why));
     if (rc != LEAT_OK && explanation && explanation_bytes > 0)
         (void)snprintf(explanation, explanation_bytes, "%s", why);
     return rc;

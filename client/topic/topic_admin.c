@@ -166,7 +166,11 @@ static int define_raise(const struct change *change, bool needs_labels)
                                     "topics with compaction, over 512 partitions, a name over 37 "
                                     "bytes, or a name that is invalid for a log",
                                     &change->why);
-    int rc = leat_cluster_upgrade(change->socket, NULL, change->why.text, change->why.bytes);
+    int rc = client_raise_level(change->socket, LEAT_FEATURE_LEVEL_TOPICS, NULL, change->why.text,
+                                change->why.bytes);
+    if (rc == LEAT_EINVAL || rc == LEAT_EPERM)
+        rc = client_raise_level(change->socket, LEAT_FEATURE_LEVEL_TRANSACTIONS, NULL,
+                                change->why.text, change->why.bytes);
     if (rc == LEAT_EPERM)
         topic_explain(&change->why, rc,
                       "topics need feature level 3: an operator must run 'leat node upgrade'");

@@ -24,7 +24,7 @@ administration. /usr/share/doc/leat/kafka.md lists the guarantees and limits.
 
 /usr/share/doc/leat/gateways.md describes *user* and the options of all gateways: *--config*,
 *--socket*, *--tls-cert*, *--tls-key*, *--allow-insecure*, *--metrics*, *--max-connections*,
-*--timeout-ms*, *--unhealthy-ms*, *--snapshot-bytes* and *--dir*.
+*--timeout-ms*, *--unhealthy-ms*, *--snapshot-bytes*, *--log-limit* and *--dir*.
 
 *--listen* _ADDRESS_:_PORT_
 	Where clients connect. The default is 127.0.0.1:9092. An address beyond loopback needs TLS and

@@ -73,6 +73,9 @@ After the last user is removed, nobody can log in until *user add* or *user allo
 *--timeout-ms* _MILLISECONDS_
 	How long a request waits for the cluster. The default is 10000.
 
+*--log-limit* _BYTES_
+	The size limit of each log that the gateway creates. A user under *quotas.disk* needs one.
+
 *--snapshot-bytes* _BYTES_
 	The least growth of the log between two snapshots. The default is 64MiB.
 

@@ -65,6 +65,9 @@ has the grants of _UID_, by default the caller's. Once a user exists, every clie
 *--timeout-ms* _MILLISECONDS_
 	How long a statement waits for the cluster. The default is 10000.
 
+*--log-limit* _BYTES_
+	The size limit of each log that the gateway creates. A user under *quotas.disk* needs one.
+
 *--snapshot-bytes* _BYTES_
 	The least growth of a log between two snapshots. The default is 64MiB.
 

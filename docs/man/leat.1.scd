@@ -256,7 +256,8 @@ Any node accepts these commands.
 *log configure* _LOG_ [*--retention-bytes* _SIZE_] [*--retention-age* _TIME_] [*--local-bytes* _SIZE_] [*--force*]
 	Sets the retention and prints it. 0 removes a limit. What exceeds *--local-bytes* lies only in the
 	object store: see *leat-keeper*(8). Aliases: *log set*, *log config*.
-	A new or lower limit needs *--force* where *log trim* does.
+	A new or lower limit needs *--force* where *log trim* does. A service's log takes no age, and its
+	*--retention-bytes* limits its size without trimming it.
 
 *log allow* _LOG_ _GRANT_...
 	Sets who may use a log besides its owner, the nodes' user and root: *user:ann:append*,

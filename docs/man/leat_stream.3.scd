@@ -26,6 +26,7 @@ int leat_log_create_sparse(const char *socket, const struct leat_log_entry *sett
         explanation_bytes);
 int leat_log_new_history(const char *socket, uint32_t log, char *explanation, size_t
         explanation_bytes);
+int leat_log_protect(const char *socket, uint32_t log, uint64_t *ret_limit_bytes);
 void leat_topic_info_init(struct leat_topic_info *info, size_t size);
 int leat_topic_define(const char *socket, const struct leat_topic_info *info, uint64_t
         timeout_ns, char *explanation, size_t explanation_bytes);
@@ -54,6 +55,10 @@ last. Programs that do not ask for an envelope see an empty value and the log ti
 *leat_log_label* gives a log's UUID, role, parent and history id. The history id changes whenever the
 log's offsets may be given to other records, so include it in the key of a cache or a checkpoint.
 *leat_log_new_history* changes it for one log, or with 0 for all.
+
+*leat_log_protect* gives a plain log the role of a service's log, which no retention trims. It returns
+1 and the log's size limit, or 0 if the log cannot get that role now and has no retention. With a
+retention it fails with LEAT_ERETENTION instead. docs/services.md has the rules.
 
 *leat_log_create_sparse* is *leat_log_create_replicas*(3) for a log whose arena holds memory only
 while the log is in use. It raises the feature level to 4.

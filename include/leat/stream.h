@@ -95,6 +95,13 @@ LEAT_API int leat_log_create_sparse(const char *socket, const struct leat_log_en
                                     uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log,
                                     char *explanation, size_t explanation_bytes);
 
+/* Gives a plain log the role LEAT_LOG_SERVICE for good, as libleat-service does. No retention then
+ * trims it: an age is refused, and its retention_bytes (*ret_limit_bytes) is a size beyond which
+ * appends wait. That needs feature level 5 and the right to administer the log. Returns 1 if the
+ * log has the role, and 0 if it cannot get it now but has no retention either. Errors: ERETENTION
+ * (it cannot get the role, and has a retention), and as leat_log_configure. */
+LEAT_API int leat_log_protect(const char *socket, uint32_t log, uint64_t *ret_limit_bytes);
+
 /* Gives a log, or with 0 every log, a new history id. For the node's user and root (EPERM). Other
  * errors: as leat_log_delete, and EVERSION (the feature level is below 4). */
 LEAT_API int leat_log_new_history(const char *socket, uint32_t log, char *explanation,

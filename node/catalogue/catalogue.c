@@ -396,6 +396,20 @@ static int judge_compacted(const struct node_catalogue *catalogue,
     return LEAT_EINVAL;
 }
 
+static int judge_service(const struct node_catalogue *catalogue,
+                         const struct leat_catalogue_row *known,
+                         const struct leat_catalogue_row *row, char *why, unsigned why_bytes)
+{
+    if (!catalogue_is_service(catalogue, (uint32_t)(known - catalogue->rows)) ||
+        row->retention_ns == 0 || row->retention_ns == LEAT_ROW_RESTORING)
+        return LEAT_OK;
+    (void)snprintf(why, why_bytes,
+                   "log %u holds the state of a service, and cannot have an age limit: "
+                   "the service trims it after each snapshot",
+                   known->log_id);
+    return LEAT_EINVAL;
+}
+
 static int judge_access(const struct leat_access *access, char *why, unsigned why_bytes)
 {
     if (leat_access_is_legal(access))
@@ -485,6 +499,8 @@ int catalogue_judge(const struct node_catalogue *catalogue,
         rc = judge_access(&row.access, why, why_bytes);
     if (rc == LEAT_OK && payload->operation == LEAT_CATALOGUE_CONFIGURE)
         rc = judge_compacted(catalogue, known, &row, why, why_bytes);
+    if (rc == LEAT_OK && payload->operation == LEAT_CATALOGUE_CONFIGURE)
+        rc = judge_service(catalogue, known, &row, why, why_bytes);
     if (rc == LEAT_OK && payload->operation == LEAT_CATALOGUE_CONFIGURE)
         rc = judge_disk(catalogue, known, &row, limits, why, why_bytes);
     if (rc == LEAT_OK)

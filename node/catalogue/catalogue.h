@@ -33,6 +33,12 @@ static inline bool catalogue_has_labels(const struct node_catalogue *catalogue)
     return catalogue->feature_level >= LEAT_FEATURE_LEVEL_TOPICS;
 }
 
+/* No retention trims such a log. Its retention_bytes is a size limit. */
+static inline bool catalogue_is_service(const struct node_catalogue *catalogue, uint32_t index)
+{
+    return catalogue_has_labels(catalogue) && catalogue->labels[index].role == LEAT_LABEL_SERVICE;
+}
+
 /* Until level 4, log 0's BASE frames hold the catalogue (LG1). */
 static inline uint32_t catalogue_logs_max(const struct node_catalogue *catalogue)
 {

@@ -198,6 +198,15 @@ static int apply_relink(struct node_catalogue *catalogue, const struct leat_topi
     return LEAT_OK;
 }
 
+static int apply_protect(struct node_catalogue *catalogue, uint32_t log_id)
+{
+    const struct leat_label_row *known = catalogue_label(catalogue, log_id);
+    if (!known || (known->role != LEAT_LABEL_PLAIN && known->role != LEAT_LABEL_SERVICE))
+        return LEAT_ECORRUPT;
+    catalogue->labels[known - catalogue->labels].role = LEAT_LABEL_SERVICE;
+    return LEAT_OK;
+}
+
 static void apply_new_history(struct node_catalogue *catalogue,
                               const struct leat_topic_payload *payload)
 {
@@ -230,6 +239,8 @@ int catalogue_apply_topic(struct node_catalogue *catalogue,
         return topic ? apply_allow(catalogue, topic, &payload->row.access) : LEAT_ECORRUPT;
     case LEAT_TOPIC_RELINK:
         return apply_relink(catalogue, payload);
+    case LEAT_TOPIC_PROTECT:
+        return apply_protect(catalogue, payload->result);
     case LEAT_TOPIC_NEW_HISTORY:
         apply_new_history(catalogue, payload);
         return LEAT_OK;

@@ -366,12 +366,26 @@ static int judge_on_topic(const struct trial *trial)
     }
 }
 
+static int judge_protect(const struct trial *trial, const struct leat_catalogue_row *row)
+{
+    unsigned role = trial->catalogue->labels[row - trial->catalogue->rows].role;
+    if (trial->catalogue->feature_level < LEAT_FEATURE_LEVEL_SERVICES)
+        return refuse(trial, LEAT_EVERSION, "this needs feature level %u",
+                      LEAT_FEATURE_LEVEL_SERVICES);
+    if (row->log_id == 0 || row->retention_ns != 0 ||
+        (role != LEAT_LABEL_PLAIN && role != LEAT_LABEL_SERVICE))
+        return refuse(trial, LEAT_EINVAL, "a service needs a plain log without an age limit");
+    return require_admin(trial, row);
+}
+
 static int judge_on_log(const struct trial *trial)
 {
     const struct node_catalogue *catalogue = trial->catalogue;
     const struct leat_catalogue_row *row = catalogue_find(catalogue, trial->head->result);
     if (!row)
         return refuse(trial, LEAT_ENOLOG, "there is no log %" PRIu32, trial->head->result);
+    if (trial->request->operation == LEAT_TOPIC_PROTECT)
+        return judge_protect(trial, row);
     if (trial->request->operation == LEAT_TOPIC_NEW_HISTORY)
         return trial->given->limits->unlimited
                    ? LEAT_OK
@@ -408,6 +422,7 @@ int topic_judge(const struct topic_judgement *judgement, const struct leat_catal
     case LEAT_TOPIC_ALLOW:
         return judge_on_topic(&trial);
     case LEAT_TOPIC_RELINK:
+    case LEAT_TOPIC_PROTECT:
     case LEAT_TOPIC_NEW_HISTORY:
         return judge_on_log(&trial);
     default:

@@ -230,6 +230,7 @@ static const char *action_of(const union leat_control_packet *request)
         [LEAT_TOPIC_DELETE] = "topic rm",        [LEAT_TOPIC_CONFIGURE] = "topic configure",
         [LEAT_TOPIC_ALLOW] = "topic allow",      [LEAT_TOPIC_CREATE_LOG] = "log create",
         [LEAT_TOPIC_RELINK] = "consumer relink", [LEAT_TOPIC_NEW_HISTORY] = "log new-history",
+        [LEAT_TOPIC_PROTECT] = "log protect",
     };
     if (request->head.kind == LEAT_CONTROL_TOPIC)
         return name_in(of_topic, COUNT_OF(of_topic), request->of_topic.topic.operation);

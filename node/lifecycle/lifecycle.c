@@ -125,6 +125,10 @@ static void running_told(struct node_lifecycle *life, uint32_t at,
     life->running[at].retention_bytes = row->retention_bytes;
     life->running[at].retention_ns = row->retention_ns;
     life->running[at].row_flags = row->flags;
+    life->running[at].is_service =
+        catalogue_is_service(&life->catalogue, (uint32_t)(row - life->catalogue.rows));
+    slot->command.topic.label.role =
+        life->running[at].is_service ? LEAT_LABEL_SERVICE : LEAT_LABEL_PLAIN;
     life->running[at].placement = life_placement(life, (uint32_t)(row - life->catalogue.rows));
     slot->placement = life->running[at].placement;
     slot->command.placement = &slot->placement;
@@ -296,6 +300,8 @@ static bool life_configure_log(struct node_lifecycle *life, uint32_t at,
     if (life->running[at].retention_bytes == row->retention_bytes &&
         memcmp(&life->running[at].placement, &placement, sizeof(placement)) == 0 &&
         life->running[at].retention_ns == row->retention_ns &&
+        life->running[at].is_service ==
+            catalogue_is_service(&life->catalogue, (uint32_t)(row - life->catalogue.rows)) &&
         life->running[at].row_flags == row->flags)
         return false;
     if (!slot || life->running[at].has_command)

@@ -32,8 +32,9 @@ struct life_running {
     uint64_t convert_ns; /* its conversion is not tried again before */
     uint64_t arena_bytes;
     uint64_t retention_bytes, retention_ns; /* as the worker was told, */
-    struct log_placement placement;         /* and so is this */
-    const struct node_log *log;             /* only its atomic words are read here */
+    bool is_service;
+    struct log_placement placement; /* and so is this */
+    const struct node_log *log;     /* only its atomic words are read here */
 };
 
 /* Those that failed are tried again one after another, after a pause each time that one fails: the

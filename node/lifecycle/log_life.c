@@ -22,7 +22,7 @@ static void life_serve(struct node_worker *worker, struct node_command *command,
 {
     const struct leat_catalogue_row *row = &command->change.row;
     struct node_log *log = command->log;
-    log_configure(log, row);
+    log_configure(log, command);
     log_begin_created(worker, log, genesis_end, command->placement);
     logger_line(worker->env.out, LEAT_LOG_INFO, "log %u (%s): created on worker %u%s", row->log_id,
                 row->name, worker->env.number,

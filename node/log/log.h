@@ -219,6 +219,7 @@ struct log_access {
 struct log_retention {
     uint64_t bytes; /* 0: keeps everything */
     uint64_t ns;
+    uint64_t stop_bytes; /* a service's log takes no appends beyond this size; 0: no limit */
     uint64_t looked_ns;
     uint64_t roll_to_pos; /* retention pads the log up to this segment base; 0: it does not */
     uint64_t rolled_ns;   /* when retention last began to close a segment */

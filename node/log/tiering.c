@@ -10,11 +10,18 @@
 #include "logs.h"
 #include "storage/blocks.h"
 
-#define BACKLOG_NS 10000000000u /* a segment that waits longer for its upload is late */
+#define BACKLOG_NS  10000000000u /* a segment that waits longer for its upload is late */
+#define SLACK_BYTES (16u << 20)  /* beyond a service's limit, for the commands in flight */
 
-void log_configure(struct node_log *log, const struct leat_catalogue_row *row)
+void log_configure(struct node_log *log, const struct node_command *command)
 {
-    log->retention.bytes = row->retention_bytes;
+    const struct leat_catalogue_row *row = &command->change.row;
+    bool is_service = command->topic.label.role == LEAT_LABEL_SERVICE;
+    log->retention.bytes = is_service ? 0 : row->retention_bytes;
+    log->retention.stop_bytes =
+        is_service && row->retention_bytes != 0
+            ? min_u64(row->retention_bytes, INT64_MAX) + log->shape.segment_bytes + SLACK_BYTES
+            : 0;
     log->retention.ns = row->retention_ns;
     log->retention.tier_flags = row->flags & LEAT_ROW_TIER_FLAGS;
 }

@@ -21,6 +21,12 @@ static inline uint64_t log_first_pos(const struct node_log *log)
     return log->arena.header->base_pos.value;
 }
 
+static inline bool log_exceeds_limit(const struct node_log *log)
+{
+    return log->retention.stop_bytes != 0 &&
+           log->chain.position - log_first_pos(log) > log->retention.stop_bytes;
+}
+
 /* ---- first.c ---- */
 
 void log_raise_first(struct node_log *log, uint64_t position);
@@ -31,8 +37,8 @@ bool log_answer_remote(struct node_log *log, struct node_command *command, int *
 
 /* ---- tiering.c ---- */
 
-/* Takes the retention and the local budget of the log's row. */
-void log_configure(struct node_log *log, const struct leat_catalogue_row *row);
+/* Takes the retention and the local budget from the command's row and label. */
+void log_configure(struct node_log *log, const struct node_command *command);
 /* With each of a leader's looks at its retention. */
 void tiering_tick(struct node_log *log);
 /* `log` may be NULL. */

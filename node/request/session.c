@@ -296,6 +296,8 @@ enum append_verdict session_append(struct client_table *clients, struct node_log
             return APPEND_DELAYED;
         if (log_is_being_restored(log) && append_disturbs_restore(append))
             return APPEND_DELAYED;
+        if (log_exceeds_limit(log) && append->kind != LEAT_RING_CLOSE)
+            return APPEND_DELAYED;
         break;
     case LEAT_SESSION_LAST:
     case LEAT_SESSION_OLDER:

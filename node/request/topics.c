@@ -76,6 +76,7 @@ int topics_append(struct request_table *requests, uint32_t uid)
         [LEAT_TOPIC_CREATE_LOG] = "is created",
         [LEAT_TOPIC_RELINK] = "is given to its restored source",
         [LEAT_TOPIC_NEW_HISTORY] = "is given a new history id",
+        [LEAT_TOPIC_PROTECT] = "is protected from retention, for a service,",
     };
     const struct leat_topic_payload *head = &requests->admin->topic_frame.head;
     struct node_log *log = worker_log(requests->logs, 0);

@@ -65,7 +65,18 @@ def keyspace2_opens(cluster):
     expect([client("EVALSHA", keyspace_data.SCRIPT_NAME, 1, "hash", "n"), client.info("leat_restores")], [3, 1])
 
 
-sys.exit(run_gateway_tests([("a keyspace of version 2 opens", keyspace2_opens, gateway_data.SETTINGS)] + [
+def format12_opens(cluster):
+    cluster.uuid = json.loads((HERE / "format12/cluster.json").read_text(encoding="utf-8"))["cluster"]
+    node = gateway_data.configure(cluster)
+    unpack(cluster, HERE / "format12/cluster.tar.xz", arenas=False)
+    node.start()
+    cluster.leader()
+    leat(node, "log", "configure", "kv", "--retention-age", "1s", "--force", code=2)
+    expect(Client(Gateway(node, "kv").start().port)("INCR", "count"), 2)
+
+
+sys.exit(run_gateway_tests([("storage format 12 opens", format12_opens, gateway_data.SETTINGS),
+                            ("a keyspace of version 2 opens", keyspace2_opens, gateway_data.SETTINGS)] + [
     test for release in RELEASES for test in (
         (f"the gateways' data of {release.name} opens", partial(opens, release), gateway_data.SETTINGS),
         (f"its backup by {release.name} restores", partial(restores, release), gateway_data.SETTINGS))]))

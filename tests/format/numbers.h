@@ -64,7 +64,8 @@
     N(LEAT_TOPIC_GROW)                                                                             \
     N(LEAT_TOPIC_DELETE)                                                                           \
     N(LEAT_TOPIC_CONFIGURE)                                                                        \
-    N(LEAT_TOPIC_ALLOW) N(LEAT_TOPIC_CREATE_LOG) N(LEAT_TOPIC_RELINK) N(LEAT_TOPIC_NEW_HISTORY)
+    N(LEAT_TOPIC_ALLOW)                                                                            \
+    N(LEAT_TOPIC_CREATE_LOG) N(LEAT_TOPIC_RELINK) N(LEAT_TOPIC_NEW_HISTORY) N(LEAT_TOPIC_PROTECT)
 #define LABEL_ROLES(N)                                                                             \
     N(LEAT_LABEL_PLAIN)                                                                            \
     N(LEAT_LABEL_TOPIC)                                                                            \

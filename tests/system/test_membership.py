@@ -136,8 +136,8 @@ def removes_itself(cluster):
 def changes_its_address(cluster):
     cluster.start()
     one, two, three = cluster.nodes
-    check(ask(one, "node", "upgrade")["feature_level"] == 4, "the level")
-    until(lambda: view(three)["feature_level"] == 4, "node 3 to learn the level")
+    check(ask(one, "node", "upgrade")["feature_level"] == 5, "the level")
+    until(lambda: view(three)["feature_level"] == 5, "node 3 to learn the level")
     load = Load([one])
     three.stop()
     new = address(cluster, 9)

@@ -201,6 +201,8 @@ int gateway_logs_refresh(void (*done)(void *user, int error), void *user);
 /* For `start`, because it blocks: finds the log, or creates it with an arena of two segments. A
  * size of 0 is the default. Prints the reason for an error. */
 int gateway_log_ensure(const char *name, uint64_t segment_bytes, uint32_t *ret_log);
+/* The retention_bytes of a new service's log. */
+uint64_t gateway_log_limit(void);
 
 /* For `start`: leat_service_open, which waits while a slow node is still creating the log. */
 int gateway_service_open(struct leat_host *host, const char *name,

@@ -110,12 +110,6 @@ int replica_open(void)
     int rc = gateway_log_ensure(LEAT_DECISIONS_LOG, SEGMENT_BYTES, &kafka.log);
     if (rc != LEAT_OK)
         return rc;
-    const struct leat_log_entry *entry = gateway_log_find(LEAT_DECISIONS_LOG);
-    if (entry->retention_bytes != 0 || entry->retention_ns != 0) {
-        gateway_say("the log " LEAT_DECISIONS_LOG
-                    " has a retention limit, which would lose offsets; remove the limit");
-        return LEAT_EINVAL;
-    }
     struct leat_service_options options = gateway_service_options(kafka.log);
     options.machine = &machine;
     options.snapshot_bytes =

@@ -321,7 +321,7 @@ bool catalog_create(struct session *session, const char *name, bool may_exist)
     static const char allowed[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
     struct parser *parser = &session->statement.parser;
-    struct leat_log_entry log = {0};
+    struct leat_log_entry log = {.retention_bytes = gateway_log_limit()};
     if (strcasecmp(name, SYSTEM_DATABASE) == 0)
         parser_fail(parser, ER_DATABASE_NAME, "The database name '%s' is reserved", name);
     if (name[strspn(name, allowed)] || strlen(name) >= DATABASE_NAME_BYTES)

@@ -74,7 +74,8 @@ enum leat_topic_operation {
     LEAT_TOPIC_CREATE_LOG = 6,  /* row, label, and a title if its name is set */
     LEAT_TOPIC_RELINK = 7,      /* row.log_id of a consumer; label.parent */
     LEAT_TOPIC_NEW_HISTORY = 8, /* row.log_id; 0: every log */
-    LEAT_TOPIC_OPERATION_LAST = LEAT_TOPIC_NEW_HISTORY,
+    LEAT_TOPIC_PROTECT = 9,     /* row.log_id of a plain log, which becomes a service's; level 5 */
+    LEAT_TOPIC_OPERATION_LAST = LEAT_TOPIC_PROTECT,
 };
 
 /* It goes with a struct leat_catalogue_payload whose operation is 0, and uses that one's row. */

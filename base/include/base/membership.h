@@ -21,7 +21,8 @@
 #define LEAT_FEATURE_LEVEL_MEMBERSHIP   2u
 #define LEAT_FEATURE_LEVEL_TRANSACTIONS 3u
 #define LEAT_FEATURE_LEVEL_TOPICS       4u
-#define LEAT_FEATURE_LEVEL_MAX          LEAT_FEATURE_LEVEL_TOPICS
+#define LEAT_FEATURE_LEVEL_SERVICES     5u
+#define LEAT_FEATURE_LEVEL_MAX          LEAT_FEATURE_LEVEL_SERVICES
 
 /* A replica's name is the placement version that added it (MB6). A mirror is a copy for the clients
  * of one node: it follows the leader, never votes, and is in no configuration. */
@@ -159,7 +160,8 @@ _Static_assert(sizeof(struct leat_cluster_request) == 240, "no padding");
 static inline uint32_t leat_upgrade_level(const struct leat_cluster_request *request)
 {
     return request->version < LEAT_FEATURE_LEVEL_TOPICS ? LEAT_FEATURE_LEVEL_TRANSACTIONS
-                                                        : LEAT_FEATURE_LEVEL_TOPICS;
+           : request->version < LEAT_FEATURE_LEVEL_MAX  ? request->version
+                                                        : LEAT_FEATURE_LEVEL_MAX;
 }
 
 /* Checks of what was read from a disk or the network (base/membership.c). */

@@ -12,7 +12,7 @@
 /* The logs that exist, in order of id. Below feature level 4 the labels are those that raising it
  * would give, without history ids. */
 struct client_catalogue {
-    uint32_t count, title_count;
+    uint32_t count, title_count, feature_level;
     bool has_labels;
     struct leat_log_entry entries[LEAT_LOGS_MAX];
     struct leat_catalogue_row rows[LEAT_LOGS_MAX];

@@ -81,6 +81,9 @@ static int guard(const struct cli_common *common, uint32_t log, bool is_retentio
         /* The node refuses that itself, with or without --force. */
         bool is_refused = is_retention && is_compacted(label);
         const char *harm = is_refused ? NULL : harm_of(common, &catalogue->entries[row], label);
+        if (is_retention && label->role == LEAT_LABEL_SERVICE)
+            harm = "holds the state of a service: it takes no age limit, and a size limit that is "
+                   "too low stops its writes";
         if (harm)
             exit_code = cli_fail(CLI_FAILED, LEAT_EINVAL, "%s: log '%s' %s; --force overrides this",
                                  common->name, catalogue->entries[row].name, harm);

@@ -104,9 +104,11 @@ LEAT_API bool leat_host_is_due(const struct leat_host *host);
  * and so apply the commands of other processes in batches. */
 LEAT_API bool leat_host_is_idle(const struct leat_host *host);
 
-/* Starts to replay a log. The log must have no retention limit. Waits up to 10 s if the node is
- * still creating its replica. Errors: as leat_log_info, EEXISTS (the host has it open), ERETENTION
- * (it has an age limit), and EAGAIN (leat restore has not finished the log). */
+/* Starts to replay a log, and then protects it from retention (leat_log_protect). Waits up to 10 s
+ * if the node is still creating its replica. Errors: as leat_log_info, EEXISTS (the host has it
+ * open), EAGAIN (leat restore has not finished the log), and ERETENTION (it has an age limit). The
+ * service stops with ERETENTION, before its first append, if a log with a size limit cannot be
+ * protected. */
 LEAT_API int leat_service_open(struct leat_host *host, const struct leat_service_options *options,
                                struct leat_service **ret_service);
 /* Does the waiting of leat_service_open in the host's steps. Repeat it while it gives EPENDING.
