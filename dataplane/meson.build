@@ -1,28 +1,32 @@
 # SPDX-License-Identifier: Apache-2.0
 # libdpdk's flags (-march=corei7, a forced include) stay in the target of the port files.
 inc_dataplane = include_directories('include')
+inc_dataplane_private = include_directories('.', 'dpdk', 'udp', 'wire')
 
 dataplane_pure_lib = static_library('leat_dataplane_pure',
-  'clock.c', 'doorbell.c', 'idle.c', 'net.c', 'sealed.c', 'sources.c', 'waitset.c', 'wire.c', c_args: whole_objects,
-  include_directories: inc_dataplane, dependencies: base_dep, pic: true)
+  'clock.c', 'doorbell.c', 'idle.c', 'wire/net.c', 'wire/sealed.c', 'sources.c', 'waitset.c', 'wire/wire.c',
+  c_args: whole_objects,
+  include_directories: [inc_dataplane, inc_dataplane_private], dependencies: base_dep, pic: true)
 
 dataplane_udp_lib = static_library('leat_dataplane_udp',
-  'udp_flow.c', 'udp_names.c', 'udp_open.c', 'udp_path.c', 'udp_peers.c', 'udp_receive.c', 'udp_send.c', c_args: whole_objects,
-  include_directories: inc_dataplane, dependencies: [base_dep, threads_dep], pic: true)
+  'udp/udp_flow.c', 'udp/udp_names.c', 'udp/udp_open.c', 'udp/udp_path.c', 'udp/udp_peers.c', 'udp/udp_receive.c',
+  'udp/udp_send.c', c_args: whole_objects,
+  include_directories: [inc_dataplane, inc_dataplane_private], dependencies: [base_dep, threads_dep], pic: true)
 
 # What the leat command needs too. It does not link with DPDK.
 dataplane_host_lib = static_library('leat_dataplane_host', 'buffers.c', 'card.c', 'interface.c', c_args: whole_objects,
-  include_directories: inc_dataplane, dependencies: base_dep, pic: true)
+  include_directories: [inc_dataplane, inc_dataplane_private], dependencies: base_dep, pic: true)
 
 dpdk_dep = dependency('libdpdk', version: '>=22.11')
 dpdk_shared = get_option('dpdk') == 'shared'
 dpdk_compile_dep = dpdk_dep.partial_dependency(compile_args: true, includes: true).as_system('system')
 dataplane_port_lib = static_library('leat_dataplane_port',
-  'port_bell.c', 'port_device.c', 'port_dma.c', 'port_eal.c', 'port_handover.c', 'port_memif.c', 'port_open.c',
-  'port_peers.c', 'port_plugins.c', 'port_receive.c', 'port_references.c', 'port_reset.c', 'port_send.c',
-  'port_sockets.c', 'port_steer.c', 'port_watch.c', 'port_xdp.c',
+  'dpdk/port_bell.c', 'dpdk/port_device.c', 'dpdk/port_dma.c', 'dpdk/port_eal.c', 'dpdk/port_handover.c',
+  'dpdk/port_memif.c', 'dpdk/port_open.c', 'dpdk/port_peers.c', 'dpdk/port_plugins.c', 'dpdk/port_receive.c',
+  'dpdk/port_references.c', 'dpdk/port_reset.c', 'dpdk/port_send.c', 'dpdk/port_sockets.c', 'dpdk/port_steer.c',
+  'dpdk/port_watch.c', 'dpdk/port_xdp.c',
   c_args: whole_objects + ['-DLEAT_DPDK_SHARED=@0@'.format(dpdk_shared.to_int())],
-  include_directories: inc_dataplane,
+  include_directories: [inc_dataplane, inc_dataplane_private],
   dependencies: [base_dep, dpdk_compile_dep],
   pic: true)
 

@@ -252,7 +252,7 @@ file_watch(struct node_removed *removed, enum file_kind kind, const char *format
     removed->file_count++;
 }
 
-/* Of two nodes, the one with the lower id listens (dataplane/port_memif.c). */
+/* Of two nodes, the one with the lower id listens (dataplane/dpdk/port_memif.c). */
 static void memif_watch(struct node_removed *removed)
 {
     const struct leat_config *config = removed->config;

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 dataplane_test_env = ['CMOCKA_MESSAGE_OUTPUT=TAP']
-inc_dataplane_private = include_directories('../../dataplane')
 
 foreach name : ['wire', 'net', 'doorbell']
   test('dataplane-' + name,
@@ -10,7 +9,7 @@ foreach name : ['wire', 'net', 'doorbell']
 endforeach
 
 test('dataplane-steer',
-  executable('test_dataplane_steer', 'test_steer.c', files('../../dataplane/port_steer.c'),
+  executable('test_dataplane_steer', 'test_steer.c', files('../../dataplane/dpdk/port_steer.c'),
     include_directories: inc_dataplane_private, dependencies: [dataplane_pure_dep, dpdk_compile_dep, cmocka_dep]),
   protocol: 'tap', env: dataplane_test_env)
 

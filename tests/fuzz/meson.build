@@ -14,7 +14,7 @@ fuzz_placement = files('../../node/catalogue/catalogue.c', '../../node/catalogue
 fuzz_targets = {
   'canary': {'deps': base_dep},
   'wire': {'deps': dataplane_pure_dep},
-  'ethernet': {'deps': dataplane_pure_dep, 'includes': include_directories('../../dataplane')},
+  'ethernet': {'deps': dataplane_pure_dep, 'includes': inc_dataplane_private},
   'frames': {'deps': base_dep},
   'base': {'sources': fuzz_placement, 'deps': [base_dep, replication_dep], 'includes': fuzz_node_private},
   'part': {'deps': [base_dep, replication_dep]},
@@ -78,7 +78,7 @@ endforeach
 fuzz_seeds = executable('fuzz_seeds', 'seeds.c', 'seeds_disk.c', 'seeds_membership.c', 'seeds_topics.c', 'seeds_txn.c',
   fuzz_recovery['sources'],
   dependencies: [fuzz_recovery['deps'], dataplane_pure_dep],
-  include_directories: [fuzz_recovery['includes'], include_directories('../../dataplane', '../../client/include')],
+  include_directories: [fuzz_recovery['includes'], inc_dataplane_private, include_directories('../../client/include')],
   c_args: fuzz_recovery['args'])
 test('fuzz seeds', find_program('seeds.sh'),
   args: [fuzz_seeds, meson.current_source_dir() / 'corpus',

@@ -27,7 +27,7 @@ else
 fi
 result "every source has an SPDX line" "$(grep -L 'SPDX-License-Identifier: Apache-2.0' "${sources[@]}")"
 result "rte_ headers in the port's files only" \
-  "$(grep -lE '#include [<"]rte_' "${sources[@]}" | grep -vE '^dataplane/port_')"
+  "$(grep -lE '#include [<"]rte_' "${sources[@]}" | grep -vE '^dataplane/dpdk/')"
 result "liburing in one file" \
   "$(grep -l 'liburing.h' "${sources[@]}" | grep -vxE 'storage/disk/disk_uring.c|tests/chaos/faultcalls.c')"
 result "files under 620 lines" "$(wc -l "${sources[@]}" tools/*.py tools/*.sh | awk '$2 != "total" && $1 > 620')"

@@ -2,7 +2,7 @@
  *
  * The network port of one worker: UDP datagrams to and from peers, without the kernel's network
  * stack. Plain functions over an opaque struct, chosen at link time (rule X1): production links
- * dataplane/port_dpdk*.c, the simulator its own. No rte type is visible here.
+ * dataplane/dpdk/, the simulator its own. No rte type is visible here.
  *
  * One process, one EAL: leat_dataplane_start() once, then one port per worker. The workers of a
  * node share its devices and nothing that needs a lock (docs/adr/0013): each sends on a queue of
@@ -37,7 +37,7 @@ enum leat_port_kind {
     LEAT_PORT_AF_PACKET, /* any kernel interface */
     LEAT_PORT_AF_XDP,    /* any kernel interface with an XDP program */
     LEAT_PORT_PCI,       /* a device bound to vfio-pci */
-    LEAT_PORT_UDP,       /* kernel sockets, without DPDK (dataplane/udp.h) */
+    LEAT_PORT_UDP,       /* kernel sockets, without DPDK (dataplane/udp/) */
 };
 
 struct leat_port_peer {
@@ -59,7 +59,7 @@ struct leat_port_peer {
 /* MEMIF: a link's socket in memif_dir, of the lower id, the higher one, and the count of queues. */
 #define LEAT_PORT_MEMIF_SOCKET "%s/%u-%u-q%u.sock"
 
-/* UDP: the port's flow control messages (dataplane/udp_flow.h) pass through the node, which has the
+/* UDP: the port's flow control messages (udp_flow.h) pass through the node, which has the
  * keys. The port calls both functions on the worker, also from within leat_port_send(). */
 #define LEAT_PORT_FLOW_BYTES 24u
 struct leat_packet;

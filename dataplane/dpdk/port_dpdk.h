@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the files of the DPDK port share. Private to dataplane/port_*.c, the only files of the
+ * What the files of the DPDK port share. Private to dataplane/dpdk/port_*.c, the only files of the
  * project that see an rte type (rule X1).
  *
  *   port_eal.c     starts and ends the EAL, quietly and without a file left behind
