@@ -32,13 +32,14 @@ endif
 # What is installed is optimized as a whole when it is linked, which shortens the append path.
 # Tests and the simulator link the same objects as they are, and so can replace single calls.
 whole_objects = []
-whole_program = []
+optimizing_link = []
 if cc.get_id() == 'gcc' and get_option('b_sanitize') == 'none' and get_option('optimization') in ['2', '3']
   # without the last one gcc 12 takes it for granted that a call which waits for another thread changes no variable
   whole_objects = ['-flto', '-ffat-lto-objects', '-fno-ipa-reference']
   add_project_link_arguments('-fno-lto', language: 'c')
-  whole_program = ['-flto', '-flto=auto'] # the first takes -fno-lto back
+  optimizing_link = ['-flto', '-flto=auto'] # the first takes -fno-lto back
 endif
+whole_program = get_option('lto') ? optimizing_link : []
 
 with_tests = get_option('tests') or get_option('fuzz')
 

@@ -15,9 +15,9 @@ micro_model = files('microbench/micro_node.c', 'microbench/micro_port.c', 'micro
 micro_common = {'link_with': node_libs, 'include_directories': [inc_node, inc_node_private],
   'dependencies': [crypto_dep, dataplane_pure_dep, replication_dep, storage_without_disk_dep, yaml_dep, cjson_dep, threads_dep]}
 micro_ops = executable('micro_ops', 'microbench/micro_ops.c', 'microbench/micro_core.c', micro_model,
-  build_by_default: with_tests, c_args: whole_objects, link_args: whole_program, kwargs: micro_common)
+  build_by_default: with_tests, c_args: whole_objects, link_args: optimizing_link, kwargs: micro_common)
 micro_rack = executable('micro_rack', 'microbench/micro_rack.c', micro_model, build_by_default: with_tests,
-  c_args: whole_objects + ['-DMICRO_RACK'], link_args: whole_program + ['-Wl,--wrap=memcpy,--wrap=memmove'],
+  c_args: whole_objects + ['-DMICRO_RACK'], link_args: optimizing_link + ['-Wl,--wrap=memcpy,--wrap=memmove'],
   kwargs: micro_common)
 executable('cipher', 'cipher.c', dependencies: [crypto_aead_dep, libcrypto_dep], build_by_default: with_tests)
 if get_option('compare')
