@@ -10,6 +10,7 @@ from cluster import Skip, check, run_tests
 from disks import Disks
 from members import MIB, ask, create, move, refused, run, settings, until
 from control_relay import Relay
+from relay import crc32c
 from test_backup import another, append, append_mib, new_log, records, remove, rows, trim_all, verify
 from test_owners import same
 from test_txn import committed_but_undecided
@@ -173,6 +174,10 @@ def runs(cluster):
     new_log(node, "later", "new")
     done = Relay(node, is_old=True).backup(dest)
     check(b"not hold its logs as of one instant" in done.stderr, f"a run without a cut: {done}")
+    with open(dest + "/manifest.json", "r+b") as file:  # as a run of an older release leaves it
+        head, rest = file.read().replace(b'"run"', b'"xxx"').split(b",", 1)
+        file.seek(0)
+        file.write(head[:-9] + b'%08x",' % crc32c(rest) + rest)
     same(ask(node, "backup", dest)["run"], 3)
     refused(node, "restore", dest, "--run", 4, saying=["runs 1 to 3"])
     refused(node, "backup", dest, "--max-pause", "1m", saying=["1ms to 2s"], code=2)

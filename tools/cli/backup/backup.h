@@ -35,6 +35,7 @@
 #define LEAT_TOOLS_BACKUP_H
 
 #include <string.h>
+#include <time.h>
 
 #include "base/uuid.h"
 #include "client/cut.h"
@@ -45,6 +46,7 @@
 #define BACKUP_MANIFEST    "manifest.json" /* the last backup that finished */
 #define BACKUP_PARTIAL     "partial.json"  /* a backup that is running or was interrupted */
 #define BACKUP_RUN_PREFIX  "run-"
+#define BACKUP_RUN_FORMAT  BACKUP_RUN_PREFIX "%" PRIu64 ".json"
 #define BACKUP_CHUNK_BYTES (64u << 20) /* a chunk ends with the record that reaches this size */
 #define BACKUP_NAME_BYTES  64u
 #define BACKUP_PATIENCE_NS (30 * CLI_SECOND_NS) /* without progress */
@@ -418,7 +420,13 @@ int backup_require_usable(struct backup *backup);
 
 /* ---- backup_report.c ---- */
 
-uint64_t backup_now_ns(void);
+static inline uint64_t backup_now_ns(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)now.tv_sec * CLI_SECOND_NS + (uint64_t)now.tv_nsec;
+}
+
 /* Reads every chunk of the selected logs. */
 int backup_verify(struct backup *backup);
 /* Prints a line on stderr about once a second. */

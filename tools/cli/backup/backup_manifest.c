@@ -456,6 +456,19 @@ static bool has_file(const struct backup *backup, const char *name)
     return faccessat(backup->directory, name, F_OK, 0) == 0;
 }
 
+/* A run of an older release drops the number of the last run from the manifest. */
+static int newest_load(struct backup *backup, const char *name)
+{
+    char next[BACKUP_NAME_BYTES];
+    int exit_code = backup_load(backup, name, NULL);
+    for (bool counts = backup->run == 0 && backup->finished_ns != 0; counts;
+         backup->run += counts) {
+        (void)snprintf(next, sizeof(next), BACKUP_RUN_FORMAT, (uint64_t)backup->run + 1);
+        counts = has_file(backup, next);
+    }
+    return exit_code;
+}
+
 static int require_empty(const struct backup *backup)
 {
     static const char *const harmless[] = {".", "..", "lost+found", MANIFEST_TEMPORARY};
@@ -486,7 +499,7 @@ static int open_to_read(struct backup *backup)
                         backup->common->name, backup->path,
                         is_interrupted ? "holds an interrupted backup: run leat backup again"
                                        : "holds no backup: it has no " BACKUP_MANIFEST);
-    int exit_code = backup_load(backup, BACKUP_MANIFEST, NULL);
+    int exit_code = newest_load(backup, BACKUP_MANIFEST);
     if (exit_code == CLI_OK && is_interrupted)
         cli_warn(backup->common, "the newest backup was interrupted: using the one of %s",
                  cli_date_text(backup->finished_ns, date));
@@ -524,8 +537,8 @@ int backup_open(struct backup *backup, bool writes)
     if (!writes)
         return open_to_read(backup);
     if (has_file(backup, BACKUP_PARTIAL))
-        return backup_load(backup, BACKUP_PARTIAL, NULL);
-    return has_file(backup, BACKUP_MANIFEST) ? backup_load(backup, BACKUP_MANIFEST, NULL)
+        return newest_load(backup, BACKUP_PARTIAL);
+    return has_file(backup, BACKUP_MANIFEST) ? newest_load(backup, BACKUP_MANIFEST)
                                              : require_empty(backup);
 }
 

@@ -10,7 +10,7 @@
 
 static const char *run_name(uint64_t run, char name[BACKUP_NAME_BYTES])
 {
-    (void)snprintf(name, BACKUP_NAME_BYTES, BACKUP_RUN_PREFIX "%" PRIu64 ".json", run);
+    (void)snprintf(name, BACKUP_NAME_BYTES, BACKUP_RUN_FORMAT, run);
     return name;
 }
 
