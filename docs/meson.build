@@ -32,7 +32,7 @@ man_pages = {
     'consumer_commit', 'consumer_commit_txn', 'consumer_rewind', 'consumers', 'consumer_offsets', 'consumer_describe'],
   'leat_group.3': ['group_join', 'group_leave', 'group_next', 'group_wait', 'group_reader_of', 'group_assigned',
     'group_commit', 'group_commit_txn', 'group_rewind', 'groups', 'group_describe', 'group_reset', 'group_renew'],
-  'leat_stream.3': ['log_create_sparse',
+  'leat_stream.3': ['log_create_sparse', 'log_protect',
     'envelope_start', 'envelope_append', 'batch_add_envelope', 'txn_add_envelope', 'reader_envelope',
     'log_label', 'log_new_history', 'topic_info_init', 'topic_define', 'topic_describe', 'topic_list', 'topic_alter',
     'topic_grow', 'topic_refresh', 'topic_compact'],
