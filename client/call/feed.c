@@ -80,6 +80,20 @@ struct open_arguments {
     char topic[LEAT_LONG_NAME_BYTES], group[LEAT_LONG_NAME_BYTES], member[LEAT_LONG_NAME_BYTES];
 };
 
+static int open_topic(struct leat_call *call, struct leat_feed *feed, const char *name)
+{
+    int rc = call_open_topic(call, name, &feed->topic);
+    if (rc != LEAT_OK)
+        return rc;
+    do
+        rc = topic_check_restored(feed->topic);
+    while (call_retries(call, rc));
+    if (rc == LEAT_EAGAIN)
+        (void)topic_explain(&(struct topic_why){call->explanation, sizeof(call->explanation)}, rc,
+                            "leat restore has not finished the topic '%s'", name);
+    return rc;
+}
+
 static int open_ends(struct leat_call *call, struct leat_feed *feed,
                      const struct leat_feed_options *options)
 {
@@ -126,7 +140,7 @@ static int open_run(void *argument)
         return LEAT_ENOMEM;
     feed->client = call->client;
     feed->refresh_ns = client_now_ns() + REFRESH_NS;
-    int rc = options->topic ? call_open_topic(call, options->topic, &feed->topic) : LEAT_OK;
+    int rc = options->topic ? open_topic(call, feed, options->topic) : LEAT_OK;
     if (rc == LEAT_OK && !options->group && !(options->flags & LEAT_FEED_FOLLOW))
         rc = open_ends(call, feed, options);
     if (rc == LEAT_OK) {

@@ -285,6 +285,7 @@ static int resume_find(const struct source *source, const struct consumer_place 
     if (resume.offset < place->offset)
         resume.stamp =
             stamp_find(source, resume.offset, stamp_has_time(place->stamp) ? resume.limit_ns : 0);
+    resume.has_gone_back = resume.offset < place->offset && place->stamp != STAMP_AHEAD;
     *ret_resume = resume;
     return LEAT_OK;
 }
@@ -400,6 +401,7 @@ static uint64_t resume_begin(const struct consumer_resume *resume)
 static void lane_resume(struct topic_lane *lane, const struct consumer_resume *resume)
 {
     lane->is_deferred = resume->is_deferred;
+    lane->has_gone_back = lane->image_log != 0 && resume->has_gone_back;
     lane->place = (struct consumer_place){resume->offset, resume->stamp, resume->stored_ns};
     if (resume->is_unchecked)
         lane->reader->known = (struct reader_given){resume->offset, resume->limit_ns};
@@ -463,7 +465,8 @@ uint64_t history_offset(const struct leat_reader *reader)
 bool history_place(const struct leat_topic_reader *reader, uint32_t partition,
                    const struct consumer_places *stored, struct consumer_places *places)
 {
-    const struct leat_reader *lane = reader->lanes[partition].reader;
+    const struct leat_reader *lane = /* the stored place stays until its consumer has been told */
+        reader->lanes[partition].has_gone_back ? NULL : reader->lanes[partition].reader;
     const uint64_t stored_offset = stored->offsets[partition];
     const uint64_t stored_stamp = stored->stamps[partition];
     uint64_t offset = lane ? history_offset(lane) : stored_offset, stamp = stored_stamp;

@@ -65,6 +65,7 @@ struct consumer_resume {
     uint64_t local_end, limit_ns;
     /* The check needs a segment that the node cannot give now. The lane makes it later. */
     bool is_deferred;
+    bool has_gone_back; /* records that the consumer has read are gone */
     uint64_t stored_ns;
 };
 

@@ -32,9 +32,23 @@ static struct leat_topic *topic_new(struct leat_client *client,
     return topic;
 }
 
+/* A partition that a forced recovery has shortened bears the same mark, and can be read (CP4). */
+static bool is_half_restored(const struct topic_catalogue *catalogue)
+{
+    for (uint32_t i = 0; i < catalogue->partitions; i++) {
+        const struct leat_log_entry *part = catalogue->parts[i], *image = catalogue->images[i];
+        if (part && image && !(topic_label_of(catalogue, part)->flags & LEAT_LABEL_SHORTENED) &&
+            (part->retention_ns == LEAT_RETENTION_RESTORING ||
+             image->retention_ns == LEAT_RETENTION_RESTORING))
+            return true;
+    }
+    return false;
+}
+
 /* Takes those of the selected topic's partitions that it does not have yet. */
 static void topic_extend(struct leat_topic *topic, const struct topic_catalogue *catalogue)
 {
+    topic->was_restoring = is_half_restored(catalogue);
     for (; topic->count < catalogue->partitions; topic->count++) {
         const struct leat_log_entry *part = catalogue->parts[topic->count];
         const struct leat_log_entry *image = catalogue->images[topic->count];
@@ -101,6 +115,20 @@ int topic_catalogue_of(const struct leat_topic *topic, struct topic_catalogue **
         return rc;
     uint32_t row = client_catalogue_row(&(*catalogue)->all, topic->log);
     return row != LEAT_NO_ROW && topic_select_row(*catalogue, row) ? LEAT_OK : LEAT_ENOLOG;
+}
+
+int topic_check_restored(struct leat_topic *topic)
+{
+    struct topic_catalogue *catalogue = NULL;
+    if (!topic->was_restoring)
+        return LEAT_OK;
+    int rc = client_check_wait(topic->client);
+    if (rc == LEAT_OK)
+        rc = topic_catalogue_of(topic, &catalogue);
+    if (rc == LEAT_OK)
+        topic->was_restoring = is_half_restored(catalogue);
+    free(catalogue);
+    return rc == LEAT_OK && topic->was_restoring ? LEAT_EAGAIN : rc;
 }
 
 static bool added_have_leaders(const struct leat_topic *topic,

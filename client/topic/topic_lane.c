@@ -3,7 +3,6 @@
  * Follows one partition. Where a compacted partition is trimmed, the lane takes the newest image,
  * gives its records in the place of the partition's reader, and goes on in the partition at the cut
  * (CP4). The reader's image_offset is the next offset to give in both states.
- * A lane at offset 0 begins in the image (CR2).
  * Tests: tests/system/test_compaction.py, test_readers.py, tests/sim/.
  */
 #include "base/assert.h"
@@ -25,7 +24,6 @@ int topic_lane_open(struct topic_lane *lane, const struct leat_topic *topic, uin
     if (rc != LEAT_OK)
         return rc;
     reader->image_offset = from == LEAT_FROM_OFFSET ? value : leat_reader_offset(reader);
-    reader->is_in_image = topic->images[partition] != 0 && from == LEAT_FROM_OFFSET && value == 0;
     reader->store_until_ns = READER_STORE_PATIENT;
     reader_heed_verdicts(reader, 0);
     topic_lane_close(lane);
@@ -90,23 +88,11 @@ static bool lane_misses_deletion(const struct topic_lane *lane,
             manifest->purged_ns > lane->reader->last_given.time_ns);
 }
 
-/* A partition that was not found trimmed is read without its image's leader, or without its image.
- */
-static bool lane_skips_image(const struct topic_lane *lane)
-{
-    struct leat_log_info info;
-    return lane->log_start == 0 && !lane->has_keys &&
-           (leat_log_info(lane->reader->client, lane->image_log, &info) != LEAT_OK ||
-            info.leader_node == 0);
-}
-
 static int lane_open_image(void *argument)
 {
     struct topic_lane *lane = argument;
     struct leat_reader *reader = lane->reader;
     struct image_view view;
-    if (lane_skips_image(lane))
-        return lane_leave_image(lane, 0);
     uint64_t deadline_ns = client_now_ns() + READER_PATIENCE_NS;
     int rc = image_view_load(reader->client, lane->image_log, lane->partition, deadline_ns, &view);
     if (rc != LEAT_OK)
@@ -191,6 +177,10 @@ static int lane_step_log(struct topic_lane *lane, struct leat_record *ret_record
 int topic_lane_next(struct topic_lane *lane, struct leat_record *ret_record)
 {
     int rc;
+    if (lane->has_gone_back) {
+        lane->has_gone_back = false;
+        return LEAT_EROLLBACK;
+    }
     do
         rc = lane->reader->is_in_image || lane->task ? lane_step_image(lane, ret_record)
                                                      : lane_step_log(lane, ret_record);

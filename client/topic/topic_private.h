@@ -34,8 +34,9 @@ struct leat_topic {
     char name[LEAT_LOG_NAME_BYTES]; /* the stem, or the log's name */
     bool is_log;                    /* from leat_topic_open_log */
     bool has_labels;                /* the cluster stores them */
-    uint32_t log;                   /* the marker, or the log */
-    struct leat_label_row label;    /* of that log */
+    bool was_restoring; /* it is compacted, and the last catalogue showed an unfinished restore */
+    uint32_t log;       /* the marker, or the log */
+    struct leat_label_row label; /* of that log */
     uint32_t owner_uid;
     uint32_t oldest_log;   /* of its marker and partitions */
     uint64_t created_ns;   /* of that log */
@@ -130,6 +131,8 @@ int topic_allow_by_logs(const char *socket, const struct topic_catalogue *catalo
 
 /* Reads the catalogue, and selects this open topic in it. Errors: ENOLOG, and as leat_logs. */
 int topic_catalogue_of(const struct leat_topic *topic, struct topic_catalogue **catalogue);
+/* CR1. LEAT_EAGAIN: a restore has not finished this compacted topic. */
+int topic_check_restored(struct leat_topic *topic);
 /* leat_tail at the durable level, repeated until the deadline. */
 int topic_log_end(struct leat_client *client, uint32_t log, uint64_t deadline_ns,
                   uint64_t *ret_position, uint64_t *ret_offset);
@@ -159,6 +162,7 @@ struct topic_lane {
     uint64_t trimmed_manifest; /* 1 + the offset of the last one whose image was found trimmed */
     bool has_keys; /* it has given records, or its consumer has: it must see all later deletions */
     bool is_stale; /* CR2: it cannot */
+    bool has_gone_back;         /* CR3: its consumer has not been told yet */
     uint64_t whole_ns;          /* no deletion up to this log time concerns those records */
     struct image_cursor *image; /* NULL: the image is not open */
     struct client_task *task; /* of a non-blocking client: it opens the image, or checks `place` */

@@ -51,6 +51,9 @@ int leat_topic_reader_open(struct leat_topic *topic, enum leat_from from, uint64
                            enum leat_ack level, struct leat_topic_reader **ret_reader)
 {
     static const uint64_t beginnings[LEAT_TOPIC_PARTITIONS_MAX];
+    int rc = topic_check_restored(topic);
+    if (rc != LEAT_OK)
+        return rc;
     struct leat_topic_reader *reader = topic_reader_new(topic);
     if (!reader)
         return LEAT_ENOMEM;
@@ -58,7 +61,7 @@ int leat_topic_reader_open(struct leat_topic *topic, enum leat_from from, uint64
     reader->added_offsets = beginnings;
     uint64_t store_until_ns = client_now_ns() + TOPIC_STORE_NS;
     for (uint32_t i = 0; i < topic->count; i++) {
-        int rc = lane_open(reader, i, from, value, store_until_ns);
+        rc = lane_open(reader, i, from, value, store_until_ns);
         if (rc != LEAT_OK) {
             leat_topic_reader_close(reader);
             return rc;

@@ -41,11 +41,11 @@ class Table:
     def compact(self, node, *options):
         return ask(node, "topic", "compact", self.name, *options)
 
-    def verify(self, node, *options):
+    def verify(self, node, *options, code=0):
         """Returns the lines that the reader got."""
         for partition in range(self.partitions):
             run(node, "tail-position", f"{self.name}.{partition}")
-        lines = run(node, "tail", "--topic", self.name, *KEYED, *options).stdout.decode().splitlines()
+        lines = run(node, "tail", "--topic", self.name, *KEYED, *options, code=code).stdout.decode().splitlines()
         table = dict(line.split(":") for line in lines)
         wrong = [key for key in self.model.keys() | table.keys() if table.get(key, "-") != self.model.get(key, "-")]
         check(not wrong, f"{len(wrong)} of {len(self.model)} keys differ on node {node.id}, such as {wrong[:5]}")

@@ -6,14 +6,15 @@ import select
 import sys
 import time
 from collections.abc import Callable
-from ctypes import c_size_t, c_uint64
+from ctypes import byref, c_size_t, c_uint64, c_void_p
 from functools import partial
 
-from cluster import PATIENCE, Cluster, Node, check, run_tests
+from cluster import PATIENCE, Cluster, Node, check, library, run_tests
 from fake_store import FakeStore
 from members import ask, create, move, refused, run, settings, spawn, until
 from objects import Keeper
 from readers import DURABLE, FROM_START, TIMEOUT, Feed, Got, Member, attach, call, make, next_of
+from test_backup import UNFINISHED_NS
 from test_caches import append
 from test_compaction import KEYED, Table, is_trimmed, keeper
 from test_recover import lose, recover_all
@@ -71,7 +72,6 @@ def missed_deletions(cluster: Cluster) -> None:
         run(node, "tail", "--topic", "t", *options)
     table.write(node, [0], deletes=lambda key: True)
     table.compact(node)
-    check(table.verify(node)[0].startswith("1:") and not is_trimmed(node), "a new reader does not begin in the image")
     overtake(node, table)
     for offset, end in (6, "ESTALE"), (7, "EAGAIN"):
         resumed = make("partition_reader_open", make("topic_open", attach(node), b"t"), 0, c_uint64(offset), RESUMES)
@@ -116,8 +116,37 @@ def reused_offsets(cluster: Cluster) -> None:
     table.write(one, range(100, 130))
     overtake(one, table)
     for options in *STORED, ("--consumer", "within"):
-        table.verify(one, *options)
-    check(until(Feed(one, "t", "fed").next, "a record") == (0, 0), "a member's feed skips records")
+        table.verify(one, *options, code=1)
+        check(not run(one, "tail", "--topic", "t", *options).stdout, "it goes back once")
+    feed = Feed(one, "t", "fed")
+    check([until(feed.next, "a record") for _ in range(2)] == ["EROLLBACK", (0, 0)], "a member's feed")
+
+
+def unfinished_restore(cluster: Cluster) -> None:
+    """CR1"""
+    node = cluster.start()
+    Table(node).write(node, range(3))
+    log = ask(node, "log", "info", "t.0")["log"]
+    check(library().configure(node, log, retention_ns=UNFINISHED_NS)[0] == 0, "marking the partition")
+    arguments = make("topic_open", attach(node), b"t"), FROM_START, c_uint64(0), DURABLE, byref(c_void_p())
+    check(call("topic_reader_open", *arguments) == "EAGAIN", "a reader opens")
+    done = run(node, "tail", "--topic", "t", code=None)
+    check(done.returncode and not done.stdout and b"restore has not finished" in done.stderr, f"{done}")
+    library().configure(node, log)
+    check(call("topic_reader_open", *arguments) == 0, "no reader opens afterwards")
+
+
+def grown_table(cluster: Cluster) -> None:
+    node = cluster.start()
+    table = Table(node, "--tombstone-age", "1ms")
+    table.write(node, range(20))
+    run(node, "topic", "grow", "t", "--partitions", 2)
+    table.write(node, range(20), deletes=lambda key: True)
+    for _ in range(2):
+        table.write(node, range(20, 100), width=40000)
+        table.compact(node)
+    until(lambda: is_trimmed(node, "t.1"), "the trim")
+    check(run(node, "tail", "--topic", "t", *KEYED).stdout.count(b":-\n") == 20, "tombstones were dropped")
 
 
 def restored_offset(cluster: Cluster) -> None:
@@ -239,6 +268,8 @@ TESTS = [
     ("a bounded read goes on to the cut of a compaction", bounded_reads, settings(1)),
     ("only a reader that has missed a deletion must start over", missed_deletions, settings(1)),
     ("consumers find reused offsets in the image", reused_offsets, settings()),
+    ("no table is read during its restore", unfinished_restore, settings(1)),
+    ("a grown table keeps its tombstones", grown_table, settings(1)),
     ("a reader of a restored log knows its first offset", restored_offset, settings(1)),
     ("a member that joins stalls no partition", a_member_joins, settings(1)),
     ("a member renews its lease, or loses its transaction", leases, settings(1)),

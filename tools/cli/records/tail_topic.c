@@ -118,6 +118,21 @@ static int group_join(struct tail *tail, enum leat_from from)
     return CLI_OK;
 }
 
+static void warn_of_missing(const struct tail *tail)
+{
+    uint32_t logs[LEAT_TOPIC_PARTITIONS_MAX];
+    char text[CLI_QUORUM_BYTES];
+    for (uint32_t i = 0; i < leat_topic_partitions(tail->topic); i++) {
+        struct leat_log_info info;
+        uint32_t log = logs[i] = leat_topic_log(tail->topic, i);
+        if (leat_log_info(tail->client, log, &info) == LEAT_OK && info.leader_node == 0 &&
+            cli_quorum_problem(tail->common, log, text))
+            cli_warn(tail->common, "newer records of partition %" PRIu32 " may be missing (%s)", i,
+                     text);
+    }
+    cli_warn_if_restoring(tail->common, logs, leat_topic_partitions(tail->topic));
+}
+
 static int reader_open(struct tail *tail)
 {
     const struct cli_start *start = &tail->options->start;
@@ -134,6 +149,8 @@ static int reader_open(struct tail *tail)
         return consumer_open(tail, from);
     int rc = leat_topic_reader_open(tail->topic, from, start->value, tail->options->level,
                                     &tail->reader);
+    if (rc == LEAT_EAGAIN)
+        warn_of_missing(tail);
     if (rc != LEAT_OK)
         return cli_fail_look(tail->common, rc);
     return start->kind == CLI_START_LAST || start->kind == CLI_START_SKIP ? seek_by_count(tail)
@@ -274,22 +291,11 @@ static void note_move(struct tail *tail, uint32_t partition, int error)
 {
     tail->has_gap = true;
     cli_fail(CLI_FAILED, error, "tail: partition %" PRIu32 ": %s; going on at offset %" PRIu64,
-             partition, leat_error_text(error), leat_reader_offset(reader_of(tail, partition)));
-}
-
-static void warn_of_missing(const struct tail *tail)
-{
-    uint32_t logs[LEAT_TOPIC_PARTITIONS_MAX];
-    char text[CLI_QUORUM_BYTES];
-    for (uint32_t i = 0; i < leat_topic_partitions(tail->topic); i++) {
-        struct leat_log_info info;
-        uint32_t log = logs[i] = leat_topic_log(tail->topic, i);
-        if (leat_log_info(tail->client, log, &info) == LEAT_OK && info.leader_node == 0 &&
-            cli_quorum_problem(tail->common, log, text))
-            cli_warn(tail->common, "newer records of partition %" PRIu32 " may be missing (%s)", i,
-                     text);
-    }
-    cli_warn_if_restoring(tail->common, logs, leat_topic_partitions(tail->topic));
+             partition,
+             error == LEAT_EROLLBACK && (tail->group || tail->consumer)
+                 ? "a restore or a forced recovery has undone consumed records"
+                 : leat_error_text(error),
+             leat_reader_offset(reader_of(tail, partition)));
 }
 
 /* CR1: a partition does not end within its compacted records. */
