@@ -105,8 +105,8 @@ func (p Pending) Wait(ctx context.Context) (Position, error) {
 	f.client.dispatch()
 	if !own.told && !own.ended {
 		f.givenUp++
-	} else if counted := f.errs[p.row].counted; !own.told && counted != nil {
-		counted.count--
+	} else if !own.told && f.errs[p.row].counted {
+		f.client.lost.count--
 	}
 	if own.told = true; !own.ended {
 		return Position{}, unknownAfter(err)

@@ -47,7 +47,7 @@ type Client struct {
 	scratch []byte
 	out     *outputs
 
-	lost       *losses
+	lost       losses
 	closing    bool // it starts no more appends
 	hasCourier bool // a goroutine drives it while nobody waits
 }
@@ -96,7 +96,7 @@ func Attach(ctx context.Context, options Options) (*Client, error) {
 }
 
 func attach(options Options, timeout C.uint64_t) (*Client, *Error) {
-	c := &Client{timeout: cmp.Or(options.Timeout, 30*time.Second), results: make([]C.struct_leat_result, 256), out: new(outputs), lost: new(losses)}
+	c := &Client{timeout: cmp.Or(options.Timeout, 30*time.Second), results: make([]C.struct_leat_result, 256), out: new(outputs)}
 	given := C.struct_leat_options{in_flight_max: C.uint32_t(options.MaxInFlight), attach_timeout_ns: timeout, explanation_bytes: 256}
 	given.explanation = (*C.char)(C.malloc(given.explanation_bytes))
 	defer C.free(unsafe.Pointer(given.explanation))

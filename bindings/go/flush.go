@@ -15,7 +15,7 @@ import (
 // How long outstanding appends go without a pump before the courier steps in.
 const courierDelay = 10 * time.Millisecond
 
-// losses are the failures since the last flush that no Wait has returned.
+// losses are the failures that no Wait has returned.
 type losses struct {
 	count int
 	code  Code // of the newest
@@ -24,11 +24,11 @@ type losses struct {
 // A setback is the error of one append.
 type setback struct {
 	err     error
-	counted *losses // nil: it is no loss
+	counted bool // among the losses
 }
 
 // lose counts a failure, unless it is the answer to a condition.
-func (c *Client) lose(err error) *losses {
+func (c *Client) lose(err error) bool {
 	var refusal *Error
 	var unknown *UnknownOutcomeError
 	if errors.As(err, &unknown) {
@@ -36,14 +36,14 @@ func (c *Client) lose(err error) *losses {
 	} else if errors.As(err, &refusal) && refusal.Code != ErrCondition && !(c.closing && refusal.Code == ErrClosed) {
 		c.lost.code = refusal.Code
 	} else {
-		return nil
+		return false
 	}
 	c.lost.count++
-	return c.lost
+	return true
 }
 
 // Flush waits for all appends that were started before. It returns an [UndeliveredError] for those
-// that are late, and for failures that neither a [Pending.Wait] nor a Flush has reported.
+// that are late, and for all failures of the client that no [Pending.Wait] has returned.
 func (c *Client) Flush(ctx context.Context) error {
 	return c.flush(ctx, func(f *flight) int { return f.inFlight })
 }
@@ -66,7 +66,6 @@ func (c *Client) flush(ctx context.Context, unended func(*flight) int) error {
 	if report.Count > 0 {
 		report.Code = c.lost.code
 	}
-	c.lost = new(losses)
 	for _, f := range left {
 		report.Count += unended(f)
 	}

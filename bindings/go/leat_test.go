@@ -130,6 +130,15 @@ func TestRecordsOfManyGoroutinesOutliveTheirClient(t *testing.T) {
 	}
 }
 
+func TestAFlushFailsUntilTheResultIsTaken(t *testing.T) {
+	client, log := open(t)
+	pending := log.Start(ctx, Message{Value: make([]byte, 2<<20)})
+	expect(t, client.Flush(ctx), ErrUnknownOutcome)
+	expect(t, client.Flush(ctx), ErrUnknownOutcome)
+	expect(t, failure(pending.Wait(ctx)), ErrTooBig)
+	expect(t, client.Flush(ctx), nil)
+}
+
 func TestMessagesNameTheSettings(t *testing.T) {
 	client, _ := open(t)
 	if err := client.CreateLog(ctx, "wrong", Settings{SegmentBytes: 5}); !strings.Contains(err.Error(), "Settings.SegmentBytes") {

@@ -18,7 +18,7 @@ def a_chain_stops_at_its_first_failed_condition(stage):
          ["4", "5", "no", "no"], "a chain with a refused record")
 
 
-def a_flush_and_a_close_report_each_unnoticed_failure_once(stage):
+def every_flush_and_the_close_report_an_unnoticed_failure(stage):
     one, two = stage.driver(0), stage.driver(1)
     one("create-log", "flushed")
     one("submit", "flushed", *texts("a", range(100)))
@@ -26,11 +26,11 @@ def a_flush_and_a_close_report_each_unnoticed_failure_once(stage):
     same(two.number("end", "flushed"), 100, "the end after a flush")
     two("fence", "flushed", 1)
     one("submit", "flushed", *texts("b", range(3)))
-    one.fails("EFENCEDOUT", "flush", outcome="unknown")
-    one("flush")
+    for _ in range(2):  # the second may be that of the thread that has appended
+        one.fails("EFENCEDOUT", "flush", outcome="unknown")
     one("submit", "flushed", *texts("c", range(2)))
     same(one("pipeline", "flushed", "durable", Record(b"d")), ["no"], "a failure that the program takes")
-    one.fails("EFENCEDOUT", "close", outcome="unknown", detail=2)
+    one.fails("EFENCEDOUT", "close", outcome="unknown", detail=5)
 
 
 def is_asleep(driver):
@@ -91,6 +91,6 @@ def a_close_waits_out_an_election(stage):
     same(contents(stage.driver(leader.id % 3).read_all("log", "default")), texts("", range(100)), "the log")
 
 
-SHORT = [a_chain_stops_at_its_first_failed_condition, a_flush_and_a_close_report_each_unnoticed_failure_once,
+SHORT = [a_chain_stops_at_its_first_failed_condition, every_flush_and_the_close_report_an_unnoticed_failure,
          appends_that_nobody_waits_for_survive_a_restart]
 SLOW = [a_close_waits_out_an_election]

@@ -10,8 +10,8 @@ from ._types import Position
 from .errors import Closed, Error, Incomplete, Undelivered, error_of
 
 # The words of struct flight, and enum state (native/appends.c).
-_NEXT, _IN_FLIGHT, _LOCATED, _IS_TOLD, _COUNT, _WAS_SENT = 0, 2, 3, 4, 7, 8
-_HEAD_WORDS, _ROW_WORDS = 9, 4
+_NEXT, _IN_FLIGHT, _LOCATED, _IS_TOLD, _COUNT, _WAS_SENT = 0, 2, 3, 4, 6, 7
+_HEAD_WORDS, _ROW_WORDS = 8, 4
 _UNSENT, _SENT, _APPENDED, _REFUSED, _UNKNOWN = range(5)
 _OPENING_SECONDS = 2  # as long as libleat waits for an answer of its node
 
@@ -132,11 +132,8 @@ def flush(connection: Connection, timeout: float | None, is_last: bool = False) 
                 break
     except Closed:
         pass
-    report_losses(connection, sum(map(_unended, left)))
-
-
-def report_losses(connection: Connection, unended: int = 0) -> None:
-    lost, code = _native.take_losses(connection.handle)
+    unended = sum(map(_unended, left))
+    lost, code = _native.losses(connection.handle)
     if lost or unended:
         code = code if lost else _native.EDEADLINE
         raise Undelivered(code, lost + unended,

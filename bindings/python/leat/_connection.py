@@ -12,6 +12,7 @@ import itertools
 import math
 import os
 import re
+import sys
 import threading
 import time
 import warnings
@@ -19,7 +20,7 @@ import weakref
 from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Callable, Generator
-from functools import partial
+from functools import cache, partial
 from typing import Any, TypeAlias, TypeVar
 
 from . import _native
@@ -32,6 +33,7 @@ Operation: TypeAlias = Generator[Wait, None, T]
 
 _LOOKS = _native.ADMIN_LOG_OPEN, _native.ADMIN_LOG_LIST, _native.ADMIN_TOPIC_LIST, _native.ADMIN_PLACEMENTS
 _PASSING = "LEAT_ENONODE", "LEAT_EQUOTA", "LEAT_EAGAIN", "LEAT_EDEADLINE", "LEAT_ECLOSED"
+_LAST_THREAD = "leat-exit"
 _connections: weakref.WeakSet[Connection] = weakref.WeakSet()
 
 
@@ -44,6 +46,23 @@ def _mark_forked() -> None:
 def _abandon_all() -> None:
     for connection in list(_connections):
         connection.abandon()
+
+
+def _abandon_after_threads() -> None:
+    while others := [thread for thread in threading.enumerate() if thread.is_alive() and not thread.daemon
+                     and thread.name != _LAST_THREAD and thread is not threading.main_thread()]:
+        others[0].join()
+    _abandon_all()
+
+
+@cache
+def _watch_worker(_pid: int) -> None:
+    """A forked worker of multiprocessing skips atexit. It runs its finalizers, and then waits for its threads."""
+    util = sys.modules["multiprocessing.util"]
+    last = threading.Thread(target=_abandon_after_threads, name=_LAST_THREAD, daemon=False)
+    start = util.Finalize(None, last.start, exitpriority=-sys.maxsize)
+    if util.is_exiting():
+        start()
 
 
 os.register_at_fork(after_in_child=_mark_forked)
@@ -100,16 +119,23 @@ class Connection(ABC):
     def __init__(self, socket: str | os.PathLike[str] | None, timeout: float, in_flight_max: int,
                  attach_ns: int) -> None:
         self.flights: dict[int, bytearray] = {}
+        self.queue: deque[Any] = deque()  # the starts of flights that wait for room
         self.handle, self.descriptor = _native.attach(
             None if socket is None else os.fspath(socket), unsigned("in_flight_max", in_flight_max, 32), attach_ns,
-            self.flights, deque())
+            self.flights, self.queue)
         self.pumps = 0
         self.timeout = timeout
         self.lock = threading.RLock()
         self.tickets = itertools.count()
         self.is_closing = self.is_forked = self.is_closed = False
         self.is_armed = False  # nothing was started since a pump found no results
+        self.warned_count = 0
         _connections.add(self)
+        if util := sys.modules.get("multiprocessing.util"):
+            if util.process.parent_process():
+                _watch_worker(os.getpid())
+            else:  # this may be a worker that still imports its modules
+                util.register_after_fork(self, lambda _: _watch_worker(os.getpid()))
 
     def __del__(self) -> None:
         self.abandon()
@@ -120,7 +146,9 @@ class Connection(ABC):
             if not self.is_closed and not self.is_forked:
                 self.flush_last()
         except Undelivered as error:
-            warnings.warn(f"a client of Leat was not closed, and {error}", RuntimeWarning)
+            if error.count != self.warned_count:
+                self.warned_count = error.count
+                warnings.warn(f"a client of Leat was not closed, and {error}", RuntimeWarning)
 
     @abstractmethod
     def flush_last(self) -> None:
@@ -130,6 +158,9 @@ class Connection(ABC):
         with self.lock:
             self.check()
             return _native.state(self.handle, state)
+
+    def has_queued_before(self, ticket: int) -> bool:
+        return bool(self.queue) and not (ticket - self.queue[0][0]) & 1 << 31  # a flight's ticket has 32 bits
 
     def check(self) -> None:
         if self.is_forked:

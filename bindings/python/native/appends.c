@@ -18,8 +18,7 @@ struct flight {
     int64_t in_flight;
     int64_t located; /* appended at a known offset */
     int64_t is_told; /* the program has its outcome, or knows that it is unknown */
-    int64_t lost;    /* its share of the connection's, unless `reports` differs from that one's */
-    int64_t reports;
+    int64_t lost;    /* its share of the connection's, until it is told */
     int64_t count;
     int64_t was_sent; /* at least one append */
     struct row {
@@ -38,8 +37,7 @@ static void flight_lose(struct connection *connection, struct flight *flight, in
 {
     if (flight->is_told || error == LEAT_ECONDITION)
         return;
-    flight->lost = flight->reports == connection->reports ? flight->lost + 1 : 1;
-    flight->reports = connection->reports;
+    flight->lost++;
     connection->lost++;
     connection->lost_error = error;
 }
@@ -165,23 +163,20 @@ NATIVE(tell)
         !(connection = PyCapsule_GetPointer(owner, CONNECTION)))
         return NULL;
     struct flight *flight = flight_of(results);
-    if (!flight->is_told && flight->reports == connection->reports)
+    if (!flight->is_told)
         connection->lost -= flight->lost;
     flight->is_told = true;
     Py_RETURN_NONE;
 }
 
-NATIVE(take_losses)
+NATIVE(losses)
 {
     struct connection *connection;
     PyObject *owner;
     if (!PyArg_ParseTuple(arguments, "O", &owner) ||
         !(connection = PyCapsule_GetPointer(owner, CONNECTION)))
         return NULL;
-    long long lost = connection->lost;
-    connection->lost = 0;
-    connection->reports++;
-    return Py_BuildValue("Li", lost, connection->lost_error);
+    return Py_BuildValue("Li", (long long)connection->lost, connection->lost_error);
 }
 
 static void flight_note(struct connection *connection, struct flight *flight,
@@ -248,6 +243,6 @@ NATIVE(pump)
 
 PyMethodDef append_functions[] = {
     {"append", append, METH_VARARGS, NULL}, {"withdraw", withdraw, METH_VARARGS, NULL},
-    {"tell", tell, METH_VARARGS, NULL},     {"take_losses", take_losses, METH_VARARGS, NULL},
+    {"tell", tell, METH_VARARGS, NULL},     {"losses", losses, METH_VARARGS, NULL},
     {"pump", pump, METH_VARARGS, NULL},     {0},
 };

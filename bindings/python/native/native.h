@@ -37,7 +37,6 @@ struct connection {
     PyObject *queue;       /* a deque of the arguments of append() that wait for room */
     int64_t lost;          /* failures that the program was not told of */
     int lost_error;        /* of the newest */
-    int64_t reports;       /* how often `lost` was taken */
 };
 
 /* Raises leat.errors.error_of(error), and returns NULL. */

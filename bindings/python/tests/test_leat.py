@@ -3,6 +3,7 @@
 import asyncio
 import gc
 import inspect
+import multiprocessing
 import os
 import pickle
 import signal
@@ -95,8 +96,32 @@ class Threads(unittest.TestCase):
         end = self.log.end()
         program = "import leat; leat.attach().log('default').submit_many([bytes(2 << 20), b'x'])"
         done = subprocess.run([sys.executable, "-c", program], cwd="/", capture_output=True, text=True, check=True)
-        self.assertIn("1 of the appends", done.stderr)
+        self.assertEqual(done.stderr.count("1 of the appends"), 1)
         self.assertEqual(self.log.end(), end + 1)
+
+    def test_a_forked_worker_flushes_after_its_last_thread(self) -> None:
+        def submit(log: leat.Log) -> None:
+            threading.main_thread().join()
+            log.submit_many([bytes(2 << 20), b"x"])
+
+        def work() -> None:
+            os.dup2(errors.fileno(), 2)
+            self.log = leat.attach().log("default")
+            threading.Thread(target=submit, args=[self.log]).start()
+        end, errors = self.log.end(), self.enterContext(tempfile.TemporaryFile())
+        worker = multiprocessing.get_context("fork").Process(target=work)
+        worker.start()
+        worker.join()
+        self.assertIn(b"1 of the appends", os.pread(errors.fileno(), 4096, 0))
+        self.assertEqual(self.log.end(), end + 1)
+
+    def test_a_flush_fails_in_each_thread_until_the_result_is_taken(self) -> None:
+        pending = self.log.submit_many([bytes(2 << 20)])
+        with ThreadPoolExecutor() as pool:
+            self.assertRaises(leat.Undelivered, pool.submit(self.client.flush).result)
+        self.assertRaises(leat.Undelivered, self.client.flush)
+        self.assertRaises(leat.Incomplete, pending.result)
+        self.client.flush()
 
     def test_a_submit_without_time_needs_only_room(self) -> None:
         for key in None, b"the first key":
@@ -207,6 +232,13 @@ class Tasks(unittest.IsolatedAsyncioTestCase):
             await asyncio.sleep(0)
         offsets: list[Any] = await asyncio.gather(*tasks)
         self.assertEqual(offsets, sorted(offsets))
+
+    async def test_a_commit_follows_the_appends_that_wait_for_room(self) -> None:
+        end, transaction = await self.log.end(), self.client.transaction()
+        transaction.append(self.log, b"last")
+        offsets, _ = await asyncio.gather(self.log.append_many([b"x"] * 500), transaction.commit())
+        self.assertEqual(offsets, list(range(end, end + 500)))
+        self.assertEqual(await self.log.end(), end + 501)
 
     async def test_a_task_is_resumed_once_however_many_wait(self) -> None:
         with mock.patch.object(self.client._connection, "advance", wraps=self.client._connection.advance) as advance:

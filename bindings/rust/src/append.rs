@@ -196,7 +196,8 @@ impl Stream {
             }
         }
         let deadline = Instant::now().checked_add(Duration::from_nanos(ns));
-        state.slots.queue.push_back(Queued { slot, words, ack, deadline });
+        state.slots.ticket += 1;
+        state.slots.queue.push_back(Queued { ticket: state.slots.ticket, slot, words, ack, deadline });
         (progress.queued, progress.pumps) = (Some(state.slots.occupy(partition, true)), state.pumps);
         Poll::Pending
     }

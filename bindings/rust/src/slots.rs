@@ -11,7 +11,7 @@ use std::time::Instant;
 #[derive(Clone, Copy, PartialEq)]
 pub enum Heir {
     Caller,
-    /// Its handle was dropped, so the next flush reports a failure.
+    /// Its handle was dropped, so every later flush reports a failure.
     Flush,
     /// Its future was cancelled, which is known to leave the outcome unknown.
     Nobody,
@@ -34,11 +34,11 @@ pub enum Slot {
         partition: u32,
         error: i16,
         value: u64,
-        is_reported: bool,
     },
 }
 
 pub struct Queued {
+    pub ticket: u64,
     pub slot: usize,
     pub words: Vec<u64>,
     pub ack: u32,
@@ -49,6 +49,8 @@ pub struct Queued {
 pub struct Slots {
     pub all: Vec<Slot>,
     pub queue: VecDeque<Queued>,
+    /// That of the append that was queued last.
+    pub ticket: u64,
     pub flushes: u64,
     free: Vec<usize>,
     lost: Option<Undelivered>,
@@ -87,7 +89,7 @@ impl Slots {
     pub fn finish(&mut self, result: &sys::leat_result) {
         let (slot, value) = (result.user as usize, if result.error == 0 { result.offset } else { result.detail });
         let Slot::Unended { partition, heir, .. } = self.all[slot] else { unreachable!("an append ends once") };
-        self.all[slot] = Slot::Ended { partition, error: result.error as i16, value, is_reported: false };
+        self.all[slot] = Slot::Ended { partition, error: result.error as i16, value };
         if heir != Heir::Caller {
             self.abandon(slot, heir);
         }
@@ -104,7 +106,7 @@ impl Slots {
                 *heir = to;
                 return;
             }
-            Slot::Ended { error, is_reported: false, .. } if to == Heir::Flush => lose(&mut self.lost, (*error).into()),
+            Slot::Ended { error, .. } if to == Heir::Flush => lose(&mut self.lost, (*error).into()),
             _ => {}
         }
         self.release(slot);
@@ -113,7 +115,7 @@ impl Slots {
     /// Returns whether any has left the queue. `client` is open and locked.
     pub fn start_queued(&mut self, client: Handle) -> bool {
         let before = self.queue.len();
-        while let Some(Queued { slot, words, ack, deadline }) = self.queue.front() {
+        while let Some(Queued { slot, words, ack, deadline, .. }) = self.queue.front() {
             let ns = deadline.map_or(u64::MAX, |at| nanoseconds(at.saturating_duration_since(Instant::now())));
             let rc = match ns {
                 0 => sys::EAGAIN,
@@ -139,14 +141,14 @@ impl Slots {
     }
 
     /// Ends a flush.
-    pub fn report(&mut self, flush: Option<u64>) -> Result<(), Undelivered> {
-        for slot in &mut self.all {
-            if let Slot::Ended { error, is_reported: is_reported @ false, .. } = slot {
-                lose(&mut self.lost, (*error).into());
-                *is_reported = true;
+    pub fn report(&self, flush: Option<u64>) -> Result<(), Undelivered> {
+        let mut lost = self.lost;
+        for slot in &self.all {
+            if let Slot::Ended { error, .. } = slot {
+                lose(&mut lost, (*error).into());
             }
         }
-        let mut report = self.lost.take().unwrap_or(Undelivered { count: 0, code: Code(sys::EDEADLINE) });
+        let mut report = lost.unwrap_or(Undelivered { count: 0, code: Code(sys::EDEADLINE) });
         report.count += self.unended(flush).count();
         if report.count == 0 { Ok(()) } else { Err(report) }
     }

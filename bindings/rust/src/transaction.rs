@@ -75,16 +75,22 @@ impl<'a> Transaction<'a> {
     pub(crate) fn finish(self, member: Option<&'a Reader>) -> Op<'a, impl Step<()>> {
         // The lock is the member's, so that even one of another client is rewound.
         let locked = member.map_or(self.owner, |member| &member.feed.owner);
+        let mut ticket = None;
         Op::new(locked, move |state, progress| {
             let (feed, words) = (member.map_or(sys::NULL, |member| member.feed.handle), &self.words);
             if member.is_none() && words.is_empty() {
                 return Poll::Ready(self.status.clone());
             }
+            let ticket = *ticket.get_or_insert(state.slots.ticket);
+            let would_overtake = state.slots.queue.front().is_some_and(|queued| queued.ticket <= ticket);
             let result = ready!(call::step(state, progress, Effect::Changes, &|client, ns, call| {
                 self.status.clone()?;
                 self.check_owner(locked)?;
                 if member.is_some_and(|member| member.revocation.0.load(Relaxed) > self.revocations) {
                     return Ok(sys::EREVOKED);
+                }
+                if would_overtake {
+                    return Ok(sys::EAGAIN);
                 }
                 // SAFETY: the client is open and locked, and the feed is its own. Without records there is a feed.
                 Ok(unsafe {

@@ -159,6 +159,28 @@ fn futures_keep_the_order_of_their_first_polls() -> leat::Result<()> {
 }
 
 #[test]
+fn a_commit_follows_the_appends_that_wait_for_room() -> leat::Result<()> {
+    let ((client, log), mut context) = (open(), Context::from_waker(Waker::noop()));
+    let (end, mut transaction) = (log.end().wait()?, client.transaction());
+    let mut appends: Vec<_> = (0..500).map(|_| log.append("x")).collect();
+    assert!(appends.iter_mut().all(|append| Pin::new(append).poll(&mut context).is_pending()));
+    transaction.append(&log, "last");
+    block_on(transaction.commit(), || ())?;
+    assert_eq!(appends.pop().unwrap().wait()?.offset, Some(end + 499));
+    Ok(())
+}
+
+#[test]
+fn a_flush_fails_until_the_result_is_taken() -> leat::Result<()> {
+    let ((client, _), (rival, _)) = (open(), open());
+    rival.create_log("taken", Default::default()).wait()?;
+    rival.log("taken").wait()?.fence(1).wait()?;
+    let pending = client.log("taken").wait()?.submit("x").wait()?;
+    assert!(client.flush().wait().is_err() && client.flush().wait().is_err() && pending.wait().is_err());
+    client.flush().wait()
+}
+
+#[test]
 fn a_submit_without_time_needs_only_room() -> leat::Result<()> {
     let (_, log) = open();
     log.submit("plain").timeout(Duration::ZERO).wait()?.wait()?;

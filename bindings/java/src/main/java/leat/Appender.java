@@ -44,8 +44,6 @@ public final class Appender implements AutoCloseable {
     private boolean isSending;
     /** It is among the appenders of the client's delivery. */
     private boolean isListed;
-    /** A flush of the client has looked for failures up to this count. */
-    private long noted;
 
     private final Flights.Receiver receiver = new Flights.Receiver() {
         @Override
@@ -162,12 +160,9 @@ public final class Appender implements AutoCloseable {
     }
 
     /** Counts the failures that are not on their way to the listener. */
-    void noteLosses() {
-        for (noted = Math.max(noted, ended); noted < started && offsets[(int) noted & mask] != IN_FLIGHT; noted++) {
-            if (errors[(int) noted & mask] != null) {
-                connection.delivery.lose(errors[(int) noted & mask]);
-            }
-        }
+    long losses() {
+        return LongStream.range(ended, started).mapToInt(i -> (int) i & mask).filter(tag -> offsets[tag] != IN_FLIGHT
+            && errors[tag] != null && connection.delivery.noteLoss(errors[tag])).count();
     }
 
     private void checkThread() {

@@ -7,7 +7,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Condition;
 
 /** The thread that drives a client while futures wait, and completes them outside the lock. */
@@ -96,18 +95,19 @@ final class Completer {
             }
         };
         private boolean isNoticed;
-        private AtomicLong countedIn;
+        private boolean isCounted;
 
         private synchronized void forgive() {
-            if (!isNoticed && countedIn != null) {
-                countedIn.decrementAndGet();
+            if (!isNoticed && isCounted) {
+                connection.delivery.lost.decrementAndGet();
             }
             isNoticed = true;
         }
 
         synchronized void lose(LeatException failure) {
-            if (!isNoticed && future.getNumberOfDependents() == 0) {
-                countedIn = connection.delivery.lose(failure);
+            if (!isNoticed && future.getNumberOfDependents() == 0 && connection.delivery.noteLoss(failure)) {
+                isCounted = true;
+                connection.delivery.lost.incrementAndGet();
             }
         }
 

@@ -10,11 +10,12 @@ import java.util.function.LongSupplier;
 final class Delivery {
     /** Those that were used since their own last flush. */
     final List<Appender> appenders = new ArrayList<>();
+    /** Failed futures that the program has not queried. A query does not take the lock. */
+    final AtomicLong lost = new AtomicLong();
     /** The client takes no more appends. */
     boolean isClosing;
 
     private final Connection connection;
-    private AtomicLong lost = new AtomicLong();
     private int lostCode;
     private Thread exitHook;
 
@@ -22,14 +23,13 @@ final class Delivery {
         this.connection = connection;
     }
 
-    /** Counts a failure for the next flush. Returns the counter, or null if the failure is no loss. */
-    AtomicLong lose(LeatException error) {
+    /** Returns whether a flush must report this failure. */
+    boolean noteLoss(LeatException error) {
         if (error.is(LeatException.Reason.CONDITION) || isClosing && error.is(LeatException.Reason.CLOSED)) {
-            return null;
+            return false;
         }
         lostCode = error.code;
-        lost.incrementAndGet();
-        return lost;
+        return true;
     }
 
     /** For an append whose caller does not wait. The client's threads would not keep the runtime alive for it. */
@@ -75,11 +75,14 @@ final class Delivery {
         }
     }
 
-    /** Returns the time that is left. */
-    private long sendQueued(long timeoutNs) {
+    /** Starts the records that this thread's appenders have queued. Returns the time that is left. */
+    long sendQueued(long timeoutNs) {
+        if (appenders.isEmpty()) {
+            return timeoutNs;
+        }
         long deadline = System.nanoTime() + timeoutNs;
         List.copyOf(appenders).forEach(appender -> appender.sendIfOwn(Math.max(1, deadline - System.nanoTime())));
-        return deadline - System.nanoTime();
+        return Math.max(1, deadline - System.nanoTime());
     }
 
     private void settle(long timeoutNs, boolean isLast) {
@@ -96,12 +99,11 @@ final class Delivery {
             }
         }
         long count = all.stream().mapToLong(LongSupplier::getAsLong).sum();
+        long failed = lost.get();
         for (Appender appender : appenders) {
-            appender.noteLosses();
+            failed += appender.losses();
             count += isLast ? appender.unsent() : 0;
         }
-        long failed = lost.get();
-        lost = new AtomicLong();
         if (count + failed > 0) {
             throw new UndeliveredException(failed > 0 ? lostCode : Abi.EDEADLINE, count + failed);
         }

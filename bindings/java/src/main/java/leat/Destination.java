@@ -114,7 +114,8 @@ public abstract sealed class Destination permits Log, Topic {
         if (batch.isEmpty()) {
             throw new IllegalArgumentException("a batch needs at least one record");
         }
-        for (long leftNs = connection.timeoutNs;; leftNs = connection.advanceWithin(leftNs)) {
+        long leftNs = connection.delivery.sendQueued(connection.timeoutNs);
+        for (;; leftNs = connection.advanceWithin(leftNs)) {
             connection.scratch.used = 0; // other threads use it during a wait
             for (int i = 0; i < batch.size(); i++) {
                 int joined = i + 1 < batch.size() ? Abi.FLAT_JOINED : 0;

@@ -41,6 +41,7 @@ public final class Transaction implements AutoCloseable {
                 throw new IllegalStateException("call next() after hasNext(), or the commit would skip that record");
             }
             hasEnded = true;
+            connection.delivery.sendQueued(connection.timeoutNs);
         });
         if (member == null && records.isEmpty()) {
             return;

@@ -134,6 +134,30 @@ public final class ClientIT {
     }
 
     @Test
+    public void aFlushFailsUntilTheResultsAreTaken() {
+        Message large = Message.of(new byte[2 << 20]);
+        var future = log.appendAsync(large);
+        try (Appender appender = log.appender(8, (token, partition, offset, error) -> { })) {
+            appender.append(0, large);
+            assertEquals(2, assertThrows(UndeliveredException.class, client::flush).count());
+            assertEquals(2, assertThrows(UndeliveredException.class, client::flush).count());
+        }
+        failure(future);
+        client.flush();
+    }
+
+    @Test
+    public void aCommitAndAnAppendFollowTheQueuedRecordsOfTheirThread() {
+        for (Runnable later : List.<Runnable>of(client.transaction().append(log, SAMPLE)::commit,
+                () -> log.append(SAMPLE))) {
+            try (Appender appender = log.appender(8, (end, partition, offset, error) -> assertEquals(end, offset))) {
+                appender.queue(log.end(), MemorySegment.NULL, 0, 0);
+                later.run();
+            }
+        }
+    }
+
+    @Test
     public void messagesNameTheSettings() {
         var error = assertThrows(LeatException.class, () -> client.createLog("wrong", new Settings().segmentBytes(5)));
         assertTrue(error.getMessage(), error.getMessage().startsWith("Settings.segmentBytes"));
