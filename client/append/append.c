@@ -11,7 +11,7 @@
 #include <sys/mman.h>
 
 #include "base/assert.h"
-#include "client_private.h"
+#include "txn_private.h"
 
 static uint8_t *ring_at(const struct leat_client *client, const struct client_rings *rings,
                         uint64_t position)
@@ -357,10 +357,14 @@ int leat_publish(struct leat_client *client, enum leat_ack ack, uint64_t timeout
     return client_publish(client, &wish, ret_sequence);
 }
 
+void client_parts_prepare(struct leat_client *client)
+{
+    append_prepare(client, client_now_ns());
+}
+
 int client_parts_reserve(struct leat_client *client, unsigned count, uint64_t extent)
 {
     uint64_t position;
-    append_prepare(client, client_now_ns());
     if (client->state == CLIENT_FAILED)
         return client->error;
     if (extent > client->ring_bytes)

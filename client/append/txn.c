@@ -241,6 +241,7 @@ static int txn_start(struct leat_client *client, uint64_t timeout_ns, uint64_t u
         return txn->error;
     if (txn->count == 0 || client->claimed)
         return LEAT_EINVAL;
+    client_parts_prepare(client);
     int rc = txn_measure(client, participants, &extent);
     if (rc == LEAT_OK)
         rc = client_parts_reserve(client, txn->count, extent);

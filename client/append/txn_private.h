@@ -41,4 +41,7 @@ static inline void client_txn_free(struct client_txn *txn)
     free(txn);
 }
 
+/* May attach again, so it comes before the parts' logs are looked up. */
+void client_parts_prepare(struct leat_client *client);
+
 #endif

@@ -123,7 +123,8 @@ static bool reopen_next(struct leat_client *client, uint64_t now_ns)
 {
     for (uint32_t i = 0; i < client->log_count; i++) {
         const struct client_log *log = &client->logs[i];
-        if (log->held == 0 || log->reopened)
+        bool is_claimed = client->claimed && client->claim_log == i;
+        if ((log->held == 0 && !is_claimed) || log->reopened)
             continue;
         struct leat_control_request request = client_request(LEAT_CONTROL_LOG, log->log_id);
         int rc = client_send(client->socket, &request);

@@ -274,6 +274,7 @@ static void run_command(struct fake_node *node, struct node_command *command)
         client_detach(node, command->rings);
         break;
     case NODE_COMMAND_LOG:
+        atomic_fetch_add(&node->opened, 1);
         command->ret_offset =
             atomic_load(&node->denied) == command->log_id ? LEAT_ACCESS_READ : LEAT_ACCESS_VERBS;
         if (command->log_id == 1 || command->log_id == node->other.header->log_id)

@@ -15,10 +15,12 @@ foreach name : ['config', 'control', 'append', 'delivery', 'identity', 'sequence
     env: client_test_env, protocol: 'tap', timeout: 60, priority: name == 'reader' ? 4 : 0)
 endforeach
 
-test('client verdicts',
-  executable('test_verdicts', 'test_verdicts.c', include_directories: inc_client_private,
-    dependencies: [client_fake_dep, cmocka_dep]),
-  env: client_test_env, protocol: 'tap', timeout: 120)
+foreach name : ['verdicts', 'reopen']
+  test('client ' + name,
+    executable('test_' + name, 'test_' + name + '.c', include_directories: inc_client_private,
+      dependencies: [client_fake_dep, cmocka_dep]),
+    env: client_test_env, protocol: 'tap', timeout: 120)
+endforeach
 
 test('client group_state',
   executable('test_group_state', 'test_group_state.c', include_directories: inc_client_private,

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A node creates its copy of a log only for a client that opens the log. So a client that attaches
+ * again must open a log before any record for it enters the new ring.
+ */
+#include "appends.h"
+#include "client_private.h"
+
+static void restart(struct fake_node *node)
+{
+    fake_node_go_down(node);
+    atomic_store(&node->opened, 0);
+    fake_node_come_up(node);
+}
+
+static void await_second_attach(struct leat_client *client)
+{
+    WAIT_UNTIL(leat_poll(client, NULL, 0) >= 0 && client->attach_count == 2);
+}
+
+static void an_unanswered_append_opens_its_log(void **state)
+{
+    struct fake_node *node = *state;
+    struct leat_client *client = fake_attach(node, 0, 0);
+    atomic_store(&node->deaf, true);
+    start_append(client, "a", LEAT_ACK_DURABLE, 30 * SECOND);
+    restart(node);
+    await_second_attach(client);
+    assert_int_equal(atomic_load(&node->opened), 1);
+    atomic_store(&node->deaf, false);
+    leat_detach(client);
+}
+
+static void an_open_claim_opens_its_log(void **state)
+{
+    struct fake_node *node = *state;
+    struct leat_client *client = fake_attach(node, 0, 0);
+    void *bytes;
+    assert_int_equal(leat_claim(client, 1, 10, &bytes), LEAT_OK);
+    restart(node);
+    await_second_attach(client);
+    assert_int_equal(leat_publish(client, LEAT_ACK_DURABLE, 30 * SECOND, 0, NULL), LEAT_OK);
+    assert_int_equal(atomic_load(&node->opened), 1);
+    leat_detach(client);
+}
+
+static void a_commit_that_attaches_opens_its_logs(void **state)
+{
+    struct fake_node *node = *state;
+    struct leat_client *client = fake_attach(node, 0, 0);
+    client->level_attach_count = client->attach_count; /* the fake has no feature level */
+    assert_int_equal(leat_txn_begin(client), LEAT_OK);
+    assert_int_equal(leat_txn_add(client, 1, "a", 1), LEAT_OK);
+    assert_int_equal(leat_txn_add(client, 2, "b", 1), LEAT_OK);
+    restart(node);
+    atomic_store(&node->deaf, true);
+    client->driven_ns = 0; /* the program has not polled for long */
+    assert_int_equal(leat_txn_commit_start(client, 30 * SECOND, 0), LEAT_OK);
+    await_second_attach(client);
+    assert_int_equal(atomic_load(&node->opened), 2);
+    leat_detach(client);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WITH_NODE(an_unanswered_append_opens_its_log),
+        WITH_NODE(an_open_claim_opens_its_log),
+        WITH_NODE(a_commit_that_attaches_opens_its_logs),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
