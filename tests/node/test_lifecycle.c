@@ -164,6 +164,21 @@ static void one_with_the_place_of_one_that_fails(void **state)
     stop();
 }
 
+/* Log FIRST_MADE lacks memory, and the next log lacks room on the disk. */
+static void both_kinds_of_failure_are_tried_again(void **state)
+{
+    (void)state;
+    static struct node_catalogue catalogue;
+    start(&catalogue, FIRST_MADE + LOGS);
+    catalogue.count = 2;
+    while (tried[FIRST_MADE + 1] <= ROUNDS) {
+        worker_turn(&catalogue);
+        clock_ns += SLOW_NS;
+    }
+    stop();
+    assert_true(tried[FIRST_MADE] > 1);
+}
+
 static void all_are_made_when_the_cause_is_gone(void **state)
 {
     (void)state;
@@ -183,6 +198,7 @@ static void all_are_made_when_the_cause_is_gone(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(both_kinds_of_failure_are_tried_again),
         cmocka_unit_test(one_that_can_be_made_is_made),
         cmocka_unit_test(one_with_the_place_of_one_that_fails),
         cmocka_unit_test(all_are_made_when_the_cause_is_gone),

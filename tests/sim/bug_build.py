@@ -1,21 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
 """Links a test program of a meson build with one planted bug.
 
-Only the sources that the bug changes are compiled, from scratch copies. Their objects go in front
-of the build's archives, so the linker leaves the original members out. The build is not modified.
+Only the sources that the bug changes are compiled, from copies in the build's folder planted/.
+Their objects come first in the link command, so the linker takes their definitions.
 """
+import contextlib
+import hashlib
 import json
 import os
 import shlex
+import shutil
 import signal
 import subprocess
 import threading
+import time
 from collections.abc import Sequence
 from pathlib import Path
 
 from bug_list import BugError
 
-FAST_COMPILE = ["-MF", "/dev/null", "-w", "-O1", "-g0", "-fno-lto"]
+FAST_COMPILE = ["-w", "-O1", "-g0", "-fno-lto"]
+FAST_LINK = ["-fuse-ld=gold"] if shutil.which("ld.gold") else []
 
 
 class Children:
@@ -25,21 +30,25 @@ class Children:
         self.lock = threading.RLock()
         self.running: set[subprocess.Popen[str]] = set()
         self.ended = False
+        self.used = threading.local()
 
-    def run(self, command: Sequence[str | Path], cwd: Path | None = None,
-            timeout: float | None = None) -> tuple[int, str]:
-        """The exit status and the output. A command that exceeds the timeout is killed."""
+    def cpu_seconds(self) -> float:
+        """What the calling thread and its commands have used so far."""
+        return time.thread_time() + getattr(self.used, "seconds", 0)
+
+    def run(self, command: Sequence[str | Path], cwd: Path | None = None) -> tuple[int, str]:
+        """The exit status and the output."""
         with self.lock:
             if self.ended:
                 raise BugError("stopped")
             child = subprocess.Popen(command, cwd=cwd, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                      stderr=subprocess.STDOUT, text=True, errors="replace", process_group=0)
             self.running.add(child)
-        try:
-            output = child.communicate(timeout=timeout)[0]
-        except subprocess.TimeoutExpired:
-            os.killpg(child.pid, signal.SIGKILL)
-            output = child.communicate()[0] + f"\nkilled after {timeout} s"
+        with child:
+            output = child.stdout.read()
+            _, status, usage = os.wait4(child.pid, 0)
+            child.returncode = os.waitstatus_to_exitcode(status)
+        self.used.seconds = getattr(self.used, "seconds", 0) + usage.ru_utime + usage.ru_stime
         with self.lock:
             self.running.discard(child)
             if self.ended:
@@ -56,7 +65,7 @@ class Children:
         with self.lock:
             self.ended = True
             for child in self.running:
-                if child.poll() is None:
+                with contextlib.suppress(ProcessLookupError):
                     os.killpg(child.pid, signal.SIGTERM)
 
 
@@ -76,22 +85,22 @@ class Program:
         if not paths:
             raise BugError(f"{build} has no program named {name}")
         self.path = paths[0]
-        target = str(self.path.relative_to(self.build))
+        self.target = str(self.path.relative_to(self.build))
         if rebuild:
-            self.ninja(target)
-        self.link_command = shlex.split(self.ninja("-t", "commands", "-s", target).splitlines()[-1])
+            self.ninja(self.target)
+        self.link_command = shlex.split(self.ninja("-t", "commands", "-s", self.target).splitlines()[-1])
         self.compile_commands = self.archived_sources()
 
     def ninja(self, *arguments: str) -> str:
         return children.check("ninja", ["ninja", *arguments], self.build)
 
     def archived_sources(self) -> dict[Path, list[str]]:
-        """The compile command of each source in the linked archives. A whole archive takes precedence."""
+        """The compile command of each source of the program and its archives. A whole archive takes precedence."""
         link = self.link_command
         archives = [word for word in link if word.endswith(".a")]
         if "-Wl,--whole-archive" in link:
             archives += [word for word in link[:link.index("-Wl,--no-whole-archive")] if word.endswith(".a")]
-            link.append("-Wl,--allow-multiple-definition")  # the first definition wins
+        archives.append(f"{self.target}.p/")
         rows = json.loads((self.build / "compile_commands.json").read_text(encoding="utf-8"))
         # The prefix "libNAME." also matches the shared library whose objects a static one reuses.
         return {(self.build / row["file"]).resolve(): shlex.split(row["command"])
@@ -106,29 +115,40 @@ class Program:
                 found.append(objects[title.split(":")[0]])
         return found
 
+    def relative(self, path: Path) -> str:
+        return os.path.relpath(path, self.build)
+
+    def copy(self, name: str, text: str) -> str:
+        """The copy's relative path depends only on its text, so ccache serves every clone."""
+        path = self.build / "planted" / f"{hashlib.sha256(text.encode()).hexdigest()[:16]}-{name}"
+        path.parent.mkdir(exist_ok=True)
+        draft = path.with_suffix(f".{threading.get_native_id()}")
+        draft.write_text(text, encoding="utf-8")
+        return self.relative(draft.replace(path))
+
     def compile(self, changed: dict[Path, str], scratch: Path) -> list[Path]:
         """Compiles the changed sources and those that include a changed header. Returns the objects."""
-        copies = {path: scratch / f"{number}-{path.name}" for number, path in enumerate(changed)}
-        for path, copy in copies.items():
-            copy.write_text(changed[path], encoding="utf-8")
+        copies = {path: self.copy(path.name, text) for path, text in changed.items()}
         options: dict[Path, list[str]] = {path: [] for path in changed if path.suffix == ".c"}
         for header in (path for path in changed if path.suffix == ".h"):
             for source in self.includers(header):
                 # The copy comes first, and its include guard then hides the original.
-                options.setdefault(source, []).extend(["-iquote", str(header.parent), "-include", str(copies[header])])
+                options.setdefault(source, []).extend(
+                    ["-iquote", self.relative(header.parent), "-include", copies[header]])
         if not options or not options.keys() <= self.compile_commands.keys():
             raise BugError(f"{', '.join(path.name for path in changed)}: not linked into {self.path.name}")
         objects = []
         for number, (source, more) in enumerate(options.items()):
             objects.append(scratch / f"{number}.o")
-            command = [word for word in self.compile_commands[source] if Path(word).name != "ccache"]
-            command[command.index("-o") + 1] = str(objects[-1])
-            command[command.index("-c") + 1] = str(copies.get(source, source))
-            children.check("compiling", [*command, "-iquote", source.parent, *more, *FAST_COMPILE], self.build)
+            command = self.compile_commands[source]
+            children.check("compiling", [*command[:command.index("-MD")], "-iquote", self.relative(source.parent),
+                                         *more, *FAST_COMPILE, "-o", objects[-1], "-c",
+                                         copies.get(source, self.relative(source))], self.build)
         return objects
 
-    def link(self, objects: list[Path], scratch: Path) -> Path:
-        output = scratch / self.path.name
+    def link(self, objects: list[Path], output: Path) -> Path:
+        output.parent.mkdir(parents=True, exist_ok=True)
         at = self.link_command.index("-o") + 1
-        children.check("linking", [*self.link_command[:at], output, *objects, *self.link_command[at + 1:]], self.build)
+        children.check("linking", [*self.link_command[:at], output, *objects, *self.link_command[at + 1:],
+                                   "-Wl,--allow-multiple-definition", *FAST_LINK], self.build)
         return output

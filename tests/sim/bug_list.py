@@ -17,9 +17,8 @@ from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
 LISTS = Path(__file__).resolve().parent / "bugs"
-DEFAULT_SEEDS = 3000
 EDIT_KEYS: dict[str, type] = {"function": str, "old": str, "new": str}
-BUG_KEYS = {"about": str, "sim": str, "simulator": str, "seeds": int, "core": bool, "equivalent": str,
+BUG_KEYS = {"about": str, "sim": str, "program": str, "script": str, "core": bool, "equivalent": str,
             "test": str, "also": list, **EDIT_KEYS}
 TOKEN = re.compile(r"""
     (?P<comment>/\*.*?\*/|//[^\n]*)
@@ -46,11 +45,15 @@ class Bug:
     about: str
     edits: tuple[Edit, ...]
     settings: tuple[str, ...] = ()
-    simulator: str = "leat-sim"
-    seeds: int = DEFAULT_SEEDS
+    program: str = "leat-sim"
+    script: str = ""
     core: bool = False
     equivalent: str = ""
     test: str = ""
+
+    @property
+    def is_hunted(self) -> bool:
+        return self.core or not self.equivalent
 
 
 def check_keys(where: str, table: dict[str, Any], allowed: dict[str, type], required: list[str]) -> None:
@@ -71,7 +74,7 @@ def parse_bug(where: str, name: str, table: dict[str, Any]) -> Bug:
     for further in table.get("also", []):
         check_keys(f"{where}.also", further, EDIT_KEYS, list(EDIT_KEYS))
     edits = tuple(Edit(edit["function"], edit["old"], edit["new"]) for edit in [table, *table.get("also", [])])
-    optional = {key: table[key] for key in ("simulator", "seeds", "core", "equivalent", "test") if key in table}
+    optional = {key: table[key] for key in ("program", "script", "core", "equivalent", "test") if key in table}
     return Bug(name, table["about"], edits, tuple(shlex.split(table.get("sim", ""))), **optional)
 
 

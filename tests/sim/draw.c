@@ -342,6 +342,9 @@ static void draw_reconcile(void)
 
 void draw_make(const struct sim_overrides *overrides)
 {
+    uint64_t seed = world.seed;
+    if (overrides && overrides->seed != 0)
+        world_begin(overrides->seed);
     memset(&draw, 0, sizeof(draw));
     draw_cluster();
     draw_network();
@@ -372,6 +375,8 @@ void draw_make(const struct sim_overrides *overrides)
     if (overrides)
         bounds_follow(overrides);
     draw_reconcile();
+    if (world.seed != seed)
+        world_begin(seed);
 }
 
 uint64_t draw_append_ns(void)

@@ -197,6 +197,7 @@ enum sim_parameter {
 /* Numbers that are set, whatever the seed draws. */
 struct sim_overrides {
     unsigned profile; /* profile.h */
+    uint64_t seed;    /* draws the other numbers; 0: the run's own seed does */
     bool set[SIM_PARAMETER_COUNT];
     uint64_t value[SIM_PARAMETER_COUNT];
 };

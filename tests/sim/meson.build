@@ -74,7 +74,7 @@ test('planted bugs match the source', python, args: files('test_bug_list.py'), p
 
 # The short run has fixed seeds. tools/test.sh --all adds fresh ones, through tools/gates.py.
 sim_args = ['--jobs', '2']
-# The short stage runs the first seeds of each range, and the slow stage the others.
+# The short stage runs the first seeds of each range. The suite "long" has the runs that the stage "sim" repeats.
 foreach name, run : {'seeds': [16, 48, []], 'beyond the atlas': [2, 8, ['--profile', 'beyond']],
     'transactions': [3, 9, ['--profile', 'transactions']], 'encryption': [2, 8, ['--profile', 'encryption']],
     'tiering': [2, 2, ['--profile', 'tiering', '--scene', 'moves-install']],
@@ -85,12 +85,12 @@ foreach name, run : {'seeds': [16, 48, []], 'beyond the atlas': [2, 8, ['--profi
   test('sim ' + name, leat_sim, args: args + [run[0].to_string(), '--seed', '1'], timeout: 600, priority: 3,
     suite: ['sim', 'unsanitized'])
   test('sim ' + name + ', further seeds', leat_sim, args: args + [run[1].to_string(), '--seed', (run[0] + 1).to_string()],
-    timeout: 600, suite: ['sim', 'unsanitized', 'slow'])
+    timeout: 600, suite: name in ['beyond the atlas', 'holds'] ? ['sim', 'unsanitized', 'slow'] : 'long')
 endforeach
 test('sim sparse arenas, fresh seeds', leat_sim,
   args: sim_args + ['--seeds', '40', '--profile', 'membership', '--set', 'idle_after_ms=30', '--set', 'logs=3',
     '--set', 'no_pages_ppm=100000'],
-  suite: ['sim', 'unsanitized', 'slow'], timeout: 900)
+  suite: 'long', timeout: 900)
 test('sim restores', leat_sim,
   args: sim_args + ['--seed', '1', '--seeds', '4', '--scene', 'moves', '--set', 'restore_ppm=700000',
     '--set', 'fence_ms=0'],
@@ -99,7 +99,7 @@ test('sim restores, fresh seeds', leat_sim,
   args: sim_args + ['--seeds', '40', '--profile', 'membership', '--set', 'restore_ppm=500000'],
   suite: ['sim', 'unsanitized', 'slow'], timeout: 600)
 test('sim encryption, fresh seeds', leat_sim, args: sim_args + ['--seeds', '50', '--profile', 'encryption', '--twice'],
-  suite: ['sim', 'unsanitized', 'slow'], timeout: 900)
+  suite: 'long', timeout: 900)
 # Most seeds of these settings reach a rare end of a run, which the checks must accept.
 foreach name, sets : {'the feature level waits for a node': ['late_topics=1'],
     'a tail cache replaces a mirror during the audit': ['late_move=1', 'stream_ms=0', 'nodes=5', 'logs=1',
@@ -112,16 +112,18 @@ foreach name, sets : {'the feature level waits for a node': ['late_topics=1'],
 endforeach
 test('sim draws', python, args: [files('test_draws.py'), leat_sim], protocol: 'tap', suite: ['sim', 'unsanitized'])
 test('sim topics, fresh seeds', leat_sim, args: sim_args + ['--seeds', '20', '--profile', 'topics', '--twice'],
-  suite: ['sim', 'unsanitized', 'slow'], timeout: 900)
+  suite: 'long', timeout: 900)
 foreach name, args : {'fresh seeds': ['--twice'], 'forced recoveries': ['--scene', 'disaster'],
                       'restores': ['--set', 'restore_ppm=500000', '--set', 'fence_ms=0']}
   test('sim tiering, ' + name, leat_sim, args: sim_args + ['--seeds', '10', '--profile', 'tiering'] + args,
-    suite: ['sim', 'unsanitized', 'slow'], timeout: 900)
+    suite: 'long', timeout: 900)
 endforeach
 test('sim is deterministic', leat_sim, args: sim_args + ['--seed', '101', '--seeds', '5', '--twice'],
   timeout: 300, suite: ['sim', 'unsanitized'])
-test('sim is deterministic, fresh seeds', leat_sim, args: sim_args + ['--seeds', '5', '--twice'],
-  timeout: 300, suite: ['sim', 'unsanitized', 'slow'])
+foreach profile : ['swarm', 'encryption', 'topics', 'tiering']
+  test('sim is deterministic, fresh seeds of ' + profile, leat_sim, args: ['--seeds', '3', '--twice', '--profile', profile],
+    timeout: 300, suite: ['sim', 'unsanitized', 'slow'])
+endforeach
 test('sim with 64 nodes and 1,000 logs', leat_sim,
   args: ['--seed', '1', '--scene', 'large', '--profile', 'calm', '--limit', '400', '--no-shrink'],
   timeout: 600, suite: ['sim', 'unsanitized', 'slow'])
@@ -134,9 +136,9 @@ if sim_variants
   test('sim program, with a variant', python, args: [files('test_program.py'), leat_sim, leat_sim_small_ring], protocol: 'tap',
     timeout: 120, suite: ['sim', 'unsanitized', 'slow'])
   test('sim small ring', leat_sim_small_ring, args: sim_args + ['--seed', '1', '--seeds', '16'],
-    timeout: 300, suite: ['sim', 'unsanitized', 'slow'])
+    timeout: 300, suite: 'long')
   test('sim few sessions, transactions', leat_sim_few_sessions,
-    args: sim_args + ['--seed', '1', '--seeds', '6', '--profile', 'transactions'], timeout: 600, suite: ['sim', 'unsanitized', 'slow'])
+    args: sim_args + ['--seed', '1', '--seeds', '6', '--profile', 'transactions'], timeout: 600, suite: 'long')
   test('sim few sessions', leat_sim_few_sessions, args: sim_args + ['--seed', '1', '--seeds', '16'],
-    timeout: 300, suite: ['sim', 'unsanitized', 'slow'])
+    timeout: 300, suite: 'long')
 endif

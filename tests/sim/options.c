@@ -28,6 +28,7 @@ static const char usage[] =
     "  -j, --jobs J         so many at a time (default 1)\n"
     "  -r, --replay FILE    a seed and numbers, as written by --shrink\n"
     "  -S, --set NAME=VALUE a number that the seed would draw; again for more; see --list\n"
+    "      --draw S         every seed runs with the numbers that seed S draws\n"
     "  -t, --twice          each seed twice: both must have the same hash of events\n"
     "  -p, --profile NAME   which of the drawn faults stay; see --list\n"
     "  -c, --scene NAME     this scene in every seed, or none; see --list\n"
@@ -48,25 +49,16 @@ static const char usage[] =
     "Exit codes: 0 all held, 1 a seed failed, 2 usage.\n";
 
 static const struct option long_options[] = {
-    {"seed", required_argument, NULL, 's'},
-    {"seeds", required_argument, NULL, 'n'},
-    {"jobs", required_argument, NULL, 'j'},
-    {"replay", required_argument, NULL, 'r'},
-    {"set", required_argument, NULL, 'S'},
-    {"twice", no_argument, NULL, 't'},
-    {"profile", required_argument, NULL, 'p'},
-    {"scene", required_argument, NULL, 'c'},
-    {"shrink", required_argument, NULL, 'k'},
-    {"no-shrink", no_argument, NULL, 'N'},
-    {"max", required_argument, NULL, 'm'},
-    {"limit", required_argument, NULL, 'l'},
-    {"trace", no_argument, NULL, 'T'},
-    {"except", required_argument, NULL, 'x'},
-    {"json", no_argument, NULL, 'J'},
-    {"list", no_argument, NULL, 'L'},
-    {"shrink-seconds", required_argument, NULL, 'K'},
-    {"help", no_argument, NULL, 'h'},
-    {NULL, 0, NULL, 0},
+    {"seed", required_argument, NULL, 's'},   {"seeds", required_argument, NULL, 'n'},
+    {"jobs", required_argument, NULL, 'j'},   {"replay", required_argument, NULL, 'r'},
+    {"set", required_argument, NULL, 'S'},    {"draw", required_argument, NULL, 'D'},
+    {"twice", no_argument, NULL, 't'},        {"profile", required_argument, NULL, 'p'},
+    {"scene", required_argument, NULL, 'c'},  {"shrink", required_argument, NULL, 'k'},
+    {"no-shrink", no_argument, NULL, 'N'},    {"max", required_argument, NULL, 'm'},
+    {"limit", required_argument, NULL, 'l'},  {"trace", no_argument, NULL, 'T'},
+    {"except", required_argument, NULL, 'x'}, {"json", no_argument, NULL, 'J'},
+    {"list", no_argument, NULL, 'L'},         {"shrink-seconds", required_argument, NULL, 'K'},
+    {"help", no_argument, NULL, 'h'},         {NULL, 0, NULL, 0},
 };
 
 static int wrong(const char *what, const char *text)
@@ -134,10 +126,18 @@ static int set_seed(struct sim_options *options, const char *text)
     return options->seed_is_given ? 0 : wrong("not a seed:", text);
 }
 
+static int set_draw(struct sim_options *options, const char *text)
+{
+    bool is_seed = number(text, &options->overrides.seed) && options->overrides.seed != 0;
+    return is_seed ? 0 : wrong("not a seed above 0:", text);
+}
+
 static int replay_line(struct sim_options *options, const char *name, const char *text)
 {
     if (!strcmp(name, "seed"))
         return set_seed(options, text);
+    if (!strcmp(name, "draw"))
+        return set_draw(options, text);
     if (!strcmp(name, "profile"))
         return set_profile(options, text);
     if (!strcmp(name, "commit")) {
@@ -179,6 +179,8 @@ static int replay_read(struct sim_options *options, const char *path)
 void options_print(const struct sim_options *options, FILE *to)
 {
     const struct sim_overrides *overrides = &options->overrides;
+    if (overrides->seed != 0)
+        fprintf(to, " --draw %" PRIu64, overrides->seed);
     if (overrides->profile != 0)
         fprintf(to, " --profile %s", profile_name(overrides->profile));
     for (unsigned i = 0; i < SIM_PARAMETER_COUNT; i++) {
@@ -197,6 +199,8 @@ bool replay_write(const char *path, uint64_t seed, const struct sim_overrides *o
             "# %s\nprogram " SIM_PROGRAM "\ncommit " LEAT_SIM_COMMIT "\nseed %" PRIu64
             "\nprofile %s\n",
             comment, seed, profile_name(overrides->profile));
+    if (overrides->seed != 0)
+        fprintf(file, "draw %" PRIu64 "\n", overrides->seed);
     for (unsigned i = 0; i < SIM_PARAMETER_COUNT; i++) {
         if (overrides->set[i])
             fprintf(file, "%s %" PRIu64 "\n", draw_name(i), overrides->value[i]);
@@ -250,6 +254,8 @@ static int option_take(struct sim_options *options, int option, const char *text
         return replay_read(options, text);
     case 'S':
         return set_text(options, text);
+    case 'D':
+        return set_draw(options, text);
     case 't':
         options->twice = true;
         return 0;

@@ -5,6 +5,7 @@
 
 #include "backups.h"
 #include "draw.h"
+#include "scenes.h"
 #include "sealing.h"
 #include "streams.h"
 #include "tiers.h"
@@ -104,6 +105,7 @@ static const struct {
     {"holds", "calm, and a backup reads logs that are trimmed: its cuts and holds must not fail",
      0},
     {"beyond", "swarm, and any disk may rot: right or halted is owed, not that it goes on", ~0u},
+    {"bare", "a short run of three nodes, with only the faults that --scene and --set add", 0},
 };
 #define PROFILES (sizeof(profiles) / sizeof(profiles[0]))
 
@@ -158,6 +160,20 @@ static void go_beyond(void)
         draw.rot_ms = 500;
 }
 
+static void go_bare(void)
+{
+    draw.nodes = 3;
+    draw.workers = draw.logs = 1;
+    draw.payload_bytes = 200;
+    draw.entry_kib = 65; /* for any payload that is set */
+    draw.window_kib = 400;
+    draw.safety_ms = draw.absent_most_ms = 2000;
+    draw.down_most_ms = 100;
+    draw.reshape_ms = draw.joiners = draw.txn_ppm = draw.owner_ppm = 0;
+    draw.idle_after_ms = draw.backups = draw.scrub_kib_s = 0;
+    scene_apply(draw.scene);
+}
+
 void profile_apply(unsigned profile)
 {
     for (unsigned i = 0; i < sizeof(faults) / sizeof(faults[0]); i++) {
@@ -166,6 +182,8 @@ void profile_apply(unsigned profile)
     }
     if (!strcmp(profiles[profile].name, "beyond"))
         go_beyond();
+    if (!strcmp(profiles[profile].name, "bare"))
+        go_bare();
     if (profile_encrypts(profile))
         sealing_draw();
     if (!strcmp(profiles[profile].name, "topics"))

@@ -70,13 +70,13 @@ def a_missing_or_ambiguous_match_is_refused(folder):
 def the_floor_follows_the_list(_folder):
     counts = Path(__file__).resolve().parents[1].joinpath("expected-counts.txt").read_text(encoding="utf-8")
     floor = int(counts.split("\nplanted.bugs ")[1].split()[0])
-    hunted = sum(not bug.equivalent for bug in read_bugs().values())
+    hunted = sum(bug.is_hunted and not bug.script for bug in read_bugs().values())
     assert floor <= hunted <= floor + 20, f"{hunted} bugs are hunted, and expected-counts.txt has the floor {floor}"
 
 
 def a_bad_list_is_refused(folder):
     good = "[bug]\nabout = 'x'\nfunction = 'f'\nold = 'a'\nnew = 'b'\n"
-    for text, says in ((good + "seed = 3", "unknown key 'seed'"), (good + "seeds = 'x'", "type int"),
+    for text, says in ((good + "seed = 3", "unknown key 'seed'"), (good + "core = 'x'", "type bool"),
                        (good.replace("new", "# new"), "'new' is missing"), ("[bug", "a.toml")):
         Path(folder, "a.toml").write_text(text, encoding="utf-8")
         refused(says, read_bugs, Path(folder))

@@ -31,5 +31,13 @@ def topics_shorten_a_scene_of_minutes(_folder: str) -> None:
         assert draw["safety_ms"] <= 20000, draw
 
 
+def every_seed_takes_the_numbers_of_the_named_one(_folder: str) -> None:
+    first = next(draws())
+    assert all(draw == first for draw in draws("--draw", "1"))
+    runs = subprocess.check_output([SIMULATOR, "--seed=1", "--seeds=2", "--draw=1", "--profile=bare", "--json"])
+    assert len(set(re.findall(rb'"hash":"\w+"', runs))) == 2, runs
+
+
 if __name__ == "__main__":
-    sys.exit(tap.run_tests([a_key_lasts_for_the_largest_record, topics_shorten_a_scene_of_minutes]))
+    sys.exit(tap.run_tests([a_key_lasts_for_the_largest_record, topics_shorten_a_scene_of_minutes,
+                            every_seed_takes_the_numbers_of_the_named_one]))

@@ -125,12 +125,12 @@ def what_is_left_is_kept_meanwhile(folder):
 
 
 def what_is_left_of_a_planted_bug_fails_alike(folder):
-    bug, path = "quorum-one-short", os.path.join(folder, "smaller")
+    bug, path = "base-of-what-is-committed", os.path.join(folder, "smaller")
     build = os.path.join(os.path.dirname(SIMULATOR), "..", "..")
     caught = json.loads(run(bug, "--no-rebuild", "--json", "--build", build, "--keep", folder, program=os.path.join(HERE, "planted")).stdout)
-    buggy = os.path.join(folder, bug, "leat-sim")
-    with subprocess.Popen([buggy, "--seed", str(caught["seed"]), "--shrink", path], text=True, stdout=subprocess.DEVNULL,
-                          stderr=subprocess.PIPE) as child:
+    buggy = os.path.join(folder, bug, "tests/sim/leat-sim")
+    with subprocess.Popen([buggy, "--seed", str(caught["seed"]), "--draw", str(caught["draw"]), "--shrink", path], text=True,
+                          stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as child:
         said = [child.stderr.readline() for _ in range(5)]
         child.terminate()
     less = dict(re.findall(r"smaller: (\w+)=(\d+), was", "".join(said)))

@@ -15,7 +15,5 @@ foreach name, suite : {'protocol': [], 'rules': [], 'format': [], 'cut': [],
       suite: ['nodes', 'unsanitized'])
   endif
 endforeach
-test('apps kafka planted', python, args: files('planted.py'), depends: kafka_depends, env: apps_env, protocol: 'tap',
-  timeout: 900, suite: ['apps', 'unsanitized', 'slow'])
 test('apps kafka scale', python, args: files('test_scale.py'), depends: kafka_depends, env: apps_env, protocol: 'tap',
   timeout: 900, suite: ['apps', 'unsanitized', 'slow'])

@@ -134,11 +134,11 @@ class Comparison:
         print(json.dumps({"seed": seed, "counts": self.counts - counts, "refusals": self.refusals - refusals,
                           "differences": self.differences[known:]}), file=file, flush=True)
 
-    def run(self, seed, statements, differences_max=1000, results=os.devnull):
+    def run(self, seed, statements, results=os.devnull):
         with open(results, "a+", encoding="utf-8") as file:
             file.seek(0)
             passed = {case["seed"]: case for case in map(json.loads, file) if not case["differences"]}
-            while self.counts["statements"] < statements and len(self.differences) < differences_max:
+            while self.counts["statements"] < statements and len(self.differences) < 1000:
                 if seed in passed:
                     self.counts.update(passed[seed]["counts"])
                     self.refusals.update(passed[seed]["refusals"])
@@ -149,8 +149,8 @@ class Comparison:
         return self
 
 
-def start(cluster, gateway=None):
-    gateway = gateway or start_gateways(cluster, "sql", *GATEWAY_OPTIONS)[0]
+def start(cluster):
+    gateway = start_gateways(cluster, "sql", *GATEWAY_OPTIONS)[0]
     mariadb = MariaDB(cluster)
     new_database(gateway)
     rows(mariadb.connect(None), "CREATE DATABASE db")

@@ -1,12 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 sql_python = find_program('/usr/bin/python3') # it has Debian's PyMySQL
-# A leat-sql with a planted fault, which the comparison with MariaDB must find.
-sql_planted = executable('leat-sql-planted', 'planted_rounding.c', objects: leat_sql.extract_all_objects(recursive: false),
-  dependencies: leat_sql_deps, link_args: '-Wl,--wrap=digits_round')
 foreach name, suite : {'sql': [], 'sql_formats': [], 'sql_restore': ['slow'], 'sql_drivers': ['slow'],
                        'sql_faults': ['slow'], 'sql_tools': ['slow'], 'sql_mariadb': ['slow'], 'sql_trim': ['slow']}
-  test('apps ' + name, sql_python, args: files('test_' + name + '.py'),
-    depends: [apps_depends, leat_sql] + (name == 'sql_mariadb' ? [sql_planted] : []),
+  test('apps ' + name, sql_python, args: files('test_' + name + '.py'), depends: [apps_depends, leat_sql],
     env: apps_env + {'LEAT_TEST_STAGE': 'short'}, protocol: 'tap', timeout: 900, priority: 5,
     suite: ['apps', 'unsanitized'] + suite)
 endforeach

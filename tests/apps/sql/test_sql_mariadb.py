@@ -8,8 +8,7 @@ import sys
 
 import compare
 from clients import connect, equal, rows
-from gateways import PATIENCE, Gateway, check, run_gateway_tests, start_gateways
-from cluster import BUILD
+from gateways import PATIENCE, check, run_gateway_tests, start_gateways
 from generator import TABLES, Case
 from oracle import Client, MariaDB
 
@@ -38,13 +37,6 @@ def long_comparison(cluster):
     seed = int(os.environ.get("LEAT_SQL_SEED", random.randrange(1 << 30)))
     print(f"# LEAT_SQL_SEED={seed}", flush=True)
     compare.agree(cluster, seed, 30000)
-
-
-def planted_rounding(cluster):
-    gateway = Gateway(cluster.start(), "sql", *compare.GATEWAY_OPTIONS)
-    gateway.program = os.path.join(BUILD, "tests/apps/sql/leat-sql-planted")
-    comparison = compare.start(cluster, gateway.start()).run(1, 3000, differences_max=1)
-    check(comparison.differences, "the comparison did not notice that halves are rounded to even")
 
 
 def tool(name, *words, data=None):
@@ -90,6 +82,5 @@ def dumps(cluster):
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([
         ("generated statements with a fresh seed give MariaDB's answers", long_comparison, {"count": 1}),
-        ("the comparison finds a planted wrong rounding", planted_rounding, {"count": 1}),
         ("a database goes from MariaDB to Leat and back by mariadb-dump", dumps, {"count": 1}),
     ]))

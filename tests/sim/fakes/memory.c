@@ -344,6 +344,7 @@ static bool image_give(struct image *image)
 
 void memory_read(void *to, const void *bytes, size_t count)
 {
+    static const uint8_t zeros[SIM_PAGE_BYTES];
     struct image *image = image_at(to);
     bool *written =
         image ? &image->written[(size_t)((uint8_t *)to - image->map) / SIM_PAGE_BYTES] : NULL;
@@ -351,7 +352,7 @@ void memory_read(void *to, const void *bytes, size_t count)
         *written = true; /* what is read into it are whole blocks */
     if (bytes)
         memcpy(to, bytes, count);
-    else if (!written || *written)
+    else if (written ? *written : memcmp(to, zeros, count) != 0) /* untouched pages stay so */
         memset(to, 0, count);
 }
 
