@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <stdatomic.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define DESCRIPTORS_WANTED 65536u /* more than the most logs, clients and workers need together */
@@ -39,6 +40,9 @@ uint32_t leat_descriptors_limit(void)
 uint32_t leat_descriptors_count(void)
 {
     uint32_t count = 0, limit = leat_descriptors_limit();
+    struct stat listing;
+    if (stat("/proc/self/fd", &listing) == 0 && listing.st_size > 0) /* from Linux 6.2 on */
+        return (uint32_t)listing.st_size;
     for (uint32_t fd = 0; fd < limit && fd < DESCRIPTORS_WANTED; fd++)
         count += fcntl((int)fd, F_GETFD) >= 0;
     return count;

@@ -7,9 +7,7 @@ leatd = executable('leatd', leatd_sources,
   c_args: version_args + whole_objects, include_directories: [inc_leat, inc_base, inc_dataplane, inc_node, inc_storage],
   dependencies: [leatd_deps, node_links], link_args: whole_program,
   install: true)
-# DPDK's libraries would slow each start of leat. It can do without them where link-time optimization drops the
-# parts of the node that send.
-leat_port_deps = whole_program.length() > 0 ? [] : [node_links]
+# Without DPDK's libraries, which would slow each start.
 leat = executable('leat', 'cli/leat.c',
   'cli/common/errors.c', 'cli/common/leat_arguments.c', 'cli/common/leat_input.c', 'cli/common/leat_options.c',
   'cli/common/leat_quorum.c', 'cli/common/leat_text.c', 'cli/common/leat_view.c', 'cli/common/leat_wait.c',
@@ -48,7 +46,7 @@ leat = executable('leat', 'cli/leat.c',
   c_args: version_args + whole_objects,
   include_directories: [include_directories('cli'), inc_leat, inc_base, inc_client, inc_dataplane, inc_node, inc_storage],
   link_with: [node_libs, dataplane_host_lib, dataplane_pure_lib, replication_lib],
-  dependencies: [client_dep, crypto_dep, storage_dep, cjson_dep, yaml_dep, threads_dep, leat_port_deps, dependency('libcrypto'),
+  dependencies: [client_dep, crypto_dep, storage_dep, cjson_dep, yaml_dep, threads_dep, dependency('libcrypto'),
     dependency('libssl'), kafka_core_dep],
   link_args: whole_program, install: true)
 install_data('cli/leat.bash', rename: 'leat',
