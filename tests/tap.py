@@ -1,27 +1,46 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs functions as tests and says what came of them as TAP, which meson reads."""
+import os
+import signal
 import sys
 import tempfile
 import time
+import traceback
 
 
-def run_tests(tests, given=tempfile.TemporaryDirectory):
-    """tests: functions, named by their names, or pairs of a name and a function. Each is called with what a given() of its
-    own is entered for: an empty folder, if nothing else is said. One that raises anything has failed. Returns the exit
-    status."""
+class Skip(Exception):
+    """Raised by a test that lacks something; says what."""
+
+
+def run_tests(tests, given=tempfile.TemporaryDirectory, lacking=None):
+    """tests: functions, named by their names, or tuples of a name, a function and any arguments of given(). Each is called
+    with what a given() of its own is entered for: an empty folder, if nothing else is said. One that raises anything has
+    failed. `lacking` skips all, and says why. Returns the exit status."""
     failed = False
     print(f"1..{len(tests)}", flush=True)
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # out of time: what was entered is left all the same
     for number, test in enumerate(tests, 1):
-        name, function = test if isinstance(test, tuple) else (test.__name__.replace("_", " "), test)
-        began = time.monotonic()
+        name, function, *arguments = test if isinstance(test, tuple) else (test.__name__.replace("_", " "), test)
+        began, used = time.monotonic(), sum(os.times()[:4])
         try:
-            with given() as argument:
+            if lacking:
+                raise Skip(lacking)
+            with given(*arguments) as argument:
                 function(argument)
             print(f"ok {number} - {name}", flush=True)
-        except Exception as error:  # the others say what they have to say
+        except Skip as skip:
+            print(f"ok {number} - {name} # SKIP {skip}", flush=True)
+        except Exception:  # the others say what they have to say
             failed = True
-            for line in (str(error) or repr(error)).splitlines():
+            for line in traceback.format_exc(-4).splitlines():
                 print(f"# {name}: {line}", file=sys.stderr, flush=True)
             print(f"not ok {number} - {name}", flush=True)
-        print(f"# {time.monotonic() - began:.1f} s", flush=True)
+        print(f"# {time.monotonic() - began:.1f} s, {sum(os.times()[:4]) - used:.1f} s of the processor", flush=True)
     return 1 if failed else 0
+
+
+def report(faults):
+    """The same for checks that have run: what is wrong, by the check's name."""
+    def judge(fault):
+        assert not fault, fault
+    return run_tests([(name, lambda _, fault=fault: judge(fault)) for name, fault in faults.items()])

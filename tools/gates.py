@@ -148,7 +148,26 @@ def fresh_seed():
     return int.from_bytes(os.urandom(4), "little")
 
 
-def sim(name, build, count, first=None, jobs=2, options=(), program="leat-sim"):
+def never_met(met, record, command, options):
+    due = set(met) - SELDOM - ON_REQUEST - ENCRYPTED if record.counts["seeds"] >= SEEDS_OF_ALL_ROWS else set()
+    overflows = {what for what in met if what.startswith(SMALL_TABLES)}
+    due -= overflows
+    if command[0].endswith("few-sessions") and "transactions" in options:
+        due |= overflows
+    due -= TOPICS | TIERED
+    if "tiering" in options and record.counts["seeds"] > 0:
+        due |= TIERED | BESIDE_TIERS
+    if "topics" in options and record.counts["seeds"] > 0:
+        due |= TOPICS
+    if command[0].endswith("small-ring") and record.counts["seeds"] > 0:
+        due.add("ring_rounds")
+    if "encryption" in options and record.counts["seeds"] > 0:
+        due |= ENCRYPTED
+    return sorted(what for what in due if met[what] == 0)
+
+
+def sim(name, build, count, first=None, jobs=2, options=(), program="leat-sim", rounds=1):
+    """Runs `count` seeds, and as many again while something was never met, for `rounds` at most."""
     first = fresh_seed() if first is None else first
     program = [os.path.join(build, "tests", "sim", program), *options]
     command = [*program, "--seed", str(first), "--seeds", str(count), "--jobs", str(jobs), "--max",
@@ -170,26 +189,15 @@ def sim(name, build, count, first=None, jobs=2, options=(), program="leat-sim"):
             record.rows.append(row)
 
     print(f"{name}: {count} seeds, the first is {first}", flush=True)
-    child = Child([*command, "--json", "--no-shrink"], take)
-    code = child.finish()
+    for begin in range(first, first + rounds * count, count):
+        command[command.index("--seed") + 1] = str(begin)
+        child = Child([*command, "--json", "--no-shrink"], take)
+        code, missed = child.finish(), never_met(met, record, command, options)
+        if code != 0 or not missed:
+            break
     for row in record.rows:
         sim_failure(record, [*program, "--seed", str(row["seed"])], row, build)
     del injected["-"]
-    due = set(met) - SELDOM - ON_REQUEST - ENCRYPTED if record.counts["seeds"] >= SEEDS_OF_ALL_ROWS else set()
-    overflows = {what for what in met if what.startswith(SMALL_TABLES)}
-    due -= overflows
-    if command[0].endswith("few-sessions") and "transactions" in options:
-        due |= overflows
-    due -= TOPICS | TIERED
-    if "tiering" in options and record.counts["seeds"] > 0:
-        due |= TIERED | BESIDE_TIERS
-    if "topics" in options and record.counts["seeds"] > 0:
-        due |= TOPICS
-    if command[0].endswith("small-ring") and record.counts["seeds"] > 0:
-        due.add("ring_rounds")
-    if "encryption" in options and record.counts["seeds"] > 0:
-        due |= ENCRYPTED
-    missed = sorted(what for what in due if met[what] == 0)
     if missed:
         record.failure(f"never met: {', '.join(missed)}")
     record.figures.update(sums, first_seed=first, injected=injected)
@@ -308,12 +316,12 @@ def arguments():
     parser.add_argument("--out", metavar="FILE", help="where the JSON object goes")
     parser.add_argument("--name", help="in the sums (default: the gate's)")
     parser.add_argument("--count", type=int, default=1000, metavar="N", help="seeds of the simulator")
+    parser.add_argument("--rounds", type=int, default=1, help="of --count seeds at most, until they have met all they must")
     parser.add_argument("--seed", type=int, help="the first one of the simulator, the one of chaos (default: fresh)")
     parser.add_argument("--simulator", default="leat-sim", metavar="NAME",
                         help="of the build's tests/sim: leat-sim, leat-sim-small-ring, leat-sim-few-sessions")
     parser.add_argument("--profile", metavar="NAME", help="the simulator's (default: its own default)")
     parser.add_argument("--minutes", type=float, default=1, help="of load, all rows of chaos together")
-    parser.add_argument("--core", action="store_true", help="hunt the planted bugs with the consensus core's tests")
     parser.add_argument("--part", action="store_true",
                         help="hunt only the planted bugs in changed files, and a fifth of the others")
     parser.add_argument("--since", metavar="COMMIT", help="for --part (default: the last release)")
@@ -321,14 +329,14 @@ def arguments():
     parser.add_argument("--seconds", type=int, default=10, help="for each fuzz target")
     parser.add_argument("--jobs", type=int, default=2)
     given = parser.parse_args()
-    if min(given.count, given.seconds, given.jobs) < 1 or not given.minutes > 0:
+    if min(given.count, given.rounds, given.seconds, given.jobs) < 1 or not given.minutes > 0:
         parser.error("--count, --seconds, --minutes and --jobs are more than nothing")
     return given
 
 
 def planted_options(given):
     part = ["--since", given.since or changes.last_release(Path(ROOT))] if given.part else []
-    return ["--no-rebuild", *(["--core"] if given.core else []), *part]
+    return ["--no-rebuild", *part]
 
 
 def main():
@@ -337,7 +345,7 @@ def main():
     signal.signal(signal.SIGINT, on_signal)
     signal.signal(signal.SIGTERM, on_signal)
     run = {"sim": lambda: sim(name, build, given.count, given.seed, given.jobs,
-                              ["--profile", given.profile] if given.profile else [], given.simulator),
+                              ["--profile", given.profile] if given.profile else [], given.simulator, given.rounds),
            "planted": lambda: planted(name, build, planted_options(given), given.jobs),
            "chaos": lambda: chaos(name, build, given.minutes, given.seed, given.all_rows),
            "fuzz": lambda: fuzz(name, build, given.seconds, given.jobs)}

@@ -3,11 +3,12 @@
 """Tries everything again and again for as long as asked, and reports it. The parts of the first turn share the time:
 what one does not need the next ones have. A part whose time is over is ended, and the report says so.
 
-  sim        fresh seeds of the simulator: the plain build, the one that asserts more, beyond the fault atlas
+  sim        fresh seeds of the simulator: the plain build, the one that asserts more, and each profile
   fuzz       every fuzz target
   kills      500 processes at the end of a memif port killed under load
   property   the core's property test, fresh seeds
   chaos      every row of real faults on real nodes
+  long       meson's suite "long": random operator actions, and other long random runs
   debian     a clean Debian 12 in which the README's two commands run (tools/clean_debian.sh)
   planted    the full hunt for every planted bug, from a fresh seed on
 
@@ -43,7 +44,7 @@ EVENTS_SAID = re.compile(r"^# events (\d+),")
 COMMAND_SAID = re.compile(r"^clean Debian: (.+): (passed|FAILED)")
 BUILDS = {"plain": ["-Dbuildtype=debugoptimized"], "dassert": ["-Dbuildtype=debugoptimized", "-Ddassert=true"]}
 NEEDS = {"sim": ("plain", "dassert"), "planted": ("plain",), "chaos": ("plain",), "kills": ("plain",),
-         "property": ("plain",)}
+         "property": ("plain",), "long": ("plain",)}
 
 
 class Part:
@@ -92,6 +93,14 @@ def property_seeds(build, count):
     return record.close(child, code)
 
 
+def long_tests(build):
+    command = ["meson", "test", "-C", build, "--suite", "long", "--timeout-multiplier", "4", "--print-errorlogs"]
+    record, child = Record("long", command, "tests"), Child(command)
+    code = child.finish()
+    record.count(code == 0)
+    return record.close(child, code)
+
+
 def debian(_seconds):
     command = [os.path.join(ROOT, "tools", "clean_debian.sh")]
     record = Record("debian", command, "commands")
@@ -131,19 +140,21 @@ def parts(given, builds):
         record["figures"]["first_seed"] = first
         return record
 
+    def seeds(name, count, profile=None, program="leat-sim", build="plain"):
+        return Part("sim", lambda _: gates.sim(f"sim-{name}", builds[build], count, None, jobs,
+                                               ["--profile", profile] if profile else [], program, 5), {"seeds": count})
+
+    few = "leat-sim-few-sessions"
     all_parts = [
-        Part("sim", lambda _: gates.sim("sim-release", builds["plain"], release, jobs=jobs), {"seeds": release}),
-        Part("sim", lambda _: gates.sim("sim-dassert", builds["dassert"], dassert, jobs=jobs), {"seeds": dassert}),
-        Part("sim", lambda _: gates.sim("sim-beyond", builds["plain"], dassert, jobs=jobs, options=["--profile", "beyond"]),
-             {"seeds": dassert}),
-        Part("sim", lambda _: gates.sim("sim-ring", builds["plain"], dassert, jobs=jobs, program="leat-sim-small-ring"),
-             {"seeds": dassert}),
-        Part("sim", lambda _: gates.sim("sim-sessions", builds["plain"], dassert, jobs=jobs,
-                                        program="leat-sim-few-sessions"), {"seeds": dassert}),
+        seeds("release", release), seeds("dassert", dassert, build="dassert"), seeds("beyond", dassert, "beyond"),
+        seeds("ring", dassert, program="leat-sim-small-ring"), seeds("sessions", dassert, program=few),
+        seeds("tables", dassert, "transactions", few), seeds("encryption", dassert, "encryption"),
+        seeds("topics", dassert, "topics", few), seeds("tiering", dassert, "tiering"),
         Part("fuzz", fuzz, {"targets": due("fuzz")["targets"]}),
         Part("kills", lambda _: kills(builds["plain"]), {"kills": KILLS}),
         Part("property", lambda _: property_seeds(builds["plain"], core), {"seeds": core}),
         Part("chaos", chaos, due("chaos-all")),
+        Part("long", lambda _: long_tests(builds["plain"]), {"tests": 1}),
         Part("debian", debian, due("debian")),
         Part("planted", hunt, due("planted")),
     ]
@@ -200,7 +211,7 @@ def about(given):
 
 
 def arguments():
-    names = ["sim", "planted", "chaos", "fuzz", "kills", "property", "debian"]
+    names = ["sim", "planted", "chaos", "fuzz", "kills", "property", "long", "debian"]
     parser = argparse.ArgumentParser(prog="tools/soak.sh", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--hours", type=float, required=True, metavar="H", help="fractions are fine")

@@ -2,15 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What tools/test.sh wants to know of a build.
 
-  test_plan.py BUILD tests STAGE KIND
-                                    the tests of that stage and kind, a line each, the longest first
-      STAGE  short      every test outside the suites "slow" and "long"
-             slow       the suite "slow"
-             sanitized  every test outside the suites "unsanitized" and "long", and the suite "nodes"
-      KIND   beside     may run beside others
-             alone      one at a time, whatever computes meanwhile
-             quiet      with nothing beside them: they measure, or count elections (suites "slow" and "quiet")
-             nodes      of sanitized nodes
   test_plan.py BUILD short          the default targets, without those that only other stages need
   test_plan.py BUILD sanitized      the targets that the tests under sanitizers need
   test_plan.py BUILD warnings       has the compiler read each source that was not built; exit status 1: it objects
@@ -21,35 +12,14 @@ import os
 import shlex
 import subprocess
 import sys
+from pathlib import Path
+
+from test_jobs import tests_of
 
 
 def read(build, name):
     with open(os.path.join(build, name), encoding="utf-8") as file:
         return json.load(file)
-
-
-def suites_of(test):
-    return {suite.split(":")[-1] for suite in test["suite"]}
-
-
-def kind_of(test):
-    suites = suites_of(test)
-    if "nodes" in suites:
-        return "nodes"
-    return "quiet" if {"slow", "quiet"} <= suites else "beside" if test["is_parallel"] else "alone"
-
-
-def tests_of(build, stage):
-    def belongs(suites):
-        return {"short": not suites & {"slow", "long"}, "slow": "slow" in suites,
-                "sanitized": "nodes" in suites or not suites & {"unsanitized", "long"}}[stage]
-    return [test for test in read(build, "meson-info/intro-tests.json") if belongs(suites_of(test))]
-
-
-def tests(build, stage, kind):
-    for test in sorted(tests_of(build, stage), key=lambda test: -test["priority"]):
-        if kind_of(test) == kind:
-            print(test["name"])
 
 
 def short(build):
@@ -80,6 +50,6 @@ def warnings(build):
 
 
 if __name__ == "__main__":
-    questions = {("tests", 5): tests, ("short", 3): short, ("sanitized", 3): sanitized, ("warnings", 3): warnings}
+    questions = {("short", 3): short, ("sanitized", 3): sanitized, ("warnings", 3): warnings}
     question = questions.get(("".join(sys.argv[2:3]), len(sys.argv)))
-    sys.exit(question(sys.argv[1], *sys.argv[3:]) if question else __doc__)
+    sys.exit(question(Path(sys.argv[1])) if question else __doc__)

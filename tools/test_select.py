@@ -1,11 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Chooses what tools/test.sh runs after the changes since a commit. Prints one name per line.
-
-  tests     the tests for --changed: those of the changed folders, and the linters
-  stages    the stages for --all: those whose inputs changed
-  left-out  the slow and sanitized tests that --all leaves out, because their inputs did not change
-"""
+"""Says which files each test and stage depends on. As a program, it prints the stages whose inputs changed."""
 import argparse
 import json
 import os
@@ -56,7 +51,7 @@ TESTS_BY_PREFIX = {
     "tools/daemon/": ["layers", "system metrics", "system environment", "system bad_input"],
     "tools/demo.sh": ["system demo"],
     "tools/meson.build": ["*"],
-    "tools/": ["gates", "test selection", "lint itself"],
+    "tools/": ["gates", "test *", "lint itself"],
     **{f"bindings/{name}/": [f"bindings {name}*", "bindings together*"] for name in BINDINGS},
     "bench/": ["bench *", "gates"],
     "examples/": ["package", "apps service"],
@@ -65,7 +60,8 @@ TESTS_BY_PREFIX = {
     "tests/sim/README.md": ["sim program"],
 }
 
-ENGINE = ("base/", "client/", "crypto/", "dataplane/", "include/", "node/", "replication/", "storage/")
+BASE = ("meson", "base/", "include/")
+ENGINE = (*BASE, "client/", "crypto/", "dataplane/", "node/", "replication/", "storage/")
 EVERY_STAGE = ("meson", "tests/meson.build", "tests/expected-", "tools/deps.sh", "tools/gates.py", "tools/test")
 STAGE_INPUTS = {
     "sanitized": (*ENGINE, "apps/", "bench/", "examples/", "tests/", "tools/cli/", "tools/daemon/"),
@@ -78,27 +74,38 @@ NODES = (*ENGINE, "apps/keeper/", "tools/cli/", "tools/daemon/", "tests/system/"
 GATEWAYS = (*NODES, "apps/gateway/", "apps/service/", "apps/meson.build", "examples/", "tests/apps/*.*")
 SQL = (*GATEWAYS, "apps/sql/", "tests/apps/sql/")
 KV = (*GATEWAYS, "apps/kv/", "tests/apps/kv_clients/")
-# What the tests of the stages "slow" and "sanitized" depend on, by the first pattern that matches a test's name.
-# A test that no pattern matches always runs.
-SLOW_TEST_INPUTS = {
+SCRIPT_FOLDERS = "tests/system/", "tests/apps/", "tests/chaos/", "tests/compat/", "tests/bench/", "tests/operations/"
+# What a test depends on, by the first pattern that matches its name. Any other test depends on every file.
+TEST_INPUTS = {
     "explorer*": ("tests/explorer/",),
+    "* on Kafka": ("tests/apps/kafka/",),
     "pci-guest*": ("dataplane/", "tools/daemon/", "tools/cli/doctor/", "tests/pci/", "tests/dataplane/"),
     "deploy": ("deploy/", "debian/", "docs/deployment.md", "tests/deploy/", "tools/package.sh", "tools/daemon/"),
-    "bench logbench": ("bench/", "tests/bench/"),
-    "bench *": (*NODES, "bench/", "tests/bench/"),
+    "bench budget": (*ENGINE, "bench/", "tests/bench/"),
+    "bench rack": (*ENGINE, "bench/", "tests/bench/"),
+    "bench *": ("bench/", "tests/bench/", "tools/cli/cluster/"),
+    # Other people's clients and servers test a gateway's protocol, not the engine.
+    **{f"apps sql_{name}": ("apps/sql/", "apps/gateway/", "tests/apps/sql/")
+       for name in ("drivers", "tools", "mariadb")},
+    **{f"apps kv_{name}": ("apps/kv/", "apps/gateway/", "tests/apps/kv_clients/") for name in ("libraries", "oracle")},
+    **{f"apps kafka {name}": ("apps/kafka/", "apps/gateway/", "tests/apps/kafka/") for name in ("clients", "suites")},
     "bindings *": (*NODES, "bindings/", "tests/bindings/", *(f"docs/{name}.md" for name in BINDINGS)),
     "apps sql*": SQL,
     "apps kv*": KV,
     "apps kafka*": (*GATEWAYS, "apps/kafka/", "tests/apps/kafka/", "docs/kafka.md"),
     "system demo*": (*NODES, "tools/demo.sh"),
-    "system *": NODES,
-    "operations*": (*NODES, "tests/chaos/"),
+    "system *": (*NODES, "bench/", "deploy/", "examples/", "tests/chaos/"),
+    "sanitized *": (*NODES, "apps/", "examples/", "tests/apps/"),
+    "operations*": (*NODES, "apps/", "tests/apps/", "tests/chaos/", "tests/operations/"),
     "chaos harness": (*NODES, "tests/chaos/"),
     "compat *": (*NODES, "apps/", "tests/compat/"),
     "sim *": STAGE_INPUTS["sim"],
-    "dataplane-*": (*ENGINE, "tests/dataplane/"),
-    "replication_*": (*ENGINE, "tests/replication/", "tests/traces/"),
-    "storage_*": (*ENGINE, "tests/storage/", "tests/limits/"),
+    "fuzz *": (*STAGE_INPUTS["fuzz"], "docs/leat.example.yaml"),
+    "unit_*": (*ENGINE, "tests/unit/"),
+    "node-*": (*ENGINE, "tests/node/", "tests/storage/", "tests/limits/"),
+    "dataplane-*": (*BASE, "dataplane/", "replication/", "tests/dataplane/"),
+    "replication_*": (*BASE, "replication/", "tests/replication/", "tests/traces/"),
+    "storage_*": (*BASE, "storage/", "tests/storage/", "tests/limits/"),
 }
 
 
@@ -127,10 +134,18 @@ def affected_tests(changed: list[str], tests: Tests) -> list[str]:
     return sorted(set(LINTERS).union(*(tests_of_file(path, tests) for path in changed)))
 
 
+def is_input(path: str, inputs: tuple[str, ...]) -> bool:
+    """An input is a prefix of paths, or FOLDER/*.* for the files directly in a folder."""
+    return path in inputs or (not path.endswith(".md") and
+                              (path.startswith(inputs) or f"{path.rpartition('/')[0]}/*.*" in inputs))
+
+
 def touches(changed: list[str], inputs: tuple[str, ...]) -> bool:
-    """An input is a prefix of paths, or a pattern for the files directly in one folder."""
-    return any((path.startswith(inputs + EVERY_STAGE) or any(Path(path).match(name) for name in inputs if "*" in name))
-               and (path in inputs or not path.endswith(".md")) for path in changed)
+    return any(is_input(path, inputs + EVERY_STAGE) for path in changed)
+
+
+def inputs_of(test: str) -> tuple[str, ...] | None:
+    return next((inputs for pattern, inputs in TEST_INPUTS.items() if fnmatchcase(test, pattern)), None)
 
 
 def affected_stages(changed: list[str]) -> list[str]:
@@ -138,29 +153,19 @@ def affected_stages(changed: list[str]) -> list[str]:
 
 
 def left_out(changed: list[str], tests: Tests) -> list[str]:
-    def is_left_out(name: str) -> bool:
-        inputs = next((inputs for pattern, inputs in SLOW_TEST_INPUTS.items() if fnmatchcase(name, pattern)), None)
-        return inputs is not None and not touches(changed, inputs)
-    return [name for name in tests if is_left_out(name)]
+    return [name for name in tests if (inputs := inputs_of(name)) and not touches(changed, inputs)]
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("question", choices=("tests", "stages", "left-out"))
     parser.add_argument("--since", metavar="COMMIT", help="default: the last release")
-    parser.add_argument("--build", type=Path, default=ROOT / "build-test/plain", metavar="DIR")
     given = parser.parse_args()
     try:
         changed = changed_files(given.since or last_release(ROOT), ROOT)
     except GitError as error:
         print(f"cannot find the changed files ({error}); tools/test.sh --release needs no history", file=sys.stderr)
         return 2
-    if given.question == "stages":
-        names = affected_stages(changed)
-    else:
-        choose = affected_tests if given.question == "tests" else left_out
-        names = choose(changed, read_tests(given.build.resolve()))
-    sys.stdout.writelines(f"{name}\n" for name in names)
+    print(*affected_stages(changed), sep="\n")
     return 0
 
 

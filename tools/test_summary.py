@@ -1,27 +1,22 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Adds up meson's JSON test logs and the gates' records (tools/gates.py), compares the skips with a
+"""Adds up the tests' results (tools/test_run.py) and the gates' records (tools/gates.py), compares the skips with a
 checked-in list, and what was run with a checked-in list of how much must have been.
-
-usage: test_summary.py [--must NAME]... EXPECTED_SKIPS EXPECTED_COUNTS LOG...
 
 A test without TAP output counts as one. A test that printed no result, printed fewer than its plan,
 ended by a signal or a timeout, or exited with an error counts as failed even if every line it did print
-is good. --must NAME: that build or gate must have run, and at least as much as EXPECTED_COUNTS says.
+is good. Each stage or gate in `must` must have run at least as much as the list of counts says.
 Whoever is not root lacks what says "needs root". A system other than Debian 12 lacks what says
-"needs Debian 12". Nothing else is excused.
+"needs Debian 12". "needs a toolchain" is excused unless $CI is set. Nothing else is excused.
 """
-import argparse
-import json
 import os
 import platform
 import re
-import sys
 
 RESULT = re.compile(r"^(not )?ok\b\s*\d*\s*-?\s*(.*?)\s*(?:#\s*(skip|todo)\b\s*(.*))?$", re.I)
 PLAN = re.compile(r"^1\.\.(\d+)")
 SLOWEST_SHOWN = 10
 NEEDS_ROOT = "needs root"
+NEEDS_TOOLCHAIN = "needs a toolchain"
 NEEDS_DEBIAN_12 = "needs Debian 12"
 
 
@@ -56,7 +51,7 @@ class Sum:
     def __init__(self):
         self.passed, self.failed, self.words = 0, [], []
         self.skips = []  # (build or gate, name, reason)
-        self.durations = []  # (seconds, name)
+        self.results = []
         self.counts = {}  # "NAME.WHAT": how much of it was run
 
     def count(self, name, number):
@@ -64,7 +59,6 @@ class Sum:
 
     def take_test(self, build, test):
         where = f"{build}: {test['name']}"
-        self.durations.append((test.get("duration", 0), where))
         good, bad, skip, planned = read_tap(test.get("stdout") or "")
         passed, failed = 0, []
         if planned:
@@ -74,13 +68,15 @@ class Sum:
             if not bad and (good + len(skip) != planned or test["result"] in
                             ("FAIL", "ERROR", "TIMEOUT", "INTERRUPT")):
                 failed.append(f"{where}: {test['result']}, {good + len(skip)} of {planned} subtests")
+        elif test.get("is_tap") and test["result"] == "OK":
+            self.skips.append((build, test["name"], "it planned no subtest"))
         elif test["result"] == "OK":
             passed = 1
         elif test["result"] == "SKIP":
             self.skips.append((build, test["name"], (test.get("stdout") or "").strip()))
         else:
             failed.append(f"{where}: {test['result']}")
-        if failed:  # both: meson adds a line to the one, and cmocka names the assertion in the other
+        if failed:  # cmocka names the assertion on stdout
             self.words += [(where, (test.get(stream) or "").splitlines()) for stream in ("stdout", "stderr")]
         self.passed += passed
         self.failed += failed
@@ -89,7 +85,6 @@ class Sum:
     def take_gate(self, record):
         name = record["gate"]
         self.passed += record["passed"]
-        self.durations.append((record["seconds"], name))
         for failure in record["failed"]:
             where = f"{name}: {failure['name']}"
             self.failed.append(where)
@@ -98,15 +93,15 @@ class Sum:
         for what, number in record["counts"].items():
             self.count(f"{name}.{what}", number)
 
-    def take(self, path):
-        if path.endswith(".gate.json"):
-            with open(path, encoding="utf-8") as file:
-                self.take_gate(json.load(file))
-            return
-        build = os.path.basename(os.path.dirname(os.path.dirname(path)))
-        with open(path, encoding="utf-8") as file:
-            for line in file:
-                self.take_test(build, json.loads(line))
+    def take(self, result):
+        """Returns a word for it."""
+        failed, skipped = len(self.failed), len(self.skips)
+        self.results.append(result)
+        if "gate" in result:
+            self.take_gate(result)
+        else:
+            self.take_test(result["stage"], result)
+        return "FAILED" if len(self.failed) > failed else "skipped" if len(self.skips) > skipped else "ok"
 
 
 def read_counts(path):
@@ -136,6 +131,8 @@ def compare_skips(total, expected, is_root):
             lacking[where] = lacking.get(where, 0) + 1
         elif reason.startswith(NEEDS_DEBIAN_12) and not is_debian_12():
             continue
+        elif reason.startswith(NEEDS_TOOLCHAIN) and not os.environ.get("CI"):
+            continue
         elif expected.get(name, True):
             total.failed.append(f"skipped without being expected: {name}")
     return lacking
@@ -157,32 +154,26 @@ def compare_counts(total, expected, must, lacking):
                 total.failed.append(f"{what}: {ran} ran, at least {least - less} are due")
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--must", action="append", default=[], metavar="NAME")
-    parser.add_argument("skips")
-    parser.add_argument("counts")
-    parser.add_argument("logs", nargs="+")
-    given = parser.parse_args()
-    total = Sum()
-    for log in given.logs:
-        try:
-            total.take(log)
-        except (OSError, ValueError, KeyError) as error:
-            total.failed.append(f"{log}: cannot be read: {error!r}")
-    for seconds, name in sorted(total.durations, reverse=True)[:SLOWEST_SHOWN]:
-        print(f"slowest: {seconds:.0f} s, {name}")
+def print_times(results):
+    for stage in dict.fromkeys(result["stage"] for result in results):
+        used = [(result["cpu"], "recorded" in result) for result in results if result["stage"] == stage]
+        earlier = sum(seconds for seconds, is_recorded in used if is_recorded)
+        print(f"CPU: {sum(seconds for seconds, _ in used):.0f} s, {stage}" +
+              (f" ({earlier:.0f} s of them in earlier runs)" if earlier else ""))
+    for result in sorted(results, key=lambda result: -result["cpu"])[:SLOWEST_SHOWN]:
+        print("slowest: {cpu:.0f} s of CPU in {duration:.0f} s, {stage}: {name}".format(**result))
+
+
+def report(total, skips_path, counts_path, must):
+    """Returns the exit status."""
+    print_times(total.results)
     for where, lines in total.words:
         print_words(where, lines)
     for _, name, reason in total.skips:
         print(f"skipped: {name}: {reason}")
-    lacking = compare_skips(total, read_skips(given.skips), os.geteuid() == 0)
-    compare_counts(total, read_counts(given.counts), given.must, lacking)
+    lacking = compare_skips(total, read_skips(skips_path), os.geteuid() == 0)
+    compare_counts(total, read_counts(counts_path), must, lacking)
     for name in total.failed:
         print(f"failed: {name}")
     print(f"{total.passed} passed, {len(total.failed)} failed, {len(total.skips)} skipped")
     return 1 if total.failed or total.passed == 0 else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -5,7 +5,8 @@ import sys
 import tempfile
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "bench"))
+sys.path[:0] = [str(Path(__file__).resolve().parents[2] / folder) for folder in ("bench", "tests")]
+import tap  # noqa: E402
 from rack import CLUSTER, call  # noqa: E402
 
 BUILD = Path(sys.argv[1])
@@ -14,6 +15,7 @@ OVERHEAD = 1.2  # for the headers of frames and datagrams
 # The last datagram of a pass is not full, and is copied twice for each follower if it is encrypted.
 BUDGETS = {"cleartext": (1, 1), "encrypted": (1.4, 1)}
 SIZES = 64, 288
+FAULTS = {}
 # Records that span several datagrams, from a follower's host. af_xdp and a removed VLAN tag misalign a datagram.
 LARGE_BYTES, LARGE_OVERHEAD, SHIFTS = 60000, 1.1, (0, 2, 4)
 
@@ -21,11 +23,10 @@ LARGE_BYTES, LARGE_OVERHEAD, SHIFTS = 60000, 1.1, (0, 2, 4)
 def report(name, said, size, limits):
     copies = [float(line.split()[2]) / size for line in said.splitlines()]
     holds = len(copies) == 2 and all(1 <= got <= most for got, most in zip(copies, limits))
-    print(f"{'ok' if holds else 'not ok'} - {name}\n# copies: {copies}")
+    FAULTS[name] = not holds and f"copies: {copies}"
 
 
 def main():
-    print(f"1..{len(BUDGETS) * (len(SIZES) + len(SHIFTS))}")
     with tempfile.TemporaryDirectory() as folder:
         for words in ("init", "--cluster", CLUSTER), ("issue", 1, 2, 3):
             call(BUILD / "tools/leat", "cert", *words, "--dir", folder)
@@ -41,3 +42,4 @@ def main():
 
 
 main()
+sys.exit(tap.report(FAULTS))

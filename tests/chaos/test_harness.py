@@ -362,10 +362,7 @@ TESTS = [
 
 def main():
     if os.geteuid() != 0 or not os.path.exists("/dev/loop-control"):
-        print(f"1..{len(TESTS)}")
-        for number, (name, _) in enumerate(TESTS, 1):
-            print(f"ok {number} - {name} # SKIP needs root and loop devices")
-        return 0
+        return tap.run_tests(TESTS, lacking="needs root and loop devices")
     mounts_of_our_own()
     stage = Stage(Short(), SEED, RATE, SECONDS)
     try:

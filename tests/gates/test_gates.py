@@ -11,6 +11,7 @@ import re
 import stat
 import subprocess
 import sys
+from unittest import mock
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "tools"))
@@ -21,8 +22,8 @@ import gates  # noqa: E402
 import soak  # noqa: E402
 import soak_report  # noqa: E402
 import tap  # noqa: E402
+import test_summary  # noqa: E402
 
-SUMMARY = os.path.join(ROOT, "tools", "test_summary.py")
 SEED = ('{{"seed":{seed},"failed":{failed},"invariant":"{invariant}","events":100,"appends":20,"acked":10,'
         '"virtual_s":36.0,"halted":false,"reached":{{"cuts":1,"digests":0,"ring_rounds":0,"sealed":0,"tiers":0}},"faults":{{"P1 crash":2,"P2 mid_pass":0,"P2 ambush":0,"- transfer":1}}}}')
 
@@ -52,24 +53,18 @@ def quietly(function, *arguments, **options):
 
 # ---- the summary ----
 
-def summary(folder, counts, logs, must=("plain",), skips="", user=0, debian="12"):
-    """Returns its exit status and output, for logs by their paths below `folder`."""
-    paths = []
-    for name, rows in logs.items():
-        paths.append(os.path.join(folder, name))
-        os.makedirs(os.path.dirname(paths[-1]), exist_ok=True)
-        with open(paths[-1], "w", encoding="utf-8") as file:
-            file.write("\n".join(json.dumps(row) for row in rows))
+def summary(folder, counts, logs, must=("plain",), skips="", user=0, debian="12", ci="true"):
+    """Returns its exit status and output."""
+    total = test_summary.Sum()
+    for row in sum(logs.values(), []):
+        total.take({"stage": "plain", "name": "gate", "cpu": 1, "duration": 1, **row})
     for name, text in (("skips", skips), ("counts", counts)):
         with open(os.path.join(folder, name), "w", encoding="utf-8") as file:
             file.write(text)
-    code = f"import os, platform, runpy, sys; os.geteuid = lambda: {user}; sys.argv = sys.argv[1:]; " \
-           f"platform.freedesktop_os_release = lambda: dict(ID='debian', VERSION_ID='{debian}'); " \
-           "runpy.run_path(sys.argv[0], run_name='__main__')"
-    done = subprocess.run([sys.executable, "-c", code, SUMMARY, *(word for name in must for word in ("--must", name)),
-                           os.path.join(folder, "skips"), os.path.join(folder, "counts"), *paths],
-                          capture_output=True, text=True, check=False)
-    return done.returncode, done.stdout + done.stderr
+    with mock.patch("os.geteuid", lambda: user), mock.patch.dict(os.environ, CI=ci), \
+            mock.patch("platform.freedesktop_os_release", lambda: {"ID": "debian", "VERSION_ID": debian}), \
+            contextlib.redirect_stdout(io.StringIO()) as out:
+        return test_summary.report(total, f"{folder}/skips", f"{folder}/counts", must), out.getvalue()
 
 
 def meson_test(name, stdout, result="OK", stderr=""):
@@ -83,7 +78,7 @@ def record(gate="sim-release", passed=5, failed=(), counts=None):
 
 
 TWO_GOOD = meson_test("two", "1..2\nok 1 - a\nok 2 - b\n")
-BESIDE, ALONE, GATE = "plain/meson-logs/beside.json", "plain/meson-logs/alone.json", "sim-release.gate.json"
+BESIDE, ALONE, GATE = range(3)
 
 
 def summary_adds_all(folder):
@@ -94,8 +89,9 @@ def summary_adds_all(folder):
 
 
 def summary_names_the_slowest_tests(folder):
-    tests = [{**meson_test(f"t{seconds}", ""), "duration": seconds} for seconds in range(12)]
+    tests = [{**meson_test(f"t{seconds}", ""), "cpu": seconds} for seconds in range(12)]
     _, out = summary(folder, "plain.subtests 12\n", {BESIDE: tests})
+    check(out.startswith("CPU: 66 s, plain\n"), out)
     check(re.findall(r"^slowest: .*t(\d+)$", out, re.M) == [str(n) for n in range(11, 1, -1)], out)
 
 
@@ -114,10 +110,6 @@ def summary_sees_a_gate_that_left_nothing(folder):
     code, out = summary(folder, "plain.subtests 2\nsim-release.seeds 5\n", {BESIDE: [TWO_GOOD]},
                         ("plain", "sim-release"))
     check(code == 1 and "sim-release.seeds: 0 ran" in out, out)
-    done = subprocess.run([sys.executable, SUMMARY, os.path.join(folder, "skips"), os.path.join(folder, "counts"),
-                           os.path.join(folder, BESIDE), os.path.join(folder, "none.gate.json")],
-                          capture_output=True, text=True, check=False)
-    check(done.returncode == 1 and "none.gate.json: cannot be read" in done.stdout, done.stdout)
 
 
 def summary_sees_a_gate_without_a_number(folder):
@@ -132,6 +124,13 @@ def summary_excuses_what_needs_debian_12(folder):
         test = meson_test("two", f"1..2\nok 1 - a\nok 2 - b # SKIP {reason}\n")
         code, out = summary(folder, "plain.subtests 1\n", {BESIDE: [test]}, debian=debian)
         check(code == expected, f"Debian {debian}, {reason}: {out}")
+
+
+def summary_excuses_a_toolchain_outside_ci(folder):
+    test = meson_test("two", "1..2\nok 1 - a\nok 2 - b # SKIP needs a toolchain: go\n")
+    for ci, expected in ("", 0), ("true", 1):
+        code, out = summary(folder, "plain.subtests 1\n", {BESIDE: [test]}, ci=ci)
+        check(code == expected and "skipped: two: b: needs a toolchain" in out, out)
 
 
 def summary_excuses_what_needs_root(folder):
@@ -200,7 +199,8 @@ def sim_misses_a_row(folder):
 
 def sim_misses_encryption(folder):
     simulator(folder, [(1, "")], 0)
-    done = quietly(gates.sim, "sim", folder, 1, 1, options=["--profile", "encryption"])
+    done = quietly(gates.sim, "sim", folder, 1, 1, options=["--profile", "encryption"], rounds=3)
+    check(done["counts"] == {"seeds": 3}, str(done))
     check([failure["name"] for failure in done["failed"]] == ["never met: migrated, sealed"], str(done["failed"]))
 
 
@@ -496,7 +496,7 @@ def the_fault_model_is_what_is_played(_folder):
 def main():
     tests = [summary_adds_all, summary_names_the_slowest_tests, summary_sees_fewer_subtests, summary_sees_fewer_seeds,
              summary_sees_a_gate_that_left_nothing, summary_sees_a_gate_without_a_number, summary_excuses_what_needs_root,
-             summary_excuses_what_needs_debian_12, summary_says_why_at_the_end,
+             summary_excuses_what_needs_debian_12, summary_excuses_a_toolchain_outside_ci, summary_says_why_at_the_end,
              turns_that_were_cut_short_make_no_whole_one,
              sim_counts, sim_misses_a_row, sim_misses_encryption, sim_misses_tiering,
              sim_sees_a_failed_seed, sim_sees_a_crash, sim_keeps_what_became_smaller,

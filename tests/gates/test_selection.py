@@ -20,11 +20,11 @@ def chosen(*changed: str) -> set[str]:
 
 
 def the_tables_name_what_exists(_folder: str) -> None:
-    patterns = {*selection.LINTERS, *selection.SLOW_TEST_INPUTS}.union(*selection.TESTS_BY_PREFIX.values())
-    unknown = [pattern for pattern in patterns - {"bench budget", "sim program"}  # only some builds have these
+    patterns = {*selection.LINTERS, *selection.TEST_INPUTS}.union(*selection.TESTS_BY_PREFIX.values())
+    unknown = [pattern for pattern in patterns - {"bench budget", "sim program", "sanitized *"}  # of some builds
                if not matching(TESTS, pattern)]
     prefixes = {*selection.TESTS_BY_PREFIX, *selection.EVERY_STAGE}.union(*selection.STAGE_INPUTS.values(),
-                                                                          *selection.SLOW_TEST_INPUTS.values())
+                                                                          *selection.TEST_INPUTS.values())
     unknown += [prefix for prefix in prefixes if not any(ROOT.glob(prefix.rstrip("*") + "*"))]
     assert not unknown, unknown
 
@@ -52,7 +52,8 @@ def stages_follow_their_inputs(_folder: str) -> None:
     assert "deploy" not in selection.left_out(["docs/deployment.md"], TESTS)
     assert not selection.left_out(["meson.build"], TESTS)
     after_node = set(selection.left_out(["node/node.c"], TESTS))
-    assert not {"system txn, slow", "apps sql_faults", "storage_again"} & after_node
+    assert not {"system txn, slow", "apps sql_faults"} & after_node
+    assert "storage_again" not in selection.left_out(["storage/format.c"], TESTS)
     after_sql = set(selection.left_out(["apps/sql/server/main.c", "tests/apps/sql/compare.py"], TESTS))
     assert {"system txn, slow", "apps kv_history", "sim small ring"} <= after_sql
     assert not {"apps sql_faults", "compat upgrade", "lint, every file analyzed"} & after_sql

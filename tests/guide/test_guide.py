@@ -17,6 +17,9 @@ import subprocess
 import sys
 import tempfile
 import time
+
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), ".."))
+import tap
 from pathlib import Path
 
 SOURCE, BUILD = os.environ["LEAT_SOURCE"], os.environ["LEAT_BUILD"]
@@ -229,28 +232,16 @@ def main():
         return 77
     names = [f"docs/{name}.md" for name in sys.argv[1:]] or ["docs/guide.md", "README.md"]
     documents = {name: steps_of(name) for name in names}
-    runs = sum(step[1] != "c frame" for found in documents.values() for step in found)
-    print(f"1..{runs + len(documents) + 2}", flush=True)
-    count, failed = 0, False
-
-    def report(name, failure):
-        nonlocal count, failed
-        count += 1
-        failed |= failure is not None
-        print(f"{'not ok' if failure else 'ok'} {count} - {name}", flush=True)
-        for each in str(failure).splitlines() if failure else ():
-            print(f"# {each}", flush=True)
-
+    faults = {}
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     for document, found in documents.items():
-        run_document(document, found, report)
+        run_document(document, found, faults.__setitem__)
     for name, look in (("every key is explained", explained_keys), ("every reason of a drop is explained", explained_drops)):
         try:
-            look()
-            report(name, None)
+            faults[name] = look()
         except Failure as failure:
-            report(name, failure)
-    return 1 if failed else 0
+            faults[name] = failure
+    return tap.report(faults)
 
 
 if __name__ == "__main__":

@@ -10,6 +10,9 @@ import subprocess
 import sys
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+import tap  # noqa: E402
+
 ROOT = Path(__file__).resolve().parents[2]
 # The most files in a cycle. A limit above four is the module's present size: lower it, never raise it.
 CYCLE_FILES_MAX = {"node": 4, "storage": 4, "client": 4, "tools/cli": 4, "tools/daemon": 4,
@@ -83,12 +86,7 @@ def main() -> int:
         results[f"{module}: no call cycle spans more than {files_max} files"] = faults
         if module == "node":
             results["node: no call cycle crosses a folder"] = cycles(folder_graph(graph), 1)
-    print(f"1..{len(results)}")
-    for number, (name, faults) in enumerate(results.items(), 1):
-        for fault in faults:
-            print(f"# {fault}")
-        print(f"{'not ok' if faults else 'ok'} {number} - {name}")
-    return 1 if any(results.values()) else 0
+    return tap.report(results)
 
 
 if __name__ == "__main__":

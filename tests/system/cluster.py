@@ -4,12 +4,12 @@
 A test is a function that takes a Cluster; run_tests() prints TAP. Waits are on conditions, with a bound
 that fails the test. Every process is ended by its id, every file removed, whatever happens.
 """
+import contextlib
 import ctypes
 import functools
 import glob
 import json
 import os
-import resource
 import shutil
 import signal
 import struct
@@ -17,8 +17,11 @@ import subprocess
 import sys
 import tempfile
 import time
-import traceback
 import uuid
+
+sys.path.append(os.path.join(os.path.dirname(__file__), ".."))
+import tap
+from tap import Skip
 
 BUILD = os.environ.get("LEAT_BUILD", os.path.join(os.path.dirname(__file__), "..", "..", "build"))
 LEATD = os.path.join(os.environ.get("LEAT_NODES", BUILD), "tools", "leatd")  # of a sanitized build: tools/test.sh
@@ -39,10 +42,6 @@ LEDGER_ROW = struct.Struct("<QIiQQQIIQ")  # ledger.c, struct ledger_row
 
 class Failure(Exception):
     pass
-
-
-class Skip(Exception):
-    """Raised by a test that lacks something; says what."""
 
 
 slow_waits = []  # of the test that runs: for a failed one's report
@@ -75,12 +74,6 @@ def pressure(what):
             return int(file.readline().rsplit("total=", 1)[1]) / 1e6
     except OSError:
         return 0.0
-
-
-def processor_seconds():
-    """Of all that this program started and waited for, and its own."""
-    return sum(usage.ru_utime + usage.ru_stime for usage in map(resource.getrusage, (resource.RUSAGE_SELF,
-                                                                                    resource.RUSAGE_CHILDREN)))
 
 
 def check(condition, what):
@@ -470,46 +463,38 @@ def of_stage(tests, stage):
     return [test for test in tests if (test[0] in slow) == (stage == "slow")]
 
 
-def run_tests(tests):
-    """tests: (name, function(cluster), keyword arguments of Cluster). Prints TAP; exit code."""
-    tests = of_stage(tests, os.environ.get("LEAT_TEST_STAGE"))
-    chosen = [t for t in tests if not sys.argv[1:] or any(word in t[0] for word in sys.argv[1:])]
-    print(f"1..{len(chosen)}", flush=True)
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # out of time: the cluster is closed all the same
-    signal.signal(signal.SIGINT, signal.default_int_handler)  # else children of a background job ignore it
-    if signal.getsignal(signal.SIGHUP) == signal.SIG_IGN:  # under nohup; children inherit that, but not a handler
-        signal.signal(signal.SIGHUP, lambda *_: None)
-    failed = False
-    for number, (name, function, arguments) in enumerate(chosen, 1):
-        cluster = Cluster(**arguments)
+@contextlib.contextmanager
+def watched(arguments):
+    """A cluster that must end sound. A failure is given the state of its nodes."""
+    with contextlib.closing(Cluster(**arguments)) as cluster:
         slow_waits.clear()
-        used = processor_seconds()
-        began, waits = time.monotonic(), {what: pressure(what) for what in ("io", "cpu")}
+        waits = {what: pressure(what) for what in ("io", "cpu")}
         try:
-            function(cluster)
+            yield cluster
             cluster.is_sound()
-            print(f"ok {number} - {name}", flush=True)
-        except Skip as lacking:
-            print(f"ok {number} - {name} # SKIP {lacking}", flush=True)
-        except Exception as error:  # whatever went wrong, the next test has its own cluster
-            failed = True
-            print(f"not ok {number} - {name}", flush=True)
-            text = str(error) if isinstance(error, Failure) else traceback.format_exc()
-            for line in [*text.splitlines(), *(crash for crash in cluster.crashes() if crash not in text)]:
-                print(f"# {name}: {line}", file=sys.stderr, flush=True)  # meson shows a failed TAP test's stderr only
+        except Exception as error:
             waited = ", ".join(f"{pressure(what) - waits[what]:.1f} s for {what}" for what in waits)
-            print(f"# {name}: {time.monotonic() - began:.1f} s, to {time.strftime('%H:%M:%S', time.gmtime())}; of them tasks "
-                  f"waited {waited}", file=sys.stderr, flush=True)
-            print(f"# {name}: slow waits: {'; '.join(slow_waits) or 'none'}", file=sys.stderr, flush=True)
+            notes = [*cluster.crashes(), f"to {time.strftime('%H:%M:%S', time.gmtime())}; tasks waited {waited}; "
+                                         f"slow waits: {'; '.join(slow_waits) or 'none'}"]
             for node in cluster.nodes:
                 if os.path.exists(node.log):
                     ended = node.process.poll() if node.process else "not running"
-                    print(f"# node {node.id} (exit {ended}): {node.last_lines(25)}", file=sys.stderr, flush=True)
-                    print(f"# node {node.id}: {node.told()}", file=sys.stderr, flush=True)
-                    if os.environ.get("LEAT_TEST_STACKS") and node.process and ended is None:
-                        subprocess.run(["gdb", "-p", str(node.process.pid), "-batch", "-ex", "thread apply all bt 12"],
-                                       stderr=subprocess.DEVNULL)
-        finally:
-            cluster.close()
-            print(f"# {time.monotonic() - began:.1f} s, {processor_seconds() - used:.1f} s of the processor", flush=True)
-    return 1 if failed else 0
+                    notes.append(f"node {node.id} (exit {ended}): {node.last_lines(25)}\nnode {node.id}: {node.told()}")
+            error.add_note("\n".join(notes))
+            raise
+
+
+def needs_root(purpose):
+    """For run_tests(lacking=...)."""
+    is_able = os.geteuid() == 0 and ("loop" not in purpose or os.path.exists("/dev/loop-control"))
+    return None if is_able else f"needs root {purpose}"
+
+
+def run_tests(tests, lacking=None):
+    """tests: (name, function(cluster), keyword arguments of Cluster). Prints TAP; exit code."""
+    tests = of_stage(tests, os.environ.get("LEAT_TEST_STAGE"))
+    chosen = [t for t in tests if not sys.argv[1:] or any(word in t[0] for word in sys.argv[1:])]
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # else children of a background job ignore it
+    if signal.getsignal(signal.SIGHUP) == signal.SIG_IGN:  # under nohup; children inherit that, but not a handler
+        signal.signal(signal.SIGHUP, lambda *_: None)
+    return tap.run_tests(chosen, watched, lacking)

@@ -9,6 +9,7 @@ import sys
 import time
 
 from cluster import check, run_tests
+from relay import crc32c
 from members import MIB, ask, create, lead, run, settings, until
 from control_relay import Relay
 from test_backup import another, rows, verify
@@ -91,15 +92,6 @@ def keys(cluster):
 
 
 # ---- backups that the test writes, to choose the order and the times of parts ----
-
-def crc32c(data):
-    crc = 0xffffffff
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ (0x82f63b78 if crc & 1 else 0)
-    return crc ^ 0xffffffff
-
 
 def write_backup(dest, logs, ends=None):
     """`logs` maps names to lists of (time, text), with a chunk for each. A text in upper case names a transaction."""

@@ -17,6 +17,7 @@ import time
 import uuid
 
 from cluster import BUILD, LEAT, LEATD, PATIENCE, Skip, check, run_tests, wait_for
+from relay import crc32c
 
 ABUSE = os.path.join(BUILD, "tests", "system", "abuse")
 IDENTITY = struct.Struct("<QII16s16sIII28sQII")  # docs/internals/format.md
@@ -70,15 +71,6 @@ def refused_start(cluster, node, *words, seconds=30):
     before = snapshot(cluster.dir, cluster.arena)
     call(LEATD, "--config", node.config, code=1, words=words, seconds=seconds)
     untouched(before, cluster.dir, cluster.arena)
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
-    return crc ^ 0xFFFFFFFF
 
 
 def patch_identity(node, **changes):

@@ -12,7 +12,7 @@ import sys
 import threading
 import time
 
-from cluster import CALM, LEAT, Library, check, run_tests, wait_for
+from cluster import CALM, LEAT, Library, check, needs_root, run_tests, wait_for
 from disks import MIB, Disks, command
 
 SMALL = {"segment": "1MiB", "arena": "4MiB", "window": "1MiB", "largest_entry": "64KiB"}
@@ -418,9 +418,4 @@ TESTS = [
 ]
 
 if __name__ == "__main__":
-    if os.geteuid() != 0 or not os.path.exists("/dev/loop-control"):
-        print(f"1..{len(TESTS)}")
-        for number, (name, _, _) in enumerate(TESTS, 1):
-            print(f"ok {number} - {name} # SKIP needs root and loop devices")
-        sys.exit(0)
-    sys.exit(run_tests(TESTS))
+    sys.exit(run_tests(TESTS, needs_root("and loop devices")))

@@ -8,7 +8,7 @@ import subprocess
 import sys
 import time
 
-from cluster import BUILD, EVERYONE_APPENDS, PATIENCE, Failure, Grant, Library, check, run_tests, wait_for
+from cluster import BUILD, EVERYONE_APPENDS, PATIENCE, Failure, Grant, Library, check, needs_root, run_tests, wait_for
 
 HOSTILE = os.path.join(BUILD, "tests", "system", "hostile")
 UID = 65533
@@ -329,12 +329,7 @@ TESTS = [
 ]
 
 def run_as_root(tests):
-    if os.geteuid() == 0:
-        return run_tests(tests)
-    print(f"1..{len(tests)}")
-    for number, (name, _, _) in enumerate(tests, 1):
-        print(f"ok {number} - {name} # SKIP needs root to be another user")
-    return 0
+    return run_tests(tests, needs_root("to be another user"))
 
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@ import os
 import subprocess
 import sys
 
-from cluster import CALM, Node, check, run_tests, wait_for
+from cluster import CALM, Node, check, needs_root, run_tests, wait_for
 from wires import Wires, ip
 
 AF_PACKET = "{kind: af_packet, interface: leat0}"
@@ -267,9 +267,4 @@ TESTS = [
 ]
 
 if __name__ == "__main__":
-    if os.geteuid() != 0:
-        print(f"1..{len(TESTS)}")
-        for number, (name, _, _) in enumerate(TESTS, 1):
-            print(f"ok {number} - {name} # SKIP needs root for network namespaces")
-        sys.exit(0)
-    sys.exit(run_tests(TESTS))
+    sys.exit(run_tests(TESTS, needs_root("for network namespaces")))

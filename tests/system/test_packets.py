@@ -11,7 +11,7 @@ import sys
 import time
 import uuid
 
-from cluster import check, run_tests, wait_for
+from cluster import check, needs_root, run_tests, wait_for
 from wires import Wires
 
 AF_PACKET = {"net": "{kind: af_packet, interface: leat0}"}
@@ -460,9 +460,4 @@ TESTS = [
 ]
 
 if __name__ == "__main__":
-    if os.geteuid() != 0:
-        print(f"1..{len(TESTS)}")
-        for number, (name, _, _) in enumerate(TESTS, 1):
-            print(f"ok {number} - {name} # SKIP needs root for network namespaces")
-        sys.exit(0)
-    sys.exit(run_tests(TESTS))
+    sys.exit(run_tests(TESTS, needs_root("for network namespaces")))

@@ -4,13 +4,12 @@ import contextlib
 import os
 import subprocess
 import sys
-import time
 import traceback
 import uuid
 
 from wire import TRANSACTIONAL, Connection, batch, unbatch
 from gateways import PATIENCE, Gateway, check, free_port, wait_for
-from cluster import CALM, Cluster
+from cluster import CALM, Cluster, tap
 from members import settings
 from programs import java, run
 
@@ -259,22 +258,15 @@ def write_properties(path, given):
 
 def run_cases(cases, partitions=1, rebalance_delay_ms=0, **arguments):
     """Runs them on one set of brokers, which with --kafka is a real Kafka. Other arguments select cases. Prints TAP."""
-    words, failed = [word for word in sys.argv[1:] if word != "--kafka"], False
+    words = [word for word in sys.argv[1:] if word != "--kafka"]
     cases = [case for case in cases if not words or any(word in case.__name__ for word in words)]
-    print(f"1..{len(cases)}", flush=True)
     with contextlib.closing(Cluster(**nodes() | CALM | arguments)) as cluster:
         brokers = (kafka(cluster, partitions, rebalance_delay_ms) if "--kafka" in sys.argv else
                    leat(cluster, f"--partitions={partitions}", f"--rebalance-delay-ms={rebalance_delay_ms}"))
-        for number, case in enumerate(cases, 1):
-            began, verdict = time.monotonic(), "ok"
-            try:
-                case(brokers)
-            except Exception:
-                failed, verdict = True, "not ok"
-                print(traceback.format_exc(-3), *(each.said()[-1000:] for each in brokers.gateways), file=sys.stderr)
-            print(f"{verdict} {number} - {case.__name__.replace('_', ' ')}\n# {time.monotonic() - began:.1f} s",
-                  flush=True)
+        failed = tap.run_tests(cases, lambda: contextlib.nullcontext(brokers))
         for gateway in brokers.gateways:
+            if failed:
+                print(gateway.said()[-2000:], file=sys.stderr)
             gateway.stop()
         cluster.is_sound()
-    return int(failed)
+    return failed

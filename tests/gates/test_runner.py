@@ -1,0 +1,62 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""How tools/test_run.py schedules and judges jobs, and when a recorded result counts (TAP)."""
+import os
+import sys
+import time
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path[:0] = [str(ROOT / "tools"), str(ROOT / "tests")]
+import changes  # noqa: E402
+import tap  # noqa: E402
+import test_run  # noqa: E402
+from test_jobs import Job, Kind  # noqa: E402
+from test_results import Results  # noqa: E402
+from test_summary import Sum  # noqa: E402
+
+
+def kinds_exclude_each_other(folder):
+    excluded = {(new, old) for new in Kind for old in Kind
+                if not test_run.next_job([Job("", "", new, Path(folder), [])], [old])}
+    assert {pair for pair in excluded if Kind.QUIET not in pair and Kind.ALONE in pair} == {
+        (Kind.ALONE, Kind.ALONE), (Kind.ALONE, Kind.BESIDE), (Kind.BESIDE, Kind.ALONE)}
+    assert all({(kind, Kind.QUIET), (Kind.QUIET, kind)} <= excluded for kind in Kind)
+
+
+def every_bad_end_fails(folder):
+    good = "echo 1..1; echo ok 1"
+    expected = {good: "ok", "exit 77": "skipped", "true": "skipped", f"{good}; exit 1": "FAILED",
+                f"{good}; kill -9 $$": "FAILED", "echo 1..2; echo ok 1": "FAILED", f"{good}; sleep 600": "FAILED"}
+    jobs = [Job("short", script, Kind.BESIDE, Path(folder, "plain"), ["sh", "-c", script], folder=folder, is_tap=True,
+                timeout=0.01 * ("sleep" in script)) for script in expected]
+    verdicts = {}
+    test_run.run(jobs, lambda job, result: verdicts.update({job.name: Sum().take(result)}))
+    assert verdicts == expected, verdicts
+
+
+def a_record_follows_its_inputs(folder):
+    root = Path(folder, "source")
+    os.environ["XDG_CACHE_HOME"] = folder
+
+    def write(path, text):
+        (root / path).parent.mkdir(parents=True, exist_ok=True)
+        (root / path).write_text(text, encoding="utf-8")
+        return Results(root, time.time() + 1)
+    write("../plain/meson-info/intro-buildoptions.json", "[]")
+    changes.git("init", root=root)
+    job = Job("slow", "system a", Kind.BESIDE, Path(folder, "plain"), [f"{root}/tests/system/test_a.py"])
+    results, result = write("tests/system/test_a.py", "import test_b"), {"duration": 1}
+    for path, is_input in (("node/node.c", True), ("tests/system/test_b.py", True), ("tests/system/cluster.py", True),
+                           ("tests/system/test_c.py", False), ("apps/sql/main.c", False), ("README.md", False)):
+        results.store(job, result, True)
+        results = write(path, "new")
+        assert (results.find(job) is None) == is_input, path
+    results.store(job, result, False)
+    assert not results.find(job), "a failure leaves the record"
+    Results(root, 0).store(job, result, True)
+    assert not results.find(job), "a file was newer than the build"
+
+
+if __name__ == "__main__":
+    sys.exit(tap.run_tests([kinds_exclude_each_other, every_bad_end_fails, a_record_follows_its_inputs]))

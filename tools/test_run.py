@@ -1,0 +1,152 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the jobs of the given stages side by side, and prints the summary. tools/test.sh builds and calls it.
+The output of each job is in BUILDS/results/STAGE/."""
+import argparse
+import contextlib
+import json
+import os
+import select
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from fnmatch import fnmatchcase
+from pathlib import Path
+
+import test_select
+from changes import changed_files, last_release
+from test_jobs import CORES, ROOT, Job, Kind, jobs_of
+from test_results import Result, Results
+from test_summary import Sum, report
+
+SLOTS = CORES + 4  # tests with nodes mostly wait
+END_SECONDS = 60  # for a job that was told to end, to undo what it began
+
+
+class Process:
+    def __init__(self, job: Job) -> None:
+        self.job, self.began, self.was_ended = job, time.monotonic(), False
+        patience = float(os.environ.get("LEAT_TEST_PATIENCE", "1"))
+        self.deadline = self.began + job.timeout * patience if job.timeout > 0 else float("inf")
+        folder = job.build.parent / "results" / job.stage
+        folder.mkdir(parents=True, exist_ok=True)
+        self.paths = {kind: folder / f"{job.name.replace('/', ' ')}.{kind}" for kind in ("stdout", "stderr", "json")}
+        self.paths["json"].unlink(missing_ok=True)
+        command = [*(["chrt", "--idle", "0"] if job.kind == Kind.BACKGROUND else ["env"]), *job.command,
+                   *(["--name", job.name, "--out", str(self.paths["json"])] if job.is_gate else [])]
+        with self.paths["stdout"].open("wb") as out, self.paths["stderr"].open("wb") as errors:
+            self.child = subprocess.Popen(command, env=os.environ | job.environment, cwd=job.folder or job.build,
+                                          stdin=subprocess.DEVNULL, stdout=out, stderr=errors, process_group=0)
+        self.exited = os.pidfd_open(self.child.pid)
+
+    def fileno(self) -> int:
+        return self.exited
+
+    def end(self) -> None:
+        os.killpg(self.child.pid, signal.SIGKILL if self.was_ended else signal.SIGTERM)
+        self.was_ended, self.deadline = True, time.monotonic() + END_SECONDS
+
+    def finish(self) -> Result:
+        os.killpg(self.child.pid, signal.SIGKILL)  # what it has left behind
+        _, status, usage = os.wait4(self.child.pid, 0)
+        os.close(self.exited)
+        self.child.returncode = code = os.waitstatus_to_exitcode(status)
+        result: Result = {"stage": self.job.stage, "name": self.job.name, "duration": time.monotonic() - self.began,
+                          "cpu": usage.ru_utime + usage.ru_stime, "is_tap": self.job.is_tap,
+                          "result": "TIMEOUT" if self.was_ended else {0: "OK", 77: "SKIP"}.get(code, "FAIL")}
+        if code in (0, 1):
+            with contextlib.suppress(OSError, ValueError):
+                return result | dict(json.loads(self.paths["json"].read_bytes()))
+        return result | {kind: self.paths[kind].read_text("utf-8", "replace") for kind in ("stdout", "stderr")}
+
+
+def next_job(waiting: list[Job], running: list[Kind]) -> Job | None:
+    """Jobs with nodes start in their order. One job that computes runs beside them."""
+    if Kind.QUIET in running:
+        return None
+    first = {job.kind: job for job in reversed(waiting)}
+    nodes = next((job for job in waiting if job.kind in (Kind.ALONE, Kind.BESIDE)), None)
+    if Kind.BACKGROUND in first and running.count(Kind.BACKGROUND) < CORES:
+        return first[Kind.BACKGROUND]
+    if nodes and Kind.ALONE not in running and running.count(Kind.BESIDE) < (SLOTS if nodes.kind == Kind.BESIDE else 1):
+        return nodes
+    if Kind.COMPUTES in first and running.count(Kind.COMPUTES) < (1 if nodes or Kind.ALONE in running else CORES):
+        return first[Kind.COMPUTES]
+    return None if running else first.get(Kind.QUIET)
+
+
+def run(waiting: list[Job], take: Callable[[Job, Result], None]) -> None:
+    running: list[Process] = []
+    try:
+        while waiting or running:
+            while job := next_job(waiting, [process.job.kind for process in running]):
+                waiting.remove(job)
+                running.append(Process(job))
+            for process in select.select(running, [], [], 1)[0]:
+                running.remove(process)
+                take(process.job, process.finish())
+            for process in running:
+                if time.monotonic() > process.deadline:
+                    process.end()
+    finally:
+        for process in running:
+            process.end()
+        for process in running:
+            select.select([process], [], [], END_SECONDS)
+            process.finish()
+
+
+def chosen(jobs: list[Job], given: argparse.Namespace) -> list[Job]:
+    if given.only:
+        return [job for job in jobs if any(fnmatchcase(job.name, pattern) for pattern in given.only)]
+    if given.mode not in ("--changed", "--all"):
+        return jobs
+    since = given.since or last_release(ROOT)
+    changed, tests = changed_files(since, ROOT), test_select.read_tests(given.builds / "plain")
+    if given.mode == "--changed":
+        affected = test_select.affected_tests(changed, tests)
+        return [job for job in jobs if job.name in affected]
+    for job in jobs:
+        if job.stage == "planted":
+            job.name, job.command = "planted-part", [*job.command, "--part", "--since", since]
+    left_out = test_select.left_out(changed, tests)
+    return [job for job in jobs if job.stage == "short" or job.name not in left_out]
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("builds", type=lambda path: Path(path).resolve(), metavar="BUILDS")
+    parser.add_argument("stages", nargs="+", metavar="STAGE")
+    parser.add_argument("--mode", help="the option of tools/test.sh")
+    parser.add_argument("--since", metavar="COMMIT")
+    parser.add_argument("--only", nargs="+", metavar="PATTERN", help="of the jobs' names")
+    parser.add_argument("--built", type=float, default=0, metavar="TIME", help="when the build began")
+    given = parser.parse_args()
+    for number in signal.SIGINT, signal.SIGTERM:
+        signal.signal(number, lambda received, _: sys.exit(128 + received))
+    every = [job for stage in given.stages for job in jobs_of(stage, given.builds)]
+    jobs, results, total = chosen(every, given), Results(ROOT, given.built), Sum()
+    partial = {job.stage for job in every if job not in jobs}  # a floor is for a whole stage
+    must = [job.name if job.is_gate else job.stage for job in jobs if job.is_gate or job.stage not in partial]
+
+    def take(job: Job, result: Result) -> None:
+        verdict = total.take(result)
+        print(f"{len(total.results)}/{len(jobs)} {verdict} {job.stage}: {job.name}: {result['duration']:.0f} s, "
+              f"{result['cpu']:.1f} s of CPU", flush=True)
+        results.store(job, result, verdict == "ok")
+
+    waiting = []
+    for job in jobs:
+        if given.mode == "--release" and (result := results.find(job)):
+            total.take(result)
+        else:
+            waiting.append(job)
+    print(f"{len(waiting)} jobs to run, {len(total.results)} recorded, {len(every) - len(jobs)} left out", flush=True)
+    run(sorted(waiting, key=lambda job: (job.stage != "short", job.kind, -results.last_duration(job))), take)
+    return int(report(total, ROOT / "tests/expected-skips.txt", ROOT / "tests/expected-counts.txt", must))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
