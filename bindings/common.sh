@@ -10,12 +10,6 @@ step() {
 
 # launcher FILE WORD...: writes a script that runs that command
 launcher() {
-  printf '#!/usr/bin/env bash\nexec %s"$@"\n' "$(printf '%q ' "${@:2}")" >"$1.new"
-  chmod +x "$1.new"
-  mv "$1.new" "$1"
-}
-
-# is_current FILE: no file of the binding, and no header, is newer
-is_current() {
-  [ -e "$1" ] && [ -z "$(find . "$LEAT_INCLUDE" -newer "$1" -print -quit)" ]
+  printf '#!/usr/bin/env bash\nexec %s"$@"\n' "$(printf '%q ' "${@:2}")" >"$1"
+  chmod +x "$1"
 }

@@ -8,19 +8,19 @@ export CPATH=$LEAT_INCLUDE LIBRARY_PATH=$LD_LIBRARY_PATH
 CGO_CPPFLAGS=-DLEAT_HEADERS=$(cat "$LEAT_INCLUDE"/leat/*.h | cksum | cut -d' ' -f1)
 export CGO_CPPFLAGS CGO_ENABLED=1 CC=gcc GOFLAGS='-trimpath -buildvcs=false' GOPROXY=off GOSUMDB=off
 
-step_build() { go build -o "$LEAT_OUT" ./examples/bank ./internal/driver; }
+step_build() { go build -o "$LEAT_OUT" ./examples/bank ./internal/driver && go test -vet=off -c -o "$LEAT_OUT/test" .; }
 
 step_lint() {
   go vet ./...
   diff <(gofmt -d . 2>&1) /dev/null
 }
 
-step_test() { go test -vet=off -count=1 .; }
+step_test() { "$LEAT_OUT/test"; }
 
 step_race() { go test -race -vet=off -count=1 .; }
 
 step_missing() {
-  ! CPATH=$(gcc -print-file-name=include) go tool cgo -objdir "$LEAT_OUT/missing" -- -nostdinc client.go
+  ! CPATH=$(gcc -print-file-name=include) go tool cgo -objdir "$LEAT_SCRATCH" -- -nostdinc client.go
 }
 
 # example DIR FILE COMMAND...: the command adds the requirement

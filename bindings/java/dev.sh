@@ -15,7 +15,6 @@ step_build() {
     maven -Pdev dependency:copy-dependencies -DoutputDirectory="$tools.$$"
     mv "$tools.$$" "$tools"
   fi
-  is_current "$LEAT_OUT/driver" && return
   "$JAVA_HOME/bin/javac" "${brief[@]/#/-J}" --release 22 -Xlint:all,-path -Xdoclint:all/protected,-missing -Werror \
     -proc:none -cp "$tools/*" -d "$LEAT_OUT/classes" "${sources[@]}"
   launcher "$LEAT_OUT/bank" "${java[@]}" "${brief[@]}" -cp "$LEAT_OUT/classes" Bank

@@ -2,24 +2,22 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck source=bindings/common.sh
 . ../common.sh
-python=$(python3 -c 'import sys; print(sys.executable)')
+python=$LEAT_PYTHON
 
 step_build() {
-  is_current "$LEAT_OUT/driver" && return
-  local flags
+  local flags name
   read -ra flags < <(pkg-config --cflags --libs leat)
-  rm -rf "$LEAT_OUT/leat"
-  cp -r leat "$LEAT_OUT"
+  cp -r leat examples/bank.py tests/driver.py "$LEAT_OUT"
+  "$python" -m compileall -q "$LEAT_OUT/leat"
   cc -O2 -Wall -Wextra -Werror -shared -fPIC -fvisibility=hidden native/*.c "${flags[@]}" \
     -isystem "$("$python" -c 'import sysconfig; print(sysconfig.get_path("include"))')" -o "$LEAT_OUT/leat/_native.abi3.so"
-  launcher "$LEAT_OUT/bank" env "PYTHONPATH=$LEAT_OUT" "$python" "$PWD/examples/bank.py"
-  launcher "$LEAT_OUT/driver" env "PYTHONPATH=$LEAT_OUT" "$python" "$PWD/tests/driver.py"
+  for name in bank driver; do launcher "$LEAT_OUT/$name" "$python" -S "$LEAT_OUT/$name.py"; done
 }
 
 # tools/lint.py runs flake8, mypy and clang-tidy over the rest of this folder.
 step_lint() { flake8 --config ../../.flake8 --extend-ignore E301,E302,E305,E704 leat/*.pyi; }
 
-step_test() { PYTHONPATH=$LEAT_OUT "$python" -X dev tests/test_leat.py; }
+step_test() { PYTHONPATH=$LEAT_OUT "$python" -S -X dev tests/test_leat.py; }
 
 # example DIR FILE REQUIREMENT
 example() {

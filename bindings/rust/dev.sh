@@ -2,12 +2,13 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck source=bindings/common.sh
 . ../common.sh
-export CARGO_TARGET_DIR=$LEAT_OUT/target CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false
+export CARGO_TARGET_DIR=$LEAT_SCRATCH CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false
 
 step_build() {
-  local name
   cargo build --release --examples
-  for name in bank driver matching; do launcher "$LEAT_OUT/$name" "$CARGO_TARGET_DIR/release/examples/$name"; done
+  cargo build --tests
+  cp "$LEAT_SCRATCH"/release/examples/{bank,driver,matching} "$LEAT_OUT"
+  find "$LEAT_SCRATCH/debug/deps" -type f -executable -exec install -Dt "$LEAT_OUT/tests" {} +
 }
 
 step_lint() {
@@ -15,9 +16,9 @@ step_lint() {
   cargo clippy --all-targets -- -D warnings
 }
 
-step_test() { cargo test --tests -- --test-threads 1; }
+step_test() { for program in "$LEAT_OUT"/tests/*; do "$program" --test-threads 1; done; }
 
-step_missing() { ! PKG_CONFIG_PATH='' PKG_CONFIG_LIBDIR=/nonexistent cargo check --target-dir "$LEAT_OUT/missing"; }
+step_missing() { ! PKG_CONFIG_PATH='' PKG_CONFIG_LIBDIR=/nonexistent cargo check; }
 
 # example DIR FILE DEPENDENCY
 example() {

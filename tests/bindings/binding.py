@@ -1,31 +1,29 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds a binding against the libleat under test, and talks to its driver (bindings/README.md)."""
 import contextlib
-import fcntl
 import functools
 import os
 import select
+import signal
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "tests/system"), str(ROOT / "tests")]
 import tap  # noqa: E402, F401
+from build_cache import cached, installed  # noqa: E402
 from cluster import BUILD, CALM, PATIENCE, Cluster, Failure, check, library, wait_for  # noqa: E402, F401
 
 SOURCE = Path(os.environ.get("LEAT_SOURCE", ROOT))  # the checkout of that build
-OUT = Path(BUILD).resolve() / "bindings"
 LANGUAGES = sorted(path.parent.name for path in ROOT.glob("bindings/*/dev.sh"))
-
-
-@contextlib.contextmanager
-def locked(name):
-    OUT.mkdir(exist_ok=True)
-    with open(OUT / f"{name}.lock", "w", encoding="utf-8") as file:
-        fcntl.flock(file, fcntl.LOCK_EX)
-        yield
+# Most of a node's work for a short scenario is to clear the arenas, and to send heartbeats.
+SMALL = {"segment": "2MiB", "arena": "4MiB", "window": "1MiB", "scrub": 0, "election": "[1s, 2s], heartbeat: 200ms"}
+# The JVM's optimising compiler costs more than it saves, and its scratch memory would look like a leak.
+BRIEF = {"JDK_JAVA_OPTIONS": "-XX:TieredStopAtLevel=1"}
+TOOLS = {"python": ("cc", "flake8", sys.executable), "go": ("gcc", "go"), "java": ("javac",), "rust": ("cc",)}
 
 
 @functools.cache
@@ -34,10 +32,9 @@ def library_environment():
     libraries, include = Path(BUILD).resolve() / "client", SOURCE / "include"
     text = (f"includedir={include}\nlibdir={libraries}\nName: leat\nDescription: libleat\nVersion: 0.4.0\n"
             "Cflags: -I${includedir}\nLibs: -L${libdir} -lleat\n")
-    with locked("pkgconfig"):
-        if not (OUT / "leat.pc").exists() or (OUT / "leat.pc").read_text(encoding="utf-8") != text:
-            (OUT / "leat.pc").write_text(text, encoding="utf-8")
-    return {**os.environ, "PKG_CONFIG_PATH": str(OUT), "LD_LIBRARY_PATH": str(libraries), "LEAT_INCLUDE": str(include)}
+    folder = cached("pkgconfig", [text], lambda out: (out / "leat.pc").write_text(text, encoding="utf-8"))
+    return {**os.environ, "PKG_CONFIG_PATH": str(folder), "LD_LIBRARY_PATH": str(libraries),
+            "LEAT_INCLUDE": str(include)}
 
 
 def run(*command, cwd=None, seconds=600, **variables):
@@ -49,33 +46,44 @@ def run(*command, cwd=None, seconds=600, **variables):
 
 @functools.cache
 def toolchain(language):
-    """The variables that select its compiler. None: this system has no way to install one."""
+    """The variables that select its compiler, and the reason for a skip if it cannot be installed."""
     if language == "python":
-        return {}
-    found = subprocess.run([ROOT / "tools/toolchain.sh", language], stdout=subprocess.PIPE, text=True, check=False)
-    check(found.returncode in (0, 77), f"tools/toolchain.sh {language} failed")
-    prefix = found.stdout.strip()
-    return {"PATH": f"{prefix}/bin:{os.environ['PATH']}", "LEAT_TOOLCHAIN": prefix} if prefix else None
+        return {"LEAT_PYTHON": sys.executable}, ""
+    found = subprocess.run([ROOT / "tools/toolchain.sh", language], capture_output=True, text=True, check=False)
+    check(found.returncode in (0, 77), f"tools/toolchain.sh {language} failed: {found.stderr}")
+    if prefix := found.stdout.strip():
+        return {"PATH": f"{prefix}/bin:{os.environ['PATH']}", "LEAT_TOOLCHAIN": prefix}, ""
+    return {}, found.stderr.splitlines()[-1]
 
 
-def dev(language, *step, **variables):
-    folder = SOURCE / "bindings" / language
-    (OUT / language).mkdir(parents=True, exist_ok=True)
-    return run(folder / "dev.sh", *step, cwd=folder, LEAT_OUT=str(OUT / language), **toolchain(language), **variables)
+def dev(language, *step, out=None, **variables):
+    folder, (selection, lack) = SOURCE / "bindings" / language, toolchain(language)
+    check(not lack, lack)
+    with tempfile.TemporaryDirectory() as scratch:
+        return run(folder / "dev.sh", *step, cwd=folder, LEAT_OUT=str(out or built(language)), LEAT_SCRATCH=scratch,
+                   **selection, **variables)
 
 
 @functools.cache
 def built(language):
-    """The folder of its programs."""
-    with locked(language):
-        dev(language, "build")
-    return OUT / language
+    """The folder of its programs. Its name stands for all their inputs."""
+    selection, _ = toolchain(language)
+    inputs = [SOURCE / "bindings" / language, SOURCE / "bindings/common.sh",
+              installed(*TOOLS[language], path=selection.get("PATH"))]
+    inputs += [SOURCE / "client/libleat.map"] * (language != "java")
+    inputs += [SOURCE / "include"] * (language in ("go", "python"))
+    if language == "rust" and selection:  # rustup replaces the compiler behind this program
+        inputs.append(run("rustc", "--version", **selection))
+    return cached(f"binding-{language}", inputs, lambda out: dev(language, "build", out=out))
 
 
 def interface(language):
     """Its public names and signatures, one a line."""
-    return run(sys.executable, ROOT / "tests/compat/binding_api.py", language, SOURCE / "bindings" / language,
-               built(language), **toolchain(language))
+    script = ROOT / "tests/compat/binding_api.py"
+    folder = cached(f"interface-{language}", [built(language).name, script], lambda out: (out / "text").write_text(
+        run(sys.executable, script, language, SOURCE / "bindings" / language, built(language),
+            **toolchain(language)[0]), encoding="utf-8"))
+    return (folder / "text").read_text(encoding="utf-8")
 
 
 class Record(NamedTuple):
@@ -127,6 +135,10 @@ class Driver:
         check(words, f"the driver ended at: {self.last[:200]}")
         return words
 
+    def answer(self, *words):
+        self.send(*words)
+        return self.receive()
+
     def result(self):
         words = self.receive()
         check(words[0] == "ok", f"{self.last[:200]}: {' '.join(words)}")
@@ -140,8 +152,7 @@ class Driver:
         return int(self(*words)[0])
 
     def fails(self, error, *words, outcome="no", detail=None):
-        self.send(*words)
-        got = self.receive()
+        got = self.answer(*words)
         check(got[:3] == ["error", f"LEAT_{error}", outcome] and detail in (None, int(got[3])),
               f"{self.last[:200]}: expected {error} {outcome} {detail}, got {' '.join(got)[:200]}")
 
@@ -184,6 +195,7 @@ def same(got, expected, what):
 
 @contextlib.contextmanager
 def running_cluster(**settings):
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # out of time: the cluster is closed all the same
     cluster = Cluster(**settings)
     try:
         cluster.start()

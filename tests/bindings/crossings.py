@@ -11,11 +11,6 @@ from members import ask, create, healthy, lead, move, run, settings, until
 from test_recover import lose, recover_all
 
 
-def answer(driver, *words):
-    driver.send(*words)
-    return driver.receive()
-
-
 def a_trim_overtakes_a_member(stage):
     one, node = stage.driver(), stage.cluster.nodes[0]
     run(node, "topic", "create", "t", "--partitions", 1, "--segment", "1MiB")
@@ -55,7 +50,7 @@ def handles_do_not_outlive_a_restore(stage):
     run(node, "restore", dest)
     for words in (("append", "out", "durable", "-", Record(b"x")), ("produce", "t", Record(b"x")), ("read", "f", 1),
                   ("commit-group", "m"), ("read", "m", 1)):
-        same(answer(one, *words)[:2], ["error", "LEAT_ENOLOG"], f"{words[:2]} on a handle from before the restore")
+        same(one.answer(*words)[:2], ["error", "LEAT_ENOLOG"], f"{words[:2]} on a handle from before the restore")
     two("join", "m", "t", "crew", 600000)
     two("commit", "m", *(f"log/out/{record}" for record in contents(two.read("m", 4))))
     same(contents(two.read_all("log", "out")), records, "the copies")
@@ -119,7 +114,7 @@ def its_node_loses_the_link_to_the_leader(stage):
         with one.timeout(1000):
             told = one("pipeline", "default", "durable", *texts("", range(3)))
             end = stage.driver(2).number("append", "default", "durable", "-", Record(b"elsewhere")) + 1
-            seen = answer(one, "end", "default")
+            seen = one.answer("end", "default")
             check(seen[0] == "error" or int(seen[1]) >= end, f"a stale end: {seen}")
         one.send("append", "default", "durable", "-", Record(b"last"))
     finally:
@@ -174,7 +169,7 @@ def it_sleeps_while_its_node_is_down(stage):
         for words in (("read", "f", 1), ("read", "m", 1), ("append", "default", "durable", "-", Record(b"x")),
                       ("end", "default")):
             before = processor_seconds(one)
-            said = answer(one, *words)
+            said = one.answer(*words)
             check(processor_seconds(one) - before < 0.4, f"{words[:2]} spins, and gives {said}")
     node.start()
     copy_one(one, 1)

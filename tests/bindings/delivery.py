@@ -4,7 +4,7 @@ import re
 import time
 from pathlib import Path
 
-from binding import Record, contents, running_cluster, same, texts, wait_for
+from binding import SMALL, Record, contents, running_cluster, same, texts, wait_for
 
 
 def a_chain_stops_at_its_first_failed_condition(stage):
@@ -51,7 +51,7 @@ def is_asleep(driver):
 
 def appends_that_nobody_waits_for_survive_a_restart(stage):
     idle, closing, hasty, reader = drivers = [stage.driver() for _ in range(4)]
-    with running_cluster(count=1) as cluster:
+    with running_cluster(count=1, **SMALL) as cluster:
         node = cluster.nodes[0]
         for driver in drivers:
             driver("close")

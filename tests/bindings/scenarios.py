@@ -11,8 +11,8 @@ import time
 from pathlib import Path
 
 import delivery
-from binding import (CALM, PATIENCE, ROOT, SAMPLES, Driver, Record, built, check, contents, dev, library,
-                     library_environment, run, same, texts, wait_for)
+from binding import (BRIEF, PATIENCE, ROOT, SAMPLES, SMALL, Driver, Record, built, cached, check, contents, dev,
+                     interface, library, library_environment, run, same, texts, wait_for)
 from crossings import CROSSINGS
 from matching import the_matching_engine_fails_over
 
@@ -23,9 +23,9 @@ class Stage:
     def __init__(self, language, cluster, spares):
         self.language, self.cluster, self.spares, self.drivers = language, cluster, spares, []
 
-    def driver(self, node=0, **variables):
-        self.drivers.append(self.spares.pop() if self.spares and not variables else
-                            Driver(self.cluster, built(self.language) / "driver", **variables))
+    def driver(self, node=0):
+        self.drivers.append(self.spares.pop() if self.spares else
+                            Driver(self.cluster, built(self.language) / "driver", **BRIEF))
         self.drivers[-1].attach(self.cluster.nodes[node])
         return self.drivers[-1]
 
@@ -123,12 +123,10 @@ def old_records_are_read_from_files_and_a_trim_is_told(stage):
 
     def oldest():
         one("open", "old", "log", "files", 0, "bounded")
-        one.send("read", "old", 1)
-        answer = one.receive()
+        answer = one.answer("read", "old", 1)
         return answer[:3] == ["error", "LEAT_ETRIMMED", "no"] or one("close-feed", "old")
     wait_for(oldest, "the trim", every=0.1)
-    one.send("read", "old", 1)
-    answer = one.receive()
+    answer = one.answer("read", "old", 1)
     check(answer[1] == "LEAT_ETRIMMED" or int(answer[1].split("/")[1]) > 0, f"after the trim: {answer}"[:200])
 
 
@@ -307,8 +305,19 @@ def a_wrong_socket_is_named(stage):
 
 
 def its_own_tests_pass(stage):
-    built(stage.language)
     dev(stage.language, "test", LEAT_SOCKET=stage.cluster.nodes[0].socket)
+
+
+def its_linters_pass(stage):
+    cached(f"lint-{stage.language}", [built(stage.language).name, ROOT / ".flake8"],
+           lambda _: dev(stage.language, "lint"))
+
+
+def its_released_interface_is_kept(stage):
+    released = {line for path in ROOT.glob(f"tests/compat/*/bindings/{stage.language}.txt")
+                for line in path.read_text(encoding="utf-8").splitlines()}
+    gone = released - set(interface(stage.language).splitlines())
+    check(released and not gone, "gone or changed:\n" + "\n".join(sorted(gone)))
 
 
 def audited_load(stage, fault):
@@ -378,8 +387,7 @@ def usage(pid):
 
 
 def ten_million_records_leak_nothing(stage):
-    # The JVM's optimising compiler takes up to 17 MB of scratch memory, long after the start.
-    one, node = stage.driver(JDK_JAVA_OPTIONS="-XX:TieredStopAtLevel=1"), stage.cluster.nodes[0]
+    one, node = stage.driver(), stage.cluster.nodes[0]
     library().must_create(node, "churn", retention_bytes=128 << 20)
     one("create-topic", "jobs", 2)
 
@@ -441,7 +449,8 @@ def a_build_without_libleat_says_how_to_install_it(stage):
     check("meson install" in said, f"the build said: {said}")
 
 
-SHORT = [logs_are_created_listed_and_deleted, records_of_every_shape_come_back_equal,
+SHORT = [its_linters_pass, its_released_interface_is_kept,
+         logs_are_created_listed_and_deleted, records_of_every_shape_come_back_equal,
          a_pipeline_longer_than_the_window_keeps_its_order, conditions_and_fences_refuse_with_details,
          readers_start_anywhere_and_end_or_follow, old_records_are_read_from_files_and_a_trim_is_told,
          topics_route_by_key_and_grow, transactions_append_all_or_nothing,
@@ -452,8 +461,9 @@ SHORT = [logs_are_created_listed_and_deleted, records_of_every_shape_come_back_e
 SLOW = [audited_load_survives_a_kill_of_the_leader, audited_load_survives_a_restart_of_its_own_node,
         ten_million_records_leak_nothing, the_example_runs_from_a_built_package, the_example_runs_from_a_git_url,
         nodes_that_poll_wake_it_too, a_wrong_socket_is_named, *delivery.SLOW]
-SETTINGS = {a_wrong_socket_is_named: {"count": 1}, nodes_that_poll_wake_it_too: {"idle": "yield", **CALM},
-            **CROSSINGS}
+SETTINGS = {nodes_that_poll_wake_it_too: {"idle": "yield", **SMALL}, **CROSSINGS, **dict.fromkeys(
+    (a_wrong_socket_is_named, ten_million_records_leak_nothing, the_example_runs_from_a_built_package,
+     the_example_runs_from_a_git_url, a_build_without_libleat_says_how_to_install_it), {"count": 1})}
 # Slow scenarios of one language.
 OWN = {"go": [its_own_tests_have_no_data_race, a_build_without_libleat_says_how_to_install_it],
        "rust": [the_matching_engine_fails_over, a_build_without_libleat_says_how_to_install_it]}

@@ -2,10 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """What each binding writes, all the others read equal (TAP). Usage: test_together.py [LANGUAGE...]"""
 import contextlib
-import signal
 import sys
 
-from binding import CALM, LANGUAGES, SAMPLES, Driver, built, running_cluster, same, tap, toolchain
+from binding import BRIEF, LANGUAGES, SAMPLES, SMALL, Driver, built, running_cluster, same, tap, toolchain
 
 
 def writes(writer, drivers):
@@ -28,11 +27,10 @@ def writes(writer, drivers):
 
 
 def main():
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     programs = {language: built(language) / "driver" for language in sys.argv[1:] or LANGUAGES
-                if toolchain(language) is not None}  # test_binding.py reports the others
-    with running_cluster(**CALM) as cluster:
-        drivers = {language: Driver(cluster, program, cluster.nodes[number % 3])
+                if not toolchain(language)[1]}  # test_binding.py reports the others
+    with running_cluster(**SMALL) as cluster:
+        drivers = {language: Driver(cluster, program, cluster.nodes[number % 3], **BRIEF)
                    for number, (language, program) in enumerate(programs.items())}
         return tap.run_tests([writes(language, drivers) for language in drivers], contextlib.nullcontext)
 

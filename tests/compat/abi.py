@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds libleat with debug information, which abidiff needs and the test build does not have."""
 import re
+import shutil
 import subprocess
 from pathlib import Path
 
+GCC = ["ccache", "gcc"] if shutil.which("ccache") else ["gcc"]
 FLAGS = ["-std=c11", "-g", "-O0", "-fPIC", "-fvisibility=hidden", "-D_GNU_SOURCE", "-D_FILE_OFFSET_BITS=64",
          '-DLEAT_VERSION="0"']
 PRINT = r"""
@@ -19,7 +21,7 @@ def compile_sources(root, sources, folder, include=None):
     objects = {}
     for source in sources:
         objects[source] = Path(folder, source.replace("/", "-") + ".o")
-        subprocess.run(["gcc", *FLAGS, f"-fdebug-prefix-map={root}=.", "-I", include or "include", "-Ibase/include",
+        subprocess.run([*GCC, *FLAGS, f"-fdebug-prefix-map={root}=.", "-I", include or "include", "-Ibase/include",
                         "-Iclient", "-c", source, "-o", objects[source]], cwd=root, check=True)
     return objects
 

@@ -2,20 +2,20 @@
 """What make_release.py and the tests share: the releases, the records and the archives."""
 import hashlib
 import json
-import os
 import subprocess
 import sys
 import tarfile
+import tempfile
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent), str(HERE.parent / "system")]
+from build_cache import cached  # noqa: E402
 from cluster import LEAT, PATIENCE, check  # noqa: E402
 from transactions import Client  # noqa: E402
 
 RELEASES = sorted(path.parent for path in HERE.glob("*/libleat.abi"))
 BOOT_ID = "00000000-0000-4000-8000-00000000b007"
-BLOCK = 1 << 16
 
 
 def run(*words, data=b""):
@@ -93,20 +93,11 @@ def pack(cluster, archive, arenas):
 
 def unpack(cluster, archive, arenas):
     """Leaves holes for blocks of zeros: most of a journal is that."""
-    roots = places(cluster, arenas)
-    with tarfile.open(archive) as tar:
-        for member in tar:
-            name, relative = member.name.split("/", 1)
-            if name not in roots:
-                continue
-            path = roots[name] / relative
-            path.parent.mkdir(0o700, parents=True, exist_ok=True)
-            source = tar.extractfile(member)
-            with path.open("wb") as file:
-                while block := source.read(BLOCK):
-                    if block == bytes(len(block)):
-                        file.seek(len(block), os.SEEK_CUR)
-                    else:
-                        file.write(block)
-                file.truncate()
-            path.chmod(member.mode)
+    def extract(folder):
+        with tempfile.TemporaryDirectory(dir=folder) as whole:
+            subprocess.run(["tar", "-xmf", archive, "-C", whole], umask=0o077, check=True)
+            subprocess.run(["cp", "-rT", "--sparse=always", whole, folder], check=True)
+    folder = cached("fixture", [archive], extract)
+    for name, root in places(cluster, arenas).items():
+        if (folder / name).exists():
+            subprocess.run(["cp", "-rT", folder / name, root], check=True)

@@ -1,13 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds a release's programs from the git history, once for each build folder."""
-import fcntl
+"""Builds a release's programs from the git history, once for each commit."""
 import os
-import shutil
 import subprocess
 from pathlib import Path
 
 from fixtures import HERE
-from cluster import BUILD, Skip, check
+from build_cache import cached, installed, locked
+from cluster import Skip, check
 
 FOLDER = "build-test/plain"  # as in tools/test.sh, so that the compiler cache knows the unchanged files
 PROGRAMS = "tools/leat", "tools/leatd", "tests/system/ledger", "tests/system/transact"
@@ -23,19 +22,14 @@ def release_build(commit, programs=PROGRAMS):
     variable, root = f"LEAT_RELEASE_{commit}", HERE.parent.parent
     if variable in os.environ:
         return Path(os.environ[variable]).resolve()
-    source = Path(BUILD, f"release-{commit}").resolve()
-    with open(f"{source}.lock", "w", encoding="ascii") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not (source / "configured").exists():
-            if subprocess.run(["git", "cat-file", "-e", commit], cwd=root, capture_output=True).returncode != 0:
-                raise Skip(f"needs commit {commit} in the git history, or a build of it in ${variable}")
-            shutil.rmtree(source, ignore_errors=True)
-            source.mkdir()
-            call("git", "archive", "--output", source / "source.tar", commit, cwd=root)
-            call("tar", "-xf", "source.tar", cwd=source)
-            has_option = "'tests'" in (source / "meson_options.txt").read_text(encoding="utf-8")
-            call("meson", "setup", FOLDER, *["-Dtests=true"] * has_option, "-Doptimization=2", "-Ddebug=false",
-                 cwd=source)
-            (source / "configured").touch()
+
+    def configure(source):
+        if subprocess.run(["git", "cat-file", "-e", commit], cwd=root, capture_output=True).returncode != 0:
+            raise Skip(f"needs commit {commit} in the git history, or a build of it in ${variable}")
+        call("sh", "-c", 'git archive "$0" | tar -x -C "$1"', commit, source, cwd=root)
+        has_option = "'tests'" in (source / "meson_options.txt").read_text(encoding="utf-8")
+        call("meson", "setup", FOLDER, *["-Dtests=true"] * has_option, "-Doptimization=2", "-Ddebug=false", cwd=source)
+    source = cached(f"release-{commit}", [installed("cc", "meson")], configure)
+    with locked(source.parent):
         call("ninja", "-C", FOLDER, *programs, cwd=source)
     return source / FOLDER

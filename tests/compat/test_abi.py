@@ -4,11 +4,12 @@ import shutil
 import subprocess
 import sys
 import tempfile
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 
 import abi
 from fixtures import HERE, RELEASES, check
+from build_cache import cached, digest, installed
 from cluster import BUILD
 from tap import run_tests
 
@@ -36,7 +37,7 @@ def symbols(library):
 
 
 def is_kept(objects, release, folder):
-    library = abi.link(objects, MAP, Path(folder, "libleat.so"))
+    library = abi.link(objects(), MAP, Path(folder, "libleat.so"))
     report = differences(release, library)
     check(not report, report)
     other = symbols(library) ^ symbols(Path(BUILD, "client/libleat.so"))
@@ -44,7 +45,7 @@ def is_kept(objects, release, folder):
 
 
 def service_differences(objects, release, folder, include=SERVICE):
-    library = abi.build_service(ROOT, folder, abi.link(objects, MAP, Path(folder, "libleat.so")), include)
+    library = abi.build_service(ROOT, folder, abi.link(objects(), MAP, Path(folder, "libleat.so")), include)
     return differences(release, library, include)
 
 
@@ -87,8 +88,8 @@ def edited_headers(folder, old, new):
 
 def changed_struct_is_caught(objects, folder):
     include = edited_headers(folder, "struct leat_limits {", "struct leat_limits { uint64_t inserted;")
-    users = [source for source in objects if "struct leat_limits" in (ROOT / source).read_text(encoding="utf-8")]
-    library = abi.link(objects | abi.compile_sources(ROOT, users, folder, include), MAP, Path(folder, "libleat.so"))
+    users = [source for source in objects() if "struct leat_limits" in (ROOT / source).read_text(encoding="utf-8")]
+    library = abi.link(objects() | abi.compile_sources(ROOT, users, folder, include), MAP, Path(folder, "libleat.so"))
     report = differences(FIRST, library, Path(folder, "include"))
     check("leat_limits" in report and "inserted" in report, f"abidiff says: {report}")
 
@@ -96,7 +97,7 @@ def changed_struct_is_caught(objects, folder):
 def removed_function_is_caught(objects, folder):
     script = Path(folder, "libleat.map")
     script.write_text(MAP.read_text(encoding="utf-8").replace("leat_trim;", ""), encoding="utf-8")
-    report = differences(FIRST, abi.link(objects, script, Path(folder, "libleat.so")))
+    report = differences(FIRST, abi.link(objects(), script, Path(folder, "libleat.so")))
     check("1 Removed" in report and "leat_trim" in report, f"abidiff says: {report}")
 
 
@@ -111,11 +112,24 @@ def changed_string_is_caught(folder):
     check([line.split()[0] for line in changed] == ["LEAT_DEFAULT_SOCKET"], f"{changed}")
 
 
+@cache
+def inputs():
+    return digest([*(ROOT / part for part in ("include", "base", "client", "apps/service")), *RELEASES,
+                   *(HERE / name for name in ("abi.py", "test_abi.py", "libleat.suppr")), installed("gcc", "abidiff"),
+                   *(str(sorted(symbols(Path(BUILD, name))))
+                     for name in ("client/libleat.so", "apps/libleat-service.so"))])
+
+
+def once(name, test, folder):
+    """These checks are static, so a pass holds until an input changes."""
+    cached("abi", [name, inputs()], lambda _: test(folder))
+
+
 def main():
     check(shutil.which("abidiff"), "abidiff is missing: install abigail-tools")
     with tempfile.TemporaryDirectory() as folder:
-        objects = abi.compile_library(ROOT, folder)
-        return run_tests([
+        objects = cache(partial(abi.compile_library, ROOT, folder))
+        return run_tests([(name, partial(once, name, test)) for name, test in [
             *[(f"the ABI of {r.name} is kept", partial(is_kept, objects, r)) for r in RELEASES],
             *[(f"the constants of {r.name} are kept", partial(constants_are_kept, r)) for r in RELEASES],
             *[(f"the ABI of {r.name}'s libleat-service is kept", partial(service_is_kept, objects, r))
@@ -123,7 +137,8 @@ def main():
             ("a changed table of callbacks is caught", partial(changed_callbacks_are_caught, objects)),
             ("a changed struct is caught", partial(changed_struct_is_caught, objects)),
             ("a removed function is caught", partial(removed_function_is_caught, objects)),
-            changed_constant_is_caught, changed_string_is_caught])
+            ("changed constant is caught", changed_constant_is_caught),
+            ("changed string is caught", changed_string_is_caught)]])
 
 
 sys.exit(main())

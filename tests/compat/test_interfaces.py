@@ -11,6 +11,8 @@ import commands
 from fixtures import RELEASES, run
 from cluster import BUILD, LEATD, PATIENCE, check, run_tests
 
+SHOWN = {}  # releases with the same command lines share one run of them
+
 
 def program_runs(release, cluster):
     node = cluster.start()
@@ -21,7 +23,8 @@ def program_runs(release, cluster):
 
 def commands_work(release, cluster):
     recorded = json.loads((release / "commands.json").read_text(encoding="utf-8"))
-    shown = commands.run(cluster, [line for line, _ in recorded])
+    lines = tuple(line for line, _ in recorded)
+    shown = SHOWN[lines] = SHOWN.get(lines) or list(commands.run(cluster, lines))
     wrong = [f"{line[:100]}: no longer {sorted(set(expected) - found)}"
              for (line, found), (_, expected) in zip(shown, recorded) if not found.issuperset(expected)]
     check(not wrong, "\n".join(wrong))

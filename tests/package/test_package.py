@@ -11,6 +11,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from pathlib import Path
 
 HEADERS = "leat.h", "error.h", "txn.h", "topic.h", "stream.h", "group.h", "cluster.h"
 HEADERS += "async.h", "admin.h", "bulk.h", "names.h", "owner.h", "tier.h"
@@ -19,6 +20,7 @@ SOURCE, BUILD = os.environ["LEAT_SOURCE"], os.environ["LEAT_BUILD"]
 sys.path.insert(0, os.path.join(SOURCE, "tests"))
 sys.path.insert(0, os.path.join(SOURCE, "tests", "system"))
 import tap  # noqa: E402
+from build_cache import cached, installed as identity  # noqa: E402
 from cluster import Cluster, check  # noqa: E402
 
 
@@ -164,7 +166,12 @@ def three_commands(prefix):
 
 def default_build(prefix):
     """It does not look for cmocka, and every program that it builds is installed."""
-    build = os.path.join(os.path.dirname(prefix), "default-build")
+    files = sorted(map(Path, json.loads(Path(BUILD, "meson-info/intro-buildsystem_files.json").read_bytes())))
+    cached("default-build", [*(file for file in files if file.name.startswith("meson")), Path(__file__), identity("meson")],
+           lambda _: check_default_build(os.path.join(os.path.dirname(prefix), "default-build")))
+
+
+def check_default_build(build):
     check("cmocka" not in run("meson", "setup", build, SOURCE), "a default build looks for cmocka")
     targets = json.loads(run("meson", "introspect", build, "--targets"))
     programs = {target["name"]: target["installed"] for target in targets
@@ -219,7 +226,7 @@ def main():
     global LIBDIR
     with tempfile.TemporaryDirectory(prefix="leat-prefix-") as prefix:
         run("meson", "install", "-C", BUILD, "--no-rebuild", "--quiet", "--destdir", os.path.join(prefix, "root"))
-        options = {o["name"]: o["value"] for o in json.loads(run("meson", "introspect", BUILD, "--buildoptions"))}
+        options = {o["name"]: o["value"] for o in json.loads(Path(BUILD, "meson-info/intro-buildoptions.json").read_bytes())}
         LIBDIR = options["libdir"]
         home = os.path.join(prefix, "moved")  # where PKG_CONFIG_PATH and a prefix point to
         shutil.move(os.path.join(prefix, "root") + options["prefix"], home)
