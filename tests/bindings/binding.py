@@ -196,13 +196,10 @@ def same(got, expected, what):
 @contextlib.contextmanager
 def running_cluster(**settings):
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # out of time: the cluster is closed all the same
-    cluster = Cluster(**settings)
-    try:
+    with contextlib.closing(Cluster(**settings)) as cluster:
         cluster.start()
         yield cluster
         cluster.is_sound()
-    finally:
-        cluster.close()
 
 
 # Every shape that a record can have.

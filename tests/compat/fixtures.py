@@ -2,6 +2,7 @@
 """What make_release.py and the tests share: the releases, the records and the archives."""
 import hashlib
 import json
+import shutil
 import subprocess
 import sys
 import tarfile
@@ -101,3 +102,15 @@ def unpack(cluster, archive, arenas):
     for name, root in places(cluster, arenas).items():
         if (folder / name).exists():
             subprocess.run(["cp", "-rT", folder / name, root], check=True)
+
+
+def verify(*words):
+    done = run(*words)
+    check(done.returncode == 0, f"{words}: {done.stdout} {done.stderr}")
+
+
+def unpack_backup(cluster, fixture):
+    dest = f"{cluster.dir}/backup"
+    shutil.unpack_archive(HERE / fixture / "backup.tar.xz", dest)
+    verify("backup", "--verify", dest)
+    return dest

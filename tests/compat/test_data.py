@@ -8,7 +8,7 @@ import tarfile
 from functools import partial
 
 from fixtures import (HERE, RELEASES, digest, leat, messages, read_log, record, records, restorable, run, set_boot_id,
-                      unpack)
+                      unpack, unpack_backup, verify)
 import members
 import test_owners as owners
 from cluster import Node, check, run_tests
@@ -31,10 +31,23 @@ def check_records(node, log, expected, level):
     return end
 
 
+def unpack_nodes(cluster, fixture, ids=()):
+    manifest = json.loads((HERE / fixture / "cluster.json").read_text(encoding="utf-8"))
+    cluster.uuid, cluster.nodes = manifest["cluster"], [Node(cluster, i) for i in ids or manifest["nodes"]]
+    unpack(cluster, HERE / fixture / "cluster.tar.xz", arenas=False)
+    return manifest
+
+
+def start(cluster):
+    for node in cluster.nodes:
+        cluster.write_config(node)
+        node.start()
+    return cluster.nodes
+
+
 def opens(archive, manifest, arenas, cluster):
     unpack(cluster, archive, arenas)
-    done = run("verify", "--digest", *(node.data for node in cluster.nodes))
-    check(done.returncode == 0, f"verify: {done.stdout} {done.stderr}")
+    verify("verify", "--digest", *(node.data for node in cluster.nodes))
     if arenas:
         set_boot_id(cluster, os.environ["LEAT_BOOT_ID_PRELOAD"])
     for node in cluster.nodes:
@@ -69,10 +82,7 @@ def replaces_a_node(release, cluster):
     manifest = json.loads((release / "clean.json").read_text(encoding="utf-8"))
     cluster.settings.update(manifest["settings"])
     unpack(cluster, release / "clean.tar.xz", arenas=False)
-    for node in cluster.nodes:
-        cluster.write_config(node)
-        node.start()
-    one, _, three = cluster.nodes
+    one, _, three = start(cluster)
     cluster.leader()
     members.healthy(one)
     members.wipe(three)
@@ -90,19 +100,14 @@ def replaces_a_node(release, cluster):
 def format9_opens(cluster):
     """Every node has another address than in the node table. The unfinished move continues, and the log
     that is crowded in one rack is spread."""
-    manifest = json.loads((HERE / "format9/cluster.json").read_text(encoding="utf-8"))
-    cluster.uuid, cluster.nodes = manifest["cluster"], [Node(cluster, i) for i in manifest["nodes"]]
-    unpack(cluster, HERE / "format9/cluster.tar.xz", arenas=False)
-    done = run("verify", "--digest", *(node.data for node in cluster.nodes))
-    check(done.returncode == 0, f"verify: {done.stdout} {done.stderr}")
+    manifest = unpack_nodes(cluster, "format9")
+    verify("verify", "--digest", *(node.data for node in cluster.nodes))
     first = cluster.nodes[0]
     found = list(map(json.loads, run("inspect", first.data, "--logs", "--frames", "--json").stdout.splitlines()))
     check({"config", "cluster"} <= {row.get("type") for row in found}, "the fixture has no new frames")
     placements = {row["log"]: row for row in found if row["kind"] == "placement"}
     check(any(row["moving"] for row in placements.values()), "the fixture has no unfinished move")
-    for node in cluster.nodes:
-        cluster.write_config(node)
-        node.start()
+    start(cluster)
     members.healthy(first)
     leat(first, "node", "wait")
     placed = {log: row["replicas"] for log, row in manifest["logs"].items()}
@@ -121,15 +126,9 @@ def format9_opens(cluster):
 
 def format10_opens(cluster):
     """The undecided transaction commits. Log a reads its part from the segment before its newest BASE frame."""
-    manifest = json.loads((HERE / "format10/cluster.json").read_text(encoding="utf-8"))
-    cluster.uuid, cluster.nodes = manifest["cluster"], [Node(cluster, i) for i in (1, 2, 3)]
-    unpack(cluster, HERE / "format10/cluster.tar.xz", arenas=False)
-    done = run("verify", "--digest", *(node.data for node in cluster.nodes))
-    check(done.returncode == 0, f"verify: {done.stdout} {done.stderr}")
-    for node in cluster.nodes:
-        cluster.write_config(node)
-        node.start()
-    first = cluster.nodes[0]
+    manifest = unpack_nodes(cluster, "format10", (1, 2, 3))
+    verify("verify", "--digest", *(node.data for node in cluster.nodes))
+    first = start(cluster)[0]
     members.healthy(first)
     fillers = ["." * manifest["filler_bytes"] + "\n"] * manifest["fillers"]
     for log, expected in ("a", ["first", *fillers, "held"]), ("b", ["first", "held"]):
@@ -152,12 +151,8 @@ def check_format11(node, manifest, owner_epoch=0):
 
 
 def start_format11(cluster):
-    manifest = json.loads((HERE / "format11/cluster.json").read_text(encoding="utf-8"))
-    node = Node(cluster, 1)
-    cluster.uuid, cluster.nodes = manifest["cluster"], [node]
-    unpack(cluster, HERE / "format11/cluster.tar.xz", arenas=False)
-    cluster.write_config(node)
-    node.start()
+    manifest = unpack_nodes(cluster, "format11", [1])
+    node, = start(cluster)
     members.healthy(node)
     return node, manifest
 
@@ -194,9 +189,8 @@ def format11_tier_opens(cluster):
 
 
 def backup4_restores(cluster):
-    node, folder = cluster.start(), os.path.join(cluster.dir, "backup")
-    shutil.unpack_archive(HERE / "format11/backup.tar.xz", folder)
-    leat(node, "restore", folder)
+    node = cluster.start()
+    leat(node, "restore", unpack_backup(cluster, "format11"))
     manifest = json.loads((HERE / "format11/cluster.json").read_text(encoding="utf-8"))
     check_format11(node, manifest)
     check_tiered(node, manifest["tiered"]["first"], manifest["tiered"]["end"])
@@ -204,13 +198,8 @@ def backup4_restores(cluster):
 
 def split_is_found(cluster):
     """Release 0.2.0 has committed the last transaction in log x and aborted it in log y."""
-    cluster.uuid = json.loads((HERE / "split/cluster.json").read_text(encoding="utf-8"))["cluster"]
-    cluster.nodes = [Node(cluster, i) for i in range(1, 6)]
-    unpack(cluster, HERE / "split/cluster.tar.xz", arenas=False)
-    for node in cluster.nodes:
-        cluster.write_config(node)
-        node.start()
-    node = cluster.nodes[4]
+    unpack_nodes(cluster, "split", range(1, 6))
+    node = start(cluster)[4]
     members.until(lambda: members.run(node, "tail-position", "y", code=None).returncode == 0, "log y")
     report = leat(node, "verify", "--transactions", code=5)[0]
     found = [[(log["name"], log["decision"], log["records"], log.get("first_offset")) for log in split["logs"]]
@@ -222,12 +211,8 @@ def split_is_found(cluster):
 
 
 def backup1_restores(cluster):
-    dest = os.path.join(cluster.dir, "backup")
-    shutil.unpack_archive(HERE / "backup1" / "backup.tar.xz", dest)
+    node, dest = cluster.start(), unpack_backup(cluster, "backup1")
     logs = json.loads((HERE / "backup1" / "logs.json").read_text(encoding="utf-8"))
-    done = run("backup", "--verify", dest)
-    check(done.returncode == 0, f"verify: {done.stdout} {done.stderr}")
-    node = cluster.start()
     restored = {row["name"] for row in leat(node, "restore", dest)[0]["logs"]}
     check(restored == set(logs) - {"deleted"}, f"{restored}")
     leat(node, "restore", dest, "--log", "deleted")
@@ -237,12 +222,8 @@ def backup1_restores(cluster):
 
 
 def backup2_restores(cluster):
-    dest = os.path.join(cluster.dir, "backup")
-    shutil.unpack_archive(HERE / "backup2" / "backup.tar.xz", dest)
+    node, dest = cluster.start(), unpack_backup(cluster, "backup2")
     recorded = json.loads((HERE / "backup2" / "logs.json").read_text(encoding="utf-8"))
-    done = run("backup", "--verify", dest)
-    check(done.returncode == 0, f"verify: {done.stdout} {done.stderr}")
-    node = cluster.start()
     until = leat(node, "restore", dest, "--until", recorded["until"])[0]
     ends = {row["name"]: row["next_offset"] for row in until["logs"]}
     check(ends == recorded["ends"], f"--until between the two parts of a transaction: {ends}")
@@ -253,12 +234,8 @@ def backup2_restores(cluster):
 
 
 def backup3_restores(cluster):
-    dest = os.path.join(cluster.dir, "backup")
-    shutil.unpack_archive(HERE / "backup3" / "backup.tar.xz", dest)
+    node, dest = cluster.start(), unpack_backup(cluster, "backup3")
     recorded = json.loads((HERE / "backup3" / "logs.json").read_text(encoding="utf-8"))
-    done = run("backup", "--verify", dest)
-    check(done.returncode == 0, f"verify: {done.stdout} {done.stderr}")
-    node = cluster.start()
     leat(node, "restore", dest, "--until", recorded["early"][-1]["time_ns"])
     check(restored_records(node, "orders") == recorded["early"], "the span before the gap")
     members.run(node, "log", "rm", "orders", "--yes")
@@ -269,9 +246,8 @@ def backup3_restores(cluster):
 
 
 def purged_restores(cluster):
-    node, dest = cluster.start(), os.path.join(cluster.dir, "backup")
-    shutil.unpack_archive(HERE / "purged" / "backup.tar.xz", dest)
-    leat(node, "restore", dest, "--topic", "t")
+    node = cluster.start()
+    leat(node, "restore", unpack_backup(cluster, "purged"), "--topic", "t")
     members.refused(node, "tail", "--topic", "t", "--consumer", "slow", saying=["start over"])
     row = members.ask(node, "tail", "--topic", "t", "--consumer", "within", "--count", 1)
     check(row["key"] == "second", f"a consumer within the image goes on at {row}")

@@ -7,7 +7,7 @@ import subprocess
 import sys
 from functools import partial
 
-from fixtures import RELEASES, run
+from fixtures import RELEASES, verify
 from cluster import LEATD, check, library, run_tests, wait_for
 from release_build import release_build
 
@@ -40,8 +40,7 @@ def recovers(release, cluster):
         node.power_cut()
     busy.stop()
 
-    done = run("verify", "--digest", *(node.data for node in cluster.nodes))
-    check(done.returncode == 0, f"verify: {done.stdout} {done.stderr}")
+    verify("verify", "--digest", *(node.data for node in cluster.nodes))
     for node in cluster.nodes:
         node.program = LEATD
         node.start()

@@ -30,15 +30,15 @@ def run(*arguments, **options):
     return done.stdout
 
 
+def header_code():
+    text = "".join(Path(SOURCE, "include/leat", header).read_text(encoding="utf-8") for header in HEADERS)
+    return re.sub(r"/\*.*?\*/", "", text, flags=re.S)
+
+
 def declared():
     """The functions of include/leat: LEAT_API ones, and those marked by hand."""
-    names = set()
-    for header in HEADERS:
-        with open(os.path.join(SOURCE, "include", "leat", header), encoding="utf-8") as text:
-            code = re.sub(r"/\*.*?\*/", "", text.read(), flags=re.S)
-        code = re.sub(r"^#define.*$", "", code, flags=re.M)
-        for match in re.finditer(r'(?:LEAT_API|visibility\("default"\)\)\))\s[^;(]*?\b(leat_\w+)\(', code):
-            names.add(match.group(1))
+    code = re.sub(r"^#define.*$", "", header_code(), flags=re.M)
+    names = set(re.findall(r'(?:LEAT_API|visibility\("default"\)\)\))\s[^;(]*?\b(leat_\w+)\(', code))
     check(len(names) > 40 and {"leat_attach", "leat_error_text", "leat_tail"} <= names, f"found {sorted(names)}")
     return names
 
@@ -106,8 +106,7 @@ def example(prefix):
                 compile_example(prefix, "hello-static", ["cc"], "-std=c11", static=True)]
     needed = run("readelf", "-d", programs[2])
     check("libleat.so" not in needed, "the static one needs the shared library")
-    cluster = Cluster(count=1)
-    try:
+    with contextlib.closing(Cluster(count=1)) as cluster:
         node = cluster.start()
         for offset, program in enumerate(programs):
             out = run(program, node.socket, env=environment(prefix), timeout=60)
@@ -116,8 +115,6 @@ def example(prefix):
         done = subprocess.run([programs[0], os.path.join(cluster.dir, "nowhere")], env=environment(prefix),
                               capture_output=True, text=True, timeout=60, check=False)
         check(done.returncode == 1 and done.stderr.startswith("hello: attach: "), f"without a node: {done}")
-    finally:
-        cluster.close()
 
 
 def installed(prefix):
@@ -167,7 +164,7 @@ def three_commands(prefix):
 def default_build(prefix):
     """It does not look for cmocka, and every program that it builds is installed."""
     files = sorted(map(Path, json.loads(Path(BUILD, "meson-info/intro-buildsystem_files.json").read_bytes())))
-    cached("default-build", [*(file for file in files if file.name.startswith("meson")), Path(__file__), identity("meson")],
+    cached("default-build", [*(file for file in files if "meson" in file.name), Path(__file__), identity("meson")],
            lambda _: check_default_build(os.path.join(os.path.dirname(prefix), "default-build")))
 
 
@@ -181,12 +178,8 @@ def check_default_build(build):
 
 
 def prototypes():
-    code = ""
-    for header in HEADERS:
-        with open(os.path.join(SOURCE, "include", "leat", header), encoding="utf-8") as text:
-            code += re.sub(r"/\*.*?\*/", "", text.read(), flags=re.S)
     return {re.search(r"(leat_\w+)\(", found).group(1): " ".join(found.split())
-            for found in re.findall(r"^LEAT_API\s+([^;]*;)", code, flags=re.M)}
+            for found in re.findall(r"^LEAT_API\s+([^;]*;)", header_code(), flags=re.M)}
 
 
 def man_pages_are_whole(_):
