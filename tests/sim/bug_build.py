@@ -8,6 +8,7 @@ import contextlib
 import hashlib
 import json
 import os
+import re
 import shlex
 import shutil
 import signal
@@ -89,6 +90,9 @@ class Program:
         if rebuild:
             self.ninja(self.target)
         self.link_command = shlex.split(self.ninja("-t", "commands", "-s", self.target).splitlines()[-1])
+        # gold refuses DPDK's group within meson's, which covers it.
+        self.link_command = [re.sub(r"^-Wl,--start-group(,.*),--end-group", r"-Wl\1", word)
+                             for word in self.link_command]
         self.compile_commands = self.archived_sources()
 
     def ninja(self, *arguments: str) -> str:
