@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# These targets see only libleat's public headers. Those that read options also use base/parse_option.h.
+# These targets see only libleat's public headers. gateway/ and keeper/ also use base's options, stacks and HTTP server.
 uv_dep = dependency('libuv')
 apps_crypto_dep = dependency('libcrypto')
 public_client_dep = declare_dependency(link_with: libleat.get_static_lib(), include_directories: inc_leat,
@@ -25,7 +25,7 @@ inc_gateway = include_directories('gateway/include')
 # The parts without I/O. The fuzz targets link them without the event loop.
 gateway_core_dep = declare_dependency(include_directories: inc_gateway,
   link_with: static_library('gateway_core', 'gateway/buffer.c', 'gateway/cursor.c', 'gateway/fiber.c',
-    include_directories: inc_gateway))
+    include_directories: inc_gateway, dependencies: base_dep))
 gateway_deps = [gateway_core_dep, service_dep, uv_dep, dependency('libssl'), yaml_dep, http_dep, systemd_dep]
 gateway_dep = declare_dependency(include_directories: inc_gateway, compile_args: version_args,
   link_with: static_library('gateway', 'gateway/connection.c', 'gateway/health.c',

@@ -1,54 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Fibers on ucontext. A fiber is running, in the ready queue, in the queue of those that yielded,
- * or in the queue that it waits on.
+ * The scheduler of fibers. A fiber is running, in the ready queue, in the queue of those that
+ * yielded, or in the queue that it waits on.
  */
 #include "gateway/fiber.h"
 
 #include <stdlib.h>
-#include <sys/mman.h>
 #include <time.h>
-#include <ucontext.h>
 
-#if defined(__SANITIZE_ADDRESS__)
-#define WITH_ASAN 1
-#elif defined(__has_feature)
-#if __has_feature(address_sanitizer)
-#define WITH_ASAN 1
-#endif
-#endif
-#ifdef WITH_ASAN
-#include <sanitizer/asan_interface.h>
-#define LEAVE_STACK(saved, bottom, bytes) __sanitizer_start_switch_fiber(saved, bottom, bytes)
-#define ENTER_STACK(saved, bottom, bytes) __sanitizer_finish_switch_fiber(saved, bottom, bytes)
-#define FORGET_STACK(bottom, bytes)       __asan_unpoison_memory_region(bottom, bytes)
-#else
-#define LEAVE_STACK(saved, bottom, bytes) ((void)(saved), (void)(bottom), (void)(bytes))
-#define ENTER_STACK(saved, bottom, bytes) ((void)(saved), (void)(bottom), (void)(bytes))
-#define FORGET_STACK(bottom, bytes)       ((void)0)
-#endif
+#include "base/stack.h"
 
 #define STACK_BYTES (8u << 20) /* address space; SQLite expects a thread's usual stack */
-#define GUARD_BYTES (64u << 10)
 #define SLICE_NS    (2 * NS_PER_MS)
 
 struct fiber {
-    ucontext_t context;
-    char *stack;
-    void (*main)(void *argument);
-    void *argument;
+    struct leat_stack *stack;
     struct queue *queue;
     struct fiber *next, *previous; /* in `queue` */
     struct fiber *next_alive, **alive_link;
     uint64_t key, deadline_ns;
     enum wake reason;
-    bool is_canceled, has_ended;
+    bool is_canceled;
 };
 
 static struct {
-    ucontext_t context;
-    const void *stack;
-    size_t stack_bytes;
     struct fiber *running, *alive;
     uint64_t slice_begin_ns, poll_until_ns;
     struct queue ready, yielded;
@@ -93,39 +68,18 @@ static void wake(struct fiber *fiber, enum wake reason)
     enqueue(&loop.ready, fiber);
 }
 
-static void suspend(struct fiber *fiber)
-{
-    void *saved = NULL;
-    LEAVE_STACK(fiber->has_ended ? NULL : &saved, loop.stack, loop.stack_bytes);
-    swapcontext(&fiber->context, &loop.context);
-    ENTER_STACK(saved, &loop.stack, &loop.stack_bytes);
-}
-
-static void enter(void)
-{
-    struct fiber *fiber = loop.running;
-    ENTER_STACK(NULL, &loop.stack, &loop.stack_bytes);
-    fiber->main(fiber->argument);
-    fiber->has_ended = true;
-    suspend(fiber);
-}
-
 static void resume(struct fiber *fiber)
 {
-    void *saved = NULL;
     loop.running = fiber;
     loop.slice_begin_ns = 0;
-    LEAVE_STACK(&saved, fiber->stack, STACK_BYTES);
-    swapcontext(&loop.context, &fiber->context);
-    ENTER_STACK(saved, NULL, NULL);
+    bool has_ended = leat_stack_resume(fiber->stack);
     loop.running = NULL;
-    if (!fiber->has_ended)
+    if (!has_ended)
         return;
     *fiber->alive_link = fiber->next_alive;
     if (fiber->next_alive)
         fiber->next_alive->alive_link = fiber->alive_link;
-    FORGET_STACK(fiber->stack, STACK_BYTES);
-    munmap(fiber->stack, STACK_BYTES);
+    leat_stack_free(fiber->stack);
     free(fiber);
 }
 
@@ -168,23 +122,12 @@ void fibers_expire(uint64_t now_ns)
 
 struct fiber *fiber_start(void (*main)(void *argument), void *argument)
 {
-    char *stack = mmap(NULL, STACK_BYTES, PROT_READ | PROT_WRITE,
-                       MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK | MAP_NORESERVE, -1, 0);
-    if (stack == MAP_FAILED)
-        return NULL;
-    struct fiber *volatile fiber = calloc(1, sizeof(struct fiber));
-    if (!fiber || mprotect(stack, GUARD_BYTES, PROT_NONE) != 0) {
+    struct fiber *fiber = calloc(1, sizeof(*fiber));
+    if (!fiber || !(fiber->stack = leat_stack_new(STACK_BYTES))) {
         free(fiber);
-        munmap(stack, STACK_BYTES);
         return NULL;
     }
-    madvise(stack, STACK_BYTES, MADV_NOHUGEPAGE);
-    fiber->stack = stack;
-    fiber->main = main;
-    fiber->argument = argument;
-    getcontext(&fiber->context);
-    fiber->context.uc_stack = (stack_t){.ss_sp = fiber->stack, .ss_size = STACK_BYTES};
-    makecontext(&fiber->context, enter, 0);
+    leat_stack_prepare(fiber->stack, main, argument);
     fiber->next_alive = loop.alive;
     if (loop.alive)
         loop.alive->alive_link = &fiber->next_alive;
@@ -209,7 +152,7 @@ bool fiber_is_canceled(void)
 void fiber_yield(void)
 {
     enqueue(&loop.yielded, loop.running);
-    suspend(loop.running);
+    leat_stack_suspend(loop.running->stack);
 }
 
 uint64_t fiber_share(uint64_t now_ns)
@@ -231,7 +174,7 @@ enum wake queue_wait(struct queue *queue, uint64_t key, uint64_t deadline_ns)
     fiber->key = key;
     fiber->deadline_ns = deadline_ns;
     enqueue(queue, fiber);
-    suspend(fiber);
+    leat_stack_suspend(fiber->stack);
     return fiber->reason;
 }
 

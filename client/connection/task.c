@@ -1,31 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Tasks on ucontext (task_private.h).
+ * The scheduler of tasks (task_private.h).
  */
 #include <poll.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
-#include <sys/mman.h>
 #include <sys/timerfd.h>
-#include <ucontext.h>
 
 #include "append/txn_private.h"
 #include "base/assert.h"
-#include "connection/stacks.h"
+#include "base/stack.h"
 
 #define STACK_BYTES (512u << 10)
-#define GUARD_BYTES (64u << 10)
-#define SPARES_MAX  8u
 #define POLL_NS     CLIENT_MS           /* for a descriptor that the epoll set does not take */
 #define KEEP_NS     (10000 * CLIENT_MS) /* an attempt's error waits this long for its caller */
-
-struct client_stack {
-    ucontext_t context, caller;
-    char *bottom;
-    const void *caller_bottom; /* for the sanitizers */
-    size_t caller_bytes;
-    struct client_stack *next;
-};
 
 static _Thread_local struct client_task *current;
 
@@ -50,64 +38,12 @@ void client_remind(struct leat_client *client, uint64_t due_ns)
     client->wake_timer_ns = due_ns;
 }
 
-/* ---- stacks ---- */
-
-static struct client_stack *stack_get(struct client_tasks *tasks)
-{
-    struct client_stack *stack = tasks->spares;
-    if (stack) {
-        tasks->spares = stack->next;
-        tasks->spare_count--;
-        return stack;
-    }
-    char *map = mmap(NULL, GUARD_BYTES + STACK_BYTES, PROT_READ | PROT_WRITE,
-                     MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK | MAP_NORESERVE, -1, 0);
-    if (map == MAP_FAILED)
-        return NULL;
-    stack = mprotect(map, GUARD_BYTES, PROT_NONE) == 0 ? calloc(1, sizeof(*stack)) : NULL;
-    if (stack)
-        stack->bottom = map + GUARD_BYTES;
-    else
-        munmap(map, GUARD_BYTES + STACK_BYTES);
-    return stack;
-}
-
-static void stack_free(struct client_stack *stack)
-{
-    munmap(stack->bottom - GUARD_BYTES, GUARD_BYTES + STACK_BYTES);
-    free(stack);
-}
-
-static void stack_put(struct client_tasks *tasks, struct client_stack *stack)
-{
-    LEAT_STACK_FORGET(stack->bottom, STACK_BYTES);
-    if (tasks->spare_count == SPARES_MAX) {
-        stack_free(stack);
-        return;
-    }
-    stack->next = tasks->spares;
-    tasks->spares = stack;
-    tasks->spare_count++;
-}
-
 /* ---- switching ---- */
 
-static void task_leave(struct client_task *task)
+static void task_enter(void *argument)
 {
-    struct client_stack *stack = task->stack;
-    void *saved = NULL;
-    LEAT_STACK_LEAVE(task->has_ended ? NULL : &saved, stack->caller_bottom, stack->caller_bytes);
-    swapcontext(&stack->context, &stack->caller);
-    LEAT_STACK_ENTER(saved, &stack->caller_bottom, &stack->caller_bytes);
-}
-
-static void task_enter(void)
-{
-    struct client_task *task = client_task_current();
-    LEAT_STACK_ENTER(NULL, &task->stack->caller_bottom, &task->stack->caller_bytes);
+    struct client_task *task = argument;
     task->rc = task->run(task->argument);
-    task->has_ended = true;
-    task_leave(task);
 }
 
 static void task_unlink(struct client_task *task)
@@ -127,7 +63,10 @@ static void task_end(struct client_task *task)
     struct client_tasks *tasks = &task->client->tasks;
     task->has_ended = true;
     tasks->ended_count++;
-    stack_put(tasks, task->stack);
+    if (tasks->spare_count < CLIENT_SPARES_MAX)
+        tasks->spares[tasks->spare_count++] = task->stack;
+    else
+        leat_stack_free(task->stack);
     client_txn_free(task->txn);
     task->wait = (struct client_wait){.until_ns = client_now_ns() + KEEP_NS, .descriptor = -1};
     if (task->key == 0)
@@ -145,13 +84,10 @@ static void task_resume(struct client_task *task)
 {
     struct client_tasks *tasks = &task->client->tasks;
     struct client_task *outer = current, *running = tasks->running;
-    void *saved = NULL;
     LEAT_ASSERT(!task->has_ended && task != outer);
     current = tasks->running = task;
     txn_swap(task);
-    LEAT_STACK_LEAVE(&saved, task->stack->bottom, STACK_BYTES);
-    swapcontext(&task->stack->caller, &task->stack->context);
-    LEAT_STACK_ENTER(saved, NULL, NULL);
+    task->has_ended = leat_stack_resume(task->stack);
     txn_swap(task);
     current = outer;
     tasks->running = running;
@@ -175,7 +111,7 @@ void client_task_wait(struct client_wait wait)
         wait.until_ns = now_ns + POLL_NS;
     task->wait = wait;
     client_remind(client, wait.until_ns);
-    task_leave(task);
+    leat_stack_suspend(task->stack);
     if (is_added)
         (void)epoll_ctl(client->wake, EPOLL_CTL_DEL, wait.descriptor, NULL);
 }
@@ -193,18 +129,17 @@ static void task_free(struct client_task *task)
     free(task);
 }
 
-__attribute__((noinline)) static void stack_prepare(struct client_stack *stack)
+static struct leat_stack *stack_get(struct client_tasks *tasks)
 {
-    getcontext(&stack->context);
-    stack->context.uc_stack = (stack_t){.ss_sp = stack->bottom, .ss_size = STACK_BYTES};
-    makecontext(&stack->context, task_enter, 0);
+    return tasks->spare_count > 0 ? tasks->spares[--tasks->spare_count]
+                                  : leat_stack_new(STACK_BYTES);
 }
 
 int client_task_start(const struct client_task *from, struct client_task **ret_task)
 {
     struct leat_client *client = from->client;
     struct client_task *task = malloc(sizeof(*task));
-    struct client_stack *stack = task ? stack_get(&client->tasks) : NULL;
+    struct leat_stack *stack = task ? stack_get(&client->tasks) : NULL;
     if (!stack) {
         free(task);
         return LEAT_ENOMEM;
@@ -216,7 +151,7 @@ int client_task_start(const struct client_task *from, struct client_task **ret_t
     task->link = client->tasks.end;
     *task->link = task;
     client->tasks.end = &task->next;
-    stack_prepare(stack);
+    leat_stack_prepare(stack, task_enter, task);
     enum client_state state = client->state;
     if (!client->claimed || task->key != 0) /* an attempt appends nothing */
         task_resume(task);
@@ -359,10 +294,8 @@ void client_tasks_free(struct leat_client *client)
         if (task->key != 0 || task->is_detached)
             free(task);
     }
-    for (struct client_stack *stack; (stack = tasks->spares);) {
-        tasks->spares = stack->next;
-        stack_free(stack);
-    }
+    while (tasks->spare_count > 0)
+        leat_stack_free(tasks->spares[--tasks->spare_count]);
 }
 
 /* ---- children ---- */

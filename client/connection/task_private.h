@@ -40,7 +40,7 @@ struct client_task {
     int rc;
     struct client_wait wait; /* once a keyed task has ended, `until_ns` says when it is dropped */
     struct client_txn *txn;  /* its own; while it runs, that of whoever resumed it */
-    struct client_stack *stack;
+    struct leat_stack *stack;
     struct client_task *next, **link;
 };
 
@@ -50,11 +50,13 @@ struct client_child {
     void (*close)(struct client_child *child);
 };
 
+#define CLIENT_SPARES_MAX 8u
+
 struct client_tasks {
     struct client_task *first, **end; /* all but ended ones that have an owner */
     struct client_task *cursor;       /* the next one of client_tasks_run() */
     struct client_task *running;
-    struct client_stack *spares;
+    struct leat_stack *spares[CLIENT_SPARES_MAX];
     unsigned spare_count, call_count;
     uint64_t ended_count;
     uint64_t remind_ns; /* the descriptor is readable by then; UINT64_MAX: no such wish */
