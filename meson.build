@@ -47,7 +47,6 @@ isal_dep = dependency('libisal')
 uring_dep = dependency('liburing')
 yaml_dep = dependency('yaml-0.1')
 libcjson_dep = dependency('libcjson')
-http_dep = dependency('libmicrohttpd')
 systemd_dep = dependency('libsystemd')
 threads_dep = dependency('threads')
 

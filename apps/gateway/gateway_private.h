@@ -159,7 +159,6 @@ const char *health_problem(void);
 
 /* metrics.c */
 bool metrics_start(void);
-void metrics_tick(void);
 void metrics_stop(void);
 
 #endif

@@ -13,6 +13,7 @@
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
 
+#include "base/http.h"
 #include "gateway_private.h"
 
 #define ATTACH_TRIES 12 /* of 5 s each: the node may be starting too */
@@ -78,7 +79,7 @@ static void on_tick(uv_timer_t *timer)
     logs_tick();
     health_tick();
     connections_sweep();
-    metrics_tick();
+    leat_http_run();
 }
 
 static void on_signal(uv_signal_t *handle, int number)

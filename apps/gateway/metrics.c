@@ -1,32 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Prometheus metrics and the health check over HTTP. libmicrohttpd runs on the loop's thread, so no
+ * Prometheus metrics and the health check over HTTP. The server runs on the loop's thread, so no
  * counter is shared.
  */
-#include <inttypes.h>
-#include <microhttpd.h>
-#include <stdlib.h>
-#include <string.h>
-
+#include "base/http.h"
 #include "gateway_private.h"
 
-#define CONNECTIONS_MAX 16u
-#define IDLE_SECONDS    10u
-
-static struct MHD_Daemon *server;
 static uv_poll_t watcher;
 
 void gateway_metric(FILE *out, const char *name, const char *help, uint64_t value)
 {
-    const char *prefix = gateway_program->prefix, *suffix = strrchr(name, '_');
-    (void)fprintf(out, "# HELP %s_%s %s\n# TYPE %s_%s %s\n%s_%s %" PRIu64 "\n", prefix, name, help,
-                  prefix, name, suffix && strcmp(suffix, "_total") == 0 ? "counter" : "gauge",
-                  prefix, name, value);
+    leat_metric(out, gateway_program->prefix, name, help, value);
 }
 
-static void metrics_write(FILE *out)
+static bool metrics_write(const void *context, FILE *out)
 {
-    const struct gateway_counters *counters = &gateway_counters;
+    const struct gateway_counters *counters = context;
     gateway_metric(out, "connections", "Open connections.", counters->connections);
     gateway_metric(out, "connections_accepted_total", "Accepted connections.", counters->accepted);
     gateway_metric(out, "connections_refused_total", "Connections beyond --max-connections.",
@@ -42,91 +31,44 @@ static void metrics_write(FILE *out)
     gateway_metric(out, "users", "Defined users.", users_count());
     if (gateway_program->metrics)
         gateway_program->metrics(out);
+    return true;
 }
 
-/* Returns the HTTP status. */
-static unsigned body_write(FILE *out, const char *method, const char *path)
+static bool health_write(const void *context, FILE *out)
 {
-    bool reads =
-        strcmp(method, MHD_HTTP_METHOD_GET) == 0 || strcmp(method, MHD_HTTP_METHOD_HEAD) == 0;
-    if (reads && strcmp(path, "/metrics") == 0) {
-        metrics_write(out);
-        return MHD_HTTP_OK;
-    }
-    if (reads && strcmp(path, "/health") == 0) {
-        const char *problem = health_problem();
-        (void)fprintf(out, "%s\n", problem ? problem : "healthy");
-        return problem ? MHD_HTTP_SERVICE_UNAVAILABLE : MHD_HTTP_OK;
-    }
-    (void)fputs("this gateway serves GET /metrics and GET /health\n", out);
-    return MHD_HTTP_NOT_FOUND;
-}
-
-static enum MHD_Result serve(void *context, struct MHD_Connection *connection, const char *path,
-                             const char *method, const char *version, const char *upload,
-                             size_t *upload_bytes, void **request)
-{
-    char *body = NULL;
-    size_t bytes = 0;
-    (void)context, (void)version, (void)upload, (void)upload_bytes, (void)request;
-    FILE *out = open_memstream(&body, &bytes);
-    if (!out)
-        return MHD_NO;
-    unsigned status = body_write(out, method, path);
-    struct MHD_Response *response =
-        fclose(out) == 0 ? MHD_create_response_from_buffer(bytes, body, MHD_RESPMEM_MUST_FREE)
-                         : NULL;
-    if (!response) {
-        free(body);
-        return MHD_NO;
-    }
-    MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE,
-                            "text/plain; version=0.0.4; charset=utf-8");
-    enum MHD_Result result = MHD_queue_response(connection, status, response);
-    MHD_destroy_response(response);
-    return result;
-}
-
-void metrics_tick(void)
-{
-    MHD_UNSIGNED_LONG_LONG wait_ms = 0;
-    for (unsigned i = 0; server && wait_ms == 0 && i < CONNECTIONS_MAX; i++) {
-        (void)MHD_run(server);
-        if (MHD_get_timeout(server, &wait_ms) != MHD_YES)
-            break;
-    }
+    const char *problem = health_problem();
+    (void)context;
+    (void)fprintf(out, "%s\n", problem ? problem : "healthy");
+    return !problem;
 }
 
 static void on_event(uv_poll_t *handle, int status, int events)
 {
     (void)handle, (void)status, (void)events;
-    metrics_tick();
+    leat_http_run();
 }
 
 bool metrics_start(void)
 {
-    struct sockaddr_storage *address = &gateway_settings.metrics_address;
+    const struct leat_http http = {.address = gateway_settings.metrics_address,
+                                   .metrics = metrics_write,
+                                   .health = health_write,
+                                   .context = &gateway_counters};
+    int descriptor;
     if (!gateway_settings.metrics)
         return true;
-    server = MHD_start_daemon(MHD_USE_EPOLL | (address->ss_family == AF_INET6 ? MHD_USE_IPv6 : 0),
-                              0, NULL, NULL, serve, NULL, MHD_OPTION_SOCK_ADDR, address,
-                              MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS_MAX,
-                              MHD_OPTION_CONNECTION_TIMEOUT, IDLE_SECONDS, MHD_OPTION_END);
-    if (!server) {
+    if (!leat_http_start(&http, &descriptor)) {
         gateway_say("cannot listen at %s; give --metrics a free port at an address of this host",
                     gateway_settings.metrics);
         return false;
     }
-    (void)uv_poll_init(gateway_loop(), &watcher,
-                       MHD_get_daemon_info(server, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd);
+    (void)uv_poll_init(gateway_loop(), &watcher, descriptor);
     return uv_poll_start(&watcher, UV_READABLE, on_event) == 0;
 }
 
 void metrics_stop(void)
 {
-    if (!server)
-        return;
-    uv_close((uv_handle_t *)&watcher, NULL);
-    MHD_stop_daemon(server);
-    server = NULL;
+    if (watcher.loop)
+        uv_close((uv_handle_t *)&watcher, NULL);
+    leat_http_stop();
 }

@@ -53,6 +53,5 @@ void keeper_rest(const struct keeper *keeper, uint64_t rest_ms);
 
 /* `address` is HOST:PORT. False: it has said why not. */
 bool keeper_metrics_start(const char *address, struct keeper_counters *counters);
-void keeper_metrics_stop(void);
 
 #endif

@@ -8,6 +8,7 @@
 #include <sys/resource.h>
 #include <time.h>
 
+#include "base/http.h"
 #include "base/parse_option.h"
 #include "tiering.h"
 
@@ -231,6 +232,6 @@ int main(int count, char **arguments)
     }
     leat_detach(keeper.client);
     tiering_stop();
-    keeper_metrics_stop();
+    leat_http_stop();
     return EXIT_SUCCESS;
 }

@@ -1,23 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * /metrics and /health of leat-keeper (keeper.h). libmicrohttpd's thread reads only the counters.
+ * /metrics and /health of leat-keeper (keeper.h). The server's thread reads only the counters.
  */
 #include <errno.h>
-#include <inttypes.h>
-#include <microhttpd.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
+#include "base/http.h"
 #include "base/parse_option.h"
 #include "keeper.h"
 
-#define BODY_BYTES 8192u
-
-static struct MHD_Daemon *server;
-
-static void metrics_format(const struct keeper_counters *counters, char body[BODY_BYTES])
+static bool metrics_write(const void *context, FILE *out)
 {
+    const struct keeper_counters *counters = context;
     const struct {
         const char *name, *help;
         uint64_t value;
@@ -53,72 +47,36 @@ static void metrics_format(const struct keeper_counters *counters, char body[BOD
          "Requests to the object store that failed and were not retried again",
          counters->store_failures},
     };
-    size_t used = 0;
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
-        used += (size_t)snprintf(
-            body + used, BODY_BYTES - used,
-            "# HELP leat_keeper_%s %s\n# TYPE leat_keeper_%s %s\nleat_keeper_%s %" PRIu64 "\n",
-            rows[i].name, rows[i].help, rows[i].name,
-            strstr(rows[i].name, "_total") ? "counter" : "gauge", rows[i].name, rows[i].value);
+        leat_metric(out, "leat_keeper", rows[i].name, rows[i].help, rows[i].value);
+    return true;
 }
 
-static unsigned body_format(const struct keeper_counters *counters, const char *path,
-                            char body[BODY_BYTES])
+static bool health_write(const void *context, FILE *out)
 {
+    const struct keeper_counters *counters = context;
     const char *problem = !counters->has_node            ? "the node does not answer"
                           : counters->failing_partitions ? "a partition cannot be compacted"
                           : counters->lost_segments      ? "the object store has lost segments"
                           : counters->store_failing      ? "the object store cannot be used"
                                                          : NULL;
-    if (strcmp(path, "/metrics") == 0) {
-        metrics_format(counters, body);
-        return MHD_HTTP_OK;
-    }
-    if (strcmp(path, "/health") != 0) {
-        (void)snprintf(body, BODY_BYTES, "leat-keeper serves /metrics and /health\n");
-        return MHD_HTTP_NOT_FOUND;
-    }
-    (void)snprintf(body, BODY_BYTES, "%s\n", problem ? problem : "ok");
-    return problem ? MHD_HTTP_SERVICE_UNAVAILABLE : MHD_HTTP_OK;
-}
-
-static enum MHD_Result answer(void *counters, struct MHD_Connection *connection, const char *path,
-                              const char *method, const char *version, const char *upload,
-                              size_t *upload_bytes, void **request)
-{
-    char body[BODY_BYTES];
-    (void)method, (void)version, (void)upload, (void)upload_bytes, (void)request;
-    unsigned status = body_format(counters, path, body);
-    struct MHD_Response *response =
-        MHD_create_response_from_buffer(strlen(body), body, MHD_RESPMEM_MUST_COPY);
-    if (!response)
-        return MHD_NO;
-    MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "text/plain; version=0.0.4");
-    enum MHD_Result result = MHD_queue_response(connection, status, response);
-    MHD_destroy_response(response);
-    return result;
+    (void)fprintf(out, "%s\n", problem ? problem : "ok");
+    return !problem;
 }
 
 bool keeper_metrics_start(const char *address, struct keeper_counters *counters)
 {
-    struct sockaddr_storage parsed;
-    if (!leat_parse_listen(address, LEAT_LISTEN_LAX, &parsed)) {
+    struct leat_http http = {.metrics = metrics_write,
+                             .health = health_write,
+                             .context = counters,
+                             .takes_any_method = true};
+    if (!leat_parse_listen(address, LEAT_LISTEN_LAX, &http.address)) {
         keeper_say("--metrics is '%s', expected an address and a port such as 127.0.0.1:9465",
                    address);
         return false;
     }
-    server = MHD_start_daemon(MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC |
-                                  (parsed.ss_family == AF_INET6 ? MHD_USE_IPv6 : 0),
-                              0, NULL, NULL, answer, counters, MHD_OPTION_SOCK_ADDR, &parsed,
-                              MHD_OPTION_CONNECTION_LIMIT, 16u, MHD_OPTION_CONNECTION_TIMEOUT, 10u,
-                              MHD_OPTION_END);
-    if (!server)
-        keeper_say("--metrics: cannot listen at %s: %s", address, strerror(errno));
-    return server != NULL;
-}
-
-void keeper_metrics_stop(void)
-{
-    if (server)
-        MHD_stop_daemon(server);
+    if (leat_http_start(&http, NULL))
+        return true;
+    keeper_say("--metrics: cannot listen at %s: %s", address, strerror(errno));
+    return false;
 }

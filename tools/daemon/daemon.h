@@ -11,13 +11,8 @@
 
 #include "node/config.h"
 
-/* http.c: serves metrics.listen, if it is set. False after a message on stderr. */
-bool http_start(const struct leat_config *config);
-void http_stop(void);
-
-/* metrics.c: each writes the body of an answer, and returns whether its status is 200. */
-bool metrics_write(const struct leat_config *config, FILE *out);
-bool health_write(const struct leat_config *config, FILE *out);
+/* metrics.c: serves metrics.listen, if it is set. False after a message on stderr. */
+bool metrics_start(const struct leat_config *config);
 
 /* notify.c: readiness and the watchdog, if systemd asks for them. False after a message. */
 bool notify_start(const struct leat_config *config);

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/descriptors.h"
+#include "base/http.h"
 #include "base/suggest.h"
 #include "daemon.h"
 #include "leat/error.h"
@@ -103,7 +104,7 @@ static bool start_beside(const struct leat_config *config)
     sigset_t all, before;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    bool started = http_start(config) && notify_start(config);
+    bool started = metrics_start(config) && notify_start(config);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     return started;
 }
@@ -114,7 +115,7 @@ static int run(const struct leat_config *config)
     if (rc == LEAT_EFENCED)
         _exit(EXIT_FENCED); /* threads may still be in the kernel: nothing more may happen here */
     notify_stop();
-    http_stop();
+    leat_http_stop();
     return rc == LEAT_OK ? EXIT_DONE : EXIT_FAILED;
 }
 

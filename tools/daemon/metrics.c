@@ -2,12 +2,14 @@
  *
  * The node's status and the cluster view in Prometheus' text format, and the node's health.
  */
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
 
 #include <cjson/cJSON.h>
 
+#include "base/http.h"
 #include "daemon.h"
 #include "leat/leat.h"
 
@@ -124,13 +126,6 @@ static cJSON *ask(int (*question)(const char *, char **), const char *socket, FI
 
 /* ---- the text format ---- */
 
-static void put_family(FILE *out, const char *name, const char *help)
-{
-    const char *suffix = strrchr(name, '_');
-    (void)fprintf(out, "# HELP %s %s\n# TYPE %s %s\n", name, help, name,
-                  suffix && strcmp(suffix, "_total") == 0 ? "counter" : "gauge");
-}
-
 /* `labels` has names and values in turn, and ends with NULL. */
 static void put_sample(FILE *out, const char *name, const char *const *labels, double value)
 {
@@ -166,15 +161,15 @@ static double value_of(const struct metric *metric, const cJSON *row)
 static void put_node(FILE *out, const cJSON *status, const cJSON *view)
 {
     char id[16];
-    put_family(out, "leat_node_info", "The node's identity. The value is 1.");
+    leat_metric_family(out, "leat_node_info", "The node's identity. The value is 1.");
     put_sample(out, "leat_node_info",
                LABELS("cluster", text(view, "cluster"), "node", id_text(status, "node", id), "net",
                       text(status, "net"), "version", LEAT_VERSION),
                1);
-    put_family(out, "leat_uptime_seconds", "Time since the node started.");
+    leat_metric_family(out, "leat_uptime_seconds", "Time since the node started.");
     put_sample(out, "leat_uptime_seconds", NULL, number(status, "uptime_ms") / 1e3);
     for (size_t i = 0; i < COUNT(node_metrics); i++) {
-        put_family(out, node_metrics[i].name, node_metrics[i].help);
+        leat_metric_family(out, node_metrics[i].name, node_metrics[i].help);
         put_sample(out, node_metrics[i].name, NULL, value_of(&node_metrics[i], status));
     }
 }
@@ -182,10 +177,11 @@ static void put_node(FILE *out, const cJSON *status, const cJSON *view)
 static void put_drops(FILE *out, const cJSON *status)
 {
     const cJSON *item;
-    put_family(out, "leat_rejected_datagrams_total", "Datagrams that a worker rejected.");
+    leat_metric_family(out, "leat_rejected_datagrams_total", "Datagrams that a worker rejected.");
     cJSON_ArrayForEach(item, member(status, "drops")) put_sample(
         out, "leat_rejected_datagrams_total", LABELS("reason", item->string), item->valuedouble);
-    put_family(out, "leat_dropped_datagrams_total", "Datagrams that the port or device dropped.");
+    leat_metric_family(out, "leat_dropped_datagrams_total",
+                       "Datagrams that the port or device dropped.");
     cJSON_ArrayForEach(item, member(status, "port"))
     {
         if (strstr(item->string, "_drop_") || strcmp(item->string, "rx_missed") == 0 ||
@@ -217,9 +213,9 @@ static void put_latency(FILE *out, const cJSON *latency)
 static void put_space(FILE *out, const struct leat_config *config, const char *name, bool is_size)
 {
     const char *const places[][2] = {{"data", config->data_dir}, {"arena", config->arena_dir}};
-    put_family(out, name,
-               is_size ? "Size of the directory's file system."
-                       : "Free space of the directory's file system.");
+    leat_metric_family(out, name,
+                       is_size ? "Size of the directory's file system."
+                               : "Free space of the directory's file system.");
     for (size_t i = 0; i < COUNT(places); i++) {
         struct statvfs space;
         if (statvfs(places[i][1], &space) == 0)
@@ -237,17 +233,18 @@ static void put_logs(FILE *out, const cJSON *logs)
     const cJSON *follower;
     char id[16];
     for (size_t i = 0; i < COUNT(log_metrics); i++) {
-        put_family(out, log_metrics[i].name, log_metrics[i].help);
+        leat_metric_family(out, log_metrics[i].name, log_metrics[i].help);
         cJSON_ArrayForEach(log, logs)
             put_sample(out, log_metrics[i].name, LABELS("log", text(log, "name")),
                        value_of(&log_metrics[i], log));
     }
-    put_family(out, "leat_log_is_leader", "1 if this node leads the log.");
+    leat_metric_family(out, "leat_log_is_leader", "1 if this node leads the log.");
     cJSON_ArrayForEach(log, logs)
         put_sample(out, "leat_log_is_leader", LABELS("log", text(log, "name")),
                    strcmp(text(log, "role"), "leader") == 0);
-    put_family(out, "leat_log_follower_lag_bytes",
-               "How far a follower's disk is behind the durable commit. Reported by the leader.");
+    leat_metric_family(
+        out, "leat_log_follower_lag_bytes",
+        "How far a follower's disk is behind the durable commit. Reported by the leader.");
     cJSON_ArrayForEach(log, logs)
     {
         cJSON_ArrayForEach(follower, member(log, "followers"))
@@ -280,7 +277,7 @@ static void put_cluster(FILE *out, const cJSON *view)
 {
     const cJSON *item;
     char id[16];
-    put_family(out, "leat_cluster_node_up", "1 if this node hears that node.");
+    leat_metric_family(out, "leat_cluster_node_up", "1 if this node hears that node.");
     cJSON_ArrayForEach(item, member(view, "nodes"))
         put_sample(out, "leat_cluster_node_up",
                    LABELS("node", id_text(item, "id", id), "rack", text(item, "rack"), "state",
@@ -298,17 +295,19 @@ static void put_cluster(FILE *out, const cJSON *view)
         behind_count += replicas_up(view, item, "behind") > 0;
         crowded_count += number(item, "crowded") != 0;
     }
-    put_family(out, "leat_cluster_logs", "Logs in the catalogue.");
+    leat_metric_family(out, "leat_cluster_logs", "Logs in the catalogue.");
     put_sample(out, "leat_cluster_logs", NULL, cJSON_GetArraySize(member(view, "logs")));
-    put_family(out, "leat_cluster_under_replicated_logs",
-               "Logs with a replica on a node that is down.");
+    leat_metric_family(out, "leat_cluster_under_replicated_logs",
+                       "Logs with a replica on a node that is down.");
     put_sample(out, "leat_cluster_under_replicated_logs", NULL, short_count);
-    put_family(out, "leat_cluster_moving_logs", "Logs whose replicas are being moved or rebuilt.");
+    leat_metric_family(out, "leat_cluster_moving_logs",
+                       "Logs whose replicas are being moved or rebuilt.");
     put_sample(out, "leat_cluster_moving_logs", NULL, moving_count);
-    put_family(out, "leat_cluster_behind_logs",
-               "Logs with a replica that is behind on a running node.");
+    leat_metric_family(out, "leat_cluster_behind_logs",
+                       "Logs with a replica that is behind on a running node.");
     put_sample(out, "leat_cluster_behind_logs", NULL, behind_count);
-    put_family(out, "leat_cluster_crowded_logs", "Logs whose replicas share a rack without need.");
+    leat_metric_family(out, "leat_cluster_crowded_logs",
+                       "Logs whose replicas share a rack without need.");
     put_sample(out, "leat_cluster_crowded_logs", NULL, crowded_count);
 }
 
@@ -322,8 +321,9 @@ static void drop_unnamed(cJSON *logs)
     }
 }
 
-bool metrics_write(const struct leat_config *config, FILE *out)
+static bool metrics_write(const void *context, FILE *out)
 {
+    const struct leat_config *config = context;
     const cJSON *latency;
     cJSON *status = ask(leat_status, config->socket, out);
     cJSON *view = status ? ask(leat_cluster_status, config->socket, out) : NULL;
@@ -423,8 +423,9 @@ static int put_missing_replicas(FILE *out, const cJSON *status, const cJSON *vie
     return count;
 }
 
-bool health_write(const struct leat_config *config, FILE *out)
+static bool health_write(const void *context, FILE *out)
 {
+    const struct leat_config *config = context;
     cJSON *view = ask(leat_cluster_status, config->socket, out);
     cJSON *status = view ? ask(leat_status, config->socket, out) : NULL;
     int count = status ? put_node_problems(out, status) : 1;
@@ -435,4 +436,23 @@ bool health_write(const struct leat_config *config, FILE *out)
     cJSON_Delete(status);
     cJSON_Delete(view);
     return count == 0;
+}
+
+bool metrics_start(const struct leat_config *config)
+{
+    struct leat_http http = {.metrics = metrics_write,
+                             .health = health_write,
+                             .context = config,
+                             .connections_per_client = 4,
+                             .is_dual_stack = true};
+    errno = EINVAL;
+    if (config->metrics_listen[0] == 0 ||
+        (leat_config_listen_address(config->metrics_listen, &http.address) &&
+         leat_http_start(&http, NULL)))
+        return true;
+    (void)fprintf(stderr,
+                  "leatd: metrics.listen: cannot listen at %s: %s: name a free port at an "
+                  "address of this host\n",
+                  config->metrics_listen, strerror(errno));
+    return false;
 }
