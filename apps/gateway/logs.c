@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A copy of the node's catalogue, and the grants in it. leat_logs blocks, so one refresh at a time
- * runs in libuv's thread pool, into a second array.
+ * runs in libuv's thread pool, into a second array. An array is read only if it is out of date.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "gateway_private.h"
+#include "leat/admin.h"
 
 #define ENSURE_NS       60000000000ull
 #define ENSURE_PAUSE_MS 50u
@@ -18,6 +19,7 @@ struct catalogue {
     struct leat_log_entry *entries;
     size_t count;
     uint32_t node_uid;
+    uint64_t version; /* 0: not known */
 };
 
 struct waiter {
@@ -43,7 +45,11 @@ static int catalogue_read(struct catalogue *catalogue)
     if (stat(gateway_socket(), &status) != 0)
         return LEAT_ENONODE;
     catalogue->node_uid = status.st_uid;
-    int rc = leat_logs(gateway_socket(), catalogue->entries, max, &catalogue->count);
+    uint64_t version = 0;
+    int rc = leat_logs_version(gateway_socket(), &version, NULL);
+    if (rc == LEAT_OK && (version == 0 || version != catalogue->version))
+        rc = leat_logs(gateway_socket(), catalogue->entries, max, &catalogue->count);
+    catalogue->version = rc == LEAT_OK ? version : 0;
     if (catalogue->count > max)
         catalogue->count = max;
     return rc;
@@ -188,7 +194,7 @@ int logs_ensure(const struct leat_log_entry *settings, struct leat_log_entry *re
         rc = logs_load();
         const struct leat_log_entry *entry =
             rc == LEAT_OK ? gateway_log_find(settings->name) : NULL;
-        if (entry && entry->retention_ns == LEAT_RETENTION_RESTORING) {
+        if (entry && leat_is_restoring(entry->retention_ns)) {
             if (!has_told)
                 gateway_say("waiting for leat restore to finish the log %s", settings->name);
             has_told = true;

@@ -38,12 +38,15 @@ struct keeper {
     atomic_bool wants_sweep;
     atomic_bool leads_others;   /* other tiered logs than at the last sweep */
     struct leat_client *client; /* NULL while it leads no compacted partition */
+    struct kept_topic *topics;  /* the compacted ones */
+    uint64_t catalogue_version; /* of `topics`; 0: not known */
     int said_error;             /* of its node */
     uint64_t said_ns;           /* when it last reported a partition's failure */
     struct keeper_counters counters;
 };
 
 void keeper_round(struct keeper *keeper);
+void keeper_detach(struct keeper *keeper);
 void keeper_say(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* threads.c. A warning is said once in a minute. A rest ends when the keeper stops. */

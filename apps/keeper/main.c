@@ -230,7 +230,7 @@ int main(int count, char **arguments)
         keeper_round(&keeper);
         rest(settings.interval_ms, &signals);
     }
-    leat_detach(keeper.client);
+    keeper_detach(&keeper);
     tiering_stop();
     leat_http_stop();
     return EXIT_SUCCESS;

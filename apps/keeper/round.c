@@ -11,10 +11,18 @@
 #include <time.h>
 
 #include "keeper.h"
+#include "leat/admin.h"
 
 #define SECOND_NS   1000000000ull
 #define PATIENCE_NS (10 * SECOND_NS)
 #define SAY_NS      (60 * SECOND_NS) /* between two rounds that report their failures */
+
+struct kept_topic {
+    struct kept_topic *next;
+    struct leat_topic *handle; /* NULL: not open */
+    struct leat_topic_info info;
+    uint32_t logs[LEAT_TOPIC_PARTITIONS_MAX];
+};
 
 struct round {
     struct keeper *keeper;
@@ -94,49 +102,78 @@ static int partition_keep(struct keeper *keeper, struct leat_topic *topic, const
     return LEAT_OK;
 }
 
-static void topic_keep(struct round *round, struct leat_topic_info *info)
+static int topic_keep(struct round *round, struct kept_topic *topic)
 {
     struct keeper *keeper = round->keeper;
-    struct leat_topic *topic = NULL;
-    uint32_t logs[LEAT_TOPIC_PARTITIONS_MAX];
-    char name[sizeof(info->name)];
-    memcpy(name, info->name, sizeof(name));
-    if (leat_topic_describe(keeper->socket, name, info, logs, LEAT_TOPIC_PARTITIONS_MAX) != LEAT_OK)
-        return;
-    for (uint32_t i = 0; i < info->partitions && !*keeper->stops; i++) {
-        int rc = LEAT_OK;
-        if (!is_led_here(round, logs[i]) || logs[i] == 0)
+    char *text = NULL;
+    int rc = leat_status(keeper->socket, &text); /* again: the last topic may have taken long */
+    if (rc != LEAT_OK)
+        return rc;
+    round->status = cJSON_Parse(text);
+    free(text);
+    for (uint32_t i = 0; i < topic->info.partitions && !*keeper->stops; i++) {
+        if (!is_led_here(round, topic->logs[i]) || topic->logs[i] == 0)
             continue;
         round->partitions++;
-        if (!keeper->client)
-            rc = leat_attach(&(struct leat_options){.socket = keeper->socket}, &keeper->client);
-        if (rc == LEAT_OK && !topic)
-            rc = leat_topic_open(keeper->client, name, &topic);
-        if (rc == LEAT_OK && i < leat_topic_partitions(topic))
-            rc = partition_keep(keeper, topic, name, i);
+        rc = keeper->client
+                 ? LEAT_OK
+                 : leat_attach(&(struct leat_options){.socket = keeper->socket}, &keeper->client);
+        if (rc == LEAT_OK && !topic->handle)
+            rc = leat_topic_open(keeper->client, topic->info.name, &topic->handle);
+        if (rc == LEAT_OK && i < leat_topic_partitions(topic->handle))
+            rc = partition_keep(keeper, topic->handle, topic->info.name, i);
         if (rc != LEAT_OK)
-            note_failure(round, name, i, rc);
+            note_failure(round, topic->info.name, i, rc);
     }
-    leat_topic_close(topic);
+    cJSON_Delete(round->status);
+    return LEAT_OK;
 }
 
-static int topics_keep(struct round *round, struct leat_topic_info *topics, size_t most)
+static int topic_add(struct keeper *keeper, const struct leat_topic_info *info)
 {
-    struct keeper *keeper = round->keeper;
-    size_t count = 0;
-    topics->size = sizeof(*topics);
-    int rc = leat_topic_list(keeper->socket, topics, most, &count);
-    for (size_t i = 0; rc == LEAT_OK && i < count && i < most && !*keeper->stops; i++) {
-        char *text = NULL;
-        if (!(topics[i].flags & LEAT_TOPIC_COMPACTED))
-            continue;
-        rc = leat_status(keeper->socket, &text); /* anew: the last topic may have taken long */
-        round->status = rc == LEAT_OK ? cJSON_Parse(text) : NULL;
-        topic_keep(round, &topics[i]);
-        cJSON_Delete(round->status);
-        free(text);
+    struct kept_topic *topic = malloc(sizeof(*topic));
+    if (!topic)
+        return LEAT_ENOMEM;
+    *topic = (struct kept_topic){.next = keeper->topics, .info = *info};
+    keeper->topics = topic;
+    return leat_topic_describe(keeper->socket, info->name, &topic->info, topic->logs,
+                               LEAT_TOPIC_PARTITIONS_MAX);
+}
+
+static int topics_refresh(struct keeper *keeper)
+{
+    uint64_t version = 0;
+    size_t count = 0, most = leat_limits()->logs_max;
+    int rc = leat_logs_version(keeper->socket, &version, NULL);
+    if (rc != LEAT_OK || (version != 0 && version == keeper->catalogue_version))
+        return rc;
+    struct leat_topic_info *infos = malloc(most * sizeof(*infos));
+    if (!infos)
+        return LEAT_ENOMEM;
+    for (struct kept_topic *topic; (topic = keeper->topics); free(topic)) {
+        keeper->topics = topic->next;
+        leat_topic_close(topic->handle);
     }
+    infos->size = sizeof(*infos);
+    rc = leat_topic_list(keeper->socket, infos, most, &count);
+    while (rc == LEAT_OK && count-- > 0) {
+        if ((infos[count].flags & LEAT_TOPIC_COMPACTED) &&
+            topic_add(keeper, &infos[count]) != LEAT_OK)
+            version = 0;
+    }
+    keeper->catalogue_version = rc == LEAT_OK ? version : 0;
+    free(infos);
     return rc;
+}
+
+void keeper_detach(struct keeper *keeper)
+{
+    for (struct kept_topic *topic = keeper->topics; topic; topic = topic->next) {
+        leat_topic_close(topic->handle);
+        topic->handle = NULL;
+    }
+    leat_detach(keeper->client);
+    keeper->client = NULL;
 }
 
 void keeper_round(struct keeper *keeper)
@@ -144,10 +181,10 @@ void keeper_round(struct keeper *keeper)
     struct round round = {.keeper = keeper,
                           .says_failures =
                               keeper->said_ns == 0 || now_ns() - keeper->said_ns >= SAY_NS};
-    size_t most = leat_limits()->logs_max;
-    struct leat_topic_info *topics = malloc(most * sizeof(*topics));
-    int rc = topics ? topics_keep(&round, topics, most) : LEAT_ENOMEM;
-    free(topics);
+    int rc = topics_refresh(keeper);
+    for (struct kept_topic *at = keeper->topics; at && rc == LEAT_OK && !*keeper->stops;
+         at = at->next)
+        rc = topic_keep(&round, at);
     if (rc != keeper->said_error)
         keeper_say("%s", rc == LEAT_OK ? "the node answers again" : leat_error_text(rc));
     keeper->said_error = rc;
@@ -155,8 +192,6 @@ void keeper_round(struct keeper *keeper)
     keeper->counters.partitions = round.partitions;
     keeper->counters.lost_partitions = round.lost;
     keeper->counters.failing_partitions = round.failing;
-    if (round.partitions == 0 || round.needs_attach || rc != LEAT_OK) {
-        leat_detach(keeper->client);
-        keeper->client = NULL;
-    }
+    if (round.partitions == 0 || round.needs_attach || rc != LEAT_OK)
+        keeper_detach(keeper);
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "leat/admin.h"
 #include "leat/async.h"
 #include "service_private.h"
 
@@ -41,7 +42,7 @@ static int log_is_restoring(void *context)
 {
     uint64_t age_ns = 0;
     int rc = age_read(context, &age_ns);
-    return rc == LEAT_OK ? age_ns == LEAT_RETENTION_RESTORING : rc;
+    return rc == LEAT_OK ? leat_is_restoring(age_ns) : rc;
 }
 
 static int log_protect(void *context)
@@ -64,7 +65,7 @@ static int log_admit(void *context)
     if (age_read(inquiry, &age_ns) == LEAT_OK && age_ns != 0) {
         (void)leat_logs_sync(inquiry->host->socket); /* it may have changed on another node */
         if (age_read(inquiry, &age_ns) == LEAT_OK && age_ns != 0)
-            return age_ns == LEAT_RETENTION_RESTORING ? LEAT_EAGAIN : LEAT_ERETENTION;
+            return leat_is_restoring(age_ns) ? LEAT_EAGAIN : LEAT_ERETENTION;
     }
     return (int)info.entry_bytes_max;
 }

@@ -9,6 +9,8 @@
 #include <unistd.h>
 
 #include "admin/logs_private.h"
+#include "base/control_version.h"
+#include "leat/admin.h"
 
 #define PROTECT_NS (2000 * CLIENT_MS)  /* a service starts without the catalogue's leader too */
 #define CHANGE_NS  (12000 * CLIENT_MS) /* the node gives up after ten seconds */
@@ -25,7 +27,7 @@ _Static_assert((int)LEAT_LOG_TOPIC == (int)LEAT_LABEL_TOPIC &&
 static int tables_read(const struct client_reply *reply, struct client_catalogue *catalogue)
 {
     int descriptor = reply->descriptors[0];
-    if (reply->head.position == 0 || reply->head.position > LEAT_LOGS_MAX)
+    if (reply->head.position > LEAT_LOGS_MAX)
         return LEAT_EPROTO;
     catalogue->count = (uint32_t)reply->head.position;
     catalogue->feature_level = (uint32_t)reply->head.offset;
@@ -46,7 +48,7 @@ static int tables_read(const struct client_reply *reply, struct client_catalogue
     return LEAT_OK;
 }
 
-int client_catalogue_read(const char *socket, struct client_catalogue *catalogue)
+static int catalogue_fetch(const char *socket, struct client_catalogue *catalogue)
 {
     struct client_reply reply;
     const struct leat_control_request request = client_request(LEAT_CONTROL_LOGS, 0);
@@ -68,12 +70,75 @@ int client_catalogue_read(const char *socket, struct client_catalogue *catalogue
         kept++;
     }
     catalogue->count = kept;
+    return LEAT_OK;
+}
+
+int client_catalogue_read(const char *socket, struct client_catalogue *catalogue)
+{
+    int rc = catalogue_fetch(socket, catalogue);
+    if (rc != LEAT_OK || catalogue->count == 0)
+        return rc != LEAT_OK ? rc : LEAT_EPROTO;
     const struct leat_labelled_rows table = client_labelled(catalogue);
     if (!catalogue->has_labels)
         leat_labels_convert(&table, &(struct leat_uuid){{0}});
-    for (uint32_t i = 0; i < kept && !catalogue->has_labels; i++)
+    for (uint32_t i = 0; i < catalogue->count && !catalogue->has_labels; i++)
         catalogue->labels[i].history = 0;
     return LEAT_OK;
+}
+
+int leat_logs(const char *socket, struct leat_log_entry *entries, size_t max, size_t *ret_count)
+{
+    struct client_catalogue *catalogue = malloc(sizeof(*catalogue));
+    int rc = catalogue ? catalogue_fetch(socket, catalogue) : LEAT_ENOMEM;
+    for (size_t i = 0; rc == LEAT_OK && i < catalogue->count && i < max; i++)
+        entries[i] = catalogue->entries[i];
+    if (rc == LEAT_OK)
+        *ret_count = catalogue->count;
+    free(catalogue);
+    return rc;
+}
+
+int leat_log_find(const char *socket, const char *name, struct leat_log_entry *ret_entry)
+{
+    struct client_catalogue *catalogue = malloc(sizeof(*catalogue));
+    int rc = catalogue ? catalogue_fetch(socket, catalogue) : LEAT_ENOMEM;
+    bool is_found = false;
+    for (uint32_t i = 0; rc == LEAT_OK && i < catalogue->count && !is_found; i++) {
+        is_found = strcmp(catalogue->entries[i].name, name) == 0;
+        if (is_found)
+            *ret_entry = catalogue->entries[i];
+    }
+    free(catalogue);
+    return rc == LEAT_OK && !is_found ? LEAT_ENOLOG : rc;
+}
+
+/* A restarted node counts from the start again, so its random instance id is added. */
+static int version_ask(const char *socket, struct leat_control_request request, uint64_t *version)
+{
+    struct client_reply reply;
+    int rc = client_logs_ask(socket, &request, NULL, CLIENT_ATTACH_NS, &reply);
+    if (rc != LEAT_OK) /* these two: the node does not know the request, or has no catalogue yet */
+        return rc == LEAT_EINVAL || rc == LEAT_ENOLOG ? LEAT_OK : rc;
+    client_reply_close(&reply);
+    memcpy(version, &reply.head.instance, sizeof(*version));
+    *version = reply.head.offset != 0 ? *version + reply.head.offset : 0;
+    return LEAT_OK;
+}
+
+int leat_logs_version(const char *socket, uint64_t *ret_catalogue, uint64_t *ret_leaders)
+{
+    struct leat_control_request view = client_request(LEAT_CONTROL_STATUS, 0);
+    uint64_t catalogue = 0, leaders = 0;
+    view.position = LEAT_CONTROL_STATUS_CLUSTER;
+    view.node_id = LEAT_CONTROL_NO_TEXT;
+    int rc = version_ask(socket, client_request(LEAT_CONTROL_PARTITIONS, 0), &catalogue);
+    if (rc == LEAT_OK && ret_leaders && catalogue != 0)
+        rc = version_ask(socket, view, &leaders);
+    if (rc == LEAT_OK)
+        *ret_catalogue = catalogue;
+    if (rc == LEAT_OK && ret_leaders)
+        *ret_leaders = leaders;
+    return rc;
 }
 
 uint32_t client_catalogue_row(const struct client_catalogue *catalogue, uint32_t log)
@@ -172,7 +237,7 @@ static int protect(const char *socket, const struct client_catalogue *catalogue,
     if (catalogue->labels[index].role == LEAT_LABEL_SERVICE)
         return 1;
     if (row->retention_ns != 0)
-        return row->retention_ns == LEAT_ROW_RESTORING ? LEAT_EAGAIN : LEAT_ERETENTION;
+        return leat_is_restoring(row->retention_ns) ? LEAT_EAGAIN : LEAT_ERETENTION;
     int rc = catalogue->feature_level < LEAT_FEATURE_LEVEL_SERVICES
                  ? LEAT_EVERSION
                  : client_topic_ask(socket, &(struct leat_catalogue_row){.log_id = row->log_id},

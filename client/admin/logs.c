@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The catalogue's logs: create, delete, configure, list; and a log's linearizable tail. Each is a
+ * The catalogue's logs: create, delete, configure; and a log's linearizable tail. Each is a
  * request over a connection of its own, but for leat_tail. Any thread.
  */
 #include <stdio.h>
@@ -242,80 +242,6 @@ void client_entry_fill(const struct leat_catalogue_row *row, struct leat_log_ent
         entry->grants[i] = (struct leat_grant){.grantee = row->access.grants[i] >> 4,
                                                .id = row->access.ids[i],
                                                .may = row->access.grants[i] & LEAT_ACCESS_VERBS};
-}
-
-/* Calls `visit` for each log that exists, until it says false. */
-static int logs_visit(const char *socket, bool (*visit)(void *, const struct leat_log_entry *),
-                      void *context)
-{
-    struct client_reply reply;
-    struct leat_catalogue_row row;
-    struct leat_log_entry entry;
-    struct leat_control_request request = client_request(LEAT_CONTROL_LOGS, 0);
-    int rc = client_logs_ask(socket, &request, NULL, CLIENT_ATTACH_NS, &reply);
-    if (rc != LEAT_OK)
-        return rc;
-    for (uint64_t i = 0; i < reply.head.position && rc == LEAT_OK; i++) {
-        if (pread(reply.descriptors[0], &row, sizeof(row), (off_t)(i * sizeof(row))) !=
-            (ssize_t)sizeof(row))
-            rc = LEAT_EPROTO;
-        if (rc != LEAT_OK || (row.flags & LEAT_CATALOGUE_DELETED))
-            continue;
-        client_entry_fill(&row, &entry);
-        if (!visit(context, &entry))
-            break;
-    }
-    client_reply_close(&reply);
-    return rc;
-}
-
-struct logs_list {
-    struct leat_log_entry *entries;
-    size_t max, count;
-};
-
-static bool logs_list_one(void *context, const struct leat_log_entry *entry)
-{
-    struct logs_list *list = context;
-    if (list->count < list->max)
-        list->entries[list->count] = *entry;
-    list->count++;
-    return true;
-}
-
-int leat_logs(const char *socket, struct leat_log_entry *entries, size_t max, size_t *ret_count)
-{
-    struct logs_list list = {entries, max, 0};
-    int rc = logs_visit(socket, logs_list_one, &list);
-    if (rc == LEAT_OK)
-        *ret_count = list.count;
-    return rc;
-}
-
-struct logs_search {
-    const char *name;
-    struct leat_log_entry found;
-    bool is_found;
-};
-
-static bool logs_search_one(void *context, const struct leat_log_entry *entry)
-{
-    struct logs_search *search = context;
-    search->is_found = strcmp(entry->name, search->name) == 0;
-    if (search->is_found)
-        search->found = *entry;
-    return !search->is_found;
-}
-
-int leat_log_find(const char *socket, const char *name, struct leat_log_entry *ret_entry)
-{
-    struct logs_search search = {.name = name};
-    int rc = logs_visit(socket, logs_search_one, &search);
-    if (rc == LEAT_OK && !search.is_found)
-        return LEAT_ENOLOG;
-    if (rc == LEAT_OK)
-        *ret_entry = search.found;
-    return rc;
 }
 
 /* ---- the tail ---- */

@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "compact/compact_private.h"
 #include "include/client/stamp.h"
+#include "leat/admin.h"
 
 #define SECOND_NS      (1000 * CLIENT_MS)
 #define MEMORY_BYTES   (384 * TOPIC_MIB)
@@ -324,11 +325,16 @@ static int compact(struct compaction *compaction)
 }
 
 /* Reads the settings. CP4: ends the wait of a partition after a forced recovery. */
-static int prepare(struct compaction *compaction, const struct leat_topic *topic,
-                   uint32_t partition)
+static int prepare(struct compaction *compaction, struct leat_topic *topic, uint32_t partition)
 {
     struct topic_catalogue *catalogue = NULL;
-    int rc = topic_catalogue_of(topic, &catalogue);
+    uint64_t version = 0;
+    int rc = leat_logs_version(topic->client->path, &version, NULL);
+    if (rc != LEAT_OK || (version != 0 && version == topic->prepared_versions[partition])) {
+        compaction->settings = topic->settings;
+        return rc;
+    }
+    rc = topic_catalogue_of(topic, &catalogue);
     const struct leat_log_entry *part = rc == LEAT_OK ? catalogue->parts[partition] : NULL;
     const struct leat_log_entry *image = rc == LEAT_OK ? catalogue->images[partition] : NULL;
     if (!part || !image) {
@@ -343,6 +349,9 @@ static int prepare(struct compaction *compaction, const struct leat_topic *topic
             rc = leat_log_configure(topic->client->path, part->log, 0, 0, NULL, 0);
     } else if (part->retention_ns != 0 || image->retention_ns != 0) {
         rc = LEAT_EAGAIN;
+    } else {
+        topic->settings = compaction->settings;
+        topic->prepared_versions[partition] = version;
     }
     free(catalogue);
     return rc == LEAT_ECONDITION ? LEAT_EFENCEDOUT : rc;

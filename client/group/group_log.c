@@ -10,6 +10,7 @@
 
 #include "append/txn_private.h"
 #include "group/group_private.h"
+#include "leat/admin.h"
 
 #define ENTRY_BYTES     (32u << 10)
 #define RETENTION_BYTES (4 * TOPIC_MIB)
@@ -42,7 +43,7 @@ static int check_not_restoring(const struct topic_catalogue *catalogue,
 {
     for (uint32_t i = 0; i <= catalogue->partitions; i++) {
         const struct leat_log_entry *log = i < catalogue->partitions ? catalogue->parts[i] : group;
-        if (log && log->retention_ns == LEAT_RETENTION_RESTORING)
+        if (log && leat_is_restoring(log->retention_ns))
             return topic_explain(why, LEAT_EAGAIN, "the log '%s' is being restored", log->name);
     }
     return LEAT_OK;

@@ -20,7 +20,7 @@ static int order_fill(struct leat_tier *tier, const struct leat_tier_order *orde
     char name[TIER_NAME_BYTES];
     uint32_t row = client_catalogue_row(&tier->catalogue, (uint32_t)order->log_id);
     if (row == LEAT_NO_ROW || !tier->catalogue.has_labels) {
-        if (client_catalogue_read(tier->socket, &tier->catalogue) != LEAT_OK)
+        if (tier_catalogue_refresh(tier) != LEAT_OK)
             tier->catalogue.count = 0;
         row = client_catalogue_row(&tier->catalogue, (uint32_t)order->log_id);
     }

@@ -358,7 +358,7 @@ int leat_tier_sweep(struct leat_tier *tier, uint64_t delay_ns, struct leat_tier_
     if (rc == LEAT_OK) /* after the listing, so the catalogue knows every log that has a note */
         rc = leat_logs_sync(tier->socket);
     if (rc == LEAT_OK)
-        rc = client_catalogue_read(tier->socket, &tier->catalogue);
+        rc = tier_catalogue_refresh(tier);
     sweep.now_ns = first.state.time_ns;
     if (rc == LEAT_OK && sweep.now_ns == 0)
         rc = LEAT_EAGAIN;

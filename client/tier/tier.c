@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "leat/admin.h"
 #include "tier/tier_private.h"
 
 int leat_tier_open(const char *socket, const struct leat_store *store, struct leat_tier **ret_tier)
@@ -75,6 +76,16 @@ int tier_ask(struct tier_log *log, struct leat_tier_request request)
            reply.head.text_bytes < sizeof(log->state) ? reply.head.text_bytes : sizeof(log->state));
     log->tier->cluster = log->state.cluster;
     return log->state.leads ? LEAT_OK : LEAT_ENOTLEADER;
+}
+
+int tier_catalogue_refresh(struct leat_tier *tier)
+{
+    uint64_t version = 0;
+    int rc = leat_logs_version(tier->socket, &version, NULL);
+    if (rc == LEAT_OK && (version == 0 || version != tier->catalogue_version))
+        rc = client_catalogue_read(tier->socket, &tier->catalogue);
+    tier->catalogue_version = rc == LEAT_OK ? version : 0;
+    return rc;
 }
 
 int tier_log_open(struct leat_tier *tier, uint32_t row, struct tier_log *log)

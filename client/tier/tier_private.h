@@ -50,6 +50,7 @@ struct leat_tier {
     uint64_t buffer_bytes;
     uint32_t turn;
     struct tier_memo memos[TIER_MEMOS]; /* by log id */
+    uint64_t catalogue_version;         /* 0: not known */
     struct client_catalogue catalogue;
 };
 
@@ -68,6 +69,8 @@ static inline uint64_t tier_epoch(const struct leat_tier *tier)
 
 /* Asks for the state of log 0, whoever leads it. The catalogue is read afterwards. */
 int tier_begin(struct leat_tier *tier, struct tier_log *ret_catalogue);
+/* Reads the catalogue if it has changed. */
+int tier_catalogue_refresh(struct leat_tier *tier);
 /* Hands the report to the caller, and returns `rc`. */
 int tier_end(struct leat_tier *tier, struct leat_tier_report *report, int rc);
 /* Of a row of the catalogue. LEAT_ENOTLEADER: the node does not lead it. */

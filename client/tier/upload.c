@@ -387,7 +387,7 @@ int leat_tier_upload(struct leat_tier *tier, uint32_t share, uint32_t shares,
         rc = leat_logs_sync(tier->socket);
     if (rc == LEAT_OK) {
         tier->synced_incarnation = tier->incarnation;
-        rc = client_catalogue_read(tier->socket, &tier->catalogue);
+        rc = tier_catalogue_refresh(tier);
     }
     if (rc == LEAT_OK)
         rc = logs_upload(tier, share, shares);

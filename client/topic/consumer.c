@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "leat/admin.h"
 #include "topic/consumer_private.h"
 
 #define RETENTION_BYTES (4 * TOPIC_MIB)
@@ -99,7 +100,7 @@ static int consumer_await_restore(const struct leat_topic *topic, const char *na
         rc = topic_catalogue_read(topic->client->path, &catalogue);
         for (size_t i = 0; rc == LEAT_OK && i < catalogue->all.count; i++) {
             const struct leat_log_entry *entry = &catalogue->all.entries[i];
-            if (entry->retention_ns != LEAT_RETENTION_RESTORING)
+            if (!leat_is_restoring(entry->retention_ns))
                 continue;
             bool is_needed = strcmp(entry->name, log_name) == 0;
             for (uint32_t j = 0; j < topic->count; j++)

@@ -46,6 +46,9 @@ struct leat_topic {
     uint32_t logs[LEAT_TOPIC_PARTITIONS_MAX];
     uint32_t images[LEAT_TOPIC_PARTITIONS_MAX]; /* 0: the topic is not compacted */
     struct leat_uuid uuids[LEAT_TOPIC_PARTITIONS_MAX];
+    /* For compaction: the catalogue's version at which a partition had only `settings` to heed. */
+    uint64_t prepared_versions[LEAT_TOPIC_PARTITIONS_MAX];
+    struct leat_topic_info settings;
 };
 
 /* ---- topic_names.c ---- */

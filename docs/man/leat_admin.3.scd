@@ -15,6 +15,7 @@ const char *leat_version(void);
 void leat_free(void *memory);
 int leat_placements(const char *socket, struct leat_placement *placements, size_t max, size_t
         *ret_count);
+int leat_logs_version(const char *socket, uint64_t *ret_catalogue, uint64_t *ret_leaders);
 int leat_admin_start(struct leat_client *client, enum leat_admin_operation operation, const struct
         leat_resource *resource, uint64_t timeout_ns, struct leat_call **ret_call);
 ```
@@ -28,6 +29,13 @@ leat_placement*.
 
 *leat_placements* writes the replicas and the leader of up to _max_ logs. Set the _size_ of the first
 element.
+
+*leat_logs_version* tells a program whether its copy of the catalogue is out of date. Ask first, and
+then read. _ret_catalogue_ changes with the settings, grants or replicas of any log or topic.
+_ret_leaders_ may be NULL. It changes with any log's leader or lagging replicas, and with the nodes
+that are up. Only equality has a meaning. A version of 0 means that the node is too old to tell.
+
+*leat_is_restoring* says whether a log with a given _retention_ns_ is being restored.
 
 *leat_version* returns the library's release. *leat_free* frees what the library has allocated for the
 caller, such as the text of *leat_status*.

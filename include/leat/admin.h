@@ -19,6 +19,18 @@ LEAT_API const char *leat_version(void);
 /* Frees what the library has allocated for the caller, such as leat_status's text. */
 LEAT_API void leat_free(void *memory);
 
+/* Asks whether a copy is out of date, without reading the catalogue. Ask first, and then read.
+ * *ret_catalogue changes with any log's or topic's settings, grants or replicas. *ret_leaders,
+ * which may be NULL, changes with any log's leader or lagging replicas, and with the nodes that are
+ * up. Only equality has a meaning. 0: the node is too old to tell. Errors: as leat_logs. */
+LEAT_API int leat_logs_version(const char *socket, uint64_t *ret_catalogue, uint64_t *ret_leaders);
+
+/* Whether a log with this retention_ns is being restored. */
+static inline int leat_is_restoring(uint64_t retention_ns)
+{
+    return retention_ns == LEAT_RETENTION_RESTORING;
+}
+
 struct leat_placement {
     uint32_t size;
     uint32_t log;

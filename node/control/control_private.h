@@ -115,6 +115,9 @@ struct node_control {
     uint64_t refused_requests; /* size, magic, version, kind, rights, bounds */
     uint64_t dropped_slow;
     uint64_t refused_open_files;
+    uint64_t catalogue_reads; /* copies of the catalogue and cluster views that were sent */
+
+    uint64_t view_digest, view_version; /* of the last cluster view that anyone asked for */
 
     struct control_audit audit;
     struct node_left left;

@@ -17,10 +17,12 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/control_version.h"
 #include "catalogue.h"
 #include "control_private.h"
 #include "leat/error.h"
 #include "open_files.h"
+#include "status.h"
 
 struct reply {
     int error;
@@ -469,10 +471,10 @@ static char *add_counters(const struct node_control *control, char *text)
         ",\"control\":{\"connections\":%u,\"attached\":%u,\"accepted\":%" PRIu64
         ",\"refused_full\":%" PRIu64 ",\"refused_user\":%" PRIu64 ",\"refused_requests\":%" PRIu64
         ",\"dropped_slow\":%" PRIu64 ",\"refused_open_files\":%" PRIu64
-        ",\"open_files_limit\":%" PRIu32 "},\"segment_cache\":%s}",
+        ",\"catalogue_reads\":%" PRIu64 ",\"open_files_limit\":%" PRIu32 "},\"segment_cache\":%s}",
         open_count, attached, control->accepted, control->refused_full, control->refused_user,
         control->refused_requests, control->dropped_slow, control->refused_open_files,
-        open_files_budget(control->config).limit, cache);
+        control->catalogue_reads, open_files_budget(control->config).limit, cache);
     char *longer = length > 2 ? realloc(text, length + (size_t)bytes + 1) : NULL;
     if (!longer) {
         free(text);
@@ -485,6 +487,15 @@ static char *add_counters(const struct node_control *control, char *text)
 
 static bool reply_status(struct node_control *control, struct control_connection *connection)
 {
+    if (connection->status_is_view) {
+        uint64_t digest = status_cluster_digest(connection->status);
+        control->view_version += digest != control->view_digest;
+        control->view_digest = digest;
+        if (connection->request.head.node_id == LEAT_CONTROL_NO_TEXT)
+            return reply_send(control, connection,
+                              &(struct reply){.offset = control->view_version});
+        control->catalogue_reads++;
+    }
     char *text = node_status_json(connection->status);
     if (!connection->status_is_view)
         text = add_counters(control, text);
@@ -519,6 +530,7 @@ static bool logs_done(struct node_control *control, struct control_connection *c
         {catalogue->titles, catalogue->title_count * sizeof(catalogue->titles[0])}};
     connection->catalogue = NULL;
     if (reply.error == LEAT_OK) {
+        control->catalogue_reads++;
         reply.descriptors[0] = control_memfd(tables, catalogue_has_labels(catalogue) ? 3 : 1);
         reply.descriptor_count = reply.descriptors[0] >= 0;
         reply.error = reply.descriptor_count ? LEAT_OK : LEAT_ENOMEM;

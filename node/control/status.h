@@ -140,5 +140,7 @@ struct node_status {
 
 /* status_cluster.c: node_status_json() of the cluster view. */
 char *status_cluster_json(struct node_status *status);
+/* Of its leaders, lagging replicas and nodes that are up. */
+uint64_t status_cluster_digest(const struct node_status *status);
 
 #endif

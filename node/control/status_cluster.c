@@ -277,6 +277,24 @@ static void add_conflicts(cJSON *root, const struct node_status *status)
     }
 }
 
+static uint64_t digest_add(uint64_t digest, uint64_t value)
+{
+    digest = (digest ^ value) * 0x9e3779b97f4a7c15u;
+    return digest ^ digest >> 32;
+}
+
+uint64_t status_cluster_digest(const struct node_status *status)
+{
+    uint64_t digest = UINT64_MAX;
+    for (uint32_t i = 0; i < status->peer_count; i++)
+        digest = digest_add(digest, status->peers[i].heard ? status->peers[i].node_id : 0);
+    for (uint32_t i = 0; i < status->catalogue.count; i++) {
+        digest = digest_add(digest, status->view[i].leader);
+        digest = digest_add(digest, view_flagged(status, &status->view[i], LEAT_REPLICA_BEHIND));
+    }
+    return digest;
+}
+
 char *status_cluster_json(struct node_status *status)
 {
     const struct node_catalogue *catalogue = &status->catalogue;

@@ -8,10 +8,12 @@ import re
 import socket
 import subprocess
 import sys
+import time
 
 from gateways import PATIENCE, check, run_tests
 from cluster import LEAT, Skip
 
+KEEPER = os.path.join(os.path.dirname(LEAT), "..", "apps", "keeper", "leat-keeper")
 README = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "README.md")
 
 
@@ -63,6 +65,37 @@ def lifecycle(cluster):
         check("expected 0 to" in command("up", "--kv-port", 70000, code=2), "a port out of range")
 
 
+def idle(cluster):
+    """Each poll is a connection, so the node's count of those measures the idle time."""
+    def leat(*words):
+        return call(LEAT, *words, "--config", os.path.join(cluster.dir, "local", "node1.yaml"))
+
+    def await_polls_without_a_read():
+        deadline, reads, first = time.monotonic() + 30 * PATIENCE, None, 0
+        while time.monotonic() < deadline:
+            control = json.loads(leat("status", "--json"))["control"]
+            if control["catalogue_reads"] != reads:
+                reads, first = control["catalogue_reads"], control["accepted"]
+            if control["accepted"] - first > 150:
+                return reads
+            time.sleep(0.2)
+        return check(False, f"the reads do not end: {reads}")
+
+    with local(cluster) as command:
+        command("up", "--nodes", 1, "--net", "udp", "--kv-port", 0, "--sql-port", 0, "--kafka-port", 0)
+        leat("topic", "create", "prices", "--partitions", 2, "--compact")
+        node = json.loads(command("status", "--json"))["nodes"][0]
+        with subprocess.Popen([KEEPER, "--socket", node["socket"], "--interval-ms", "50"]) as keeper:
+            try:
+                reads = await_polls_without_a_read()
+                leat("topic", "create", "orders")
+                check(await_polls_without_a_read() > reads, "a change is read")
+                check('"orders"' in call("kcat", "-L", "-b", node["kafka"]), "leat-kafka lists the new topic")
+                check(keeper.poll() is None, "the keeper runs")
+            finally:
+                keeper.terminate()
+
+
 def readme(cluster, name, ending=""):
     """In a network namespace, where the default ports are free. Returns the output."""
     if os.geteuid() != 0:
@@ -85,6 +118,7 @@ def readme_kafka(cluster):
 
 
 TESTS = [("gateways start and stop with their nodes", lifecycle, {"count": 1}),
+         ("idle gateways and keepers do not read the catalogue", idle, {"count": 1}),
          ("the README's SQL commands work", readme_sql, {"count": 1}),
          ("the README's Kafka commands work", readme_kafka, {"count": 1})]
 

@@ -345,6 +345,12 @@ bool node_status_next(struct node_status *status, uint32_t worker_count, uint32_
     return more;
 }
 
+uint64_t status_cluster_digest(const struct node_status *status);
+uint64_t status_cluster_digest(const struct node_status *status)
+{
+    return status->told;
+}
+
 char *node_status_json(struct node_status *status)
 {
     (void)status;

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "api/topic_admin.h"
+#include "leat/admin.h"
 
 enum resource_type { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
 enum operation { OPERATION_SET, OPERATION_DELETE, OPERATION_APPEND, OPERATION_SUBTRACT };
@@ -132,7 +133,7 @@ static enum kafka_error topic_alter(struct topic_change *change, const void *arg
     if (error)
         return error;
     uint32_t flags = change->info.flags;
-    if (change->info.settings.retention_ns == LEAT_RETENTION_RESTORING)
+    if (leat_is_restoring(change->info.settings.retention_ns))
         return topic_change_refuse(change, KAFKA_POLICY_VIOLATION, "the topic is being restored");
     if (!alteration->replaces)
         change->settings = settings_of(&change->info, pool);

@@ -94,6 +94,7 @@ void assign_turn(bool is_tick)
         if (partition->owner && !partition->owner->is_ending && !serves) {
             partition->owner->is_ending = true;
             partition->placement.leader = 0; /* the successor may have the newer view */
+            cluster.leaders_version = 0;
         } else if (chosen != present && command.changes_count < CHANGES_MAX) {
             changes[command.changes_count++] =
                 (struct owner_change){partition->key, present, chosen};

@@ -5,6 +5,7 @@
  */
 #include <cjson/cJSON.h>
 
+#include "leat/admin.h"
 #include "server/topics.h"
 
 #define PAUSE_MS          250
@@ -84,12 +85,21 @@ struct listing {
     struct leat_topic_info *infos;
     size_t count, capacity;
     struct leat_log_label label;
+    uint64_t catalogue_version, leaders_version;
+    bool is_known; /* the copy has these versions, so nothing was read */
 };
 
 static int listing_read(void *context)
 {
     struct listing *listing = context;
-    int rc = leat_log_label(gateway_socket(), kafka.log, &listing->label);
+    int rc =
+        leat_logs_version(gateway_socket(), &listing->catalogue_version, &listing->leaders_version);
+    listing->is_known = cluster.leaders_version != 0 &&
+                        cluster.leaders_version == listing->leaders_version &&
+                        cluster.catalogue_version == listing->catalogue_version;
+    if (rc != LEAT_OK || listing->is_known)
+        return rc;
+    rc = leat_log_label(gateway_socket(), kafka.log, &listing->label);
     for (listing->count = HASH_COUNT(cluster.topics);
          rc == LEAT_OK && listing->count >= listing->capacity;) {
         free(listing->infos);
@@ -120,6 +130,8 @@ static int topic_update(const struct leat_topic_info *info)
         rc = handle ? leat_topic_refresh(handle)
                     : leat_topic_open(kafka.client, info->name, &handle);
         hurry_until_ms = kafka.now_ms + HURRY_FOR_MS;
+        if (!handle || leat_topic_partitions(handle) < info->partitions)
+            cluster.leaders_version = 0; /* to try again */
     }
     if (handle && (!topic || !topic->handle) && leat_topic_log(handle, 0) != info->settings.log) {
         leat_topic_close(handle); /* it was created again meanwhile */
@@ -136,6 +148,8 @@ static int listing_apply(void *context)
 {
     const struct listing *listing = context;
     int rc = LEAT_OK;
+    cluster.catalogue_version = listing->catalogue_version;
+    cluster.leaders_version = listing->leaders_version;
     cluster.history = (int64_t)listing->label.history;
     HASH_EACH (cluster.topics, topic) {
         if (!topic->is_listed)
@@ -176,8 +190,10 @@ static bool refresh(void)
 {
     struct listing listing = {.label.size = sizeof(listing.label)};
     bool is_done = wait_for_call(listing_read, &listing) == LEAT_OK &&
-                   (!listing_mark(&listing) || node_sync()) &&
-                   wait_for_call(listing_apply, &listing) == LEAT_OK;
+                   (listing.is_known || ((!listing_mark(&listing) || node_sync()) &&
+                                         wait_for_call(listing_apply, &listing) == LEAT_OK));
+    if (!is_done)
+        cluster.leaders_version = 0;
     free(listing.infos);
     cluster.version++;
     return is_done;

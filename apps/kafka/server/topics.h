@@ -45,9 +45,10 @@ struct topic {
 struct cluster {
     char uuid[LEAT_UUID_BYTES];
     int node_count;
-    int64_t history;      /* of the state's log */
-    uint64_t version;     /* each refresh raises it */
-    struct topic *topics; /* by name */
+    int64_t history;                             /* of the state's log */
+    uint64_t version;                            /* each refresh raises it */
+    uint64_t catalogue_version, leaders_version; /* the node's; 0: the next refresh reads */
+    struct topic *topics;                        /* by name */
     struct partition *partitions, *partitions_by_log;
 };
 

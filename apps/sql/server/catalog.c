@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "leat/admin.h"
 #include "server/session.h"
 
 #define CHANGE_TIMEOUT_NS (12000ull * NS_PER_MS)
@@ -44,7 +45,7 @@ static struct database *open_database(const struct leat_log_entry *log, int *ret
         database = database->next;
     if (database)
         return database;
-    if (log->retention_ns == LEAT_RETENTION_RESTORING) {
+    if (leat_is_restoring(log->retention_ns)) {
         *ret_error = LEAT_EAGAIN;
         return NULL;
     }
@@ -311,8 +312,8 @@ struct database *catalog_find(struct session *session, const char *name, enum le
             parser_fail(parser, ER_UNKNOWN_DATABASE, "Unknown database '%.100s'", name);
         check(session, log->log, name, may);
         parser_fail(parser, ER_UNAVAILABLE, "Database '%s' is unavailable: %s", name,
-                    log->retention_ns == LEAT_RETENTION_RESTORING ? "it is being restored"
-                                                                  : leat_error_text(error));
+                    leat_is_restoring(log->retention_ns) ? "it is being restored"
+                                                         : leat_error_text(error));
     }
 }
 

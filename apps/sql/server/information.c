@@ -5,6 +5,7 @@
  */
 #include <string.h>
 
+#include "leat/admin.h"
 #include "server/listing.h"
 
 static void list_database(struct session *session)
@@ -51,7 +52,7 @@ static const char **readable_databases(struct session *session, unsigned *ret_co
 static bool is_being_restored(struct parser *parser, const char *name)
 {
     const struct leat_log_entry *log = gateway_log_find(format(parser, LOG_PREFIX "%s", name));
-    return log && log->retention_ns == LEAT_RETENTION_RESTORING;
+    return log && leat_is_restoring(log->retention_ns);
 }
 
 /* Each database is read as by a statement of its own, inside the present one. */

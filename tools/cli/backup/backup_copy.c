@@ -11,6 +11,7 @@
 #include "backup/backup.h"
 #include "base/crc.h"
 #include "common/leat_view.h"
+#include "leat/admin.h"
 
 #define PROGRESS_RECORDS 1024u
 #define HOLD_LOOK_BYTES  (1u << 20)
@@ -427,7 +428,7 @@ int backup_copy(struct backup *backup, struct backup_log *log)
     struct copy copy = {.backup = backup, .log = log};
     bool is_planned = log->plan.began_ns != 0;
     uint64_t began_ns = is_planned ? log->plan.began_ns : backup_now_ns();
-    if (log->entry.retention_ns == LEAT_RETENTION_RESTORING)
+    if (leat_is_restoring(log->entry.retention_ns))
         return cli_fail(CLI_FAILED, LEAT_EAGAIN,
                         "backup: leat restore has not finished log '%s': complete that restore, "
                         "or delete the log",

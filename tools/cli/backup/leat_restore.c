@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "leat/admin.h"
 #include "log/leat_tier.h"
 #include "backup/backup.h"
 #include "common/leat_view.h"
@@ -101,7 +102,7 @@ static int log_shape(struct restore *restore, struct backup_log *log)
     log->next_offset = reach;
     if (!restore->has_until && !backup_has_names(&restore->names) && log->deleted)
         log->skipped = "it was deleted before the last backup";
-    if (log->selected && log->entry.retention_ns == LEAT_RETENTION_RESTORING) {
+    if (log->selected && leat_is_restoring(log->entry.retention_ns)) {
         cli_warn(backup->common,
                  "log '%s' was copied while it was being restored: it may lack "
                  "records, and gets no retention",

@@ -7,6 +7,7 @@
 
 #include "backup/backup.h"
 #include "client/adopt.h"
+#include "leat/admin.h"
 
 struct cluster_logs {
     struct leat_client *client;
@@ -30,7 +31,7 @@ static int source_adopt(const struct cluster_logs *cluster, const struct backup_
         const struct leat_label_row *label = &cluster->catalogue->labels[i];
         struct leat_topic *topic = NULL;
         if (entry->log > source->restored_id || !consumer_name_of(entry, name, is_log) ||
-            entry->retention_ns == LEAT_RETENTION_RESTORING || is_anothers(label, source))
+            leat_is_restoring(entry->retention_ns) || is_anothers(label, source))
             continue;
         int rc = is_log ? leat_topic_open_log(cluster->client, source->restored_id, &topic)
                         : leat_topic_open(cluster->client, name, &topic);

@@ -10,6 +10,7 @@
 
 #include "backup/backup.h"
 #include "base/ring.h"
+#include "leat/admin.h"
 
 #define RING_BYTES       (16u << 20)
 #define IN_FLIGHT_MAX    32768u
@@ -112,12 +113,11 @@ static int import_survey(struct import *import)
 int restore_check(struct backup *backup, struct backup_log *log, bool wants_all,
                   uint64_t *ret_next_offset)
 {
-    struct import import = {
-        .backup = backup,
-        .log = log,
-        .may_differ =
-            (log->label.role == LEAT_LABEL_GROUP || consumer_name_in(&log->found.entry)) &&
-            log->found.entry.retention_ns != LEAT_RETENTION_RESTORING};
+    struct import import = {.backup = backup,
+                            .log = log,
+                            .may_differ = (log->label.role == LEAT_LABEL_GROUP ||
+                                           consumer_name_in(&log->found.entry)) &&
+                                          !leat_is_restoring(log->found.entry.retention_ns)};
     int exit_code = cli_attach(backup->common, &import.client);
     if (exit_code == CLI_OK)
         exit_code = import_survey(&import);

@@ -9,6 +9,7 @@
 
 #include "backup/backup.h"
 #include "common/leat_view.h"
+#include "leat/admin.h"
 
 static bool grants_include(const struct leat_log_entry *whole, const struct leat_log_entry *part)
 {
@@ -45,7 +46,7 @@ static int log_judge(const struct cli_common *common, const struct restore_targe
     const struct leat_log_entry *found = &log->found.entry;
     const char *difference = settings_differ(found, &log->entry);
     bool is_default = found->log == LEAT_DEFAULT_LOG;
-    bool is_unfinished = found->retention_ns == LEAT_RETENTION_RESTORING;
+    bool is_unfinished = leat_is_restoring(found->retention_ns);
     bool is_untouched = next_offset == 0 || !settings_differ(found, &(struct leat_log_entry){0});
     log->keeps_settings = !is_unfinished && next_offset == log->end_offset &&
                           !(is_default && is_untouched && difference && target->is_other_cluster);
@@ -160,7 +161,7 @@ static int log_find(struct backup *backup, const struct restore_target *target,
         return CLI_OK;
     }
     if (log->markers.count > 0 && next_offset == log->markers.first_offset &&
-        found.retention_ns != LEAT_RETENTION_RESTORING) /* its producers may still commit */
+        !leat_is_restoring(found.retention_ns)) /* its producers may still commit */
         log->end_offset = next_offset;
     if (exit_code == CLI_OK)
         exit_code = log_check_state(backup, log, next_offset);

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "common/leat_view.h"
+#include "leat/admin.h"
 
 #define SILENT_MS 2500 /* nodes greet a peer that has been silent for a second */
 
@@ -79,7 +80,7 @@ bool cli_quorum_problem(const struct cli_common *common, uint32_t log, char text
                        log);
         found = true;
     }
-    if (!found && cli_json_number(state, "retention_ns") == LEAT_RETENTION_RESTORING) {
+    if (!found && leat_is_restoring(cli_json_number(state, "retention_ns"))) {
         (void)snprintf(text, CLI_QUORUM_BYTES,
                        "log %" PRIu32 " takes no appends until leat restore has finished it", log);
         found = true;
@@ -115,7 +116,7 @@ void cli_warn_if_restoring(const struct cli_common *common, const uint32_t *logs
     struct leat_log_entry *entries = calloc(most, sizeof(*entries));
     if (entries && leat_logs(common->socket, entries, most, &listed) == LEAT_OK) {
         for (size_t i = 0; i < listed && i < most; i++) {
-            bool is_restoring = entries[i].retention_ns == LEAT_RETENTION_RESTORING;
+            bool is_restoring = leat_is_restoring(entries[i].retention_ns);
             for (uint32_t j = 0; j < count && is_restoring; j++) {
                 if (logs[j] == entries[i].log)
                     cli_warn(common,
