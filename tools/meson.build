@@ -7,6 +7,8 @@ leatd = executable('leatd', leatd_sources,
   c_args: version_args + whole_objects, include_directories: [inc_leat, inc_base, inc_dataplane, inc_node, inc_storage],
   dependencies: [leatd_deps, node_links], link_args: whole_program,
   install: true)
+launch_dep = declare_dependency(include_directories: 'launch',
+  link_with: static_library('launch', 'launch/launch.c', dependencies: base_dep))
 # Without DPDK's libraries, which would slow each start.
 leat = executable('leat', 'cli/leat.c',
   'cli/common/errors.c', 'cli/common/leat_arguments.c', 'cli/common/leat_input.c', 'cli/common/leat_options.c',
@@ -47,7 +49,7 @@ leat = executable('leat', 'cli/leat.c',
   include_directories: [include_directories('cli'), inc_leat, inc_base, inc_client, inc_dataplane, inc_node, inc_storage],
   link_with: [node_libs, dataplane_host_lib, dataplane_pure_lib, replication_lib],
   dependencies: [client_dep, crypto_dep, storage_dep, cjson_dep, yaml_dep, threads_dep, dependency('libcrypto'),
-    dependency('libssl'), kafka_core_dep],
+    dependency('libssl'), kafka_core_dep, launch_dep],
   link_args: whole_program, install: true)
 install_data('cli/leat.bash', rename: 'leat',
   install_dir: get_option('datadir') / 'bash-completion' / 'completions')

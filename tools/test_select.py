@@ -49,6 +49,7 @@ TESTS_BY_PREFIX = {
     "tools/cli/doctor/": ["layers", "system setup", "system encryption", "compat interfaces"],
     "tools/cli/": ["layers", "client cli", "system cli", "system json", "system *_input", "compat interfaces", "guide"],
     "tools/daemon/": ["layers", "system metrics", "system environment", "system bad_input"],
+    "tools/launch/": ["system cluster", "bench*", "guide"],
     "tools/demo.sh": ["system demo"],
     "tools/meson.build": ["*"],
     "tools/": ["gates", "test *", "lint itself"],
@@ -70,7 +71,7 @@ STAGE_INPUTS = {
     "chaos": (*ENGINE, "tools/cli/", "tools/daemon/", "tests/chaos/", "tests/system/"),
     "fuzz": (*ENGINE, "apps/", "tests/fuzz/", "tests/limits/", "tests/client/", "tests/node/", "tests/storage/"),
 }
-NODES = (*ENGINE, "apps/keeper/", "tools/cli/", "tools/daemon/", "tests/system/")
+NODES = (*ENGINE, "apps/keeper/", "tools/cli/", "tools/daemon/", "tools/launch/", "tests/system/")
 GATEWAYS = (*NODES, "apps/gateway/", "apps/service/", "apps/meson.build", "examples/", "tests/apps/*.*")
 SQL = (*GATEWAYS, "apps/sql/", "tests/apps/sql/")
 KV = (*GATEWAYS, "apps/kv/", "tests/apps/kv_clients/")

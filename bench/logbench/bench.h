@@ -32,6 +32,7 @@
 
 #include "base/base_frame.h"
 #include "base/histogram.h"
+#include "launch.h"
 
 #define BENCH_NODES_MAX     7u /* of --local; a cluster may grow to LEAT_NODES_MAX */
 #define BENCH_ADDRESS_BYTES 32u
@@ -136,7 +137,7 @@ struct bench_network {
 /* Makes interfaces leat1, leat2, ... if options->net needs them. Returns 0, or 1 after its line. */
 int network_make(const struct bench_options *options, struct bench_network *network);
 /* In a child process. False: errno says why. */
-bool network_enter(const struct bench_network *network);
+bool network_enter(const void *bench_network);
 void network_close(struct bench_network *network);
 
 struct bench_cluster {
@@ -144,7 +145,8 @@ struct bench_cluster {
     unsigned count;
     char directory[BENCH_PATH_BYTES]; /* empty: there is none */
     char uuid[LEAT_UUID_TEXT_BYTES];
-    int lock; /* on it */
+    uint32_t ipv4; /* plus a node's id */
+    int lock;      /* on it */
     pid_t pids[LEAT_NODES_MAX];
     char sockets[LEAT_NODES_MAX][BENCH_PATH_BYTES + 32];
     unsigned leader;   /* index */
@@ -297,11 +299,12 @@ int cluster_look(struct bench_options *options);
 /* Nonzero, and a line that says so: nothing is durable in --directory. */
 int refuse_tmpfs(const struct bench_options *options);
 int cluster_start(const struct bench_options *options, struct bench_cluster *cluster);
-/* Of a program that was built or installed with this one. */
-void cluster_program_path(const char *name, char *path, size_t path_bytes);
-/* With udp. */
-void cluster_udp_address(const struct bench_cluster *cluster, unsigned node_id,
-                         char address[BENCH_ADDRESS_BYTES]);
+/* Returns a child's status. After an interrupt it is killed: nothing may write where we remove. */
+int child_wait(pid_t pid);
+/* Says what failed, unless the run was interrupted. Returns 1. */
+int bench_fail(const char *what, int rc);
+const char *cluster_address(const struct bench_cluster *cluster, unsigned node_id,
+                            char address[BENCH_ADDRESS_BYTES]);
 /* Formats and starts one more node, which was added already. */
 int cluster_join(const struct bench_options *options, struct bench_cluster *cluster,
                  const char *token);

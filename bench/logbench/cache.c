@@ -54,7 +54,7 @@ static int append_first(const struct bench_cluster *cluster, unsigned index, dou
         *ret_disk_bytes = disk_bytes(cluster, index) - before_bytes;
     }
     leat_detach(client);
-    return rc == LEAT_OK ? 0 : topics_fail("the first append", rc);
+    return rc == LEAT_OK ? 0 : bench_fail("the first append", rc);
 }
 
 int cache_read(const struct bench_cluster *cluster, unsigned index, uint64_t end_pos,
@@ -73,7 +73,7 @@ int cache_read(const struct bench_cluster *cluster, unsigned index, uint64_t end
     *ret_bytes_s = (double)record.position * 1e9 / (double)(leat_clock_monotonic_ns() - begin_ns);
     leat_reader_close(reader);
     leat_detach(client);
-    return rc == LEAT_OK ? bench_interrupted : topics_fail("reading the log", rc);
+    return rc == LEAT_OK ? bench_interrupted : bench_fail("reading the log", rc);
 }
 
 static void cache_report(const struct bench_options *options, uint32_t gib,
@@ -100,7 +100,7 @@ static int keep_one_replica(const struct bench_options *options,
                             const struct bench_cluster *cluster)
 {
     int rc = leat_log_move(cluster->sockets[0], cluster->log_ids[0], &(uint32_t){1}, 1, NULL, 0);
-    return rc == LEAT_OK ? members_settle(options, cluster) : topics_fail("moving the log", rc);
+    return rc == LEAT_OK ? members_settle(options, cluster) : bench_fail("moving the log", rc);
 }
 
 /* The log ends late in a segment, all of which a new cache has to receive. */

@@ -3,19 +3,20 @@
  * A private cluster of this build's leatd in a temporary directory: configured, formatted,
  * started, waited for, stopped; nothing of it is left.
  */
-#include <cjson/cJSON.h>
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/vfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/uuid.h"
 #include "base/limits.h"
 #include "bench.h"
@@ -33,57 +34,39 @@ static void pause_ms(unsigned ms)
     usleep(ms * 1000);
 }
 
-/* Beside this program, in the build's tools folder, or on the PATH. */
-void cluster_program_path(const char *name, char *path, size_t path_bytes)
+int bench_fail(const char *what, int rc)
 {
-    static const char *const places[] = {"%s/%s", "%s/../tools/%s", "%s/../apps/keeper/%s"};
-    char self[BENCH_PATH_BYTES] = "";
-    ssize_t length = readlink("/proc/self/exe", self, sizeof(self) - 1);
-    for (unsigned i = 0; length > 0 && i < sizeof(places) / sizeof(places[0]); i++) {
-        char copy[BENCH_PATH_BYTES];
-        memcpy(copy, self, sizeof(copy));
-        snprintf(path, path_bytes, places[i], dirname(copy), name);
-        if (access(path, X_OK) == 0)
-            return;
-    }
-    snprintf(path, path_bytes, "%s", name);
+    if (!bench_interrupted)
+        fprintf(stderr, "logbench: %s: %s\n", what, leat_error_text(rc));
+    return 1;
 }
 
-/* Until the child has given up our signal handlers, a signal to it waits: ours would swallow it. */
-static pid_t spawn(const char *const *arguments, const char *log_path,
-                   const struct bench_network *network)
+/* Valid until the end of the calling block. */
+#define NODE_PATH(cluster, index, suffix) node_path(cluster, index, suffix, (char[PATH_MAX]){0})
+
+static const char *node_path(const struct bench_cluster *cluster, unsigned index,
+                             const char *suffix, char path[PATH_MAX])
 {
-    sigset_t all, before;
-    sigfillset(&all);
-    sigprocmask(SIG_BLOCK, &all, &before);
-    pid_t pid = fork();
-    if (pid == 0) {
-        signal(SIGINT, SIG_DFL);
-        signal(SIGTERM, SIG_DFL);
-        signal(SIGHUP, SIG_DFL);
-        signal(SIGPIPE, SIG_DFL);
-    }
-    sigprocmask(SIG_SETMASK, &before, NULL);
-    if (pid != 0)
-        return pid;
-    bool entered = !network || network_enter(network);
-    int reason = errno;
-    prctl(PR_SET_PDEATHSIG, SIGTERM); /* no node outlives a logbench that was killed */
-    int fd = open(log_path, O_WRONLY | O_CREAT | O_APPEND, 0600);
-    if (fd >= 0) {
-        dup2(fd, STDOUT_FILENO);
-        dup2(fd, STDERR_FILENO);
-    }
-    if (!entered) {
-        dprintf(STDERR_FILENO, "cannot enter the network namespace: %s\n", strerror(reason));
-        _exit(1);
-    }
-    execvp(arguments[0], (char *const *)(uintptr_t)arguments);
-    _exit(127);
+    snprintf(path, PATH_MAX, "%s/node%u.%s", cluster->directory, index + 1, suffix);
+    return path;
 }
 
-/* Returns its status. One that is interrupted is ended first: nothing may write where we remove. */
-static int wait_for_end(pid_t pid)
+/* Its output goes to the node's log. */
+static pid_t spawn(const struct bench_cluster *cluster, unsigned index, const char **words)
+{
+    int log = open(NODE_PATH(cluster, index, "log"), O_WRONLY | O_CREAT | O_APPEND, 0600);
+    const struct launch launch = {.words = words,
+                                  .remedy = "install it beside logbench",
+                                  .output = log,
+                                  .death_signal = SIGTERM,
+                                  .prepare = strcmp(words[0], "leatd") == 0 ? network_enter : NULL,
+                                  .context = &cluster->network};
+    pid_t pid = launch_spawn(&launch);
+    close(log);
+    return pid;
+}
+
+int child_wait(pid_t pid)
 {
     int status = 1;
     while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR) {
@@ -104,13 +87,11 @@ static unsigned journal_mib(const struct bench_options *options)
     return mib;
 }
 
-/* Each run has loopback addresses of its own, so that two runs need no ports of their own. */
-void cluster_udp_address(const struct bench_cluster *cluster, unsigned node_id,
-                         char address[BENCH_ADDRESS_BYTES])
+const char *cluster_address(const struct bench_cluster *cluster, unsigned node_id,
+                            char address[BENCH_ADDRESS_BYTES])
 {
-    unsigned long random = strtoul(cluster->uuid, NULL, 16);
-    snprintf(address, BENCH_ADDRESS_BYTES, "127.%lu.%lu.%u", 1 + (random >> 8) % 254, random & 255,
-             node_id);
+    return inet_ntop(AF_INET, &(uint32_t){htonl(cluster->ipv4 + node_id)}, address,
+                     BENCH_ADDRESS_BYTES);
 }
 
 static void write_network(FILE *file, const struct bench_options *options,
@@ -119,13 +100,8 @@ static void write_network(FILE *file, const struct bench_options *options,
     char address[BENCH_ADDRESS_BYTES];
     bool udp = strcmp(options->net, "udp") == 0;
     fputs("nodes:\n", file);
-    for (unsigned id = 1; id <= cluster->count; id++) {
-        cluster_udp_address(cluster, id, address);
-        if (udp)
-            fprintf(file, "  - {id: %u, ip: %s}\n", id, address);
-        else
-            fprintf(file, "  - {id: %u, ip: 10.77.0.%u}\n", id, id);
-    }
+    for (unsigned id = 1; id <= cluster->count; id++)
+        fprintf(file, "  - {id: %u, ip: %s}\n", id, cluster_address(cluster, id, address));
     if (cluster->network.exists)
         fprintf(file, "net: {kind: %s, interface: leat%u}\n", options->net, index + 1);
     else if (udp && options->mtu_bytes > 0)
@@ -137,10 +113,9 @@ static void write_network(FILE *file, const struct bench_options *options,
 static int write_config(const struct bench_options *options, const struct bench_cluster *cluster,
                         unsigned index)
 {
-    char path[BENCH_PATH_BYTES + 32], memory[BENCH_PATH_BYTES];
+    char memory[BENCH_PATH_BYTES];
     scratch_memory(cluster->directory, memory);
-    snprintf(path, sizeof(path), "%s/node%u.yaml", cluster->directory, index + 1);
-    FILE *file = fopen(path, "w");
+    FILE *file = fopen(NODE_PATH(cluster, index, "yaml"), "w");
     if (!file)
         return 1;
     fprintf(file, "cluster: %s\nnode: %u\n", cluster->uuid, index + 1);
@@ -169,50 +144,29 @@ static int write_config(const struct bench_options *options, const struct bench_
     return fclose(file) != 0;
 }
 
-/* `token` is NULL for a founder. */
-static int format_node(const struct bench_cluster *cluster, unsigned index, const char *token)
-{
-    char program[BENCH_PATH_BYTES], config[BENCH_PATH_BYTES + 32], log[BENCH_PATH_BYTES + 32];
-    cluster_program_path("leat", program, sizeof(program));
-    snprintf(config, sizeof(config), "%s/node%u.yaml", cluster->directory, index + 1);
-    snprintf(log, sizeof(log), "%s/node%u.log", cluster->directory, index + 1);
-    const char *arguments[] = {program, "format", "--config", config, token ? "--join" : NULL,
-                               token,   NULL};
-    return wait_for_end(spawn(arguments, log, NULL)) != 0;
-}
-
-/* The first node's certificate comes with the CA. */
-static int issue_certificate(const struct bench_cluster *cluster, unsigned index)
-{
-    char program[BENCH_PATH_BYTES], log[BENCH_PATH_BYTES + 32], id[16];
-    cluster_program_path("leat", program, sizeof(program));
-    snprintf(log, sizeof(log), "%s/node%u.log", cluster->directory, index + 1);
-    snprintf(id, sizeof(id), "%u", index + 1);
-    const char *init[] = {program,     "cert",        "init", "--dir", cluster->directory,
-                          "--cluster", cluster->uuid, NULL};
-    const char *issue[] = {program, "cert", "issue", "--dir", cluster->directory, id, NULL};
-    return (index == 0 && wait_for_end(spawn(init, log, NULL)) != 0) ||
-           wait_for_end(spawn(issue, log, NULL)) != 0;
-}
-
 int cluster_start_node(struct bench_cluster *cluster, unsigned index)
 {
-    char program[BENCH_PATH_BYTES], config[BENCH_PATH_BYTES + 32], log[BENCH_PATH_BYTES + 32];
-    cluster_program_path("leatd", program, sizeof(program));
-    snprintf(config, sizeof(config), "%s/node%u.yaml", cluster->directory, index + 1);
-    snprintf(log, sizeof(log), "%s/node%u.log", cluster->directory, index + 1);
-    const char *arguments[] = {program, "--config", config, NULL};
-    cluster->pids[index] = spawn(arguments, log, &cluster->network);
+    const char *words[] = {"leatd", "--config", NODE_PATH(cluster, index, "yaml"), NULL};
+    cluster->pids[index] = spawn(cluster, index, words);
     return cluster->pids[index] < 0;
 }
 
+/* `token` is NULL for a founder. The first node's certificate comes with the CA. */
 static int make_node(const struct bench_options *options, struct bench_cluster *cluster,
                      unsigned index, const char *token)
 {
+    char id[16];
+    const char *dir = cluster->directory, *config = NODE_PATH(cluster, index, "yaml");
+    const char *init[] = {"leat", "cert", "init", "--dir", dir, "--cluster", cluster->uuid, NULL};
+    const char *issue[] = {"leat", "cert", "issue", "--dir", dir, id, NULL};
+    const char *format[] = {"leat", "format", "--config", config, token ? "--join" : NULL,
+                            token,  NULL};
+    snprintf(id, sizeof(id), "%u", index + 1);
     snprintf(cluster->sockets[index], sizeof(cluster->sockets[index]), "%s/node%u.sock",
              cluster->directory, index + 1);
-    return (options->encrypt && issue_certificate(cluster, index)) ||
-           write_config(options, cluster, index) || format_node(cluster, index, token) ||
+    return (options->encrypt && index == 0 && child_wait(spawn(cluster, index, init))) ||
+           (options->encrypt && child_wait(spawn(cluster, index, issue))) ||
+           write_config(options, cluster, index) || child_wait(spawn(cluster, index, format)) ||
            cluster_start_node(cluster, index);
 }
 
@@ -383,33 +337,20 @@ int refuse_tmpfs(const struct bench_options *options)
     return 0;
 }
 
-static FILE *open_log(const struct bench_cluster *cluster, unsigned index, long at, int whence)
-{
-    char path[BENCH_PATH_BYTES + 32];
-    snprintf(path, sizeof(path), "%s/node%u.log", cluster->directory, index + 1);
-    FILE *file = fopen(path, "r");
-    if (file)
-        fseek(file, at, whence);
-    return file;
-}
-
 long cluster_said_bytes(const struct bench_cluster *cluster, unsigned index)
 {
-    FILE *file = open_log(cluster, index, 0, SEEK_END);
-    if (!file)
-        return 0;
-    long bytes = ftell(file);
-    fclose(file);
-    return bytes;
+    struct stat status;
+    return stat(NODE_PATH(cluster, index, "log"), &status) == 0 ? status.st_size : 0;
 }
 
 void cluster_say_roles(const struct bench_cluster *cluster, unsigned index, long from_bytes)
 {
     char line[512], before[512] = "";
     bool follows = false;
-    FILE *file = open_log(cluster, index, from_bytes, SEEK_SET);
+    FILE *file = fopen(NODE_PATH(cluster, index, "log"), "r");
     if (!file)
         return;
+    fseek(file, from_bytes, SEEK_SET);
     for (unsigned roles = 0; roles < CLUSTER_ROLES_SAID && fgets(line, sizeof(line), file);) {
         bool is_role = strstr(line, " in term ") != NULL;
         if (is_role || follows)
@@ -423,15 +364,10 @@ void cluster_say_roles(const struct bench_cluster *cluster, unsigned index, long
 
 void cluster_say_logs(const struct bench_cluster *cluster)
 {
+    char line[512];
     for (unsigned i = 0; i < cluster->count; i++) {
-        char line[512], last[512] = "no output";
-        FILE *file = open_log(cluster, i, 0, SEEK_SET);
-        while (file && fgets(line, sizeof(line), file))
-            memcpy(last, line, sizeof(last));
-        if (file)
-            fclose(file);
-        last[strcspn(last, "\n")] = '\0';
-        fprintf(stderr, "logbench: node %u said last: %s\n", i + 1, last);
+        const char *last = launch_last_line(NODE_PATH(cluster, i, "log"), line, sizeof(line));
+        fprintf(stderr, "logbench: node %u said last: %s\n", i + 1, last[0] ? last : "no output");
     }
 }
 
@@ -482,13 +418,10 @@ void cluster_stop_nodes(struct bench_cluster *cluster)
 
 double cluster_verify(struct bench_cluster *cluster, unsigned index, uint64_t log_bytes)
 {
-    char program[BENCH_PATH_BYTES], data[BENCH_PATH_BYTES + 32], log[BENCH_PATH_BYTES + 32];
-    cluster_program_path("leat", program, sizeof(program));
+    char data[BENCH_PATH_BYTES + 32];
     snprintf(data, sizeof(data), "%s/data%u", cluster->directory, index + 1);
-    snprintf(log, sizeof(log), "%s/verify.log", cluster->directory);
-    const char *arguments[] = {program, "verify", data, NULL};
     uint64_t begin_ns = leat_clock_monotonic_ns();
-    int status = wait_for_end(spawn(arguments, log, NULL));
+    int status = child_wait(spawn(cluster, index, (const char *[]){"leat", "verify", data, NULL}));
     double seconds = (double)(leat_clock_monotonic_ns() - begin_ns) / 1e9;
     if (status != 0 && !bench_interrupted)
         fprintf(stderr, "logbench: leat verify failed: status %d\n", status);
@@ -543,6 +476,7 @@ int cluster_start(const struct bench_options *options, struct bench_cluster *clu
     if (refuse_tmpfs(options) || leat_uuid_random(&uuid) != LEAT_OK)
         return 1;
     leat_uuid_format(&uuid, cluster->uuid);
+    cluster->ipv4 = launch_ipv4(&uuid, strcmp(options->net, "udp") == 0, 0);
     cluster->lock = scratch_make(options, cluster->directory);
     if (cluster->lock < 0) {
         cluster->directory[0] = '\0';

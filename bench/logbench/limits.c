@@ -11,9 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/frame.h"
@@ -65,14 +63,9 @@ static int children_wait(const pid_t *pids, unsigned count)
 {
     int failed = 0;
     for (unsigned i = 0; i < count; i++) {
-        int status = 0;
         if (failed || bench_interrupted)
             kill(pids[i], SIGKILL);
-        while (waitpid(pids[i], &status, 0) < 0 && errno == EINTR) {
-            if (bench_interrupted)
-                kill(pids[i], SIGKILL);
-        }
-        failed = failed || !WIFEXITED(status) || WEXITSTATUS(status) != 0;
+        failed |= child_wait(pids[i]) != 0;
     }
     return failed;
 }
@@ -103,13 +96,7 @@ static int children_run(unsigned count, bool pinned, child_body *body, struct sh
     memset(shared, 0, sizeof(*shared));
     fflush(NULL);
     for (unsigned i = 0; i < count; i++) {
-        pids[i] = fork();
-        if (pids[i] == 0) {
-            signal(SIGINT, SIG_DFL);
-            signal(SIGTERM, SIG_DFL);
-            signal(SIGHUP, SIG_DFL);
-            prctl(PR_SET_PDEATHSIG, SIGKILL);
-        }
+        pids[i] = launch_fork(SIGKILL);
         if (pids[i] == 0 && pinned)
             place_pin_this_thread(place_spread(i));
         if (pids[i] == 0)

@@ -41,7 +41,7 @@ static int attach(const struct many *many, unsigned index, struct leat_client **
     const struct leat_options options = {
         .socket = many->cluster->sockets[index], .in_flight_max = 64, .attach_timeout_ns = WAIT_NS};
     int rc = leat_attach(&options, ret_client);
-    return rc == LEAT_OK ? 0 : topics_fail("attaching", rc);
+    return rc == LEAT_OK ? 0 : bench_fail("attaching", rc);
 }
 
 static int touch_from(const struct many *many, uint32_t first)
@@ -55,7 +55,7 @@ static int touch_from(const struct many *many, uint32_t first)
         rc = leat_append(client, many->first_id + i, &i, sizeof(i), LEAT_ACK_DURABLE, WAIT_NS,
                          &result);
     leat_detach(client);
-    return rc == LEAT_OK ? bench_interrupted : topics_fail("appending to each log", rc);
+    return rc == LEAT_OK ? bench_interrupted : bench_fail("appending to each log", rc);
 }
 
 static int grow_to(struct many *many, uint32_t count)
@@ -70,7 +70,7 @@ static int grow_to(struct many *many, uint32_t count)
         int rc = leat_topic_create(many->cluster->sockets[0], &settings, logs - 1, 0, WAIT_NS, why,
                                    sizeof(why));
         if (rc != LEAT_OK)
-            return topics_fail(why, rc);
+            return bench_fail(why, rc);
         many->count += logs;
     }
     return touch_from(many, before);
@@ -87,7 +87,7 @@ static int measure_rate(const struct many *many, double *ret_per_s)
         int failed = load_run(many->options, many->cluster, &result);
         free(result.timeline);
         if (failed || result.errors > 0)
-            return topics_fail("appending", LEAT_EUNKNOWN);
+            return bench_fail("appending", LEAT_EUNKNOWN);
         rates[i] = (double)result.appends / result.seconds;
     }
     *ret_per_s = members_median(rates, runs);
@@ -107,7 +107,7 @@ static int await_leaders(const struct many *many, struct leat_client *client, ui
             *ret_led += info.leader_node == VICTIM + 1;
             i++;
         } else if (bench_interrupted || leat_clock_monotonic_ns() > end_ns) {
-            return topics_fail("waiting for leaders", LEAT_EDEADLINE);
+            return bench_fail("waiting for leaders", LEAT_EDEADLINE);
         } else {
             (void)leat_poll(client, NULL, 0);
             usleep(2000);

@@ -96,7 +96,7 @@ static int members_add(const struct bench_options *options, struct bench_cluster
     const struct leat_new_node node = {.address = address, .node = cluster->count + 1};
     uint32_t node_id = 0;
     progress(options, "cluster: node %u", node.node);
-    cluster_udp_address(cluster, node.node, address);
+    cluster_address(cluster, node.node, address);
     int rc = leat_cluster_add(cluster->sockets[0], &node, &node_id, why, sizeof(why));
     if (rc != LEAT_OK)
         return members_fail("adding a node", rc, why);

@@ -109,8 +109,9 @@ int network_make(const struct bench_options *options, struct bench_network *netw
     return 1;
 }
 
-bool network_enter(const struct bench_network *network)
+bool network_enter(const void *bench_network)
 {
+    const struct bench_network *network = bench_network;
     return !network->exists || ((network->user < 0 || setns(network->user, CLONE_NEWUSER) == 0) &&
                                 setns(network->net, CLONE_NEWNET) == 0);
 }

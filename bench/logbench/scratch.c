@@ -5,7 +5,6 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,17 +18,6 @@
 
 /* Nodes of a killed run have ended by then, and whoever makes a directory has locked it. */
 #define LEFT_SECONDS 60
-
-static int entry_remove(const char *path, const struct stat *status, int kind, struct FTW *walk)
-{
-    (void)status, (void)kind, (void)walk;
-    return remove(path);
-}
-
-static void tree_remove(const char *path)
-{
-    nftw(path, entry_remove, 16, FTW_DEPTH | FTW_PHYS);
-}
 
 static int lock_of(const char *path)
 {
@@ -82,7 +70,7 @@ void scratch_remove(const char *path, int lock)
 {
     char memory[BENCH_PATH_BYTES];
     scratch_memory(path, memory);
-    tree_remove(memory);
-    tree_remove(path);
+    launch_remove_tree(memory);
+    launch_remove_tree(path);
     close(lock);
 }

@@ -51,7 +51,7 @@ static int await_position(const struct tier *tier, const char *name, double posi
         moved_ns = now > seen ? leat_clock_monotonic_ns() : moved_ns;
         seen = now;
         if (leat_clock_monotonic_ns() - moved_ns > TOPICS_TIMEOUT_NS)
-            return topics_fail("waiting for uploads", LEAT_EDEADLINE);
+            return bench_fail("waiting for uploads", LEAT_EDEADLINE);
         progress(tier->options, "uploading: %.0f MB are left", (position - now) / 1e6);
         usleep(20000);
     }
@@ -62,20 +62,17 @@ static int set_local_bytes(const struct tier *tier, uint64_t bytes)
 {
     int rc = leat_local_bytes_set(tier->cluster->sockets[0], tier->cluster->log_ids[0], NULL, bytes,
                                   NULL, 0);
-    return rc == LEAT_OK ? 0 : topics_fail("setting the local bytes", rc);
+    return rc == LEAT_OK ? 0 : bench_fail("setting the local bytes", rc);
 }
 
 static int keeper_start(struct tier *tier)
 {
-    char path[BENCH_PATH_BYTES + 32];
-    cluster_program_path("leat-keeper", path, sizeof(path));
-    tier->keeper = topics_fork();
-    if (tier->keeper == 0) {
-        execlp(path, path, "--socket", tier->cluster->sockets[0], (char *)NULL);
-        perror(path);
-        _exit(1);
-    }
-    return tier->keeper < 0 ? topics_fail("starting leat-keeper", LEAT_ESYSTEM)
+    const char *words[] = {"leat-keeper", "--socket", tier->cluster->sockets[0], NULL};
+    tier->keeper = launch_spawn(&(struct launch){.words = words,
+                                                 .remedy = "install it beside logbench",
+                                                 .output = STDERR_FILENO,
+                                                 .death_signal = SIGKILL});
+    return tier->keeper < 0 ? bench_fail("starting leat-keeper", LEAT_ESYSTEM)
                             : await_position(tier, "stored_end", 1);
 }
 
@@ -93,7 +90,7 @@ static int appends_measure(struct tier *tier, unsigned figure, unsigned run)
     tier->figures[figure][run] = (double)result.appends / result.seconds;
     tier->figures[UPLOAD][run] = (state_of(tier, "stored_end") - stored_bytes) * 1e9 /
                                  (double)(leat_clock_monotonic_ns() - begin_ns);
-    return result.errors == 0 ? 0 : topics_fail("appends", LEAT_EDEADLINE);
+    return result.errors == 0 ? 0 : bench_fail("appends", LEAT_EDEADLINE);
 }
 
 static int discard(void *target, uint64_t offset, const void *bytes, size_t length)
@@ -123,7 +120,7 @@ static int objects_visit(struct tier *tier, leat_store_visit *visit)
     char prefix[LEAT_UUID_TEXT_BYTES + 1];
     (void)snprintf(prefix, sizeof(prefix), "%s/", tier->cluster->uuid);
     int rc = tier->store.list(tier->store.context, prefix, visit, tier);
-    return rc == LEAT_OK ? 0 : topics_fail("the object store", rc);
+    return rc == LEAT_OK ? 0 : bench_fail("the object store", rc);
 }
 
 static int reads_measure(struct tier *tier, unsigned run)

@@ -6,18 +6,10 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #define MIB 1048576.0
-
-int topics_fail(const char *what, int rc)
-{
-    if (!bench_interrupted)
-        (void)fprintf(stderr, "logbench: %s: %s\n", what, leat_error_text(rc));
-    return 1;
-}
 
 int topics_open(const char *socket, const char *name, struct leat_client **ret_client,
                 struct leat_topic **ret_topic)
@@ -30,14 +22,9 @@ int topics_open(const char *socket, const char *name, struct leat_client **ret_c
 
 pid_t topics_fork(void)
 {
-    pid_t child = fork();
+    pid_t child = launch_fork(SIGKILL);
     if (child < 0)
         perror("logbench: fork");
-    if (child == 0) {
-        (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-        (void)signal(SIGINT, SIG_DFL);
-        (void)signal(SIGTERM, SIG_DFL);
-    }
     return child;
 }
 

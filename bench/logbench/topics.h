@@ -27,7 +27,6 @@ struct compact_figures {
 
 /* topics.c */
 int topics_run(const struct bench_options *options, struct bench_cluster *cluster);
-int topics_fail(const char *what, int rc);
 /* A client of one node, with the topic open. Returns an error of libleat. */
 int topics_open(const char *socket, const char *name, struct leat_client **ret_client,
                 struct leat_topic **ret_topic);

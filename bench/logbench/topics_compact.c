@@ -76,9 +76,9 @@ static int keeper_main(const struct bench_options *options, const char *socket, 
         if (rc == LEAT_OK)
             rc = leat_topic_compact(topic, 0, &run, TOPICS_TIMEOUT_NS);
         if (rc >= 0 && ready < 0 && run.due_records == 0)
-            return run.kept_records != options->keys && topics_fail("compacting", LEAT_ECORRUPT);
+            return run.kept_records != options->keys && bench_fail("compacting", LEAT_ECORRUPT);
     }
-    return topics_fail("compacting", rc);
+    return bench_fail("compacting", rc);
 }
 
 static int table_fill(const struct bench_options *options, const char *socket, double *ret_bytes)
@@ -104,7 +104,7 @@ static int table_fill(const struct bench_options *options, const char *socket, d
     *ret_bytes = (double)position;
     leat_topic_close(topic);
     leat_detach(client);
-    return rc != LEAT_OK ? topics_fail("filling a topic", rc) : bench_interrupted;
+    return rc != LEAT_OK ? bench_fail("filling a topic", rc) : bench_interrupted;
 }
 
 static int alone_measure(const struct bench_options *options, const char *socket,
@@ -133,7 +133,7 @@ static int appends_measure(const struct bench_options *options, const struct ben
     int failed = load_run_patiently(options, cluster, &result);
     free(result.timeline);
     *ret_per_s = (double)result.appends / result.seconds;
-    return failed || (result.errors > 0 && topics_fail("appending", LEAT_EDEADLINE));
+    return failed || (result.errors > 0 && bench_fail("appending", LEAT_EDEADLINE));
 }
 
 static int beside_measure(const struct bench_options *options, const struct bench_cluster *cluster,
@@ -142,7 +142,7 @@ static int beside_measure(const struct bench_options *options, const struct benc
     int ready[2];
     char byte;
     if (pipe(ready) != 0)
-        return topics_fail("making a pipe", LEAT_ESYSTEM);
+        return bench_fail("making a pipe", LEAT_ESYSTEM);
     pid_t child = topics_fork();
     if (child == 0)
         _exit(keeper_main(options, cluster->sockets[0], ready[1]));

@@ -60,7 +60,7 @@ static int member_main(const char *socket, struct lane *lanes)
             rc = leat_group_commit(group, TOPICS_TIMEOUT_NS);
         }
     }
-    return topics_fail("a member", rc);
+    return bench_fail("a member", rc);
 }
 
 static int member_start(struct group_bench *bench, unsigned number)
@@ -98,9 +98,9 @@ static int append_until_even(struct group_bench *bench, unsigned members)
             leat_append_start(bench->client, leat_topic_log(bench->topic, count % PARTITIONS),
                               &count, sizeof(count), LEAT_ACK_DURABLE, TOPICS_TIMEOUT_NS, 0, NULL);
         if (rc != LEAT_OK && rc != LEAT_EAGAIN)
-            return topics_fail("appending", rc);
+            return bench_fail("appending", rc);
         if (bench_interrupted || leat_clock_monotonic_ns() > end_ns)
-            return topics_fail("sharing the partitions", LEAT_EDEADLINE);
+            return bench_fail("sharing the partitions", LEAT_EDEADLINE);
         (void)leat_poll(bench->client, results, 64);
         usleep(APPEND_US);
     }
@@ -136,7 +136,7 @@ static int kills_measure(const struct bench_options *options, struct group_bench
                                TOPICS_TIMEOUT_NS, NULL, 0);
     if (rc == LEAT_OK)
         rc = topics_open(socket, TOPIC, &bench->client, &bench->topic);
-    int failed = rc != LEAT_OK && topics_fail("creating a topic", rc);
+    int failed = rc != LEAT_OK && bench_fail("creating a topic", rc);
     for (unsigned i = 1; i < MEMBERS && !failed; i++)
         failed = member_start(bench, i);
     for (unsigned run = 0; run < options->runs && !failed; run++) {
@@ -153,7 +153,7 @@ int group_measure(const struct bench_options *options, const struct bench_cluste
     size_t bytes = PARTITIONS * sizeof(*bench.lanes);
     bench.lanes = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (bench.lanes == MAP_FAILED)
-        return topics_fail("sharing memory", LEAT_ENOMEM);
+        return bench_fail("sharing memory", LEAT_ENOMEM);
     int failed = kills_measure(options, &bench, ret_figures);
     for (unsigned i = 0; i < MEMBERS; i++)
         topics_kill(bench.members[i]);
@@ -161,5 +161,5 @@ int group_measure(const struct bench_options *options, const struct bench_cluste
     leat_detach(bench.client);
     (void)munmap(bench.lanes, bytes);
     int rc = failed ? LEAT_OK : leat_topic_delete(cluster->sockets[0], TOPIC, NULL, 0);
-    return rc == LEAT_OK ? failed : topics_fail("deleting a topic", rc);
+    return rc == LEAT_OK ? failed : bench_fail("deleting a topic", rc);
 }

@@ -41,13 +41,6 @@ struct txn_bench {
     uint64_t errors;
 };
 
-static int fail(const char *what, int rc)
-{
-    if (!bench_interrupted)
-        (void)fprintf(stderr, "logbench: %s: %s\n", what, leat_error_text(rc));
-    return 1;
-}
-
 /* ---- the logs ---- */
 
 static int logs_create(struct bench_cluster *cluster)
@@ -60,7 +53,7 @@ static int logs_create(struct bench_cluster *cluster)
         rc = leat_log_create(cluster->sockets[0], &settings, TXN_TIMEOUT_NS, &cluster->log_ids[i],
                              NULL, 0);
     }
-    return rc == LEAT_OK ? 0 : fail("creating a log", rc);
+    return rc == LEAT_OK ? 0 : bench_fail("creating a log", rc);
 }
 
 /* A number of the log in a node's status; -1: the node does not say. */
@@ -88,7 +81,7 @@ static int leaders_place(struct bench_cluster *cluster)
         uint32_t log = cluster->log_ids[i];
         while (log_number(cluster, i, log, "leader") != i + 1) {
             if (bench_interrupted || leat_clock_monotonic_ns() > end_ns)
-                return fail("placing the leaders", LEAT_ENOLEADER);
+                return bench_fail("placing the leaders", LEAT_ENOLEADER);
             (void)leat_transfer(cluster->sockets[i], log, i + 1, NULL, 0);
             usleep(5 * TXN_LOOK_US);
         }
@@ -131,7 +124,7 @@ static int txns_run(struct txn_bench *bench, struct leat_client *client, uint32_
            ((double)(now_ns - began_ns) < seconds * 1e9 || (committed == 0 && !bench->errors))) {
         int rc = txns_start(bench, client, in_flight, leat_clock_monotonic_ns());
         if (rc != LEAT_OK)
-            return fail("starting a transaction", rc);
+            return bench_fail("starting a transaction", rc);
         bool waits = blocks && leat_in_flight(client) >= in_flight;
         int count = waits ? leat_wait(client, results, TXN_BATCH, TXN_WAIT_NS)
                           : leat_poll(client, results, TXN_BATCH);
@@ -157,7 +150,7 @@ static int client_attach(const struct txn_bench *bench, unsigned index,
     while (attach.in_flight_max < 2 * TXN_LOGS * bench->options->in_flight)
         attach.in_flight_max += 4096;
     int rc = leat_attach(&attach, ret_client);
-    return rc == LEAT_OK ? 0 : fail("attaching", rc);
+    return rc == LEAT_OK ? 0 : bench_fail("attaching", rc);
 }
 
 static int txns_measure(struct txn_bench *bench, uint32_t in_flight, struct txn_figures *figures)
@@ -177,7 +170,7 @@ static int txns_measure(struct txn_bench *bench, uint32_t in_flight, struct txn_
     int rc = failed ? LEAT_OK : load_flush(client, TXN_TIMEOUT_NS);
     leat_detach(client);
     (void)sched_setaffinity(0, sizeof(cores), &cores); /* nodes are started from this thread */
-    return rc == LEAT_OK ? failed : fail("waiting for the last transactions", rc);
+    return rc == LEAT_OK ? failed : bench_fail("waiting for the last transactions", rc);
 }
 
 static int plain_measure(struct txn_bench *bench, uint32_t in_flight, struct txn_figures *figures)
@@ -207,7 +200,7 @@ static int resolution_await(const struct txn_bench *bench, struct leat_client *w
         i += rc == LEAT_OK;
         if (rc != LEAT_OK && ((rc != LEAT_ENOLEADER && rc != LEAT_EDEADLINE) || bench_interrupted ||
                               leat_clock_monotonic_ns() > end_ns))
-            return fail("waiting for the undecided transactions", rc);
+            return bench_fail("waiting for the undecided transactions", rc);
     }
     return 0;
 }

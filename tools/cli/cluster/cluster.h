@@ -32,6 +32,7 @@
 
 #include "base/uuid.h"
 #include "common/leat_cli.h"
+#include "launch.h"
 #include "node/config.h"
 
 /* Room for the longest name in DIR within a path of the configuration. */
@@ -198,7 +199,7 @@ struct cluster_process {
 pid_t cluster_process_pid(const struct cluster_process *process);
 /* `remedy` says what to do if the program cannot be run. */
 int cluster_process_spawn(const struct cluster *cluster, const struct cluster_process *process,
-                          const char *const *words, const char *remedy);
+                          const char **words, const char *remedy);
 int cluster_process_fail_start(const struct cluster *cluster,
                                const struct cluster_process *process);
 

@@ -14,19 +14,6 @@
 #include "cluster/cluster.h"
 #include "setup/leat_cert.h"
 
-#define MEMIF_NETWORK 0x0a4d0000u /* 10.77.0.0 */
-
-/* With udp each cluster has its own loopback addresses, taken from its UUID. Two clusters
- * therefore need no agreement on ports, even if one of them is stopped when the other is made. */
-static uint32_t default_ipv4(const struct cluster *cluster, uint32_t id)
-{
-    const uint8_t *random = cluster->uuid.bytes;
-    if (!cluster_uses_udp(cluster))
-        return MEMIF_NETWORK + id;
-    return (127u << 24 | (1u + random[0] % 254u) << 16 | (uint32_t)random[1] << 8) +
-           random[2] % 15u * 16u + id;
-}
-
 static const char *ipv4_text(uint32_t ipv4, char text[CLUSTER_ADDRESS_BYTES])
 {
     (void)snprintf(text, CLUSTER_ADDRESS_BYTES, "%u.%u.%u.%u", ipv4 >> 24, ipv4 >> 16 & 255u,
@@ -37,7 +24,7 @@ static const char *ipv4_text(uint32_t ipv4, char text[CLUSTER_ADDRESS_BYTES])
 const char *cluster_address(const struct cluster *cluster, uint32_t id,
                             char text[CLUSTER_ADDRESS_BYTES])
 {
-    return ipv4_text(default_ipv4(cluster, id), text);
+    return ipv4_text(launch_ipv4(&cluster->uuid, cluster_uses_udp(cluster), id), text);
 }
 
 /* ---- the keys that leat cluster owns ---- */
@@ -67,7 +54,8 @@ static void put_nodes(FILE *file, const struct cluster *cluster, const struct le
     (void)fputs("nodes:\n", file);
     for (unsigned i = 0; i < cluster->node_count; i++) {
         uint32_t id = cluster->node_ids[i];
-        struct leat_config_node fresh = {.id = id, .ipv4 = default_ipv4(cluster, id)};
+        struct leat_config_node fresh = {
+            .id = id, .ipv4 = launch_ipv4(&cluster->uuid, cluster_uses_udp(cluster), id)};
         int known = old ? leat_config_node_index(old, id) : -1;
         if (id == cluster->change.joining)
             memcpy(fresh.rack, cluster->change.rack, sizeof(fresh.rack));

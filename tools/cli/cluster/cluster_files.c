@@ -5,7 +5,6 @@
  * Deletion never takes a path from a configuration and never follows a link. See cluster.h.
  */
 #include <errno.h>
-#include <ftw.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -97,17 +96,9 @@ int cluster_prepare_runtime(const struct cluster *cluster)
 
 /* ---- deleting ---- */
 
-static int remove_entry(const char *path, const struct stat *status, int kind, struct FTW *place)
-{
-    (void)status, (void)kind, (void)place;
-    return remove(path);
-}
-
 static int remove_tree(const struct cluster *cluster, const char *path)
 {
-    if (nftw(path, remove_entry, 16, FTW_DEPTH | FTW_PHYS | FTW_MOUNT) == 0 || errno == ENOENT)
-        return CLI_OK;
-    return files_fail(cluster, "remove", path);
+    return launch_remove_tree(path) ? CLI_OK : files_fail(cluster, "remove", path);
 }
 
 static int remove_file(const struct cluster *cluster, const char *path)

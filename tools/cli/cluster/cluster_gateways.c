@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -95,28 +94,11 @@ void cluster_gateways_print(const struct cluster *cluster, cJSON *root)
 
 /* ---- starting ---- */
 
-/* Beside this program, in a build tree, or on $PATH. */
-static const char *program_of(unsigned kind, char path[PATH_MAX])
-{
-    char own[PATH_MAX - 64];
-    const char *name = kinds[kind].name;
-    ssize_t length = readlink("/proc/self/exe", own, sizeof(own) - 1);
-    own[length > 0 ? length : 0] = 0;
-    char *slash = strrchr(own, '/');
-    *(slash ? slash : own) = 0;
-    (void)snprintf(path, PATH_MAX, "%s/leat-%s", own, name);
-    if (access(path, X_OK) != 0)
-        (void)snprintf(path, PATH_MAX, "%s/../apps/%s/leat-%s", own, name, name);
-    if (access(path, X_OK) != 0)
-        (void)snprintf(path, PATH_MAX, "leat-%s", name);
-    return path;
-}
-
 /* The log file holds one start, so that its beginning says where the gateway listens. */
 static int gateway_spawn(const struct cluster *cluster, unsigned index, unsigned kind)
 {
     struct cluster_process process;
-    char program[PATH_MAX], config[CLUSTER_PATH_BYTES], dir[CLUSTER_PATH_BYTES];
+    char program[16], config[CLUSTER_PATH_BYTES], dir[CLUSTER_PATH_BYTES];
     char old[CLUSTER_PATH_BYTES], listen[ADDRESS_BYTES];
     unsigned port = cluster->gateways[kind].port;
     cluster_gateway_process(cluster, index, kind, &process);
@@ -125,27 +107,22 @@ static int gateway_spawn(const struct cluster *cluster, unsigned index, unsigned
     (void)rename(process.log_path, gateway_path(cluster, index, kind, ".old", old));
     (void)snprintf(listen, sizeof(listen), "127.0.0.1:%u",
                    port == 0 ? 0 : port + cluster->node_ids[index] - 1);
-    const char *const words[] = {program_of(kind, program),
-                                 "--config",
-                                 cluster_node_path(cluster, index, ".yaml", config),
-                                 "--listen",
-                                 listen,
-                                 "--dir",
-                                 gateway_path(cluster, index, kind, "", dir),
-                                 NULL};
+    (void)snprintf(program, sizeof(program), "leat-%s", kinds[kind].name);
+    const char *words[] = {
+        program, "--config", cluster_node_path(cluster, index, ".yaml", config), "--listen",
+        listen,  "--dir",    gateway_path(cluster, index, kind, "", dir),        NULL};
     return cluster_process_spawn(cluster, &process, words, "install it beside leat");
 }
 
 static int keeper_spawn(const struct cluster *cluster, unsigned index)
 {
     struct cluster_process process;
-    char program[PATH_MAX], socket[CLUSTER_PATH_BYTES], old[CLUSTER_PATH_BYTES];
+    char socket[CLUSTER_PATH_BYTES], old[CLUSTER_PATH_BYTES];
     cluster_gateway_process(cluster, index, CLUSTER_KEEPER, &process);
     if (cluster_process_pid(&process) != 0)
         return CLI_OK;
     (void)rename(process.log_path, gateway_path(cluster, index, CLUSTER_KEEPER, ".old", old));
-    const char *const words[] = {program_of(CLUSTER_KEEPER, program), "--socket",
-                                 cluster_socket(cluster, index, socket), NULL};
+    const char *words[] = {"leat-keeper", "--socket", cluster_socket(cluster, index, socket), NULL};
     return cluster_process_spawn(cluster, &process, words, "install it beside leat");
 }
 

@@ -10,7 +10,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <limits.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,7 +21,6 @@
 #include "storage/storage.h"
 
 #define STOP_WAIT_MS 30000
-#define STARTED_FD   3 /* in the child, until the exec */
 
 /* ---- finding ---- */
 
@@ -73,89 +71,30 @@ uint64_t cluster_running(const struct cluster *cluster)
 
 /* ---- starting ---- */
 
-/* $LEAT_LEATD, else the leatd beside this program, else the one on $PATH. */
-static const char *spawn_program(char path[PATH_MAX])
+static bool drop_credentials(const void *context)
 {
-    const char *named = getenv("LEAT_LEATD");
-    if (named && named[0]) {
-        if (!strchr(named, '/') || !realpath(named, path))
-            (void)snprintf(path, PATH_MAX, "%s", named); /* the child changes its environment */
-        return path;
-    }
-    ssize_t length = readlink("/proc/self/exe", path, PATH_MAX - sizeof("leatd"));
-    path[length > 0 ? length : 0] = 0;
-    char *slash = strrchr(path, '/');
-    if (!slash)
-        return "leatd";
-    memcpy(slash + 1, "leatd", sizeof("leatd"));
-    return access(path, X_OK) == 0 ? path : "leatd";
-}
-
-/* The node inherits no descriptor of the caller: it would keep the caller's pipes open. */
-static bool spawn_detach(int log)
-{
-    int null = open("/dev/null", O_RDONLY);
-    if (null < 0 || dup2(null, STDIN_FILENO) < 0 || dup2(log, STDOUT_FILENO) < 0 ||
-        dup2(log, STDERR_FILENO) < 0 || setsid() < 0 || chdir("/") != 0)
-        return false;
-    return signal(SIGTERM, SIG_DFL) != SIG_ERR && signal(SIGINT, SIG_DFL) != SIG_ERR;
-}
-
-static bool spawn_lock(const char *pid_path)
-{
-    struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-    int fd = open(pid_path, O_WRONLY | O_CREAT | O_NOFOLLOW, 0600);
-    return fd >= 0 && fcntl(fd, F_SETLK, &lock) == 0 && ftruncate(fd, 0) == 0 &&
-           dprintf(fd, "%ld\n", (long)getpid()) > 0;
-}
-
-/* In the child. `started` closes at the exec; an error goes to the node's log. */
-static _Noreturn void spawn_child(const struct cluster_process *process, const char *const *words,
-                                  const char *remedy, int log, int started)
-{
-    const char *pid_path = process->pid_path;
-    if (!process->is_keeper) {
-        unsetenv("AWS_ACCESS_KEY_ID");
-        unsetenv("AWS_SECRET_ACCESS_KEY");
-        unsetenv("AWS_SESSION_TOKEN");
-    }
-    if (!spawn_detach(log) || dup2(started, STARTED_FD) < 0 ||
-        fcntl(STARTED_FD, F_SETFD, FD_CLOEXEC) != 0) {
-        dprintf(log, "cannot detach the process: %s\n", strerror(errno));
-        _exit(1);
-    }
-    closefrom(STARTED_FD + 1);
-    if (!spawn_lock(pid_path)) {
-        dprintf(STDERR_FILENO, "cannot lock %s: %s\n", pid_path, strerror(errno));
-        _exit(1);
-    }
-    execvp(words[0], (char *const *)words);
-    dprintf(STDERR_FILENO, "cannot run %s: %s: %s\n", words[0], strerror(errno), remedy);
-    _exit(1);
+    (void)context;
+    return unsetenv("AWS_ACCESS_KEY_ID") == 0 && unsetenv("AWS_SECRET_ACCESS_KEY") == 0 &&
+           unsetenv("AWS_SESSION_TOKEN") == 0;
 }
 
 int cluster_process_spawn(const struct cluster *cluster, const struct cluster_process *process,
-                          const char *const *words, const char *remedy)
+                          const char **words, const char *remedy)
 {
     const char *path = process->log_path;
-    char byte;
-    int started[2] = {-1, -1};
     int log = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
     if (log < 0)
         return cli_fail(CLI_FAILED, LEAT_ESYSTEM, "%s: cannot open %s: %s", cluster->command, path,
                         strerror(errno));
     dprintf(log, "leat %s: starting %s\n", cluster->command, process->name);
-    pid_t child = pipe2(started, O_CLOEXEC) == 0 ? fork() : -1;
-    if (child == 0)
-        spawn_child(process, words, remedy, log, started[1]);
+    const struct launch launch = {.words = words,
+                                  .remedy = remedy,
+                                  .output = log,
+                                  .pid_path = process->pid_path,
+                                  .prepare = process->is_keeper ? NULL : drop_credentials};
+    pid_t child = launch_spawn(&launch);
     int reason = errno;
     close(log);
-    if (started[0] >= 0) {
-        close(started[1]);
-        while (read(started[0], &byte, 1) < 0 && errno == EINTR)
-            continue; /* from here on the child holds the lock or has ended */
-        close(started[0]);
-    }
     if (child < 0)
         return cli_fail(CLI_FAILED, LEAT_ESYSTEM, "%s: cannot start a process: %s",
                         cluster->command, strerror(reason));
@@ -164,27 +103,12 @@ int cluster_process_spawn(const struct cluster *cluster, const struct cluster_pr
 
 int cluster_spawn(const struct cluster *cluster, unsigned index)
 {
-    char config[CLUSTER_PATH_BYTES], program[PATH_MAX];
+    char config[CLUSTER_PATH_BYTES];
     struct cluster_process process = node_process(cluster, index);
-    const char *const words[] = {spawn_program(program), "--config",
-                                 cluster_node_path(cluster, index, ".yaml", config), NULL};
+    const char *words[] = {"leatd", "--config", cluster_node_path(cluster, index, ".yaml", config),
+                           NULL};
     return cluster_process_spawn(cluster, &process, words,
                                  "install leatd beside leat, or set LEAT_LEATD");
-}
-
-static const char *log_last_line(const char *path, char *text, size_t text_bytes)
-{
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return strerror(errno);
-    off_t begin = lseek(fd, 0, SEEK_END) - (off_t)(text_bytes - 1);
-    ssize_t length = pread(fd, text, text_bytes - 1, begin > 0 ? begin : 0);
-    close(fd);
-    while (length > 0 && text[length - 1] == '\n')
-        length--;
-    text[length > 0 ? length : 0] = 0;
-    const char *newline = strrchr(text, '\n');
-    return newline ? newline + 1 : text;
 }
 
 int cluster_process_fail_start(const struct cluster *cluster, const struct cluster_process *process)
@@ -192,7 +116,7 @@ int cluster_process_fail_start(const struct cluster *cluster, const struct clust
     char text[700];
     return cli_fail(CLI_FAILED, LEAT_ENONODE, "%s: %s did not start: %s (from %s)",
                     cluster->command, process->name,
-                    log_last_line(process->log_path, text, sizeof(text)), process->log_path);
+                    launch_last_line(process->log_path, text, sizeof(text)), process->log_path);
 }
 
 int cluster_fail_start(const struct cluster *cluster, unsigned index)
