@@ -11,6 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "leat/error.h"
+
 #define DIGITS       "0123456789"
 #define SHORT_DIGITS 15u    /* cJSON reads and prints so many exactly */
 #define LONG_MIN_ABS 1e15   /* the first integer with more */
@@ -116,4 +118,35 @@ static bool json_spell_out(cJSON *item) // NOLINT(misc-no-recursion)
 char *leat_json_print(cJSON *root)
 {
     return root && json_spell_out(root) ? cJSON_PrintUnformatted(root) : NULL;
+}
+
+int leat_json_ask(int (*ask)(const char *socket, char **ret_text), const char *socket, cJSON **root)
+{
+    char *text = NULL;
+    int rc = ask(socket, &text);
+    *root = rc == LEAT_OK ? leat_json_parse(text) : NULL;
+    free(text);
+    return rc == LEAT_OK && !*root ? LEAT_EPROTO : rc;
+}
+
+uint64_t leat_json_number(const cJSON *object, const char *name)
+{
+    const cJSON *item = cJSON_GetObjectItemCaseSensitive(object, name);
+    uint64_t value = cJSON_IsTrue(item);
+    (void)leat_json_integer(item, &value);
+    return value;
+}
+
+const char *leat_json_string(const cJSON *object, const char *name)
+{
+    const cJSON *item = cJSON_GetObjectItemCaseSensitive(object, name);
+    return cJSON_IsString(item) ? item->valuestring : "";
+}
+
+const cJSON *leat_json_row(const cJSON *object, const char *list, const char *key, uint64_t id)
+{
+    const cJSON *row = cJSON_GetArrayItem(cJSON_GetObjectItemCaseSensitive(object, list), 0);
+    while (row && leat_json_number(row, key) != id)
+        row = row->next;
+    return row;
 }

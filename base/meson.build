@@ -10,7 +10,7 @@ base_lib = static_library('leat_base', base_sources, c_args: whole_objects,
 base_dep = declare_dependency(link_with: base_lib, include_directories: [inc_leat, inc_base],
   dependencies: isal_dep)
 # Apart from the rest, because libleat must not depend on cJSON or libmicrohttpd.
-json_lib = static_library('leat_json', 'json.c', include_directories: inc_base, dependencies: libcjson_dep)
+json_lib = static_library('leat_json', 'json.c', include_directories: [inc_leat, inc_base], dependencies: libcjson_dep)
 cjson_dep = declare_dependency(link_with: json_lib, include_directories: inc_base, dependencies: libcjson_dep)
 http_dep = declare_dependency(link_with: static_library('leat_http', 'http.c', include_directories: inc_base,
   dependencies: dependency('libmicrohttpd')))

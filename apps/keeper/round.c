@@ -2,14 +2,13 @@
  *
  * One pass over the compacted topics (keeper.h). A partition that fails does not stop the others.
  */
-#include <cjson/cJSON.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
+#include "base/json.h"
 #include "keeper.h"
 #include "leat/admin.h"
 
@@ -41,14 +40,8 @@ static uint64_t now_ns(void)
 
 static bool is_led_here(const struct round *round, uint32_t log)
 {
-    const cJSON *one;
-    cJSON_ArrayForEach(one, cJSON_GetObjectItemCaseSensitive(round->status, "logs"))
-    {
-        const char *role = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(one, "role"));
-        if (cJSON_GetNumberValue(cJSON_GetObjectItemCaseSensitive(one, "log")) == log)
-            return role && strcmp(role, "leader") == 0;
-    }
-    return false;
+    const cJSON *row = leat_json_row(round->status, "logs", "log", log);
+    return strcmp(leat_json_string(row, "role"), "leader") == 0;
 }
 
 static int is_stopped(const struct leat_compaction *run, void *context)
@@ -105,12 +98,10 @@ static int partition_keep(struct keeper *keeper, struct leat_topic *topic, const
 static int topic_keep(struct round *round, struct kept_topic *topic)
 {
     struct keeper *keeper = round->keeper;
-    char *text = NULL;
-    int rc = leat_status(keeper->socket, &text); /* again: the last topic may have taken long */
+    /* For each topic, because the last one may have taken long. */
+    int rc = leat_json_ask(leat_status, keeper->socket, &round->status);
     if (rc != LEAT_OK)
         return rc;
-    round->status = cJSON_Parse(text);
-    free(text);
     for (uint32_t i = 0; i < topic->info.partitions && !*keeper->stops; i++) {
         if (!is_led_here(round, topic->logs[i]) || topic->logs[i] == 0)
             continue;

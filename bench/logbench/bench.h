@@ -32,6 +32,7 @@
 
 #include "base/base_frame.h"
 #include "base/histogram.h"
+#include "base/json.h"
 #include "launch.h"
 
 #define BENCH_NODES_MAX     7u /* of --local; a cluster may grow to LEAT_NODES_MAX */
@@ -324,8 +325,10 @@ double cluster_verify(struct bench_cluster *cluster, unsigned index, uint64_t lo
  * `log_bytes`. Bytes a second; 0: it failed. */
 double cluster_scrub(const struct bench_options *options, struct bench_cluster *cluster,
                      unsigned index, uint64_t log_bytes);
-/* What a node has read back of its sealed segments; negative: it does not answer. */
-double cluster_scrubbed_bytes(const struct bench_cluster *cluster, unsigned index);
+/* A number in a node's status of its disk, or of a log. Negative: it has none. */
+double cluster_disk_number(const struct bench_cluster *cluster, unsigned index, const char *name);
+double cluster_log_number(const struct bench_cluster *cluster, unsigned index, uint32_t log,
+                          const char *name);
 /* What `leat status --json` says, the caller's to cJSON_Delete(); NULL: nothing. */
 struct cJSON *cluster_status(const struct bench_cluster *cluster, unsigned index);
 /* Until all nodes have as much of the default log, and know a leader of each; sets `leader`. */

@@ -16,7 +16,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/json.h"
 #include "base/uuid.h"
 #include "base/limits.h"
 #include "bench.h"
@@ -194,9 +193,8 @@ double cluster_memory_bytes(const struct bench_cluster *cluster, unsigned index,
 
 struct cJSON *cluster_status(const struct bench_cluster *cluster, unsigned index)
 {
-    char *json = NULL;
-    cJSON *root = leat_status(cluster->sockets[index], &json) == LEAT_OK ? cJSON_Parse(json) : NULL;
-    free(json);
+    cJSON *root;
+    (void)leat_json_ask(leat_status, cluster->sockets[index], &root);
     return root;
 }
 
@@ -212,16 +210,12 @@ static struct node_state node_state(const struct bench_cluster *cluster, unsigne
     cJSON *root = cluster_status(cluster, index), *log;
     cJSON_ArrayForEach(log, cJSON_GetObjectItem(root, "logs"))
     {
-        cJSON *id = cJSON_GetObjectItem(log, "log");
-        cJSON *role = cJSON_GetObjectItem(log, "role");
-        cJSON *durable = cJSON_GetObjectItem(log, "durable");
-        state.all_are_led &= cJSON_GetNumberValue(cJSON_GetObjectItem(log, "leader")) > 0;
-        if (!id || id->valueint != (int)BENCH_LOG || !cJSON_IsString(role) ||
-            !cJSON_IsNumber(durable))
+        state.all_are_led &= leat_json_number(log, "leader") > 0;
+        if (leat_json_number(log, "log") != BENCH_LOG)
             continue;
         state.answers = true;
-        state.leads = strcmp(role->valuestring, "leader") == 0;
-        state.durable = durable->valuedouble;
+        state.leads = strcmp(leat_json_string(log, "role"), "leader") == 0;
+        state.durable = (double)leat_json_number(log, "durable");
     }
     cJSON_Delete(root);
     return state;
@@ -301,9 +295,8 @@ static int cluster_wait(const struct bench_options *options, struct bench_cluste
 int cluster_look(struct bench_options *options)
 {
     static char net[16];
-    char *json = NULL;
-    int rc = leat_status(options->attach, &json);
-    cJSON *root = rc == LEAT_OK ? cJSON_Parse(json) : NULL;
+    cJSON *root;
+    int rc = leat_json_ask(leat_status, options->attach, &root);
     const char *kind = cJSON_GetStringValue(cJSON_GetObjectItem(root, "net"));
     snprintf(net, sizeof(net), "%s", kind ? kind : "unknown");
     options->nodes = (unsigned)cJSON_GetArraySize(cJSON_GetObjectItem(root, "peers")) + 1;
@@ -316,7 +309,6 @@ int cluster_look(struct bench_options *options)
                 options->net);
     options->net = net;
     cJSON_Delete(root);
-    free(json);
     return !root || differs;
 }
 
@@ -428,13 +420,23 @@ double cluster_verify(struct bench_cluster *cluster, unsigned index, uint64_t lo
     return status == 0 ? (double)log_bytes / seconds : 0;
 }
 
-double cluster_scrubbed_bytes(const struct bench_cluster *cluster, unsigned index)
+double cluster_disk_number(const struct bench_cluster *cluster, unsigned index, const char *name)
 {
     cJSON *root = cluster_status(cluster, index);
-    cJSON *item = cJSON_GetObjectItem(cJSON_GetObjectItem(root, "disk"), "scrubbed_bytes");
+    cJSON *item = cJSON_GetObjectItem(cJSON_GetObjectItem(root, "disk"), name);
     double bytes = cJSON_IsNumber(item) ? item->valuedouble : -1;
     cJSON_Delete(root);
     return bytes;
+}
+
+double cluster_log_number(const struct bench_cluster *cluster, unsigned index, uint32_t log,
+                          const char *name)
+{
+    cJSON *root = cluster_status(cluster, index);
+    const cJSON *row = leat_json_row(root, "logs", "log", log);
+    double value = row ? (double)leat_json_number(row, name) : -1;
+    cJSON_Delete(root);
+    return value;
 }
 
 double cluster_scrub(const struct bench_options *options, struct bench_cluster *cluster,
@@ -451,7 +453,7 @@ double cluster_scrub(const struct bench_options *options, struct bench_cluster *
     double first = 0, last = 0;
     while (last - first < (double)log_bytes && !bench_interrupted) {
         pause_ms(50);
-        double bytes = cluster_scrubbed_bytes(cluster, index);
+        double bytes = cluster_disk_number(cluster, index, "scrubbed_bytes");
         uint64_t now_ns = leat_clock_monotonic_ns();
         if (now_ns - moved_ns > CLUSTER_READY_NS) {
             fprintf(stderr, "logbench: node %u does not scrub\n", index + 1);

@@ -28,30 +28,11 @@ static int members_fail(const char *what, int rc, const char *why)
 /* The caller's to cJSON_Delete(); NULL after a line. */
 static cJSON *view_of(const struct bench_cluster *cluster, unsigned index)
 {
-    char *json = NULL;
-    int rc = leat_cluster_status(cluster->sockets[index], &json);
-    cJSON *view = rc == LEAT_OK ? cJSON_Parse(json) : NULL;
-    free(json);
+    cJSON *view;
+    int rc = leat_json_ask(leat_cluster_status, cluster->sockets[index], &view);
     if (!view)
-        members_fail("the cluster view", rc == LEAT_OK ? LEAT_ENOMEM : rc, "");
+        bench_fail("the cluster view", rc);
     return view;
-}
-
-static uint64_t number_of(const cJSON *object, const char *name)
-{
-    const cJSON *item = cJSON_GetObjectItem(object, name);
-    return cJSON_IsNumber(item) ? (uint64_t)item->valuedouble : 0;
-}
-
-static const cJSON *row_of(const cJSON *view, const char *list, uint32_t id)
-{
-    const cJSON *row;
-    cJSON_ArrayForEach(row, cJSON_GetObjectItem(view, list))
-    {
-        if (number_of(row, "id") == id)
-            return row;
-    }
-    return NULL;
 }
 
 static bool view_is_settled(const cJSON *view)
@@ -65,7 +46,8 @@ static bool view_is_settled(const cJSON *view)
     }
     cJSON_ArrayForEach(row, cJSON_GetObjectItem(view, "logs"))
     {
-        settled &= cJSON_IsFalse(cJSON_GetObjectItem(row, "moving")) && number_of(row, "leader");
+        settled &=
+            cJSON_IsFalse(cJSON_GetObjectItem(row, "moving")) && leat_json_number(row, "leader");
     }
     return settled;
 }
@@ -101,8 +83,8 @@ static int members_add(const struct bench_options *options, struct bench_cluster
     if (rc != LEAT_OK)
         return members_fail("adding a node", rc, why);
     cJSON *view = view_of(cluster, 0);
-    const char *token =
-        cJSON_GetStringValue(cJSON_GetObjectItem(row_of(view, "nodes", node_id), "token"));
+    const char *token = cJSON_GetStringValue(
+        cJSON_GetObjectItem(leat_json_row(view, "nodes", "id", node_id), "token"));
     int failed = !token || cluster_join(options, cluster, token);
     cJSON_Delete(view);
     if (failed && !bench_interrupted) {
@@ -146,18 +128,18 @@ void members_stop(struct bench_cluster *cluster)
 int members_look(const struct bench_cluster *cluster, unsigned index, struct members_log *ret_log)
 {
     cJSON *view = view_of(cluster, index);
-    const cJSON *row = row_of(view, "logs", cluster->log_ids[0]), *item;
+    const cJSON *row = leat_json_row(view, "logs", "id", cluster->log_ids[0]), *item;
     if (!view)
         return 1;
     *ret_log = (struct members_log){.moving = cJSON_IsTrue(cJSON_GetObjectItem(row, "moving")),
-                                    .leader = (uint32_t)number_of(row, "leader")};
+                                    .leader = (uint32_t)leat_json_number(row, "leader")};
     cJSON_ArrayForEach(item, cJSON_GetObjectItem(row, "replicas"))
     {
         ret_log->replicas |= 1ull << (item->valueint - 1);
     }
     cJSON_ArrayForEach(item, cJSON_GetObjectItem(row, "rebuilding"))
     {
-        ret_log->done_bytes += number_of(item, "done_bytes");
+        ret_log->done_bytes += leat_json_number(item, "done_bytes");
     }
     cJSON_Delete(view);
     return 0;

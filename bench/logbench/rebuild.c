@@ -45,22 +45,13 @@ struct rebuild {
     double *figures[FIGURES]; /* each has a value for every run */
 };
 
-static double rebuild_indexed_bytes(const struct rebuild *rebuild, unsigned index)
-{
-    cJSON *root = cluster_status(rebuild->cluster, index);
-    cJSON *item = cJSON_GetObjectItem(cJSON_GetObjectItem(root, "disk"), "indexed_bytes");
-    double bytes = cJSON_IsNumber(item) ? item->valuedouble : -1;
-    cJSON_Delete(root);
-    return bytes;
-}
-
 /* A rebuild of old data does not share the disk with the indexing of the founders' segments. */
 static int rebuild_await_indexes(const struct rebuild *rebuild)
 {
     uint64_t end_ns = leat_clock_monotonic_ns() + REBUILD_INDEX_NS;
     progress(rebuild->options, "waiting for the indexes");
     for (unsigned i = 0; i < MEMBERS_FOUNDERS && !bench_interrupted; usleep(REBUILD_LOOK_US)) {
-        i += rebuild_indexed_bytes(rebuild, i) + REBUILD_UNSEALED_BYTES >=
+        i += cluster_disk_number(rebuild->cluster, i, "indexed_bytes") + REBUILD_UNSEALED_BYTES >=
              (double)rebuild->length_bytes;
         if (leat_clock_monotonic_ns() > end_ns) {
             fprintf(stderr, "logbench: node %u does not index its segments\n", i + 1);

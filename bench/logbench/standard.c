@@ -33,12 +33,10 @@ static int fail(const char *what, int rc, const char *why)
 
 static uint32_t own_node(const char *socket)
 {
-    char *text = NULL;
-    cJSON *status = leat_status(socket, &text) == LEAT_OK ? cJSON_Parse(text) : NULL;
-    const cJSON *node = cJSON_GetObjectItem(status, "node");
-    uint32_t id = cJSON_IsNumber(node) ? (uint32_t)node->valuedouble : 0;
+    cJSON *status;
+    (void)leat_json_ask(leat_status, socket, &status);
+    uint32_t id = (uint32_t)leat_json_number(status, "node");
     cJSON_Delete(status);
-    free(text);
     return id;
 }
 

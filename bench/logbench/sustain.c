@@ -25,12 +25,6 @@
 #define WATCH_SECONDS_MAX   1e6 /* it is stopped before */
 #define MIB                 (1u << 20)
 
-static uint64_t number_of(const cJSON *object, const char *name)
-{
-    const cJSON *item = cJSON_GetObjectItemCaseSensitive(object, name);
-    return cJSON_IsNumber(item) ? (uint64_t)item->valuedouble : 0;
-}
-
 /* What the nodes have counted since they started. */
 struct node_counts {
     uint64_t campaigns;
@@ -48,12 +42,14 @@ static bool count_nodes(const struct bench_cluster *cluster, struct node_counts 
             fprintf(stderr, "logbench: node %u says nothing of its counters\n", i + 1);
             return false;
         }
-        if (number_of(root, "absence_max_ns") > counts->away_ns_max)
-            counts->away_ns_max = number_of(root, "absence_max_ns");
-        counts->placed_bytes[i] = number_of(cJSON_GetObjectItem(root, "disk"), "segment_bytes");
+        if (leat_json_number(root, "absence_max_ns") > counts->away_ns_max)
+            counts->away_ns_max = leat_json_number(root, "absence_max_ns");
+        counts->placed_bytes[i] =
+            leat_json_number(cJSON_GetObjectItem(root, "disk"), "segment_bytes");
         cJSON_ArrayForEach(log, cJSON_GetObjectItem(root, "logs"))
         {
-            counts->campaigns += number_of(cJSON_GetObjectItem(log, "counters"), "elections");
+            counts->campaigns +=
+                leat_json_number(cJSON_GetObjectItem(log, "counters"), "elections");
         }
         cJSON_Delete(root);
     }

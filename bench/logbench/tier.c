@@ -32,15 +32,7 @@ struct tier {
 /* A number of the log's status on its leader; 0 if there is none. */
 static double state_of(const struct tier *tier, const char *name)
 {
-    cJSON *status = cluster_status(tier->cluster, 0), *log;
-    double value = 0;
-    cJSON_ArrayForEach(log, cJSON_GetObjectItem(status, "logs"))
-    {
-        if (cJSON_GetNumberValue(cJSON_GetObjectItem(log, "log")) == tier->cluster->log_ids[0])
-            value = cJSON_GetNumberValue(cJSON_GetObjectItem(log, name));
-    }
-    cJSON_Delete(status);
-    return value;
+    return cluster_log_number(tier->cluster, 0, tier->cluster->log_ids[0], name);
 }
 
 static int await_position(const struct tier *tier, const char *name, double position)

@@ -56,22 +56,6 @@ static int logs_create(struct bench_cluster *cluster)
     return rc == LEAT_OK ? 0 : bench_fail("creating a log", rc);
 }
 
-/* A number of the log in a node's status; -1: the node does not say. */
-static double log_number(const struct bench_cluster *cluster, unsigned index, uint32_t log,
-                         const char *name)
-{
-    cJSON *root = cluster_status(cluster, index);
-    const cJSON *row;
-    double value = -1;
-    cJSON_ArrayForEach(row, cJSON_GetObjectItem(root, "logs"))
-    {
-        if (cJSON_GetNumberValue(cJSON_GetObjectItem(row, "log")) == log)
-            value = cJSON_GetNumberValue(cJSON_GetObjectItem(row, name));
-    }
-    cJSON_Delete(root);
-    return value;
-}
-
 /* Node 1 leads the first log and node 2 the second. A node that was killed first catches up. */
 static int leaders_place(struct bench_cluster *cluster)
 {
@@ -79,7 +63,7 @@ static int leaders_place(struct bench_cluster *cluster)
     cluster->leader = 0;
     for (unsigned i = 0; i < TXN_LOGS; i++) {
         uint32_t log = cluster->log_ids[i];
-        while (log_number(cluster, i, log, "leader") != i + 1) {
+        while (cluster_log_number(cluster, i, log, "leader") != i + 1) {
             if (bench_interrupted || leat_clock_monotonic_ns() > end_ns)
                 return bench_fail("placing the leaders", LEAT_ENOLEADER);
             (void)leat_transfer(cluster->sockets[i], log, i + 1, NULL, 0);
@@ -220,7 +204,8 @@ static int kill_once(struct txn_bench *bench, struct leat_client *watcher)
     waitpid(cluster->pids[0], NULL, 0);
     cluster->pids[0] = 0;
     for (unsigned i = 0; i < TXN_LOGS; i++) {
-        double count = log_number(cluster, 1, cluster->log_ids[i], "undecided_transactions");
+        double count =
+            cluster_log_number(cluster, 1, cluster->log_ids[i], "undecided_transactions");
         bench->undecided += count > 0 ? (uint64_t)count : 0;
     }
     int failed = resolution_await(bench, watcher);

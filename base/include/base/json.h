@@ -23,4 +23,13 @@ cJSON *leat_json_parse(const char *text);
  * items. */
 char *leat_json_print(cJSON *root);
 
+/* Parses the answer of leat_status or leat_cluster_status. Returns the error, and then no root. */
+int leat_json_ask(int (*ask)(const char *socket, char **ret_text), const char *socket,
+                  cJSON **root);
+/* A member of an object, or 0 or "" without it. True counts as 1. */
+uint64_t leat_json_number(const cJSON *object, const char *name);
+const char *leat_json_string(const cJSON *object, const char *name);
+/* The element of the array `list` whose member `key` is `id`, or NULL. */
+const cJSON *leat_json_row(const cJSON *object, const char *list, const char *key, uint64_t id);
+
 #endif

@@ -372,7 +372,7 @@ static int manifest_take(struct backup *backup, const char *name, const char *te
     if (bytes > HEAD_BYTES)
         (void)snprintf(head, sizeof(head), HEAD_FORMAT,
                        leat_crc32c(0, text + HEAD_BYTES, bytes - HEAD_BYTES));
-    cJSON *root = head[0] && memcmp(head, text, HEAD_BYTES) == 0 ? cli_parse_json(text) : NULL;
+    cJSON *root = head[0] && memcmp(head, text, HEAD_BYTES) == 0 ? leat_json_parse(text) : NULL;
     uint64_t format = cli_json_number(root, "format");
     bool is_sound = format >= 1 && format <= MANIFEST_FORMAT;
     (void)snprintf(backup->cluster, sizeof(backup->cluster), "%s",

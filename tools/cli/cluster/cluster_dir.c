@@ -183,7 +183,7 @@ static bool state_parse(struct cluster *cluster, const cJSON *root)
     cJSON_ArrayForEach(node, nodes)
     {
         uint64_t id;
-        if (cluster->node_count == LEAT_NODES_MAX || !cli_json_value(node, &id) || id == 0 ||
+        if (cluster->node_count == LEAT_NODES_MAX || !leat_json_integer(node, &id) || id == 0 ||
             id >= UINT32_MAX)
             return false;
         cluster->node_ids[cluster->node_count++] = (uint32_t)id;
@@ -214,7 +214,7 @@ static const char *state_read(struct cluster *cluster)
     if (!own)
         return "it belongs to another user: run the command as that user";
     text[bytes > 0 ? bytes : 0] = 0;
-    cJSON *root = cli_parse_json(text);
+    cJSON *root = leat_json_parse(text);
     bool valid = root && state_parse(cluster, root);
     cJSON_Delete(root);
     return valid ? NULL : "this version of leat cluster up did not write it: give another --dir";

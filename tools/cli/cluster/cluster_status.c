@@ -23,11 +23,10 @@ struct snapshot {
 
 static cJSON *status_ask(const struct cluster *cluster, unsigned index)
 {
-    char socket[CLUSTER_PATH_BYTES], *text = NULL;
-    if (!cluster_socket(cluster, index, socket)[0] || leat_status(socket, &text) != LEAT_OK)
-        return NULL;
-    cJSON *root = cli_parse_json(text);
-    free(text);
+    char socket[CLUSTER_PATH_BYTES];
+    cJSON *root = NULL;
+    if (cluster_socket(cluster, index, socket)[0])
+        (void)leat_json_ask(leat_status, socket, &root);
     return root;
 }
 
@@ -45,20 +44,9 @@ static void snapshot_clear(struct snapshot *snapshot)
     }
 }
 
-static const cJSON *status_logs(const cJSON *node)
-{
-    return cJSON_GetObjectItemCaseSensitive(node, "logs");
-}
-
 static const cJSON *status_log(const cJSON *node, uint64_t id)
 {
-    const cJSON *log;
-    cJSON_ArrayForEach(log, status_logs(node))
-    {
-        if (cli_json_number(log, "log") == id)
-            return log;
-    }
-    return NULL;
+    return leat_json_row(node, "logs", "log", id);
 }
 
 /* The log's state on its leader; NULL if no node leads it. */
@@ -168,7 +156,7 @@ static bool node_serves(const struct cluster *cluster, unsigned index, uint64_t 
     const cJSON *copy;
     if (cli_view_has_left(view, cluster->node_ids[index]))
         return true;
-    cJSON_ArrayForEach(copy, status_logs(now->nodes[index]))
+    cJSON_ArrayForEach(copy, cli_view_logs(now->nodes[index]))
     {
         uint64_t id = cli_json_number(copy, "log");
         uint64_t replicas = replica_set(cluster, view, id);

@@ -17,6 +17,7 @@
 
 #include <cjson/cJSON.h>
 
+#include "base/json.h"
 #include "base/parse.h"
 #include "leat/leat.h"
 
@@ -269,10 +270,6 @@ void cli_put_base64(const uint8_t *bytes, size_t length);
 bool cli_is_utf8(const uint8_t *bytes, size_t length);
 /* A whole number, to its last digit. */
 void cli_add_number(cJSON *object, const char *name, uint64_t value);
-/* NULL: it is none. Its whole numbers are exact: cli_json_value has them. */
-cJSON *cli_parse_json(const char *text);
-/* False: it is no number. */
-bool cli_json_value(const cJSON *item, uint64_t *ret_value);
 /* Prints and deletes an object, on one line. */
 void cli_put_json(cJSON *object);
 /* About so much: 1.5 MiB, 3.2 ms. For people. */

@@ -64,7 +64,7 @@ bool cli_quorum_problem(const struct cli_common *common, uint32_t log, char text
     char *json;
     if (leat_status_log(common->socket, log, &json) != LEAT_OK)
         return false;
-    cJSON *root = cli_parse_json(json);
+    cJSON *root = leat_json_parse(json);
     free(json);
     cli_note_voters(common, log, root);
     const cJSON *state = cJSON_GetArrayItem(cJSON_GetObjectItemCaseSensitive(root, "logs"), 0);
@@ -94,7 +94,7 @@ bool cli_disk_problem(const struct cli_common *common, uint32_t log, char text[C
     char *json;
     if (leat_status_log(common->socket, log, &json) != LEAT_OK)
         return false;
-    cJSON *root = cli_parse_json(json);
+    cJSON *root = leat_json_parse(json);
     free(json);
     const cJSON *state = cJSON_GetArrayItem(cJSON_GetObjectItemCaseSensitive(root, "logs"), 0);
     bool is_full = cli_json_number(root, "disk_full");

@@ -85,16 +85,6 @@ void cli_add_number(cJSON *object, const char *name, uint64_t value)
     leat_json_add_integer(object, name, value);
 }
 
-cJSON *cli_parse_json(const char *text)
-{
-    return leat_json_parse(text);
-}
-
-bool cli_json_value(const cJSON *item, uint64_t *ret_value)
-{
-    return leat_json_integer(item, ret_value);
-}
-
 void cli_put_json(cJSON *object)
 {
     char *text = leat_json_print(object);
@@ -151,14 +141,10 @@ const char *cli_date_text(uint64_t ns, char buffer[32])
 
 uint64_t cli_json_number(const cJSON *object, const char *name)
 {
-    const cJSON *item = cJSON_GetObjectItemCaseSensitive(object, name);
-    uint64_t value = cJSON_IsTrue(item);
-    (void)cli_json_value(item, &value);
-    return value;
+    return leat_json_number(object, name);
 }
 
 const char *cli_json_string(const cJSON *object, const char *name)
 {
-    const cJSON *item = cJSON_GetObjectItemCaseSensitive(object, name);
-    return cJSON_IsString(item) ? item->valuestring : "";
+    return leat_json_string(object, name);
 }

@@ -52,7 +52,7 @@ struct cli_ids cli_ids_of(const cJSON *object, const char *name)
     cJSON_ArrayForEach(item, cJSON_GetObjectItemCaseSensitive(object, name))
     {
         uint64_t id;
-        if (cli_json_value(item, &id))
+        if (leat_json_integer(item, &id))
             cli_ids_add(&set, (uint32_t)id);
     }
     return set;
@@ -70,16 +70,11 @@ void cli_ids_put(cJSON *object, const char *name, const struct cli_ids *set)
 /* A node of release 0.1.0 answers with its ordinary status, which has no "nodes". */
 int cli_view_read(const char *socket, cJSON **ret_view)
 {
-    char *text;
-    int rc = leat_cluster_status(socket, &text);
-    if (rc != LEAT_OK)
-        return rc;
-    cJSON *view = cli_parse_json(text);
-    free(text);
+    cJSON *view;
+    int rc = leat_json_ask(leat_cluster_status, socket, &view);
     if (!cJSON_IsArray(cli_view_nodes(view))) {
-        rc = view ? LEAT_EVERSION : LEAT_EPROTO;
         cJSON_Delete(view);
-        return rc;
+        return rc == LEAT_OK ? LEAT_EVERSION : rc;
     }
     *ret_view = view;
     return LEAT_OK;
@@ -101,25 +96,14 @@ const cJSON *cli_view_logs(const cJSON *view)
     return cJSON_GetObjectItemCaseSensitive(view, "logs");
 }
 
-static const cJSON *find_id(const cJSON *array, uint64_t id)
-{
-    const cJSON *item;
-    cJSON_ArrayForEach(item, array)
-    {
-        if (cli_json_number(item, "id") == id)
-            return item;
-    }
-    return NULL;
-}
-
 const cJSON *cli_view_node(const cJSON *view, uint64_t id)
 {
-    return find_id(cli_view_nodes(view), id);
+    return leat_json_row(view, "nodes", "id", id);
 }
 
 const cJSON *cli_view_log(const cJSON *view, uint64_t id)
 {
-    return find_id(cli_view_logs(view), id);
+    return leat_json_row(view, "logs", "id", id);
 }
 
 const cJSON *cli_view_seek(const cJSON *view, uint64_t id, const cJSON **cursor)

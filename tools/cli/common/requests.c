@@ -40,7 +40,7 @@ int cli_state(const struct cli_common *common, const uint32_t *log, cJSON **ret_
         log ? leat_status_log(common->socket, *log, &text) : leat_status(common->socket, &text);
     if (rc != LEAT_OK)
         return cli_fail_look(common, rc);
-    cJSON *root = cli_parse_json(text);
+    cJSON *root = leat_json_parse(text);
     const cJSON *logs = cJSON_GetObjectItemCaseSensitive(root, "logs");
     int exit_code = CLI_OK;
     if (!root)
@@ -115,7 +115,7 @@ int cli_copy_state(const struct cli_common *common, uint32_t log, cJSON **ret_st
     int rc = leat_status_log(common->socket, log, &text);
     if (rc != LEAT_OK)
         return cli_fail_look(common, rc);
-    cJSON *root = cli_parse_json(text);
+    cJSON *root = leat_json_parse(text);
     free(text);
     if (!root)
         return cli_fail_look(common, LEAT_EPROTO);

@@ -53,7 +53,7 @@ static void check_node(struct doctor *doctor)
     doctor->answered_ns = doctor_clock_ns(CLOCK_REALTIME);
     doctor->pid = listener_of(config->socket);
     if (rc == LEAT_OK) {
-        doctor->status = cli_parse_json(text);
+        doctor->status = leat_json_parse(text);
         doctor->view = cli_view_try(config->socket);
         doctor_say(doctor, "node", DOCTOR_OK, "node %u runs", config->node_id);
     } else if (rc == LEAT_ENONODE) {

@@ -198,7 +198,7 @@ static void counters_walk(const struct counters *counters, const char *path, con
                  item->string ? item->string : "");
         if (cJSON_IsObject(item))
             counters_walk(counters, name, item);
-        else if (cli_json_value(item, &value))
+        else if (leat_json_integer(item, &value))
             counter_put(counters, name, value);
     }
 }

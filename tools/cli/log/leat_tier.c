@@ -30,7 +30,7 @@ static void warn_without_keeper(const struct cli_common *common)
 {
     char *text = NULL;
     cJSON *status =
-        leat_status_log(common->socket, 0, &text) == LEAT_OK ? cli_parse_json(text) : NULL;
+        leat_status_log(common->socket, 0, &text) == LEAT_OK ? leat_json_parse(text) : NULL;
     if (status &&
         cli_json_number(cJSON_GetObjectItemCaseSensitive(status, "segment_cache"), "keepers") == 0)
         cli_warn(common, "no leat-keeper with --store runs beside this node: segments stay on the "

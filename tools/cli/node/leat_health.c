@@ -271,7 +271,7 @@ static void problem_print(const cJSON *report, const struct problem *problem)
             printf("log %" PRIu64 ", %s", cli_json_number(finding, "log"),
                    cli_json_string(finding, "name"));
             problem->put_detail(finding);
-        } else if (cli_json_value(finding, &id)) {
+        } else if (leat_json_integer(finding, &id)) {
             printf("node %" PRIu64, id);
         }
         putchar('\n');

@@ -137,7 +137,7 @@ static void put_drops_of(FILE *out, const cJSON *counters, const char *group, co
     cJSON_ArrayForEach(item, counters)
     {
         uint64_t value;
-        if (!cli_json_value(item, &value) || value == 0 || !strstr(item->string, needle))
+        if (!leat_json_integer(item, &value) || value == 0 || !strstr(item->string, needle))
             continue;
         const char *text = drop_text(item->string);
         fprintf(out, "%s%s%s: %" PRIu64, *any ? ", " : "drops  ", text ? "" : group,

@@ -338,15 +338,9 @@ static int list_dir(const struct cli_common *common, const char *dir, cJSON *lis
 /* 0: the asked node has no session with that one. */
 static uint64_t serial_in_use(const cJSON *status, uint64_t node_id)
 {
-    const cJSON *peer;
     if (cli_json_number(status, "node") == node_id)
         return cli_json_number(cJSON_GetObjectItem(status, "encryption"), "serial");
-    cJSON_ArrayForEach(peer, cJSON_GetObjectItem(status, "peers"))
-    {
-        if (cli_json_number(peer, "node") == node_id)
-            return cli_json_number(peer, "serial");
-    }
-    return 0;
+    return cli_json_number(leat_json_row(status, "peers", "node", node_id), "serial");
 }
 
 static void nodes_put(const struct cli_common *common, const cJSON *view, const cJSON *status)

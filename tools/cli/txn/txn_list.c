@@ -57,7 +57,7 @@ static uint64_t log_bits(struct pending *txn, const cJSON *row, const char *name
     uint64_t bits = 0, log;
     cJSON_ArrayForEach(item, cJSON_GetObjectItemCaseSensitive(row, name))
     {
-        if (cli_json_value(item, &log))
+        if (leat_json_integer(item, &log))
             bits |= log_bit(txn, log);
     }
     return bits;
