@@ -6,11 +6,11 @@
 #include <sched.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "base/frame.h"
+#include "base/now.h"
 #include "storage/disk.h"
 #include "disk/files.h"
 #include "leat/error.h"
@@ -29,13 +29,6 @@ struct probe_run {
     uint64_t begin_ns[PROBE_IN_FLIGHT_MAX]; /* by tag */
     uint64_t started, ended;
 };
-
-static uint64_t probe_now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
-}
 
 static bool probe_is_sane(const struct leat_probe *probe)
 {
@@ -71,7 +64,7 @@ static void probe_start(struct probe_run *run, uint32_t tag)
     uint64_t offset = run->started % (probe->file_bytes / probe->block_bytes) * probe->block_bytes;
     if (probe->starts)
         probe->starts(probe->context);
-    run->begin_ns[tag] = probe_now_ns();
+    run->begin_ns[tag] = leat_now_ns(CLOCK_MONOTONIC);
     if (probe->reads) {
         leat_disk_read(run->disk, tag, file, block, probe->block_bytes, offset);
     } else {
@@ -104,7 +97,7 @@ static int probe_reap(struct probe_run *run, struct leat_disk_done *done)
 static int probe_loop(struct probe_run *run, struct leat_probe_result *result)
 {
     struct leat_disk_done done[PROBE_IN_FLIGHT_MAX];
-    uint64_t begin_ns = probe_now_ns(), end_ns = UINT64_MAX;
+    uint64_t begin_ns = leat_now_ns(CLOCK_MONOTONIC), end_ns = UINT64_MAX;
     uint64_t warm_ns = 0, now_ns = 0, blocks = 0;
     bool stopped = false;
     for (uint32_t tag = 0; tag < run->probe->in_flight; tag++)
@@ -113,7 +106,7 @@ static int probe_loop(struct probe_run *run, struct leat_probe_result *result)
         int count = probe_reap(run, done);
         if (count < 0)
             return count;
-        now_ns = probe_now_ns();
+        now_ns = leat_now_ns(CLOCK_MONOTONIC);
         stopped = run->probe->stop && atomic_load(run->probe->stop);
         for (int i = 0; i < count; i++) {
             if (warm_ns != 0)

@@ -2,15 +2,12 @@
  *
  * Signals between the worker and the background thread (shared.h). Either thread calls these.
  */
+#include "base/now.h"
 #include "state.h"
-
-#include <time.h>
 
 uint64_t helper_now_ns(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000ull + (uint64_t)now.tv_nsec;
+    return leat_now_ns(CLOCK_MONOTONIC);
 }
 
 void helper_look_at(struct leat_storage *storage, uint32_t index)

@@ -6,8 +6,8 @@
 #include "gateway/fiber.h"
 
 #include <stdlib.h>
-#include <time.h>
 
+#include "base/now.h"
 #include "base/stack.h"
 
 #define STACK_BYTES (8u << 20) /* address space; SQLite expects a thread's usual stack */
@@ -32,9 +32,7 @@ static struct {
 
 uint64_t clock_ns(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+    return leat_now_ns(CLOCK_MONOTONIC);
 }
 
 static void enqueue(struct queue *queue, struct fiber *fiber)

@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/json.h"
+#include "base/now.h"
 #include "keeper.h"
 #include "leat/admin.h"
 
@@ -30,13 +30,6 @@ struct round {
     bool needs_attach;
     uint64_t partitions, lost, failing;
 };
-
-static uint64_t now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * SECOND_NS + (uint64_t)now.tv_nsec;
-}
 
 static bool is_led_here(const struct round *round, uint32_t log)
 {
@@ -63,7 +56,7 @@ static void note_failure(struct round *round, const char *topic, uint32_t partit
     round->needs_attach = true; /* some errors end a client */
     if (!round->says_failures)
         return;
-    round->keeper->said_ns = now_ns();
+    round->keeper->said_ns = leat_now_ns(CLOCK_MONOTONIC);
     keeper_say("topic %s, partition %" PRIu32 ": %s", topic, partition,
                error == LEAT_ETRIMMED
                    ? "records were trimmed or lost before they were compacted: restore the topic, "
@@ -80,7 +73,7 @@ static int partition_keep(struct keeper *keeper, struct leat_topic *topic, const
                                   .bytes_per_s = keeper->bytes_per_s,
                                   .progress = is_stopped,
                                   .context = keeper};
-    uint64_t began_ns = now_ns();
+    uint64_t began_ns = leat_now_ns(CLOCK_MONOTONIC);
     int rc = leat_topic_compact(topic, partition, &run, PATIENCE_NS);
     keeper->counters.read_bytes += run.read_bytes;
     if (rc != 1)
@@ -90,8 +83,8 @@ static int partition_keep(struct keeper *keeper, struct leat_topic *topic, const
     keeper->counters.dropped_records += run.dropped_records;
     keeper_say("topic %s, partition %" PRIu32 ": compacted below offset %" PRIu64 " in %" PRIu64
                " ms: kept %" PRIu64 " records, dropped %" PRIu64,
-               name, partition, run.cut, (now_ns() - began_ns) / 1000000, run.kept_records,
-               run.dropped_records);
+               name, partition, run.cut, (leat_now_ns(CLOCK_MONOTONIC) - began_ns) / 1000000,
+               run.kept_records, run.dropped_records);
     return LEAT_OK;
 }
 
@@ -171,7 +164,8 @@ void keeper_round(struct keeper *keeper)
 {
     struct round round = {.keeper = keeper,
                           .says_failures =
-                              keeper->said_ns == 0 || now_ns() - keeper->said_ns >= SAY_NS};
+                              keeper->said_ns == 0 ||
+                              leat_now_ns(CLOCK_MONOTONIC) - keeper->said_ns >= SAY_NS};
     int rc = topics_refresh(keeper);
     for (struct kept_topic *at = keeper->topics; at && rc == LEAT_OK && !*keeper->stops;
          at = at->next)

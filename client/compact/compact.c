@@ -5,9 +5,9 @@
  * The log time of the run's BEGIN decides what is compacted and dropped.
  */
 #include <stdlib.h>
-#include <time.h>
 
 #include "base/assert.h"
+#include "base/now.h"
 #include "compact/compact_private.h"
 #include "include/client/stamp.h"
 #include "leat/admin.h"
@@ -28,13 +28,6 @@ struct place {
 static uint64_t deadline_of(const struct compaction *compaction)
 {
     return client_deadline(client_now_ns(), compaction->patience_ns);
-}
-
-static uint64_t wall_clock_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (uint64_t)now.tv_sec * SECOND_NS + (uint64_t)now.tv_nsec;
 }
 
 /* ---- looking ---- */
@@ -168,7 +161,7 @@ static int is_due(const struct compaction *compaction, const struct place *first
 {
     const struct image_view *view = &compaction->view;
     const struct leat_log_entry *log = &compaction->settings.settings;
-    uint64_t now_ns = wall_clock_ns(), stay_ns = compaction->settings.tombstone_ns;
+    uint64_t now_ns = leat_now_ns(CLOCK_REALTIME), stay_ns = compaction->settings.tombstone_ns;
     struct place cut;
     if (view->has_open_run && now_ns < client_deadline(view->last_time_ns, OPEN_RUN_NS))
         return 0;

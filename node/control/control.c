@@ -15,10 +15,10 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/now.h"
 #include "control_private.h"
 #include "leat/error.h"
 
@@ -53,13 +53,6 @@ static bool all_have_left(struct node_control *control)
             return false;
     }
     return control->segments.high == 0;
-}
-
-static uint64_t clock_now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
 }
 
 void node_control_warn_by(struct node_control *control, void (*warn)(void *, const char *),
@@ -403,7 +396,7 @@ static void *control_thread(void *context)
         loop_fill(control, &wait);
         const struct timespec timeout = loop_timeout(control, &wait);
         int ready = ppoll(wait.polls, wait.count, &timeout, NULL);
-        control->now_ns = clock_now_ns();
+        control->now_ns = leat_now_ns(CLOCK_MONOTONIC);
         if (ready > 0 && wait.polls[0].revents && !control->stopping) {
             control->stopping = true;
             stop_ns = control->now_ns + CONTROL_STOP_NS;
@@ -453,7 +446,7 @@ int node_control_start(const struct leat_config *config, const struct leat_uuid 
     LEAT_ASSERT(config->worker_count >= 1 && config->worker_count <= LEAT_WORKERS_MAX);
     for (uint32_t i = 0; i < config->worker_count; i++)
         control->queues[i] = queues[i];
-    control->now_ns = clock_now_ns();
+    control->now_ns = leat_now_ns(CLOCK_MONOTONIC);
     snprintf(control->socket, sizeof(control->socket), "%s", config->socket);
     pthread_mutex_init(&control->socket_lock, NULL);
     control->socket_checked_ns = control->now_ns;

@@ -39,12 +39,6 @@ const char *store_call(struct translator *translator, const struct table *table,
                   (unsigned)(column - table->columns));
 }
 
-const char *translate_store(struct translator *translator, const struct table *table,
-                            const struct column *column, struct expression expression)
-{
-    return store_call(translator, table, column, store_prepare(translator, column, expression));
-}
-
 const char *translate_default(struct translator *translator, const struct column *column)
 {
     struct parser *parser = translator->parser;

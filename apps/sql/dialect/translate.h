@@ -151,9 +151,6 @@ void translate_change(struct translator *translator);
 const char *translate_check(struct parser *parser, const struct table *table, const char *text);
 /* The value that a column gets when a statement gives none. NULL: it has no default. */
 const char *translate_default(struct translator *translator, const struct column *column);
-/* Converts an expression for a column of translator->schema, or of the engine's `altered` table. */
-const char *translate_store(struct translator *translator, const struct table *table,
-                            const struct column *column, struct expression expression);
 /* Parses a table's name. Fails if it lies in another database. */
 const char *translate_table_name(struct translator *translator);
 const struct table *translate_find_table(struct translator *translator, const char *name);

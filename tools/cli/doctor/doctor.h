@@ -18,6 +18,7 @@
 
 #include <sys/types.h>
 
+#include "base/now.h"
 #include "common/leat_cli.h"
 #include "node/config.h"
 
@@ -50,7 +51,6 @@ void doctor_print(const cJSON *findings);
 /* The first line of a small file, whose path is formatted. False, and "", if it cannot be read. */
 bool doctor_read(char text[DOCTOR_TEXT_BYTES], const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-uint64_t doctor_clock_ns(clockid_t clock);
 /* The core that a worker is pinned to; -1: none. */
 int doctor_core(const struct leat_config *config, uint32_t worker);
 /* Does a list such as "2-5,8" have this number? */

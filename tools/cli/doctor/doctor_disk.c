@@ -175,10 +175,10 @@ static bool flushes_measure(const char *path, uint64_t *times_ns)
     bool is_written = descriptor >= 0;
     memset(block, 0xa5, sizeof(block));
     for (unsigned i = 0; i < 2 * FLUSHES && is_written; i++) {
-        uint64_t began_ns = doctor_clock_ns(CLOCK_MONOTONIC);
+        uint64_t began_ns = leat_now_ns(CLOCK_MONOTONIC);
         is_written = pwrite(descriptor, block, sizeof(block), (off_t)(i % FLUSHES) * BLOCK_BYTES) ==
                      (ssize_t)sizeof(block);
-        times_ns[i % FLUSHES] = doctor_clock_ns(CLOCK_MONOTONIC) - began_ns;
+        times_ns[i % FLUSHES] = leat_now_ns(CLOCK_MONOTONIC) - began_ns;
     }
     int error = errno;
     if (descriptor >= 0)

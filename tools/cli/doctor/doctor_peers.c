@@ -63,8 +63,8 @@ static bool echo_is_answered(int descriptor, bool is_raw, uint16_t sequence)
 {
     static uint8_t packet[PACKET_BYTES];
     struct icmphdr reply;
-    uint64_t until_ns = doctor_clock_ns(CLOCK_MONOTONIC) + ECHO_WAIT_NS;
-    for (uint64_t now_ns; (now_ns = doctor_clock_ns(CLOCK_MONOTONIC)) < until_ns;) {
+    uint64_t until_ns = leat_now_ns(CLOCK_MONOTONIC) + ECHO_WAIT_NS;
+    for (uint64_t now_ns; (now_ns = leat_now_ns(CLOCK_MONOTONIC)) < until_ns;) {
         struct pollfd wait = {.fd = descriptor, .events = POLLIN};
         if (poll(&wait, 1, (int)((until_ns - now_ns) / 1000000) + 1) <= 0)
             return false;

@@ -28,13 +28,6 @@ bool doctor_read(char text[DOCTOR_TEXT_BYTES], const char *format, ...)
     return is_read;
 }
 
-uint64_t doctor_clock_ns(clockid_t clock)
-{
-    struct timespec now;
-    clock_gettime(clock, &now);
-    return (uint64_t)now.tv_sec * CLI_SECOND_NS + (uint64_t)now.tv_nsec;
-}
-
 bool doctor_list_has(const char *list, long number)
 {
     while (*list >= '0' && *list <= '9') {

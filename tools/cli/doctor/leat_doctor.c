@@ -48,9 +48,9 @@ static void check_node(struct doctor *doctor)
 {
     const struct leat_config *config = doctor->config;
     char *text = NULL;
-    doctor->asked_ns = doctor_clock_ns(CLOCK_REALTIME);
+    doctor->asked_ns = leat_now_ns(CLOCK_REALTIME);
     int rc = leat_status(config->socket, &text);
-    doctor->answered_ns = doctor_clock_ns(CLOCK_REALTIME);
+    doctor->answered_ns = leat_now_ns(CLOCK_REALTIME);
     doctor->pid = listener_of(config->socket);
     if (rc == LEAT_OK) {
         doctor->status = leat_json_parse(text);

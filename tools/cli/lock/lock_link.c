@@ -12,15 +12,14 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
+
+#include "base/now.h"
 
 #define REQUEST_BYTES 2048
 
 uint64_t lock_now_ns(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_BOOTTIME, &now);
-    return (uint64_t)now.tv_sec * CLI_SECOND_NS + (uint64_t)now.tv_nsec;
+    return leat_now_ns(CLOCK_BOOTTIME);
 }
 
 void lock_link_close(struct lock_link *link)

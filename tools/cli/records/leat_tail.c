@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
+#include "base/now.h"
 #include "records/verdicts.h"
 #include "topic/leat_topic.h"
 
@@ -66,17 +66,10 @@ struct tail_run {
 
 /* ---- reading ---- */
 
-static uint64_t now_ns(clockid_t clock)
-{
-    struct timespec now;
-    clock_gettime(clock, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
-}
-
 /* There is more, but no node that gives it. CLI_OK to go on. */
 static int tail_away(struct tail_run *run, const struct leat_reader *reader)
 {
-    uint64_t now = now_ns(CLOCK_MONOTONIC);
+    uint64_t now = leat_now_ns(CLOCK_MONOTONIC);
     fflush(stdout);
     if (run->away_ns == 0)
         run->away_ns = now;

@@ -5,8 +5,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
+#include "base/now.h"
 #include "topic/leat_topic.h"
 
 #define GROUPS_MAX 16384u /* each takes a log */
@@ -113,9 +113,7 @@ static void group_look(struct leat_client *client, const struct leat_group_entry
 /* By this host's clock, which is good enough to tell people. */
 static bool is_live(const struct leat_group_member *member)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    return member->lease_end_ns > (uint64_t)now.tv_sec * CLI_SECOND_NS + (uint64_t)now.tv_nsec;
+    return member->lease_end_ns > leat_now_ns(CLOCK_REALTIME);
 }
 
 /* ---- ls ---- */
