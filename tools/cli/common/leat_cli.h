@@ -280,6 +280,8 @@ const char *cli_date_text(uint64_t ns, char buffer[32]);
 /* A member of a JSON object: 0, "" or NULL without it. */
 uint64_t cli_json_number(const cJSON *object, const char *name);
 const char *cli_json_string(const cJSON *object, const char *name);
+/* The width of a column that shows this member of each row. */
+int cli_widest(const cJSON *rows, const char *name, int least);
 
 /* ---- commands ---- */
 

@@ -148,3 +148,12 @@ const char *cli_json_string(const cJSON *object, const char *name)
 {
     return leat_json_string(object, name);
 }
+
+int cli_widest(const cJSON *rows, const char *name, int least)
+{
+    for (const cJSON *row = cJSON_GetArrayItem(rows, 0); row; row = row->next) {
+        int length = (int)strlen(cli_json_string(row, name));
+        least = length > least ? length : least;
+    }
+    return least;
+}

@@ -85,22 +85,11 @@ static void ls_put_notes(const cJSON *view, const cJSON *node)
     putchar('\n');
 }
 
-static int widest(const cJSON *view, const char *field, int least)
-{
-    const cJSON *node;
-    cJSON_ArrayForEach(node, cli_view_nodes(view))
-    {
-        int length = (int)strlen(cli_json_string(node, field));
-        least = length > least ? length : least;
-    }
-    return least;
-}
-
 static void ls_table(const cJSON *view)
 {
     const cJSON *node;
-    int address_width = widest(view, "address", 7);
-    int rack_width = widest(view, "rack", 4);
+    int address_width = cli_widest(cli_view_nodes(view), "address", 7);
+    int rack_width = cli_widest(cli_view_nodes(view), "rack", 4);
     printf("%4s  %-7s  %-4s  %-*s  %5s  %-*s  %8s  %7s  %5s\n", "NODE", "STATE", "UP",
            address_width, "ADDRESS", "PORT", rack_width, "RACK", "REPLICAS", "LEADERS", "LEVEL");
     cJSON_ArrayForEach(node, cli_view_nodes(view))

@@ -69,12 +69,12 @@ static int consumers_select(const struct cli_common *common, const char *topic, 
 
 /* ---- ls ---- */
 
-static cJSON *consumer_json(struct leat_client *client, const struct leat_consumer_entry *consumer,
-                            const cJSON *view)
+static int consumer_describe(struct leat_client *client, size_t index, const cJSON *view,
+                             cJSON *object)
 {
+    const struct leat_consumer_entry *consumer = &consumers[index];
     struct leat_topic *topic = NULL;
     uint64_t offsets[LEAT_TOPIC_PARTITIONS_MAX];
-    cJSON *object = cJSON_CreateObject();
     int rc = LEAT_ENOLOG;
     cJSON_AddStringToObject(object, "name", consumer->name);
     if (consumer->source[0])
@@ -91,24 +91,16 @@ static cJSON *consumer_json(struct leat_client *client, const struct leat_consum
                                           LEAT_TOPIC_PARTITIONS_MAX);
     if (rc == LEAT_OK)
         rc = cli_add_lag(object, topic, offsets, view);
-    if (rc != LEAT_OK)
-        cJSON_AddStringToObject(object, "error",
-                                leat_error_name(rc == LEAT_EDEADLINE ? LEAT_ENOLEADER : rc));
     leat_topic_close(topic);
-    return object;
+    return rc;
 }
 
-static void ls_table(const cJSON *array, size_t count, bool shows_partitions)
+static void ls_table(const cJSON *array, bool shows_partitions)
 {
     char text[24];
     const cJSON *object = array->child;
-    int name_width = 8, source_width = 9;
-    for (size_t i = 0; i < count; i++) {
-        int name_length = (int)strlen(consumers[i].name);
-        int source_length = (int)strlen(consumers[i].source);
-        name_width = name_length > name_width ? name_length : name_width;
-        source_width = source_length > source_width ? source_length : source_width;
-    }
+    int name_width = cli_widest(array, "name", 8);
+    int source_width = cli_widest(array, "log", cli_widest(array, "topic", 9));
     printf("%-*s  %-5s  %-*s  %5s  %12s\n", name_width, "CONSUMER", "OF", source_width, "NAME",
            "OWNER", "LAG");
     for (const struct leat_consumer_entry *at = consumers; object; at++, object = object->next) {
@@ -129,30 +121,14 @@ int cli_consumer_ls(int count, char **arguments)
     const struct cli_option options[] = {{"topic", CLI_TEXT, &topic, NULL},
                                          {"log", CLI_TEXT, &log, NULL},
                                          {"partitions", CLI_FLAG, &shows_partitions, NULL}};
-    struct leat_client *client = NULL;
+    const struct cli_listing listing = {"consumers", consumer_describe, ls_table};
     size_t selected = 0;
     int exit_code = cli_read(&common, options, 3, count, arguments);
     if (common.done)
         return exit_code;
     exit_code = consumers_select(&common, topic, log, &selected);
-    if (exit_code == CLI_OK && selected > 0)
-        exit_code = cli_attach(&common, &client);
-    if (exit_code != CLI_OK)
-        return exit_code;
-    cJSON *view = cli_view_try(common.socket);
-    cJSON *object = cJSON_CreateObject();
-    cJSON *array = cJSON_AddArrayToObject(object, "consumers");
-    for (size_t i = 0; i < selected && !cli_interrupted; i++)
-        cJSON_AddItemToArray(array, consumer_json(client, &consumers[i], view));
-    cJSON_Delete(view);
-    leat_detach(client);
-    if (common.json) {
-        cli_put_json(object);
-    } else {
-        ls_table(array, selected, shows_partitions);
-        cJSON_Delete(object);
-    }
-    return cli_interrupted ? CLI_INTERRUPTED : CLI_OK;
+    return exit_code != CLI_OK ? exit_code
+                               : cli_list_readers(&common, &listing, selected, shows_partitions);
 }
 
 /* ---- rm ---- */
@@ -161,7 +137,6 @@ int cli_consumer_rm(int count, char **arguments)
 {
     struct cli_common common = {.name = "consumer rm", .help = rm_help, .changes_catalogue = true};
     const char *topic = NULL, *log = NULL;
-    char explanation[512] = "";
     bool yes = false; /* not needed, but the other rm commands take it */
     const struct cli_option options[] = {{"topic", CLI_TEXT, &topic, NULL},
                                          {"log", CLI_TEXT, &log, NULL},
@@ -187,9 +162,5 @@ int cli_consumer_rm(int count, char **arguments)
                          "%zu consumers are named '%s': add --topic or --log, or pass the "
                          "offsets_log from leat consumer ls --json to leat log rm",
                          selected, common.operands[0]);
-    int rc = leat_log_delete(common.socket, consumers[0].log, explanation, sizeof(explanation));
-    if (rc == LEAT_OK)
-        (void)snprintf(explanation, sizeof(explanation), "consumer %s is deleted",
-                       consumers[0].name);
-    return cli_operated(&common, rc, explanation);
+    return cli_delete_reader(&common, "consumer", consumers[0].log);
 }

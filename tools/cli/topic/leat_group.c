@@ -144,12 +144,12 @@ static void add_members(cJSON *object, const struct sight *sight)
     }
 }
 
-static cJSON *group_json(struct leat_client *client, const struct leat_group_entry *group,
-                         const cJSON *view)
+static int group_describe(struct leat_client *client, size_t index, const cJSON *view,
+                          cJSON *object)
 {
+    const struct leat_group_entry *group = &groups[index];
     static struct sight sight;
     uint64_t offsets[LEAT_TOPIC_PARTITIONS_MAX];
-    cJSON *object = cJSON_CreateObject();
     cJSON_AddStringToObject(object, "name", group->name);
     if (group->topic[0])
         cJSON_AddStringToObject(object, "topic", group->topic);
@@ -163,11 +163,8 @@ static cJSON *group_json(struct leat_client *client, const struct leat_group_ent
         rc = cli_add_lag(object, sight.topic, offsets, view);
         add_members(object, &sight);
     }
-    if (rc != LEAT_OK)
-        cJSON_AddStringToObject(object, "error",
-                                leat_error_name(rc == LEAT_EDEADLINE ? LEAT_ENOLEADER : rc));
     leat_topic_close(sight.topic);
-    return object;
+    return rc;
 }
 
 static void members_print(const cJSON *group)
@@ -186,16 +183,11 @@ static void members_print(const cJSON *group)
     }
 }
 
-static void ls_table(const cJSON *array, size_t count, bool shows_partitions)
+static void ls_table(const cJSON *array, bool shows_partitions)
 {
     char text[24], members[24];
     const cJSON *object = array->child, *member;
-    int name_width = 5, topic_width = 9;
-    for (size_t i = 0; i < count; i++) {
-        int name_length = (int)strlen(groups[i].name), topic_length = (int)strlen(groups[i].topic);
-        name_width = name_length > name_width ? name_length : name_width;
-        topic_width = topic_length > topic_width ? topic_length : topic_width;
-    }
+    int name_width = cli_widest(array, "name", 5), topic_width = cli_widest(array, "topic", 9);
     printf("%-*s  %-*s  %5s  %7s  %12s\n", name_width, "GROUP", topic_width, "TOPIC", "OWNER",
            "MEMBERS", "LAG");
     for (const struct leat_group_entry *at = groups; object; at++, object = object->next) {
@@ -220,30 +212,14 @@ int cli_group_ls(int count, char **arguments)
     bool shows_partitions = false;
     const struct cli_option options[] = {{"topic", CLI_TEXT, &topic, NULL},
                                          {"partitions", CLI_FLAG, &shows_partitions, NULL}};
-    struct leat_client *client = NULL;
+    const struct cli_listing listing = {"groups", group_describe, ls_table};
     size_t selected = 0;
     int exit_code = cli_read(&common, options, 2, count, arguments);
     if (common.done)
         return exit_code;
     exit_code = groups_select(&common, topic, &selected);
-    if (exit_code == CLI_OK && selected > 0)
-        exit_code = cli_attach(&common, &client);
-    if (exit_code != CLI_OK)
-        return exit_code;
-    cJSON *view = cli_view_try(common.socket);
-    cJSON *object = cJSON_CreateObject();
-    cJSON *array = cJSON_AddArrayToObject(object, "groups");
-    for (size_t i = 0; i < selected && !cli_interrupted; i++)
-        cJSON_AddItemToArray(array, group_json(client, &groups[i], view));
-    cJSON_Delete(view);
-    leat_detach(client);
-    if (common.json) {
-        cli_put_json(object);
-    } else {
-        ls_table(array, selected, shows_partitions);
-        cJSON_Delete(object);
-    }
-    return cli_interrupted ? CLI_INTERRUPTED : CLI_OK;
+    return exit_code != CLI_OK ? exit_code
+                               : cli_list_readers(&common, &listing, selected, shows_partitions);
 }
 
 /* ---- reset and rm ---- */
@@ -316,7 +292,6 @@ int cli_group_rm(int count, char **arguments)
 {
     struct cli_common common = {.name = "group rm", .help = rm_help, .changes_catalogue = true};
     const char *topic = NULL;
-    char explanation[512] = "";
     bool force = false, yes = false; /* --yes is not needed, but the other rm commands take it */
     const struct cli_option options[] = {{"topic", CLI_TEXT, &topic, NULL},
                                          {"force", CLI_FLAG, &force, NULL},
@@ -329,8 +304,5 @@ int cli_group_rm(int count, char **arguments)
         exit_code = require_no_members(&common);
     if (exit_code != CLI_OK)
         return exit_code;
-    int rc = leat_log_delete(common.socket, groups[0].log, explanation, sizeof(explanation));
-    if (rc == LEAT_OK)
-        (void)snprintf(explanation, sizeof(explanation), "group %s is deleted", groups[0].name);
-    return cli_operated(&common, rc, explanation);
+    return cli_delete_reader(&common, "group", groups[0].log);
 }

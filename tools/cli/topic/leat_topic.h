@@ -66,7 +66,18 @@ bool cli_lacks_leader(const cJSON *view, uint32_t log);
 /* Adds "partitions", and "lag" if that of every partition is known. Returns a library's error. */
 int cli_add_lag(cJSON *object, struct leat_topic *topic, const uint64_t *offsets,
                 const cJSON *view);
-/* Prints a line for each of those partitions. */
+/* How leat consumer ls and leat group ls differ. */
+struct cli_listing {
+    const char *name; /* of the JSON array */
+    /* Fills the object of one selected entry. Returns a library's error. */
+    int (*describe)(struct leat_client *client, size_t index, const cJSON *view, cJSON *object);
+    void (*print)(const cJSON *array, bool shows_partitions);
+};
+int cli_list_readers(const struct cli_common *common, const struct cli_listing *listing,
+                     size_t count, bool shows_partitions);
+/* Deletes the log of a "consumer" or "group". */
+int cli_delete_reader(const struct cli_common *common, const char *kind, uint32_t log);
+/* Prints a line for each of an object's "partitions". */
 void cli_lag_print(const cJSON *object);
 /* "?" if the object lacks the number. */
 const char *cli_number_text(const cJSON *object, const char *name, char text[24]);

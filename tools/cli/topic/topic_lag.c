@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * How far the stored offsets of a consumer or a group are behind. See leat_topic.h.
+ * What consumers and groups share: their lag, listing and deletion. See leat_topic.h.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -62,4 +62,41 @@ void cli_lag_print(const cJSON *object)
                cli_json_number(one, "partition"), cli_json_number(one, "offset"),
                cli_number_text(one, "end", end), cli_number_text(one, "lag", lag));
     }
+}
+
+int cli_list_readers(const struct cli_common *common, const struct cli_listing *listing,
+                     size_t count, bool shows_partitions)
+{
+    struct leat_client *client = NULL;
+    int exit_code = count > 0 ? cli_attach(common, &client) : CLI_OK;
+    if (exit_code != CLI_OK)
+        return exit_code;
+    cJSON *view = cli_view_try(common->socket), *root = cJSON_CreateObject();
+    cJSON *array = cJSON_AddArrayToObject(root, listing->name);
+    for (size_t i = 0; i < count && !cli_interrupted; i++) {
+        cJSON *object = cJSON_CreateObject();
+        int rc = listing->describe(client, i, view, object);
+        if (rc != LEAT_OK)
+            cJSON_AddStringToObject(object, "error",
+                                    leat_error_name(rc == LEAT_EDEADLINE ? LEAT_ENOLEADER : rc));
+        cJSON_AddItemToArray(array, object);
+    }
+    cJSON_Delete(view);
+    leat_detach(client);
+    if (common->json) {
+        cli_put_json(root);
+    } else {
+        listing->print(array, shows_partitions);
+        cJSON_Delete(root);
+    }
+    return cli_interrupted ? CLI_INTERRUPTED : CLI_OK;
+}
+
+int cli_delete_reader(const struct cli_common *common, const char *kind, uint32_t log)
+{
+    char text[512] = "";
+    int rc = leat_log_delete(common->socket, log, text, sizeof(text));
+    if (rc == LEAT_OK)
+        (void)snprintf(text, sizeof(text), "%s %s is deleted", kind, common->operands[0]);
+    return cli_operated(common, rc, text);
 }
