@@ -12,8 +12,9 @@
 #include "base/parse_option.h"
 #include "tiering.h"
 
-#define GO_ON      (-1)
-#define EXIT_USAGE 2
+#define GO_ON          (-1)
+#define EXIT_USAGE     2
+#define FIRST_OF_STORE 7 /* the settings from this one on need --store */
 
 static const char help[] =
     "usage: leat-keeper [OPTION...]\n"
@@ -44,14 +45,46 @@ static const char help[] =
     "  --store-timeout-s N     repeat a request that stalls for so long [30]\n"
     "  --delete-after-s N      keep the objects of a trim or a deletion for so long [86400]\n";
 
-struct settings {
-    const char *metrics;
-    uint64_t interval_ms, memory_mib, rate_mib;
-    struct tiering_settings tiering;
-    bool needs_store;
-};
-
 static atomic_int stops;
+static struct keeper keeper = {.stops = &stops};
+static struct tiering_settings tiering;
+static const char *metrics;
+static uint64_t memory_mib, rate_mib;
+static bool wants_version, wants_help;
+
+/* An option sets one of `number`, `text` and `flag`. */
+static const struct setting {
+    const char *name;
+    struct {
+        uint64_t *value;
+        enum leat_unit unit;
+        uint64_t low, high, preset;
+    } number;
+    const char **text;
+    bool *flag;
+} settings[] = {
+    {"help", .flag = &wants_help},
+    {"version", .flag = &wants_version},
+    {"socket", .text = &keeper.socket},
+    {"metrics", .text = &metrics},
+    {"interval-ms", .number = {&tiering.interval_ms, LEAT_UNIT_MS, 10, 3600000, 5000}},
+    {"memory-mib", .number = {&memory_mib, LEAT_UNIT_MIB, 1, 1u << 20, 384}},
+    {"rate-mib", .number = {&rate_mib, LEAT_UNIT_MIB, 0, 1u << 20, 0}},
+    [FIRST_OF_STORE] = {"store", .text = &tiering.store.url},
+    {"virtual-host", .flag = &tiering.store.is_virtual_host},
+    {"region", .text = &tiering.store.region},
+    {"credentials", .text = &tiering.store.credentials_path},
+    {"store-ca", .text = &tiering.store.ca_path},
+    {"read-only", .flag = &tiering.is_read_only},
+    {"uploads", .number = {&tiering.uploads, LEAT_UNIT_COUNT, 1, TIERING_TRANSFERS_MAX, 2}},
+    {"downloads", .number = {&tiering.downloads, LEAT_UNIT_COUNT, 1, TIERING_TRANSFERS_MAX, 4}},
+    {"upload-mib", .number = {&tiering.upload_mib, LEAT_UNIT_MIB, 0, 1u << 20, 0}},
+    {"catch-up-mib", .number = {&tiering.catch_up_mib, LEAT_UNIT_MIB, 0, 1u << 20, 25}},
+    {"part-mib", .number = {&tiering.store.part_mib, LEAT_UNIT_MIB, 5, 1024, 64}},
+    {"store-timeout-s", .number = {&tiering.store.timeout_s, LEAT_UNIT_S, 1, 3600, 30}},
+    {"delete-after-s", .number = {&tiering.delete_after_s, LEAT_UNIT_S, 1, UINT32_MAX, 86400}},
+};
+#define SETTING_COUNT (int)(sizeof(settings) / sizeof(settings[0]))
 
 static void on_signal(int number)
 {
@@ -59,128 +92,56 @@ static void on_signal(int number)
     stops = 1;
 }
 
-static int number_read(const char *option, enum leat_unit unit, uint64_t low, uint64_t high,
-                       uint64_t *ret_value)
+static int setting_take(const struct setting *setting)
 {
     char expected[LEAT_EXPECTED_BYTES];
-    if (leat_parse_option(optarg, unit, low, high, ret_value, expected))
+    if (setting->flag)
+        *setting->flag = true;
+    if (setting->text)
+        *setting->text = optarg;
+    if (wants_help || wants_version)
+        return fputs(wants_help ? help : "leat-keeper " LEAT_VERSION "\n", stdout) < 0;
+    if (!setting->number.value ||
+        leat_parse_option(optarg, setting->number.unit, setting->number.low, setting->number.high,
+                          setting->number.value, expected))
         return GO_ON;
-    keeper_say("--%s is '%s', expected %s", option, optarg, expected);
+    keeper_say("--%s is '%s', expected %s", setting->name, optarg, expected);
     return EXIT_USAGE;
 }
 
-static int store_option_take(int letter, struct tiering_settings *tiering)
+static int store_check(bool needs_store)
 {
-    switch (letter) {
-    case 'S':
-        tiering->store.url = optarg;
-        return GO_ON;
-    case 'V':
-        tiering->store.is_virtual_host = true;
-        return GO_ON;
-    case 'R':
-        tiering->store.region = optarg;
-        return GO_ON;
-    case 'C':
-        tiering->store.credentials_path = optarg;
-        return GO_ON;
-    case 'A':
-        tiering->store.ca_path = optarg;
-        return GO_ON;
-    case 'O':
-        tiering->is_read_only = true;
-        return GO_ON;
-    case 'U':
-        return number_read("uploads", LEAT_UNIT_COUNT, 1, TIERING_TRANSFERS_MAX, &tiering->uploads);
-    case 'D':
-        return number_read("downloads", LEAT_UNIT_COUNT, 1, TIERING_TRANSFERS_MAX,
-                           &tiering->downloads);
-    case 'M':
-        return number_read("upload-mib", LEAT_UNIT_MIB, 0, 1u << 20, &tiering->upload_mib);
-    case 'B':
-        return number_read("catch-up-mib", LEAT_UNIT_MIB, 0, 1u << 20, &tiering->catch_up_mib);
-    case 'P':
-        return number_read("part-mib", LEAT_UNIT_MIB, 5, 1024, &tiering->store.part_mib);
-    case 'T':
-        return number_read("store-timeout-s", LEAT_UNIT_S, 1, 3600, &tiering->store.timeout_s);
-    case 'X':
-        return number_read("delete-after-s", LEAT_UNIT_S, 1, UINT32_MAX, &tiering->delete_after_s);
-    default:
-        keeper_say("see leat-keeper --help");
-        return EXIT_USAGE;
-    }
-}
-
-static int store_check(struct settings *settings)
-{
-    struct s3_settings *store = &settings->tiering.store;
     const char *url = getenv("LEAT_STORE");
-    settings->tiering.interval_ms = settings->interval_ms;
-    if (!store->url && url && url[0])
-        store->url = url;
-    if (store->url)
-        return s3_settings_check(store) ? GO_ON : EXIT_USAGE;
-    if (settings->needs_store)
+    if (!tiering.store.url && url && url[0])
+        tiering.store.url = url;
+    if (tiering.store.url)
+        return s3_settings_check(&tiering.store) ? GO_ON : EXIT_USAGE;
+    if (needs_store)
         keeper_say("the options of tiered storage need --store");
-    return settings->needs_store ? EXIT_USAGE : GO_ON;
+    return needs_store ? EXIT_USAGE : GO_ON;
 }
 
-static int option_take(int letter, struct keeper *keeper, struct settings *settings)
+static int options_read(int count, char **arguments)
 {
-    switch (letter) {
-    case 's':
-        keeper->socket = optarg;
-        return GO_ON;
-    case 'm':
-        settings->metrics = optarg;
-        return GO_ON;
-    case 'i':
-        return number_read("interval-ms", LEAT_UNIT_MS, 10, 3600000, &settings->interval_ms);
-    case 'k':
-        return number_read("memory-mib", LEAT_UNIT_MIB, 1, 1u << 20, &settings->memory_mib);
-    case 'r':
-        return number_read("rate-mib", LEAT_UNIT_MIB, 0, 1u << 20, &settings->rate_mib);
-    case 'v':
-        return puts("leat-keeper " LEAT_VERSION) < 0;
-    case 'h':
-        return fputs(help, stdout) < 0;
-    default:
-        settings->needs_store = true;
-        return store_option_take(letter, &settings->tiering);
+    struct option options[SETTING_COUNT + 1] = {{0}};
+    bool needs_store = false;
+    for (int i = 0; i < SETTING_COUNT; i++) {
+        options[i] = (struct option){settings[i].name, !settings[i].flag, NULL, i};
+        if (settings[i].number.value)
+            *settings[i].number.value = settings[i].number.preset;
     }
-}
-
-static int options_read(int count, char **arguments, struct keeper *keeper,
-                        struct settings *settings)
-{
-    static const struct option options[] = {
-        {"socket", required_argument, NULL, 's'},
-        {"metrics", required_argument, NULL, 'm'},
-        {"interval-ms", required_argument, NULL, 'i'},
-        {"memory-mib", required_argument, NULL, 'k'},
-        {"rate-mib", required_argument, NULL, 'r'},
-        {"store", required_argument, NULL, 'S'},
-        {"virtual-host", no_argument, NULL, 'V'},
-        {"region", required_argument, NULL, 'R'},
-        {"credentials", required_argument, NULL, 'C'},
-        {"store-ca", required_argument, NULL, 'A'},
-        {"read-only", no_argument, NULL, 'O'},
-        {"uploads", required_argument, NULL, 'U'},
-        {"downloads", required_argument, NULL, 'D'},
-        {"upload-mib", required_argument, NULL, 'M'},
-        {"catch-up-mib", required_argument, NULL, 'B'},
-        {"part-mib", required_argument, NULL, 'P'},
-        {"store-timeout-s", required_argument, NULL, 'T'},
-        {"delete-after-s", required_argument, NULL, 'X'},
-        {"version", no_argument, NULL, 'v'},
-        {"help", no_argument, NULL, 'h'},
-        {0},
-    };
-    int exit_code = GO_ON, letter;
-    while (exit_code == GO_ON && (letter = getopt_long(count, arguments, "h", options, NULL)) != -1)
-        exit_code = option_take(letter, keeper, settings);
-    if (exit_code != GO_ON || optind == count)
-        return exit_code == GO_ON ? store_check(settings) : exit_code;
+    for (int found; (found = getopt_long(count, arguments, "h", options, NULL)) != -1;) {
+        if (found == '?') {
+            keeper_say("see leat-keeper --help");
+            return EXIT_USAGE;
+        }
+        int exit_code = setting_take(&settings[found == 'h' ? 0 : found]);
+        if (exit_code != GO_ON)
+            return exit_code;
+        needs_store |= found >= FIRST_OF_STORE;
+    }
+    if (optind == count)
+        return store_check(needs_store);
     keeper_say("unexpected argument '%s'; see leat-keeper --help", arguments[optind]);
     return EXIT_USAGE;
 }
@@ -198,28 +159,20 @@ static void rest(uint64_t interval_ms, const sigset_t *signals)
 
 int main(int count, char **arguments)
 {
-    static struct keeper keeper = {.stops = &stops};
-    static struct settings settings = {.interval_ms = 5000,
-                                       .memory_mib = 384,
-                                       .tiering = {.store = {.part_mib = 64, .timeout_s = 30},
-                                                   .uploads = 2,
-                                                   .catch_up_mib = 25,
-                                                   .downloads = 4,
-                                                   .delete_after_s = 86400}};
     sigset_t signals;
-    int exit_code = options_read(count, arguments, &keeper, &settings);
+    int exit_code = options_read(count, arguments);
     if (exit_code != GO_ON)
         return exit_code;
-    keeper.memory_bytes = settings.memory_mib << 20;
-    keeper.bytes_per_s = settings.rate_mib << 20;
+    keeper.memory_bytes = memory_mib << 20;
+    keeper.bytes_per_s = rate_mib << 20;
     sigemptyset(&signals);
     sigaddset(&signals, SIGTERM);
     sigaddset(&signals, SIGINT);
     sigprocmask(SIG_BLOCK, &signals, NULL); /* for the other threads */
-    if (settings.metrics && !keeper_metrics_start(settings.metrics, &keeper.counters))
+    if (metrics && !keeper_metrics_start(metrics, &keeper.counters))
         return EXIT_USAGE;
     sigaction(SIGPIPE, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);
-    if (settings.tiering.store.url && !tiering_start(&keeper, &settings.tiering))
+    if (tiering.store.url && !tiering_start(&keeper, &tiering))
         return EXIT_FAILURE;
     sigaction(SIGTERM, &(struct sigaction){.sa_handler = on_signal}, NULL);
     sigaction(SIGINT, &(struct sigaction){.sa_handler = on_signal}, NULL);
@@ -228,7 +181,7 @@ int main(int count, char **arguments)
     keeper_say("started");
     while (!stops) {
         keeper_round(&keeper);
-        rest(settings.interval_ms, &signals);
+        rest(tiering.interval_ms, &signals);
     }
     keeper_detach(&keeper);
     tiering_stop();
