@@ -11,7 +11,7 @@ import sys
 import time
 
 from gateways import PATIENCE, check, run_tests
-from cluster import LEAT, Skip
+from cluster import LEAT, Skip, wait_for
 
 KEEPER = os.path.join(os.path.dirname(LEAT), "..", "apps", "keeper", "leat-keeper")
 README = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "README.md")
@@ -88,12 +88,31 @@ def idle(cluster):
         with subprocess.Popen([KEEPER, "--socket", node["socket"], "--interval-ms", "50"]) as keeper:
             try:
                 reads = await_polls_without_a_read()
-                leat("topic", "create", "orders")
+                leat("topic", "create", "orders", "--partitions", 1)
                 check(await_polls_without_a_read() > reads, "a change is read")
                 check('"orders"' in call("kcat", "-L", "-b", node["kafka"]), "leat-kafka lists the new topic")
                 check(keeper.poll() is None, "the keeper runs")
             finally:
                 keeper.terminate()
+
+
+def kafka_follows(cluster):
+    """Neither a transfer nor a node's death changes the catalogue."""
+    with local(cluster) as command:
+        command("up", "--net", "udp", "--kafka-port", 0)
+        nodes = json.loads(command("status", "--json"))["nodes"]
+        call(LEAT, "topic", "create", "orders", "--partitions", 1, "--socket", nodes[0]["socket"])
+
+        def partition():
+            topics = json.loads(call("kcat", "-L", "-J", "-b", nodes[0]["kafka"]))["topics"]
+            return next((one for topic in topics for one in topic["partitions"]), {})
+
+        for node in nodes[1], nodes[0]:
+            call(LEAT, "transfer", "--log", "orders.0", "--to", node["node"], "--socket", node["socket"])
+            wait_for(lambda: partition().get("leader") == node["node"], "the partition at its log's leader", 30)
+        wait_for(lambda: len(partition()["isrs"]) == 3, "three replicas in sync", 30)
+        command("kill", 3)
+        wait_for(lambda: len(partition()["isrs"]) == 2, "two replicas in sync", 30)
 
 
 def readme(cluster, name, ending=""):
@@ -119,6 +138,7 @@ def readme_kafka(cluster):
 
 TESTS = [("gateways start and stop with their nodes", lifecycle, {"count": 1}),
          ("idle gateways and keepers do not read the catalogue", idle, {"count": 1}),
+         ("leat-kafka follows leaders and dead nodes", kafka_follows, {"count": 1}),
          ("the README's SQL commands work", readme_sql, {"count": 1}),
          ("the README's Kafka commands work", readme_kafka, {"count": 1})]
 
