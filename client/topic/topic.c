@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "leat/admin.h"
 #include "topic/topic_private.h"
 
 #define STICKY_BYTES        (16u << 10)
@@ -38,8 +39,7 @@ static bool is_half_restored(const struct topic_catalogue *catalogue)
     for (uint32_t i = 0; i < catalogue->partitions; i++) {
         const struct leat_log_entry *part = catalogue->parts[i], *image = catalogue->images[i];
         if (part && image && !(topic_label_of(catalogue, part)->flags & LEAT_LABEL_SHORTENED) &&
-            (part->retention_ns == LEAT_RETENTION_RESTORING ||
-             image->retention_ns == LEAT_RETENTION_RESTORING))
+            (leat_is_restoring(part->retention_ns) || leat_is_restoring(image->retention_ns)))
             return true;
     }
     return false;
