@@ -12,8 +12,6 @@
 #include "base/label.h"
 #include "base/records.h"
 
-#define FRAME_CRC_AT offsetof(struct leat_frame, crc)
-
 static uint64_t align_up(uint64_t value, uint64_t to)
 {
     return (value + to - 1) & ~(to - 1);

@@ -3,6 +3,7 @@
  * See tiering.h.
  */
 #include "tiering.h"
+#include "base/compare.h"
 
 #include <pthread.h>
 #include <sys/resource.h>
@@ -27,11 +28,6 @@ struct lane {
 
 static struct lane lanes[2 * TIERING_TRANSFERS_MAX + 1];
 static unsigned lane_count;
-
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 static void gauge_set(_Atomic uint64_t *gauge, uint64_t *part, uint64_t value)
 {

@@ -12,6 +12,7 @@
 #include "base/parse.h"
 #include "base/tier_control.h"
 #include "tally.h"
+#include "base/compare.h"
 
 #define ENTRY_BYTES_UNASKED (1u << 20) /* at most, of a log whose creator does not say */
 
@@ -204,11 +205,6 @@ static bool name_is_legal(const char *name)
             return false;
     }
     return true;
-}
-
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
 }
 
 /* The largest entry, the PAD that it may need before it, and a full BASE frame in between have to

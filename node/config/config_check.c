@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "config_private.h"
 #include "dataplane/port.h"
+#include "base/compare.h"
 
 /* In a window beside the largest entry and the PAD that it may need before it: a full BASE frame.
  */
@@ -26,11 +27,6 @@
 static bool given(const struct config_reader *reader, const char *section, const char *name)
 {
     return config_line(reader, section, name, 0) != 0;
-}
-
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
 }
 
 void config_fit(struct config_reader *reader)

@@ -8,6 +8,7 @@
 
 #include "base/base_frame.h"
 #include "base/descriptors.h"
+#include "base/compare.h"
 
 /* Descriptors that are open for a moment. */
 #define TRANSIENT_OF_NODE   6u  /* rings that are being made, an accept, a reopened log file */
@@ -26,11 +27,6 @@
 #define CLIENT_DESCRIPTORS_MIN (3 * OPEN_FILES_CONNECTION + OPEN_FILES_RINGS)
 
 static uint32_t reserved_count; /* written before the threads that read it start */
-
-static uint32_t least(uint32_t a, uint32_t b)
-{
-    return a < b ? a : b;
-}
 
 /* A memif link opens a socket, a region and two eventfds for each queue when its peer connects.
  * Each worker opens the peer's doorbell. */

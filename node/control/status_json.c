@@ -14,6 +14,7 @@
 #include "base/control.h"
 #include "commands.h"
 #include "status.h"
+#include "base/compare.h"
 
 /* ---- gathering: control thread ---- */
 
@@ -289,11 +290,6 @@ static void latency_add(struct node_status_latency *sum, const struct node_statu
     sum->sum_ns += one->sum_ns;
     for (unsigned i = 0; i < STATUS_LATENCY_BOUNDS; i++)
         sum->within[i] += one->within[i];
-}
-
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
 }
 
 /* Counters add up; of latencies the largest is told. */

@@ -7,17 +7,13 @@
 #include <unistd.h>
 
 #include "backup/backup.h"
+#include "base/compare.h"
 
 #define MS_NS          UINT64_C(1000000)
 #define FIRST_PAUSE_NS (5 * MS_NS)
 #define REST_NS_MAX    (500 * MS_NS)
 #define LEADER_NS      (5 * CLI_SECOND_NS) /* then the logs that keep missing are given up */
 #define RENEW_NS       (250 * MS_NS)
-
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 static bool is_wanted(const struct backup_log *log)
 {

@@ -18,11 +18,10 @@
 #include "doctor/doctor.h"
 #include "common/leat_view.h"
 
-#define ECHO_TRIES    3
-#define ECHO_WAIT_NS  300000000ull
-#define ECHO_SMALL    64u
-#define PACKET_BYTES  9216u
-#define HEADERS_BYTES (sizeof(struct iphdr) + sizeof(struct icmphdr))
+#define ECHO_TRIES   3
+#define ECHO_WAIT_NS 300000000ull
+#define ECHO_SMALL   64u
+#define PACKET_BYTES 9216u
 
 struct peer {
     uint32_t id;
