@@ -11,6 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/now.h"
 #include "../../bench/compare/load.h"
 
 #define STALL_AFTER_S 0.3
@@ -18,9 +19,7 @@
 
 static double now_s(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
+    return (double)leat_now_ns(CLOCK_MONOTONIC) / 1e9;
 }
 
 int main(int argc, char **argv)

@@ -5,15 +5,11 @@ test('bench logbench', import('python').find_installation('python3'),
 test('bench logbench, basics', import('python').find_installation('python3'),
   args: [files('test_logbench.py'), logbench, 'refused'], depends: [leatd, leat, libleat.get_shared_lib()],
   env: system_env, protocol: 'tap', timeout: 120, suite: ['system', 'unsanitized'])
-test('bench members', import('python').find_installation('python3'),
-  args: [files('test_members.py'), logbench], depends: [leatd, leat, libleat.get_shared_lib()],
-  env: system_env, protocol: 'tap', timeout: 600, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])
-test('bench txn', import('python').find_installation('python3'),
-  args: [files('test_txn.py'), logbench], depends: [leatd, leat, libleat.get_shared_lib()],
-  env: system_env, protocol: 'tap', timeout: 300, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])
-test('bench topics', import('python').find_installation('python3'),
-  args: [files('test_topics.py'), logbench], depends: [leatd, leat, libleat.get_shared_lib()],
-  env: system_env, protocol: 'tap', timeout: 300, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])
+foreach name, bound : {'members': 600, 'txn': 300, 'topics': 300}
+  test('bench ' + name, python,
+    args: [files('test_' + name + '.py'), logbench], depends: [leatd, leat, libleat.get_shared_lib()],
+    env: system_env, protocol: 'tap', timeout: bound, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])
+endforeach
 load_echo = executable('load_echo', 'load_echo.c', '../../bench/compare/load.c', '../../bench/cpu.c', dependencies: base_dep)
 test('bench compare', import('python').find_installation('python3'),
   args: [files('test_compare.py'), meson.project_build_root(), load_echo], depends: [logbench, leatd, leat, libleat.get_shared_lib()],

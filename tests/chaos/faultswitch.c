@@ -37,6 +37,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/now.h"
 #include "base/rng.h"
 
 #define PORTS_MAX    16u
@@ -82,13 +83,6 @@ static struct {
     uint64_t done[WHATS];
     uint64_t forwarded, overflowed, latest_ns;
 } self;
-
-static uint64_t now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
-}
 
 /* ---- what waits ---- */
 
@@ -216,7 +210,7 @@ static void receive(unsigned from)
 {
     uint8_t bytes[PACKET_MAX];
     struct sockaddr_ll source;
-    uint64_t now = now_ns();
+    uint64_t now = leat_now_ns(CLOCK_MONOTONIC);
     for (int i = 0; i < BURST; i++) {
         socklen_t size = sizeof(source);
         ssize_t length = recvfrom(self.ports[from].socket, bytes, sizeof(bytes), MSG_DONTWAIT,
@@ -238,7 +232,7 @@ static void passed_on(const struct packet *packet)
 
 static void send_due(void)
 {
-    uint64_t now = now_ns();
+    uint64_t now = leat_now_ns(CLOCK_MONOTONIC);
     while (self.waiting && self.heap[0]->due_ns <= now) {
         struct packet *packet = take();
         /* a full queue is a switch's right to lose it */
@@ -318,7 +312,7 @@ static int wait_ms(void)
 {
     if (!self.waiting)
         return 1000;
-    uint64_t now = now_ns(), due = self.heap[0]->due_ns;
+    uint64_t now = leat_now_ns(CLOCK_MONOTONIC), due = self.heap[0]->due_ns;
     return due <= now ? 0 : (int)((due - now) / 1000000 > 1000 ? 1000 : (due - now) / 1000000);
 }
 

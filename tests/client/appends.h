@@ -5,14 +5,7 @@
 #ifndef LEAT_TESTS_APPENDS_H
 #define LEAT_TESTS_APPENDS_H
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-
-#include <stdlib.h>
-#include <string.h>
-
+#include "../unit_test.h"
 #include "fake_node.h"
 
 #define SECOND (1000 * FAKE_MS)

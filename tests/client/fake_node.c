@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "base/now.h"
 #include "fake_node.h"
 
 #include <fcntl.h>
@@ -13,9 +14,7 @@
 
 uint64_t fake_now_ns(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+    return leat_now_ns(CLOCK_MONOTONIC);
 }
 
 void fake_pause(void)

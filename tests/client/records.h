@@ -6,13 +6,7 @@
 #ifndef LEAT_TESTS_RECORDS_H
 #define LEAT_TESTS_RECORDS_H
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-
-#include <string.h>
-
+#include "../unit_test.h"
 #include "fake_node.h"
 
 #define SECOND          (1000 * FAKE_MS)
@@ -120,6 +114,12 @@ static inline void expect_error(struct leat_reader *reader, int error)
     int rc = leat_reader_next(reader, &record);
     if (rc != error)
         fail_msg("%s, expected %s", leat_error_name(rc), leat_error_name(error));
+}
+
+static inline void write_committed(unsigned count)
+{
+    write_records(count);
+    commit_all();
 }
 
 #endif

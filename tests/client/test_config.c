@@ -3,17 +3,9 @@
  * The configuration: the example file parses to what it says, profiles set defaults, and each kind
  * of mistake is refused with its line, what was found and what was expected.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
+#include "../unit_test.h"
 #include "node/config.h"
 
 static char directory[64];

@@ -2,25 +2,17 @@
  *
  * The control socket against clients that do not behave: packets, seals, rights, and their end.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/inotify.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <sys/wait.h>
-#include <unistd.h>
 
+#include "../unit_test.h"
 #include "fake_node.h"
 
 #define CLIENT_REGION (LEAT_RING_HEADER_BYTES + LEAT_RING_BYTES_MIN)

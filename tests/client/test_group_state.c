@@ -2,14 +2,9 @@
  *
  * How members change a group's state (client/group/group_state.c).
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
 /* after the others */
-#include <cmocka.h>
 
+#include "../unit_test.h"
 #include "base/rng.h"
 #include "group/group_private.h"
 

@@ -2,18 +2,10 @@
  *
  * Reading a log that the test writes into an arena and segment files.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-
 #include <fcntl.h>
 #include <limits.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
 
+#include "../unit_test.h"
 #include "records.h"
 
 static void test_empty_log_then_live(void **state)
@@ -32,8 +24,7 @@ static void test_empty_log_then_live(void **state)
     expect_error(from_start, LEAT_EAGAIN);
     write_records(1);
     fake_log_term(&node->log, 2);
-    write_records(1);
-    commit_all();
+    write_committed(1);
     expect(from_start, 10, 12); /* over the control frame */
     leat_reader_close(from_start);
     leat_reader_close(from_end);
@@ -60,8 +51,7 @@ static void test_from_files_into_the_arena(void **state)
 {
     (void)state;
     while (node->log.chain.position < 8 * FAKE_SEGMENT_BYTES + 4096) {
-        write_records(7);
-        commit_all();
+        write_committed(7);
     }
     assert_true(node->log.header->horizon.value > 5 * FAKE_SEGMENT_BYTES);
     struct leat_reader *reader = open_reader(LEAT_FROM_START, 0, LEAT_ACK_DURABLE);
@@ -79,8 +69,7 @@ static void test_a_segment_is_waited_for(void **state)
     (void)state;
     struct leat_record record;
     while (node->log.chain.position < 5 * FAKE_SEGMENT_BYTES) {
-        write_records(1);
-        commit_all();
+        write_committed(1);
     }
     atomic_store(&node->verifying, 3);
     struct leat_reader *reader = open_reader(LEAT_FROM_START, 0, LEAT_ACK_DURABLE);
@@ -101,8 +90,7 @@ static void test_a_node_that_went_is_no_end(void **state)
     (void)state;
     struct leat_record record;
     while (node->log.chain.position < 5 * FAKE_SEGMENT_BYTES) {
-        write_records(1);
-        commit_all();
+        write_committed(1);
     }
     struct leat_reader *reader = open_reader(LEAT_FROM_START, 0, LEAT_ACK_DURABLE);
     expect(reader, 0, 2);
@@ -126,8 +114,7 @@ static void test_a_node_that_knows_less_is_no_end(void **state)
     (void)state;
     write_records(5);
     uint64_t middle = node->log.chain.position;
-    write_records(5);
-    commit_all();
+    write_committed(5);
     struct leat_reader *reader = open_reader(LEAT_FROM_START, 0, LEAT_ACK_DURABLE);
     expect(reader, 0, 3);
     fake_log_commit(&node->log, middle, middle);
@@ -143,8 +130,7 @@ static void test_seek_by_offset(void **state)
 {
     (void)state;
     while (node->log.chain.position < 5 * FAKE_SEGMENT_BYTES + 100000) {
-        write_records(3);
-        commit_all();
+        write_committed(3);
     }
     const uint64_t offsets[] = {0, 1, 2, 3, 399, 400, 401, 777, written - 2, written - 1};
     for (unsigned i = 0; i < sizeof(offsets) / sizeof(offsets[0]); i++) {
@@ -155,8 +141,7 @@ static void test_seek_by_offset(void **state)
     struct leat_reader *ahead = open_reader(LEAT_FROM_OFFSET, written + 3, LEAT_ACK_DURABLE);
     struct leat_reader *end = open_reader(LEAT_FROM_END, 0, LEAT_ACK_DURABLE);
     expect_error(ahead, LEAT_EAGAIN);
-    write_records(5);
-    commit_all();
+    write_committed(5);
     expect(end, written - 5, written);
     expect(ahead, written - 2, written);
     leat_reader_close(ahead);
@@ -167,12 +152,10 @@ static void test_trimmed(void **state)
 {
     (void)state;
     struct leat_reader *slow = open_reader(LEAT_FROM_START, 0, LEAT_ACK_DURABLE);
-    write_records(10);
-    commit_all();
+    write_committed(10);
     expect(slow, 0, 5);
     while (node->log.chain.position < 6 * FAKE_SEGMENT_BYTES + 4096) {
-        write_records(1);
-        commit_all();
+        write_committed(1);
     }
     fake_log_trim(&node->log, 2 * FAKE_SEGMENT_BYTES);
     expect_error(slow, LEAT_ETRIMMED);
@@ -194,13 +177,11 @@ static void test_trimmed(void **state)
 static void test_trimmed_before_what_is_wanted(void **state)
 {
     (void)state;
-    write_records(10);
-    commit_all();
+    write_committed(10);
     struct leat_reader *reader = open_reader(LEAT_FROM_OFFSET, 1u << 20, LEAT_ACK_DURABLE);
     expect_error(reader, LEAT_EAGAIN);
     while (node->log.chain.position < 6 * FAKE_SEGMENT_BYTES + 4096) {
-        write_records(1);
-        commit_all();
+        write_committed(1);
     }
     fake_log_trim(&node->log, 2 * FAKE_SEGMENT_BYTES);
     expect_error(reader, LEAT_EAGAIN);
@@ -211,8 +192,7 @@ static void test_trimmed_before_what_is_wanted(void **state)
 static void test_damage_is_told(void **state)
 {
     (void)state;
-    write_records(4);
-    commit_all();
+    write_committed(4);
     struct leat_reader *reader = open_reader(LEAT_FROM_START, 0, LEAT_ACK_DURABLE);
     expect(reader, 0, 2);
     uint64_t at = node->log.chain.position - 16;
@@ -278,8 +258,7 @@ static void test_goes_on_behind_a_repaired_base(void **state)
 static void test_restart_of_the_node(void **state)
 {
     (void)state;
-    write_records(5);
-    commit_all();
+    write_committed(5);
     struct leat_reader *reader = open_reader(LEAT_FROM_START, 0, LEAT_ACK_DURABLE);
     expect(reader, 0, 3);
     fake_node_go_down(node);
@@ -290,8 +269,7 @@ static void test_restart_of_the_node(void **state)
     while (atomic_load(&node->attaches) < 2 && fake_now_ns() < until_ns)
         assert_int_equal(leat_reader_next(reader, &record), LEAT_EAGAIN);
     while (node->log.chain.position < 4 * FAKE_SEGMENT_BYTES) {
-        write_records(1);
-        commit_all();
+        write_committed(1);
     }
     expect(reader, 5, written); /* files of the new process, too */
     leat_reader_close(reader);
@@ -306,8 +284,7 @@ static void *writer_thread(void *context)
     (void)context;
     uint64_t until_ns = fake_now_ns() + 30 * SECOND;
     while (node->log.chain.position < 40ull * FAKE_SEGMENT_BYTES && fake_now_ns() < until_ns) {
-        write_records(20);
-        commit_all();
+        write_committed(20);
     }
     atomic_store(&writing, false);
     return NULL;
@@ -341,8 +318,7 @@ static void test_deleted_while_read(void **state)
 {
     (void)state;
     struct leat_reader *reader;
-    write_records(3);
-    commit_all();
+    write_committed(3);
     assert_int_equal(leat_reader_open(client, 1, LEAT_FROM_START, 0, LEAT_ACK_DURABLE, &reader),
                      LEAT_OK);
     node->log.header->flags |= LEAT_ARENA_DELETED;
@@ -357,8 +333,7 @@ static void test_restored_while_read(void **state)
 {
     (void)state;
     struct leat_reader *reader;
-    write_records(3);
-    commit_all();
+    write_committed(3);
     assert_int_equal(leat_reader_open(client, 1, LEAT_FROM_START, 0, LEAT_ACK_DURABLE, &reader),
                      LEAT_OK);
     expect(reader, 0, 1);
@@ -407,8 +382,7 @@ static void test_unknown_frames_with_records(void **state)
     /* The last type does not say that it takes an offset. The next frame shows it. */
     const uint32_t types[] = {LEAT_FRAME_RECORD | LATER_FLAG, LATER_TYPE | LEAT_FRAME_MORE(1),
                               LATER_TYPE | LEAT_FRAME_FLAG_KEYED, LATER_TYPE};
-    write_records(2);
-    commit_all();
+    write_committed(2);
     const struct leat_chain before = node->log.chain;
     for (unsigned i = 0; i < 4; i++) {
         struct leat_reader *reader = open_reader(LEAT_FROM_START, 0, LEAT_ACK_REPLICATED);

@@ -45,8 +45,7 @@ static void test_rolled_back(void **state)
     assert_int_equal(leat_reader_offset(replicated), 6);
     expect_error(replicated, LEAT_EAGAIN);
     fake_log_term(&node->log, 2);
-    write_records(3);
-    commit_all();
+    write_committed(3);
     expect(replicated, 6, 9);
     expect(durable, 0, 9);
     leat_reader_close(durable);
@@ -63,8 +62,7 @@ static void test_rolled_back_and_overtaken(void **state)
     read_more(reader, kept.position, 2);
     cut_to(&kept, 6);
     fake_log_term(&node->log, 2);
-    write_records(20);
-    commit_all();
+    write_committed(20);
     expect_error(reader, LEAT_EROLLBACK);
     expect(reader, 6, 26);
     leat_reader_close(reader);
@@ -95,8 +93,7 @@ static void test_rolled_back_unseen(void **state)
     fake_node_go_down(node);
     cut_to(&kept, 6);
     fake_log_term(&node->log, 2);
-    write_records(1);
-    commit_all();
+    write_committed(1);
     come_back();
     expect_error(lost, LEAT_EROLLBACK);
     expect(lost, 6, 7);
@@ -118,8 +115,7 @@ static void test_replaced_by_an_older_term(void **state)
     cut_to(&kept, 6);
     write_records(5);
     fake_log_term(&node->log, 3);
-    write_records(1);
-    commit_all();
+    write_committed(1);
     come_back();
     expect_error(lost, LEAT_EROLLBACK);
     expect(lost, 6, 12);
@@ -182,8 +178,7 @@ static void test_nothing_was_cut(void **state)
 {
     (void)state;
     struct leat_reader *reader = open_reader(LEAT_FROM_START, 0, LEAT_ACK_REPLICATED);
-    write_records(1);
-    commit_all();
+    write_committed(1);
     expect(reader, 0, 1);
     while (node->log.chain.position < 6 * FAKE_SEGMENT_BYTES) {
         uint64_t durable_pos = node->log.chain.position;
@@ -195,8 +190,7 @@ static void test_nothing_was_cut(void **state)
     commit_all();
     come_back();
     atomic_store(&node->verifying, INT_MAX);
-    write_records(1);
-    commit_all();
+    write_committed(1);
     expect(reader, written - 1, written);
     leat_reader_close(reader);
 }
@@ -216,8 +210,7 @@ static void test_rolled_back_from_where_it_began(void **state)
     expect(reader, 8, 10);
     cut_to(&kept, 6);
     fake_log_term(&node->log, 2);
-    write_records(20);
-    commit_all();
+    write_committed(20);
     expect_error(quiet, LEAT_EROLLBACK);
     assert_int_equal(leat_reader_offset(quiet), 10);
     expect(quiet, 10, 26);
@@ -245,8 +238,7 @@ static void test_cut_within_a_frame(void **state)
     expect(faithful, 7, 9); /* read again: each is given once */
     cut_to(&kept, 6);
     fake_log_term(&node->log, 2);
-    write_records(3);
-    commit_all();
+    write_committed(3);
     expect_error(reader, LEAT_EROLLBACK);
     expect_error(faithful, LEAT_EROLLBACK);
     expect(reader, 6, 9);
@@ -304,8 +296,7 @@ static void test_untold_within_a_frame(void **state)
     fake_log_cut_untold(&node->log, &kept);
     written = 6;
     fake_log_term(&node->log, 2);
-    write_records(20);
-    commit_all();
+    write_committed(20);
     expect_error(reader, LEAT_EROLLBACK);
     expect(reader, 6, 26);
     leat_reader_close(reader);
@@ -321,11 +312,9 @@ static void test_untold_and_as_long(void **state)
     fake_log_cut_untold(&node->log, &kept);
     written = 6;
     node->log.chain.last_time_ns += SECOND; /* else the same frames */
-    write_records(4);
-    commit_all();
+    write_committed(4);
     expect_error(reader, LEAT_EAGAIN);
-    write_records(1);
-    commit_all();
+    write_committed(1);
     expect_error(reader, LEAT_EROLLBACK);
     expect(reader, 6, 11);
     leat_reader_close(reader);
@@ -340,8 +329,7 @@ static void test_damage_after_a_rest(void **state)
     struct leat_reader *reader = read_six(&kept);
     read_more(reader, kept.position, 4);
     uint64_t next_pos = node->log.chain.position;
-    write_records(1);
-    commit_all();
+    write_committed(1);
     node->log.bytes[next_pos + sizeof(struct leat_frame)] ^= 1;
     expect_error(reader, LEAT_ECORRUPT);
     assert_int_equal(leat_reader_offset(reader), 10);
@@ -353,8 +341,7 @@ static void test_damage_after_a_rest(void **state)
 static void test_trimmed_by_an_install(void **state)
 {
     (void)state;
-    write_records(6);
-    commit_all();
+    write_committed(6);
     struct leat_reader *reader = open_reader(LEAT_FROM_START, 0, LEAT_ACK_DURABLE);
     expect(reader, 0, 2);
     while (node->log.chain.position < 2 * FAKE_SEGMENT_BYTES)

@@ -3,13 +3,7 @@
  * What sequencers and databases need of the library, against a fake worker: batches, conditions,
  * fences, flush, positions, limits, leader events.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-
-#include <string.h>
-
+#include "../unit_test.h"
 #include "fake_node.h"
 
 #define SECOND (1000 * FAKE_MS)

@@ -2,16 +2,9 @@
  *
  * KF14: readers of random stamped logs against a model that decides each record backwards.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-
 #include <poll.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
+#include "../unit_test.h"
 #include "base/rng.h"
 #include "client/stamp.h"
 #include "read/reader_private.h"

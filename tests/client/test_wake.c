@@ -3,16 +3,10 @@
  * The descriptor for event loops: it wakes for results, for moved logs, for deadlines, for the
  * node's end and return, and not for nothing. A client after fork. Several clients of a process.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-
 #include <poll.h>
-#include <string.h>
 #include <sys/wait.h>
-#include <unistd.h>
 
+#include "../unit_test.h"
 #include "fake_node.h"
 
 #define SECOND (1000 * FAKE_MS)

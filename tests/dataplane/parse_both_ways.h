@@ -5,15 +5,7 @@
 #ifndef LEAT_TESTS_PARSE_BOTH_WAYS_H
 #define LEAT_TESTS_PARSE_BOTH_WAYS_H
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "dataplane/wire.h"
 
 static inline int parse_both_ways(const void *bytes, uint32_t length,

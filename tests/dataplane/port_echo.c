@@ -23,7 +23,6 @@
  *   --resets      SIGUSR1 acts as a driver's report that the first card was reset
  *   --flood       payloads are neither filled nor compared: the time goes into the bursts
  */
-#include <errno.h>
 #include <getopt.h>
 #include <pthread.h>
 #include <sched.h>

@@ -4,15 +4,9 @@
  * an hour away, so a lost wake-up shows as a test that does not end.
  */
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <sys/eventfd.h>
-#include <unistd.h>
 
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "base/spin.h"
 #include "dataplane/clock.h"
 #include "dataplane/doorbell.h"

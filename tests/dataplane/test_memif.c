@@ -6,23 +6,13 @@
  *
  * Run by the build with PORT_ECHO naming the program. Every wait is for a condition, with a bound.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
 #include <dirent.h>
 #include <sched.h>
 #include <signal.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
-#include <unistd.h>
 
+#include "../unit_test.h"
 #include "base/rng.h"
 #include "echo_nodes.h"
 

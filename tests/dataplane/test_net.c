@@ -3,15 +3,7 @@
  * Ethernet, IPv4, UDP, ARP and ICMP as the port speaks them. Frames are made here by hand, so that
  * net.c's own writer is not its only judge.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "base/rng.h"
 #include "dataplane/clock.h"
 #include "dataplane/idle.h"

@@ -4,19 +4,9 @@
  * run on one thread. The process enters a network namespace of its own for af_packet and af_xdp;
  * without root those tests are skipped.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
 #include <sched.h>
-#include <unistd.h>
 
+#include "../unit_test.h"
 #include "base/descriptors.h"
 #include "dataplane/clock.h"
 #include "dataplane/port.h"

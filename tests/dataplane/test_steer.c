@@ -3,13 +3,7 @@
  * port_steer.c against a device that is told here what it can do: rte_flow's functions are this
  * file's. No card of the tests' machines has flow rules.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "port_dpdk.h"
 
 #define PORT_BASE 7400u

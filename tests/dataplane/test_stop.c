@@ -4,20 +4,11 @@
  * The test keeps that thread in an alarm that runs directly behind the stop's own alarm.
  * The stop must sleep meanwhile. DPDK's cleanup would spin instead, until the test's time limit.
  */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
 
 #include <sched.h>
-#include <unistd.h>
 
+#include "../unit_test.h"
 #include "port_dpdk.h"
 
 static atomic_bool stopped, ran_after_stop, alarms_done;

@@ -5,15 +5,8 @@
  */
 #include <errno.h>
 #include <netinet/udp.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <unistd.h>
 
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "leat/error.h"
 #include "udp.h"
 

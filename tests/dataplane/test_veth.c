@@ -7,16 +7,6 @@
  * The nodes' addresses are not configured in the kernel, or it would answer too. Skipped without
  * root or where the kernel has no veth. Run by the build with PORT_ECHO naming the program.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <net/if.h>
@@ -24,8 +14,8 @@
 #include <sched.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
-#include <unistd.h>
 
+#include "../unit_test.h"
 #include "echo_nodes.h"
 
 #define PORT 7700

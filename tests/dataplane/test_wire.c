@@ -2,15 +2,7 @@
  *
  * The datagrams of wire.h: what is sealed is parsed, what is damaged is refused by name.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "base/crc.h"
 #include "base/rng.h"
 #include "dataplane/wire.h"

@@ -57,13 +57,6 @@ static inline uint16_t fuzz_u16(struct fuzz_input *input)
     return value;
 }
 
-static inline uint32_t fuzz_u32(struct fuzz_input *input)
-{
-    uint32_t value;
-    fuzz_take(input, &value, sizeof(value));
-    return value;
-}
-
 static inline uint64_t fuzz_u64(struct fuzz_input *input)
 {
     uint64_t value;

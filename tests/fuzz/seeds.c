@@ -43,11 +43,6 @@ void seed_u16(uint16_t value)
     seed_put(&value, sizeof(value));
 }
 
-void seed_u32(uint32_t value)
-{
-    seed_put(&value, sizeof(value));
-}
-
 void seed_u64(uint64_t value)
 {
     seed_put(&value, sizeof(value));

@@ -13,7 +13,6 @@
 void seed_put(const void *bytes, size_t length);
 void seed_u8(uint8_t value);
 void seed_u16(uint16_t value);
-void seed_u32(uint32_t value);
 void seed_u64(uint64_t value);
 /* Zeros up to a multiple of `align` bytes behind the first `from`. */
 void seed_align(size_t from, size_t align);

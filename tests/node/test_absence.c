@@ -2,14 +2,7 @@
  *
  * How patient its own absences make a worker. This test is its port and its logger.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "worker.h"
 
 #define MS 1000000ull

@@ -2,14 +2,9 @@
  *
  * The table of access that worker 0 writes and the others read: what they read was written, whole.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <pthread.h>
-#include <stdlib.h>
-#include <string.h>
-#include <cmocka.h>
 
+#include "../unit_test.h"
 #include "access.h"
 
 #define ROUNDS 20002u /* the last one has log 3 */

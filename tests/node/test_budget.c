@@ -3,17 +3,9 @@
  * What a pass takes of clients whose rings are full: a share each, however many there are
  * (docs/configuration.md, Users and quotas).
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/mman.h>
-#include <unistd.h>
 
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "rings.h"
 #include "worker.h"
 

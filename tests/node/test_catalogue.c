@@ -2,16 +2,7 @@
  *
  * The catalogue as a pure table: what may be changed, what a change does, what is refused.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "base/rng.h"
 #include "catalogue.h"
 

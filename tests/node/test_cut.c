@@ -3,13 +3,7 @@
  * BK5 at a leader that does not know whether it was deposed. The simulator rarely reaches that
  * while the coordinator still hears it.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdlib.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "cuts.h"
 
 #define TERM    7u

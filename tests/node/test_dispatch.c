@@ -3,13 +3,7 @@
  * The receive path (node/receive.c) hands each item of a LOGS message to its log's core unchanged.
  * This test is the port and the core.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "worker.h"
 
 #define SELF        1u

@@ -2,15 +2,7 @@
  *
  * A log that is begun anew jumps over sessions' ends: what its clients have unended may lie below.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "worker.h"
 
 #define SLOTS   16u

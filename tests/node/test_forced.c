@@ -2,15 +2,9 @@
  *
  * The plan of a forced recovery (MB13, MB14). Nodes 1 and 2 of five founders survive.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <string.h>
 /* after the others */
-#include <cmocka.h>
 
+#include "../unit_test.h"
 #include "forced.h"
 
 static struct recovery_report reports[2];

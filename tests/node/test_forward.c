@@ -4,15 +4,7 @@
  * What the follower's own copy of the log will say, exactly, is not taken from a leader that forgot
  * it.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "worker.h"
 
 #define PIECE    1000u

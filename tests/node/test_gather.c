@@ -3,14 +3,7 @@
  * When the appends of a client that is busy in many logs wait for their like, and how long (ADR
  * 0092, ADR 0099). This test is the client, and the logs' sessions.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "worker.h"
 
 #define LOGS      (LEAT_BUSY_LOGS_FEW + 3u)

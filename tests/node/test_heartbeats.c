@@ -3,15 +3,7 @@
  * One heartbeat speaks for all logs that its sender leads: the logs that sleep are left alone by
  * it, and go by it nevertheless. This test is the port and the other node.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "base/crc.h"
 #include "worker.h"
 

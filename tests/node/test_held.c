@@ -3,16 +3,9 @@
  * Deleted logs that somebody still maps: what they hold, for whom it counts, and when it goes.
  */
 #include <fcntl.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
 #include <sys/mman.h>
-#include <unistd.h>
 
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "base/arena.h"
 #include "held.h"
 

@@ -3,14 +3,7 @@
  * Which messages share a LOGS message, and when it leaves (node/peer/items.c). This test is the
  * port.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "peers.h"
 
 #define PEER           1u

@@ -3,14 +3,7 @@
  * The thread that makes logs, with a clock that its attempts move and a worker that the test plays:
  * which log is tried when others cannot be made.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "lifecycle.h"
 #include "pause.h"
 

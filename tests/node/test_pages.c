@@ -3,17 +3,10 @@
  * Huge pages under an arena's file. How many there are is the kernel's choice; what is said of them
  * must be what the kernel says, and the file the same either way.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "base/pages.h"
 
 #define FILE_BYTES (2 * LEAT_HUGE_PAGE_BYTES + 8192)

@@ -2,13 +2,7 @@
  *
  * How commits and notes share the buffer for a PREPARE frame that has left the arena.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "txn.h"
 
 #define LOW_POS (1u << 20)

@@ -2,15 +2,9 @@
  *
  * The planner and the requests, on a catalogue whose moves end at once. Node N has row N - 1.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <string.h>
 /* after the others */
-#include <cmocka.h>
 
+#include "../unit_test.h"
 #include "placement.h"
 
 #define MIB (1ull << 20)

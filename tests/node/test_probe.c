@@ -3,14 +3,7 @@
  * How long a starting node waits for replies to its clock probes. This test is the port, and two
  * linked peers that do not reply.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "worker.h"
 
 #define MS       1000000ull

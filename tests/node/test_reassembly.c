@@ -2,15 +2,9 @@
  *
  * A leader puts forwarded records together from retained packets, and gives each packet back.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
 #include <sys/mman.h>
 
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "reassembly.h"
 
 #define PIECE    1000u

@@ -2,15 +2,7 @@
  *
  * Where a follower lays what it receives: above what is verified, and above what its storage keeps.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "log.h"
 
 #define ARENA      (1u << 20)

@@ -2,16 +2,7 @@
  *
  * A damaged segment waits for its repair as long as the log has another replica.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "worker.h"
 
 #define SELF 3u

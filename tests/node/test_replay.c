@@ -2,14 +2,7 @@
  *
  * Messages are taken once, in any order, against a table of all that came.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "base/rng.h"
 #include "replay.h"
 

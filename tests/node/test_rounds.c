@@ -3,13 +3,7 @@
  * A leader gives some answers only after a quorum round that began after the question. This test is
  * the quorum.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "clients.h"
 #include "worker.h"
 

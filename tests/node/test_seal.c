@@ -2,16 +2,12 @@
  *
  * Sealed datagrams and handshakes between two nodes, with real TLS (seal_rig.h).
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <sys/prctl.h>
 
-#include <cmocka.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
+#include "../unit_test.h"
 #include "seal_rig.h"
 
 #define EPOCH_BITS   4u

@@ -2,13 +2,7 @@
  *
  * When a leader hands over for its disk's sake. This test is its storage, its log and its logger.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "worker.h"
 
 #define MS 1000000ull

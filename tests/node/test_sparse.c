@@ -3,13 +3,7 @@
  * LG3: storage serves every frame that a sparse arena has freed. This test is the storage and the
  * pager.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "storage/sparse.h"
 #include "worker.h"
 

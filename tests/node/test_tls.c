@@ -2,17 +2,10 @@
  *
  * Whose fault a failed handshake is. SSL_do_handshake is wrapped, so that a test chooses its error.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <unistd.h>
-
-#include <cmocka.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
+#include "../unit_test.h"
 #include "crypto/tls.h"
 
 static int failure;

@@ -2,14 +2,9 @@
  *
  * Labels and TOPIC frames in a catalogue (docs/internals/topics.md).
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
 /* after the others */
-#include <cmocka.h>
 
+#include "../unit_test.h"
 #include "base/log_names.h"
 #include "topic_rig.h"
 

@@ -5,17 +5,11 @@
  * port.
  */
 #include <malloc.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/mman.h>
 
 #include <cjson/cJSON.h>
-#include <cmocka.h>
 
+#include "../unit_test.h"
 #include "base/control.h"
 #include "status.h"
 #include "worker.h"

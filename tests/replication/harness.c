@@ -263,17 +263,6 @@ void network_deliver(struct cluster *cluster, uint32_t index)
     replica_receive(cluster, replica, &packet);
 }
 
-void network_drop_all_of(struct cluster *cluster, uint8_t node)
-{
-    for (uint32_t i = 0; i < cluster->packet_high; i++) {
-        struct packet *packet = &cluster->packets[i];
-        if (packet->kind != PACKET_FREE && packet->from == node) {
-            packet->kind = PACKET_FREE;
-            cluster->packet_live--;
-        }
-    }
-}
-
 /* ---- clock ---- */
 
 static bool is_running(const struct cluster *cluster, const struct replica *replica)

@@ -297,7 +297,6 @@ void network_send(struct cluster *cluster, const struct packet *packet);
 void network_send_message(struct cluster *cluster, const struct leat_message *message,
                           const struct leat_run *runs, const uint32_t *cells, uint32_t cell_count);
 void network_deliver(struct cluster *cluster, uint32_t index);
-void network_drop_all_of(struct cluster *cluster, uint8_t node);
 /* The earliest thing that waits; UINT64_MAX nothing. */
 uint64_t cluster_next_ns(const struct cluster *cluster);
 /* Moves the clock and does all that is due. */

@@ -19,39 +19,12 @@ if traces.length() > 0
     suite: 'replication')
 endif
 
-sessions_env = environment()
-sessions_env.set('CMOCKA_MESSAGE_OUTPUT', 'TAP')
-test('replication_sessions',
-  executable('test_sessions', 'test_sessions.c', dependencies: [replication_dep, cmocka_dep]),
-  protocol: 'tap', env: sessions_env, timeout: 60, suite: 'replication')
-
-foreach name : ['cluster_clock', 'leases', 'parts']
+foreach name : ['sessions', 'cluster_clock', 'leases', 'parts', 'hold', 'members', 'away', 'damage', 'history', 'install']
   test('replication_' + name,
-    executable('test_' + name, 'test_' + name + '.c', dependencies: [replication_dep, cmocka_dep]),
-    protocol: 'tap', env: sessions_env, timeout: 60, suite: 'replication')
+    executable('test_' + name, 'test_' + name + '.c', name in ['hold', 'away'] ? replication_harness : [],
+      dependencies: [replication_dep, cmocka_dep]),
+    protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], timeout: 60, suite: 'replication')
 endforeach
-
-test('replication_hold',
-  executable('test_hold', 'test_hold.c', replication_harness, dependencies: [replication_dep, cmocka_dep]),
-  protocol: 'tap', env: sessions_env, timeout: 60, suite: 'replication')
-
-test('replication_members',
-  executable('test_members', 'test_members.c', dependencies: [replication_dep, cmocka_dep]),
-  protocol: 'tap', env: sessions_env, timeout: 60, suite: 'replication')
-
-test('replication_away',
-  executable('test_away', 'test_away.c', replication_harness, dependencies: [replication_dep, cmocka_dep]),
-  protocol: 'tap', env: sessions_env, timeout: 60, suite: 'replication')
-
-test('replication_damage',
-  executable('test_damage', 'test_damage.c', dependencies: [replication_dep, cmocka_dep]),
-  protocol: 'tap', env: sessions_env, timeout: 60, suite: 'replication')
-test('replication_history',
-  executable('test_history', 'test_history.c', dependencies: [replication_dep, cmocka_dep]),
-  protocol: 'tap', env: sessions_env, timeout: 60, suite: 'replication')
-test('replication_install',
-  executable('test_install', 'test_install.c', dependencies: [replication_dep, cmocka_dep]),
-  protocol: 'tap', env: sessions_env, timeout: 60, suite: 'replication')
 
 test('replication_purity', find_program('test_purity.sh'), args: [replication_lib],
   protocol: 'tap', suite: 'replication')

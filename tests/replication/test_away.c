@@ -4,13 +4,9 @@
  * as before. Without the excuse the leader steps down, or others campaign. And such that go for
  * good (leat_core_retire).
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 /* after the others */
-#include <cmocka.h>
 
+#include "../unit_test.h"
 #include "harness.h"
 
 static struct cluster cluster;

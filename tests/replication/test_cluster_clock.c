@@ -2,13 +2,7 @@
  *
  * Cluster time of one node among made-up peers. True time is EPOCH_NS plus the monotonic clock.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "replication/cluster_clock.h"
 
 #define S             INT64_C(1000000000)

@@ -3,14 +3,9 @@
  * A replica whose disk was hurt (V2), by itself: when it is whole again, and whom it asks for a
  * vote. Of the simulator's seeds 200000655 and 200000470: logs that had no leader for ever.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
 /* after the others */
-#include <cmocka.h>
 
+#include "../unit_test.h"
 #include "replication/core.h"
 
 #define ELECTION_NS 150000000u

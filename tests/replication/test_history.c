@@ -3,13 +3,9 @@
  * One core by itself: elections that need an uncertain replica (U1), and a leader that contradicts
  * committed data (U2).
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 /* after the others */
-#include <cmocka.h>
 
+#include "../unit_test.h"
 #include "replication/core.h"
 
 #define ELECTION_NS 150000000ull

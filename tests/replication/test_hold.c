@@ -4,13 +4,9 @@
  * wait, or sooner with bytes that go their way; when they say that they have bytes. Virtual time,
  * no loss.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 /* after the others */
-#include <cmocka.h>
 
+#include "../unit_test.h"
 #include "harness.h"
 
 #define HOLD_NS   400000u

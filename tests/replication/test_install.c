@@ -4,14 +4,9 @@
  * durable, a start finds the old log, and none of the new one's memory (W4; simulator's seed 30100
  * at 4033286). It does not lead until then either: it would count that memory of itself.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
 /* after the others */
-#include <cmocka.h>
 
+#include "../unit_test.h"
 #include "replication/core.h"
 
 #define LEADER   1u

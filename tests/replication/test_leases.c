@@ -2,14 +2,7 @@
  *
  * Session leases at a leader with one peer. Client n has session n, whose last frame is at 100 - n.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "replication/leases.h"
 
 #define CLIENTS   3u

@@ -3,15 +3,9 @@
  * One core under changing configurations. The test plays the other replicas and the disk. The core
  * is member 0, and its log is 1,000 committed bytes of term 1.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <string.h>
 /* after the others */
-#include <cmocka.h>
 
+#include "../unit_test.h"
 #include "replication/core.h"
 
 #define MS  1000000ull

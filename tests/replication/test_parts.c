@@ -2,14 +2,7 @@
  *
  * The table of transaction parts, against a plain list, and through BASE frames.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "base/rng.h"
 #include "replication/parts.h"
 

@@ -3,13 +3,7 @@
  * replication/sessions.c: the table is a function of the log's prefix; every sequence is judged;
  * nothing is evicted, nothing opens silently.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "base/rng.h"
 #include "replication/sessions.h"
 

@@ -5,13 +5,7 @@
 #ifndef LEAT_TESTS_STORAGE_SUPPORT_H
 #define LEAT_TESTS_STORAGE_SUPPORT_H
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "storage/inspect.h"
 #include "storage/storage.h"
 
@@ -132,5 +126,11 @@ uint32_t rig_fingerprint(const struct rig *rig);
 void fake_rig_start(struct rig *rig);
 /* A test's teardown, whose state is the rig. */
 int fake_rig_remove(void **state);
+/* A test that runs between its file's setup() and that teardown. */
+#define RIG_CASE(name) cmocka_unit_test_setup_teardown(name, setup, fake_rig_remove)
+void rig_restart(struct rig *rig); /* a crash, then a start */
+void rig_index_path(const struct rig *rig, uint32_t index, uint64_t base_pos, char path[600]);
+/* Removes the index file, as if nobody had read the segment through since it was written. */
+void rig_forget_index(const struct rig *rig, uint32_t index, uint64_t base_pos);
 
 #endif

@@ -7,8 +7,6 @@
  */
 #include "support.h"
 
-#include <string.h>
-
 static struct rig the_rig;
 
 static int setup(void **state)
@@ -218,18 +216,17 @@ static void a_frame_of_an_unknown_type_halts(void **state)
 
 int main(void)
 {
-#define CASE(name) cmocka_unit_test_setup_teardown(name, setup, fake_rig_remove)
     const struct CMUnitTest tests[] = {
-        CASE(a_second_look_is_of_the_disk_too),
-        CASE(a_second_look_at_a_long_log),
-        CASE(a_start_that_died_leaves_no_memory),
-        CASE(memory_knows_what_is_committed),
-        CASE(memory_that_was_kept_is_looked_at_twice),
-        CASE(a_block_that_is_cut_in_is_in_memory),
-        CASE(a_frame_of_an_unknown_type_halts),
-        CASE(memory_that_was_given_up_is_not_kept),
-        CASE(a_damaged_log_applies_nothing_below_its_horizon),
-        CASE(a_disk_that_breaks_below_the_horizon_keeps_no_memory),
+        RIG_CASE(a_second_look_is_of_the_disk_too),
+        RIG_CASE(a_second_look_at_a_long_log),
+        RIG_CASE(a_start_that_died_leaves_no_memory),
+        RIG_CASE(memory_knows_what_is_committed),
+        RIG_CASE(memory_that_was_kept_is_looked_at_twice),
+        RIG_CASE(a_block_that_is_cut_in_is_in_memory),
+        RIG_CASE(a_frame_of_an_unknown_type_halts),
+        RIG_CASE(memory_that_was_given_up_is_not_kept),
+        RIG_CASE(a_damaged_log_applies_nothing_below_its_horizon),
+        RIG_CASE(a_disk_that_breaks_below_the_horizon_keeps_no_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

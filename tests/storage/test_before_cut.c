@@ -6,9 +6,6 @@
  */
 #include "support.h"
 
-#include <string.h>
-#include <unistd.h>
-
 #define OLD_FRAMES 4u
 #define PAYLOAD    60000u
 
@@ -93,8 +90,7 @@ static void they_break_below_the_floor(void **state)
 /* A second start and stop: no tail in the journal has any of it then. */
 static void stop_and_forget(uint64_t end_pos)
 {
-    rig_crash(&rig);
-    rig_start(&rig);
+    rig_restart(&rig);
     assert_false(rig.logs[1].recovered.damaged);
     assert_int_equal(leat_storage_clean_stop(rig.storage), LEAT_OK);
     rig_crash(&rig);
@@ -116,8 +112,7 @@ static void they_end_at_the_floor_of_a_running_node(void **state)
 {
     (void)state;
     uint64_t end_pos = rig.logs[1].chain.position;
-    rig_crash(&rig);
-    rig_start(&rig); /* its first record has all below it in place */
+    rig_restart(&rig); /* its first record has all below it in place */
     assert_false(rig.logs[1].recovered.damaged);
     rig_crash(&rig);
     forget_rewrite(end_pos);
@@ -146,8 +141,7 @@ static void memory_is_kept(void **state)
 {
     (void)state;
     uint64_t end_pos = rig.logs[1].chain.position;
-    rig_crash(&rig);
-    rig_start(&rig);
+    rig_restart(&rig);
     assert_int_equal(leat_storage_clean_stop(rig.storage), LEAT_OK);
     rig_stop(&rig);
     forget_rewrite(end_pos);
@@ -169,8 +163,7 @@ static void what_was_kept_is_whole(void **state)
         end_pos = rig.logs[1].chain.position;
         if (start == 1)
             assert_int_equal(leat_storage_clean_stop(rig.storage), LEAT_OK);
-        rig_crash(&rig);
-        rig_start(&rig);
+        rig_restart(&rig);
         assert_false(rig.logs[1].recovered.damaged);
         assert_int_equal(rig.logs[1].recovered.chain.position, end_pos);
     }
@@ -223,15 +216,6 @@ static void grow(uint64_t position, bool committed)
     }
 }
 
-static void forget_index(uint64_t base_pos)
-{
-    char path[600];
-    rig_segment_path(&rig, 1, base_pos, path);
-    strcpy(path + strlen(path) - strlen("segment"), "index");
-    assert_true(rig_file_exists(path));
-    assert_int_equal(unlink(path), 0);
-}
-
 /* The log is cut below the BASE frame at `base_pos`, which is written again, and committed; the
  * former one was in place. All sealed segments have their index. */
 static void cut_below_a_base(uint64_t base_pos)
@@ -252,8 +236,7 @@ static void cut_below_a_base(uint64_t base_pos)
     rig_append_term(&rig, 1, 4);
     grow(base_pos + 400000, true);
     rig_prepare_all(&rig);
-    rig_crash(&rig);
-    rig_start(&rig); /* its first record has all of it in place */
+    rig_restart(&rig); /* its first record has all of it in place */
     leat_storage_commit(rig.storage, 1, rig.logs[1].recovered.durable_pos);
     rig_append_durably(&rig, 1, 64);
     rig_prepare_all(&rig);
@@ -291,7 +274,7 @@ static void without_an_index_the_one_below_is_none_either(void **state)
 {
     (void)state;
     cut_below_a_base(2 * RIG_SEGMENT);
-    forget_index(RIG_SEGMENT);
+    rig_forget_index(&rig, 1, RIG_SEGMENT);
     recover_with_the_former(2 * RIG_SEGMENT);
     const struct leat_recovered *recovered = &rig.logs[1].recovered;
     assert_int_equal(recovered->start_pos, 0);
@@ -307,7 +290,7 @@ static void no_more_is_recovered_than_a_cut_finds_in_memory(void **state)
     const uint64_t base_pos = RIG_ARENA + 2 * RIG_SEGMENT;
     cut_below_a_base(base_pos);
     for (uint64_t at = 0; at < base_pos; at += RIG_SEGMENT)
-        forget_index(at);
+        rig_forget_index(&rig, 1, at);
     rig_segment_path(&rig, 1, base_pos - RIG_SEGMENT, path);
     rig_file_flip(path, RIG_SEGMENT / 2, 1);
     recover_with_the_former(base_pos);
@@ -328,7 +311,7 @@ static void a_base_that_was_noted_is_begun_at(void **state)
 {
     (void)state;
     cut_below_a_base(2 * RIG_SEGMENT);
-    forget_index(RIG_SEGMENT);
+    rig_forget_index(&rig, 1, RIG_SEGMENT);
     rig_start(&rig);
     const struct leat_recovered *recovered = &rig.logs[1].recovered;
     assert_int_equal(recovered->start_pos, 2 * RIG_SEGMENT);
@@ -342,8 +325,8 @@ static void a_base_that_was_noted_is_begun_at_again(void **state)
     (void)state;
     char path[600];
     cut_below_a_base(2 * RIG_SEGMENT);
-    forget_index(0);
-    forget_index(RIG_SEGMENT);
+    rig_forget_index(&rig, 1, 0);
+    rig_forget_index(&rig, 1, RIG_SEGMENT);
     rig_segment_path(&rig, 1, 2 * RIG_SEGMENT, path);
     rig_file_flip(path, 300000, 1);
     for (unsigned start = 0; start < 3; start++) {
@@ -362,7 +345,7 @@ static void a_segment_that_ends_in_frames_of_before_is_damaged(void **state)
     (void)state;
     char path[600];
     cut_below_a_base(2 * RIG_SEGMENT);
-    forget_index(RIG_SEGMENT);
+    rig_forget_index(&rig, 1, RIG_SEGMENT);
     rig_segment_path(&rig, 1, RIG_SEGMENT, path);
     rig_file_write(path, 0, below, RIG_SEGMENT);
     rig_start(&rig);
@@ -431,8 +414,7 @@ static void what_was_sealed_is_given_after_a_restart(void **state)
     }
     assert_true(rig.logs[1].chain.position < 2 * RIG_SEGMENT + LEAT_BLOCK_BYTES);
     rig_prepare_all(&rig);
-    rig_crash(&rig);
-    rig_start(&rig);
+    rig_restart(&rig);
     leat_storage_commit(rig.storage, 1, rig.logs[1].chain.position);
     rig_prepare_all(&rig);
     int fd = leat_storage_segment_fd(rig.storage, 1, RIG_SEGMENT);
@@ -441,27 +423,25 @@ static void what_was_sealed_is_given_after_a_restart(void **state)
         close(fd);
 }
 
-#define CASE(name) cmocka_unit_test_setup_teardown(name, setup, fake_rig_remove)
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(they_break_below_the_floor),
-        CASE(they_end_where_a_clean_stop_was),
-        CASE(they_end_at_the_floor_of_a_running_node),
-        CASE(the_claim_is_kept),
-        CASE(memory_is_kept),
-        CASE(what_was_kept_is_whole),
+        RIG_CASE(they_break_below_the_floor),
+        RIG_CASE(they_end_where_a_clean_stop_was),
+        RIG_CASE(they_end_at_the_floor_of_a_running_node),
+        RIG_CASE(the_claim_is_kept),
+        RIG_CASE(memory_is_kept),
+        RIG_CASE(what_was_kept_is_whole),
         cmocka_unit_test_setup_teardown(what_no_record_named_is_like_what_was_cut,
                                         setup_without_a_record, fake_rig_remove),
-        CASE(a_base_of_before_is_no_place_to_begin),
-        CASE(without_an_index_the_one_below_is_none_either),
-        CASE(no_more_is_recovered_than_a_cut_finds_in_memory),
-        CASE(a_base_that_was_noted_is_begun_at),
-        CASE(a_base_that_was_noted_is_begun_at_again),
-        CASE(a_segment_that_ends_in_frames_of_before_is_damaged),
-        CASE(what_is_sealed_stays_sealed),
-        CASE(what_was_sealed_is_given_after_a_restart),
+        RIG_CASE(a_base_of_before_is_no_place_to_begin),
+        RIG_CASE(without_an_index_the_one_below_is_none_either),
+        RIG_CASE(no_more_is_recovered_than_a_cut_finds_in_memory),
+        RIG_CASE(a_base_that_was_noted_is_begun_at),
+        RIG_CASE(a_base_that_was_noted_is_begun_at_again),
+        RIG_CASE(a_segment_that_ends_in_frames_of_before_is_damaged),
+        RIG_CASE(what_is_sealed_stays_sealed),
+        RIG_CASE(what_was_sealed_is_given_after_a_restart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,6 @@
  */
 #include "support.h"
 
-#include <unistd.h>
-
 #include "disk_fake.h"
 
 #define ROUND_BYTES (24U << 10)
@@ -231,16 +229,15 @@ static void a_deletion_waits_for_the_write_behind(void **state)
 
 int main(void)
 {
-#define CASE(f) cmocka_unit_test_setup_teardown(f, setup, fake_rig_remove)
     const struct CMUnitTest tests[] = {
-        CASE(no_small_round_waits_for_a_segment),
-        CASE(a_large_round_is_written_once),
-        CASE(what_is_not_committed_stays_in_the_journal),
-        CASE(recovery_finds_a_tail_partly_in_place),
-        CASE(the_journal_has_the_end_of_a_segment_and_the_next),
-        CASE(a_lost_file_is_made_again_from_the_journal),
-        CASE(a_large_round_waits_for_the_write_behind),
-        CASE(a_deletion_waits_for_the_write_behind),
+        RIG_CASE(no_small_round_waits_for_a_segment),
+        RIG_CASE(a_large_round_is_written_once),
+        RIG_CASE(what_is_not_committed_stays_in_the_journal),
+        RIG_CASE(recovery_finds_a_tail_partly_in_place),
+        RIG_CASE(the_journal_has_the_end_of_a_segment_and_the_next),
+        RIG_CASE(a_lost_file_is_made_again_from_the_journal),
+        RIG_CASE(a_large_round_waits_for_the_write_behind),
+        RIG_CASE(a_deletion_waits_for_the_write_behind),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

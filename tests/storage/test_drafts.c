@@ -4,9 +4,6 @@
  */
 #include "support.h"
 
-#include <string.h>
-#include <unistd.h>
-
 #include "disk_fake.h"
 #include "segments/drafts.h"
 
@@ -107,8 +104,7 @@ static void the_files_of_a_crash_are_read(void **state)
     fill_to(rig, 1);
     for (rig_segment_path(rig, 1, 0, path); rig_file_exists(path);)
         rig_segment_path(rig, 1, ++files * RIG_SEGMENT, path);
-    rig_crash(rig);
-    rig_start(rig);
+    rig_restart(rig);
     applied_pos = RIG_SEGMENT;
     due_pos = 0;
     fill_to(rig, files + 2);
@@ -117,11 +113,10 @@ static void the_files_of_a_crash_are_read(void **state)
 
 int main(void)
 {
-#define CASE(f) cmocka_unit_test_setup_teardown(f, setup, fake_rig_remove)
     const struct CMUnitTest tests[] = {
-        CASE(it_is_the_index_that_a_read_gives),
-        CASE(only_the_segment_of_a_truncation_is_read),
-        CASE(the_files_of_a_crash_are_read),
+        RIG_CASE(it_is_the_index_that_a_read_gives),
+        RIG_CASE(only_the_segment_of_a_truncation_is_read),
+        RIG_CASE(the_files_of_a_crash_are_read),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

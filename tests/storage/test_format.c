@@ -5,9 +5,6 @@
 #include "support.h"
 
 #include <fcntl.h>
-#include <stdio.h>
-#include <string.h>
-#include <unistd.h>
 
 #include "base/crc.h"
 #include "disk_fake.h"
@@ -287,31 +284,29 @@ static void workers_have_their_own_files(void **state)
     rig_remove(&two);
 }
 
-#define CASE(name) cmocka_unit_test_setup_teardown(name, setup, fake_rig_remove)
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(a_formatted_directory_starts_at_the_genesis),
-        CASE(the_genesis_is_a_pure_function),
-        CASE(the_genesis_of_the_catalogue_names_the_logs),
-        CASE(more_workers_than_there_can_be_are_refused),
-        CASE(formatting_twice_is_refused),
-        CASE(a_directory_with_something_else_is_refused),
-        CASE(a_directory_in_memory_is_refused),
-        CASE(unformatted_is_refused),
-        CASE(a_directory_that_lost_a_part_is_damaged),
-        CASE(a_directory_without_logs_is_damaged),
-        CASE(another_cluster_is_refused),
-        CASE(another_node_is_refused),
-        CASE(another_worker_count_is_refused),
-        CASE(too_large_a_journal_is_refused),
-        CASE(a_newer_version_is_refused),
-        CASE(a_damaged_identity_is_refused),
-        CASE(a_directory_in_use_is_refused_at_once),
-        CASE(a_log_without_a_record_is_refused),
-        CASE(a_log_whose_directory_is_gone_is_refused),
-        CASE(workers_have_their_own_files),
+        RIG_CASE(a_formatted_directory_starts_at_the_genesis),
+        RIG_CASE(the_genesis_is_a_pure_function),
+        RIG_CASE(the_genesis_of_the_catalogue_names_the_logs),
+        RIG_CASE(more_workers_than_there_can_be_are_refused),
+        RIG_CASE(formatting_twice_is_refused),
+        RIG_CASE(a_directory_with_something_else_is_refused),
+        RIG_CASE(a_directory_in_memory_is_refused),
+        RIG_CASE(unformatted_is_refused),
+        RIG_CASE(a_directory_that_lost_a_part_is_damaged),
+        RIG_CASE(a_directory_without_logs_is_damaged),
+        RIG_CASE(another_cluster_is_refused),
+        RIG_CASE(another_node_is_refused),
+        RIG_CASE(another_worker_count_is_refused),
+        RIG_CASE(too_large_a_journal_is_refused),
+        RIG_CASE(a_newer_version_is_refused),
+        RIG_CASE(a_damaged_identity_is_refused),
+        RIG_CASE(a_directory_in_use_is_refused_at_once),
+        RIG_CASE(a_log_without_a_record_is_refused),
+        RIG_CASE(a_log_whose_directory_is_gone_is_refused),
+        RIG_CASE(workers_have_their_own_files),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

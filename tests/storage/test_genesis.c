@@ -5,10 +5,6 @@
  */
 #include "support.h"
 
-#include <stdio.h>
-#include <string.h>
-#include <unistd.h>
-
 #include "disk_fake.h"
 #include "state.h"
 

@@ -12,10 +12,6 @@
  */
 #include "support.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "disk_fake.h"
 
 #define SECTOR    512u
@@ -426,8 +422,7 @@ static void what_waits_at_a_start(void **state)
     wait_for_two();
     rig_append_durably(&rig, 1, 3000);
     rig_append_durably(&rig, 1, 100);
-    rig_crash(&rig);
-    rig_start(&rig);
+    rig_restart(&rig);
     rig_append_durably(&rig, 1, 100);
     all_images();
 }
@@ -449,8 +444,7 @@ static void the_start_of_an_incarnation(void **state)
 {
     (void)state;
     rig_append_durably(&rig, 1, 2222);
-    rig_crash(&rig);
-    rig_start(&rig);
+    rig_restart(&rig);
     rig_append_durably(&rig, 1, 100);
     all_images();
 }

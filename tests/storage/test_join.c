@@ -5,9 +5,6 @@
 #include "support.h"
 
 #include <ctype.h>
-#include <stdio.h>
-#include <string.h>
-#include <unistd.h>
 
 #include "disk_fake.h"
 #include "storage/join.h"

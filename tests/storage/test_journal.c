@@ -4,9 +4,6 @@
  */
 #include "support.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "base/crc.h"
 #include "disk_fake.h"
 #include "state.h"
@@ -483,23 +480,21 @@ static void inspection_changes_nothing_and_verifies(void **state)
     assert_non_null(strstr(error, "position"));
 }
 
-#define CASE(name) cmocka_unit_test_setup_teardown(name, setup, fake_rig_remove)
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(a_damaged_newest_record_counts_as_torn),
-        CASE(a_record_missing_in_between_is_damage),
-        CASE(what_is_left_lies_where_the_next_record_goes),
-        CASE(impossible_records_are_refused),
-        CASE(a_record_that_was_in_flight_may_be_missing),
-        CASE(a_record_that_was_in_flight_and_landed_may_not),
-        CASE(a_record_missing_where_an_old_one_lies),
-        CASE(what_lies_behind_a_missing_record_counts),
-        CASE(a_payload_that_looks_like_a_record),
-        CASE(a_journal_without_a_valid_record_is_refused),
-        CASE(a_record_elsewhere_does_not_count),
-        CASE(inspection_changes_nothing_and_verifies),
+        RIG_CASE(a_damaged_newest_record_counts_as_torn),
+        RIG_CASE(a_record_missing_in_between_is_damage),
+        RIG_CASE(what_is_left_lies_where_the_next_record_goes),
+        RIG_CASE(impossible_records_are_refused),
+        RIG_CASE(a_record_that_was_in_flight_may_be_missing),
+        RIG_CASE(a_record_that_was_in_flight_and_landed_may_not),
+        RIG_CASE(a_record_missing_where_an_old_one_lies),
+        RIG_CASE(what_lies_behind_a_missing_record_counts),
+        RIG_CASE(a_payload_that_looks_like_a_record),
+        RIG_CASE(a_journal_without_a_valid_record_is_refused),
+        RIG_CASE(a_record_elsewhere_does_not_count),
+        RIG_CASE(inspection_changes_nothing_and_verifies),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,8 +6,6 @@
 #include "support.h"
 
 #include <errno.h>
-#include <string.h>
-#include <unistd.h>
 
 #include "base/crc.h"
 #include "disk_fake.h"
@@ -123,14 +121,12 @@ static void a_failed_flush_between_zeros_fences(void **state)
     assert_non_null(strstr(leat_storage_fence_reason(rig.storage), "preparing a segment"));
 }
 
-#define CASE(name) cmocka_unit_test_setup_teardown(name, setup, fake_rig_remove)
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(a_scrub_finds_damage_in_any_piece),
-        CASE(verification_ends_where_the_log_does),
-        CASE(a_failed_flush_between_zeros_fences),
+        RIG_CASE(a_scrub_finds_damage_in_any_piece),
+        RIG_CASE(verification_ends_where_the_log_does),
+        RIG_CASE(a_failed_flush_between_zeros_fences),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

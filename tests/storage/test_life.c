@@ -6,9 +6,6 @@
 #include "support.h"
 
 #include <dirent.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/mman.h>
 
 #include "disk_fake.h"
@@ -470,21 +467,19 @@ static void a_node_full_of_logs(void **state)
     made_free(&more);
 }
 
-#define CASE(name) cmocka_unit_test_setup_teardown(name, setup, fake_rig_remove)
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(a_log_is_made_used_and_found_again),
-        CASE(what_cannot_be_made_is_refused),
-        CASE(the_record_that_named_a_log_rots),
-        CASE(making_leaves_a_log_or_nothing),
-        CASE(deleting_leaves_a_whole_log_or_nothing),
-        CASE(a_delete_waits_for_writes_in_flight),
-        CASE(logs_come_and_go_without_end),
-        CASE(one_record_a_pass_for_256_logs),
-        CASE(many_lazy_logs_wait_longer),
-        CASE(a_node_full_of_logs),
+        RIG_CASE(a_log_is_made_used_and_found_again),
+        RIG_CASE(what_cannot_be_made_is_refused),
+        RIG_CASE(the_record_that_named_a_log_rots),
+        RIG_CASE(making_leaves_a_log_or_nothing),
+        RIG_CASE(deleting_leaves_a_whole_log_or_nothing),
+        RIG_CASE(a_delete_waits_for_writes_in_flight),
+        RIG_CASE(logs_come_and_go_without_end),
+        RIG_CASE(one_record_a_pass_for_256_logs),
+        RIG_CASE(many_lazy_logs_wait_longer),
+        RIG_CASE(a_node_full_of_logs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,8 +5,6 @@
  */
 #include "support.h"
 
-#include <stdlib.h>
-#include <string.h>
 #include <sys/mman.h>
 
 #include "disk_fake.h"

@@ -4,9 +4,6 @@
  */
 #include "support.h"
 
-#include <string.h>
-#include <unistd.h>
-
 #include "disk_fake.h"
 #include "state.h"
 

@@ -3,12 +3,11 @@
  * Many sealed segments without an index: each is read once, from the top down, whoever asks how
  * often for one of them meanwhile; and no more than the scrub's rate where no index can be made.
  */
+#include "base/now.h"
 #include "support.h"
 
-#include <string.h>
 #include <sys/stat.h>
 #include <time.h>
-#include <unistd.h>
 
 #define MANY 24u
 
@@ -30,16 +29,10 @@ static void grow_to(uint64_t position)
     }
 }
 
-static void index_path(uint64_t base_pos, char path[600])
-{
-    rig_segment_path(&rig, 1, base_pos, path);
-    strcpy(path + strlen(path) - strlen("segment"), "index");
-}
-
 static bool has_index(uint64_t base_pos)
 {
     char path[600];
-    index_path(base_pos, path);
+    rig_index_path(&rig, 1, base_pos, path);
     return rig_file_exists(path);
 }
 
@@ -67,7 +60,7 @@ static void restart_without_indices(unsigned count)
     rig_prepare_all(&rig);
     rig_crash(&rig);
     for (unsigned i = 0; i < count; i++) {
-        index_path(i * RIG_SEGMENT, path);
+        rig_index_path(&rig, 1, i * RIG_SEGMENT, path);
         unlink(path);
     }
     rig_start(&rig);
@@ -160,9 +153,7 @@ static void one_who_asks_after_eight(void **state)
 
 static double seconds(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
+    return (double)leat_now_ns(CLOCK_MONOTONIC) / 1e9;
 }
 
 static void the_rate_holds_where_no_index_can_be_made(void **state)
@@ -173,7 +164,7 @@ static void the_rate_holds_where_no_index_can_be_made(void **state)
     cut_once();
     restart_without_indices(MANY);
     for (unsigned i = 0; i < MANY; i++) {
-        index_path(i * RIG_SEGMENT, path);
+        rig_index_path(&rig, 1, i * RIG_SEGMENT, path);
         strcat(path, ".new");
         assert_int_equal(mkdir(path, 0700), 0);
     }
@@ -270,7 +261,7 @@ static void a_proved_segments_base_rots(void **state)
     rig_prepare_all(&rig);
     rig_crash(&rig);
     for (unsigned i = 0; i < 3; i++) {
-        index_path(i * RIG_SEGMENT, path);
+        rig_index_path(&rig, 1, i * RIG_SEGMENT, path);
         unlink(path);
     }
     rig_segment_path(&rig, 1, 3 * RIG_SEGMENT, path);
@@ -345,9 +336,9 @@ static void a_scrub_beside_asks_in_vain(void **state)
     rig_start(&rig);
     leat_storage_commit(rig.storage, 1, rig.logs[1].recovered.durable_pos);
     rig_prepare_all(&rig);
-    index_path(0, path);
+    rig_index_path(&rig, 1, 0, path);
     unlink(path);
-    index_path(RIG_SEGMENT, path);
+    rig_index_path(&rig, 1, RIG_SEGMENT, path);
     unlink(path);
     for (unsigned i = 1; i < 4; i++) {
         rig_segment_path(&rig, 1, i * RIG_SEGMENT, path);
@@ -383,27 +374,25 @@ static void a_damaged_base_is_its_own_segments_damage(void **state)
                      2 * RIG_SEGMENT);
 }
 
-#define CASE(name) cmocka_unit_test_setup_teardown(name, setup, fake_rig_remove)
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(indices_of_a_log_that_was_never_cut),
-        CASE(indices_of_a_log_that_was_cut),
-        CASE(a_helper_that_fell_behind),
-        CASE(a_log_that_always_waits),
-        CASE(one_who_asks_after_each_step),
-        CASE(one_who_asks_after_three),
-        CASE(one_who_asks_after_eight),
-        CASE(one_who_asks_in_vain),
-        CASE(the_rate_holds_where_no_index_can_be_made),
-        CASE(a_cut_while_a_segment_is_read),
-        CASE(readers_who_doubt),
-        CASE(a_proved_segments_base_rots),
-        CASE(a_suspicion_beside_asks_in_vain),
-        CASE(damage_that_was_trimmed_away),
-        CASE(a_scrub_beside_asks_in_vain),
-        CASE(a_damaged_base_is_its_own_segments_damage),
+        RIG_CASE(indices_of_a_log_that_was_never_cut),
+        RIG_CASE(indices_of_a_log_that_was_cut),
+        RIG_CASE(a_helper_that_fell_behind),
+        RIG_CASE(a_log_that_always_waits),
+        RIG_CASE(one_who_asks_after_each_step),
+        RIG_CASE(one_who_asks_after_three),
+        RIG_CASE(one_who_asks_after_eight),
+        RIG_CASE(one_who_asks_in_vain),
+        RIG_CASE(the_rate_holds_where_no_index_can_be_made),
+        RIG_CASE(a_cut_while_a_segment_is_read),
+        RIG_CASE(readers_who_doubt),
+        RIG_CASE(a_proved_segments_base_rots),
+        RIG_CASE(a_suspicion_beside_asks_in_vain),
+        RIG_CASE(damage_that_was_trimmed_away),
+        RIG_CASE(a_scrub_beside_asks_in_vain),
+        RIG_CASE(a_damaged_base_is_its_own_segments_damage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,9 +11,6 @@
 #include "support.h"
 
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "base/rng.h"
 #include "disk_fake.h"

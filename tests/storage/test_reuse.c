@@ -6,11 +6,8 @@
 #include "support.h"
 
 #include <stdatomic.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "background/background.h"
 #include "disk_fake.h"
@@ -441,26 +438,25 @@ static void a_waiting_write_comes_first(void **state)
 
 int main(void)
 {
-#define CASE(f) cmocka_unit_test_setup_teardown(f, setup, fake_rig_remove)
     const struct CMUnitTest tests[] = {
-        CASE(a_trimmed_file_is_a_segment_to_come),
-        CASE(a_crash_while_it_waits),
-        CASE(a_crash_before_it_is_filled),
-        CASE(a_cut_below_what_is_prepared),
-        CASE(what_a_reader_has_open_is_emptied),
-        CASE(what_a_reader_has_closed_is_used_again),
-        CASE(what_a_reader_has_mapped_is_not),
-        CASE(a_former_life_may_have_passed_it),
-        CASE(what_a_read_names_is_unlinked),
-        CASE(a_read_of_what_was_emptied_is_no_damage),
-        CASE(what_has_another_name_keeps_its_bytes),
-        CASE(a_full_disk_has_room_for_what_was_trimmed),
-        CASE(space_goes_back_where_it_is_short),
-        CASE(a_log_to_be_made_gets_it),
-        CASE(a_pool_has_its_size),
-        CASE(a_spare_that_gets_another_name_is_not_overwritten),
-        CASE(a_busy_log_keeps_more_spares),
-        CASE(a_waiting_write_comes_first),
+        RIG_CASE(a_trimmed_file_is_a_segment_to_come),
+        RIG_CASE(a_crash_while_it_waits),
+        RIG_CASE(a_crash_before_it_is_filled),
+        RIG_CASE(a_cut_below_what_is_prepared),
+        RIG_CASE(what_a_reader_has_open_is_emptied),
+        RIG_CASE(what_a_reader_has_closed_is_used_again),
+        RIG_CASE(what_a_reader_has_mapped_is_not),
+        RIG_CASE(a_former_life_may_have_passed_it),
+        RIG_CASE(what_a_read_names_is_unlinked),
+        RIG_CASE(a_read_of_what_was_emptied_is_no_damage),
+        RIG_CASE(what_has_another_name_keeps_its_bytes),
+        RIG_CASE(a_full_disk_has_room_for_what_was_trimmed),
+        RIG_CASE(space_goes_back_where_it_is_short),
+        RIG_CASE(a_log_to_be_made_gets_it),
+        RIG_CASE(a_pool_has_its_size),
+        RIG_CASE(a_spare_that_gets_another_name_is_not_overwritten),
+        RIG_CASE(a_busy_log_keeps_more_spares),
+        RIG_CASE(a_waiting_write_comes_first),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

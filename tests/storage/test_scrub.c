@@ -2,15 +2,12 @@
  *
  * Sealed segments: scrubbed, repaired, indexed.
  */
+#include "base/now.h"
 #include "support.h"
 
 #include <fcntl.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "base/crc.h"
 #include "base/segment_index.h"
@@ -22,13 +19,6 @@
 
 static struct rig rig;
 static uint8_t good[SEALED * RIG_SEGMENT]; /* what the sealed segments hold */
-
-static uint64_t clock_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000ull + (uint64_t)now.tv_nsec;
-}
 
 static void step(void)
 {
@@ -48,9 +38,9 @@ static bool index_is_there(uint64_t base_pos)
 
 static void wait_for_indices(void)
 {
-    uint64_t end_ns = clock_ns() + WAIT_NS;
+    uint64_t end_ns = leat_now_ns(CLOCK_MONOTONIC) + WAIT_NS;
     for (unsigned i = 0; i < SEALED;) {
-        assert_true(clock_ns() < end_ns);
+        assert_true(leat_now_ns(CLOCK_MONOTONIC) < end_ns);
         step();
         i += index_is_there(i * RIG_SEGMENT);
     }
@@ -58,18 +48,18 @@ static void wait_for_indices(void)
 
 static void wait_for(enum leat_storage_event_kind kind, unsigned count)
 {
-    uint64_t end_ns = clock_ns() + WAIT_NS;
+    uint64_t end_ns = leat_now_ns(CLOCK_MONOTONIC) + WAIT_NS;
     while (rig.events[kind] < count) {
-        assert_true(clock_ns() < end_ns);
+        assert_true(leat_now_ns(CLOCK_MONOTONIC) < end_ns);
         step();
     }
 }
 
 static void scrub_up_to(uint64_t bytes)
 {
-    uint64_t end_ns = clock_ns() + WAIT_NS;
+    uint64_t end_ns = leat_now_ns(CLOCK_MONOTONIC) + WAIT_NS;
     while (leat_storage_counters(rig.storage)->scrubbed_bytes < bytes) {
-        assert_true(clock_ns() < end_ns);
+        assert_true(leat_now_ns(CLOCK_MONOTONIC) < end_ns);
         step();
     }
 }
@@ -161,12 +151,6 @@ static void an_index_names_the_first_frame_of_each_step(void **state)
     assert_false(index_is_there(SEALED * RIG_SEGMENT)); /* not sealed yet */
 }
 
-static void index_path(uint64_t base_pos, char path[600])
-{
-    rig_segment_path(&rig, 1, base_pos, path);
-    strcpy(path + strlen(path) - strlen("segment"), "index");
-}
-
 static void a_missing_or_damaged_index_is_made_again(void **state)
 {
     (void)state;
@@ -174,16 +158,16 @@ static void a_missing_or_damaged_index_is_made_again(void **state)
     struct leat_index_head head;
     struct leat_index_row rows[RIG_SEGMENT / LEAT_INDEX_STEP_BYTES];
     rig_crash(&rig);
-    index_path(0, path);
+    rig_index_path(&rig, 1, 0, path);
     assert_int_equal(unlink(path), 0);
-    index_path(RIG_SEGMENT, path);
+    rig_index_path(&rig, 1, RIG_SEGMENT, path);
     rig_file_flip(path, 70, 3);
     rig.config.scrub_bytes_per_s = 0; /* by itself */
     rig_start(&rig);
-    uint64_t end_ns = clock_ns() + WAIT_NS;
+    uint64_t end_ns = leat_now_ns(CLOCK_MONOTONIC) + WAIT_NS;
     while (!index_is_there(0) ||
            leat_storage_counters(rig.storage)->scrubbed_bytes < 2 * RIG_SEGMENT) {
-        assert_true(clock_ns() < end_ns);
+        assert_true(leat_now_ns(CLOCK_MONOTONIC) < end_ns);
         step();
     }
     for (unsigned i = 0; i < SEALED; i++)
@@ -194,11 +178,11 @@ static void a_trim_takes_the_index_along(void **state)
 {
     (void)state;
     char path[600];
-    index_path(0, path);
+    rig_index_path(&rig, 1, 0, path);
     leat_storage_trim(rig.storage, 1, RIG_SEGMENT);
-    uint64_t end_ns = clock_ns() + WAIT_NS;
+    uint64_t end_ns = leat_now_ns(CLOCK_MONOTONIC) + WAIT_NS;
     while (rig_file_exists(path)) {
-        assert_true(clock_ns() < end_ns);
+        assert_true(leat_now_ns(CLOCK_MONOTONIC) < end_ns);
         step();
     }
     assert_int_equal(leat_storage_index_fd(rig.storage, 1, 0), LEAT_ETRIMMED);
@@ -236,7 +220,7 @@ static int repair_with(uint64_t base_pos, const uint8_t *bytes)
     assert_int_equal(leat_storage_repair_begin(rig.storage, 1, base_pos), LEAT_OK);
     assert_int_equal(leat_storage_repair_begin(rig.storage, 1, base_pos), LEAT_EAGAIN);
     assert_int_equal(leat_storage_repair_put(rig.storage, 1, base_pos, bytes, PIECE), LEAT_EAGAIN);
-    uint64_t end_ns = clock_ns() + WAIT_NS;
+    uint64_t end_ns = leat_now_ns(CLOCK_MONOTONIC) + WAIT_NS;
     for (uint64_t at = 0; at < RIG_SEGMENT;) {
         int rc = leat_storage_repair_put(rig.storage, 1, base_pos + at, bytes + at, PIECE);
         assert_true(rc == LEAT_OK || (rc == LEAT_EAGAIN && at == 0));
@@ -244,7 +228,7 @@ static int repair_with(uint64_t base_pos, const uint8_t *bytes)
         if (at == PIECE && rc == LEAT_OK) /* out of order */
             assert_int_equal(leat_storage_repair_put(rig.storage, 1, base_pos, bytes, PIECE),
                              LEAT_EINVAL);
-        assert_true(clock_ns() < end_ns);
+        assert_true(leat_now_ns(CLOCK_MONOTONIC) < end_ns);
         step();
     }
     wait_for(LEAT_STORAGE_REPAIRED, before + 1);
@@ -282,8 +266,7 @@ static void flipped_bits_are_found_and_repaired(void **state)
     flip_find_and_repair(1, 500000, 3);           /* a body */
     flip_find_and_repair(2, RIG_SEGMENT - 50, 1); /* the PAD, next to the active segment */
     assert_int_equal(leat_storage_counters(rig.storage)->repairs, 4);
-    rig_crash(&rig);
-    rig_start(&rig);
+    rig_restart(&rig);
     assert_false(rig.logs[1].recovered.damaged);
 }
 
@@ -377,15 +360,15 @@ static void a_repair_may_be_abandoned(void **state)
     assert_int_equal(leat_storage_repair_begin(storage, 1, 4096), LEAT_EINVAL);
     for (unsigned ready = 0; ready < 2; ready++) {
         assert_int_equal(leat_storage_repair_begin(storage, 1, 0), LEAT_OK);
-        uint64_t end_ns = clock_ns() + WAIT_NS;
+        uint64_t end_ns = leat_now_ns(CLOCK_MONOTONIC) + WAIT_NS;
         while (ready && leat_storage_repair_put(storage, 1, 0, good, PIECE) == LEAT_EAGAIN) {
-            assert_true(clock_ns() < end_ns);
+            assert_true(leat_now_ns(CLOCK_MONOTONIC) < end_ns);
             step();
         }
         leat_storage_repair_abandon(storage, 1);
         assert_int_equal(leat_storage_repair_put(storage, 1, PIECE, good, PIECE), LEAT_EINVAL);
         while (leat_storage_repair_begin(storage, 1, 0) == LEAT_EAGAIN) {
-            assert_true(clock_ns() < end_ns);
+            assert_true(leat_now_ns(CLOCK_MONOTONIC) < end_ns);
             step();
         }
         leat_storage_repair_abandon(storage, 1);
@@ -408,22 +391,14 @@ static int give(uint64_t base_pos)
 
 static int give_when_known(uint64_t base_pos)
 {
-    uint64_t end_ns = clock_ns() + WAIT_NS;
+    uint64_t end_ns = leat_now_ns(CLOCK_MONOTONIC) + WAIT_NS;
     int rc = give(base_pos);
     while (rc == LEAT_EVERIFYING) {
-        assert_true(clock_ns() < end_ns);
+        assert_true(leat_now_ns(CLOCK_MONOTONIC) < end_ns);
         step();
         rc = give(base_pos);
     }
     return rc;
-}
-
-/* No index: nobody has read the segment through since it was written. */
-static void forget_index(uint64_t base_pos)
-{
-    char path[600];
-    index_path(base_pos, path);
-    assert_int_equal(unlink(path), 0);
 }
 
 static void cut_once(void)
@@ -438,12 +413,11 @@ static void a_log_that_was_cut_gives_what_was_looked_at(void **state)
     char path[600];
     (void)state;
     cut_once();
-    forget_index(RIG_SEGMENT);
-    forget_index(2 * RIG_SEGMENT);
+    rig_forget_index(&rig, 1, RIG_SEGMENT);
+    rig_forget_index(&rig, 1, 2 * RIG_SEGMENT);
     rig_segment_path(&rig, 1, RIG_SEGMENT, path);
     rig_file_flip(path, 900000, 1);
-    rig_crash(&rig);
-    rig_start(&rig);
+    rig_restart(&rig);
     assert_true(rig.logs[1].recovered.cut_epoch > 0);
     leat_storage_commit(rig.storage, 1, rig.logs[1].recovered.durable_pos);
     step();
@@ -461,7 +435,7 @@ static void damage_that_went_unheard_is_looked_for_again(void **state)
     char path[600];
     (void)state;
     cut_once();
-    forget_index(RIG_SEGMENT);
+    rig_forget_index(&rig, 1, RIG_SEGMENT);
     rig_segment_path(&rig, 1, RIG_SEGMENT, path);
     rig_file_flip(path, 900000, 1);
     assert_int_equal(give(RIG_SEGMENT), LEAT_EVERIFYING);
@@ -484,8 +458,8 @@ static void no_index_can_be_written(void **state)
     (void)state;
     cut_once();
     for (uint64_t base = 0; base < 2 * RIG_SEGMENT; base += RIG_SEGMENT) {
-        forget_index(base);
-        index_path(base, path);
+        rig_forget_index(&rig, 1, base);
+        rig_index_path(&rig, 1, base, path);
         snprintf(new_path, sizeof(new_path), "%s.new", path);
         assert_int_equal(mkdir(new_path, 0700), 0);
     }
@@ -505,33 +479,31 @@ static void a_log_that_was_never_cut_gives_what_is_intact(void **state)
 {
     char path[600];
     (void)state;
-    forget_index(RIG_SEGMENT);
+    rig_forget_index(&rig, 1, RIG_SEGMENT);
     rig_segment_path(&rig, 1, RIG_SEGMENT, path);
     rig_file_flip(path, 900000, 1);
     wait_for(LEAT_STORAGE_DAMAGE, 1);
     assert_int_equal(give(RIG_SEGMENT), LEAT_OK);
 }
 
-#define CASE(name) cmocka_unit_test_setup_teardown(name, setup, fake_rig_remove)
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(an_index_names_the_first_frame_of_each_step),
-        CASE(a_missing_or_damaged_index_is_made_again),
-        CASE(a_trim_takes_the_index_along),
-        CASE(whole_segments_are_no_damage),
-        CASE(a_log_that_outgrows_the_scrub_is_begun_again),
-        CASE(flipped_bits_are_found_and_repaired),
-        CASE(a_lost_file_is_found_and_repaired),
-        CASE(a_repair_of_what_was_trimmed_ends),
-        CASE(what_is_not_this_log_repairs_nothing),
-        CASE(a_repair_needs_a_whole_next_segment),
-        CASE(a_repair_may_be_abandoned),
-        CASE(a_log_that_was_cut_gives_what_was_looked_at),
-        CASE(damage_that_went_unheard_is_looked_for_again),
-        CASE(no_index_can_be_written),
-        CASE(a_log_that_was_never_cut_gives_what_is_intact),
+        RIG_CASE(an_index_names_the_first_frame_of_each_step),
+        RIG_CASE(a_missing_or_damaged_index_is_made_again),
+        RIG_CASE(a_trim_takes_the_index_along),
+        RIG_CASE(whole_segments_are_no_damage),
+        RIG_CASE(a_log_that_outgrows_the_scrub_is_begun_again),
+        RIG_CASE(flipped_bits_are_found_and_repaired),
+        RIG_CASE(a_lost_file_is_found_and_repaired),
+        RIG_CASE(a_repair_of_what_was_trimmed_ends),
+        RIG_CASE(what_is_not_this_log_repairs_nothing),
+        RIG_CASE(a_repair_needs_a_whole_next_segment),
+        RIG_CASE(a_repair_may_be_abandoned),
+        RIG_CASE(a_log_that_was_cut_gives_what_was_looked_at),
+        RIG_CASE(damage_that_went_unheard_is_looked_for_again),
+        RIG_CASE(no_index_can_be_written),
+        RIG_CASE(a_log_that_was_never_cut_gives_what_is_intact),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,9 +5,6 @@
  */
 #include "support.h"
 
-#include <string.h>
-#include <unistd.h>
-
 #include "disk_fake.h"
 
 static int setup(void **state)
@@ -18,12 +15,6 @@ static int setup(void **state)
     rig_append_durably(&rig, 1, 64);
     *state = &rig;
     return 0;
-}
-
-static void reopen(struct rig *rig)
-{
-    rig_crash(rig);
-    rig_start(rig);
 }
 
 /* Appends until the log is `position` long, all of it durable and committed. */
@@ -49,7 +40,7 @@ static void segments_roll_and_are_prepared_ahead(void **state)
     assert_true(rig_file_exists(path)); /* before a byte is wanted there */
     fill_to(rig, 3 * RIG_SEGMENT + 100000);
     uint64_t end = rig->logs[1].reported_end;
-    reopen(rig);
+    rig_restart(rig);
     assert_int_equal(rig->logs[1].recovered.durable_pos, end);
     assert_int_equal(rig->logs[1].recovered.start_pos, 3 * RIG_SEGMENT); /* S1 */
     assert_int_equal(rig->logs[1].recovered.base_pos, 0);
@@ -87,7 +78,7 @@ static void a_tail_in_a_segment_that_is_not_made_yet(void **state)
     uint64_t end = rig->logs[1].reported_end;
     assert_true(end > RIG_SEGMENT);
     assert_false(rig_file_exists(path));
-    reopen(rig);
+    rig_restart(rig);
     assert_int_equal(rig->logs[1].recovered.durable_pos, end);
     assert_false(rig->logs[1].recovered.damaged);
     rig_append_durably(rig, 1, 9000);
@@ -107,7 +98,7 @@ static void a_log_longer_than_its_arena_is_recovered(void **state)
     rig_begin(rig);
     fill_to(rig, 3 * RIG_ARENA);
     end = rig->logs[1].reported_end;
-    reopen(rig);
+    rig_restart(rig);
     assert_int_equal(rig->logs[1].recovered.durable_pos, end);
 }
 
@@ -138,8 +129,7 @@ static void a_batch_in_part_is_a_torn_tail(void **state)
     rig_write(rig, 1);
     rig_settle(rig);
     uint64_t end = rig->logs[1].chain.position;
-    rig_crash(rig);
-    rig_start(rig);
+    rig_restart(rig);
     const struct leat_recovered *recovered = &rig->logs[1].recovered;
     assert_int_equal(recovered->durable_pos, boundary);
     assert_int_equal(recovered->chain.position, boundary);
@@ -149,7 +139,7 @@ static void a_batch_in_part_is_a_torn_tail(void **state)
     assert_int_equal(recovered->torn_end, end);
     rig_append_durably(rig, 1, 64); /* and the log goes on there */
     end = rig->logs[1].chain.position;
-    reopen(rig);
+    rig_restart(rig);
     assert_int_equal(rig->logs[1].recovered.durable_pos, end);
 }
 
@@ -183,12 +173,12 @@ static void damage_below_the_floor_is_claimed_until_repaired(void **state)
     rig->logs[1].chain = good;
     rig_write(rig, 1);
     rig_settle(rig);
-    reopen(rig);
+    rig_restart(rig);
     assert_true(rig->logs[1].recovered.damaged); /* nobody judged yet */
     leat_storage_drop_claim(rig->storage, 1);
     rig_append_durably(rig, 1, 64);
     uint64_t end = rig->logs[1].reported_end;
-    reopen(rig);
+    rig_restart(rig);
     assert_false(rig->logs[1].recovered.damaged);
     assert_int_equal(rig->logs[1].recovered.durable_pos, end);
 }
@@ -343,10 +333,10 @@ static void a_clean_stop_says_so_once(void **state)
     fill_to(rig, 300000);
     uint64_t end = rig->logs[1].reported_end;
     assert_int_equal(leat_storage_clean_stop(rig->storage), LEAT_OK);
-    reopen(rig);
+    rig_restart(rig);
     assert_true(rig->logs[1].recovered.clean);
     assert_int_equal(rig->logs[1].recovered.durable_pos, end);
-    reopen(rig);
+    rig_restart(rig);
     assert_false(rig->logs[1].recovered.clean);
     assert_int_equal(rig->logs[1].recovered.durable_pos, end);
 }
@@ -370,7 +360,7 @@ static void a_trim_unlinks_after_its_record(void **state)
     assert_int_equal(leat_storage_read(rig->storage, 1, 0, 4096, buffer, NULL), LEAT_ETRIMMED);
     assert_int_equal(leat_storage_segment_fd(rig->storage, 1, 0), LEAT_ETRIMMED);
     uint64_t end = rig->logs[1].reported_end;
-    reopen(rig);
+    rig_restart(rig);
     assert_int_equal(rig->logs[1].recovered.base_pos, 2 * RIG_SEGMENT);
     assert_int_equal(rig->logs[1].recovered.durable_pos, end);
 }
@@ -471,7 +461,7 @@ static void install_at_each_step(struct rig *rig, uint64_t base_pos)
         close(reader);
     rig_append_durably(rig, 1, 3000);
     uint64_t end = rig->logs[1].reported_end;
-    reopen(rig);
+    rig_restart(rig);
     assert_int_equal(rig->logs[1].recovered.durable_pos, end);
 }
 
@@ -505,7 +495,7 @@ static void a_valid_arena_keeps_what_the_disk_has_not(void **state)
     assert_false(rig->logs[1].recovered.damaged || rig->logs[1].recovered.torn);
     rig_write(rig, 1);
     rig_settle(rig);
-    reopen(rig);
+    rig_restart(rig);
     assert_int_equal(rig->logs[1].recovered.kind, LEAT_RECOVERED_DISK);
     assert_int_equal(rig->logs[1].recovered.durable_pos, memory);
 }
@@ -554,7 +544,7 @@ static void a_cut_without_its_record_is_in_the_published_end(void **state)
     assert_int_equal(rig->logs[1].recovered.chain.position, memory);
     rig_write(rig, 1);
     rig_settle(rig);
-    reopen(rig);
+    rig_restart(rig);
     assert_int_equal(rig->logs[1].recovered.durable_pos, memory);
     assert_int_equal(rig->logs[1].recovered.chain.term, 4);
 }
@@ -579,32 +569,30 @@ static void an_amnesiac_keeps_its_arena(void **state)
     assert_int_equal(rig->logs[1].recovered.chain.position, memory);
 }
 
-#define CASE(name) cmocka_unit_test_setup_teardown(name, setup, fake_rig_remove)
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(segments_roll_and_are_prepared_ahead),
-        CASE(a_write_waits_for_its_segment),
-        CASE(a_tail_in_a_segment_that_is_not_made_yet),
-        CASE(a_log_longer_than_its_arena_is_recovered),
-        CASE(a_damaged_base_gives_way_to_the_one_below),
-        CASE(a_batch_in_part_is_a_torn_tail),
-        CASE(damage_below_the_floor_is_claimed_until_repaired),
-        CASE(a_bit_anywhere_below_the_floor_is_damage),
-        CASE(an_older_claim_outlives_new_damage),
-        CASE(a_claim_outlives_a_later_term_in_memory),
-        CASE(a_claim_outlives_a_later_term_that_is_asked_for),
-        CASE(a_clean_stop_says_so_once),
-        CASE(a_trim_unlinks_after_its_record),
-        CASE(reads_give_the_log_and_zeros_behind_it),
-        CASE(an_install_leaves_the_old_log_or_the_new),
-        CASE(an_install_below_the_old_end),
-        CASE(a_valid_arena_keeps_what_the_disk_has_not),
-        CASE(a_broken_arena_is_dropped),
-        CASE(an_arena_that_wrapped_is_used),
-        CASE(a_cut_without_its_record_is_in_the_published_end),
-        CASE(an_amnesiac_keeps_its_arena),
+        RIG_CASE(segments_roll_and_are_prepared_ahead),
+        RIG_CASE(a_write_waits_for_its_segment),
+        RIG_CASE(a_tail_in_a_segment_that_is_not_made_yet),
+        RIG_CASE(a_log_longer_than_its_arena_is_recovered),
+        RIG_CASE(a_damaged_base_gives_way_to_the_one_below),
+        RIG_CASE(a_batch_in_part_is_a_torn_tail),
+        RIG_CASE(damage_below_the_floor_is_claimed_until_repaired),
+        RIG_CASE(a_bit_anywhere_below_the_floor_is_damage),
+        RIG_CASE(an_older_claim_outlives_new_damage),
+        RIG_CASE(a_claim_outlives_a_later_term_in_memory),
+        RIG_CASE(a_claim_outlives_a_later_term_that_is_asked_for),
+        RIG_CASE(a_clean_stop_says_so_once),
+        RIG_CASE(a_trim_unlinks_after_its_record),
+        RIG_CASE(reads_give_the_log_and_zeros_behind_it),
+        RIG_CASE(an_install_leaves_the_old_log_or_the_new),
+        RIG_CASE(an_install_below_the_old_end),
+        RIG_CASE(a_valid_arena_keeps_what_the_disk_has_not),
+        RIG_CASE(a_broken_arena_is_dropped),
+        RIG_CASE(an_arena_that_wrapped_is_used),
+        RIG_CASE(a_cut_without_its_record_is_in_the_published_end),
+        RIG_CASE(an_amnesiac_keeps_its_arena),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,27 +2,18 @@
  *
  * A disk that is full, slow or failing, and files that are no more what was opened.
  */
+#include "base/now.h"
 #include "support.h"
 
 #include <errno.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "disk_fake.h"
 
 #define WAIT_NS 20000000000ull /* a bound for what takes the helper's clock */
 
 static struct rig rig;
-
-static uint64_t clock_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000ull + (uint64_t)now.tv_nsec;
-}
 
 static int setup(void **state)
 {
@@ -60,9 +51,9 @@ static void no_space_is_a_state_that_passes(void **state)
     assert_true(leat_storage_counters(storage)->full_waits > 0);
     assert_true(leat_storage_counters(storage)->full_waits < 100); /* at a bounded rate */
     fake.no_space = false;
-    uint64_t end_ns = clock_ns() + WAIT_NS;
+    uint64_t end_ns = leat_now_ns(CLOCK_MONOTONIC) + WAIT_NS;
     while (rig.logs[1].reported_seq < rig.logs[1].write_seq) {
-        assert_true(clock_ns() < end_ns);
+        assert_true(leat_now_ns(CLOCK_MONOTONIC) < end_ns);
         leat_storage_prepare_step(storage);
         assert_true(rig_turn(&rig) >= 0);
     }
@@ -92,8 +83,7 @@ static void segments_that_are_only_reserved(void **state)
     assert_in_range((uint64_t)st.st_blocks * 512, RIG_SEGMENT, 2 * RIG_SEGMENT);
     rig_settle(&rig);
     uint64_t end_pos = rig.logs[1].reported_end;
-    rig_crash(&rig);
-    rig_start(&rig);
+    rig_restart(&rig);
     assert_int_equal(rig.logs[1].recovered.durable_pos, end_pos);
 }
 
@@ -128,7 +118,8 @@ static void a_log_that_finds_no_space_is_not_made(void **state)
 static void expect_fence(const char *says)
 {
     int count = 0;
-    for (uint64_t end_ns = clock_ns() + WAIT_NS; count >= 0 && clock_ns() < end_ns;) {
+    for (uint64_t end_ns = leat_now_ns(CLOCK_MONOTONIC) + WAIT_NS;
+         count >= 0 && leat_now_ns(CLOCK_MONOTONIC) < end_ns;) {
         leat_storage_prepare_step(rig.storage);
         count = rig_turn(&rig);
     }
@@ -215,21 +206,19 @@ static void a_block_that_cannot_be_read_is_damage(void **state)
     assert_int_equal(rig.events[LEAT_STORAGE_DAMAGE], 1); /* once */
 }
 
-#define CASE(name) cmocka_unit_test_setup_teardown(name, setup, fake_rig_remove)
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(no_space_is_a_state_that_passes),
-        CASE(segments_that_are_only_reserved),
-        CASE(a_file_system_that_cannot_reserve),
-        CASE(a_log_that_finds_no_space_is_not_made),
-        CASE(a_failed_flush_of_the_helper_fences),
-        CASE(a_truncated_journal_fences),
-        CASE(replaced_votes_fence),
-        CASE(a_deleted_active_segment_fences),
-        CASE(the_age_of_the_oldest_write_is_told),
-        CASE(a_block_that_cannot_be_read_is_damage),
+        RIG_CASE(no_space_is_a_state_that_passes),
+        RIG_CASE(segments_that_are_only_reserved),
+        RIG_CASE(a_file_system_that_cannot_reserve),
+        RIG_CASE(a_log_that_finds_no_space_is_not_made),
+        RIG_CASE(a_failed_flush_of_the_helper_fences),
+        RIG_CASE(a_truncated_journal_fences),
+        RIG_CASE(replaced_votes_fence),
+        RIG_CASE(a_deleted_active_segment_fences),
+        RIG_CASE(the_age_of_the_oldest_write_is_told),
+        RIG_CASE(a_block_that_cannot_be_read_is_damage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,7 +7,6 @@
 #include <signal.h>
 #include <sys/timerfd.h>
 #include <sys/wait.h>
-#include <unistd.h>
 
 #include "storage/disk.h"
 

@@ -4,8 +4,6 @@
  */
 #include "support.h"
 
-#include <string.h>
-
 #include "disk_fake.h"
 
 #define SLOT LEAT_VOTE_SLOT_BYTES
@@ -66,8 +64,7 @@ static void pins_are_remembered(void **state)
     uint64_t writes = leat_storage_counters(rig.storage)->vote_writes;
     while (leat_storage_counters(rig.storage)->vote_writes < writes + 2)
         rig_turn(&rig);
-    rig_crash(&rig);
-    rig_start(&rig);
+    rig_restart(&rig);
     assert_memory_equal(leat_storage_peer_pin(rig.storage, 3), &pin, sizeof(pin));
     assert_null(leat_storage_peer_pin(rig.storage, 2));
 }
@@ -218,25 +215,22 @@ static void a_crash_in_a_round_loses_no_vote_that_was_reported(void **state)
         fake.held = false;
         while (rig_turn(&rig) >= 0)
             ;
-        rig_crash(&rig);
-        rig_start(&rig);
+        rig_restart(&rig);
         leat_storage_log_info(rig.storage, 1, &info);
         assert_int_equal(info.vote_term, before + landed);
         rig.logs[1].voted_seq = 0;
     }
 }
 
-#define CASE(name) cmocka_unit_test_setup_teardown(name, setup, fake_rig_remove)
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(a_vote_is_reported_after_both_slots),
-        CASE(pins_are_remembered),
-        CASE(every_pair_of_slots_has_one_outcome),
-        CASE(a_bad_slot_is_healed_at_the_start),
-        CASE(a_start_that_dies_leaves_the_slot_that_was_read),
-        CASE(a_crash_in_a_round_loses_no_vote_that_was_reported),
+        RIG_CASE(a_vote_is_reported_after_both_slots),
+        RIG_CASE(pins_are_remembered),
+        RIG_CASE(every_pair_of_slots_has_one_outcome),
+        RIG_CASE(a_bad_slot_is_healed_at_the_start),
+        RIG_CASE(a_start_that_dies_leaves_the_slot_that_was_read),
+        RIG_CASE(a_crash_in_a_round_loses_no_vote_that_was_reported),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,6 @@
  */
 #include "support.h"
 
-#include <string.h>
-
 #include "disk_fake.h"
 #include "state.h"
 

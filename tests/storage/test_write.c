@@ -5,7 +5,6 @@
 #include "support.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "disk_fake.h"
 #include "state.h"
@@ -19,12 +18,6 @@ static int setup(void **state)
     rig_append_durably(&rig, 0, 64);
     *state = &rig;
     return 0;
-}
-
-static void reopen(struct rig *rig)
-{
-    rig_crash(rig);
-    rig_start(rig);
 }
 
 static void one_append_is_one_block_and_one_submit(void **state)
@@ -52,7 +45,7 @@ static void two_logs_go_into_one_record(void **state)
     rig_settle(rig);
     assert_int_equal(fake.writes, writes + 1);
     uint64_t ends[] = {rig->logs[0].reported_end, rig->logs[1].reported_end};
-    reopen(rig);
+    rig_restart(rig);
     assert_int_equal(rig->logs[0].recovered.durable_pos, ends[0]);
     assert_int_equal(rig->logs[1].recovered.durable_pos, ends[1]);
 }
@@ -110,7 +103,7 @@ static void sizes_around_blocks_survive(void **state)
         rig_append_durably(rig, 1, sizes[i]);
         uint64_t end = rig->logs[1].reported_end;
         assert_int_equal(end, rig->logs[1].chain.position);
-        reopen(rig);
+        rig_restart(rig);
         assert_int_equal(rig->logs[1].recovered.durable_pos, end);
         assert_int_equal(rig->logs[1].recovered.chain.term, 1);
     }
@@ -153,7 +146,7 @@ static void batches_in_flight_are_reported_in_order(void **state)
     fake.held = false;
     rig_settle(rig);
     uint64_t end = rig->logs[1].reported_end;
-    reopen(rig);
+    rig_restart(rig);
     assert_int_equal(rig->logs[1].recovered.durable_pos, end);
 }
 
@@ -166,7 +159,7 @@ static void an_idle_log_outlives_the_ring(void **state)
         rig_append_durably(rig, 1, 8);
     assert_true(leat_storage_counters(rig->storage)->reemitted_logs >= 2);
     uint64_t end = rig->logs[1].reported_end;
-    reopen(rig);
+    rig_restart(rig);
     assert_int_equal(rig->logs[0].recovered.durable_pos, idle_end);
     assert_int_equal(rig->logs[1].recovered.durable_pos, end);
     assert_false(rig->logs[0].recovered.damaged || rig->logs[1].recovered.damaged);
@@ -187,7 +180,7 @@ static void large_records_wrap_the_ring(void **state)
     }
     rig_settle(rig);
     uint64_t ends[] = {rig->logs[0].reported_end, rig->logs[1].reported_end};
-    reopen(rig);
+    rig_restart(rig);
     assert_int_equal(rig->logs[0].recovered.durable_pos, ends[0]);
     assert_int_equal(rig->logs[1].recovered.durable_pos, ends[1]);
 }
@@ -237,14 +230,13 @@ static void a_cut_range_does_not_come_back(void **state)
     for (int i = 0; i < 20; i++)
         rig_append_durably(rig, 1, 1000);
     rig_cut(rig, 1, &kept);
-    rig_crash(rig);
-    rig_start(rig);
+    rig_restart(rig);
     assert_int_equal(rig->logs[1].recovered.durable_pos, kept.position);
     assert_false(rig->logs[1].recovered.damaged || rig->logs[1].recovered.torn);
     rig_append_term(rig, 1, 7);
     rig_append_durably(rig, 1, 2000);
     uint64_t end = rig->logs[1].reported_end;
-    reopen(rig);
+    rig_restart(rig);
     assert_int_equal(rig->logs[1].recovered.durable_pos, end);
     assert_int_equal(rig->logs[1].recovered.chain.term, 7);
 }
@@ -261,7 +253,7 @@ static void cut_write_cut_write(void **state)
         rig_append_term(rig, 1, 10 + round);
         rig_append_durably(rig, 1, 50 * round);
         uint64_t end = rig->logs[1].reported_end;
-        reopen(rig);
+        rig_restart(rig);
         assert_int_equal(rig->logs[1].recovered.durable_pos, end);
         assert_int_equal(rig->logs[1].recovered.chain.term, 10 + round);
         assert_false(rig->logs[1].recovered.damaged || rig->logs[1].recovered.torn);
@@ -295,7 +287,7 @@ static void a_cut_waits_for_every_write_above_it(void **state)
     fake.held = false;
     log->recovered.cut_epoch = epoch;
     log->chain = kept;
-    reopen(rig);
+    rig_restart(rig);
     assert_int_equal(log->recovered.durable_pos, kept.position);
     assert_false(log->recovered.damaged);
 }
@@ -318,7 +310,7 @@ static void a_write_from_before_a_cut_proves_nothing_above_it(void **state)
     rig->logs[1].chain = kept;
     rig_append_durably(rig, 1, 100);
     uint64_t end = rig->logs[1].chain.position;
-    reopen(rig);
+    rig_restart(rig);
     assert_int_equal(rig->logs[1].recovered.durable_pos, end);
     assert_false(rig->logs[1].recovered.damaged);
 }
@@ -352,7 +344,7 @@ static void two_cuts_before_one_record(void **state)
     leat_storage_cut(rig->storage, 1, &low, epoch + 2);
     while (log->cut_done < epoch + 2)
         assert_true(rig_turn(rig) >= 0);
-    reopen(rig);
+    rig_restart(rig);
     assert_int_equal(log->recovered.durable_pos, low.position);
 }
 
@@ -403,34 +395,32 @@ static void a_short_write_is_carried_on(void **state)
     rig_append_durably(rig, 1, 64);
     assert_int_equal(leat_storage_counters(rig->storage)->resubmitted, 2);
     uint64_t end = rig->logs[1].reported_end;
-    reopen(rig);
+    rig_restart(rig);
     assert_int_equal(rig->logs[1].recovered.durable_pos, end);
 }
-
-#define CASE(name) cmocka_unit_test_setup_teardown(name, setup, fake_rig_remove)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(one_append_is_one_block_and_one_submit),
-        CASE(two_logs_go_into_one_record),
-        CASE(a_lazy_write_waits_for_others),
-        CASE(sizes_around_blocks_survive),
-        CASE(nothing_is_reported_before_all_of_it_is_written),
-        CASE(batches_in_flight_are_reported_in_order),
-        CASE(an_idle_log_outlives_the_ring),
-        CASE(large_records_wrap_the_ring),
-        CASE(a_floor_record_closes_the_window),
-        CASE(a_commit_position_is_never_above_the_floor),
-        CASE(a_cut_range_does_not_come_back),
-        CASE(cut_write_cut_write),
-        CASE(a_cut_waits_for_every_write_above_it),
-        CASE(a_write_from_before_a_cut_proves_nothing_above_it),
-        CASE(a_start_needs_a_flush_of_the_last_segment),
-        CASE(two_cuts_before_one_record),
-        CASE(a_failed_write_fences),
-        CASE(a_failed_write_in_place_fences),
-        CASE(a_short_write_is_carried_on),
+        RIG_CASE(one_append_is_one_block_and_one_submit),
+        RIG_CASE(two_logs_go_into_one_record),
+        RIG_CASE(a_lazy_write_waits_for_others),
+        RIG_CASE(sizes_around_blocks_survive),
+        RIG_CASE(nothing_is_reported_before_all_of_it_is_written),
+        RIG_CASE(batches_in_flight_are_reported_in_order),
+        RIG_CASE(an_idle_log_outlives_the_ring),
+        RIG_CASE(large_records_wrap_the_ring),
+        RIG_CASE(a_floor_record_closes_the_window),
+        RIG_CASE(a_commit_position_is_never_above_the_floor),
+        RIG_CASE(a_cut_range_does_not_come_back),
+        RIG_CASE(cut_write_cut_write),
+        RIG_CASE(a_cut_waits_for_every_write_above_it),
+        RIG_CASE(a_write_from_before_a_cut_proves_nothing_above_it),
+        RIG_CASE(a_start_needs_a_flush_of_the_last_segment),
+        RIG_CASE(two_cuts_before_one_record),
+        RIG_CASE(a_failed_write_fences),
+        RIG_CASE(a_failed_write_in_place_fences),
+        RIG_CASE(a_short_write_is_carried_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

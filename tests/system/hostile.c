@@ -35,11 +35,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "base/now.h"
 #include "base/rng.h"
 #include "hostile.h"
 #include "leat/leat.h"
@@ -52,9 +52,7 @@ static const char *socket_path;
 
 uint64_t hostile_now_ns(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+    return leat_now_ns(CLOCK_MONOTONIC);
 }
 
 /* ---- scribbling ---- */

@@ -29,6 +29,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/now.h"
 #include "base/crc.h"
 #include "base/histogram.h"
 #include "base/rng.h"
@@ -87,13 +88,6 @@ struct appender {
 
 static atomic_bool stopping;
 static pthread_mutex_t out_lock = PTHREAD_MUTEX_INITIALIZER;
-
-static uint64_t now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
-}
 
 static void on_stop(int signal_number)
 {
@@ -155,7 +149,7 @@ static void write_down(struct appender *appender, const struct leat_result *resu
         .position = result->position,
         .offset = result->offset,
         .level = (uint32_t)result->ack,
-        .ended_ns = now_ns(),
+        .ended_ns = leat_now_ns(CLOCK_MONOTONIC),
     };
     if (result->error == LEAT_EUNKNOWN) /* recorded, position unknown */
         row.offset = UINT64_MAX;
@@ -189,14 +183,15 @@ static int append_loop(struct appender *appender, struct leat_client *client)
     const struct options *options = appender->options;
     struct leat_result results[RESULTS];
     uint8_t *bytes = malloc(options->size_max);
-    uint64_t number = 0, end = now_ns() + (uint64_t)(options->seconds * 1e9), begin = now_ns();
+    uint64_t number = 0, end = leat_now_ns(CLOCK_MONOTONIC) + (uint64_t)(options->seconds * 1e9),
+             begin = leat_now_ns(CLOCK_MONOTONIC);
     int rc = LEAT_OK;
     while (rc == LEAT_OK) {
-        bool stop = atomic_load(&stopping) || now_ns() > end;
+        bool stop = atomic_load(&stopping) || leat_now_ns(CLOCK_MONOTONIC) > end;
         bool ended =
             stop && leat_in_flight(client) == 0; /* their results may still be to be taken */
-        bool paced = options->rate &&
-                     number >= (now_ns() - begin) * options->rate / options->threads / 1000000000u;
+        bool paced = options->rate && number >= (leat_now_ns(CLOCK_MONOTONIC) - begin) *
+                                                    options->rate / options->threads / 1000000000u;
         bool waits = stop || leat_in_flight(client) >= options->in_flight;
         if (!paced && !waits) {
             uint32_t length = record_make(bytes, options, appender->index, number);
@@ -324,24 +319,25 @@ struct audit {
 /* A node whose disk or cores are taken may need seconds to answer: EAGAIN says so. */
 static int audit_open(struct leat_client *client, uint32_t log, struct leat_reader **ret_reader)
 {
-    uint64_t until_ns = now_ns() + OPEN_NS;
+    uint64_t until_ns = leat_now_ns(CLOCK_MONOTONIC) + OPEN_NS;
     int rc;
     do {
         struct leat_result results[1];
         (void)leat_wait(client, results, 1, 1000000); /* attaches again, too */
         rc = leat_reader_open(client, log, LEAT_FROM_START, 0, LEAT_ACK_DURABLE, ret_reader);
-    } while (rc == LEAT_EAGAIN && now_ns() < until_ns);
+    } while (rc == LEAT_EAGAIN && leat_now_ns(CLOCK_MONOTONIC) < until_ns);
     return rc;
 }
 
 /* Likewise: it has more, and as long to give it. */
 static int audit_next(struct leat_reader *reader, struct leat_record *ret_record)
 {
-    uint64_t until_ns = now_ns() + OPEN_NS;
+    uint64_t until_ns = leat_now_ns(CLOCK_MONOTONIC) + OPEN_NS;
     int rc;
     do
         rc = leat_reader_wait(reader, 300000000u, ret_record);
-    while (rc == LEAT_EVERIFYING || (rc == LEAT_ENONODE && now_ns() < until_ns));
+    while (rc == LEAT_EVERIFYING ||
+           (rc == LEAT_ENONODE && leat_now_ns(CLOCK_MONOTONIC) < until_ns));
     return rc;
 }
 

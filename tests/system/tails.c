@@ -16,6 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/now.h"
 #include "leat/leat.h"
 
 #define SOCKETS_MAX 7
@@ -26,17 +27,10 @@ static _Atomic uint64_t appends, tails, failed_tails, stale;
 static _Atomic uint64_t end_ns; /* 0: not yet */
 static uint64_t least;
 
-static uint64_t now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
-}
-
 static bool is_over(void)
 {
     uint64_t end = atomic_load(&end_ns);
-    return end != 0 && (now_ns() >= end + LONGER_NS ||
+    return end != 0 && (leat_now_ns(CLOCK_MONOTONIC) >= end + LONGER_NS ||
                         (atomic_load(&appends) >= least && atomic_load(&tails) >= least));
 }
 
@@ -106,7 +100,7 @@ int main(int argc, char **argv)
     }
     while (getchar() != EOF)
         ;
-    atomic_store(&end_ns, now_ns());
+    atomic_store(&end_ns, leat_now_ns(CLOCK_MONOTONIC));
     for (int i = 0; i < 2 * count; i++)
         pthread_join(threads[i], NULL);
     printf("{\"appends\": %lu, \"tails\": %lu, \"failed_tails\": %lu, \"stale\": %lu}\n",

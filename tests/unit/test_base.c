@@ -2,13 +2,7 @@
  *
  * base/: crc, histogram, uuid, the table of errors, random numbers.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "base/crc.h"
 #include "base/histogram.h"
 #include "base/rng.h"

@@ -3,14 +3,7 @@
  * Batches: their payload in a ring (base/batch.c) and their frames in a log (base/frame.c): the
  * chain knows where a batch goes on, and lets nothing else in.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "base/frame.h"
 #include "base/ring.h"
 #include "base/rng.h"

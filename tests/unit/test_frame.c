@@ -3,14 +3,7 @@
  * base/frame.c: what is sealed is checked, at every place near a segment's end; what is not a
  * frame of this chain is refused, down to a single bit; base frames, and hostile input to them.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "base/base_frame.h"
 #include "base/frame.h"
 #include "base/rng.h"

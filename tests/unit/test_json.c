@@ -2,16 +2,9 @@
  *
  * base/json.c: integers keep every digit when they are added, parsed and printed.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
 
+#include "../unit_test.h"
 #include "base/json.h"
 
 /* Deletes the tree. */

@@ -1,11 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 /* after the others */
-#include <cmocka.h>
 
+#include "../unit_test.h"
 #include "base/lineage.h"
 
 static struct leat_lineage_stamp stamp(uint64_t starts, uint32_t random, uint64_t round)

@@ -2,15 +2,10 @@
  *
  * Sizes, durations, points in time, booleans and suggestions, as tables of text and meaning.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-
 #include <inttypes.h>
 #include <netdb.h>
-#include <stdlib.h>
 
+#include "../unit_test.h"
 #include "base/parse.h"
 #include "base/parse_option.h"
 #include "base/suggest.h"

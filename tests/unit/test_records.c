@@ -2,13 +2,7 @@
  *
  * Several records in one frame: how they are laid out, found again, and what is refused.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "base/records.h"
 #include "base/rng.h"
 

@@ -2,14 +2,7 @@
  *
  * A scattered payload reads and parses as the contiguous one does, wherever its pieces end.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "base/ring.h"
 #include "base/scatter.h"
 #include "base/txn.h"

@@ -2,11 +2,7 @@
  *
  * TIER frames, and the BASE frames that repeat them.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "base/base_frame.h"
 
 #define MIB      (UINT64_C(1) << 20)
