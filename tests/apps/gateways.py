@@ -10,7 +10,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
-from cluster import BUILD, CRIES, PATIENCE, check, run_tests, wait_for  # noqa: E402
+from cluster import BUILD, CRIES, PATIENCE, check, must_run, run_tests, wait_for  # noqa: E402
 
 # Sanitized gateways can run beside plain nodes, as sanitized nodes do in tests/system.
 PROGRAMS = os.environ.get("LEAT_GATEWAYS", BUILD)
@@ -105,10 +105,8 @@ class Gateway:
 
     def user(self, *words, password=""):
         """Runs the `user` command, and returns its output."""
-        done = subprocess.run([program(self.kind), "user", *words, "--config", self.node.config], input=password + "\n",
-                              capture_output=True, text=True, timeout=90 * PATIENCE)
-        check(done.returncode == 0, f"user {words}: {done.stderr}")
-        return done.stdout
+        return must_run(program(self.kind), "user", *words, "--config", self.node.config, input=password + "\n",
+                        timeout=90 * PATIENCE).stdout
 
 
 def start_gateways(cluster, kind, *options, metrics=False):

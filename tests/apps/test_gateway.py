@@ -10,7 +10,7 @@ import sys
 
 from gateways import PATIENCE, Gateway, certificate, check, program, run_gateway_tests, start_gateways, wait_for
 from resp import Client, code_of, encode, expect
-from cluster import LEAT, Grant, library
+from cluster import LEAT, Grant, library, must_run
 
 READ, APPEND = 1, 2
 
@@ -181,9 +181,7 @@ def test_limits(cluster):
     expect(client.pipeline([("INCR", "n")] * 10000)[-1], 10000)
     check(gateway.metric("records_total") - records < 1000, "commands were not batched")
     expect([gateway.metric(name) for name in ("connections", "connections_refused_total", "keys")], [3, 1, 3])
-    done = subprocess.run(["promtool", "check", "metrics"], input=gateway.metrics_text(), capture_output=True,
-                          text=True)
-    check(done.returncode == 0, done.stderr)
+    must_run("promtool", "check", "metrics", input=gateway.metrics_text())
     cluster.nodes[0].kill()
     client.send("INCR", "n")
     slow.send("GET", "before")

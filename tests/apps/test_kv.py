@@ -8,7 +8,7 @@ import threading
 
 from gateways import PATIENCE, Gateway, check, run_gateway_tests, start_gateways, wait_for
 from resp import Client, Error, code_of, encode, expect
-from cluster import LEAT, library
+from cluster import LEAT, library, read_file
 
 SHORT_LEASE = f"{int(4000 * PATIENCE)}ms"
 
@@ -152,8 +152,7 @@ def test_locks(cluster):
     script = f'n=$(cat {counter} 2>/dev/null); sleep 0.05; echo $((n + 1)) > {counter}; exit 7'
     runs = [lock_command(gateway, "--lease", "10min", "job", "--", "sh", "-c", script) for gateway in gateways * 2]
     expect([run.wait(60 * PATIENCE) for run in runs], [7] * 6)
-    with open(counter, encoding="ascii") as file:
-        expect(file.read(), "6\n")
+    expect(read_file(counter), "6\n")
     expect(lock_command(gateways[0], "--wait", "0", "l", "--", "true").wait(60 * PATIENCE), 75)
     expect(lock_command(gateways[0], "job", "--", os.path.join(cluster.dir, "missing")).wait(60 * PATIENCE), 127)
     expect(Client(gateways[0].port)("LEAT.HOLDER", "job"), None)
@@ -259,10 +258,7 @@ def test_snapshots(cluster):
         expect((client("LEAT.HOLDER", "held")[0], client("PEXPIRETIME", "ttl"), client("LEAT.REVISION")),
                (token, 9 << 40, revision))
         check(gateway is gateways[0] or client.info("leat_restores") > 0, "the gateway did not load a snapshot")
-    for node in cluster.nodes:
-        node.power_cut()
-    for node in cluster.nodes:
-        node.start()
+    cluster.power_cycle()
     expect(writer.dump(), model)
     check(writer("LEAT.LOCK", "next", 1) > token, "a token went back")
     expect(Client(Gateway(cluster.nodes[0], "kv").start().port).dump(), model)

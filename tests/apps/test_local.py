@@ -11,7 +11,7 @@ import sys
 import time
 
 from gateways import PATIENCE, check, run_tests
-from cluster import LEAT, Skip, wait_for
+from cluster import LEAT, read_file, skip_unless_root, wait_for
 
 KEEPER = os.path.join(os.path.dirname(LEAT), "..", "apps", "keeper", "leat-keeper")
 README = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "README.md")
@@ -117,10 +117,8 @@ def kafka_follows(cluster):
 
 def readme(cluster, name, ending=""):
     """In a network namespace, where the default ports are free. Returns the output."""
-    if os.geteuid() != 0:
-        raise Skip("needs root")
-    with open(README, encoding="utf-8") as file:
-        commands = re.search(rf"```sh {name}\n(.*?)```", file.read(), re.S)[1]
+    skip_unless_root()
+    commands = re.search(rf"```sh {name}\n(.*?)```", read_file(README), re.S)[1]
     script = f"ip link set lo up\ntrap 'leat cluster down --purge >/dev/null' EXIT\n{commands}{ending}\ntrap - EXIT\n"
     out = call("unshare", "--net", "sh", "-ec", script,
                env={"PATH": f"{os.path.dirname(LEAT)}:/usr/sbin:/usr/bin", "HOME": cluster.dir})

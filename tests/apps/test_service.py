@@ -9,7 +9,7 @@ import sys
 
 from gateways import PATIENCE, PROGRAMS, check, run_gateway_tests, start_gateways, wait_for
 from resp import Client, code_of, expect
-from cluster import LEAT, library
+from cluster import LEAT, library, must_run
 
 COMMAND, SEAL, CHUNK, MANIFEST = 1, 2, 3, 4
 
@@ -21,9 +21,7 @@ def counter(node, *arguments):
 
 
 def leat(node, *arguments, data=b""):
-    done = subprocess.run([LEAT, *map(str, arguments), "--socket", node.socket], input=data, capture_output=True,
-                          timeout=60 * PATIENCE)
-    check(done.returncode == 0, f"leat {arguments}: {done.stderr}")
+    done = must_run(LEAT, *map(str, arguments), "--socket", node.socket, input=data, timeout=60 * PATIENCE, text=False)
     return done.stdout.decode()
 
 

@@ -4,7 +4,7 @@ import os
 import sys
 
 from gateways import PATIENCE, Gateway, check, run_gateway_tests
-from cluster import Cluster, Skip, library
+from cluster import Cluster, library, skip_unless_root
 from members import MIB, ask, refused, run, settings, until
 from resp import Client, Error, expect
 from test_service import counter
@@ -59,8 +59,7 @@ def gateways_are_protected(cluster: Cluster) -> None:
 
 
 def within_a_quota(cluster: Cluster) -> None:
-    if os.geteuid() != 0:
-        raise Skip("needs root")
+    skip_unless_root()
     os.chmod(cluster.dir, 0o777)
     node = cluster.start()
     run(node, "node", "upgrade")

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """D: disks that tear, lie, rot, fail, crawl and get stuck, and files that change under a node."""
-import glob
 import mmap
 import os
 import shutil
@@ -9,8 +8,9 @@ import subprocess
 import threading
 import time
 
-from cluster import FENCED, LEATD, REPLACE, check, wait_for
+from cluster import FENCED, LEATD, REPLACE, check, wait_for, write_file
 from disks import MIB
+from replicas import segment_files
 from test_disk import ENOSPACE, append
 
 from row import Row, row
@@ -24,25 +24,19 @@ def file_of(node, name):
     return os.path.join(node.data, "w0", name)
 
 
-def segments(node):
-    """By their base."""
-    return {int(os.path.basename(path).split(".")[0], 16): path
-            for path in glob.glob(os.path.join(node.data, "w0", "log-1.*", "*.segment"))}
-
-
 def sealed(stage, node):
     """A segment whose bytes are all committed, and not the newest such."""
     def some():
         state = node.state() or {"commit_durable": 0, "base": 0}
         end = state["commit_durable"] // SEGMENT * SEGMENT - SEGMENT
-        return sorted(path for base, path in segments(node).items() if state["base"] <= base <= end - SEGMENT)
+        return sorted(path for base, path in segment_files(node).items() if state["base"] <= base <= end - SEGMENT)
     return stage.rng.choice(wait_for(some, f"a sealed segment of node {node.id}", 40))
 
 
 def active(stage, node):
     """The segment that is written."""
     end = stage.state(node)["durable"]
-    return segments(node)[max(base for base in segments(node) if base <= end)]
+    return segment_files(node)[max(base for base in segment_files(node) if base <= end)]
 
 
 def in_frames(stage):
@@ -70,7 +64,7 @@ def is_mended(stage, node, path, at):
     other, name = stage.others(node)[0], os.path.basename(path)
 
     def same():
-        twin = next((p for p in segments(other).values() if os.path.basename(p) == name), None)
+        twin = next((p for p in segment_files(other).values() if os.path.basename(p) == name), None)
         mine = block(path, at)
         return twin and mine is not None and mine == block(twin, at)
     wait_for(same, f"node {node.id}'s {name}+{at} to be as node {other.id}'s", 40)
@@ -223,18 +217,17 @@ class Damage(Faulty):
     def down(self, stage, node):
         disk, end = stage.disks[node], stage.state(node)["durable"]
         node.power_cut()
-        path = segments(node)[max(base for base in segments(node) if base <= end)]
+        path = segment_files(node)[max(base for base in segment_files(node) if base <= end)]
         at = stage.rng.randrange(max(1, end % SEGMENT))
         if stage.rng.random() < 0.3:
             path, at = file_of(node, "votes"), stage.rng.choice((0, 64 << 10)) + stage.rng.randrange(64)
         self.harm(stage, disk, disk.place_of(path, at))
         stage.note(f"node {node.id} was down: {os.path.basename(path)}+{at} is damaged")
-        with open("/proc/sys/vm/drop_caches", "w", encoding="ascii") as drop:
-            drop.write("1")
+        write_file("/proc/sys/vm/drop_caches", "1")
         node.start()
         stage.is_back(node)
         wait_for(lambda: not stage.state(node)["damaged"], "the repair", 30)
-        if path in segments(node).values():
+        if path in segment_files(node).values():
             wait_for(lambda: stage.state(node)["commit_durable"] > int(os.path.basename(path).split(".")[0], 16) + SEGMENT,
                      "the segment to be sealed", 30)
             is_mended(stage, node, path, at)
@@ -271,7 +264,7 @@ class Failing(Faulty):
         if kind == "eio_write" and where != "all":
             begin = active(stage, node)
             for path in [file_of(node, "journal")] if where == "the journal" else \
-                    [path for path in segments(node).values() if os.path.basename(path) >= os.path.basename(begin)]:
+                    [path for path in segment_files(node).values() if os.path.basename(path) >= os.path.basename(begin)]:
                 disk.within("only", path)
         disk.set(**{kind: 1000})
         if once:
@@ -493,7 +486,7 @@ class Readers(Row):
 def look(stage, over, reads):
     while not over.is_set():
         for node in stage.cluster.nodes:
-            for path in [file_of(node, "journal"), *segments(node).values()]:
+            for path in [file_of(node, "journal"), *segment_files(node).values()]:
                 try:
                     with open(path, "rb") as file:
                         while not over.is_set() and file.read(MIB):

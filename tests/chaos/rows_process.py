@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import sys
 
-from cluster import FAILED, Library, check, wait_for
+from cluster import FAILED, Library, check, read_file, wait_for
 from disks import MIB
 
 from row import Row, row
@@ -179,8 +179,7 @@ class Short(Row):
 
     @staticmethod
     def usual(node):
-        with open(f"/proc/{node.process.pid}/statm", encoding="ascii") as file:
-            return int(file.read().split()[0]) * resource.getpagesize()
+        return int(read_file(f"/proc/{node.process.pid}/statm").split()[0]) * resource.getpagesize()
 
     @staticmethod
     def heal(stage, node):
@@ -244,8 +243,7 @@ class Stopped:
 def worker_thread(node, number):
     """Worker n is the one that is pinned to core n alone. (Its io_uring's kernel threads are so as well.)"""
     def of_leatd(folder):
-        with open(os.path.join(folder, "comm"), encoding="ascii") as name:
-            return name.read().startswith("leatd")
+        return read_file(os.path.join(folder, "comm")).startswith("leatd")
     threads = f"/proc/{node.process.pid}/task"
     found = [int(thread) for thread in os.listdir(threads)
              if os.sched_getaffinity(int(thread)) == {number} and of_leatd(os.path.join(threads, thread))]

@@ -18,7 +18,9 @@ import time
 import traceback
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
-from cluster import BUILD, FAILED, LEAT, LEDGER, PATIENCE, Cluster, Failure, Node, check, wait_for  # noqa: E402
+from cluster import (BUILD, FAILED, LEDGER, PATIENCE, # noqa: E402
+                     wait_for, Cluster, Failure,
+                     Node, check, must_run, write_file)
 from disks import MIB, Disk  # noqa: E402
 from faultcalls import FaultCalls  # noqa: E402
 from faultdisk import FaultDisk  # noqa: E402
@@ -217,9 +219,7 @@ class Stage:
         return state and state["commit_durable"] >= want and not state["amnesiac"]
 
     def nft(self, rules):
-        done = subprocess.run(["ip", "netns", "exec", self.wires.switch, "nft", "-f", "-"], input=rules,
-                              capture_output=True, text=True)
-        check(done.returncode == 0, f"nft: {done.stderr.strip()}")
+        must_run("ip", "netns", "exec", self.wires.switch, "nft", "-f", "-", input=rules)
 
     def forward(self, *rules):
         """Rules for what the switch passes on; replaces those there were. With none: it passes on all."""
@@ -309,20 +309,12 @@ class Stage:
 
     def compare(self):
         """Stops the nodes, and compares the replicas byte by byte."""
-        nodes = self.cluster.running()
-        for node in nodes:
-            node.process.terminate()
-        for node in nodes:
-            node.stop()
-        done = subprocess.run([LEAT, "verify", "--digest", *[n.data for n in nodes]], capture_output=True, text=True,
-                              timeout=120 * PATIENCE)
-        check(done.returncode == 0, f"verify: {done.stdout.strip()} {done.stderr.strip()}")
+        self.cluster.verify_digests(self.cluster.running())
 
     def keep(self, folder):
         """What is needed to understand a failure."""
         os.makedirs(folder, exist_ok=True)
-        with open(os.path.join(folder, "schedule"), "w", encoding="utf-8") as out:
-            out.write("\n".join(self.schedule) + "\n")
+        write_file(os.path.join(folder, "schedule"), "\n".join(self.schedule) + "\n")
         for node in self.cluster.nodes:
             for path in (node.log, node.config):
                 if os.path.exists(path):

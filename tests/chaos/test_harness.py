@@ -13,7 +13,7 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import tap  # noqa: E402
 from stage import FLOOR, Stage, judge, mounts_of_our_own, play  # noqa: E402
-from cluster import FAILED, LEATD, LEDGER_ROW, Failure, check, wait_for  # noqa: E402
+from cluster import FAILED, LEATD, LEDGER_ROW, Failure, check, read_file, wait_for, write_file  # noqa: E402
 from faultcalls import WORDS  # noqa: E402
 from test_disk import append  # noqa: E402
 from row import ROWS  # noqa: E402
@@ -55,13 +55,11 @@ def with_lines(stage, change):
     path = stage.loads[0].path
     shutil.copy(path, path + ".true")
     try:
-        with open(path, "rb") as file:
-            rows = [list(row) for row in LEDGER_ROW.iter_unpack(file.read())]
+        rows = [list(row) for row in LEDGER_ROW.iter_unpack(read_file(path, "rb"))]
         good = next(row for row in rows if row[ERROR] == OK and row[NUMBER] % 3)  # ledger.c: of level durable
         line = change(list(good))
         rows = [*rows, line] if line else [row for row in rows if row is not good]
-        with open(path, "wb") as file:
-            file.write(b"".join(LEDGER_ROW.pack(*row) for row in rows))
+        write_file(path, b"".join(LEDGER_ROW.pack(*row) for row in rows), "wb")
         return stage.audit()
     finally:
         shutil.move(path + ".true", path)
@@ -183,8 +181,7 @@ def too_many_campaigns(stage):
     before = stage.campaigns()
     check(sum(before.values()) > 0, "nobody ever campaigned")
     stage.is_modest(node, before, 0)
-    with open(node.log, "a", encoding="utf-8") as log:
-        log.write("info node 1: log 1: candidate in term 99\n")
+    write_file(node.log, "info node 1: log 1: candidate in term 99\n", "a")
     stage.is_modest(node, before, 1)
     try:
         stage.is_modest(node, before, 0)
@@ -209,8 +206,7 @@ def same_words(_):
 
 def loaded(function):
     def test(stage):
-        ledger = stage.cluster.ledger()
-        ledger.start(stage.cluster.nodes[0], threads=2, size=1000, rate=6000, timeout_ms=60000)
+        ledger = stage.cluster.load(stage.cluster.nodes[0], threads=2, size=1000, rate=6000, timeout_ms=60000)
         try:
             function(stage, stage.cluster.nodes[0])
         finally:
@@ -292,8 +288,7 @@ def one_thread(stage):
     def states():
         found = {}
         for thread in os.listdir(f"/proc/{pid}/task"):
-            with open(f"/proc/{pid}/task/{thread}/stat", encoding="ascii") as file:
-                found[int(thread)] = file.read().rsplit(")", 1)[1].split()[0]
+            found[int(thread)] = read_file(f"/proc/{pid}/task/{thread}/stat").rsplit(")", 1)[1].split()[0]
         return found
     with Stopped(pid):
         there = states()
@@ -315,8 +310,7 @@ def hogs(_):
 
 def used(pid):
     """Ticks of a core."""
-    with open(f"/proc/{pid}/stat", encoding="ascii") as file:
-        return int(file.read().rsplit(")", 1)[1].split()[11])
+    return int(read_file(f"/proc/{pid}/stat").rsplit(")", 1)[1].split()[11])
 
 
 @loaded

@@ -8,7 +8,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
-from cluster import LEAT, PATIENCE, check, run_tests, wait_for  # noqa: E402
+from cluster import LEAT, PATIENCE, check, must_run, run_tests, wait_for  # noqa: E402
 from faultcalls import FaultCalls  # noqa: E402
 from test_append import SEQUENCER  # noqa: E402
 
@@ -18,9 +18,8 @@ TOLD = "leat: records read at the replicated level were rolled back; going on at
 
 def append(node, text, ack):
     node.answer()  # it may have just been started, on a machine that has other things to do
-    done = subprocess.run([LEAT, "append", "--socket", node.socket, "--ack", ack, "--quiet", "--timeout", "30"],
-                          input=text, capture_output=True, text=True, timeout=60 * PATIENCE, check=False)
-    check(done.returncode == 0, f"append {text.split()}: {done.stderr}")
+    must_run(LEAT, "append", "--socket", node.socket, "--ack", ack, "--quiet", "--timeout", "30", input=text,
+             timeout=60 * PATIENCE)
 
 
 class Client:

@@ -116,7 +116,7 @@ static inline void expect_error(struct leat_reader *reader, int error)
         fail_msg("%s, expected %s", leat_error_name(rc), leat_error_name(error));
 }
 
-static inline void write_committed(unsigned count)
+static inline void write_committed(uint64_t count)
 {
     write_records(count);
     commit_all();

@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <limits.h>
 
-#include "../unit_test.h"
 #include "records.h"
 
 static void test_empty_log_then_live(void **state)

@@ -4,7 +4,6 @@
  */
 #include <poll.h>
 
-#include "../unit_test.h"
 #include "base/rng.h"
 #include "client/stamp.h"
 #include "read/reader_private.h"

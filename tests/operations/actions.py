@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """An operator's actions. Each runs under load, checks what its commands reported, and returns a description."""
-import subprocess
 
 import subjects
-from cluster import LEAT, check
+from cluster import LEAT, check, must_run
 from disks import MIB
 from links import cut as cut_links
 from links import mend
@@ -22,8 +21,7 @@ def take_backup(rack):
         rack.backups += 1
         run(rack.home, "backup", rack.backup)
     rack.has_recovered = False
-    done = subprocess.run([LEAT, "backup", "--verify", rack.backup], capture_output=True, check=False)
-    check(done.returncode == 0, f"backup --verify: {done.stdout} {done.stderr}")
+    must_run(LEAT, "backup", "--verify", rack.backup, text=False)
 
 
 def backup(rack, _rng):

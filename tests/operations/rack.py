@@ -4,7 +4,7 @@ import contextlib
 import os
 
 import subjects
-from cluster import Cluster, Skip, check
+from cluster import Cluster, check, skip_unless_root
 from disks import MIB, Disk
 from gateways import Gateway
 from members import address, ask, healthy, join, next_address, run, settings
@@ -53,8 +53,7 @@ def restored_site(backup):
 
 class Rack:
     def __init__(self, cluster):
-        if os.geteuid() != 0 or not os.path.exists("/dev/loop-control"):
-            raise Skip("needs root and loop devices")
+        skip_unless_root("and loop devices")
         self.cluster, self.home, self.disks = cluster, cluster.nodes[0], {}
         self.site = Site(self.home)
         self.subjects = [kind(self.site) for kind in (subjects.Log, subjects.Topic, subjects.Transaction,

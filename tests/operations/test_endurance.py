@@ -21,7 +21,7 @@ import subjects  # noqa: E402 (it sets the import path)
 import actions  # noqa: E402
 import test_encryption as encryption  # noqa: E402
 from brokers import equal, leat  # noqa: E402
-from cluster import LEDGER, PATIENCE, check, run_tests  # noqa: E402
+from cluster import LEDGER, PATIENCE, check, must_run, run_tests  # noqa: E402
 from gateways import Gateway  # noqa: E402
 from links import cut, enter_namespace, mend  # noqa: E402
 from load import Load as KafkaLoad  # noqa: E402
@@ -101,10 +101,8 @@ class MixedRack(Rack):
         self.ledgers += [(ledger.path, end) for ledger in self.native.ledgers]
         for node in self.cluster.nodes:
             run(node, "tail-position", self.log)
-            done = subprocess.run([LEDGER, "audit", "--socket", node.socket, "--log", str(self.log),
-                                   "--trimmed-allowed", *(path for path, _ in self.ledgers)],
-                                  capture_output=True, text=True, timeout=120 * PATIENCE, check=False)
-            check(done.returncode == 0, f"audit on node {node.id}: {done.stdout} {done.stderr}")
+            must_run(LEDGER, "audit", "--socket", node.socket, "--log", str(self.log), "--trimmed-allowed",
+                     *(path for path, _ in self.ledgers), timeout=120 * PATIENCE)
         base = end // MIB * MIB
         if base > subjects.base_of(self.home, "events"):
             run(self.home, "log", "trim", "events", "--position", base)

@@ -12,7 +12,7 @@ import sys
 from typing import Any
 
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "system"))
-from cluster import BUILD, CALM, LEAT, PATIENCE, Cluster, Node, check, run_tests  # noqa: E402
+from cluster import BUILD, CALM, LEAT, PATIENCE, Cluster, Node, check, run_tests, write_file  # noqa: E402
 from large_records import copied_once  # noqa: E402
 from members import MIB, ask, lead, run, spawn, until  # noqa: E402
 
@@ -76,16 +76,14 @@ def grows(node: Node, log: int, mib: float) -> None:
 
 
 def load(node: Node, log: int) -> Any:
-    ledger = node.cluster.ledger()
-    ledger.start(node, log=log, threads=1, inflight=8, size=60000, rate=400)
+    ledger = node.cluster.load(node, log=log, threads=1, inflight=8, size=60000, rate=400)
     return ledger
 
 
 def sent(node: Node, logs: list[int], count: int, size: int = 32000, in_flight: int = 8) -> dict[str, int]:
     """Appends `count` records to each of the logs at once. Returns what their leader counted for payloads."""
     path = os.path.join(node.cluster.dir, "records")
-    with open(path, "wb") as file:
-        file.write(os.urandom(count * size))
+    write_file(path, os.urandom(count * size), "wb")
     for log in logs:
         lead(node, log)
     before = port(node)

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "disk_fake.h"
 #include "support.h"
 
 void fake_rig_start(struct rig *rig)

@@ -6,6 +6,7 @@
 #define LEAT_TESTS_STORAGE_SUPPORT_H
 
 #include "../unit_test.h"
+#include "disk_fake.h"
 #include "storage/inspect.h"
 #include "storage/storage.h"
 

@@ -6,8 +6,6 @@
  */
 #include "support.h"
 
-#include "disk_fake.h"
-
 #define BUSY_LOG 0u
 #define OLD_LOG  9u
 #define STARTS   30u

@@ -4,8 +4,6 @@
  */
 #include "support.h"
 
-#include "disk_fake.h"
-
 #define ROUND_BYTES (24U << 10)
 
 static struct rig the_rig;

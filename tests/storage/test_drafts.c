@@ -4,7 +4,6 @@
  */
 #include "support.h"
 
-#include "disk_fake.h"
 #include "segments/drafts.h"
 
 static struct rig the_rig;

@@ -7,7 +7,6 @@
 #include <fcntl.h>
 
 #include "base/crc.h"
-#include "disk_fake.h"
 
 static int setup(void **state)
 {

@@ -5,7 +5,6 @@
  */
 #include "support.h"
 
-#include "disk_fake.h"
 #include "state.h"
 
 static struct rig rig;

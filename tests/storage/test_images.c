@@ -12,8 +12,6 @@
  */
 #include "support.h"
 
-#include "disk_fake.h"
-
 #define SECTOR    512u
 #define HISTORIES 48u
 

@@ -6,7 +6,6 @@
 
 #include <ctype.h>
 
-#include "disk_fake.h"
 #include "storage/join.h"
 
 static struct rig rig;

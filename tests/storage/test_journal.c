@@ -5,9 +5,7 @@
 #include "support.h"
 
 #include "base/crc.h"
-#include "disk_fake.h"
 #include "state.h"
-#include "storage/inspect.h"
 
 #define ROUND LEAT_JOURNAL_BYTES
 

@@ -8,7 +8,6 @@
 #include <errno.h>
 
 #include "base/crc.h"
-#include "disk_fake.h"
 
 #define SEALED    3u
 #define RECORD    60000u

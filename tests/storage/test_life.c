@@ -8,7 +8,6 @@
 #include <dirent.h>
 #include <sys/mman.h>
 
-#include "disk_fake.h"
 #include "state.h"
 
 #define ARENA (2ull << 20)

@@ -7,8 +7,6 @@
 
 #include <sys/mman.h>
 
-#include "disk_fake.h"
-
 #define MANY  1000u
 #define ARENA (2ull << 20)
 

@@ -13,7 +13,6 @@
 #include <signal.h>
 
 #include "base/rng.h"
-#include "disk_fake.h"
 
 #define SEEDS      (RIG_LOGS > RIG_FORMATTED ? 64u : 32u)
 #define LIVES      4u

@@ -10,7 +10,6 @@
 #include <sys/stat.h>
 
 #include "background/background.h"
-#include "disk_fake.h"
 #include "state.h"
 
 #define BASES 16u /* of segments that the tests look at */

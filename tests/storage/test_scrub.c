@@ -11,7 +11,6 @@
 
 #include "base/crc.h"
 #include "base/segment_index.h"
-#include "disk_fake.h"
 
 #define SEALED  3u
 #define WAIT_NS 30000000000ull

@@ -5,8 +5,6 @@
  */
 #include "support.h"
 
-#include "disk_fake.h"
-
 static int setup(void **state)
 {
     static struct rig rig;

@@ -9,8 +9,6 @@
 #include <sys/stat.h>
 #include <time.h>
 
-#include "disk_fake.h"
-
 #define WAIT_NS 20000000000ull /* a bound for what takes the helper's clock */
 
 static struct rig rig;

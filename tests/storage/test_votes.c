@@ -4,8 +4,6 @@
  */
 #include "support.h"
 
-#include "disk_fake.h"
-
 #define SLOT LEAT_VOTE_SLOT_BYTES
 
 static struct rig rig;

@@ -4,7 +4,6 @@
  */
 #include "support.h"
 
-#include "disk_fake.h"
 #include "state.h"
 
 #define SECOND_NS 1000000000ull

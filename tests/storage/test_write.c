@@ -6,7 +6,6 @@
 
 #include <errno.h>
 
-#include "disk_fake.h"
 #include "state.h"
 
 static int setup(void **state)

@@ -81,6 +81,35 @@ def check(condition, what):
         raise Failure(what)
 
 
+def must_run(*words, text=True, **options):
+    """Runs a program that must exit with 0. The options and the result are those of subprocess.run()."""
+    done = subprocess.run(words, capture_output=True, text=text, **options)
+    check(done.returncode == 0, f"{words}: exit {done.returncode}: {done.stdout[-2000:]} {done.stderr[-2000:]}")
+    return done
+
+
+def leat(node, *words, code=0, data=b""):
+    done = subprocess.run([LEAT, "--socket", node.socket, *map(str, words)], input=data,
+                          capture_output=True, timeout=60 * PATIENCE)
+    check(done.returncode == code,
+          f"leat {words}: exit code {done.returncode}, not {code}: {done.stderr}")
+    return done
+
+
+def read_file(path, mode="r"):
+    with open(path, mode, encoding=None if "b" in mode else "utf-8") as file:
+        return file.read()
+
+
+def write_file(path, content, mode="w"):
+    with open(path, mode, encoding=None if "b" in mode else "utf-8") as file:
+        file.write(content)
+
+
+def as_user(uid):
+    return ["setpriv", f"--reuid={uid}", f"--regid={uid}", "--clear-groups"]
+
+
 class Node:
     def __init__(self, cluster, node_id):
         self.cluster, self.id = cluster, node_id
@@ -218,6 +247,12 @@ class LogEntry(ctypes.Structure):
                 ("accepts_replicated", ctypes.c_int), ("grants", Grant * 4)]
 
 
+class Options(ctypes.Structure):
+    """struct leat_options"""
+    _fields_ = [("socket", ctypes.c_char_p), ("ring_bytes", ctypes.c_size_t), ("in_flight_max", ctypes.c_uint32),
+                ("attach_timeout_ns", ctypes.c_uint64), ("reserved", ctypes.c_uint64 * 4)]
+
+
 class Library:
     """libleat.so, for what the tools do not do."""
 
@@ -288,7 +323,7 @@ class Ledger:
         if user is not None:
             with open(self.path, "wb"):
                 os.chown(self.path, user, user)
-            enter = ["setpriv", f"--reuid={user}", f"--regid={user}", "--clear-groups"]
+            enter = as_user(user)
         arguments = [*enter, self.program, "append", "--socket", node.socket, "--out", self.path, "--run", str(self.run)]
         for name, value in options.items():
             arguments += ["--" + name.replace("_", "-"), str(value)]
@@ -385,6 +420,19 @@ class Cluster:
         self.ledgers.append(Ledger(self, len(self.ledgers) + 1))
         return self.ledgers[-1]
 
+    def load(self, node, **options):
+        """A new ledger that appends through `node`."""
+        ledger = self.ledger()
+        ledger.start(node, **options)
+        return ledger
+
+    def power_cycle(self):
+        """All nodes lose power before any starts again."""
+        for node in self.nodes:
+            node.power_cut()
+        for node in self.nodes:
+            node.start()
+
     def level(self):
         """Waits until all running nodes hold and have committed the same, all durable."""
         def level(states):
@@ -413,13 +461,13 @@ class Cluster:
                 result = json.loads(done.stdout)
         return result
 
-    def verify_digests(self):
+    def verify_digests(self, nodes=None):
         """Stops every node clean and compares the replicas byte by byte."""
         for node in self.running():
             node.process.terminate()
         for node in self.running():
             node.stop()
-        done = subprocess.run([LEAT, "verify", "--digest", *[n.data for n in self.nodes]],
+        done = subprocess.run([LEAT, "verify", "--digest", *[n.data for n in (self.nodes if nodes is None else nodes)]],
                               capture_output=True, text=True, timeout=120 * PATIENCE)
         check(done.returncode == 0, f"verify: {done.stdout.strip()} {done.stderr.strip()}")
 
@@ -488,6 +536,11 @@ def needs_root(purpose):
     """For run_tests(lacking=...)."""
     is_able = os.geteuid() == 0 and ("loop" not in purpose or os.path.exists("/dev/loop-control"))
     return None if is_able else f"needs root {purpose}"
+
+
+def skip_unless_root(purpose=""):
+    if lacking := needs_root(purpose):
+        raise Skip(lacking.strip())
 
 
 def run_tests(tests, lacking=None):

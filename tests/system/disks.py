@@ -4,15 +4,13 @@ import os
 import subprocess
 import time
 
-from cluster import check
+from cluster import must_run, write_file
 
 MIB = 1 << 20
 
 
 def command(*arguments):
-    done = subprocess.run(arguments, capture_output=True, text=True)
-    check(done.returncode == 0, f"{' '.join(arguments)}: {done.stderr.strip()}")
-    return done.stdout.strip()
+    return must_run(*arguments).stdout.strip()
 
 
 def make_file_system(kind, device):
@@ -120,8 +118,7 @@ class Disk:
         line = f"{os.major(number)}:{os.minor(number)} {bytes_per_s}"
         for knob in ("/sys/fs/cgroup/blkio/blkio.throttle.write_bps_device",):
             if os.path.exists(knob):
-                with open(knob, "w", encoding="ascii") as out:
-                    out.write(line)
+                write_file(knob, line)
                 self.throttled = knob if bytes_per_s else None
                 return True
         return False

@@ -22,7 +22,7 @@ import subprocess
 import sys
 import time
 
-from cluster import BUILD, LEAT, Cluster, Library, check, wait_for
+from cluster import BUILD, LEAT, Cluster, Library, check, must_run, read_file, wait_for, write_file
 
 LOGBENCH = os.path.join(BUILD, "bench", "logbench")
 FULL = "50000000"  # bytes a second
@@ -31,18 +31,14 @@ Z_95 = 1.96
 
 
 def load(node, *options):
-    done = subprocess.run([LOGBENCH, "append", "--attach", node.socket, "--json", "--no-limits", *options],
-                          capture_output=True, text=True, timeout=900)
-    check(done.returncode == 0, f"logbench: {done.stderr}")
+    done = must_run(LOGBENCH, "append", "--attach", node.socket, "--json", "--no-limits", *options, timeout=900)
     return json.loads(done.stdout)
 
 
 def rewrite(node, old, new):
-    with open(node.config, encoding="utf-8") as config:
-        text = config.read()
+    text = read_file(node.config)
     check(old in text, f"{old} is not in {node.config}")
-    with open(node.config, "w", encoding="utf-8") as config:
-        config.write(text.replace(old, new))
+    write_file(node.config, text.replace(old, new))
 
 
 def interval(differences):
@@ -54,8 +50,7 @@ def processor_ns(process):
     """Of all its threads, as far as the kernel's scheduler knows it; /proc/PID/stat has hundredths of a second."""
     total = 0
     for times in glob.glob(f"/proc/{process.pid}/task/*/schedstat"):
-        with open(times, encoding="ascii") as file:
-            total += int(file.read().split()[0])
+        total += int(read_file(times).split()[0])
     return total
 
 

@@ -13,8 +13,7 @@ def one(ack):
     try:
         leader = cluster.start()
         other = cluster.follower()
-        ledger = cluster.ledger()
-        ledger.start(other, ack=ack, threads=1)
+        ledger = cluster.load(other, ack=ack, threads=1)
         grow(other, 3000)
         leader.kill()
         cluster.leader()

@@ -9,7 +9,7 @@ import sys
 import threading
 import time
 
-from cluster import Cluster, Library, check, wait_for
+from cluster import Cluster, Library, check, read_file, wait_for
 
 MIB = 1 << 20
 OWN = 2  # the catalogue, and the default log
@@ -20,8 +20,7 @@ def cpu_seconds(pid):
     """That its threads ran, as the scheduler counted it: clock ticks are too coarse for one that sleeps."""
     total = 0
     for thread in os.listdir(f"/proc/{pid}/task"):
-        with open(f"/proc/{pid}/task/{thread}/schedstat", encoding="utf-8") as times:
-            total += int(times.read().split()[0])
+        total += int(read_file(f"/proc/{pid}/task/{thread}/schedstat").split()[0])
     return total / 1e9
 
 

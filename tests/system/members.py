@@ -11,7 +11,7 @@ import shutil
 import socket
 import subprocess
 
-from cluster import LEAT, LEDGER, PATIENCE, Node, check, wait_for
+from cluster import LEAT, LEDGER, PATIENCE, Node, check, must_run, wait_for
 
 MIB = 1 << 20
 IDS = 16  # the most node ids that a test uses
@@ -128,8 +128,7 @@ def move(node, log, to, *options):
 
 def fill(node, log, mib):
     """Appends about so many MiB of audited records."""
-    ledger = node.cluster.ledger()
-    ledger.start(node, log=log, threads=1, inflight=8, size=32000, rate=1000)
+    ledger = node.cluster.load(node, log=log, threads=1, inflight=8, size=32000, rate=1000)
     until(lambda: (node.state(log) or {}).get("commit_durable", 0) >= mib * MIB, f"{mib} MiB in log {log}")
     ledger.stop()
 
@@ -144,9 +143,7 @@ def prepare(cluster, registered, before_format=lambda node: None, **changes):
     cluster.write_config(node, **changes)
     cluster.nodes = everyone
     before_format(node)
-    done = subprocess.run([LEAT, "format", "--config", node.config, "--join", registered["token"]],
-                          capture_output=True, text=True, check=False)
-    check(done.returncode == 0, f"format --join: {done.stderr}")
+    must_run(LEAT, "format", "--config", node.config, "--join", registered["token"])
     return node
 
 

@@ -15,13 +15,23 @@ SEALED, HANDSHAKE, CLEARTEXT = b"LSAL", b"LSHK", b"LEAT"
 HANDSHAKE_HEADER = struct.Struct("<4sIIBBBBQQQHH")  # and a CRC
 
 
-def crc32c(data):
-    crc = 0xffffffff
-    for byte in data:
-        crc ^= byte
+def make_crc_table():
+    table = []
+    for value in range(256):
         for _ in range(8):
-            crc = crc >> 1 ^ (0x82f63b78 if crc & 1 else 0)
-    return crc ^ 0xffffffff
+            value = value >> 1 ^ (0x82F63B78 if value & 1 else 0)
+        table.append(value)
+    return table
+
+
+CRC_TABLE = make_crc_table()
+
+
+def crc32c(data):
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc = crc >> 8 ^ CRC_TABLE[(crc ^ byte) & 255]
+    return crc ^ 0xFFFFFFFF
 
 
 def handshake(sender, receiver, flight, echo, attempt, piece):

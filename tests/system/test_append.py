@@ -9,7 +9,8 @@ import subprocess
 import sys
 import time
 
-from cluster import BUILD, LEAT, PATIENCE, check, run_tests, wait_for
+from cluster import BUILD, LEAT, PATIENCE, check, must_run, run_tests, wait_for
+from test_sessions import sessions
 
 SEQUENCER = os.path.join(BUILD, "tests", "system", "sequencer")
 SMALL = {"segment": "1MiB", "arena": "8MiB", "largest_entry": "64KiB", "window": "1MiB"}
@@ -52,9 +53,8 @@ def audit(cluster):
     cluster.level()
     audited = None
     for node in cluster.running():
-        done = subprocess.run([SEQUENCER, "audit", "--socket", node.socket, *[s.path for s in cluster.sequencers]],
-                              capture_output=True, text=True, timeout=120 * PATIENCE)
-        check(done.returncode == 0, f"node {node.id}: {done.stdout.strip()} {done.stderr.strip()[:500]}")
+        done = must_run(SEQUENCER, "audit", "--socket", node.socket, *[s.path for s in cluster.sequencers],
+                        timeout=120 * PATIENCE)
         audited = json.loads(done.stdout)
     cluster.verify_digests()
     return audited
@@ -119,10 +119,7 @@ def two_writers_with_fences(cluster):
     second.more(50)
     result = second.stop()
     check(result["fenced_out"] == 0 and result["no"] == 0, f"second writer: {result}")
-    for node in cluster.nodes:
-        node.power_cut()
-    for node in cluster.nodes:
-        node.start()
+    cluster.power_cycle()
     cluster.leader(seconds=40)
     for epoch in (6, 7):
         late = Sequencer(cluster, follower, "fence", epoch=epoch)
@@ -196,13 +193,6 @@ def leaders_are_told(cluster):
     for node in followers:
         wait_for(lambda n=node: last(n)["leader"] == winner.id and last(n)["term"] > term, "the next leader to be told")
     wait_for(lambda: last(winner)["role"] == 2, "its own node to be told as leader")
-
-
-def sessions(node, log=1):
-    done = subprocess.run([LEAT, "session", "ls", "--log", str(log), "--json", "--socket", node.socket],
-                          capture_output=True, text=True, timeout=30)
-    check(done.returncode == 0, f"session ls: {done.stderr}")
-    return json.loads(done.stdout)["sessions"]
 
 
 def idle_sessions_end(cluster):

@@ -5,7 +5,7 @@ import os
 import subprocess
 import sys
 
-from cluster import BUILD, CALM, LEAT, PATIENCE, check, run_tests
+from cluster import BUILD, CALM, LEAT, PATIENCE, check, must_run, run_tests
 
 CASES = {"placements": "placements are typed, and the library knows its version",
          "silent": "nothing blocks while the node is silent, and all goes on afterwards",
@@ -19,9 +19,8 @@ def cases(*names):
     def test(cluster):
         node = cluster.start()
         for name in names:
-            done = subprocess.run([os.path.join(BUILD, "tests/system/async"), node.socket, str(node.process.pid), name],
-                                  capture_output=True, text=True, timeout=120 * PATIENCE, check=False)
-            check(done.returncode == 0, f"{name} ended with {done.returncode}: {done.stderr}")
+            done = must_run(os.path.join(BUILD, "tests/system/async"), node.socket, str(node.process.pid), name,
+                            timeout=120 * PATIENCE)
             if name == "placements":
                 check(f"leat {done.stdout}" == subprocess.check_output([LEAT, "--version"], text=True), done.stdout)
     return test

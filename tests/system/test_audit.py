@@ -8,22 +8,17 @@ import subprocess
 import sys
 import time
 
-from cluster import LEAT, check, run_tests, wait_for
+from cluster import LEAT, as_user, check, run_tests, wait_for, write_file
 from members import ask, run, settings, until
 
 READER, STRANGER, OUTSIDER = 65531, 65530, 65529
 CLIENTS = f"clients: {{uids: [{READER}, {STRANGER}]}}\n"
 
 
-def as_user(uid):
-    return ["setpriv", f"--reuid={uid}", f"--regid={uid}", "--clear-groups"]
-
-
 def start(cluster, section):
     os.chmod(cluster.dir, 0o755)
     for node in cluster.nodes:
-        with open(node.config, "a", encoding="utf-8") as file:
-            file.write(f"log: {section}\n".replace("FILE", audit_path(node)))
+        write_file(node.config, f"log: {section}\n".replace("FILE", audit_path(node)), "a")
     return cluster.start()
 
 

@@ -11,7 +11,7 @@ import subprocess
 import sys
 import time
 
-from cluster import LEAT, Cluster, check, library, run_tests, wait_for
+from cluster import LEAT, Cluster, as_user, check, library, read_file, run_tests, wait_for, write_file
 from members import MIB, Load, ask, create, lead, move, placement, refused, run, settings, spawn, until
 
 OWNER, READER = 65531, 65530
@@ -19,10 +19,6 @@ CLIENTS = f"clients: {{uids: [{OWNER}, {READER}]}}\n"
 UNFINISHED_NS = 36500 * 86400 * 10**9 + 1  # the retention of a log that is being restored
 KEPT = ("segment", "arena", "largest_entry", "retention_bytes", "retention_ns", "owner", "allowed", "writer_epoch",
         "accepts_replicated", "next_offset")
-
-
-def as_user(uid):
-    return ["setpriv", f"--reuid={uid}", f"--regid={uid}", "--clear-groups"]
 
 
 @contextlib.contextmanager
@@ -166,18 +162,15 @@ def damage_is_found(cluster):
     run(one, "backup", dest)
     run(one, "log", "rm", "orders", "--yes")
     for path in glob.glob(dest + "/*"):
-        with open(path, "rb") as file:
-            whole = file.read()
+        whole = read_file(path, "rb")
         middle = len(whole) // 2
         for wrong in (whole[:-1], b"", whole + b" ", whole[:middle] + bytes([whole[middle] ^ 1]) + whole[middle + 1:]):
-            with open(path, "wb") as file:
-                file.write(wrong)
+            write_file(path, wrong, "wb")
             check(os.path.basename(path) in verify(dest, code=5), "the file is named")
             refused(one, "restore", dest, *(["--run", 1] if "/run-" in path else []), saying=["corrupt"], code=5)
         os.remove(path)
         verify(dest, code=1 if path.endswith("manifest.json") else 5)
-        with open(path, "wb") as file:
-            file.write(whole)
+        write_file(path, whole, "wb")
     check(len(ask(one, "node", "ls")["logs"]) == 2, "a corrupt backup creates no log")
 
 
@@ -312,14 +305,12 @@ def failures_are_kept(cluster):
     check(texts(one, "old") == ["o"] and "backup is intact" not in verify(dest, code=5), "the other logs")
     os.rmdir(obstacles[0])
     outside = os.path.join(cluster.dir, "outside")
-    with open(outside, "w", encoding="ascii") as file:
-        file.write("untouched")
+    write_file(outside, "untouched")
     for path in (obstacles[0], os.path.join(dest, "manifest.tmp")):
         os.symlink(outside, path)
     run(one, "backup", dest, "--log", "new")
     check("backup is intact" in verify(dest), "the copy clears the failure")
-    with open(outside, "rb") as file:
-        check(file.read() == b"untouched", "the backup wrote through a link")
+    check(read_file(outside, "rb") == b"untouched", "the backup wrote through a link")
 
 
 def live_settings(cluster):
@@ -416,8 +407,7 @@ def interruptions(cluster):
 
 
 def write_key(path, text, mode=0o600):
-    with open(path, "w", encoding="ascii") as file:
-        file.write(text)
+    write_file(path, text)
     os.chmod(path, mode)
     return path
 
@@ -434,8 +424,7 @@ def encrypted(cluster):
         run(node, "backup", dest, "--key-file", key)
     run(node, "backup", clear)
     for path in glob.glob(f"{dest}/*"):
-        with open(path, "rb") as file:
-            stored = file.read()
+        stored = read_file(path, "rb")
         check(not any(word in stored for word in (b"payload", b"confidential", secret.encode())),
               f"cleartext in {path}")
 
@@ -446,13 +435,11 @@ def encrypted(cluster):
     refused(node, "backup", dest, "--key-file", write_key(other, secret, 0o644), saying=["other users"])
     first, second = sorted(glob.glob(f"{dest}/*.chunk"))
     for path, at in (first, 9), (first, 45), (first, 70000), (second, -1), (f"{dest}/manifest.json", 100):
-        with open(path, "rb") as file:
-            whole = file.read()
+        whole = read_file(path, "rb")
         changed = bytearray(whole)
         changed[at] ^= 1
         for content, code in (changed, 5), (whole[:-1], 5), (whole, 0):
-            with open(path, "wb") as file:
-                file.write(content)
+            write_file(path, content, "wb")
             run(node, "backup", "--verify", dest, "--key-file", key, code=code)
     os.rename(first, first + ".kept")
     shutil.copy(second, first)  # of the same size

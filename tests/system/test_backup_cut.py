@@ -6,7 +6,7 @@ import json
 import os
 import sys
 
-from cluster import Skip, check, run_tests
+from cluster import check, run_tests, skip_unless_root
 from disks import Disks
 from members import MIB, ask, create, move, refused, run, settings, until
 from control_relay import Relay
@@ -97,8 +97,7 @@ def holds_on_other_nodes(cluster):
 
 
 def full_disk(cluster):
-    if os.geteuid() != 0 or not os.path.exists("/dev/loop-control"):
-        raise Skip("needs root and loop devices")
+    skip_unless_root("and loop devices")
     with Disks(cluster, cluster.nodes, 96 * MIB) as disks:
         node, dest = cluster.start(), destination(cluster)
         log = create(node, "busy")

@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 
-from cluster import PATIENCE, check, library, run_tests
+from cluster import PATIENCE, check, library, read_file, run_tests, write_file
 from members import MIB, ask, create, healthy, refused, run, settings, spawn, until
 from control_relay import without_cuts
 from test_backup import (UNFINISHED_NS, another, append, append_mib, new_log, records, remove, rows, stop_when, texts,
@@ -21,8 +21,7 @@ from test_topics import records as topic_records
 
 
 def manifest(dest):
-    with open(os.path.join(dest, "manifest.json"), encoding="utf-8") as file:
-        return json.load(file)
+    return json.loads(read_file(os.path.join(dest, "manifest.json")))
 
 
 def settings_of(node, log):
@@ -216,8 +215,7 @@ def writers_wait(cluster):
     create(one, "later")  # a node applies the changes of its catalogue in order
     check(ask(one, "health", code=1)["restoring"] == [{"log": log, "name": "orders"}], "health reports the log")
     path = os.path.join(cluster.dir, "input")
-    with open(path, "wb") as file:
-        file.write(b"waited\n")
+    write_file(path, b"waited\n", "wb")
     writers = [spawn(node, "append", path, "--log", "orders", "--timeout", 60 * PATIENCE) for node in cluster.nodes]
     until(lambda: one.now(log)["sessions"] == 3, "the writers to reach the leader")
     run(one, "txn", "--timeout", 3, data=b"orders\tno\nlater\tno\n", code=None)

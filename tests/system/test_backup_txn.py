@@ -8,7 +8,7 @@ import struct
 import sys
 import time
 
-from cluster import check, run_tests
+from cluster import check, run_tests, write_file
 from relay import crc32c
 from members import MIB, ask, create, lead, run, settings, until
 from control_relay import Relay
@@ -102,16 +102,14 @@ def write_backup(dest, logs, ends=None):
         for offset, (time_ns, text) in enumerate(records):
             part = struct.pack("<24sI", text.encode(), 1) if text.isupper() else b""
             data = struct.pack("<QI", time_ns, len(text) | bool(part) << 30) + part + text.encode()
-            with open(os.path.join(dest, f"log-{log}-{offset:020}.chunk"), "wb") as out:
-                out.write(data)
+            write_file(os.path.join(dest, f"log-{log}-{offset:020}.chunk"), data, "wb")
             chunks.append({"records": 1, "bytes": len(data), "crc32c": crc32c(data)})
         entries.append({"log": log, "name": name, "segment": MIB, "replication_factor": 7, "created_ns": 1,
                         "owner": os.geteuid(), "copied_ns": time.time_ns(), "last_time_ns": records[-1][0],
                         "end_offset": ends[name] if ends else len(records), "transactions": True,
                         "open_end": bool(ends), "chunks": chunks})
     rest = json.dumps({"format": 2, "finished_ns": time.time_ns(), "logs": entries})[1:]
-    with open(os.path.join(dest, "manifest.json"), "w", encoding="ascii") as out:
-        out.write(f'{{"crc32c":"{crc32c(rest.encode()):08x}",{rest}')
+    write_file(os.path.join(dest, "manifest.json"), f'{{"crc32c":"{crc32c(rest.encode()):08x}",{rest}')
 
 
 def divided(cluster):

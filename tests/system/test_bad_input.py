@@ -16,7 +16,7 @@ import sys
 import time
 import uuid
 
-from cluster import BUILD, LEAT, LEATD, PATIENCE, Skip, check, run_tests, wait_for
+from cluster import BUILD, LEAT, LEATD, PATIENCE, check, read_file, run_tests, skip_unless_root, wait_for, write_file
 from relay import crc32c
 
 ABUSE = os.path.join(BUILD, "tests", "system", "abuse")
@@ -29,8 +29,7 @@ digests = {}  # by inode and time of change, which every write to a disk's file 
 def digest(path, state):
     key = (state.st_dev, state.st_ino, state.st_size, state.st_ctime_ns)
     if key not in digests or path.startswith("/dev/shm"):  # one that is mapped is written without that
-        with open(path, "rb") as file:
-            digests[key] = hashlib.blake2b(file.read()).digest()
+        digests[key] = hashlib.blake2b(read_file(path, "rb")).digest()
     return digests[key]
 
 
@@ -90,8 +89,7 @@ def patch_identity(node, **changes):
 def configurations(cluster):
     node = cluster.nodes[0]
     node.format()
-    with open(node.config, encoding="utf-8") as file:
-        good = file.read().splitlines()
+    good = read_file(node.config).splitlines()
     wrong = [  # (line to find, what replaces it, words of the refusal)
         ("raft:", "rafft: {window: 4MiB}", ("rafft", "unknown")),
         ("raft:", "raft: {windw: 4MiB}", ("windw", "unknown")),
@@ -128,8 +126,7 @@ def configurations(cluster):
     bad = os.path.join(cluster.dir, "bad.yaml")
     for find, replacement, words in wrong:
         at = next(i for i, line in enumerate(good) if line.startswith(find))
-        with open(bad, "w", encoding="utf-8") as file:
-            file.write("\n".join(good[:at] + [replacement] * bool(replacement) + good[at + 1:]) + "\n")
+        write_file(bad, "\n".join(good[:at] + [replacement] * bool(replacement) + good[at + 1:]) + "\n")
         before = snapshot(cluster.dir, cluster.arena)
         for command in ((LEATD, "--config"), (LEATD, "--check", "--config"), (LEAT, "format", "--config")):
             done = subprocess.run([*command, bad], capture_output=True, text=True, timeout=20)
@@ -225,8 +222,7 @@ def refused_aloud(cluster):
     call(LEATD, "--config", node.config, code=1, words=("log.file", file, "create its directory"))
     os.mkdir(os.path.dirname(file))
     call(LEATD, "--config", node.config, code=1, words=("not formatted",))
-    with open(file, encoding="utf-8") as log:
-        check("not formatted" in log.read(), "it is not in the log")
+    check("not formatted" in read_file(file), "it is not in the log")
     cluster.start()
     node.stop()
     check(os.path.getsize(node.log) == 0, f"a node that ran: {node.last_lines()}")
@@ -234,8 +230,7 @@ def refused_aloud(cluster):
 
 def not_readable(cluster):
     """A directory that another user may not read is not called unformatted."""
-    if os.geteuid() != 0:
-        raise Skip("needs root to be another user")
+    skip_unless_root("to be another user")
     node = cluster.nodes[0]
     node.format()
     os.chmod(cluster.dir, 0o755)
@@ -271,27 +266,22 @@ def spins_without_a_core(cluster):
     node = cluster.start()
     check(node.says("1 of 1 workers spin without a core of their own"), f"no warning: {node.last_lines(12)}")
     node.stop()
-    with open(node.config, encoding="utf-8") as file:
-        text = file.read()
-    with open(node.config, "w", encoding="utf-8") as file:
-        file.write(text.replace("idle: spin", "idle: spin, lcore: 0"))
+    text = read_file(node.config)
+    write_file(node.config, text.replace("idle: spin", "idle: spin, lcore: 0"))
     before = os.path.getsize(node.log)
     node.start()
     cluster.leader()
-    with open(node.log, encoding="utf-8") as file:
-        check("without a core" not in file.read()[before:], "a warning though it has a core")
+    check("without a core" not in read_file(node.log)[before:], "a warning though it has a core")
 
 
 def refused_by_the_host(cluster):
     """A socket that cannot be made, a core that is not there: the clean stop before it still counts."""
     node = cluster.start()
     node.stop()
-    with open(node.config, encoding="utf-8") as file:
-        good = file.read()
+    good = read_file(node.config)
     for old, new, words in (("socket: ", f"socket: {node.config}/", ("socket: ", "Not a directory")),
                             ("worker: {", "worker: {lcore: 999, ", ("lcore 999", "worker.lcore"))):
-        with open(node.config, "w", encoding="utf-8") as file:
-            file.write(re.sub(f"^{old}/?", new, good, flags=re.M))
+        write_file(node.config, re.sub(f"^{old}/?", new, good, flags=re.M))
         refused_start(cluster, node, *words)
     in_memory, node.arena = node.arena, os.path.join(cluster.dir, "arena-on-a-disk")
     cluster.write_config(node)
@@ -305,12 +295,10 @@ def refused_by_the_host(cluster):
                  words=(f"{node.config}:{line}: memory.arena_dir", "is on a disk", "tmpfs"))
         untouched(before, cluster.dir, cluster.arena)
     node.arena = in_memory
-    with open(node.config, "w", encoding="utf-8") as file:
-        file.write(good)
+    write_file(node.config, good)
     before = os.path.getsize(node.log)
     node.start()
-    with open(node.log, encoding="utf-8") as file:
-        check("memory was lost" not in file.read()[before:], "the clean stop was used up")
+    check("memory was lost" not in read_file(node.log)[before:], "the clean stop was used up")
 
 
 def formatted_twice(cluster):
@@ -321,8 +309,7 @@ def formatted_twice(cluster):
     untouched(before, cluster.dir, cluster.arena)
     other = os.path.join(cluster.dir, "other")
     os.mkdir(other)
-    with open(os.path.join(other, "letters"), "w", encoding="utf-8") as file:
-        file.write("dear")
+    write_file(os.path.join(other, "letters"), "dear")
     cluster.write_config(node, data=other)
     before = snapshot(cluster.dir, cluster.arena)
     call(LEAT, "format", "--config", node.config, code=1, words=("not empty", "letters"))
@@ -398,8 +385,7 @@ def appends_refused(cluster):
     done = call(ABUSE, "--socket", node.socket, "errors", str(largest), code=0)
     check(done == b"refused\n", str(done))
     big = os.path.join(cluster.dir, "big")
-    with open(big, "wb") as file:
-        file.write(b"first\n" + b"x" * (largest + 1) + b"\nlast\n")
+    write_file(big, b"first\n" + b"x" * (largest + 1) + b"\nlast\n", "wb")
     call(LEAT, "append", "--quiet", "--socket", node.socket, big, code=1,
          words=("record 1 of the input", "largest entry", "1 certainly not appended"))
     call(LEAT, "append", "--quiet", "--socket", node.socket, "--log", "9", big, code=1, words=("no such log",))
@@ -427,8 +413,7 @@ def clients_killed(cluster):
     follower = cluster.follower()
     steady = []
     for node in (leader, follower):
-        ledger = cluster.ledger()
-        ledger.start(node, ack="mixed", threads=1, rate=3000)
+        ledger = cluster.load(node, ack="mixed", threads=1, rate=3000)
         steady.append(ledger)
     rng = random.Random(7)
     wait_for(lambda: (leader.status() or {"clients": 0})["clients"] == 1, "a client on the leader")
@@ -461,8 +446,7 @@ def wrong_calls(cluster):
     socket = ("--socket", node.socket)
     nowhere = ("--socket", os.path.join(cluster.dir, "nobody.sock"))
     text = os.path.join(cluster.dir, "text")
-    with open(text, "wb") as file:
-        file.write(b"a\n")
+    write_file(text, b"a\n", "wb")
     cases = [  # (exit code, arguments)
         (2, ["appendd"]), (2, ["append", "--ack", "soon", text]), (2, ["append", text, text]),
         (2, ["append", "--size", "0"]), (2, ["append", "--log"]), (2, ["tail", "--folow"]), (2, ["status", "--to", "1"]), (1, ["append", *socket, text + ".none"]),

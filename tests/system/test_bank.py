@@ -11,7 +11,7 @@ import random
 import subprocess
 import sys
 
-from cluster import PATIENCE, Failure, Skip, check, run_tests
+from cluster import PATIENCE, Failure, check, run_tests, skip_unless_root
 from members import by_id, create, healthy, move, placement, run, settings, until
 from transactions import PROGRAMS, forgotten, texts
 from wires import Wires, ip
@@ -171,8 +171,7 @@ def short(cluster):
 
 @contextlib.contextmanager
 def wired(cluster):
-    if os.geteuid() != 0:
-        raise Skip("needs root for network namespaces")
+    skip_unless_root("for network namespaces")
     with contextlib.closing(Wires(cluster)) as wires:
         for node in cluster.nodes:
             ip("ip", "-n", wires.names[node.id], "address", "add", f"10.77.0.{node.id}/24", "dev", "leat0")

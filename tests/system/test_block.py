@@ -2,10 +2,9 @@
 """worker.idle: block: workers sleep, and doorbells wake them and their clients."""
 import glob
 import os
-import subprocess
 import sys
 
-from cluster import BUILD, PATIENCE, check, library, run_tests, wait_for
+from cluster import BUILD, PATIENCE, check, library, must_run, run_tests, wait_for
 
 EVENT_LOOP = os.path.join(BUILD, "tests", "system", "event_loop")
 BLOCK = {"idle": "block"}
@@ -30,9 +29,7 @@ def event_loops_are_woken(cluster):
     for node in cluster.nodes:
         wait_for(lambda: node.state(other), "the log")
         cluster.level()
-        done = subprocess.run([EVENT_LOOP, node.socket, "1", str(other)], capture_output=True, text=True,
-                              timeout=60 * PATIENCE)
-        check(done.returncode == 0, f"on node {node.id}: {done.stderr}")
+        must_run(EVENT_LOOP, node.socket, "1", str(other), timeout=60 * PATIENCE)
 
 
 def peers_ring_after_restarts(cluster):
@@ -48,8 +45,7 @@ def peers_ring_after_restarts(cluster):
         first.start()
     await_rise(first, ("port", "rx_doorbells"), 5)
     check(counter(first, "sleeps") > 0 and counter(second, "sleeps") == 0, "who sleeps")
-    ledger = cluster.ledger()
-    ledger.start(second)
+    ledger = cluster.load(second)
     wait_for(lambda: ledger.rows() >= 500, "appends")
     ledger.stop()
     cluster.level()
@@ -64,8 +60,7 @@ def a_paused_peer_does_not_keep_a_worker_awake(cluster):
     leader = cluster.start()
     paused = cluster.follower()
     paused.pause()
-    ledger = cluster.ledger()
-    ledger.start(leader, inflight=1, size=64)
+    ledger = cluster.load(leader, inflight=1, size=64)
     wait_for(lambda: ledger.rows() >= 2000, "more appends than the link holds", 60)
     ledger.stop()
     await_rise(leader, ("sleeps",), 100)

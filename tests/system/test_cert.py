@@ -9,7 +9,7 @@ import subprocess
 import sys
 import uuid
 
-from cluster import LEAT, LEATD, PATIENCE, Skip, check, run_tests
+from cluster import LEAT, LEATD, PATIENCE, check, run_tests, skip_unless_root
 from members import ask, healthy, refused, run, settings
 from test_encryption import authority, cert, configure, put
 
@@ -115,8 +115,7 @@ def existing_authorities(cluster):
 
 def local_cluster(cluster):
     """As an ordinary user. The kernel gives root the /proc files of a process that cannot dump core."""
-    if os.geteuid() != 0:
-        raise Skip("needs root")
+    skip_unless_root()
     for program in LEAT, LEATD:
         shutil.copy(program, cluster.dir)
     os.chown(cluster.dir, NOBODY, NOBODY)

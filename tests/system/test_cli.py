@@ -19,7 +19,7 @@ import termios
 import threading
 import time
 
-from cluster import LEAT, LEATD, PATIENCE, check, run_tests, wait_for
+from cluster import LEAT, LEATD, PATIENCE, check, must_run, read_file, run_tests, wait_for
 from test_sessions import Client
 
 
@@ -97,8 +97,7 @@ def followed(cluster):
         expected += line
     for process, out in tails:
         def arrived():
-            with open(out, "rb") as file:
-                return file.read() == expected
+            return read_file(out, "rb") == expected
         wait_for(arrived, f"{out} to hold what was appended")
         process.send_signal(signal.SIGINT)
         check(process.wait(10) == 0, f"tail ended with {process.returncode}: {process.stderr.read()}")
@@ -316,8 +315,7 @@ def watched_on_a_terminal(cluster):
             screens += os.read(ours, 65536)
 
         def blocked():
-            with open(f"/proc/{process.pid}/syscall", encoding="ascii") as call:
-                return call.read().startswith("1 ")  # write, of x86-64
+            return read_file(f"/proc/{process.pid}/syscall").startswith("1 ")  # write, of x86-64
         wait_for(blocked, "a terminal that takes no more")
         process.send_signal(signal.SIGINT)
         check(process.wait(10) == 0, f"status --watch ended with {process.returncode}")
@@ -384,9 +382,7 @@ def completed(cluster):
     script = os.path.join(os.path.dirname(__file__), "..", "..", "tools", "cli", "leat.bash")
 
     def complete(*words):
-        done = subprocess.run(["bash", "-c", COMPLETE, "bash", script, LEAT, *words], capture_output=True, text=True,
-                              timeout=30 * PATIENCE)
-        check(done.returncode == 0, f"complete {words}: {done.stderr}")
+        done = must_run("bash", "-c", COMPLETE, "bash", script, LEAT, *words, timeout=30 * PATIENCE)
         return set(done.stdout.split())
     check(complete("ta") == {"tail", "tail-position"}, "a command")
     before = ("--socket", node.socket)  # it may stand there, and so may help
@@ -418,8 +414,7 @@ def examples(cluster):
     names = sorted(name for name in os.listdir(docs) if name.endswith(".yaml"))
     check(names == ["leat.example.yaml", "leat.rack.yaml", "leat.single.yaml"], str(names))
     for name in names:
-        done = subprocess.run([LEATD, "--check", "--config", os.path.join(docs, name)], capture_output=True, timeout=30)
-        check(done.returncode == 0, f"{name}: {done.stderr}")
+        must_run(LEATD, "--check", "--config", os.path.join(docs, name), timeout=30, text=False)
     node = cluster.nodes[0]
     place = os.path.join(cluster.dir, "place")
     os.mkdir(place)
@@ -429,9 +424,7 @@ def examples(cluster):
         os.chmod(cluster.dir, 0o755)
         os.chown(place, 65534, 65534)
         node.enter = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
-    done = subprocess.run([*node.enter, LEAT, "format", "--config", node.config], capture_output=True, timeout=30,
-                          umask=0o077)
-    check(done.returncode == 0, f"format: {done.stderr}")
+    must_run(*node.enter, LEAT, "format", "--config", node.config, timeout=30, umask=0o077, text=False)
     check(os.stat(os.path.dirname(node.socket)).st_mode & 0o777 == 0o755, "other users cannot reach the socket")
     identity = json.loads(run("inspect", os.path.join(place, "data"), "--identity", "--json"))
     node.arena = f"/dev/shm/leat-{os.stat(place).st_uid}/{identity['uuid']}"  # taken away with the cluster
@@ -571,8 +564,7 @@ def directories(cluster):
     wait_for(lambda: os.path.exists(log), "a new log file")
     os.rename(log, log + ".2")  # and without a signal
     node.stop()
-    with open(log, encoding="utf-8") as file:
-        check("stopped" in file.read(), "the new log file is not written to")
+    check("stopped" in read_file(log), "the new log file is not written to")
     node.socket = os.path.join(node.config, "leat.sock")  # below a file
     cluster.write_config(node, data=os.path.join(deep, "other"))
     done = subprocess.run([LEAT, "format", "--config", node.config], capture_output=True, text=True, timeout=30)

@@ -7,7 +7,7 @@ import subprocess
 import sys
 import time
 
-from cluster import LEAT, check, run_tests, wait_for
+from cluster import LEAT, check, must_run, read_file, run_tests, wait_for, write_file
 
 DAY = 86400
 YEAR = 365 * DAY
@@ -23,8 +23,7 @@ class WallClock:
             source = os.path.join(os.path.dirname(__file__), "wallclock.c")
             subprocess.run(["cc", "-D_GNU_SOURCE", "-shared", "-fPIC", source, "-o", library, "-ldl"], check=True)
         self.path = os.path.join(node.cluster.dir, f"shift{node.id}")
-        with open(self.path, "wb") as file:
-            file.write(struct.pack("q", shift))
+        write_file(self.path, struct.pack("q", shift), "wb")
         node.enter = ["env", f"LD_PRELOAD={library}", f"LEAT_WALL_SHIFT={self.path}"]
 
     def shift(self, seconds):
@@ -33,9 +32,7 @@ class WallClock:
 
 
 def leat(node, *words, data=b""):
-    done = subprocess.run([LEAT, *words, "--socket", node.socket], input=data, capture_output=True, timeout=60)
-    check(done.returncode == 0, f"leat {' '.join(words)}: {done.returncode} {done.stderr.decode()}")
-    return done.stdout
+    return must_run(LEAT, *words, "--socket", node.socket, input=data, timeout=60, text=False).stdout
 
 
 def create(node, name, age, segment="1MiB"):
@@ -76,8 +73,7 @@ def stamps_are_right(node, name):
 
 
 def logged(node, text):
-    with open(node.log, encoding="utf-8") as log:
-        return log.read().count(text)
+    return read_file(node.log).count(text)
 
 
 def retention_runs(node, name="canary"):

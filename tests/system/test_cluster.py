@@ -13,7 +13,7 @@ import signal
 import subprocess
 import sys
 
-from cluster import LEAT, LEATD, PATIENCE, check, run_tests, wait_for
+from cluster import LEAT, LEATD, PATIENCE, check, read_file, run_tests, wait_for
 
 
 class Local:
@@ -50,8 +50,7 @@ class Local:
         return os.path.join(self.dir, name)
 
     def runtime(self):
-        with open(self.path("cluster.json"), encoding="utf-8") as file:
-            return "/dev/shm/leat-cluster-" + json.load(file)["cluster"]
+        return "/dev/shm/leat-cluster-" + json.loads(read_file(self.path("cluster.json")))["cluster"]
 
     def processes(self, keepers=False):
         found = []
@@ -195,8 +194,7 @@ def only_its_own_files(scratch):
 def interrupted_creation(scratch):
     with Local(scratch, "cluster") as local:
         local.cluster("up", "--nodes", "1", "--no-start")
-        with open(local.path("cluster.json"), encoding="utf-8") as file:
-            state = json.load(file)
+        state = json.loads(read_file(local.path("cluster.json")))
         write(local.path("cluster.json"), json.dumps({**state, "complete": False}))
         os.remove(local.path("data1/identity"))
         says(local.cluster("start", "1", code=1), "incomplete")
@@ -228,8 +226,7 @@ def replicas(local, log="default"):
 
 
 def read(path):
-    with open(path, encoding="utf-8") as file:
-        return file.read()
+    return read_file(path)
 
 
 def wiped_node(scratch, *options):

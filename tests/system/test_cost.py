@@ -14,8 +14,7 @@ IN_FLIGHT = 8192  # completions that the hostile one has room for
 
 def p50_us(cluster, node, seconds):
     """The median of an honest client's durable appends, one at a time."""
-    ledger = cluster.ledger()
-    ledger.start(node, ack="durable", threads=1, inflight=1, seconds=seconds, size=64)
+    ledger = cluster.load(node, ack="durable", threads=1, inflight=1, seconds=seconds, size=64)
     result = ledger.finish()
     check(result["ok"] > 40 and result["no"] == result["unknown"] == 0, f"an honest client suffered: {result}")
     return result["p50_us"]
@@ -27,8 +26,7 @@ def cost(cluster):
     leader = start(cluster)
     beside = {"hostile": [], "honest": []}
     for _ in range(3):
-        ledger = cluster.ledger()
-        ledger.start(leader, ack="durable", threads=1, inflight=IN_FLIGHT, seconds=2.5, size=64)
+        ledger = cluster.load(leader, ack="durable", threads=1, inflight=IN_FLIGHT, seconds=2.5, size=64)
         grows(leader, 2000)
         beside["honest"].append(p50_us(cluster, leader, 1))
         grows(leader, 2000)  # it was busy to the end

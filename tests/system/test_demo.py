@@ -9,7 +9,7 @@ import subprocess
 import sys
 import time
 
-from cluster import BUILD, PATIENCE, check, run_tests, wait_for
+from cluster import BUILD, PATIENCE, check, run_tests, wait_for, write_file
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
 DEMO = os.path.join(ROOT, "tools", "demo.sh")
@@ -48,8 +48,7 @@ class Demo:
         self.file = os.path.join(cluster.dir, "text")
         os.makedirs(self.dir, exist_ok=True)
         os.chmod(cluster.dir, 0o755)
-        with open(self.file, "wb") as out:
-            out.write(text)
+        write_file(self.file, text, "wb")
         arguments = [DEMO, self.file, *arguments]
         if user is not None:
             os.chown(self.dir, user, user)
@@ -107,8 +106,7 @@ def memif_unprivileged(cluster):
     """Of a file that grows what was there at first."""
     demo = Demo(cluster, ODD, user=UNPRIVILEGED, arguments=["--ack", "replicated"])
     check("three nodes" in demo.process.stdout.readline(), "it did not begin")
-    with open(demo.file, "ab") as file:
-        file.write(b" and more\n")
+    write_file(demo.file, b" and more\n", "ab")
     demo.succeeds(len(ODD))
 
 

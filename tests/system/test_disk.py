@@ -12,9 +12,10 @@ import sys
 import threading
 import time
 
-from cluster import CALM, LEAT, Library, check, needs_root, run_tests, wait_for
+from cluster import CALM, LEAT, Library, check, must_run, needs_root, run_tests, wait_for, write_file
 from disks import MIB, Disks, command
 
+from loads import audited, end_of, stop
 SMALL = {"segment": "1MiB", "arena": "4MiB", "window": "1MiB", "largest_entry": "64KiB"}
 IMPATIENT = {"timeout_ms": 3000}  # what was on its way when the disk filled never ends by itself
 ENOSPACE = "no space left"
@@ -22,13 +23,7 @@ FENCED = 6
 
 
 def load(cluster, node, **options):
-    ledger = cluster.ledger()
-    ledger.start(node, **{"threads": 1, "size": 8000, "rate": 400, **options})
-    return ledger
-
-
-def end_of(node):
-    return (node.state() or {"commit_durable": 0})["commit_durable"]
+    return cluster.load(node, **{"threads": 1, "size": 8000, "rate": 400, **options})
 
 
 def grows(node, count, seconds=30):
@@ -48,16 +43,8 @@ def is_refused(node):
     return code != 0 and ENOSPACE in err
 
 
-def stop(ledger, unknown_allowed=False):
-    result = ledger.stop()
-    check(unknown_allowed or result["unknown"] == 0, f"appends ended as unknown: {result}")
-    return result
-
-
 def settle(cluster, digests=True, *options):
-    cluster.level()
-    audit = cluster.audit("--foreign-allowed", *options)
-    check(audit["acknowledged"] > 0, "nothing was acknowledged")
+    audited(cluster, "--foreign-allowed", *options)
     if digests:
         cluster.verify_digests()
 
@@ -209,9 +196,7 @@ def full_follower_hears_of_a_trim(cluster):
         wait_for(lambda: leader.now()["commit_durable"] > node.now()["durable"] + 6 * MIB and node.says(ENOSPACE),
                  "the full node to fall behind by more than its arena", 60)
         stop(ledger)
-        done = subprocess.run([LEAT, "trim", "1", "--position", str(28 * MIB), "--socket", leader.socket],
-                              capture_output=True, text=True, timeout=30)
-        check(done.returncode == 0, f"the trim: {done}")
+        must_run(LEAT, "trim", "1", "--position", str(28 * MIB), "--socket", leader.socket, timeout=30)
         wait_for(lambda: node.now()["base"] == 28 * MIB, "the full node to trim")
         settle(cluster, True, "--trimmed-allowed")
 
@@ -303,8 +288,7 @@ def read_only(cluster):
         def error_of_the_file_system(_):  # what is open for writing forbids an ordinary remount
             command("mount", "-o", "remount,errors=remount-ro", node.data)
             device = os.path.basename(disks[node].device)
-            with open(f"/sys/fs/ext4/{device}/trigger_fs_error", "w", encoding="ascii") as trigger:
-                trigger.write("a test")
+            write_file(f"/sys/fs/ext4/{device}/trigger_fs_error", "a test")
         fence(cluster, error_of_the_file_system, "Read-only", "failed", disk_of=node)
         cluster.level()
         cluster.audit()

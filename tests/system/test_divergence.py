@@ -7,7 +7,7 @@ import struct
 import subprocess
 import sys
 
-from cluster import LEAT, check, run_tests, wait_for
+from cluster import LEAT, check, read_file, run_tests, wait_for, write_file
 from members import lead
 from replicas import (SMALL, append, inspect, journal_records, leat, lines, must, overwrite, tail, wait_for_records,
                       zero_journal_from)
@@ -16,10 +16,8 @@ WITNESS_MAGIC = struct.pack("<I", 0x4e544957)
 
 
 def set_recovery_wait(node, wait):
-    with open(node.config, encoding="utf-8") as file:
-        text = file.read()
-    with open(node.config, "w", encoding="utf-8") as file:
-        file.write(text.replace("raft: {", f"raft: {{recovery_wait: {wait}, "))
+    text = read_file(node.config)
+    write_file(node.config, text.replace("raft: {", f"raft: {{recovery_wait: {wait}, "))
 
 
 def witnessed_record(node):

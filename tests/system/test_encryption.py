@@ -6,7 +6,7 @@ import random
 import subprocess
 import sys
 
-from cluster import CALM, LEAT, LEATD, PATIENCE, check, run_tests
+from cluster import CALM, LEAT, LEATD, PATIENCE, check, must_run, read_file, run_tests
 from members import Load, add, address, ask, conclude, healthy, prepare, run, settings, until, view
 from relay import CLEARTEXT, HANDSHAKE, HANDSHAKE_HEADER, SEALED, Relay, handshake
 from test_setup import doctor, expect
@@ -16,9 +16,7 @@ NAME, RECORD = "confidential-name", b"confidential-record"
 
 
 def cert(cluster, *words, folder=""):
-    done = subprocess.run([LEAT, "cert", *map(str, words), "--dir", os.path.join(cluster.dir, folder), "--cluster",
-                           cluster.uuid], capture_output=True, text=True, check=False)
-    check(done.returncode == 0, f"leat cert {words}: {done.stderr}")
+    must_run(LEAT, "cert", *map(str, words), "--dir", os.path.join(cluster.dir, folder), "--cluster", cluster.uuid)
 
 
 def authority(cluster, folder=""):
@@ -53,8 +51,7 @@ def put(cluster, name, *sources):
     path = os.path.join(cluster.dir, name)
     with open(os.open(path + ".next", os.O_WRONLY | os.O_CREAT, 0o600), "wb") as out:
         for source in sources:
-            with open(os.path.join(cluster.dir, source), "rb") as file:
-                out.write(file.read())
+            out.write(read_file(os.path.join(cluster.dir, source), "rb"))
     os.rename(path + ".next", path)
 
 

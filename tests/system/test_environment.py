@@ -8,19 +8,11 @@ import shutil
 import subprocess
 import sys
 
-from cluster import LEAT, PATIENCE, check, library, run_tests, wait_for
+from cluster import LEAT, PATIENCE, Options, check, leat, library, read_file, run_tests, wait_for
 
 MIB = 1 << 20
 EAGAIN, EBUDGET = -2, -39
 SMALL = {"segment": "1MiB", "arena": "2MiB", "window": "512KiB", "largest_entry": "64KiB"}
-
-
-def leat(node, *words, code=0, data=b""):
-    done = subprocess.run([LEAT, "--socket", node.socket, *map(str, words)], input=data,
-                          capture_output=True, timeout=60 * PATIENCE)
-    check(done.returncode == code,
-          f"leat {words}: exit code {done.returncode}, not {code}: {done.stderr}")
-    return done
 
 
 def serves(node, log=1):
@@ -131,13 +123,6 @@ def lower_limit_on_one_node(cluster):
     serves(poor, extra)
 
 
-class Options(ctypes.Structure):
-    """struct leat_options"""
-    _fields_ = [("socket", ctypes.c_char_p), ("ring_bytes", ctypes.c_size_t),
-                ("in_flight_max", ctypes.c_uint32), ("attach_timeout_ns", ctypes.c_uint64),
-                ("reserved", ctypes.c_uint64 * 4)]
-
-
 def too_many_clients(cluster):
     node, lib, clients = cluster.nodes[0], library().lib, []
     limit(node, 128)
@@ -222,13 +207,11 @@ def control_socket_removed(cluster):
 def identity_and_locks_removed(cluster):
     node = cluster.start()
     identity, locks = f"{node.data}/identity", (f"{node.data}/lock", f"{node.data}/w1/lock")
-    with open(identity, "rb") as file:
-        content = file.read()
+    content = read_file(identity, "rb")
     for path in (identity, *locks):
         os.unlink(path)
     warning(node, identity, "written again")
-    with open(identity, "rb") as file:
-        check(file.read() == content, "the identity changed")
+    check(read_file(identity, "rb") == content, "the identity changed")
     for lock in locks:
         warning(node, lock, "no longer locked", "empty file")
     node.stop()
@@ -258,8 +241,7 @@ def memif_sockets_removed(cluster):
 
 
 def page_faults(node):
-    with open(f"/proc/{node.process.pid}/stat", encoding="ascii") as file:
-        return int(file.read().rsplit(")", 1)[1].split()[7])
+    return int(read_file(f"/proc/{node.process.pid}/stat").rsplit(")", 1)[1].split()[7])
 
 
 def clients_gave_up(cluster):

@@ -5,13 +5,8 @@ append is held against every replica afterwards (loss, duplication, order, place
 import sys
 import time
 
-from cluster import check, run_tests, wait_for
-
-
-def load(cluster, node, **options):
-    ledger = cluster.ledger()
-    ledger.start(node, **{"ack": "mixed", "rate": 3000, **options})
-    return ledger
+from cluster import check, must_run, run_tests, wait_for
+from loads import load, settle, stop
 
 
 def under_load(cluster, node, records=2000):
@@ -19,14 +14,6 @@ def under_load(cluster, node, records=2000):
     begin = wait_for(lambda: node.state(), "status")["next_offset"]
     wait_for(lambda: (node.state() or {"next_offset": 0})["next_offset"] >= begin + records,
              f"{records} more records", 30)
-
-
-def settle(cluster, *options):
-    cluster.level()
-    audit = cluster.audit(*options)
-    check(audit["acknowledged"] > 0, "nothing was acknowledged")
-    cluster.verify_digests()
-    return audit
 
 
 def all_is_well(cluster):
@@ -79,8 +66,7 @@ def client_follows_its_node(cluster):
     cluster.leader()
     leader.start()
     under_load(cluster, leader)
-    result = ledger.stop()
-    check(result["unknown"] == 0, f"appends ended as unknown: {result}")
+    stop(ledger)
     settle(cluster)
 
 
@@ -93,8 +79,7 @@ def every_node_killed(cluster):
     for node in reversed(cluster.nodes):
         node.start()
     under_load(cluster, cluster.leader())
-    result = ledger.stop()
-    check(result["unknown"] == 0, f"appends ended as unknown: {result}")
+    stop(ledger)
     settle(cluster)
 
 
@@ -107,8 +92,7 @@ def follower_paused(cluster):
     under_load(cluster, leader, 5000)
     follower.go_on()
     under_load(cluster, leader)
-    result = ledger.stop()
-    check(result["unknown"] == 0, f"appends ended as unknown: {result}")
+    stop(ledger)
     settle(cluster)
 
 
@@ -164,10 +148,7 @@ def rack_loses_power(cluster):
     cluster.start()
     ledger = load(cluster, cluster.leader(), timeout_ms=30000)
     under_load(cluster, cluster.leader())
-    for node in cluster.nodes:
-        node.power_cut()
-    for node in cluster.nodes:
-        node.start()
+    cluster.power_cycle()
     cluster.leader(seconds=30)
     wait_for(lambda: all(not n.now()["amnesiac"] for n in cluster.nodes), "amnesia cleared")
     ledger.stop()
@@ -199,23 +180,17 @@ def one_dead_one_amnesiac(cluster):
 
 
 def accept(node):
-    import subprocess
     from cluster import LEAT
-    done = subprocess.run([LEAT, "amnesia", "accept", "1", "--socket", node.socket], capture_output=True,
-                          text=True)
-    check(done.returncode == 0, f"amnesia accept: {done.stdout}{done.stderr}")
+    must_run(LEAT, "amnesia", "accept", "1", "--socket", node.socket)
 
 
 def leadership_is_handed_over(cluster):
-    import subprocess
     from cluster import LEAT
     leader = cluster.start()
     ledger = load(cluster, cluster.follower())
     under_load(cluster, leader)
     to = next(node for node in cluster.nodes if node is not leader)
-    done = subprocess.run([LEAT, "transfer", "1", "--to", str(to.id), "--socket", leader.socket],
-                          capture_output=True, text=True)
-    check(done.returncode == 0, f"transfer: {done.stdout}{done.stderr}")
+    must_run(LEAT, "transfer", "1", "--to", str(to.id), "--socket", leader.socket)
     wait_for(lambda: cluster.find_leader() is to, f"node {to.id} leads")
     under_load(cluster, to)
     result = ledger.stop()

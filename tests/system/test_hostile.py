@@ -9,6 +9,7 @@ import sys
 import time
 
 from cluster import BUILD, EVERYONE_APPENDS, PATIENCE, Failure, Grant, Library, check, needs_root, run_tests, wait_for
+from loads import grows
 
 HOSTILE = os.path.join(BUILD, "tests", "system", "hostile")
 UID = 65533
@@ -55,18 +56,7 @@ def start(cluster):
 
 
 def load(cluster, node, **options):
-    ledger = cluster.ledger()
-    ledger.start(node, **{"ack": "mixed", "threads": 1, "rate": 3000, **options})
-    return ledger
-
-
-def records(node):
-    return (node.state() or {"next_offset": -1})["next_offset"]
-
-
-def grows(node, count, seconds=30):
-    begin = wait_for(lambda: records(node) + 1, "status") - 1
-    wait_for(lambda: records(node) >= begin + count, f"{count} more records on node {node.id}", seconds)
+    return cluster.load(node, **{"ack": "mixed", "threads": 1, "rate": 3000, **options})
 
 
 def settle(cluster, ledgers, *options):

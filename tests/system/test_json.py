@@ -6,7 +6,7 @@ import json
 import os
 import sys
 
-from cluster import check, library, run_tests
+from cluster import check, library, read_file, run_tests
 from members import run, settings
 
 TWO_WEEKS_NS = 14 * 24 * 3600 * 10**9
@@ -32,8 +32,7 @@ def shows(node, value, *commands):
 
 
 def file_has(path, value):
-    with open(path, encoding="utf-8") as file:
-        check(value in integers(file.read()), f"{path} does not have {value}")
+    check(value in integers(read_file(path)), f"{path} does not have {value}")
 
 
 def integers_are_exact(cluster):

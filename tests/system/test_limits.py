@@ -6,19 +6,11 @@ import struct
 import subprocess
 import sys
 
-from cluster import LEAT, PATIENCE, check, library, run_tests, wait_for
+from cluster import LEAT, Options, check, leat, library, run_tests, wait_for
 
 KIB, MIB = 1 << 10, 1 << 20
 EINVAL, ETOOBIG = -1, -3
 SMALL = {"segment": "1MiB", "arena": "2MiB", "window": "512KiB", "largest_entry": "64KiB"}
-
-
-def leat(node, *words, code=0, data=b""):
-    done = subprocess.run([LEAT, "--socket", node.socket, *map(str, words)], input=data,
-                          capture_output=True, timeout=60 * PATIENCE)
-    check(done.returncode == code,
-          f"leat {words}: exit code {done.returncode}, not {code}: {done.stderr}")
-    return done
 
 
 def objects(done):
@@ -81,13 +73,6 @@ def entries_beyond_the_default_ring(cluster):
     appends(node, 1, [8 * MIB], "--batch", 1)
     appends(node, 1, [4 * MIB, 4 * MIB - 48], "--batch", 2)
     refuses(node, 1, [8 * MIB + 1], 8 * MIB)
-
-
-class Options(ctypes.Structure):
-    """struct leat_options"""
-    _fields_ = [("socket", ctypes.c_char_p), ("ring_bytes", ctypes.c_size_t),
-                ("in_flight_max", ctypes.c_uint32), ("attach_timeout_ns", ctypes.c_uint64),
-                ("reserved", ctypes.c_uint64 * 4)]
 
 
 def library_limits(cluster):

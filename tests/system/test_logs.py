@@ -9,7 +9,7 @@ import threading
 from pathlib import Path
 from unittest import mock
 
-from cluster import LEAT, Library, check, run_tests, wait_for
+from cluster import LEAT, Library, check, must_run, run_tests, wait_for, write_file
 
 MIB = 1 << 20
 SMALL = {"segment_bytes": MIB, "arena_bytes": 4 * MIB, "entry_bytes_max": 65536}
@@ -43,9 +43,7 @@ def everywhere(cluster, log):
 
 def follow(cluster, node, log):
     """A reader of the log that has given its first record."""
-    done = subprocess.run([LEAT, "append", "--log", str(log), "--socket", node.socket], input="here\n",
-                          capture_output=True, text=True, timeout=30)
-    check(done.returncode == 0, f"append: {done.stderr}")
+    must_run(LEAT, "append", "--log", str(log), "--socket", node.socket, input="here\n", timeout=30)
     tail = subprocess.Popen([LEAT, "tail", "--follow", "--log", str(log), "--socket", node.socket],
                             stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     cluster.helpers.append(tail)
@@ -124,8 +122,7 @@ def crowd(cluster):
     logs = [1] + [make(library, cluster.nodes[i % 3], f"log-{i}", accepts_replicated=1) for i in range(5)]
     ledgers = []
     for i, log in enumerate(logs):
-        ledger = cluster.ledger()
-        ledger.start(cluster.nodes[i % 3], log=log, ack="mixed", threads=2, rate=2000, size=3000, timeout_ms=60000)
+        ledger = cluster.load(cluster.nodes[i % 3], log=log, ack="mixed", threads=2, rate=2000, size=3000, timeout_ms=60000)
         ledgers.append(ledger)
     for victim in cluster.nodes:
         rows = [ledger.rows() for ledger in ledgers]
@@ -152,8 +149,7 @@ def retained(cluster):
     library = Library()
     start(cluster)
     log = make(library, cluster.nodes[0], "kept", retention_bytes=3 * MIB)
-    ledger = cluster.ledger()
-    ledger.start(cluster.nodes[0], log=log, threads=2, inflight=64, size=8000)
+    ledger = cluster.load(cluster.nodes[0], log=log, threads=2, inflight=64, size=8000)
     wait_for(lambda: (cluster.nodes[0].state(log) or {"base": 0})["base"] >= 4 * MIB, "trims by bytes", 60)
     ledger.stop()
     cluster.level()
@@ -164,8 +160,7 @@ def retained(cluster):
                  f"few files at node {node.id}", 20)
     cluster.audit("--trimmed-allowed")
     check(library.configure(cluster.nodes[1], log, retention_ns=1)[0] == 0, "configuring")
-    ledger = cluster.ledger()
-    ledger.start(cluster.nodes[1], log=log, threads=1, size=8000, run=77)
+    ledger = cluster.load(cluster.nodes[1], log=log, threads=1, size=8000, run=77)
     base = cluster.nodes[0].state(log)["base"]
     wait_for(lambda: cluster.nodes[0].state(log)["base"] > base + MIB, "trims by age", 60)
     ledger.stop()
@@ -251,17 +246,13 @@ def restarted(cluster):
     logs = [make(library, cluster.nodes[i % 3], f"log-{i}") for i in range(4)]
     ledgers = []
     for log in logs:
-        ledger = cluster.ledger()
-        ledger.start(cluster.leader(), log=log, threads=1, rate=5000, size=2000)
+        ledger = cluster.load(cluster.leader(), log=log, threads=1, rate=5000, size=2000)
         ledgers.append(ledger)
     wait_for(lambda: all(ledger.rows() > 100 for ledger in ledgers), "appends on every log", 60)
     for ledger in ledgers:
         check(ledger.stop()["ok"] > 100, f"log {ledger.log}")
     check(library.delete(cluster.nodes[0], logs[1])[0] == 0, "deleting")
-    for node in cluster.nodes:
-        node.power_cut()
-    for node in cluster.nodes:
-        node.start()
+    cluster.power_cycle()
     cluster.leader()
     for log in logs:
         if log != logs[1]:
@@ -284,14 +275,12 @@ def unequal(cluster):
         text = text.replace("worker: {count: 1,", f"worker: {{count: {workers[node.id]},")
         for other, count in workers.items():
             text = text.replace(f"ip: 10.77.0.{other}}}", f"ip: 10.77.0.{other}, workers: {count}}}")
-        with open(node.config, "w", encoding="utf-8") as out:
-            out.write(text)
+        write_file(node.config, text)
     start(cluster)
     logs = [1] + [make(library, cluster.nodes[i % 3], f"log-{i}") for i in range(6)]
     ledgers = []
     for i, log in enumerate(logs):
-        ledger = cluster.ledger()
-        ledger.start(cluster.nodes[i % 3], log=log, threads=1, rate=5000, size=2000)
+        ledger = cluster.load(cluster.nodes[i % 3], log=log, threads=1, rate=5000, size=2000)
         ledgers.append(ledger)
     wait_for(lambda: all(ledger.rows() > 100 for ledger in ledgers), "appends on every log", 60)
     cluster.leader().kill()

@@ -6,7 +6,7 @@ import signal
 import subprocess
 import sys
 
-from cluster import LEAT, PATIENCE, Skip, check, run_tests
+from cluster import LEAT, PATIENCE, check, run_tests, skip_unless_root
 from members import (Load, add, address, ask, conclude, create, fill, forget, healthy, join, lead, next_address,
                      placement, prepare, refused, remove, replace, replicas, run, settings, spawn, states, until, view,
                      wipe)
@@ -97,10 +97,7 @@ def all_founders_are_replaced(cluster):
     all_on(six, [4, 5, 6])
     load.stop()
     late = create(six, "late")
-    for node in cluster.nodes:
-        node.power_cut()
-    for node in cluster.nodes:
-        node.start()
+    cluster.power_cycle()
     Load(cluster.nodes, [1, late]).stop()
     conclude(cluster)
 
@@ -285,8 +282,7 @@ def token_serves_one_disk(cluster):
 
 
 def only_operators_change_nodes(cluster):
-    if os.geteuid() != 0:
-        raise Skip("needs root to be another user")
+    skip_unless_root("to be another user")
     os.chmod(cluster.dir, 0o755)
     one = cluster.start()
     user = ("setpriv", "--reuid=65531", "--regid=65531", "--clear-groups")

@@ -13,9 +13,8 @@ import subprocess
 import sys
 import urllib.parse
 
-from cluster import LEATD, PATIENCE, check, library, run_tests
+from cluster import LEATD, PATIENCE, Options, check, library, must_run, run_tests
 from members import address, create, healthy, lead, run, settings, until
-from test_sessions import Options
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 MONITORING = os.path.join(HERE, "..", "..", "deploy", "monitoring")
@@ -52,8 +51,7 @@ def samples(host):
 
 
 def promtool(*words, text=None):
-    done = subprocess.run(["promtool", *words], input=text, capture_output=True, text=True, check=False)
-    check(done.returncode == 0, f"promtool {words}: {done.stdout} {done.stderr}")
+    must_run("promtool", *words, input=text)
 
 
 def dashboard_queries():

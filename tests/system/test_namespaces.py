@@ -4,10 +4,10 @@
 misdirect, and beside a second node of the same id and hardware address. Ledgers are audited. Needs root."""
 import json
 import os
-import subprocess
 import sys
 
-from cluster import CALM, Node, check, needs_root, run_tests, wait_for
+from cluster import CALM, Node, check, must_run, needs_root, run_tests, wait_for
+from loads import audited, records
 from wires import Wires, ip
 
 AF_PACKET = "{kind: af_packet, interface: leat0}"
@@ -36,13 +36,7 @@ def wired(mtu=None):
 
 
 def load(cluster, node, **options):
-    ledger = cluster.ledger()
-    ledger.start(node, **{"ack": "mixed", "threads": 1, "rate": 3000, "timeout_ms": 30000, **options})
-    return ledger
-
-
-def records(node):
-    return (node.state() or {"next_offset": -1})["next_offset"]
+    return cluster.load(node, **{"ack": "mixed", "threads": 1, "rate": 3000, "timeout_ms": 30000, **options})
 
 
 def grows(node, count, seconds=40):
@@ -58,9 +52,7 @@ def stop(ledger):
 def settle(cluster, *ledgers):
     for ledger in ledgers:
         stop(ledger)
-    cluster.level()
-    audit = cluster.audit()
-    check(audit["acknowledged"] > 0, "nothing was acknowledged")
+    audited(cluster)
     cluster.verify_digests()
 
 
@@ -120,9 +112,7 @@ def jumbo_memif(cluster):
 # ---- bad links, made by nftables in the switch ----
 
 def nft(wires, rules):
-    done = subprocess.run(["ip", "netns", "exec", wires.switch, "nft", "-f", "-"], input=rules, capture_output=True,
-                          text=True)
-    check(done.returncode == 0, f"nft: {done.stderr.strip()}")
+    must_run("ip", "netns", "exec", wires.switch, "nft", "-f", "-", input=rules)
 
 
 def packets_of(wires, family, table):

@@ -6,7 +6,7 @@ import shlex
 import subprocess
 import sys
 
-from cluster import LEAT, check, run_tests, wait_for
+from cluster import LEAT, check, read_file, run_tests, wait_for
 from test_namespaces import grows, load, records, settle_large
 from test_udp import AF_PACKET, AF_XDP, configure, give_address, wired
 from wires import ip
@@ -181,8 +181,7 @@ def loads_only_what_it_needs(cluster):
     check("librte_" not in subprocess.run(["ldd", LEAT], capture_output=True, text=True, check=True).stdout,
           "the leat command loads DPDK")
     cluster.start()
-    with open(f"/proc/{cluster.nodes[0].process.pid}/maps", encoding="ascii") as file:
-        drivers = set(re.findall(r"librte_net_(\w+)\.so", file.read()))
+    drivers = set(re.findall(r"librte_net_(\w+)\.so", read_file(f"/proc/{cluster.nodes[0].process.pid}/maps")))
     check(drivers <= {"memif", "af_packet", "af_xdp"}, f"a node without a card has loaded {drivers}")
 
 

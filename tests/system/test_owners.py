@@ -58,10 +58,7 @@ def epochs_shut_out_earlier_owners(cluster):
             same(owner(node, "batch", wrong, record(FIRST, "k:no")), [f"LEAT_EDISOWNED -1 {epoch}"])
         put(node, record(TXN, "k:a", padding=30000), epoch=epoch)
     fill(cluster.nodes[0])
-    for node in cluster.nodes:
-        node.power_cut()
-    for node in cluster.nodes:
-        node.start()
+    cluster.power_cycle()
     run(cluster.leader(), "fence", "t.0", 9)
     for node in cluster.nodes:
         same(owner(node, "own", epoch), [f"LEAT_EDISOWNED -1 {epoch}"])

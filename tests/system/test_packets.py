@@ -12,6 +12,8 @@ import time
 import uuid
 
 from cluster import check, needs_root, run_tests, wait_for
+from loads import grows, load, records, settle, stop
+from relay import crc32c
 from wires import Wires
 
 AF_PACKET = {"net": "{kind: af_packet, interface: leat0}"}
@@ -35,48 +37,7 @@ def wired(function):
     return test
 
 
-def load(cluster, node, **options):
-    ledger = cluster.ledger()
-    ledger.start(node, **{"ack": "mixed", "rate": 3000, **options})
-    return ledger
-
-
-def records(node):
-    return (node.state() or {"next_offset": -1})["next_offset"]
-
-
-def grows(node, count=1000, seconds=30):
-    begin = wait_for(lambda: records(node) + 1, "status") - 1
-    wait_for(lambda: records(node) >= begin + count, f"{count} more records on node {node.id}", seconds)
-
-
-def settle(cluster):
-    cluster.level()
-    audit = cluster.audit()
-    check(audit["acknowledged"] > 0, "nothing was acknowledged")
-    cluster.verify_digests()
-
-
 # ---- packets ----
-
-def make_crc_table():
-    table = []
-    for value in range(256):
-        for _ in range(8):
-            value = value >> 1 ^ (0x82F63B78 if value & 1 else 0)
-        table.append(value)
-    return table
-
-
-CRC_TABLE = make_crc_table()
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc = crc >> 8 ^ CRC_TABLE[(crc ^ byte) & 255]
-    return crc ^ 0xFFFFFFFF
-
 
 def checksum(data):
     total = sum(struct.unpack(f">{len(data) // 2}H", data[:len(data) & ~1])) + (data[-1] << 8 if len(data) & 1 else 0)
@@ -312,8 +273,7 @@ def replayed(cluster, wires):
     grows(cluster.nodes[1])
     past = counters(node)["drops", "INCARNATION"] + counters(cluster.nodes[1])["drops", "INCARNATION"]
     check(past > 100, f"only {past} datagrams of a past life were counted")
-    result = ledger.stop()
-    check(result["unknown"] == 0, f"appends failed: {result}")
+    stop(ledger)
     settle(cluster)
 
 

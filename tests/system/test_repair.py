@@ -9,7 +9,8 @@ import random
 import subprocess
 import sys
 
-from cluster import FAILED, LEAT, LEDGER, REPLACE, Library, check, run_tests, wait_for
+from cluster import FAILED, LEAT, LEDGER, REPLACE, Library, check, read_file, run_tests, wait_for
+from loads import audited, end_of
 
 SEGMENT = 1 << 20
 BLOCK = 4096
@@ -20,13 +21,7 @@ SMALL = {"segment": "1MiB", "arena": "2MiB", "window": "512KiB", "largest_entry"
 
 
 def load(cluster, node, **options):
-    ledger = cluster.ledger()
-    ledger.start(node, **{"ack": "mixed", "threads": 1, "rate": 3000, **options})
-    return ledger
-
-
-def end_of(node, log=1):
-    return (node.state(log) or {"commit_durable": 0})["commit_durable"]
+    return cluster.load(node, **{"ack": "mixed", "threads": 1, "rate": 3000, **options})
 
 
 def fill(cluster, node, logs, count, **options):
@@ -56,8 +51,7 @@ def remember(cluster, logs):
 
 def frames(path):
     """(place, type, length) of each frame of a segment file."""
-    with open(path, "rb") as file:
-        data = file.read()
+    data = read_file(path, "rb")
     at = 0
     while at + HEADER <= SEGMENT:
         length = int.from_bytes(data[at:at + 4], "little")
@@ -143,8 +137,7 @@ def repaired(cluster, node, logs, damaged_paths):
 
 def read(path):
     try:
-        with open(path, "rb") as file:
-            return hash(file.read())
+        return hash(read_file(path, "rb"))
     except OSError:
         return None
 
@@ -206,9 +199,7 @@ def two_at_rest(cluster):
 
 
 def settle(cluster):
-    cluster.level()
-    audit = cluster.audit()
-    check(audit["acknowledged"] > 0, "nothing was acknowledged")
+    audited(cluster)
     for node in cluster.running():
         check(not node.now()["damaged"], f"node {node.id} is damaged still")
     cluster.verify_digests()

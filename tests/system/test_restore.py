@@ -8,7 +8,7 @@ import signal
 import subprocess
 import sys
 
-from cluster import LEAT, check, run_tests, wait_for
+from cluster import LEAT, check, read_file, run_tests, wait_for
 from replicas import SMALL, append, lines, must, overwrite, tail, wait_for_records
 
 ONE = {**SMALL, "count": 1}
@@ -110,8 +110,7 @@ class Clients:
         cluster.helpers += [self.reader, self.writer]
 
     def seen(self):
-        with open(self.path, "rb") as file:
-            return file.read()
+        return read_file(self.path, "rb")
 
     def write(self, line):
         self.writer.stdin.write(line)

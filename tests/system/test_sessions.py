@@ -7,17 +7,11 @@ import socket
 import subprocess
 import sys
 
-from cluster import LEAT, check, library, run_tests, wait_for
+from cluster import LEAT, Options, check, library, run_tests, wait_for
 
 SESSIONS_MAX = 1024
 DURABLE, REPLICATED = 1, 2
 EXPIRE = {"more": "sessions: {expire: 1s}"}
-
-
-class Options(ctypes.Structure):
-    """struct leat_options"""
-    _fields_ = [("socket", ctypes.c_char_p), ("ring_bytes", ctypes.c_size_t), ("in_flight_max", ctypes.c_uint32),
-                ("attach_timeout_ns", ctypes.c_uint64), ("reserved", ctypes.c_uint64 * 4)]
 
 
 class Client:

@@ -9,7 +9,7 @@ import shutil
 import subprocess
 import sys
 
-from cluster import LEAT, LEATD, PATIENCE, Skip, check, run_tests
+from cluster import LEAT, LEATD, PATIENCE, Skip, check, read_file, run_tests, write_file
 from members import address, healthy, settings, until
 
 CARD = "0000:3b:00.0"
@@ -53,12 +53,10 @@ def configurations(cluster):
     hosts = [address(cluster, node.id) for node in cluster.nodes]
     paths = init(cluster, "it's", "--hosts", f"{hosts[0]}, {hosts[1]}:7500,{hosts[2]}", "--racks", "a,b,c")
     for node, path in zip(cluster.nodes, paths):
-        with open(path, encoding="utf-8") as file:
-            text = file.read().replace("/dev/shm/leat", cluster.arena).replace(f"{cluster.dir}/data", node.data)
+        text = read_file(path).replace("/dev/shm/leat", cluster.arena).replace(f"{cluster.dir}/data", node.data)
         for name in "ca.crt", f"node{node.id}.crt", f"node{node.id}.key":
             shutil.copy(os.path.join(os.path.dirname(path), name), cluster.dir)
-        with open(node.config, "w", encoding="utf-8") as file:
-            file.write(text + f"socket: {node.socket}\n")
+        write_file(node.config, text + f"socket: {node.socket}\n")
     healthy(cluster.start())
     check(all(node.answer()["encrypted"] for node in cluster.nodes), "links are encrypted by default")
     expect(doctor(cluster.nodes[0].config), "encryption", "ok", "cleartext is refused")
@@ -100,8 +98,7 @@ def before_and_after(cluster):
     check([row["status"] for row in found["peer"]] == ["ok", "ok"], f"{found['peer']}")
     cluster.nodes[2].kill()
     until(lambda: doctor(node.config)["peer"][1]["status"] == "error", "a peer that is not heard")
-    with open(node.config, "a", encoding="utf-8") as file:
-        file.write("nonsense: 1\n")
+    write_file(node.config, "nonsense: 1\n", "a")
     expect(doctor(node.config), "config", "error", "nonsense")
 
 
@@ -120,8 +117,7 @@ def at_rest(cluster):
     swaps = os.path.join(cluster.dir, "swaps")
 
     def found(files, swap):
-        with open(swaps, "w", encoding="ascii") as file:
-            file.write("Filename\tType\n" + (f"{swap} partition 1 0 -2\n" if swap else ""))
+        write_file(swaps, "Filename\tType\n" + (f"{swap} partition 1 0 -2\n" if swap else ""))
         return doctor(config, f"{sysfs(files, {})}\nmount --bind {swaps} /proc/swaps")
     other = os.path.join(cluster.dir, "partition")  # only looked at, never opened
     os.mknod(other, 0o060000, os.makedev(240, 77))
@@ -140,14 +136,12 @@ def quota_and_stolen_time(cluster):
     stat = os.path.join(cluster.dir, "stat")
 
     def found(quota, stolen):
-        with open(stat, "w", encoding="utf-8") as file:
-            file.write(f"cpu  800 0 100 90000 500 0 0 {stolen} 0 0\n")
+        write_file(stat, f"cpu  800 0 100 90000 500 0 0 {stolen} 0 0\n")
         return doctor(config, f"{sysfs({'fs/cgroup/cpu.max': f'{quota} 100000'}, {})}\nmount --bind {stat} /proc/stat")
     expect(found("max", 5), "pace", "ok")
     expect(found("max", 100), "pace", "warning", "steals 10%", "worker.pace: 500us")
     expect(found("150000", 0), "pace", "warning", "CPU quota", "worker.pace: 500us")
-    with open(config, "a", encoding="utf-8") as file:
-        file.write("worker: {pace: 500us}\n")
+    write_file(config, "worker: {pace: 500us}\n", "a")
     expect(found("150000", 0), "pace", "ok", "paced")
 
 
@@ -162,8 +156,7 @@ def cards_and_cores(cluster):
     expect(found, "card", "error", "bound to ice", f"set-override {CARD} vfio-pci")
     expect(found, "iommu", "warning", "intel_iommu=on")
     expect(found, "huge_pages", "error", "4 MiB", "vm.nr_hugepages=")
-    with open(TUNE, encoding="utf-8") as file:
-        role, own = (re.search(r"/etc/sysctl.d/\S+", text)[0] for text in (file.read(), found["huge_pages"][0]["fix"]))
+    role, own = (re.search(r"/etc/sysctl.d/\S+", text)[0] for text in (read_file(TUNE), found["huge_pages"][0]["fix"]))
     check(own > role, f"{role} overrides {own}")
     expect(found, "numa", "warning", "8-15")
     expect(found, "cores", "warning", "isolcpus=0 ")

@@ -6,7 +6,7 @@ import os
 import subprocess
 import sys
 
-from cluster import LEAT, Skip, check, run_tests
+from cluster import LEAT, check, run_tests, skip_unless_root
 from disks import MIB, Disks
 from members import Load, add, ask, conclude, create, healthy, lead, placement, refused, run, settings, until, view
 from test_health import problems
@@ -17,8 +17,7 @@ RECORD_BYTES = 1000
 
 
 def disks(cluster, nodes, mib):
-    if os.geteuid() != 0 or not os.path.exists("/dev/loop-control"):
-        raise Skip("needs root and loop devices")
+    skip_unless_root("and loop devices")
     return Disks(cluster, nodes, mib * MIB)
 
 

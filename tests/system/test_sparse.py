@@ -7,7 +7,7 @@ import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import Skip, check, run_tests
+from cluster import check, run_tests, skip_unless_root
 from members import ask, healthy, placement, refused, run, settings, spawn, until
 
 IDLE_BYTES = 32 << 10
@@ -78,8 +78,7 @@ def busy_logs_share_the_budget(cluster):
 
 def full_tmpfs(cluster):
     """LG4: appends wait, and the node lives."""
-    if os.geteuid() != 0:
-        raise Skip("needs root for a tmpfs")
+    skip_unless_root("for a tmpfs")
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=16M,mode=700", "tmpfs", cluster.arena], check=True)
     try:
         node = cluster.start()

@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Trims, damaged disks and kills at random moments of real nodes under load; ledgers are audited and the
 replicas compared byte by byte afterwards."""
-import glob
 import os
 import random
 import shutil
@@ -10,22 +9,14 @@ import subprocess
 import sys
 import time
 
-from cluster import CALM, LEAT, LEATD, check, run_tests, wait_for
+from cluster import CALM, LEAT, LEATD, check, must_run, run_tests, wait_for
+from loads import audited, end_of, load, stop
 
+from replicas import segment_files
 SMALL = {"segment": "1MiB", "arena": "4MiB", "window": "1MiB"}
 CALM_SMALL = {**SMALL, **CALM}
 SEGMENT = 1 << 20
 BLOCK = 4096
-
-
-def load(cluster, node, **options):
-    ledger = cluster.ledger()
-    ledger.start(node, **{"ack": "mixed", "rate": 3000, **options})
-    return ledger
-
-
-def end_of(node):
-    return (node.state() or {"commit_durable": 0})["commit_durable"]
 
 
 def grows(node, count, seconds=60):
@@ -34,15 +25,8 @@ def grows(node, count, seconds=60):
     wait_for(lambda: end_of(node) >= begin + count, f"{count} more bytes on node {node.id}", seconds)
 
 
-def stop(ledger):
-    result = ledger.stop()
-    check(result["unknown"] == 0, f"appends ended as unknown: {result}")
-
-
 def settle(cluster, *options):
-    cluster.level()
-    audit = cluster.audit(*options)
-    check(audit["acknowledged"] > 0, "nothing was acknowledged")
+    audit = audited(cluster, *options)
     for node in cluster.running():
         check(not node.now()["damaged"] and not node.now()["amnesiac"], f"node {node.id} is not whole")
     cluster.verify_digests()
@@ -57,12 +41,6 @@ def trim(cluster, position):
         check(done.returncode == 0 or "has no leader" in done.stderr, f"trim: {done.stdout}{done.stderr}")
         return done.returncode == 0
     wait_for(trims, f"a trim to {position}")
-
-
-def segments(node):
-    """The files of log 1 by base."""
-    return {int(os.path.basename(path).split(".")[0], 16): path
-            for path in glob.glob(os.path.join(node.data, "w0", "log-1.*", "*.segment"))}
 
 
 def flip(path, position):
@@ -94,12 +72,12 @@ def trimmed(cluster):
     trim(cluster, goal + 100)
     for node in cluster.running():
         wait_for(lambda: node.now()["base"] == goal, f"node {node.id} to trim to {goal}")
-        wait_for(lambda: goal - AHEAD * SEGMENT <= min(segments(node), default=0) <= goal,
+        wait_for(lambda: goal - AHEAD * SEGMENT <= min(segment_files(node), default=0) <= goal,
                  f"node {node.id}'s oldest file to be {goal:x}, or one that waits to be used again")
     follower.start()
     wait_for(lambda: (follower.state() or {"base": 0})["base"] == goal and end_of(follower) > goal + SEGMENT,
              "the follower to begin at the leader's base", 30)
-    wait_for(lambda: min(segments(follower), default=0) == goal, "the follower's old files to go")
+    wait_for(lambda: min(segment_files(follower), default=0) == goal, "the follower's old files to go")
     grows(follower, SEGMENT)
     stop(ledger)
     audit = settle(cluster, "--trimmed-allowed")
@@ -132,7 +110,7 @@ def trimmed_under_a_tail(cluster):
     cluster.helpers.append(tail)
     check(len(tail.stdout.read(1000)) == 1000, "it began")  # and goes on as far as the pipe takes it
     trim(cluster, 7 * SEGMENT)
-    wait_for(lambda: leader.now()["base"] == 7 * SEGMENT and min(segments(leader)) >= (7 - AHEAD) * SEGMENT, "the trim")
+    wait_for(lambda: leader.now()["base"] == 7 * SEGMENT and min(segment_files(leader)) >= (7 - AHEAD) * SEGMENT, "the trim")
     _, error = tail.communicate(timeout=60)
     check(tail.returncode == 1 and b"going on at offset" in error, f"exit {tail.returncode}: {error}")
 
@@ -150,7 +128,7 @@ def fill_last_segment(cluster, leader):
 
 
 def flip_last_segment(node, end):
-    flip(segments(node)[end - end % SEGMENT], SEGMENT // 8)
+    flip(segment_files(node)[end - end % SEGMENT], SEGMENT // 8)
 
 
 def stopped_follower(cluster, clean):
@@ -201,8 +179,8 @@ def segment_damaged_with_memory(cluster):
 def sealed_segment_damaged(cluster):
     """Damage in an older segment: `leat verify` names it and the place."""
     _, follower, _ = stopped_follower(cluster, clean=True)
-    base = sorted(segments(follower))[1]
-    flip(segments(follower)[base], SEGMENT // 2)
+    base = sorted(segment_files(follower))[1]
+    flip(segment_files(follower)[base], SEGMENT // 2)
     done = subprocess.run([LEAT, "verify", follower.data], capture_output=True, text=True, timeout=60)
     check(done.returncode == 5 and follower.data in done.stderr, f"verify: {done.returncode} {done.stderr}")
 
@@ -348,9 +326,7 @@ def every_replica_damaged(cluster):
     ask(cluster.nodes[1])
     cluster.leader()
     wait_for(lambda: not cluster.nodes[2].now()["damaged"], "the third takes what the log is now")
-    done = subprocess.run([LEAT, "append", "--socket", cluster.nodes[2].socket], input="and on\n", capture_output=True,
-                          text=True, timeout=60)
-    check(done.returncode == 0, f"append: {done.stderr}")
+    must_run(LEAT, "append", "--socket", cluster.nodes[2].socket, input="and on\n", timeout=60)
 
 
 def rests(cluster):

@@ -3,10 +3,9 @@
 """As many logs as a cluster may have, on three real nodes: each gets a leader, takes appends, and costs no more memory
 than docs/configuration.md says."""
 import random
-import subprocess
 import sys
 
-from cluster import LEAT, Library, check, run_tests
+from cluster import LEAT, Library, check, must_run, run_tests
 from measure_logs import MIB, OWN, SMALL, make_logs, memory_mib
 
 LOGS, SAMPLE = 1024, 30
@@ -16,9 +15,7 @@ NODE_MIB = 80  # the VmRSS of a node without those logs
 
 
 def leat(node, *words, **more):
-    done = subprocess.run([LEAT, *words, "--socket", node.socket], capture_output=True, text=True, timeout=60, **more)
-    check(done.returncode == 0, f"{' '.join(words)} at node {node.id}: {done.stderr}")
-    return done.stdout
+    return must_run(LEAT, *words, "--socket", node.socket, timeout=60, **more).stdout
 
 
 def thousand(cluster):

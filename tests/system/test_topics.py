@@ -10,7 +10,7 @@ import subprocess
 import sys
 import threading
 
-from cluster import BUILD, CALM, LEAT, PATIENCE, Skip, check, run_tests
+from cluster import BUILD, CALM, LEAT, PATIENCE, check, run_tests, skip_unless_root, write_file
 from members import ask, by_id, create, refused, run, settings, spawn, until, view
 
 HERE = os.path.join(BUILD, "tests", "system")
@@ -222,8 +222,7 @@ def consumers(cluster):
 
 
 def other_users(cluster):
-    if os.geteuid() != 0:
-        raise Skip("needs root, to be other users")
+    skip_unless_root("to be other users")
     os.chmod(cluster.dir, 0o755)
     node = cluster.start()
     owner, reader, stranger = ({"enter": ["setpriv", f"--reuid={uid}", f"--regid={uid}", "--clear-groups"]}
@@ -294,8 +293,7 @@ def undecided_transactions(cluster):
     check(done["error"] == "LEAT_ECONFLICT" and "nothing was appended" in done["text"], f"{done}")
 
     path = os.path.join(cluster.dir, "input")
-    with open(path, "wb") as file:
-        file.write(b"here\t4\n")
+    write_file(path, b"here\t4\n", "wb")
     retrying = spawn(one, "txn", path, "--timeout", 60 * PATIENCE)
     run(one, "log", "rm", "away", "--force")
     check(retrying.wait(60 * PATIENCE) == 0, f"the retries: {retrying.stderr.read()}")

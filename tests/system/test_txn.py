@@ -7,7 +7,7 @@ import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import PATIENCE, Skip, check, library, run_tests
+from cluster import PATIENCE, check, library, run_tests, skip_unless_root
 from members import MIB, ask, create, healthy, lead, move, placement, refused, run, settings, spawn, until, view
 from transactions import PROGRAMS, Client, forgotten, texts, undecided, whole_streams
 
@@ -205,8 +205,7 @@ def large_parts(cluster):
 
 
 def refusals(cluster):
-    if os.geteuid() != 0:
-        raise Skip("needs root to act as another user")
+    skip_unless_root("to act as another user")
     os.chmod(cluster.dir, 0o755)
     node = cluster.start()
     shared, private, gone = (create(node, name) for name in ("shared", "private", "gone"))

@@ -12,7 +12,7 @@ import re
 import subprocess
 import sys
 
-from cluster import LEAT, Skip, check, library, run_tests, wait_for
+from cluster import LEAT, check, library, must_run, run_tests, skip_unless_root, wait_for, write_file
 from test_namespaces import counted, grows, load, records, settle_large
 from wires import Wires, ip
 
@@ -35,8 +35,7 @@ def one_address(step):
 
 @contextlib.contextmanager
 def wired(cluster):
-    if os.geteuid() != 0:
-        raise Skip("needs root for network namespaces")
+    skip_unless_root("for network namespaces")
     wires = Wires(cluster)
     try:
         yield wires
@@ -111,8 +110,7 @@ def routed_with_names(cluster):
             file.writelines(f"{address} db{i}.test\n" for i, address in enumerate(addresses, 1))
 
     with wired(cluster) as wires:
-        with open(switch, "w", encoding="ascii") as file:
-            file.write("hosts: files\n")
+        write_file(switch, "hosts: files\n")
         wires.inside("sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_forward")
         for node in cluster.nodes:
             wires.inside("ip", "link", "set", f"port{node.id}", "nomaster", "mtu", "1300" if node.id == 2 else "1500")
@@ -211,9 +209,8 @@ def large_records_through_small_buffers(cluster):
     configure(cluster, one_address(1), ["{kind: udp, socket_buffer: 416KiB}"] * 3)
     cluster.start()
     follower, total = cluster.follower(), 16 << 20
-    done = subprocess.run([LEAT, "append", "--socket", follower.socket, "--raw", "--size", "1MiB", "--timeout", "60s"],
-                          input=bytes(total), capture_output=True, timeout=120)
-    check(done.returncode == 0, done.stderr)
+    must_run(LEAT, "append", "--socket", follower.socket, "--raw", "--size", "1MiB", "--timeout", "60s",
+             input=bytes(total), timeout=120, text=False)
     cluster.level()
     sent = sum(counted(node, "tx_bytes") for node in cluster.nodes)
     # Three copies are needed. A node that was descheduled may cause a few more.

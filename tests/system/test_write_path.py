@@ -9,7 +9,7 @@ import re
 import subprocess
 import sys
 
-from cluster import BUILD, LEAT, Skip, check, run_tests, wait_for
+from cluster import BUILD, LEAT, check, run_tests, skip_unless_root, wait_for, write_file
 from disks import MIB, Disk, command
 
 LOGBENCH = os.path.join(BUILD, "bench", "logbench")
@@ -18,8 +18,7 @@ SEGMENT = 16 * MIB
 
 
 def write(path, text):
-    with open(path, "w", encoding="ascii") as file:
-        file.write(text)
+    write_file(path, text)
 
 
 @contextlib.contextmanager
@@ -45,8 +44,7 @@ def requests_to(device, folder):
 
 @contextlib.contextmanager
 def node_on(cluster, kind):
-    if os.geteuid() != 0:
-        raise Skip("needs root")
+    skip_unless_root()
     node = cluster.nodes[0]
     disk = Disk(cluster, node, 1024 * MIB, kind)
     try:

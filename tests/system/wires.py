@@ -12,16 +12,14 @@ import os
 import socket
 import subprocess
 
-from cluster import check
+from cluster import check, must_run
 
 ETH_P_ALL = 0x0003
 CLONE_NEWNET = 0x40000000
 
 
 def ip(*arguments):
-    done = subprocess.run(arguments, capture_output=True, text=True)
-    check(done.returncode == 0, f"{' '.join(arguments)}: {done.stderr.strip()}")
-    return done.stdout
+    return must_run(*arguments).stdout
 
 
 class Wires:

@@ -4,7 +4,7 @@ import os
 import sys
 
 from brokers import EARLIEST, PATIENCE, equal, leat, nodes, only
-from cluster import Skip
+from cluster import Skip, read_file
 from disks import MIB, Disks
 from gateways import Gateway, run_gateway_tests
 from links import cut, enter_namespace, mend
@@ -119,8 +119,7 @@ def the_first_start_waits_for_a_slow_disk(cluster):
 
 def freed_buffers_go_back_to_the_system(cluster):
     def private_kib():
-        with open(f"/proc/{brokers.gateways[0].process.pid}/status", encoding="ascii") as status:
-            return int(status.read().split("RssAnon:")[1].split()[0])
+        return int(read_file(f"/proc/{brokers.gateways[0].process.pid}/status").split("RssAnon:")[1].split()[0])
     brokers = leat(cluster)
     partition, records = brokers.topic(max_message_bytes=10 * MIB), [os.urandom(500000) for _ in range(16)]
     before = private_kib()
