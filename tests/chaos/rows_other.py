@@ -83,8 +83,7 @@ class Stale(Hostile):
         node = stage.victim()
         stale = hostile(stage.cluster, node, "stale")
         check(line_of(stale)["published"] == 100, "it could not begin")
-        node.kill()
-        node.start()
+        node.restart(clean=False)
         stage.is_back(node)
         stale.stdin.write("go on\n")
         result = said(stale)[0]

@@ -116,11 +116,6 @@ class CrashLoop(Row):
 
 # ---- what is short ----
 
-def lines_with(node, text):
-    with open(node.log, encoding="utf-8", errors="replace") as log:
-        return sum(text in line for line in log)
-
-
 def hog(core, first_in_first_out):
     """A process that takes the core for itself, for ten seconds of it at most."""
     def become():
@@ -146,11 +141,11 @@ class Short(Row):
         """Not root's, who may lock what he likes."""
         limit = stage.rng.choice((0, 64 << 10, MIB, 4 * MIB))
         told = "not registered (RLIMIT_MEMLOCK)"
-        before = lines_with(node, told)
+        before = len(node.lines_with(told))
         self.anew(stage, node, "setpriv", "--bounding-set", "-ipc_lock", "--inh-caps", "-ipc_lock",
                   "prlimit", f"--memlock={limit}")
         self.is_right(stage, node, f"{limit} bytes that it may lock")
-        check(node.process.poll() is not None or lines_with(node, told) > before,
+        check(node.process.poll() is not None or len(node.lines_with(told)) > before,
               f"node {node.id} registers buffers with {limit} bytes that it may lock")
         self.heal(stage, node)
         return 1
@@ -165,8 +160,7 @@ class Short(Row):
     @staticmethod
     def anew(stage, node, *through):
         stage.through(node, *through)
-        node.kill()
-        node.start()
+        node.restart(clean=False)
 
     @staticmethod
     def is_right(stage, node, limit):

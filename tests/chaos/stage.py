@@ -20,7 +20,7 @@ import traceback
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
 from cluster import (BUILD, FAILED, LEDGER, PATIENCE, # noqa: E402
                      wait_for, Cluster, Failure,
-                     Node, check, must_run, write_file)
+                     Node, check, write_file)
 from disks import MIB, Disk  # noqa: E402
 from faultcalls import FaultCalls  # noqa: E402
 from faultdisk import FaultDisk  # noqa: E402
@@ -176,10 +176,7 @@ class Stage:
 
     def campaigns(self, log=1):
         """By node; of all its lives."""
-        def count(node):
-            with open(node.log, encoding="utf-8", errors="replace") as lines:
-                return sum(f" log {log}: candidate in term " in line for line in lines)
-        return {node: count(node) for node in self.cluster.nodes}
+        return {node: len(node.lines_with(f" log {log}: candidate in term ")) for node in self.cluster.nodes}
 
     def is_modest(self, node, before, most):
         """The node did not campaign more than that, or no more than the others: who lacks cores loses leaders."""
@@ -218,20 +215,15 @@ class Stage:
         state = node.state()
         return state and state["commit_durable"] >= want and not state["amnesiac"]
 
-    def nft(self, rules):
-        must_run("ip", "netns", "exec", self.wires.switch, "nft", "-f", "-", input=rules)
-
     def forward(self, *rules):
         """Rules for what the switch passes on; replaces those there were. With none: it passes on all."""
-        self.nft("table bridge faults\ndelete table bridge faults\n" + ("" if not rules else
-                 "table bridge faults { chain forward { type filter hook forward priority 0; policy accept;\n" +
-                 "\n".join(rules) + "\n}\n}\n"))
+        self.wires.nft("table bridge faults\ndelete table bridge faults\n" + ("" if not rules else
+                       "table bridge faults { chain forward { type filter hook forward priority 0; policy accept;\n" +
+                       "\n".join(rules) + "\n}\n}\n"))
 
     def hits(self, family="bridge"):
         """Packets that the rules' counters have counted."""
-        out = json.loads(self.wires.inside("nft", "-j", "list", "table", family, "faults"))
-        return sum(part["counter"]["packets"] for line in out["nftables"]
-                   for part in line.get("rule", {}).get("expr", []) if "counter" in part)
+        return self.wires.packets_of(family, "faults")
 
     # ---- load and audit ----
 

@@ -6,10 +6,8 @@
 #ifndef LEAT_TESTS_RECORDS_H
 #define LEAT_TESTS_RECORDS_H
 
-#include "../unit_test.h"
-#include "fake_node.h"
+#include "attached.h"
 
-#define SECOND          (1000 * FAKE_MS)
 #define WITH_NODE(name) cmocka_unit_test_setup_teardown(name, start, stop)
 /* The same where records that are written together share frames. */
 #define WITH_JOINED(name)                                                                          \
@@ -18,8 +16,6 @@
     }
 #define JOINED_MOST 5u
 
-static struct fake_node *node;
-static struct leat_client *client;
 static uint64_t written; /* records: the payload begins with its offset */
 static uint32_t joined;  /* that share a frame, at most */
 
@@ -39,14 +35,6 @@ static inline int start_joined(void **state)
     int rc = start(state);
     joined = JOINED_MOST;
     return rc;
-}
-
-static inline int stop(void **state)
-{
-    (void)state;
-    leat_detach(client);
-    fake_node_stop(node);
-    return 0;
 }
 
 static inline uint32_t length_of(uint64_t offset)

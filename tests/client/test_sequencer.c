@@ -3,13 +3,7 @@
  * What sequencers and databases need of the library, against a fake worker: batches, conditions,
  * fences, flush, positions, limits, leader events.
  */
-#include "../unit_test.h"
-#include "fake_node.h"
-
-#define SECOND (1000 * FAKE_MS)
-
-static struct fake_node *node;
-static struct leat_client *client;
+#include "attached.h"
 
 static int start(void **state)
 {
@@ -17,14 +11,6 @@ static int start(void **state)
     node = fake_node_start(true);
     client = fake_attach(node, 0, 0);
     return client ? 0 : -1;
-}
-
-static int stop(void **state)
-{
-    (void)state;
-    leat_detach(client);
-    fake_node_stop(node);
-    return 0;
 }
 
 static struct leat_result next_result(void)

@@ -6,13 +6,8 @@
 #include <poll.h>
 #include <sys/wait.h>
 
-#include "../unit_test.h"
-#include "fake_node.h"
+#include "attached.h"
 
-#define SECOND (1000 * FAKE_MS)
-
-static struct fake_node *node;
-static struct leat_client *client;
 static int descriptor;
 
 static int start(void **state)
@@ -23,14 +18,6 @@ static int start(void **state)
     client = fake_attach(node, 0, 0);
     descriptor = client ? leat_poll_fd(client) : -1;
     return descriptor >= 0 ? 0 : -1;
-}
-
-static int stop(void **state)
-{
-    (void)state;
-    leat_detach(client);
-    fake_node_stop(node);
-    return 0;
 }
 
 static bool is_readable(int timeout_ms)

@@ -4,6 +4,8 @@ alone = {'catalogue': ['catalogue/catalogue', 'catalogue/tally'], 'replay': ['pe
   'lifecycle': ['lifecycle/lifecycle', 'catalogue/catalogue', 'catalogue/tally', 'common/held'], 'heartbeats': ['log/heartbeats', 'log/worker_logs', 'log/campaigns'],
   'absence': ['log/absence'], 'slow_disk': ['log/slow_disk'], 'pages': [], 'probe': ['peer/probe'],
   'items': ['peer/items']}
+stubs = {'absence': 'stub_logger.c', 'lifecycle': 'stub_logger.c', 'slow_disk': 'stub_logger.c',
+  'heartbeats': ['stub_logger.c', 'stub_peers.c'], 'probe': 'stub_peers.c'}
 # What leaves the node, the test takes.
 wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram_bytes_max',
     '-Wl,--wrap=leat_port_is_full'],
@@ -24,7 +26,7 @@ foreach name : ['catalogue', 'replay', 'receive', 'doubt', 'forward', 'gather', 
     sources += '../../node/' + source + '.c'
   endforeach
   test('node-' + name,
-    executable('test_' + name, sources, include_directories: inc_node_private,
+    executable('test_' + name, sources, stubs.get(name, []), include_directories: inc_node_private,
       dependencies: [needs.get(name, name in alone ? base_dep : node_dep), cmocka_dep],
       link_args: wraps.get(name, [])),
     protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')

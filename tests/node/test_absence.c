@@ -24,12 +24,6 @@ void heartbeat_catch_up(struct node_log *log)
     (void)log;
 }
 
-void logger_limited(struct node_logger *out, struct logger_rate *rate, uint64_t now_ns,
-                    enum leat_config_severity severity, const char *format, ...)
-{
-    (void)out, (void)rate, (void)now_ns, (void)severity, (void)format;
-}
-
 static int setup(void **state)
 {
     (void)state;

@@ -30,38 +30,9 @@ struct node_link *peers_link(struct peer_table *of, unsigned peer, uint32_t log_
 {
     return &of->all[peer].links[peers_worker_of(&of->all[peer], log_id)];
 }
-bool peers_take_once(struct peer_table *of, struct node_link *link,
-                     const struct leat_wire_header *header)
-{
-    (void)of;
-    (void)link;
-    (void)header;
-    return true;
-}
 bool peers_life_is_older(uint64_t known, uint64_t said)
 {
     return said < known;
-}
-void peers_header(struct peer_table *of, unsigned peer, unsigned kind,
-                  struct leat_wire_header *header)
-{
-    (void)of;
-    (void)peer;
-    (void)kind;
-    memset(header, 0, sizeof(*header));
-}
-void peers_send_link(struct peer_table *of, unsigned peer, unsigned to_worker,
-                     const struct leat_wire_header *header, const void *body, uint16_t body_bytes,
-                     const void *payload, uint32_t payload_bytes)
-{
-    (void)of;
-    (void)peer;
-    (void)to_worker;
-    (void)header;
-    (void)body;
-    (void)body_bytes;
-    (void)payload;
-    (void)payload_bytes;
 }
 void marks_say(const struct peer_table *of, unsigned peer, unsigned other,
                struct leat_wire_heartbeat *heartbeat)
@@ -111,16 +82,6 @@ uint64_t log_share(const struct node_log *log, bool begins)
     (void)begins;
     return 0;
 }
-void logger_limited(struct node_logger *out, struct logger_rate *rate, uint64_t now_ns,
-                    enum leat_config_severity severity, const char *format, ...)
-{
-    (void)out;
-    (void)rate;
-    (void)now_ns;
-    (void)severity;
-    (void)format;
-}
-
 /* ---- the other node: member 1 ---- */
 
 static void hear(uint32_t flags, uint32_t led_count)

@@ -27,12 +27,6 @@ uint64_t leat_clock_monotonic_ns(void)
     return clock_ns;
 }
 
-void logger_limited(struct node_logger *out, struct logger_rate *rate, uint64_t now_ns,
-                    enum leat_config_severity severity, const char *format, ...)
-{
-    (void)out, (void)rate, (void)now_ns, (void)severity, (void)format;
-}
-
 void logger_line(struct node_logger *out, enum leat_config_severity severity, const char *format,
                  ...)
 {

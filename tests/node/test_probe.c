@@ -14,28 +14,6 @@ static struct node_env env;
 static struct peer_table peers;
 static unsigned warnings;
 
-void peers_header(struct peer_table *of, unsigned peer, unsigned kind,
-                  struct leat_wire_header *header)
-{
-    (void)of, (void)peer, (void)kind;
-    memset(header, 0, sizeof(*header));
-}
-
-void peers_send_link(struct peer_table *of, unsigned peer, unsigned to_worker,
-                     const struct leat_wire_header *header, const void *body, uint16_t body_bytes,
-                     const void *payload, uint32_t payload_bytes)
-{
-    (void)of, (void)peer, (void)to_worker, (void)header;
-    (void)body, (void)body_bytes, (void)payload, (void)payload_bytes;
-}
-
-bool peers_take_once(struct peer_table *of, struct node_link *link,
-                     const struct leat_wire_header *header)
-{
-    (void)of, (void)link, (void)header;
-    return true;
-}
-
 uint32_t path_datagram_bytes(struct peer_table *of, unsigned peer)
 {
     (void)of, (void)peer;

@@ -45,12 +45,6 @@ void log_transfer(struct node_log *log, int member)
     handed_over = log == &leader && member == 1;
 }
 
-void logger_limited(struct node_logger *out, struct logger_rate *rate, uint64_t now_ns,
-                    enum leat_config_severity severity, const char *format, ...)
-{
-    (void)out, (void)rate, (void)now_ns, (void)severity, (void)format;
-}
-
 static int setup(void **state)
 {
     (void)state;

@@ -30,19 +30,18 @@
 #include "replication/core.h"
 #include "replication/sessions.h"
 
-#define CELL_BYTES      8u
-#define LOG_CELLS       16384u
-#define FRAMES_MAX      12288u
-#define PACKETS_MAX     4096u
-#define DATAGRAM_CELLS  64u
-#define FRAME_CELLS_MAX 64u
-#define DISK_QUEUE      (2 * LEAT_CORE_WRITES_MAX) /* outstanding, and cut while outstanding */
-#define TERMS_MAX       4096u
-#define LINES_KEPT      48u
-#define LINE_BYTES      200u
-#define GENESIS_CELLS   8u
-#define TERM_CELLS      10u /* a TERM frame takes 80 bytes */
-#define NO_FRAME        0u
+#define CELL_BYTES     8u
+#define LOG_CELLS      16384u
+#define FRAMES_MAX     12288u
+#define PACKETS_MAX    4096u
+#define DATAGRAM_CELLS 64u
+#define DISK_QUEUE     (2 * LEAT_CORE_WRITES_MAX) /* outstanding, and cut while outstanding */
+#define TERMS_MAX      4096u
+#define LINES_KEPT     48u
+#define LINE_BYTES     200u
+#define GENESIS_CELLS  8u
+#define TERM_CELLS     10u /* a TERM frame takes 80 bytes */
+#define NO_FRAME       0u
 
 struct frame {
     uint64_t position;

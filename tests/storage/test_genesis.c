@@ -11,18 +11,9 @@ static struct rig rig;
 
 static int setup(void **state)
 {
-    (void)state;
+    *state = &rig;
     fake_reset();
-    memset(&rig, 0, sizeof(rig));
     rig_format(&rig);
-    return 0;
-}
-
-static int teardown(void **state)
-{
-    (void)state;
-    rig_stop(&rig);
-    rig_remove(&rig);
     return 0;
 }
 
@@ -162,16 +153,14 @@ static void a_foreign_copy_is_not_taken(void **state)
     assert_int_equal(rig_open(&rig), LEAT_ECORRUPT);
 }
 
-#define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(a_flipped_bit_anywhere_is_mended),
-        CASE(a_lost_block_costs_its_records_only),
-        CASE(a_damaged_copy_is_not_asked),
-        CASE(both_damaged_are_refused_and_nothing_is_changed),
-        CASE(a_foreign_copy_is_not_taken),
+        RIG_CASE(a_flipped_bit_anywhere_is_mended),
+        RIG_CASE(a_lost_block_costs_its_records_only),
+        RIG_CASE(a_damaged_copy_is_not_asked),
+        RIG_CASE(both_damaged_are_refused_and_nothing_is_changed),
+        RIG_CASE(a_foreign_copy_is_not_taken),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

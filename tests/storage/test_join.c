@@ -12,16 +12,9 @@ static struct rig rig;
 
 static int setup(void **state)
 {
-    (void)state;
+    *state = &rig;
     fake_reset();
     rig_format(&rig);
-    return 0;
-}
-
-static int teardown(void **state)
-{
-    (void)state;
-    rig_remove(&rig);
     return 0;
 }
 
@@ -138,9 +131,9 @@ static void the_founding_is_read_from_an_intact_copy(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(the_token_carries_the_founding, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_damaged_token_is_refused, setup, teardown),
-        cmocka_unit_test_setup_teardown(the_founding_is_read_from_an_intact_copy, setup, teardown),
+        RIG_CASE(the_token_carries_the_founding),
+        RIG_CASE(a_damaged_token_is_refused),
+        RIG_CASE(the_founding_is_read_from_an_intact_copy),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

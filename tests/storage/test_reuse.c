@@ -32,9 +32,7 @@ static void fill_to(struct rig *rig, uint64_t position)
     while (log->chain.position < position) {
         if (leat_segment_room(&rig->shapes[1], log->chain.position) < 40000)
             rig_roll(rig, 1);
-        rig_append(rig, 1, 30000);
-        rig_write(rig, 1);
-        rig_settle(rig);
+        rig_append_durably(rig, 1, 30000);
         leat_storage_commit(rig->storage, 1, log->reported_end);
     }
 }

@@ -14,7 +14,6 @@ static int setup(void **state)
 {
     *state = &rig;
     fake_reset();
-    memset(&rig, 0, sizeof(rig));
     rig_format(&rig);
     rig.config.witness_rounds = true;
     rig_start(&rig);

@@ -387,9 +387,7 @@ static void a_short_write_is_carried_on(void **state)
     struct rig *rig = *state;
     fake.short_after = 1;
     fake.short_bytes = 4096 + 512;
-    rig_append(rig, 1, 30000);
-    rig_write(rig, 1);
-    rig_settle(rig);
+    rig_append_durably(rig, 1, 30000);
     fake.again_after = 0;
     rig_append_durably(rig, 1, 64);
     assert_int_equal(leat_storage_counters(rig->storage)->resubmitted, 2);

@@ -176,6 +176,11 @@ class Node:
         self.process = None
         check(code == 0, f"node {self.id} stopped with {code}: {self.last_lines(5)}")
 
+    def restart(self, clean=True):
+        """Stops the node, or kills it, and starts it again. Its memory stays."""
+        (self.stop if clean else self.kill)()
+        self.start()
+
     def pause(self):
         """A thread that was in the kernel ends its call first, whenever it gets a core."""
         def stands():
@@ -224,6 +229,10 @@ class Node:
     def last_lines(self, count=3):
         with open(self.log, encoding="utf-8", errors="replace") as log:
             return " / ".join(line.strip() for line in log.readlines()[-count:])
+
+    def lines_with(self, text):
+        with open(self.log, encoding="utf-8", errors="replace") as log:
+            return [line for line in log if text in line]
 
     def says(self, text):
         with open(self.log, encoding="utf-8", errors="replace") as log:

@@ -62,6 +62,7 @@ def overwrite(path, offset, change, length):
         data = change(file.read(length))
         file.seek(offset)
         file.write(data)
+        file.flush()
         os.fsync(file.fileno())
 
 

@@ -63,8 +63,7 @@ def granted(cluster):
             denied(node, WRITER, "log", "trim", "default", "--position", "9")
             denied(node, STRANGER, "tail")
         for node in cluster.nodes if not again else []:
-            node.kill()
-            node.start()
+            node.restart(clean=False)
             cluster.leader()
 
 

@@ -160,8 +160,7 @@ def retries_get_the_same_answer(cluster):
         racers = [Sequencer(cluster, node, "race", inflight=8) for node in cluster.nodes]
         for racer in racers:
             racer.more(100)
-        leader.kill()
-        leader.start()
+        leader.restart(clean=False)
         for racer in racers:
             racer.more(100)
         for racer in racers:

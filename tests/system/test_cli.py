@@ -288,8 +288,7 @@ def watched(cluster):
         with open(out, "rb") as file:
             return {json.loads(line)["incarnation"] for line in file.read().split(b"\n")[:-1]}
     wait_for(lambda: len(incarnations()) == 1, "a status")
-    leader.kill()
-    leader.start()
+    leader.restart(clean=False)
     wait_for(lambda: len(incarnations()) == 2, "a status after the restart")
     process.send_signal(signal.SIGINT)
     check(process.wait(10) == 0, f"status --watch ended with {process.returncode}")

@@ -7,7 +7,7 @@ import subprocess
 import sys
 import time
 
-from cluster import LEAT, check, must_run, read_file, run_tests, wait_for, write_file
+from cluster import LEAT, check, must_run, run_tests, wait_for, write_file
 
 DAY = 86400
 YEAR = 365 * DAY
@@ -72,10 +72,6 @@ def stamps_are_right(node, name):
     check(abs(error_ns) < SLACK_NS, f"a timestamp of node {node.id} is off by {error_ns / 1e9:.0f} s")
 
 
-def logged(node, text):
-    return read_file(node.log).count(text)
-
-
 def retention_runs(node, name="canary"):
     """A record in a log with a short age is trimmed: the leader has applied retention since the call."""
     leat(node, "append", "--log", name, "--quiet", data=b"canary\n")
@@ -130,8 +126,7 @@ def wrong_from_the_start(shift):
         stamps_are_right(node, "week")
         check(node.says("cluster time and is ignored"), "no warning")
         cluster.nodes[2].stop()  # one right clock and one wrong one are left
-        node.kill()
-        node.start()
+        node.restart(clean=False)
         lead(node, "week", week)
         stamps_are_right(node, "week")
         lead(cluster.nodes[1], "week", week)
@@ -262,8 +257,8 @@ def every_trim_is_logged(cluster):
         leat(node, "log", "trim", "kept", "--position", str(position))
     leat(node, "log", "configure", "kept", "--retention-bytes", "2MiB")
     wait_for(lambda: node.says("exceed its size of 2097152 bytes"), "the trim by size")
-    check(logged(node, "trimmed to position 1048576, by the operator") == 1 and
-          logged(node, "trimmed to position 2097152, by the operator") == 1, node.last_lines(10))
+    check(len(node.lines_with("trimmed to position 1048576, by the operator")) == 1 and
+          len(node.lines_with("trimmed to position 2097152, by the operator")) == 1, node.last_lines(10))
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ import signal
 import subprocess
 import sys
 
-from cluster import LEAT, LEATD, PATIENCE, check, read_file, run_tests, wait_for
+from cluster import LEAT, LEATD, PATIENCE, check, read_file, run_tests, wait_for, write_file
 
 
 class Local:
@@ -65,11 +65,6 @@ class Local:
 def says(text, *words):
     for word in words:
         check(word in text, f"'{word}' is missing: {text}")
-
-
-def write(path, text, mode="w"):
-    with open(path, mode, encoding="utf-8") as file:
-        file.write(text)
 
 
 def life(scratch):
@@ -130,7 +125,7 @@ def foreign_processes(scratch):
         local.cluster("up", "--nodes", "1", "--no-start")
         other = subprocess.Popen(["sleep", "600"])
         scratch.helpers.append(other)
-        write(local.path("node1.pid"), f"{other.pid}\n")
+        write_file(local.path("node1.pid"), f"{other.pid}\n")
         says(local.cluster("kill", "1"), "already stopped")
         local.cluster("down")
         local.cluster("up")
@@ -162,7 +157,7 @@ def failed_start(scratch):
     with Local(scratch, "cluster") as local:
         local.cluster("up", "--no-start")
         says(local.cluster("up", code=1, LEAT_LEATD=local.path("absent")), "cannot run", "absent", "LEAT_LEATD")
-        write(local.path("node3.yaml"), "colour: blue\n", "a")
+        write_file(local.path("node3.yaml"), "colour: blue\n", "a")
         says(local.cluster("up", code=1), "node 3 did not start", "colour", "node3.log")
         check(local.processes() == [], "a failed up left a process")
 
@@ -172,7 +167,7 @@ def only_its_own_files(scratch):
         outside = os.path.join(scratch.dir, "outside")
         os.makedirs(local.path("data2"))
         os.mkdir(outside)
-        write(os.path.join(outside, "file"), "kept")
+        write_file(os.path.join(outside, "file"), "kept")
         says(local.cluster("up", code=1), "data2 exists")
         says(local.cluster("down", "--purge", code=3), "no cluster")
         check(os.listdir(local.dir) == ["data2"], f"a refused up changed the directory: {os.listdir(local.dir)}")
@@ -185,7 +180,7 @@ def only_its_own_files(scratch):
         check(os.path.exists(runtime), "purging a copy removed the original's arenas")
 
         os.symlink(outside, local.path("data1/link"))
-        write(local.path("notes"), "kept")
+        write_file(local.path("notes"), "kept")
         local.cluster("down", "--purge")
         check(sorted(os.listdir(local.dir)) == ["data2", "notes"], f"after --purge: {os.listdir(local.dir)}")
         check(os.listdir(outside) == ["file"], "--purge followed a link")
@@ -195,7 +190,7 @@ def interrupted_creation(scratch):
     with Local(scratch, "cluster") as local:
         local.cluster("up", "--nodes", "1", "--no-start")
         state = json.loads(read_file(local.path("cluster.json")))
-        write(local.path("cluster.json"), json.dumps({**state, "complete": False}))
+        write_file(local.path("cluster.json"), json.dumps({**state, "complete": False}))
         os.remove(local.path("data1/identity"))
         says(local.cluster("start", "1", code=1), "incomplete")
         says(local.cluster("up", "--nodes", "1"), "1 of 1 nodes running")
@@ -225,10 +220,6 @@ def replicas(local, log="default"):
     return json.loads(local.leat("log", "info", log, "--json"))["replicas"]
 
 
-def read(path):
-    return read_file(path)
-
-
 def wiped_node(scratch, *options):
     with Local(scratch) as local:
         local.cluster("up", *options)
@@ -252,7 +243,8 @@ def growth(scratch):
     with Local(scratch) as local:
         local.cluster("up", "--nodes", "1", "--no-start")
         edits = "# my note\nplacement:\n  mirror_idle: 200ms  # short\n"
-        write(local.path("node1.yaml"), read(local.path("node1.yaml")).replace(".1}", ".1, rack: mine}") + edits)
+        write_file(local.path("node1.yaml"),
+                   read_file(local.path("node1.yaml")).replace(".1}", ".1, rack: mine}") + edits)
         says(local.cluster("add", code=3), "leat cluster up")
         local.cluster("up")
         local.leat("append", text="one\n")
@@ -261,8 +253,8 @@ def growth(scratch):
         for node in range(2, 6):
             check(json.loads(local.cluster("add", "--rack", "r", "--json"))["node"] == node, "the new node's id")
             check(replicas(local) == local.nodes("node") == list(range(1, node + 1)), replicas(local))
-        says(read(local.path("node1.yaml")), edits, "id: 5")
-        says(read(local.path("node5.yaml")), "mirror_idle: 200ms")
+        says(read_file(local.path("node1.yaml")), edits, "id: 5")
+        says(read_file(local.path("node5.yaml")), "mirror_idle: 200ms")
         racks = [row["rack"] for row in json.loads(local.leat("node", "ls", "--json"))["nodes"]]
         check(racks == ["mine"] + ["r"] * 4, racks)
 
@@ -286,12 +278,12 @@ def interrupted_change(scratch):
     with Local(scratch) as local:
         local.cluster("up", "--no-start")
         for node in 1, 2, 3:
-            write(local.path(f"node{node}.yaml"), "placement: {rebuild_rate: 64KiB}\n", "a")
+            write_file(local.path(f"node{node}.yaml"), "placement: {rebuild_rate: 64KiB}\n", "a")
         local.cluster("up")
         records = ("x" * 999 + "\n") * 20000
         local.leat("append", text=records)
         killer = os.path.join(scratch.dir, "killer")
-        write(killer, "#!/bin/sh\nkill -9 $PPID\n")
+        write_file(killer, "#!/bin/sh\nkill -9 $PPID\n")
         os.chmod(killer, 0o700)
         local.cluster("replace", "3", code=-signal.SIGKILL, LEAT_LEATD=killer)
         wait_for(lambda: local.nodes("state") == ["stopped", "running", "running", "stopped"], "node 1 to stop")
@@ -304,7 +296,7 @@ def interrupted_change(scratch):
         local.cluster("replace", "3", "--timeout", "100ms", code=4)
         local.cluster("down")
         for node in 1, 2, 3, 5:
-            write(local.path(f"node{node}.yaml"), read(local.path(f"node{node}.yaml")).replace("64KiB", "0"))
+            write_file(local.path(f"node{node}.yaml"), read_file(local.path(f"node{node}.yaml")).replace("64KiB", "0"))
         local.cluster("up")
         says(local.cluster("replace", "3"), "node 5 replaced node 3")
         check(local.leat("tail", "--socket", local.path("node5.sock")) == records, "the records on node 5")

@@ -236,8 +236,7 @@ def a_million_keys(cluster):
         until(lambda: compact.poll() is not None or
               ask(first, "tail-position", "t.image-0")["next_offset"] > image_end + 20, "a compaction under way", 120)
         if rng.random() < 0.5:
-            leader.kill()
-            leader.start()
+            leader.restart(clean=False)
         compact.kill()
         keepers[leader].kill()
         keepers[leader] = keeper(leader)

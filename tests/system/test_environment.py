@@ -22,14 +22,9 @@ def serves(node, log=1):
     check(leat(node, "tail", "--log", log).stdout.endswith(record), f"log {log} lacks the record")
 
 
-def lines(node, text):
-    with open(node.log, encoding="utf-8") as log:
-        return [line for line in log if text in line]
-
-
 def warning(node, *parts):
     """Waits for the only warning that has the first part. It must have the others too."""
-    found = wait_for(lambda: lines(node, parts[0]), f"node {node.id} to log '{parts[0]}'")
+    found = wait_for(lambda: node.lines_with(parts[0]), f"node {node.id} to log '{parts[0]}'")
     check(len(found) == 1 and all(part in found[0] for part in (" warning ", *parts)), f"{found}")
 
 
@@ -113,7 +108,7 @@ def lower_limit_on_one_node(cluster):
     error, _, why = create(poor, "extra")
     check(error == EBUDGET and "node 3's limit of 96" in why, f"{error} {why}")
     extra = library().must_create(rich, "extra", segment_bytes=MIB)
-    said = wait_for(lambda: lines(poor, "(extra) cannot be created on this node"), "the follower's error")
+    said = wait_for(lambda: poor.lines_with("(extra) cannot be created on this node"), "the follower's error")
     check("limit of 96 open files" in said[0], said[0])
     serves(rich, extra)
     serves(poor, logs[-1])
@@ -160,9 +155,9 @@ def limit_lowered_while_running(cluster):
 # ---- files that are removed ----
 
 def socket_comes_back(node):
-    count = len(lines(node, f"{node.socket} was removed"))
+    count = len(node.lines_with(f"{node.socket} was removed"))
     os.unlink(node.socket)
-    wait_for(lambda: len(lines(node, f"{node.socket} was removed")) > count, "a new socket")
+    wait_for(lambda: len(node.lines_with(f"{node.socket} was removed")) > count, "a new socket")
     serves(node)
 
 
@@ -233,8 +228,7 @@ def memif_sockets_removed(cluster):
     shutil.rmtree(f"{cluster.dir}/memif")
     for path in sockets:
         warning(first, path, "cannot connect", "Restart")
-    first.stop()
-    first.start()
+    first.restart()
     second.format()
     second.start()
     serves(cluster.leader())

@@ -5,7 +5,7 @@ append is held against every replica afterwards (loss, duplication, order, place
 import sys
 import time
 
-from cluster import check, must_run, run_tests, wait_for
+from cluster import LEAT, check, must_run, run_tests, wait_for
 from loads import load, settle, stop
 
 
@@ -167,8 +167,7 @@ def one_dead_one_amnesiac(cluster):
     dead, amnesiac = [node for node in cluster.nodes if node is not leader]
     dead.kill()
     amnesiac.power_cut()
-    leader.kill()
-    leader.start()
+    leader.restart(clean=False)
     amnesiac.start()
     wait_for(lambda: amnesiac.now()["amnesiac"], "an amnesiac replica")
     time.sleep(2)  # several election timeouts: what must not happen has time to
@@ -180,12 +179,10 @@ def one_dead_one_amnesiac(cluster):
 
 
 def accept(node):
-    from cluster import LEAT
     must_run(LEAT, "amnesia", "accept", "1", "--socket", node.socket)
 
 
 def leadership_is_handed_over(cluster):
-    from cluster import LEAT
     leader = cluster.start()
     ledger = load(cluster, cluster.follower())
     under_load(cluster, leader)

@@ -173,8 +173,7 @@ def second_cluster_with_records(cluster):
     two.start()
     healthy(two)
     run(two, "append", data=b"other\n")
-    two.stop()
-    two.start()
+    two.restart()
     two.answer()
     run(one, "node", "add", address(cluster, 2))
     until(lambda: conflicts(two, "said") == {1: "not_joined"}, "node 2 to be told")
@@ -254,8 +253,7 @@ def untrusted_survivor(cluster):
     Load([two, three]).stop()
     check(conflicts(two) == conflicts(one) == {}, "an unauthenticated node is reported")
     encryption.configure(one)
-    one.stop()
-    one.start()
+    one.restart()
     is_expelled(two, "was banned by a forced recovery")
 
 

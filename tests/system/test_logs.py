@@ -127,8 +127,7 @@ def crowd(cluster):
     for victim in cluster.nodes:
         rows = [ledger.rows() for ledger in ledgers]
         wait_for(lambda: all(l.rows() > r + 50 for l, r in zip(ledgers, rows)), "progress on every log", 60)
-        victim.kill()
-        victim.start()
+        victim.restart(clean=False)
         extra = make(library, next(n for n in cluster.nodes if n is not victim), f"extra-{victim.id}", seconds=60)
         everywhere(cluster, extra)
         check(library.delete(victim, extra)[0] == 0, "deleting while a node comes back")

@@ -324,8 +324,7 @@ def rolling_restart(cluster):
         for node in cluster.nodes:
             if level == 4:
                 run(node, "node", "drain", node.id)
-            node.stop()
-            node.start()
+            node.restart()
             node.answer()
             healthy(node)
             if level == 4:

@@ -2,11 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Three nodes in network namespaces: over af_xdp, with jumbo frames, over links that lose, double and
 misdirect, and beside a second node of the same id and hardware address. Ledgers are audited. Needs root."""
-import json
 import os
 import sys
 
-from cluster import CALM, Node, check, must_run, needs_root, run_tests, wait_for
+from cluster import CALM, Node, check, needs_root, run_tests, wait_for
 from loads import audited, records
 from wires import Wires, ip
 
@@ -111,33 +110,23 @@ def jumbo_memif(cluster):
 
 # ---- bad links, made by nftables in the switch ----
 
-def nft(wires, rules):
-    must_run("ip", "netns", "exec", wires.switch, "nft", "-f", "-", input=rules)
-
-
-def packets_of(wires, family, table):
-    out = json.loads(wires.inside("nft", "-j", "list", "table", family, table))
-    return sum(part["counter"]["packets"] for row in out["nftables"] for part in row.get("rule", {}).get("expr", [])
-               if "counter" in part)
-
-
 @wired()
 def lossy(cluster, wires, _):
     """A third of all packets is lost: appends go on, exactly once; one leader stays, or few follow."""
     leader = cluster.start()
     ledger = load(cluster, cluster.follower(), rate=1500)
     grows(leader, 500)
-    nft(wires, """table bridge faults {
+    wires.nft("""table bridge faults {
         chain forward { type filter hook forward priority 0; policy accept;
           iifname { "port1", "port2", "port3" } numgen random mod 100 < 30 counter drop
         }
         }""")
     before = elections(cluster)
     grows(cluster.nodes[0], 2000, 60)
-    check(packets_of(wires, "bridge", "faults") > 500, "hardly a packet was lost")
+    check(wires.packets_of("bridge", "faults") > 500, "hardly a packet was lost")
     won = elections(cluster) - before
     check(won <= 10, f"{won} changes of leader under loss")
-    nft(wires, "delete table bridge faults")
+    wires.nft("delete table bridge faults")
     grows(cluster.nodes[0], 500)
     settle(cluster, ledger)
 
@@ -153,10 +142,10 @@ def doubled(cluster, wires, _):
           numgen random mod 100 < 30 counter dup to "near{b}"
           numgen random mod 100 < 30 counter dup to "near{c}"
         }}""" for a, b, c in ((1, 2, 3), (2, 3, 1), (3, 1, 2)))
-    nft(wires, f"table netdev faults {{ {chains}\n}}\n")
+    wires.nft(f"table netdev faults {{ {chains}\n}}\n")
     before = elections(cluster)
     grows(leader, 5000, 60)
-    check(packets_of(wires, "netdev", "faults") > 2000, "hardly a packet came twice")
+    check(wires.packets_of("netdev", "faults") > 2000, "hardly a packet came twice")
     strays = sum(counted(node, "rx_drop_address") for node in cluster.nodes)
     check(strays > 100, f"{strays} packets for others were counted")
     check(elections(cluster) <= before + 2, "packets that come twice cost elections")
@@ -173,7 +162,7 @@ def short_paths(cluster, wires, _):
     follower = cluster.follower()
     ledgers = [load(cluster, node, size=3000, inflight=64, rate=400) for node in (leader, follower)]
     grows(leader, 200)
-    nft(wires, f"""table bridge small {{
+    wires.nft(f"""table bridge small {{
         chain forward {{
             type filter hook forward priority 0;
             iifname "port{leader.id}" meta length > 700 counter drop
@@ -182,9 +171,9 @@ def short_paths(cluster, wires, _):
     }}""")
     before = elections(cluster)
     grows(leader, 1000)
-    check(packets_of(wires, "bridge", "small") > 0, "nothing was lost")
+    check(wires.packets_of("bridge", "small") > 0, "nothing was lost")
     check(sum(node.answer()["short_paths"] for node in cluster.nodes) > 0, "no path was seen to be short")
-    nft(wires, "delete table bridge small")
+    wires.nft("delete table bridge small")
     grows(leader, 1000)
     check(elections(cluster) == before, "long packets that vanish cost an election")
     settle_large(cluster, ledgers)
@@ -204,15 +193,15 @@ def cut_by_rules(cluster, wires, _):
         rules = [f'ether saddr {ports[a]} ether daddr {ports[b]} counter drop']
         if both:
             rules.append(f'ether saddr {ports[b]} ether daddr {ports[a]} counter drop')
-        nft(wires, "table bridge faults { chain forward { type filter hook forward priority 0; policy accept;\n" +
-            "\n".join(rules) + "\n}\n}\n")
+        wires.nft("table bridge faults { chain forward { type filter hook forward priority 0; policy accept;\n" +
+                  "\n".join(rules) + "\n}\n}\n")
         grows(third, 500, 40)  # it has a leader, whoever does not hear whom
         before = elections(cluster)
         grows(third, 3000, 40)
         won = elections(cluster) - before
         check(won <= 1, f"{won} changes of leader while {a} does not reach {b}")
-        check(packets_of(wires, "bridge", "faults") > 0, "nothing was cut")
-        nft(wires, "delete table bridge faults")
+        check(wires.packets_of("bridge", "faults") > 0, "nothing was cut")
+        wires.nft("delete table bridge faults")
         stop(ledger)
     settle(cluster)
 

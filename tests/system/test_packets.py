@@ -266,8 +266,7 @@ def replayed(cluster, wires):
     dropped = sum(counters(n)["drops", name] - before[n]["drops", name] for n in cluster.nodes
                   for name in ("CRC", "PAYLOAD_CRC", "MAGIC", "VERSION", "KIND", "SHORT", "LONG"))
     check(dropped > 1000, f"only {dropped} bit-flipped datagrams were counted")
-    node.kill()
-    node.start()
+    node.restart(clean=False)
     wait_for(node.state, "node 1")
     send(raw, heard, 2, 6000)
     grows(cluster.nodes[1])

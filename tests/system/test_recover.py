@@ -86,8 +86,7 @@ def one_of_three_survives(cluster):
     load = Load([one])
     check([add(one).id, add(one).id] == [4, 5], "the lost ids are not given again")
     load.stop()
-    one.stop()
-    one.start()
+    one.restart()
     until(lambda: one.status() and replicas(one) == {"default": [1, 4, 5]}, "three replicas again")
     conclude(cluster)
 

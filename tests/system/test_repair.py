@@ -13,7 +13,6 @@ from cluster import FAILED, LEAT, LEDGER, REPLACE, Library, check, read_file, ru
 from loads import audited, end_of
 
 SEGMENT = 1 << 20
-BLOCK = 4096
 HEADER = 48
 RECORD, PAD, BASE = 1, 2, 4
 RATE = 1e-6  # of bits

@@ -12,7 +12,7 @@ import time
 from cluster import CALM, LEAT, LEATD, check, must_run, run_tests, wait_for
 from loads import audited, end_of, load, stop
 
-from replicas import segment_files
+from replicas import overwrite, segment_files
 SMALL = {"segment": "1MiB", "arena": "4MiB", "window": "1MiB"}
 CALM_SMALL = {**SMALL, **CALM}
 SEGMENT = 1 << 20
@@ -44,13 +44,7 @@ def trim(cluster, position):
 
 
 def flip(path, position):
-    with open(path, "r+b") as file:
-        file.seek(position)
-        byte = file.read(1)[0]
-        file.seek(position)
-        file.write(bytes((byte ^ 0x10,)))
-        file.flush()
-        os.fsync(file.fileno())
+    overwrite(path, position, lambda old: bytes((old[0] ^ 0x10,)), 1)
 
 
 # ---- trims ----

@@ -326,8 +326,7 @@ def deletion_after_new_histories(cluster):
 
 def restart(node):
     """Empties its segment cache."""
-    node.stop()
-    node.start()
+    node.restart()
     node.answer()
     run(node, "tail-position", 1)
 

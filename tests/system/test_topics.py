@@ -183,8 +183,7 @@ def consumers(cluster):
     check(lags == {"billing": (name, 80), "late": (name, 10)}, f"{lags}")
     check(run(node, "consumer", "ls", "late").stdout.split()[5:] == [b"late", b"topic", name.encode(), b"0", b"10"],
           "the table")
-    node.kill()
-    node.start()
+    node.restart(clean=False)
     cluster.leader()
     check(numbers_of(first + records(node, *tail, "billing")) == list(range(110)), "resuming")
     check(records(node, *tail, "billing") == [], "nothing is left")

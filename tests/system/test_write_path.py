@@ -17,10 +17,6 @@ ONE = {"count": 1, "scrub": "0"}
 SEGMENT = 16 * MIB
 
 
-def write(path, text):
-    write_file(path, text)
-
-
 @contextlib.contextmanager
 def requests_to(device, folder):
     """Yields a function that counts the requests which the device has been issued, flushes included."""
@@ -37,8 +33,8 @@ def requests_to(device, folder):
         stack.callback(command, "umount", place)
         os.mkdir(instance)
         stack.callback(os.rmdir, instance)
-        write(f"{event}/filter", f"dev == {os.major(number) << 20 | os.minor(number)}")
-        write(f"{event}/enable", "1")
+        write_file(f"{event}/filter", f"dev == {os.major(number) << 20 | os.minor(number)}")
+        write_file(f"{event}/enable", "1")
         yield count
 
 

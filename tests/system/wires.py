@@ -8,6 +8,7 @@ A cut direction is a queue with no room, at the end that sends into it. A node's
 All of it ends with the namespaces; close() removes those.
 """
 import ctypes
+import json
 import os
 import socket
 import subprocess
@@ -40,6 +41,14 @@ class Wires:
     def namespace(self, name):
         ip("ip", "netns", "add", name)
         self.names.append(name)
+
+    def nft(self, rules):
+        must_run("ip", "netns", "exec", self.switch, "nft", "-f", "-", input=rules)
+
+    def packets_of(self, family, table):
+        out = json.loads(self.inside("nft", "-j", "list", "table", family, table))
+        return sum(part["counter"]["packets"] for row in out["nftables"] for part in row.get("rule", {}).get("expr", [])
+                   if "counter" in part)
 
     def inside(self, *arguments):
         if arguments[0] in ("ip", "bridge", "tc"):  # enter by themselves, at a third of the price
