@@ -2,12 +2,11 @@
 """Release 0.2.0's own packages and playbooks form a cluster. The changelog's steps then upgrade it under load."""
 import itertools
 import json
-import os
-import shutil
 import threading
 import time
 
-from cluster import BUILD, Skip, check, wait_for
+from cluster import Skip, check, wait_for
+from build_cache import cached, installed
 from hosts import Rack, run
 from members import Load, audit
 from playbooks import SOURCE, Playbooks, boot, build, process_of
@@ -18,19 +17,15 @@ PAUSE_SECONDS = 0.5  # between writes; Ansible needs the cores
 
 
 def release_packages():
-    """Returns the release's source and its packages. Both are kept in the build folder."""
-    folder = os.path.realpath(os.path.join(BUILD, f"packages-{RELEASE}"))
-    source, dist = os.path.join(folder, "source"), os.path.join(folder, "dist")
-    if not os.path.exists(dist):
+    """Returns the release's source and its packages."""
+    def make(folder):
         if run("git", "cat-file", "-e", RELEASE, cwd=SOURCE, code=None).returncode != 0:
             raise Skip(f"needs commit {RELEASE} in the git history")
-        shutil.rmtree(folder, ignore_errors=True)
-        os.makedirs(source)
-        run("git", "archive", "--output", f"{folder}/source.tar", RELEASE, cwd=SOURCE)
-        run("tar", "-xf", f"{folder}/source.tar", cwd=source)
-        run(f"{source}/tools/package.sh", "--out", f"{dist}.new")
-        os.rename(f"{dist}.new", dist)
-    return source, dist
+        run("git", "archive", "--prefix=source/", "--output", f"{folder}/source.tar", RELEASE, cwd=SOURCE)
+        run("tar", "-xf", "source.tar", cwd=folder)
+        run(f"{folder}/source/tools/package.sh", "--out", f"{folder}/dist")
+    folder = cached(f"packages-{RELEASE}", [installed("gcc")], make)
+    return f"{folder}/source", f"{folder}/dist"
 
 
 def sql(host, statement, code=0):
