@@ -4,7 +4,6 @@ import contextlib
 import functools
 import os
 import select
-import signal
 import subprocess
 import sys
 import tempfile
@@ -15,14 +14,15 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "tests/system"), str(ROOT / "tests")]
 import tap  # noqa: E402, F401
 from build_cache import cached, installed  # noqa: E402
-from cluster import BUILD, CALM, PATIENCE, Cluster, Failure, check, library, wait_for  # noqa: E402, F401
+from cluster import BUILD, CALM, PATIENCE, check, library, wait_for, watched  # noqa: E402, F401
 
 SOURCE = Path(os.environ.get("LEAT_SOURCE", ROOT))  # the checkout of that build
 LANGUAGES = sorted(path.parent.name for path in ROOT.glob("bindings/*/dev.sh"))
 # Most of a node's work for a short scenario is to clear the arenas, and to send heartbeats.
 SMALL = {"segment": "2MiB", "arena": "4MiB", "window": "1MiB", "scrub": 0, "election": "[1s, 2s], heartbeat: 200ms"}
 # The JVM's optimising compiler costs more than it saves, and its scratch memory would look like a leak.
-BRIEF = {"JDK_JAVA_OPTIONS": "-XX:TieredStopAtLevel=1"}
+# So would the free memory that malloc keeps for each of Go's threads.
+BRIEF = {"JDK_JAVA_OPTIONS": "-XX:TieredStopAtLevel=1", "MALLOC_ARENA_MAX": "1"}
 TOOLS = {"python": ("cc", "flake8", sys.executable), "go": ("gcc", "go"), "java": ("javac",), "rust": ("cc",)}
 
 
@@ -46,35 +46,42 @@ def run(*command, cwd=None, seconds=600, **variables):
 
 @functools.cache
 def toolchain(language):
-    """The variables that select its compiler, and the reason for a skip if it cannot be installed."""
+    """The variables that select its compiler. It skips the test if none can be installed."""
     if language == "python":
-        return {"LEAT_PYTHON": sys.executable}, ""
+        return {"LEAT_PYTHON": sys.executable}
     found = subprocess.run([ROOT / "tools/toolchain.sh", language], capture_output=True, text=True, check=False)
-    check(found.returncode in (0, 77), f"tools/toolchain.sh {language} failed: {found.stderr}")
-    if prefix := found.stdout.strip():
-        return {"PATH": f"{prefix}/bin:{os.environ['PATH']}", "LEAT_TOOLCHAIN": prefix}, ""
-    return {}, found.stderr.splitlines()[-1]
+    if found.returncode == 77:
+        raise tap.Skip(found.stderr.splitlines()[-1])
+    check(prefix := found.stdout.strip(), f"tools/toolchain.sh {language} failed: {found.stderr}")
+    return {"PATH": f"{prefix}/bin:{os.environ['PATH']}", "LEAT_TOOLCHAIN": prefix}
 
 
 def dev(language, *step, out=None, **variables):
-    folder, (selection, lack) = SOURCE / "bindings" / language, toolchain(language)
-    check(not lack, lack)
+    folder = SOURCE / "bindings" / language
     with tempfile.TemporaryDirectory() as scratch:
         return run(folder / "dev.sh", *step, cwd=folder, LEAT_OUT=str(out or built(language)), LEAT_SCRATCH=scratch,
-                   **selection, **variables)
+                   **toolchain(language), **variables)
 
 
 @functools.cache
 def built(language):
     """The folder of its programs. Its name stands for all their inputs."""
-    selection, _ = toolchain(language)
     inputs = [SOURCE / "bindings" / language, SOURCE / "bindings/common.sh",
-              installed(*TOOLS[language], path=selection.get("PATH"))]
+              installed(*TOOLS[language], path=toolchain(language).get("PATH"))]
     inputs += [SOURCE / "client/libleat.map"] * (language != "java")
     inputs += [SOURCE / "include"] * (language in ("go", "python"))
-    if language == "rust" and selection:  # rustup replaces the compiler behind this program
-        inputs.append(run("rustc", "--version", **selection))
+    if language == "rust":  # rustup replaces the compiler behind this program
+        inputs.append(run("rustc", "--version", **toolchain(language)))
     return cached(f"binding-{language}", inputs, lambda out: dev(language, "build", out=out))
+
+
+@functools.cache
+def lack(language):
+    """Why its tests are skipped, or None."""
+    try:
+        toolchain(language)
+    except tap.Skip as skip:
+        return str(skip)
 
 
 def interface(language):
@@ -82,7 +89,7 @@ def interface(language):
     script = ROOT / "tests/compat/binding_api.py"
     folder = cached(f"interface-{language}", [built(language).name, script], lambda out: (out / "text").write_text(
         run(sys.executable, script, language, SOURCE / "bindings" / language, built(language),
-            **toolchain(language)[0]), encoding="utf-8"))
+            **toolchain(language)), encoding="utf-8"))
     return (folder / "text").read_text(encoding="utf-8")
 
 
@@ -195,11 +202,9 @@ def same(got, expected, what):
 
 @contextlib.contextmanager
 def running_cluster(**settings):
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # out of time: the cluster is closed all the same
-    with contextlib.closing(Cluster(**settings)) as cluster:
+    with watched(settings) as cluster:
         cluster.start()
         yield cluster
-        cluster.is_sound()
 
 
 # Every shape that a record can have.

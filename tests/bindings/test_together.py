@@ -1,14 +1,14 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """What each binding writes, all the others read equal (TAP). Usage: test_together.py [LANGUAGE...]"""
-import contextlib
 import sys
 
-from binding import BRIEF, LANGUAGES, SAMPLES, SMALL, Driver, built, running_cluster, same, tap, toolchain
+from binding import BRIEF, LANGUAGES, SAMPLES, SMALL, Driver, built, lack, running_cluster, same, tap, toolchain
 
 
 def writes(writer, drivers):
     def test(_):
+        toolchain(writer)
         log, topic = f"{writer}-log", f"{writer}-topic"
         driver = drivers[writer]
         driver("create-log", log)
@@ -27,12 +27,12 @@ def writes(writer, drivers):
 
 
 def main():
-    programs = {language: built(language) / "driver" for language in sys.argv[1:] or LANGUAGES
-                if not toolchain(language)[1]}  # test_binding.py reports the others
+    languages = sys.argv[1:] or LANGUAGES
+    programs = {language: built(language) / "driver" for language in languages if not lack(language)}
     with running_cluster(**SMALL) as cluster:
         drivers = {language: Driver(cluster, program, cluster.nodes[number % 3], **BRIEF)
                    for number, (language, program) in enumerate(programs.items())}
-        return tap.run_tests([writes(language, drivers) for language in drivers], contextlib.nullcontext)
+        return tap.run_tests([writes(language, drivers) for language in languages])
 
 
 if __name__ == "__main__":

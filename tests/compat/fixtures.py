@@ -114,3 +114,9 @@ def unpack_backup(cluster, fixture):
     shutil.unpack_archive(HERE / fixture / "backup.tar.xz", dest)
     verify("backup", "--verify", dest)
     return dest
+
+
+def record_backup(dest, fixture, contents):
+    (HERE / fixture).mkdir()
+    (HERE / fixture / "logs.json").write_text(json.dumps(contents, indent=1) + "\n", encoding="utf-8")
+    shutil.make_archive(HERE / fixture / "backup", "xztar", dest)

@@ -4,12 +4,10 @@
 
 It has two runs, a trimmed log, an empty one, a deleted one, and one with a fence, a grant and a retention.
 """
-import json
-import tarfile
 from contextlib import closing
 from pathlib import Path
 
-from fixtures import HERE, leat, records, restorable
+from fixtures import leat, record_backup, records, restorable
 import members
 from cluster import Cluster
 
@@ -31,12 +29,7 @@ def main() -> None:
         logs = {log: restorable(node, log) for log in ("default", "orders", "trimmed", "empty", "deleted")}
         leat(node, "log", "rm", "deleted", "--yes")
         leat(node, "backup", dest)
-        folder = HERE / "backup1"
-        folder.mkdir()
-        (folder / "logs.json").write_text(json.dumps(logs, indent=1) + "\n", encoding="utf-8")
-        with tarfile.open(folder / "backup.tar.xz", "w:xz") as tar:
-            for path in sorted(dest.iterdir()):
-                tar.add(path, path.name)
+        record_backup(dest, "backup1", logs)
 
 
 if __name__ == "__main__":

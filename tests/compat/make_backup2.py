@@ -4,12 +4,10 @@
 
 It has two runs, plain records, and transactions whose records have keys and headers.
 """
-import json
-import tarfile
 from contextlib import closing
 from pathlib import Path
 
-from fixtures import HERE, leat, messages
+from fixtures import leat, messages, record_backup
 import members
 from cluster import Cluster, check
 from transactions import Client, instant
@@ -32,12 +30,7 @@ def main() -> None:
         first, second = sorted(rows[-1][0] for rows in logs.values())
         check(first < second, "the last transaction's parts have one timestamp")
         recorded = {"logs": logs, "until": instant(first), "ends": {"default": 0, "debits": 7, "credits": 6}}
-        folder = HERE / "backup2"
-        folder.mkdir()
-        (folder / "logs.json").write_text(json.dumps(recorded, indent=1) + "\n", encoding="utf-8")
-        with tarfile.open(folder / "backup.tar.xz", "w:xz") as tar:
-            for path in sorted(dest.iterdir()):
-                tar.add(path, path.name)
+        record_backup(dest, "backup2", recorded)
 
 
 if __name__ == "__main__":

@@ -4,12 +4,10 @@
 
 Its log has two spans with a gap between them, and a consumer whose commits have stamps.
 """
-import json
-import tarfile
 from contextlib import closing
 from pathlib import Path
 
-from fixtures import HERE, leat
+from fixtures import leat, record_backup
 import members
 from cluster import Cluster
 from test_backup import append, new_log, records, texts, trim_all
@@ -27,12 +25,7 @@ def main() -> None:
         members.run(node, "tail", "orders", "--consumer", "billing", "--count", len(texts(node, "orders")) - 1)
         leat(node, "backup", dest)
         late = [[row["offset"], row["time_ns"], len(row["data"])] for row in records(node, "orders")]
-        folder = HERE / "backup3"
-        folder.mkdir()
-        (folder / "logs.json").write_text(json.dumps({"early": early, "late": late}, indent=1) + "\n", encoding="utf-8")
-        with tarfile.open(folder / "backup.tar.xz", "w:xz") as tar:
-            for path in sorted(dest.iterdir()):
-                tar.add(path, path.name)
+        record_backup(dest, "backup3", {"early": early, "late": late})
 
 
 if __name__ == "__main__":

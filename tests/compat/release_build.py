@@ -33,3 +33,9 @@ def release_build(commit, programs=PROGRAMS):
     with locked(source.parent):
         call("ninja", "-C", FOLDER, *programs, cwd=source)
     return source / FOLDER
+
+
+def start_old(build, node):
+    call(build / "tools/leat", "format", "--config", node.config, cwd=None)
+    node.program = build / "tools/leatd"
+    node.start()

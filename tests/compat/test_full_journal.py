@@ -3,13 +3,12 @@
 
 A full journal is too large for a fixture, so the releases' real programs write it.
 """
-import subprocess
 import sys
 from functools import partial
 
 from fixtures import RELEASES, verify
 from cluster import LEATD, check, library, run_tests, wait_for
-from release_build import release_build
+from release_build import release_build, start_old
 
 JOURNAL_BYTES = 32 << 20
 PROGRAMS = "tools/leat", "tools/leatd", "tests/system/ledger"
@@ -18,9 +17,7 @@ PROGRAMS = "tools/leat", "tools/leatd", "tests/system/ledger"
 def recovers(release, cluster):
     old = release_build(release, PROGRAMS)
     for node in cluster.nodes:
-        subprocess.run([old / "tools/leat", "format", "--config", node.config], capture_output=True, check=True)
-        node.program = old / "tools/leatd"
-        node.start()
+        start_old(old, node)
     leader = cluster.leader()
     quiet = library().must_create(leader, "quiet", segment_bytes=1 << 20)
     for node in cluster.nodes:

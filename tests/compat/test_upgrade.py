@@ -12,7 +12,7 @@ from fixtures import leat
 import members
 import test_encryption as encryption
 from cluster import LEAT, LEATD, LEDGER, PATIENCE, check, run_tests
-from release_build import release_build
+from release_build import release_build, start_old
 from replicas import lines, segment_files
 from test_txn import streamed
 from transactions import PROGRAMS, Client, forgotten
@@ -96,9 +96,7 @@ def mirrors_become_caches(cluster):
     old = release_build(WITH_MIRRORS)
     old_leat = old / "tools/leat"
     for node in cluster.nodes:
-        subprocess.run([old_leat, "format", "--config", node.config], capture_output=True, check=True)
-        node.program = old / "tools/leatd"
-        node.start()
+        start_old(old, node)
     members.healthy(node)
     log = members.create(node, "orders", 1)
     holder = members.by_id(cluster, members.placement(node, log)["replicas"][0])
@@ -131,9 +129,7 @@ def upgrades(release, secure, cluster):
         encryption.authority(cluster)
     for node in cluster.nodes:
         encryption.configure(node, secure=secure)
-        subprocess.run([old_leat, "format", "--config", node.config], capture_output=True, check=True)
-        node.program = old_leatd
-        node.start()
+        start_old(old, node)
     members.healthy(one)
     logs, parts = [1, members.create(one, "plain")], [members.create(one, name) for name in "abc"]
     leat(one, "node", "upgrade")
