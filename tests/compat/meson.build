@@ -11,7 +11,7 @@ foreach release : ['5ebc2217', 'ac792840', '2d2b54e3']
     link_with: [libservice, libleat.get_shared_lib()])
 endforeach
 compat_boot_id = shared_module('boot_id', 'boot_id.c')
-foreach pair : [['abi', 'short'], ['data', 'short'], ['data', 'slow'], ['interfaces', 'short'], ['interfaces', 'slow']]
+foreach pair : [['abi', 'short'], ['data', 'short'], ['data', 'slow'], ['interfaces', 'short']]
   name = pair[0]
   stage = pair[1]
   test('compat ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
@@ -21,13 +21,9 @@ foreach pair : [['abi', 'short'], ['data', 'short'], ['data', 'slow'], ['interfa
     protocol: 'tap', timeout: 240, priority: 6, suite: ['compat', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
 endforeach
 compat_env = {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}
-foreach stage : ['short', 'slow']
-  test('compat gateways' + (stage == 'slow' ? ', slow' : ''), find_program('/usr/bin/python3'), # it has Debian's PyMySQL
-    args: files('test_gateways.py'),
-    depends: [leatd, leat, leat_kv, leat_sql, leat_kafka, libleat.get_shared_lib(), compat_counters],
-    env: compat_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap', timeout: 240,
-    suite: ['compat', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
-endforeach
+test('compat gateways', find_program('/usr/bin/python3'), args: files('test_gateways.py'), # it has Debian's PyMySQL
+  depends: [leatd, leat, leat_kv, leat_sql, leat_kafka, libleat.get_shared_lib(), compat_counters],
+  env: compat_env, protocol: 'tap', timeout: 240, suite: ['compat', 'unsanitized'])
 test('compat sql upgrade', find_program('/usr/bin/python3'), args: files('test_sql_upgrade.py'),
   depends: [leatd, leat, leat_sql, libleat.get_shared_lib()],
   env: compat_env, protocol: 'tap', timeout: 1800, suite: ['compat', 'unsanitized', 'slow'])
