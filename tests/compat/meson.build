@@ -27,15 +27,8 @@ test('compat gateways', find_program('/usr/bin/python3'), args: files('test_gate
 test('compat sql upgrade', find_program('/usr/bin/python3'), args: files('test_sql_upgrade.py'),
   depends: [leatd, leat, leat_sql, libleat.get_shared_lib()],
   env: compat_env, protocol: 'tap', timeout: 1800, suite: ['compat', 'unsanitized', 'slow'])
-test('compat upgrade', python, args: files('test_upgrade.py'),
-  depends: [leatd, leat, libleat.get_shared_lib(), ledger, transact],
-  env: compat_env, protocol: 'tap', timeout: 1800, suite: ['compat', 'unsanitized', 'slow'])
-test('compat kv upgrade', python, args: files('test_kv_upgrade.py'),
-  depends: [leatd, leat, libleat.get_shared_lib(), leat_kv],
-  env: compat_env, protocol: 'tap', timeout: 1800, suite: ['compat', 'unsanitized', 'slow'])
-test('compat full journal', python, args: files('test_full_journal.py'),
-  depends: [leatd, leat, libleat.get_shared_lib(), ledger],
-  env: compat_env, protocol: 'tap', timeout: 1800, suite: ['compat', 'unsanitized', 'slow'])
-test('compat old topics', python, args: files('test_old_topics.py'),
-  depends: [owner, leatd, leat, libleat.get_shared_lib()],
-  env: compat_env, protocol: 'tap', timeout: 1800, suite: ['compat', 'unsanitized', 'slow'])
+foreach name, programs : {'upgrade': [ledger, transact], 'kv upgrade': leat_kv, 'full journal': ledger, 'old topics': owner}
+  test('compat ' + name, python, args: files('test_' + name.underscorify() + '.py'),
+    depends: [leatd, leat, libleat.get_shared_lib(), programs],
+    env: compat_env, protocol: 'tap', timeout: 1800, suite: ['compat', 'unsanitized', 'slow'])
+endforeach

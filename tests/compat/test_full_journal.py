@@ -30,7 +30,7 @@ def recovers(release, cluster):
     few.stop()
     busy.start(leader, ack="durable", threads=1, inflight=4, size=3000, rate=0, timeout_ms=1000)
     wait_for(lambda: all(node.answer()["disk"]["journal_bytes"] > 1.25 * JOURNAL_BYTES for node in cluster.nodes),
-             "every journal to wrap", 120)
+             "every journal to wrap", 120, every=0.2)
     for node in cluster.nodes:
         node.pause()
     for node in cluster.nodes:
@@ -45,7 +45,7 @@ def recovers(release, cluster):
     after = cluster.ledger()
     after.start(leader, ack="durable", threads=1, inflight=4, size=3000, rate=0)
     wait_for(lambda: all(node.answer()["disk"]["journal_bytes"] > 1.25 * JOURNAL_BYTES for node in cluster.nodes),
-             "every journal to wrap again", 120)
+             "every journal to wrap again", 120, every=0.2)
     after.stop()
     cluster.level()
     check(cluster.audit()["acknowledged"] > 0, "nothing was acknowledged")
@@ -55,4 +55,4 @@ def recovers(release, cluster):
 
 
 sys.exit(run_tests([(f"{release.name} loses power with a full journal", partial(recovers, release.name),
-                     {"idle": "sleep"}) for release in RELEASES]))
+                     {"idle": "sleep"} if release.name == "b7d519a" else {}) for release in RELEASES]))
