@@ -3,6 +3,8 @@
  * A node creates its copy of a log only for a client that opens the log. So a client that attaches
  * again must open a log before any record for it enters the new ring.
  */
+#include <poll.h>
+
 #include "appends.h"
 #include "client_private.h"
 
@@ -61,12 +63,42 @@ static void a_commit_that_attaches_opens_its_logs(void **state)
     leat_detach(client);
 }
 
+/* C4: a completion of a former ring may name a sequence whose place another append has now. */
+static void an_ended_sequence_names_no_append(void **state)
+{
+    struct leat_client *client = fake_attach(*state, 0, 0);
+    uint64_t sequence = start_append(client, "a", LEAT_ACK_DURABLE, 30 * SECOND);
+    const struct client_log *log = client_log_find(client, 1);
+    assert_non_null(client_append_find(client, log, sequence));
+    assert_null(client_append_find(client, log, sequence - 1));
+    leat_detach(client);
+}
+
+/* U3 */
+static void a_node_that_has_ended_proves_no_restore(void **state)
+{
+    struct fake_node *node = *state;
+    struct leat_client *client = fake_attach(node, 0, 0);
+    restart(node);
+    WAIT_UNTIL((client_drive(client, client_now_ns()), client->state == CLIENT_MAPPED));
+    struct pollfd answer = {.fd = client->socket, .events = POLLIN};
+    WAIT_UNTIL(poll(&answer, 1, 0) == 1);
+    restart(node);
+    client->has_used_cache = true;
+    client->node_recovery++; /* which the answer's lineage lacks */
+    client_drive(client, client_now_ns());
+    assert_int_equal(client->state, CLIENT_DOWN);
+    leat_detach(client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        WITH_NODE(an_ended_sequence_names_no_append),
         WITH_NODE(an_unanswered_append_opens_its_log),
         WITH_NODE(an_open_claim_opens_its_log),
         WITH_NODE(a_commit_that_attaches_opens_its_logs),
+        WITH_NODE(a_node_that_has_ended_proves_no_restore),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

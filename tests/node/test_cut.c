@@ -89,12 +89,44 @@ static void test_a_later_term_voids_it(void **state)
     assert_int_equal(reply.row_count, 0);
 }
 
+/* BK3 */
+static void test_the_notes_of_another_attempt_are_not_given(void **state)
+{
+    (void)state;
+    led.core.peers[2].round_acked = led.core.round;
+    asked.serial--;
+    collect();
+    assert_int_equal(reply.row_count, 0);
+}
+
+__typeof__(leat_storage_room_bytes) __wrap_leat_storage_room_bytes;
+uint64_t __wrap_leat_storage_room_bytes(const struct leat_storage *storage)
+{
+    (void)storage;
+    return 0;
+}
+
+/* BK2 */
+static void test_a_hold_keeps_nothing_on_a_full_disk(void **state)
+{
+    (void)state;
+    static struct leat_arena_header header;
+    led.arena.header = &header;
+    led.shape.segment_bytes = led.committed.trim_pos = LEAT_SEGMENT_BYTES_MIN;
+    logs.holds.leases[0].until_ns = UINT64_MAX;
+    leat_hold_add(&logs.holds.leases[0].hold, led.id);
+    logs.disk_full = true;
+    assert_int_equal(holds_limit(&led, LEAT_SEGMENT_BYTES_MIN), LEAT_SEGMENT_BYTES_MIN);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(test_a_quorum_confirms_the_note, release),
         cmocka_unit_test_setup(test_silent_followers_void_it, release),
         cmocka_unit_test_setup(test_a_later_term_voids_it, release),
+        cmocka_unit_test_setup(test_the_notes_of_another_attempt_are_not_given, release),
+        cmocka_unit_test(test_a_hold_keeps_nothing_on_a_full_disk),
     };
     return cmocka_run_group_tests(tests, log_add, NULL);
 }

@@ -85,6 +85,7 @@ static void what_is_verified_is_not_written_again(void **state)
     expect(BASE + KEPT_BYTES, BASE + 128, 0);
     expect(BASE + 128, BASE + PAYLOAD, 'p');
     receive(BASE, 128);
+    expect(BASE + KEPT_BYTES, BASE + 128, 0);
     assert_int_equal(the_log->counters.datagrams_duplicate, 1);
 }
 
@@ -103,6 +104,19 @@ static void a_full_table_takes_the_bytes_that_are_needed_next(void **state)
 
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+static void only_a_pad_that_fills_its_segment_closes_it(void **state)
+{
+    (void)state;
+    static uint64_t hints[ARENA / LEAT_FRAME_ALIGN];
+    const struct leat_frame pad = {.type_flags = LEAT_FRAME_PAD, .length_bytes = PAYLOAD};
+    the_log->arena.hints = hints;
+    the_log->shape.segment_bytes = ARENA;
+    log_note_frame(the_log, ARENA / 2, &pad, NULL);
+    assert_int_equal(the_log->pads[0], 0);
+    log_note_frame(the_log, ARENA - PAYLOAD, &pad, NULL);
+    assert_int_equal(the_log->pads[0], ARENA - PAYLOAD);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -110,6 +124,7 @@ int main(void)
         CASE(nor_by_what_ends_within_it),
         CASE(what_is_verified_is_not_written_again),
         CASE(a_full_table_takes_the_bytes_that_are_needed_next),
+        CASE(only_a_pad_that_fills_its_segment_closes_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A leader gives some answers only after a quorum round that began after the question. This test is
- * the quorum.
+ * A leader answers only what it knows. Some answers need a quorum round that began after the
+ * question. This test is the quorum.
  */
 #include "../unit_test.h"
 #include "clients.h"
@@ -96,12 +96,35 @@ static void a_gap_in_a_session_is_reported_after_a_round(void **state)
     assert_int_equal(append_after_a_gap(&sessions.rows[0].client), APPEND_GAP);
 }
 
+/* K1 */
+static void no_append_is_judged_before_the_cluster_time_is_known(void **state)
+{
+    (void)state;
+    uint64_t round = the_log.core.round;
+    worker.env.clock_is_pending = true;
+    assert_int_equal(append_after_a_gap(&the_log.tail.sessions->rows[0].client), APPEND_WAIT);
+    assert_int_equal(the_log.core.round, round);
+}
+
+/* KF1: a session keeps only its last result, and an older owned batch may have been refused. */
+static void the_retry_of_an_older_owned_batch_gets_no_success(void **state)
+{
+    (void)state;
+    const struct leat_session_row row = {.last_sequence = 2};
+    struct node_append append = {.kind = LEAT_RING_BATCH, .sequence = 1};
+    assert_int_equal(log_recorded_error(&the_log, &row, &append), LEAT_EUNKNOWN);
+    append.traits = LEAT_RING_OWNED;
+    assert_int_equal(log_recorded_error(&the_log, &row, &append), LEAT_ECLOSED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_tail_query_waits_for_a_later_round),
         cmocka_unit_test(a_tail_query_waits_for_the_own_term),
         cmocka_unit_test(a_gap_in_a_session_is_reported_after_a_round),
+        cmocka_unit_test(no_append_is_judged_before_the_cluster_time_is_known),
+        cmocka_unit_test(the_retry_of_an_older_owned_batch_gets_no_success),
     };
     return cmocka_run_group_tests(tests, lead, NULL);
 }

@@ -71,10 +71,10 @@ static void boot(void)
 }
 
 /* The leader has nothing below BASE any more. */
-static void begin_anew(void)
+static void meet_trimmed_leader(uint64_t term_pos)
 {
-    static const struct leat_run runs[] = {{.first_pos = 0, .term = 1},
-                                           {.first_pos = BASE - 4096, .term = TERM}};
+    const struct leat_run runs[] = {{.first_pos = 0, .term = 1},
+                                    {.first_pos = term_pos, .term = TERM}};
     step((struct leat_core_input){
         .kind = LEAT_INPUT_HEARTBEAT, .peer = LEADER, .term = TERM, .incarnation = LEADERS});
     poll();
@@ -91,6 +91,11 @@ static void begin_anew(void)
                                  .run_count = 2};
     step((struct leat_core_input){.kind = LEAT_INPUT_MESSAGE, .message = &reply, .runs = runs});
     poll();
+}
+
+static void begin_anew(void)
+{
+    meet_trimmed_leader(BASE - 4096);
     assert_true(effects.reset);
     step((struct leat_core_input){.kind = LEAT_INPUT_CUT_SETTLED, .sequence = effects.cut_epoch});
 }
@@ -210,6 +215,47 @@ static void what_follows_an_unknown_term_is_kept(void **state)
     }
 }
 
+/* G1: a commit may count on what it holds above the leader's base. */
+static void a_log_that_agrees_above_the_base_is_only_cut(void **state)
+{
+    (void)state;
+    boot_from((struct leat_run){.first_pos = 0, .term = 1}, BASE + 2 * RECEIVED);
+    core.commit_d = core.commit_r = 600;
+    meet_trimmed_leader(BASE + RECEIVED);
+    assert_false(effects.reset);
+    assert_int_equal(core.memory_pos, BASE + RECEIVED);
+}
+
+/* CE1 */
+static void a_cut_takes_its_runs_along(void **state)
+{
+    static const struct leat_run first[] = {{.term = 1}, {.first_pos = 600, .term = TERM}};
+    static const struct leat_run second[] = {{.term = 1}, {.first_pos = 600, .term = TERM + 1}};
+    (void)state;
+    boot();
+    reconcile(TERM, first, 2);
+    step((struct leat_core_input){.kind = LEAT_INPUT_RUN, .position = 600, .term = TERM});
+    step((struct leat_core_input){.kind = LEAT_INPUT_VERIFIED, .position = RECEIVED});
+    reconcile(TERM + 1, second, 2);
+    assert_true(effects.cut);
+    assert_int_equal(core.run_count, 1);
+}
+
+/* W5 (a) */
+static void amnesia_lasts_until_the_leaders_commit_is_here(void **state)
+{
+    (void)state;
+    boot();
+    reconcile(TERM, (struct leat_run[]){{.term = 1}, {.first_pos = BASE, .term = TERM}}, 2);
+    core.amnesiac = true;
+    core.clear_at = RECEIVED;
+    for (uint64_t end_pos = RECEIVED - 8; end_pos <= RECEIVED; end_pos += 8) {
+        step((struct leat_core_input){.kind = LEAT_INPUT_VERIFIED, .position = end_pos});
+        poll();
+        assert_int_equal(core.amnesiac, end_pos < RECEIVED);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -217,6 +263,9 @@ int main(void)
         cmocka_unit_test(nobody_leads_by_what_it_installs),
         cmocka_unit_test(who_installed_may_take_over),
         cmocka_unit_test(what_follows_an_unknown_term_is_kept),
+        cmocka_unit_test(a_log_that_agrees_above_the_base_is_only_cut),
+        cmocka_unit_test(a_cut_takes_its_runs_along),
+        cmocka_unit_test(amnesia_lasts_until_the_leaders_commit_is_here),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
