@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A node creates its copy of a log only for a client that opens the log. So a client that attaches
- * again must open a log before any record for it enters the new ring.
+ * Tests that look into the client, most of them across a second attach. A node creates its copy of
+ * a log only for a client that opens the log. So a client that attaches again must open a log
+ * before any record for it enters the new ring.
  */
 #include <poll.h>
 
@@ -91,6 +92,25 @@ static void a_node_that_has_ended_proves_no_restore(void **state)
     leat_detach(client);
 }
 
+static int wait_until_its_key(void *argument)
+{
+    const struct client_task *task = argument;
+    client_task_wait((struct client_wait){.until_ns = task->key, .descriptor = -1});
+    return LEAT_OK;
+}
+
+/* NB2 */
+static void a_waiting_task_sets_the_timer(void **state)
+{
+    struct leat_client *client = fake_attach(*state, 0, 0);
+    uint64_t due_ns = client_now_ns() + 30 * SECOND;
+    assert_true(leat_nonblocking(client) >= 0);
+    WAIT_UNTIL(leat_poll(client, NULL, 0) >= 0 && client->tasks.remind_ns == UINT64_MAX);
+    assert_int_equal(client_task_attempt(client, due_ns, wait_until_its_key), LEAT_EAGAIN);
+    assert_in_range(client->wake_timer_ns, 1, due_ns);
+    leat_detach(client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -99,6 +119,7 @@ int main(void)
         WITH_NODE(an_open_claim_opens_its_log),
         WITH_NODE(a_commit_that_attaches_opens_its_logs),
         WITH_NODE(a_node_that_has_ended_proves_no_restore),
+        WITH_NODE(a_waiting_task_sets_the_timer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

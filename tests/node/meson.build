@@ -15,13 +15,15 @@ wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram
   'dispatch': ['-Wl,--wrap=leat_port_receive', '-Wl,--wrap=leat_port_release', '-Wl,--wrap=worker_log',
     '-Wl,--wrap=leat_core_step'],
   'cut': ['-Wl,--wrap=leat_storage_room_bytes'], 'rounds': ['-Wl,--wrap=leat_core_round_is_answered'],
-  'trims': ['-Wl,--wrap=log_append', '-Wl,--wrap=log_publish'],
+  'trims': ['-Wl,--wrap=log_append', '-Wl,--wrap=log_publish', '-Wl,--wrap=leat_port_recall',
+    '-Wl,--wrap=log_use_config', '-Wl,--wrap=leat_storage_cut'],
+  'membership': ['-Wl,--wrap=log_append', '-Wl,--wrap=peers_send_hello', '-Wl,--wrap=heartbeat_send'],
   'sparse': ['-Wl,--wrap=leat_storage_placed_pos', '-Wl,--wrap=leat_storage_free_below', '-Wl,--wrap=pages_open'],
   'gather': ['-Wl,--wrap=session_append'], 'part_fetch': ['-Wl,--wrap=leat_storage_read']}
 with_core = [node_dep.partial_dependency(compile_args: true, includes: true), replication_dep, base_dep]
 needs = {'lifecycle': node_dep, 'heartbeats': with_core, 'absence': with_core, 'slow_disk': with_core,
   'probe': with_core, 'items': with_core}
-foreach name : ['catalogue', 'replay', 'receive', 'doubt', 'forward', 'gather', 'lifecycle', 'budget', 'held', 'access', 'heartbeats', 'absence', 'slow_disk', 'pages', 'part_fetch', 'probe', 'items', 'placement', 'forced', 'topics', 'reassembly', 'repair', 'cut', 'dispatch', 'rounds', 'sparse', 'trims']
+foreach name : ['catalogue', 'replay', 'receive', 'doubt', 'forward', 'gather', 'lifecycle', 'budget', 'held', 'access', 'heartbeats', 'absence', 'slow_disk', 'pages', 'part_fetch', 'probe', 'items', 'placement', 'forced', 'topics', 'reassembly', 'repair', 'cut', 'dispatch', 'rounds', 'sparse', 'trims', 'membership']
   sources = ['test_' + name + '.c']
   foreach source : alone.get(name, [])
     sources += '../../node/' + source + '.c'

@@ -16,6 +16,7 @@
 static struct node_worker worker;
 static struct node_log the_log;
 static struct leat_tier_payload appended;
+static uint64_t disk_end;
 
 __typeof__(log_append) __wrap_log_append;
 int __wrap_log_append(struct node_log *log, uint32_t type_flags, uint32_t session,
@@ -31,6 +32,27 @@ __typeof__(log_publish) __wrap_log_publish;
 void __wrap_log_publish(struct node_log *log)
 {
     (void)log;
+}
+
+__typeof__(leat_port_recall) __wrap_leat_port_recall;
+void __wrap_leat_port_recall(struct leat_port *port, uint32_t arena, uint64_t below_pos)
+{
+    (void)port, (void)arena, (void)below_pos;
+}
+
+__typeof__(log_use_config) __wrap_log_use_config;
+void __wrap_log_use_config(struct node_log *log, const struct leat_log_config *config,
+                           uint64_t end_pos)
+{
+    (void)log, (void)config, (void)end_pos;
+}
+
+__typeof__(leat_storage_cut) __wrap_leat_storage_cut;
+void __wrap_leat_storage_cut(struct leat_storage *storage, uint32_t index,
+                             const struct leat_chain *end, uint64_t cut_epoch)
+{
+    (void)storage, (void)index, (void)cut_epoch;
+    disk_end = end->position;
 }
 
 /* A transaction that is not finished has its PREPARE frame in segment 3. */
@@ -89,12 +111,25 @@ static void tc3_a_missing_segment_is_not_trimmed(void **state)
     assert_int_equal(log_first_pos(&the_log), SEGMENT);
 }
 
+static void b1_a_cut_at_a_base_keeps_its_frame(void **state)
+{
+    (void)state;
+    static _Alignas(LEAT_BLOCK_BYTES) struct leat_frame frames[16] = {
+        {.type_flags = LEAT_FRAME_BASE, .length_bytes = 256}};
+    static const struct leat_core_effects effects = {.cut_pos = 10 * SEGMENT};
+    the_log.arena.bytes = (uint8_t *)frames;
+    the_log.arena.arena_bytes = 2 * SEGMENT;
+    assert_int_equal(log_cut(&the_log, &effects), LOG_CUT_PLAIN);
+    assert_int_equal(disk_end, effects.cut_pos + frames->length_bytes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(tx10_a_trim_stops_at_a_row),
         cmocka_unit_test(ts2_the_local_start_stops_at_a_row),
         cmocka_unit_test(tc3_a_missing_segment_is_not_trimmed),
+        cmocka_unit_test(b1_a_cut_at_a_base_keeps_its_frame),
     };
     return cmocka_run_group_tests(tests, setup, NULL);
 }

@@ -276,6 +276,14 @@ static void a_forced_log_elects_only_the_chosen_copy(void **state)
     assert_true(votes_for(1, 7, 6, END));
 }
 
+/* MB5: the candidate's configuration may be newer, and make it a voter. */
+static void a_learner_votes(void **state)
+{
+    set_up(state);
+    configure(0x6, 0, 0x1);
+    assert_true(votes_for(1, 2, 1, END));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -288,6 +296,7 @@ int main(void)
         cmocka_unit_test_setup(a_name_is_used_once_it_is_durable, set_up),
         cmocka_unit_test_setup(an_install_waits_for_its_floor, set_up),
         cmocka_unit_test_setup(a_forced_log_elects_only_the_chosen_copy, set_up),
+        cmocka_unit_test(a_learner_votes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

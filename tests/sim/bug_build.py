@@ -18,7 +18,7 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
-from bug_list import BugError
+from bug_list import Bug, BugError, Source
 
 FAST_COMPILE = ["-w", "-O1", "-g0", "-fno-lto"]
 FAST_LINK = ["-fuse-ld=gold"] if shutil.which("ld.gold") else []
@@ -110,15 +110,6 @@ class Program:
         return {(self.build / row["file"]).resolve(): shlex.split(row["command"])
                 for archive in archives for row in rows if row["output"].startswith(archive.removesuffix("a"))}
 
-    def includers(self, header: Path) -> list[Path]:
-        objects = {command[command.index("-o") + 1]: source for source, command in self.compile_commands.items()}
-        found = []
-        for block in self.ninja("-t", "deps", *objects).strip().split("\n\n"):
-            title, *files = (line.strip() for line in block.splitlines())
-            if any(file.endswith(header.name) and (self.build / file).resolve() == header for file in files):
-                found.append(objects[title.split(":")[0]])
-        return found
-
     def relative(self, path: Path) -> str:
         return os.path.relpath(path, self.build)
 
@@ -130,12 +121,15 @@ class Program:
         draft.write_text(text, encoding="utf-8")
         return self.relative(draft.replace(path))
 
-    def compile(self, changed: dict[Path, str], scratch: Path) -> list[Path]:
-        """Compiles the changed sources and those that include a changed header. Returns the objects."""
+    def compile(self, product: Source, bug: Bug, scratch: Path) -> list[Path]:
+        """Compiles the changed sources and the callers of a changed header's function. Returns the objects."""
+        changed = product.mutate(bug)
         copies = {path: self.copy(path.name, text) for path, text in changed.items()}
         options: dict[Path, list[str]] = {path: [] for path in changed if path.suffix == ".c"}
         for header in (path for path in changed if path.suffix == ".h"):
-            for source in self.includers(header):
+            callers = {path for edit in bug.edits if product.locate(edit)[0] == header
+                       for path in product.callers(edit.function)}
+            for source in sorted(callers & self.compile_commands.keys()):
                 # The copy comes first, and its include guard then hides the original.
                 options.setdefault(source, []).extend(
                     ["-iquote", self.relative(header.parent), "-include", copies[header]])

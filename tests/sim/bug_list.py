@@ -157,6 +157,14 @@ class Source:
                            f"{len(places)} times; 'old' must match exactly once")
         return places[0]
 
+    def callers(self, function: str) -> set[Path]:
+        """The files that name a function, or an inline function that leads to it."""
+        found = {path for path, text in self.texts.items() if function in text}
+        inlines = {name for path in found if path.suffix == ".h"
+                   for name, tokens in functions_of(self.texts[path]).items()
+                   if name != function and any(token[0] == function for token in tokens)}
+        return found.union(*map(self.callers, inlines))
+
     def mutate(self, bug: Bug) -> dict[Path, str]:
         """The new text of each file that the bug changes."""
         changed: dict[Path, str] = {}

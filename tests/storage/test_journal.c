@@ -478,6 +478,20 @@ static void inspection_changes_nothing_and_verifies(void **state)
     assert_non_null(strstr(error, "position"));
 }
 
+/* CE18: what a killed process wrote may lie in the device's cache. */
+static void a_start_needs_a_flush_of_the_journal(void **state)
+{
+    struct rig *node = *state;
+    static char flushed[600];
+    rig_path(node, "w0/journal", flushed);
+    rig_crash(node);
+    fake.flush_path = flushed;
+    fake.flush_errno = EIO;
+    assert_int_equal(rig_open(node), LEAT_ESYSTEM);
+    fake.flush_errno = 0;
+    rig_start(node);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -493,6 +507,7 @@ int main(void)
         RIG_CASE(a_journal_without_a_valid_record_is_refused),
         RIG_CASE(a_record_elsewhere_does_not_count),
         RIG_CASE(inspection_changes_nothing_and_verifies),
+        RIG_CASE(a_start_needs_a_flush_of_the_journal),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

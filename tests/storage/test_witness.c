@@ -189,6 +189,21 @@ static void rounds_are_paced(void **state)
     assert_in_range(rig.storage->votes.sequence - before, seconds, seconds + 18);
 }
 
+/* MB7: a crash may bring the log back, which would be a founder without its vote. */
+static void a_log_keeps_its_vote_while_it_is_deleted(void **state)
+{
+    (void)state;
+    struct leat_vote_slot slot;
+    char votes_path[600];
+    rig_path(&rig, "w0/votes", votes_path);
+    leat_storage_log_delete(rig.storage, 1);
+    leat_storage_vote(rig.storage, 0, 4, 3, 1);
+    while (rig.logs[0].voted_seq < 1)
+        assert_true(rig_turn(&rig) >= 0);
+    rig_file_read(votes_path, 0, &slot, sizeof(slot));
+    assert_int_equal(slot.vote_count, 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -206,6 +221,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(later_laps_tell_a_power_cut_from_a_loss, setup,
                                         fake_rig_remove),
         cmocka_unit_test_setup_teardown(rounds_are_paced, setup, fake_rig_remove),
+        RIG_CASE(a_log_keeps_its_vote_while_it_is_deleted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

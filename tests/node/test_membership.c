@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A node or its peer knows less of the membership than the other. The simulator rarely shows harm
+ * from that. This test counts what the node would append and send.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "worker.h"
+
+#define SECOND_NS UINT64_C(1000000000)
+
+static struct node_worker worker;
+static unsigned frames, hellos;
+
+__typeof__(log_append) __wrap_log_append;
+int __wrap_log_append(struct node_log *log, uint32_t type_flags, uint32_t session,
+                      uint64_t sequence, const void *payload, uint32_t payload_bytes)
+{
+    (void)log, (void)type_flags, (void)session, (void)sequence, (void)payload, (void)payload_bytes;
+    frames++;
+    return LEAT_EAGAIN;
+}
+
+__typeof__(peers_send_hello) __wrap_peers_send_hello;
+void __wrap_peers_send_hello(struct peer_table *peers, const struct hello_logs *own, unsigned peer,
+                             unsigned other, bool ask)
+{
+    (void)peers, (void)own, (void)peer, (void)other;
+    hellos += ask;
+}
+
+__typeof__(heartbeat_send) __wrap_heartbeat_send;
+void __wrap_heartbeat_send(struct log_table *logs, unsigned peer, unsigned other, uint32_t flags,
+                           uint64_t sent_ns)
+{
+    (void)logs, (void)peer, (void)other, (void)flags, (void)sent_ns;
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    static const struct leat_config config = {.worker_count = 1, .heartbeat_ns = SECOND_NS / 10};
+    worker_join_parts(&worker);
+    worker.env.config = &config;
+    return 0;
+}
+
+static void mb9_a_leader_follows_only_a_newer_placement(void **state)
+{
+    (void)state;
+    static struct node_log log = {.core = {.role = LEAT_LEADER,
+                                           .transfer_to = LEAT_CORE_NOBODY,
+                                           .term_end = 8,
+                                           .commit_d = 8},
+                                  .group.config = {.version = 5, .count = 1, .voters = 1},
+                                  .group.placement = {.version = 4, .count = 1, .target = 1}};
+    log_bind(&log, &worker.logs);
+    log_reconfigure(&log);
+    assert_int_equal(frames, 0);
+    log.group.placement.version = 6;
+    log_reconfigure(&log);
+    assert_int_equal(frames, 1);
+}
+
+static void mb12_a_silent_peer_is_greeted(void **state)
+{
+    (void)state;
+    struct node_peer *peer = &worker.peers.all[worker.peers.count++];
+    peer->worker_count = 1;
+    peer->links[0].known = true;
+    worker.env.now_ns = SECOND_NS / 2;
+    peers_tick(&worker.logs);
+    assert_int_equal(hellos, 0);
+    worker.env.now_ns = 2 * SECOND_NS;
+    peers_tick(&worker.logs);
+    assert_int_equal(hellos, 1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(mb9_a_leader_follows_only_a_newer_placement),
+        cmocka_unit_test(mb12_a_silent_peer_is_greeted),
+    };
+    return cmocka_run_group_tests(tests, setup, NULL);
+}
