@@ -3,13 +3,7 @@
  * A node or its peer knows less of the membership than the other. The simulator rarely shows harm
  * from that. This test counts what the node would append and send.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "worker.h"
 
 #define SECOND_NS UINT64_C(1000000000)

@@ -2,13 +2,7 @@
  *
  * Which segments a copy of a log may drop, or call trimmed. The log has applied ten segments.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
+#include "../unit_test.h"
 #include "worker.h"
 
 #define SEGMENT ((uint64_t)LEAT_SEGMENT_BYTES_MIN)

@@ -4,6 +4,8 @@
  */
 #include "support.h"
 
+#include <errno.h>
+
 #include "base/crc.h"
 #include "state.h"
 
