@@ -51,6 +51,12 @@ struct node_log *__wrap_worker_log(const struct log_table *logs, uint32_t log_id
     return the_log;
 }
 
+__typeof__(leat_storage_repair_abandon) __wrap_leat_storage_repair_abandon;
+void __wrap_leat_storage_repair_abandon(struct leat_storage *storage, uint32_t index)
+{
+    (void)storage, (void)index;
+}
+
 /* The node knows no peer. The log's second replica is on `other`; 0: it has only one. */
 static void find_damage(uint32_t other)
 {
@@ -95,11 +101,25 @@ static void the_only_replica_gives_up(void **state)
     assert_int_equal(worker->logs.repair.count, 0);
 }
 
+/* PR7 */
+static void a_bad_copy_is_followed_by_the_next_peers(void **state)
+{
+    (void)state;
+    find_damage(7);
+    worker->peers.count = 2;
+    for (unsigned asked = 1; asked <= 2; asked++) {
+        worker->logs.repair.asking = true;
+        repair_done(the_log, 0, LEAT_ECHAIN);
+        assert_int_equal(worker->logs.repair.peer, asked % 2);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_replica_on_an_unknown_node_is_waited_for, teardown),
         cmocka_unit_test_teardown(the_only_replica_gives_up, teardown),
+        cmocka_unit_test_teardown(a_bad_copy_is_followed_by_the_next_peers, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
