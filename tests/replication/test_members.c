@@ -284,6 +284,25 @@ static void a_learner_votes(void **state)
     assert_true(votes_for(1, 2, 1, END));
 }
 
+/* Trap 8 */
+static void a_grant_of_an_earlier_term_does_not_count(void **state)
+{
+    set_up(state);
+    time_out();
+    grant(0x2, 0);
+    poll();
+    persist_vote();
+    hear((struct leat_message){.kind = LEAT_MESSAGE_VOTE_REPLY,
+                               .flags = LEAT_MESSAGE_GRANTED,
+                               .from = 1,
+                               .term = core.term - 1,
+                               .request = core.request - 1},
+         NULL);
+    assert_int_equal(core.role, LEAT_CANDIDATE);
+    grant(0x2, 0);
+    assert_int_equal(core.role, LEAT_LEADER);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -297,6 +316,7 @@ int main(void)
         cmocka_unit_test_setup(an_install_waits_for_its_floor, set_up),
         cmocka_unit_test_setup(a_forced_log_elects_only_the_chosen_copy, set_up),
         cmocka_unit_test(a_learner_votes),
+        cmocka_unit_test(a_grant_of_an_earlier_term_does_not_count),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
