@@ -7,7 +7,7 @@
 #include "storage/blocks.h"
 
 #define ROUNDS_AT_ONCE LEAT_TABLE_SIZE(16u, 1u) /* so that the rounds delay no append */
-#define ROUNDS_NS      2000000u                 /* then the next ones begin, answered or not */
+#define ROUNDS_NS      1000000u                 /* between them: appends need the cores meanwhile */
 #define CONFIRM_NS     2000000000u              /* after the last round has begun */
 
 static struct leat_cut_row row_of(const struct node_log *log, const struct leat_chain *end,
@@ -134,7 +134,7 @@ static void notes_confirm(struct cut_table *cuts)
     }
     if (notes->settled_count == notes->count)
         notes->state = NOTES_SETTLED;
-    else if (!have_begun && (is_due || notes->settled_count == notes->begun_count))
+    else if (!have_begun && is_due)
         rounds_begin(cuts);
 }
 
