@@ -67,7 +67,8 @@ EVERY_STAGE = ("meson", "tests/meson.build", "tests/expected-", "tools/deps.sh",
 STAGE_INPUTS = {
     "sanitized": (*ENGINE, "apps/", "bench/", "examples/", "tests/", "tools/cli/", "tools/daemon/"),
     "sim": (*ENGINE, "tests/sim/", "tests/limits/"),
-    "planted": (*ENGINE, "tests/sim/", "tests/limits/", "tests/replication/", "tests/traces/"),
+    "planted": (*ENGINE, "tests/sim/", "tests/limits/", "tests/replication/", "tests/traces/", "tests/node/",
+                "tests/storage/", "tests/client/", "tests/dataplane/", "tests/unit/"),
     "chaos": (*ENGINE, "tools/cli/", "tools/daemon/", "tests/chaos/", "tests/system/"),
     "fuzz": (*ENGINE, "apps/", "tests/fuzz/", "tests/limits/", "tests/client/", "tests/node/", "tests/storage/"),
 }
@@ -91,6 +92,7 @@ TEST_INPUTS = {
     **{f"apps kv_{name}": ("apps/kv/", "apps/gateway/", "tests/apps/kv_clients/") for name in ("libraries", "oracle")},
     **{f"apps kafka {name}": ("apps/kafka/", "apps/gateway/", "tests/apps/kafka/") for name in ("clients", "suites")},
     "bindings *": (*NODES, "bindings/", "tests/bindings/", *(f"docs/{name}.md" for name in BINDINGS)),
+    "apps planted bugs": (*NODES, "apps/", "tests/apps/", "tests/sim/"),
     "apps sql*": SQL,
     "apps kv*": KV,
     "apps kafka*": (*GATEWAYS, "apps/kafka/", "tests/apps/kafka/", "docs/kafka.md"),

@@ -5,6 +5,8 @@ storage_test_env = environment()
 storage_test_env.set('CMOCKA_MESSAGE_OUTPUT', 'TAP')
 storage_test_env.set('LEAT_TEST_DIRECTORY', meson.current_build_dir())
 storage_test_sources = files('disk_fake.c', 'fake_rig.c', 'support.c')
+# Each start allocates a whole journal. Reused memory takes no page faults.
+storage_test_env.set('GLIBC_TUNABLES', 'glibc.malloc.mmap_max=0:glibc.malloc.trim_threshold=0x40000000')
 storage_test_private = include_directories('../../storage')
 
 if get_option('b_sanitize') != 'none' # these take several times as long then
