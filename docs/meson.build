@@ -57,8 +57,8 @@ man_pages = {
 }
 foreach page, functions : man_pages
   folder = get_option('mandir') / 'man' + page.substring(-1)
-  custom_target('man-' + page, input: 'man' / page + '.scd', output: page, feed: true, capture: true,
-    command: scdoc, install: true, install_dir: folder)
+  custom_target('man-' + page, input: 'man' / page + '.scd', output: page, # feed and capture would start Python
+    command: ['sh', '-c', '"$0" <"$1" >"$2"', scdoc, '@INPUT@', '@OUTPUT@'], install: true, install_dir: folder)
   foreach function : functions
     install_symlink('leat_' + function + '.3', pointing_to: page, install_dir: folder)
   endforeach

@@ -22,8 +22,13 @@ if [[ $(clang-format --version) =~ version\ ([0-9]+) && ${BASH_REMATCH[1]} != 14
   number=1
   echo "ok 1 - clang-format # SKIP needs Debian 12: clang-format ${BASH_REMATCH[1]} formats differently from 14"
 else
-  result "clang-format" "$(clang-format --dry-run -Werror "${sources[@]}" 2>&1 | grep error: |
-    grep -v tests/format/fields.h)"
+  # The hashes of the files that were clean last time.
+  clean=${XDG_CACHE_HOME:-$HOME/.cache}/leat/lint/format-$(clang-format --version | cat - .clang-format | sha256sum | head -c 16)
+  hashes=$(sha256sum "${sources[@]}")
+  found=$(grep -vxFf <(cat "$clean" 2>/dev/null) <<<"$hashes" | cut -c67- | grep -v tests/format/fields.h |
+    xargs -r clang-format --dry-run -Werror 2>&1)
+  [ -n "$found" ] || { mkdir -p "${clean%/*}" && echo "$hashes" >"$clean"; }
+  result "clang-format" "$found"
 fi
 result "every source has an SPDX line" "$(grep -L 'SPDX-License-Identifier: Apache-2.0' "${sources[@]}")"
 result "rte_ headers in the port's files only" \
