@@ -9,6 +9,7 @@
 
 #include "admin/logs_private.h"
 #include "read/reader_private.h"
+#include "topic/topic_private.h"
 
 #define ATTEMPT_NS (20000 * CLIENT_MS) /* the node's own timeouts end it sooner */
 
@@ -121,8 +122,13 @@ void cut_release(struct client_cut *cut)
 int cut_reader_open(struct leat_client *client, uint32_t log, uint64_t first_pos,
                     enum leat_from from, uint64_t value, struct leat_reader **ret_reader)
 {
-    return reader_open_held(client, log, from, value, LEAT_ACK_DURABLE, READER_STORE_PATIENT,
-                            &first_pos, ret_reader);
+    uint64_t deadline_ns = client_now_ns() + ATTEMPT_NS;
+    int rc;
+    do /* the node ends the connection when a log that it has used moves away */
+        rc = reader_open_held(client, log, from, value, LEAT_ACK_DURABLE, READER_STORE_PATIENT,
+                              &first_pos, ret_reader);
+    while (rc != LEAT_EVERIFYING && topic_retries(client, rc, deadline_ns));
+    return rc;
 }
 
 /* A reader that begins behind the log's end only maps the arena. */

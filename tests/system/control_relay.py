@@ -10,16 +10,17 @@ import types
 
 from members import run
 
-CUT, KIND_AT, ATTEMPT_AT = 21, 6, 216  # base/control.h
+LOG, CUT, KIND_AT, ATTEMPT_AT = 2, 21, 6, 216  # base/control.h
 
 
 class Relay:
     """Calls `before` ahead of the first attempt at a cut, and `after` between the cut and the copy. With
-    `breaks_hold` the first hold ends there. With `is_old` the node answers as one without cuts does."""
+    `breaks_hold` the first hold ends there. With `is_old` the node answers as one without cuts does.
+    `hangs_up` is the number of a request or reply for a log's arena, at which that connection ends."""
 
-    def __init__(self, node, before=None, after=None, breaks_hold=False, is_old=False):
+    def __init__(self, node, before=None, after=None, breaks_hold=False, is_old=False, hangs_up=0):
         self.node, self.before, self.after, self.breaks_hold, self.is_old = node, before, after, breaks_hold, is_old
-        self.is_open, self.ends = True, {}
+        self.is_open, self.ends, self.hangs_up = True, {}, hangs_up
 
     def connect(self):
         end = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
@@ -45,6 +46,9 @@ class Relay:
             packet, descriptors, _, _ = socket.recv_fds(end, 1 << 16, 2)
             if len(packet) > ATTEMPT_AT and packet[KIND_AT] == CUT:
                 packet = self.cut_request(packet)
+            if packet and packet[KIND_AT] == LOG:
+                self.hangs_up -= 1
+                packet = packet if self.hangs_up else b""
             if packet:
                 socket.send_fds(self.ends[end], [packet], descriptors)
             for descriptor in descriptors:

@@ -78,6 +78,19 @@ def broken_hold(cluster):
     same(books.restored(dest), ["debit 1", "debit 2", "credit 1", "credit 2"])
 
 
+def lost_connection(cluster):
+    """A node ends the connections of a log's users when that log moves away."""
+    node = cluster.start()
+    new_log(node, "a", "first")
+    for number in range(1, 100, 2):
+        relay = Relay(node, hangs_up=number)
+        done = relay.backup(f"{destination(cluster)}{number}", "--log", "a", "--json")
+        same(rows(json.loads(done.stdout))["a"]["next_offset"], 1)
+        if relay.hangs_up > 0:
+            break
+    check(number > 3, "no connection was ended")
+
+
 def holds_on_other_nodes(cluster):
     cluster.start()
     (one, two, three), dest = cluster.nodes, destination(cluster)
@@ -190,6 +203,7 @@ def runs(cluster):
 TESTS = [
     ("bk1 a compaction, a fence and growth during the copy", compaction_during_the_copy, settings(1)),
     ("bk1 a log of other nodes is trimmed and moved during the copy", holds_on_other_nodes, settings(workers=2)),
+    ("a run outlasts the loss of its connection", lost_connection, settings(1)),
     ("bk2 a broken hold gives all logs a new cut", broken_hold, settings(1)),
     ("bk2 a full disk breaks the hold, and is backed up", full_disk, settings(1)),
     ("bk3 logs are created and deleted during a run", catalogue_changes, settings(1)),
