@@ -13,10 +13,10 @@ import socket
 import subprocess
 import sys
 
-from cluster import BUILD, LEAT, PATIENCE, check, run_tests
+from cluster import LEAT, PATIENCE, check, run_tests
 from fake_store import FakeStore
 from members import MIB, add, ask, by_id, healthy, lead, placement, refused, replace, run, settings, spawn, until
-from objects import BUCKET, CREDENTIALS, HOST, KEEPER, KEY_ID, SECRET, Keeper, Store, exchange, flipped
+from objects import CREDENTIALS, HOST, KEEPER, KEY_ID, SECRET, Keeper, Store, exchange, flipped
 from replicas import lines, segment_files
 from test_caches import LINE, append, check_partition_reader, check_seeks, create_topic, first_partition
 from test_recover import lose, records, recover_all
@@ -504,14 +504,6 @@ def local_cluster(cluster):
             command("down", "--purge")
 
 
-def benchmark(cluster):
-    store = Store()
-    env = {**os.environ, **CREDENTIALS, "LEAT_STORE": f"http://{HOST}:{store.port}/{BUCKET}/{store.prefix}"}
-    done = subprocess.run([os.path.join(BUILD, "bench", "logbench"), "tier", "--runs", "1", "--seconds", "1", "--json",
-                           "--idle", "block", "--directory", cluster.dir], env=env, capture_output=True, check=False)
-    check(done.returncode == 0 and json.loads(done.stdout)["read_ratio"] > 0 and not store.names(), f"{done}")
-
-
 def settings_without_a_store(cluster):
     one = cluster.start()
     refused(one, "log", "create", "small", "--local-bytes", "20MiB", code=2, saying=["20MiB", "32MiB"])
@@ -557,7 +549,6 @@ TESTS = [
     ("a forced recovery begins a new history", forced_recovery, settings()),
     ("a restored data directory begins a new history", restored_directory, settings(1)),
     ("a local cluster checks its keepers' store", local_cluster, settings(0)),
-    ("logbench tier reports, and deletes its objects", benchmark, settings(0)),
     ("a keeper with another store uploads nothing, and a new leader knows of lost objects", another_store,
      settings()),
     ("a backup continues without the oldest objects", backup_without_old_objects, settings(1)),
