@@ -320,14 +320,14 @@ def rolling_restart(cluster):
     """The procedure of an upgrade, at both feature levels. The clients stay attached."""
     cluster.start()
     load = Load(cluster.nodes, [1, create(cluster.nodes[0], "orders")])
-    for level in 1, 4:
+    for level in 1, 5:
         for node in cluster.nodes:
-            if level == 4:
+            if level == 5:
                 run(node, "node", "drain", node.id)
             node.restart()
             node.answer()
             healthy(node)
-            if level == 4:
+            if level == 5:
                 run(node, "node", "drain", node.id, "--end")
             load.advances()
         check(view(cluster.nodes[0])["feature_level"] == level, f"the level should be {level}")
