@@ -50,6 +50,7 @@ def snapshots_between_and_during_backups(cluster):
     write_until_trimmed(node, client)
     check(b"trimmed" not in run(node, "backup", dest).stderr, "a snapshot is no loss")
     append_mib(node, 1, 40)
+    expect(client("SET", "early", "yes"), "OK")
     backup = spawn(node, "backup", dest)
     stop_when(backup, lambda: glob.glob(dest + "/log-1-*"), "the copy of the first log")
     check(os.path.exists(dest + "/partial.json"), "the backup has finished")
@@ -63,7 +64,7 @@ def snapshots_between_and_during_backups(cluster):
     create(node, "kv")
     gateway.start()  # it follows the empty log while that is restored
     run(node, "restore", dest, "--log", "kv")
-    expect(check_keys(gateway)("GET", "late"), "yes")
+    expect(check_keys(gateway)("MGET", "early", "late"), ["yes", None])
 
 
 def a_restored_log_is_trimmed_at_its_own_positions(cluster):

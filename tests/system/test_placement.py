@@ -106,7 +106,8 @@ def budgets_limit_placement(cluster):
 
 def unused_mirrors_are_evicted(cluster):
     """Each node has room for two arenas besides those of logs 0 and 1."""
-    one = cluster.start()
+    cluster.start()
+    one = cluster.nodes[0]
     healthy(one)
     logs = [create(one, f"log{i}", on=[2 + i % 2]) for i in range(4)]
     for log in logs:
@@ -162,7 +163,8 @@ def clients_on_every_node(cluster):
 
 
 def mirrors_do_not_count(cluster):
-    one = cluster.start()
+    cluster.start()
+    one = cluster.nodes[0]
     log = create(one, "orders", on=[1, 2, 3])
     _, two, three, four, five = cluster.nodes
     Load([four, five], [log]).stop()
