@@ -21,7 +21,7 @@ from pathlib import Path
 from bug_list import Bug, BugError, Source
 
 FAST_COMPILE = ["-w", "-O1", "-g0", "-fno-lto"]
-FAST_LINK = ["-fuse-ld=gold"] if shutil.which("ld.gold") else []
+FAST_LINK = ["-fno-lto", *(["-fuse-ld=gold"] if shutil.which("ld.gold") else [])]
 
 
 class Children:
