@@ -33,7 +33,9 @@ void __wrap_reader_memory(void *to, const uint8_t *from, uint64_t length);
 void __wrap_reader_memory(void *to, const uint8_t *from, uint64_t length)
 {
     uint64_t half = 0;
-    if (faults_are_on() && !sim_current->must_not_wait && world_chance(STREAM_READS, TORN_PPM)) {
+    /* The simulated threads share libleat's current task, so none may stop within a task. */
+    if (faults_are_on() && !sim_current->must_not_wait && !client_task_current() &&
+        world_chance(STREAM_READS, TORN_PPM)) {
         half = world_draw(STREAM_READS, length + 1);
         __real_reader_memory(to, from, half);
         fault_counts.torn_read++;
