@@ -20,7 +20,7 @@ GATES = {
     "sim-sessions": ("plain", f"{FEW} --count 20"),
     "sim-tables": ("plain", f"{FEW} --profile transactions --count 50 --rounds 4"),
     "sim-encryption": ("plain", "--profile encryption --count 25 --rounds 2"),
-    "sim-topics": ("plain", f"{FEW} --profile topics --count 25 --rounds 4"),
+    "sim-topics": ("plain", f"{FEW} --profile topics --count 25 --rounds 8"),
     "sim-tiering": ("plain", "--profile tiering --count 20 --rounds 5"),
     "chaos-all": ("plain", "--minutes 1 --all-rows"),
     "fuzz": ("fuzz", f"--seconds 10 --jobs {CORES}"),
