@@ -9,6 +9,7 @@ import subprocess
 import sys
 
 from cluster import LEAT, PATIENCE, Options, check, leat, library, read_file, run_tests, wait_for
+from members import lead
 
 MIB = 1 << 20
 EAGAIN, EBUDGET = -2, -39
@@ -95,16 +96,9 @@ def lower_limit_on_one_node(cluster):
     poor, rich = cluster.nodes[2], cluster.nodes[0]
     limit(poor, 96)
     cluster.start()
-
-    def catalogue_is_led_by(node):
-        wait_for(lambda: cluster.nodes[0].now(0)["leader"], "a leader of log 0")
-        if node.now(0)["role"] != "leader":
-            leat(node, "transfer", 0, "--to", node.id)
-        wait_for(lambda: node.now(0)["role"] == "leader", f"node {node.id} to lead log 0")
-
-    catalogue_is_led_by(poor)
+    lead(poor, 0)
     logs = create_until_refused(rich, poor, 96)
-    catalogue_is_led_by(rich)
+    lead(rich, 0)
     error, _, why = create(poor, "extra")
     check(error == EBUDGET and "node 3's limit of 96" in why, f"{error} {why}")
     extra = library().must_create(rich, "extra", segment_bytes=MIB)
