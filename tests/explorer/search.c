@@ -11,8 +11,7 @@ struct search {
     const struct search_limits *limits;
     struct search_result *result;
     size_t state_bytes;
-    struct visited visited;
-    struct frontier now, next;
+    struct store store;
     double started;
 };
 
@@ -25,21 +24,6 @@ static uint64_t state_class_hash(const struct search *search, const struct state
     state_exchange_last_two(search->model, state, &exchanged);
     other = state_hash(&exchanged, search->state_bytes);
     return hash < other ? hash : other;
-}
-
-static void path_collect(const struct search *search, uint32_t id, struct event last)
-{
-    struct path *path = &search->result->path;
-    unsigned length = 1, at;
-    for (uint32_t walk = id; walk != 0; walk = search->visited.origins[walk].parent)
-        length++;
-    if (length > PATH_MAX_EVENTS)
-        length = PATH_MAX_EVENTS;
-    path->length = length;
-    at = length - 1;
-    path->event[at] = last;
-    for (uint32_t walk = id; walk != 0 && at > 0; walk = search->visited.origins[walk].parent)
-        path->event[--at] = search->visited.origins[walk].event;
 }
 
 /* Visits all successors of one state; true when an invariant fell. */
@@ -59,74 +43,43 @@ static bool expand(struct search *search, const struct state *state, uint32_t id
         search->result->events++;
         if (broken) {
             search->result->broken = broken;
-            path_collect(search, id, events[at]);
+            struct path *path = &search->result->path;
+            path->length = store_schedule(&search->store, id, path->event, PATH_MAX_EVENTS);
+            path->event[path->length++] = events[at];
             return true;
         }
         state_forget(search->model, &successor);
-        if (visited_add(&search->visited, state_class_hash(search, &successor), origin))
-            frontier_push(&search->next, &successor, search->state_bytes,
-                          (uint32_t)(search->visited.count - 1));
+        store_add(&search->store, &successor, state_class_hash(search, &successor), origin);
     }
     return false;
 }
 
 static bool out_of_budget(const struct search *search)
 {
-    return search->visited.count >= search->limits->states ||
+    return search->store.visited.count >= search->limits->states ||
            clock_seconds() - search->started > search->limits->seconds;
-}
-
-/* One layer; true to go on with the next. */
-static bool search_layer(struct search *search)
-{
-    struct state state;
-    memset(&state, 0, sizeof state);
-    for (size_t at = 0; at < search->now.count; at++) {
-        if ((at & 255u) == 0 && out_of_budget(search))
-            return false;
-        memcpy(&state, search->now.bytes + at * search->state_bytes, search->state_bytes);
-        if (expand(search, &state, search->now.ids[at]))
-            return false;
-    }
-    search->result->depth++;
-    if (search->next.count == 0) {
-        search->result->exhausted = true;
-        return false;
-    }
-    return true;
-}
-
-static void search_loop(struct search *search)
-{
-    while (search_layer(search)) {
-        struct frontier spent = search->now;
-        search->now = search->next;
-        search->next = spent;
-        search->next.count = 0;
-        if (search->limits->progress)
-            fprintf(stderr, "# depth %u: %zu states, frontier %zu, %.1f s\n", search->result->depth,
-                    search->visited.count, search->now.count, clock_seconds() - search->started);
-    }
 }
 
 void search_exhaustive(const struct model *model, const struct state *start,
                        const struct search_limits *limits, struct search_result *result)
 {
     struct search search = {.model = model, .limits = limits, .result = result};
-    struct origin none = {0};
+    struct state state = {0};
+    uint32_t id = 0;
     memset(result, 0, sizeof *result);
     search.state_bytes = state_size(model);
     search.started = clock_seconds();
-    visited_init(&search.visited);
-    visited_add(&search.visited, state_class_hash(&search, start), none);
-    frontier_push(&search.now, start, search.state_bytes, 0);
-    search_loop(&search);
-    result->states = search.visited.count;
+    store_init(&search.store, start, search.state_bytes, state_class_hash(&search, start));
+    while ((id & 255u) != 0 || !out_of_budget(&search)) {
+        result->exhausted = !store_take(&search.store, &state, &id);
+        if (limits->progress && result->depth != search.store.depth)
+            fprintf(stderr, "# depth %u: %zu states, frontier %zu, %.1f s\n", search.store.depth,
+                    search.store.visited.count, search.store.now.count,
+                    clock_seconds() - search.started);
+        result->depth = search.store.depth;
+        if (result->exhausted || expand(&search, &state, id))
+            break;
+    }
+    result->states = store_free(&search.store);
     result->seconds = clock_seconds() - search.started;
-    free(search.visited.slots);
-    free(search.visited.origins);
-    free(search.now.bytes);
-    free(search.now.ids);
-    free(search.next.bytes);
-    free(search.next.ids);
 }

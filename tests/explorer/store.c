@@ -70,13 +70,7 @@ static void visited_rehash(struct visited *visited)
     free(old);
 }
 
-void visited_init(struct visited *visited)
-{
-    *visited = (struct visited){.mask = (1u << 16) - 1};
-    visited_rehash(visited);
-}
-
-bool visited_add(struct visited *visited, uint64_t hash, struct origin origin)
+static bool visited_add(struct visited *visited, uint64_t hash, struct origin origin)
 {
     uint64_t at = hash & visited->mask;
     while (visited->slots[at] != 0) {
@@ -95,7 +89,7 @@ bool visited_add(struct visited *visited, uint64_t hash, struct origin origin)
     return true;
 }
 
-void frontier_push(struct frontier *frontier, const void *state, size_t bytes, uint32_t id)
+static void frontier_push(struct frontier *frontier, const void *state, size_t bytes, uint32_t id)
 {
     if (frontier->count == frontier->capacity) {
         frontier->capacity = frontier->capacity ? frontier->capacity * 2 : 1u << 12;
@@ -104,4 +98,54 @@ void frontier_push(struct frontier *frontier, const void *state, size_t bytes, u
     }
     memcpy(frontier->bytes + frontier->count * bytes, state, bytes);
     frontier->ids[frontier->count++] = id;
+}
+
+void store_init(struct store *store, const void *start, size_t state_bytes, uint64_t hash)
+{
+    *store = (struct store){.state_bytes = state_bytes, .visited.mask = (1u << 16) - 1};
+    visited_rehash(&store->visited);
+    visited_add(&store->visited, hash, (struct origin){0});
+    frontier_push(&store->now, start, state_bytes, 0);
+}
+
+void store_add(struct store *store, const void *state, uint64_t hash, struct origin origin)
+{
+    if (visited_add(&store->visited, hash, origin))
+        frontier_push(&store->next, state, store->state_bytes, (uint32_t)store->visited.count - 1);
+}
+
+bool store_take(struct store *store, void *ret_state, uint32_t *ret_id)
+{
+    if (store->taken == store->now.count) {
+        struct frontier spent = store->now;
+        store->now = store->next;
+        store->next = spent;
+        store->next.count = store->taken = 0;
+        store->depth++;
+    }
+    if (store->now.count == 0)
+        return false;
+    memcpy(ret_state, store->now.bytes + store->taken * store->state_bytes, store->state_bytes);
+    *ret_id = store->now.ids[store->taken++];
+    return true;
+}
+
+unsigned store_schedule(const struct store *store, uint32_t id, struct event *ret, unsigned room)
+{
+    if (store->depth >= room)
+        abort();
+    for (unsigned at = store->depth; at > 0; id = store->visited.origins[id].parent)
+        ret[--at] = store->visited.origins[id].event;
+    return store->depth;
+}
+
+size_t store_free(struct store *store)
+{
+    free(store->visited.slots);
+    free(store->visited.origins);
+    free(store->now.bytes);
+    free(store->now.ids);
+    free(store->next.bytes);
+    free(store->next.ids);
+    return store->visited.count;
 }

@@ -40,11 +40,24 @@ struct visited {
     size_t capacity;
 };
 
+struct store {
+    size_t state_bytes;
+    struct visited visited;
+    struct frontier now, next;
+    size_t taken;   /* of `now` */
+    unsigned depth; /* the layers that are finished */
+};
+
 double clock_seconds(void);
 uint64_t state_hash(const void *state, size_t bytes);
-void visited_init(struct visited *visited);
-/* Returns true if the state is new. */
-bool visited_add(struct visited *visited, uint64_t hash, struct origin origin);
-void frontier_push(struct frontier *frontier, const void *state, size_t bytes, uint32_t id);
+void store_init(struct store *store, const void *start, size_t state_bytes, uint64_t hash);
+/* Queues the state, unless one with this hash was added before. */
+void store_add(struct store *store, const void *state, uint64_t hash, struct origin origin);
+/* Takes the oldest queued state. False if the search is exhausted. */
+bool store_take(struct store *store, void *ret_state, uint32_t *ret_id);
+/* Writes the events that lead to the state taken last. Returns their number, below `room`. */
+unsigned store_schedule(const struct store *store, uint32_t id, struct event *ret, unsigned room);
+/* Returns the number of visited states. */
+size_t store_free(struct store *store);
 
 #endif

@@ -2,14 +2,12 @@
 /* Breadth-first search of the membership model, so a schedule that it finds is a shortest one. */
 #include "model.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 struct search {
     const struct model *model;
     struct result *result;
-    struct visited visited;
-    struct frontier now, next;
+    struct store store;
     uint8_t twins[REPLICAS_MAX]; /* the replicas that are in exactly the same sets as this one */
     struct events events;
 };
@@ -46,19 +44,6 @@ static uint64_t class_hash(const struct search *search, const struct state *stat
                       offsetof(struct state, frame) + state->frame_count * sizeof(struct frame));
 }
 
-static void schedule_collect(const struct search *search, uint32_t id)
-{
-    const struct origin *origins = search->visited.origins;
-    unsigned length = 0;
-    for (uint32_t walk = id; walk != 0; walk = origins[walk].parent)
-        length++;
-    if (length >= SCHEDULE_MAX)
-        abort();
-    search->result->length = length;
-    for (uint32_t walk = id; walk != 0; walk = origins[walk].parent)
-        search->result->schedule[--length] = origins[walk].event;
-}
-
 /* Checks one state and visits its successors. */
 static void expand(struct search *search, const struct state *state, uint32_t id)
 {
@@ -70,7 +55,7 @@ static void expand(struct search *search, const struct state *state, uint32_t id
     candidacies_list(model, state, &candidacies);
     result->verdict = check_state(model, state, &candidacies);
     if (result->verdict != VERDICT_OK) {
-        schedule_collect(search, id);
+        result->length = store_schedule(&search->store, id, result->schedule, SCHEDULE_MAX);
         return;
     }
     result->finished += committed->version == model->versions && committed->old_voters == 0 &&
@@ -81,51 +66,28 @@ static void expand(struct search *search, const struct state *state, uint32_t id
         struct state successor = *state;
         result->verdict = event_apply(model, &successor, origin.event);
         if (result->verdict != VERDICT_OK) {
-            schedule_collect(search, id);
+            result->length = store_schedule(&search->store, id, result->schedule, SCHEDULE_MAX);
             result->schedule[result->length++] = origin.event;
             return;
         }
-        if (visited_add(&search->visited, class_hash(search, &successor), origin))
-            frontier_push(&search->next, &successor, sizeof successor,
-                          (uint32_t)(search->visited.count - 1));
+        store_add(&search->store, &successor, class_hash(search, &successor), origin);
     }
-}
-
-/* Returns true to go on with the next layer. */
-static bool search_layer(struct search *search, size_t states_max)
-{
-    for (size_t at = 0; at < search->now.count; at++) {
-        struct state state;
-        memcpy(&state, search->now.bytes + at * sizeof state, sizeof state);
-        expand(search, &state, search->now.ids[at]);
-        if (search->result->verdict != VERDICT_OK || search->visited.count > states_max)
-            return false;
-    }
-    search->result->exhausted = search->next.count == 0;
-    return !search->result->exhausted;
 }
 
 void search_run(const struct model *model, size_t states_max, struct result *ret)
 {
     struct search search = {.model = model, .result = ret};
-    struct state start;
+    struct state state;
+    uint32_t id = 0;
     memset(ret, 0, sizeof *ret);
-    state_init(model, &start);
+    state_init(model, &state);
     twins_find(&search);
-    visited_init(&search.visited);
-    visited_add(&search.visited, class_hash(&search, &start), (struct origin){0});
-    frontier_push(&search.now, &start, sizeof start, 0);
-    while (search_layer(&search, states_max)) {
-        struct frontier spent = search.now;
-        search.now = search.next;
-        search.next = spent;
-        search.next.count = 0;
+    store_init(&search.store, &state, sizeof state, class_hash(&search, &state));
+    while (ret->verdict == VERDICT_OK && search.store.visited.count <= states_max) {
+        ret->exhausted = !store_take(&search.store, &state, &id);
+        if (ret->exhausted)
+            break;
+        expand(&search, &state, id);
     }
-    ret->states = search.visited.count;
-    free(search.visited.slots);
-    free(search.visited.origins);
-    free(search.now.bytes);
-    free(search.now.ids);
-    free(search.next.bytes);
-    free(search.next.ids);
+    ret->states = store_free(&search.store);
 }
