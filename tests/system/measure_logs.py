@@ -1,15 +1,10 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""What a thousand logs cost: measure_logs.py [COUNT]. Makes COUNT small logs (default 1022, with the cluster's own
-two 1,024) on three nodes that sleep when idle, waits until each has a leader, then measures each node's memory and
-CPU over ten idle seconds. One JSON object. (test_thousand.py makes them too.)"""
-import json
+"""Makes many small logs, and measures what they cost a node."""
 import os
-import sys
 import threading
 import time
 
-from cluster import Cluster, Library, check, read_file, wait_for
+from cluster import Library, check, read_file, wait_for
 
 MIB = 1 << 20
 OWN = 2  # the catalogue, and the default log
@@ -63,28 +58,3 @@ def make_logs(cluster, count):
                    for s in (node.status() or {"logs": []} for node in cluster.nodes))
     wait_for(settled, "every log led", 120, every=0.1)
     return made
-
-
-def main():
-    count = int(sys.argv[1]) if len(sys.argv) > 1 else 1022
-    cluster = Cluster(3, **SMALL)
-    try:
-        cluster.start()
-        made = make_logs(cluster, count)
-        time.sleep(3)
-        elections = [sum(l["counters"]["elections"] for l in node.answer()["logs"]) for node in cluster.nodes]
-        time.sleep(0.5)  # the answers were long
-        before = [cpu_seconds(node.process.pid) for node in cluster.nodes]
-        time.sleep(10)
-        used = [100 * (cpu_seconds(n.process.pid) - b) / 10 for n, b in zip(cluster.nodes, before)]
-        later = [sum(l["counters"]["elections"] for l in node.answer()["logs"]) for node in cluster.nodes]
-        print(json.dumps({"logs": count + OWN, "making_s": round(made, 1), "idle_cpu_percent": used,
-                          "elections_while_idle": [b - a for a, b in zip(elections, later)],
-                          "led": [sum(l["role"] == "leader" for l in n.answer()["logs"]) for n in cluster.nodes],
-                          "memory_mib": [memory_mib(n.process.pid) for n in cluster.nodes]}))
-    finally:
-        cluster.close()
-
-
-if __name__ == "__main__":
-    main()
