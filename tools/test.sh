@@ -130,4 +130,4 @@ mkdir -p "$build_root"
 TIMEFORMAT='CPU: %0U s and %0S s in the kernel, building'
 time build_all
 progress "testing: ${stages[*]}"
-exec tools/test_run.py "$build_root" "${stages[@]}" --mode="$mode" --built="$began" "${since[@]}"
+exec tools/test_ramdisk.sh tools/test_run.py "$build_root" "${stages[@]}" --mode="$mode" --built="$began" "${since[@]}"

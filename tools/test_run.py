@@ -22,6 +22,7 @@ from test_results import Result, Results
 from test_summary import Sum, report
 
 SLOTS = CORES + 4  # tests with nodes mostly wait
+ON_DISK = "deploy", "system storage, slow", "operations, every action"  # like the jobs that run alone
 END_SECONDS = 60  # for a job that was told to end, to undo what it began
 
 
@@ -36,8 +37,10 @@ class Process:
         self.paths["json"].unlink(missing_ok=True)
         command = [*(["chrt", "--idle", "0"] if job.kind == Kind.BACKGROUND else ["env"]), *job.command,
                    *(["--name", job.name, "--out", str(self.paths["json"])] if job.is_gate else [])]
+        ramdisk = os.environ.get("LEAT_TEST_RAMDISK") if job.kind == Kind.BESIDE and job.name not in ON_DISK else None
+        environment = ({"LEAT_TEST_DIR": ramdisk} if ramdisk else {}) | os.environ | job.environment
         with self.paths["stdout"].open("wb") as out, self.paths["stderr"].open("wb") as errors:
-            self.child = subprocess.Popen(command, env=os.environ | job.environment, cwd=job.folder or job.build,
+            self.child = subprocess.Popen(command, env=environment, cwd=job.folder or job.build,
                                           stdin=subprocess.DEVNULL, stdout=out, stderr=errors, process_group=0)
         self.exited = os.pidfd_open(self.child.pid)
 

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-test('bench logbench', import('python').find_installation('python3'),
+test('bench logbench', python,
   args: [files('test_logbench.py'), logbench], depends: [leatd, leat, libleat.get_shared_lib()],
   env: system_env, protocol: 'tap', timeout: 600, priority: 10, suite: ['system', 'unsanitized', 'slow'])
-test('bench logbench, basics', import('python').find_installation('python3'),
+test('bench logbench, basics', python,
   args: [files('test_logbench.py'), logbench, 'refused'], depends: [leatd, leat, libleat.get_shared_lib()],
   env: system_env, protocol: 'tap', timeout: 120, suite: ['system', 'unsanitized'])
 foreach name, bound : {'members': 600, 'txn': 300, 'topics': 300}
@@ -13,23 +13,23 @@ endforeach
 test('bench tier', python, args: files('test_tier.py'), depends: system_depends, env: system_env, protocol: 'tap',
   timeout: 300, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])
 load_echo = executable('load_echo', 'load_echo.c', '../../bench/compare/load.c', '../../bench/cpu.c', dependencies: base_dep)
-test('bench compare', import('python').find_installation('python3'),
+test('bench compare', python,
   args: [files('test_compare.py'), meson.project_build_root(), load_echo], depends: [logbench, leatd, leat, libleat.get_shared_lib()],
   env: system_env, protocol: 'tap', timeout: 300, is_parallel: false, suite: ['system', 'unsanitized', 'slow']) # two private clusters would see each other's memory
-test('bench targets', import('python').find_installation('python3'), args: files('test_targets.py'),
+test('bench targets', python, args: files('test_targets.py'),
   protocol: 'tap', timeout: 60, suite: 'unsanitized')
-test('bench verdicts', import('python').find_installation('python3'), args: files('test_verdicts.py'),
+test('bench verdicts', python, args: files('test_verdicts.py'),
   protocol: 'tap', timeout: 60, suite: 'unsanitized')
 # a budget is of one compiler and one way of building
 if get_option('optimization') == '2' and get_option('b_sanitize') == 'none' and meson.get_compiler('c').get_id() == 'gcc'
-  test('bench budget', import('python').find_installation('python3'),
+  test('bench budget', python,
     args: [files('test_micro.py'), meson.project_build_root(), meson.get_compiler('c').version()], depends: micro_ops,
     env: {'MALLOC_PERTURB_': '0'}, # filling the nodes' memory under valgrind takes longer than the count
     protocol: 'tap', timeout: 400, priority: 7, suite: 'unsanitized')
-  test('bench one core', import('python').find_installation('python3'),
+  test('bench one core', python,
     args: [files('test_micro.py'), meson.project_build_root(), 'one-core'], depends: micro_ops,
     protocol: 'tap', timeout: 400, suite: ['unsanitized', 'slow'])
-  test('bench rack', import('python').find_installation('python3'),
+  test('bench rack', python,
     args: [files('test_rack.py'), meson.project_build_root()], depends: [micro_rack, leat],
     protocol: 'tap', timeout: 120, suite: ['unsanitized', 'slow'])
 endif

@@ -21,10 +21,10 @@ foreach pair : [['abi', 'short'], ['data', 'short'], ['data', 'slow'], ['interfa
     protocol: 'tap', timeout: 240, priority: 6, suite: ['compat', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
 endforeach
 compat_env = {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}
-test('compat gateways', find_program('/usr/bin/python3'), args: files('test_gateways.py'), # it has Debian's PyMySQL
+test('compat gateways', python, args: files('test_gateways.py'),
   depends: [leatd, leat, leat_kv, leat_sql, leat_kafka, libleat.get_shared_lib(), compat_counters],
   env: compat_env, protocol: 'tap', timeout: 240, suite: ['compat', 'unsanitized'])
-test('compat sql upgrade', find_program('/usr/bin/python3'), args: files('test_sql_upgrade.py'),
+test('compat sql upgrade', python, args: files('test_sql_upgrade.py'),
   depends: [leatd, leat, leat_sql, libleat.get_shared_lib()],
   env: compat_env, protocol: 'tap', timeout: 1800, suite: ['compat', 'unsanitized', 'slow'])
 foreach name, programs : {'upgrade': [ledger, transact], 'kv upgrade': leat_kv, 'full journal': ledger, 'old topics': owner}

@@ -19,6 +19,6 @@ virtual_leatd = executable('virtual_leatd', objects: leatd.extract_all_objects(r
   dependencies: [leatd_deps, node_links], link_args: [virtual_drivers, virtual_wraps])
 virtual_switch = executable('virtual_switch', 'virtual_switch.c', include_directories: inc_dataplane_private,
   dependencies: [dataplane_pure_dep, dpdk_compile_dep, threads_dep], link_args: [virtual_drivers, dpdk_link_args])
-test('pci-virtual', import('python').find_installation('python3'), args: files('test_virtual.py'), protocol: 'tap',
+test('pci-virtual', python, args: files('test_virtual.py'), protocol: 'tap',
   depends: [virtual_leatd, virtual_switch, leat, ledger, libleat.get_shared_lib()], suite: ['pci', 'slow', 'unsanitized'], timeout: 600,
   env: {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'})

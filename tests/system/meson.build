@@ -17,7 +17,7 @@ topic_programs = [executable('topics', 'topics.c', dependencies: [client_dep]),
   executable('group_member', 'group_member.c', dependencies: [client_dep]),
   executable('example_bank', '../../examples/bank.c', dependencies: [client_dep]),
   executable('example_exactly_once', '../../examples/exactly_once.c', dependencies: [client_dep])]
-python = import('python').find_installation('python3')
+python = find_program('/usr/bin/python3') # it has Debian's modules
 # meson would have malloc write to all that it gives, and thousands of nodes are started: the tests without nodes do that
 system_env = environment({'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'})
 # A file's tests are in the short run unless slow.txt lists them. Nodes sleep when idle (cluster.py), so most files
