@@ -26,6 +26,10 @@ GATES = {
     "fuzz": ("fuzz", f"--seconds 10 --jobs {CORES}"),
 }
 COMPUTING = "sim *", "explorer*", "replication_*", "unit_*", "fuzz *", "lint*", "style", "layers", "bench budget"
+# LEAT_TEST_LIGHT of the short tests (tests/system/cluster.py). The others have "small udp".
+LIGHT = {f"system {name}": "small" for name in ("append", "bad_input", "bank", "block", "encryption",
+                                                "environment", "failure", "namespaces", "network", "packets", "udp")}
+LIGHT |= {"system copies": "", "system typed_input": "udp"}
 
 
 class Kind(IntEnum):
@@ -79,8 +83,9 @@ def jobs_of(stage: str, builds: Path) -> list[Job]:
     if stage in ("short", "slow", "sanitized"):
         build = builds / ("sanitized" if stage == "sanitized" else "plain")
         common = {"LEAT_BUILD": str(builds / "plain"), "MALLOC_PERTURB_": "165"}
-        return [Job(stage, test["name"], kind_of(test), build, test["cmd"], common | test["env"], test["workdir"],
-                    test["timeout"], test["protocol"] == "tap") for test in tests_of(build, stage)]
+        return [Job(stage, test["name"], kind_of(test), build, test["cmd"], common | test["env"] |
+                    {"LEAT_TEST_LIGHT": LIGHT.get(test["name"], "small udp") if stage == "short" else ""},
+                    test["workdir"], test["timeout"], test["protocol"] == "tap") for test in tests_of(build, stage)]
     kind = {"chaos": Kind.ALONE, "fuzz": Kind.QUIET}.get(stage, Kind.BACKGROUND)
     return [Job(stage, name, kind, builds / folder, [str(ROOT / "tools/gates.py"), stage, "--build",
                                                      str(builds / folder), "--jobs=1", *options.split()], is_gate=True)

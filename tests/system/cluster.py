@@ -8,6 +8,7 @@ import contextlib
 import ctypes
 import functools
 import glob
+import itertools
 import json
 import os
 import shutil
@@ -32,6 +33,7 @@ PATIENCE = float(os.environ.get("LEAT_TEST_PATIENCE", "1"))
 # nodes that sleep when idle: several tests run side by side
 IDLE = os.environ.get("LEAT_TEST_IDLE", "block")
 
+CLUSTERS = itertools.count()
 LIBC = ctypes.CDLL(None)
 FAILED, FENCED = 1, 6  # exit codes of leatd (docs/operations.md): it could not start; a write or flush failed
 REPLACE = "replace the node"  # says one whose disk lost what it cannot do without
@@ -366,6 +368,13 @@ class Cluster:
         self.lives, self.gone = [], []  # each (node, process) that there was; those that were found gone at the end
         self.uuid = str(uuid.uuid4())
         self.nodes = [Node(self, i + 1) for i in range(count)]
+        light = os.environ.get("LEAT_TEST_LIGHT", "")  # defaults that halve the cost of a start
+        if "udp" in light and not {"net", "addresses"} & set(settings):
+            subnet = f"127.{os.getpid() >> 8 & 255 or 1}.{os.getpid() & 255}"
+            port = 10000 + 16 * next(CLUSTERS)
+            settings |= {"net": "{kind: udp}", "addresses": [f"ip: {subnet}.{n}, port: {port}" for n in range(1, 65)]}
+        if "small" in light and not {"segment", "arena", "window", "largest_entry", "budget"} & set(settings):
+            settings |= {"segment": "2MiB", "arena": "4MiB", "window": "1MiB"}
         self.settings = {"replicated": "true" if replicated else "false", **settings}
         for node in self.nodes:
             self.write_config(node)
