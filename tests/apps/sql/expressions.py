@@ -124,9 +124,10 @@ class Expressions:
                 "TO_DAYS({date})", "HOUR({time})"]
 
     def decimal_forms(self):
-        # MariaDB's -1.5 % 1.5 is less than 0, though its SIGN is 0. Adding 0 makes it a plain zero.
+        # MariaDB's -1.5 % 1.5 is less than 0, though its SIGN is 0. So is a negative quotient that is cut to 0.
+        # Adding 0 makes each a plain zero.
         divisor = self.literal(self.pick(*DIVISORS))
-        return ["({decimal} + {exact})", "({exact} - {decimal})", "({decimal} * {exact})", "({exact} / {exact})",
+        return ["({decimal} + {exact})", "({exact} - {decimal})", "({decimal} * {exact})", "({exact} / {exact} + 0)",
                 f"({{exact}} / {divisor})", f"({{exact}} * (1 + {{exact}} / {divisor}))", "({decimal} % {exact} + 0)",
                 "(-{decimal})", "ABS({decimal})", f"ROUND({{decimal}}, {self.pick(-1, 0, 1)})", "ROUND({decimal})",
                 f"TRUNCATE({{decimal}}, {self.pick(-1, 0, 1)})", "(FLOOR({decimal}) + 0.0)", "(CEIL({decimal}) + 0.0)",
