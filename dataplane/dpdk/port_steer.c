@@ -59,13 +59,14 @@ const char *port_steer_start(const struct port_device *device, uint16_t udp_port
     bool ruled = device->rx_queue_count == worker_count;
     if (device->rx_queue_count <= 1)
         return "one queue, handed over";
-    for (uint16_t step = 0; step < 2 * worker_count && ruled; step++) {
-        uint16_t worker = step % worker_count;
-        ruled = steer_rule(device->ethdev, (uint16_t)(udp_port_base + worker), worker,
-                           step >= worker_count); /* all are validated before one is made */
-    }
+    /* bnxt refuses any rule for queue 0. Worker 0 then gets its datagrams as without rules. */
+    uint16_t first = ruled && !steer_rule(device->ethdev, udp_port_base, 0, false) ? 1 : 0;
+    for (uint16_t worker = 1; worker < worker_count && ruled; worker++)
+        ruled = steer_rule(device->ethdev, (uint16_t)(udp_port_base + worker), worker, false);
+    for (uint16_t worker = first; worker < worker_count && ruled; worker++)
+        ruled = steer_rule(device->ethdev, (uint16_t)(udp_port_base + worker), worker, true);
     if (ruled)
-        return "flow rules by UDP port";
+        return first == 0 ? "flow rules by UDP port" : "flow rules by UDP port, RSS for worker 0";
     struct rte_flow_error error;
     rte_flow_flush(device->ethdev, &error);
     return "RSS, the rest handed over";

@@ -11,7 +11,7 @@
 
 static struct {
     unsigned takes; /* so many rules, and no more */
-    bool only_validates;
+    bool only_validates, refuses_queue_0;
     unsigned validated, created, flushed;
     struct {
         uint16_t udp_port, queue;
@@ -45,6 +45,8 @@ int rte_flow_validate(uint16_t port_id, const struct rte_flow_attr *attr,
     assert_int_equal(attr->ingress, 1);
     assert_int_equal(card.created, 0); /* all are validated before one is made */
     take_apart(pattern, actions, &port, &queue);
+    if (queue == 0 && card.refuses_queue_0)
+        return -1;
     return card.validated++ < card.takes ? 0 : -1;
 }
 
@@ -110,6 +112,18 @@ static void one_rule_refused_is_all_refused(void **state)
                      1); /* what was made would take datagrams from the others' queues */
 }
 
+static void queue_0_may_go_without_a_rule(void **state)
+{
+    (void)state;
+    card.takes = RULES_MAX;
+    card.refuses_queue_0 = true;
+    assert_string_equal(start(4, 4), "flow rules by UDP port, RSS for worker 0");
+    assert_int_equal(card.created, 3);
+    assert_int_equal(card.flushed, 0);
+    assert_int_equal(card.rules[0].udp_port, PORT_BASE + 1);
+    assert_int_equal(card.rules[0].queue, 1);
+}
+
 static void fewer_queues_than_workers_have_no_rules(void **state)
 {
     (void)state;
@@ -145,6 +159,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(each_worker_has_a_rule, begin),
         cmocka_unit_test_setup(one_rule_refused_is_all_refused, begin),
+        cmocka_unit_test_setup(queue_0_may_go_without_a_rule, begin),
         cmocka_unit_test_setup(fewer_queues_than_workers_have_no_rules, begin),
         cmocka_unit_test_setup(as_many_queues_as_the_device_has, begin),
     };
