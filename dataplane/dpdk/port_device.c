@@ -408,9 +408,15 @@ static int device_configure(struct port_host *host, struct port_device *device)
     if ((host->kind == LEAT_PORT_AF_XDP || host->kind == LEAT_PORT_PCI) &&
         info.max_mtu < host->mtu_bytes)
         return LEAT_EINVAL;
+    /* ENA's driver knows the link only from events, and does not pass rxmode.mtu to the card. Other
+     * drivers are polled, which also works where a card's interrupts do not. */
+    bool is_ena = strcmp(info.driver_name, "net_ena") == 0;
+    conf.intr_conf.lsc = is_ena;
     if (rte_eth_dev_configure(device->ethdev, device->rx_queue_count, device->tx_queue_count,
                               &conf) != 0)
         return LEAT_ESYSTEM;
+    if (is_ena && rte_eth_dev_set_mtu(device->ethdev, host->mtu_bytes) != 0)
+        return LEAT_EINVAL;
     return device_queues(host, device);
 }
 
@@ -432,15 +438,31 @@ static int device_start(struct port_host *host, struct port_device *device,
     return 0;
 }
 
+static void device_nothing(void *unused)
+{
+    (void)unused;
+}
+
+/* Also waits for the interrupts that the stop has caused. ENA's driver would free what its running
+ * handler reads. The first call may overtake a pending interrupt, and the second cannot. */
+static int device_stop(const struct port_device *device)
+{
+    int rc = rte_eth_dev_stop(device->ethdev);
+    for (unsigned i = 0; i < 2 && device->host->kind == LEAT_PORT_PCI; i++)
+        (void)port_control_do(device_nothing, NULL);
+    return rc;
+}
+
 int port_device_restart(struct port_device *device)
 {
     const char *steering;
     struct rte_flow_error flow_error;
     uint16_t tx_queue_count = device->tx_queue_count;
     rte_flow_flush(device->ethdev, &flow_error);
+    int stopped = device_stop(device);
     int rc = rte_eth_dev_reset(device->ethdev);
     if (rc == -ENOTSUP) /* such a driver resets the card when it stops and starts it */
-        rc = rte_eth_dev_stop(device->ethdev);
+        rc = stopped;
     rc = rc == 0 ? device_configure(device->host, device) : LEAT_ESYSTEM;
     if (device->tx_queue_count < tx_queue_count) { /* the workers keep their send queues */
         device->tx_queue_count = tx_queue_count;
@@ -526,7 +548,7 @@ void port_device_close_all(struct port_host *host)
     unsigned count = host->kind != LEAT_PORT_MEMIF ? host->device_count : 0;
     port_log_capture_begin(&capture);
     for (unsigned i = 0; i < count; i++)
-        rte_eth_dev_stop(host->devices[i].ethdev);
+        (void)device_stop(&host->devices[i]);
     port_log_capture_end();
     port_dma_close(host);
     port_log_capture_begin(&capture);

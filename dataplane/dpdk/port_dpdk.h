@@ -25,6 +25,7 @@
 #define LEAT_DATAPLANE_PORT_DPDK_H
 
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -53,8 +54,7 @@
 
 /* A card's recovery: see port_reset.c. */
 struct port_reset {
-    atomic_bool wanted;                 /* by the driver's event, or by port_watch.c */
-    atomic_bool holds_buffers;          /* that is why it is wanted */
+    const char *_Atomic wanted;         /* why; NULL: it is not */
     atomic_uint round;                  /* raised once `running` and `up` are false */
     atomic_uint seen[LEAT_WORKERS_MAX]; /* each worker's copy of `round`, made outside any burst */
     atomic_bool done;                   /* by the thread */
@@ -65,7 +65,7 @@ struct port_reset {
     atomic_bool cancelled;
 };
 
-/* A device, shared by the workers. Written by open and by the control thread only. */
+/* A device, shared by the workers. Workers write only to its `reset`. */
 struct port_device {
     struct port_host *host;
     char name[PORT_NAME_BYTES];
@@ -105,8 +105,10 @@ struct port_lane {
     unsigned queued;
     struct rte_mbuf *queue[LEAT_PORT_BURST_MAX];
     uint32_t queued_bytes[LEAT_PORT_BURST_MAX]; /* behind UDP; 0: a frame of ours, not a datagram */
-    uint64_t flushes; /* what was queued before the last one is the device's */
-    uint64_t taken;   /* frames, by the device */
+    uint64_t flushes;       /* what was queued before the last one is the device's */
+    uint64_t taken;         /* frames, by the device */
+    uint64_t taken_seen;    /* at the last look */
+    unsigned stalled_looks; /* in a row, with frames queued and none taken */
     struct port_recall recall;
     struct port_bell_page *bells; /* the peer's; NULL: it has none */
     struct leat_doorbell bell;    /* of the peer's worker that receives from this one */
@@ -165,6 +167,14 @@ struct port_pool {
     atomic_uint retained;
 };
 
+/* The thread that looks after a host's cards: see port_watch.c. */
+struct port_watch {
+    pthread_t thread;
+    sem_t stop;
+    bool has_thread;
+    unsigned grace_looks; /* that are left for the first card's link to come up */
+};
+
 /* What the ports of one node's workers share. */
 struct port_host {
     struct port_host *next; /* of the process */
@@ -192,6 +202,7 @@ struct port_host {
     struct port_bell_page *bells; /* memif */
     struct port_references *references[LEAT_WORKERS_MAX]; /* outlive a worker's port too */
     struct port_dma dma;
+    struct port_watch watch;
 };
 
 struct leat_port {
@@ -283,10 +294,13 @@ const char *port_plugins_remedy(void);
 void port_reset_open(struct port_device *device);
 void port_reset_close(struct port_device *device);
 
-/* On a worker: only a reset makes the card free its send buffers. */
-void port_reset_for_buffers(struct port_device *device);
+/* Any thread. `why` is a literal that follows the card's name in the log. */
+void port_reset_ask(struct port_device *device, const char *why);
 
-/* On the control thread, at each look. True: the card is out of service and must not be touched. */
+/* On a worker, at each of its looks: asks for a reset if the card has stopped taking frames. */
+void port_reset_if_stalled(struct port_lane *lane);
+
+/* On the watch thread, at each look. True: the card is out of service and must not be touched. */
 bool port_reset_step(struct port_device *device);
 
 /* --- port_xdp.c */
@@ -340,8 +354,9 @@ void port_sockets_clear_errors(const struct port_sockets *sockets);
 
 /* --- port_watch.c */
 
-/* Begins and ends looking after the host's devices. Calling thread: open's and close's. */
-void port_watch_add(struct port_host *host);
+/* Begins and ends looking after the host's devices. Calling thread: open's and close's. Adding
+ * returns 0, or LEAT_ESYSTEM without a thread. The host is to be removed in either case. */
+int port_watch_add(struct port_host *host);
 void port_watch_remove(struct port_host *host);
 
 /* --- port_handover.c */

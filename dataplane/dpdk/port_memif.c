@@ -241,9 +241,9 @@ static void control_run(void *argument)
     sem_post(&call->done);
 }
 
-int port_control_do(void (*function)(void *), void *argument)
+static int control_do_alone(void (*function)(void *), void *argument)
 {
-    static struct control_call call; /* outlives a timeout; open and close are one thread's */
+    static struct control_call call; /* outlives a timeout */
     struct timespec until;
     call = (struct control_call){.function = function, .argument = argument};
     sem_init(&call.done, 0, 0);
@@ -257,6 +257,15 @@ int port_control_do(void (*function)(void *), void *argument)
     }
     sem_destroy(&call.done);
     return 0;
+}
+
+int port_control_do(void (*function)(void *), void *argument)
+{
+    static pthread_mutex_t turn = PTHREAD_MUTEX_INITIALIZER; /* each card's reset has a thread */
+    pthread_mutex_lock(&turn);
+    int rc = control_do_alone(function, argument);
+    pthread_mutex_unlock(&turn);
+    return rc;
 }
 
 static void control_found(void *unused)

@@ -242,19 +242,19 @@ static struct leat_port *open_allocate(const struct leat_port_config *config)
 }
 
 /* The control thread may use the host from here on. */
-static void open_finish(struct leat_port *port)
+static int open_finish(struct leat_port *port)
 {
     struct port_host *host = port->host;
     host->ports[port->worker] = port;
     port->config.interface = port->config.memif_dir = NULL;
     port->config.backup = port->config.arguments = NULL;
     if (port->worker != 0)
-        return;
+        return 0;
     host->next = open_hosts;
     open_hosts = host;
     if (port_is_memif(port))
         port_memif_add(host);
-    port_watch_add(host);
+    return port_watch_add(host);
 }
 
 static int open_udp(const struct leat_port_config *config, struct leat_port **ret_port, char *error,
@@ -307,7 +307,11 @@ int leat_port_open(const struct leat_port_config *config, struct leat_port **ret
     }
     open_net(port);
     open_describe(port);
-    open_finish(port);
+    rc = open_finish(port);
+    if (rc != 0) {
+        close_port(port);
+        return port_error(error, error_bytes, "port", NULL, "cannot start a thread", rc);
+    }
     *ret_port = port;
     return 0;
 }

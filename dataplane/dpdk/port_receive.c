@@ -59,6 +59,16 @@ static bool receive_untag(const struct leat_port *port, struct rte_mbuf *mbuf)
            (mbuf->vlan_tci & RTE_ETHER_MAX_VLAN_ID) == port->net.vlan;
 }
 
+/* The 82574L fills only 8 KiB of a buffer, and puts the rest of a longer frame into the next. */
+static bool receive_join(struct leat_port *port, struct rte_mbuf *mbuf)
+{
+    uint32_t rest_bytes = mbuf->pkt_len - mbuf->data_len;
+    if (port->config.kind != LEAT_PORT_PCI || rte_pktmbuf_linearize(mbuf) != 0)
+        return false;
+    port->counters.rx_moved_bytes += rest_bytes;
+    return true;
+}
+
 enum receive_fate {
     RECEIVE_DONE,        /* the mbuf is to be freed */
     RECEIVE_TAKEN,       /* `packet` was filled and owns the mbuf */
@@ -69,7 +79,7 @@ static enum receive_fate receive_one(struct leat_port *port, struct port_lane *l
                                      struct rte_mbuf *mbuf, struct leat_packet *packet)
 {
     struct leat_net_datagram datagram;
-    if (mbuf->nb_segs != 1) {
+    if (mbuf->nb_segs != 1 && !receive_join(port, mbuf)) {
         port->counters.rx_drop_segmented++;
         return RECEIVE_DONE;
     }
@@ -186,6 +196,8 @@ static void receive_look(struct leat_port *port, uint64_t now_ns)
     port->look_ns = now_ns + PORT_LOOK_NS;
     for (unsigned i = 0; i < port->device_count; i++) {
         struct port_device *device = port->lanes[i].device;
+        if (port->config.kind == LEAT_PORT_PCI && port->via == port->worker)
+            port_reset_if_stalled(&port->lanes[i]);
         /* pairs with port_reset_step, which stops the device before it raises the round */
         atomic_store(&device->reset.seen[port->worker], atomic_load(&device->reset.round));
         resets += atomic_load_explicit(&device->reset.count, memory_order_relaxed);

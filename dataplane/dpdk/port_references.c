@@ -229,7 +229,7 @@ static bool recall_step(struct leat_port *port, unsigned index)
     if (!is_running)
         return true;
     if (!atomic_load(&lane->device->up) || port->net.now_ns - recall->moved_ns > RECALL_PATIENCE_NS)
-        port_reset_for_buffers(lane->device);
+        port_reset_ask(lane->device, "sends nothing and holds bytes of an arena");
     else if (may_help && lane->queued == 0)
         recall_fill(port, lane);
     return true;

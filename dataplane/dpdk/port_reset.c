@@ -6,10 +6,13 @@
  *   IDLE --reset wanted--> WAITING --every worker saw the round--> WORKING --started--> IDLE
  *
  * A worker copies `round` outside its bursts (port_receive.c), and from then on sees the card as
- * stopped. The bursts therefore need no lock. The reset has a thread of its own, because a driver
- * may wait for the control thread, and because that thread must be free to fail over.
+ * stopped. The bursts therefore need no lock. The reset has a thread of its own, because the
+ * watch thread must be free to fail over.
  *
- * Threads: the control thread, and one for each reset. Tests: tests/pci.
+ * Intel's drivers of physical functions report no reset, and their statistics never fail. So a card
+ * is also reset when it has a link and one of its send queues stays full.
+ *
+ * Threads: the watch thread, and one for each reset. Tests: tests/pci.
  */
 #include "port_dpdk.h"
 
@@ -19,12 +22,14 @@
 #include <rte_log.h>
 
 #define RESET_RETRY_LOOKS 10u /* between attempts */
+/* A count of looks and not a time, so that a worker that was paused does not blame the card. */
+#define RESET_STALLED_LOOKS 10u
 
 static int reset_event(uint16_t ethdev, enum rte_eth_event_type type, void *argument, void *unused)
 {
     struct port_device *device = argument;
     (void)ethdev, (void)type, (void)unused;
-    atomic_store(&device->reset.wanted, true);
+    port_reset_ask(device, "was reset");
     return 0;
 }
 
@@ -46,10 +51,19 @@ void port_reset_close(struct port_device *device)
         continue;
 }
 
-void port_reset_for_buffers(struct port_device *device)
+void port_reset_ask(struct port_device *device, const char *why)
 {
-    atomic_store(&device->reset.holds_buffers, true);
-    atomic_store(&device->reset.wanted, true);
+    atomic_store(&device->reset.wanted, why);
+}
+
+void port_reset_if_stalled(struct port_lane *lane)
+{
+    bool is_stalled =
+        lane->queued > 0 && lane->taken == lane->taken_seen && atomic_load(&lane->device->up);
+    lane->taken_seen = lane->taken;
+    lane->stalled_looks = is_stalled ? lane->stalled_looks + 1 : 0;
+    if (lane->stalled_looks >= RESET_STALLED_LOOKS)
+        port_reset_ask(lane->device, "has a link and has taken no frame for a second");
 }
 
 static void *reset_run(void *argument)
@@ -58,8 +72,7 @@ static void *reset_run(void *argument)
     struct port_device *device = argument;
     for (unsigned looks = 0; !atomic_load(&device->reset.cancelled); looks++) {
         if (looks % RESET_RETRY_LOOKS == 0) {
-            atomic_store(&device->reset.wanted, false);
-            atomic_store(&device->reset.holds_buffers, false);
+            atomic_store(&device->reset.wanted, NULL);
             if (port_device_restart(device) == 0)
                 break;
             RTE_LOG(ERR, USER1, "card %s does not start after a reset; retrying\n", device->name);
@@ -85,8 +98,7 @@ bool port_reset_step(struct port_device *device)
     struct port_reset *reset = &device->reset;
     if (reset->state == PORT_RESET_IDLE && atomic_load(&reset->wanted)) {
         RTE_LOG(ERR, USER1, "card %s %s; starting it again\n", device->name,
-                atomic_load(&reset->holds_buffers) ? "sends nothing and holds bytes of an arena"
-                                                   : "was reset or does not answer");
+                atomic_load(&reset->wanted));
         atomic_store(&device->running, false);
         atomic_store(&device->up, false);
         atomic_fetch_add(&reset->round, 1);

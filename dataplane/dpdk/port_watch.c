@@ -5,23 +5,29 @@
  * where workers read them as plain words.
  *
  * Of an interface and its backup, the active one stays active until its link is down and the
- * other's is up. A link that returns may not forward yet, so nothing switches back to it.
+ * other's is up. A link that returns may not forward yet, so nothing switches back to it. A card's
+ * link comes up seconds after its start, so the first card gets that time before a failover.
  *
  * The virtual drivers of kernel interfaces do not follow their interface: it is asked itself.
  * memif's links are port_memif.c's; here only their drops are read.
  *
- * Threads: an alarm on the control thread.
- * Tests: tests/dataplane/test_veth.c.
+ * Threads: an alarm on the control thread watches virtual devices. A host's cards have a watch
+ * thread, because a driver may wait for an interrupt that the control thread serves, as ENA's does.
+ * Tests: tests/dataplane/test_veth.c, tests/pci/test_ena.c.
  */
 #include "port_dpdk.h"
 
 #include <errno.h>
 
 #include <rte_alarm.h>
+#include <rte_cycles.h>
 
 #include "base/assert.h"
+#include "base/now.h"
+#include "leat/error.h"
 
 #define WATCH_FAILED_LOOKS_MAX 10u /* then the card is reset */
+#define WATCH_GRACE_LOOKS      50u
 
 static struct port_host *watch_hosts[PORT_COUNT_MAX]; /* the control thread's */
 static unsigned watch_count;
@@ -61,7 +67,7 @@ static bool watch_pci(struct port_device *device)
     if (watch_drops(device))
         device->reset.failed_looks = 0;
     else if (++device->reset.failed_looks >= WATCH_FAILED_LOOKS_MAX)
-        atomic_store(&device->reset.wanted, true);
+        port_reset_ask(device, "does not answer");
     return rte_eth_link_get_nowait(device->ethdev, &state) == 0 &&
            state.link_status == RTE_ETH_LINK_UP;
 }
@@ -77,7 +83,9 @@ static void watch_host(struct port_host *host)
         up[i] = host->kind == LEAT_PORT_PCI ? watch_pci(&host->devices[i])
                                             : watch_interface(host, &host->devices[i]);
     unsigned active = atomic_load(&host->active) & 1;
-    if (!up[active] && up[1 - active])
+    if (host->watch.grace_looks > 0)
+        host->watch.grace_looks = up[0] ? 0 : host->watch.grace_looks - 1;
+    else if (!up[active] && up[1 - active])
         atomic_store(&host->active, 1 - active);
     for (unsigned i = 0; i < 1u + host->has_backup; i++)
         atomic_store_explicit(&host->devices[i].up, up[i], memory_order_release);
@@ -114,18 +122,56 @@ static void watch_remove(void *argument)
         rte_eal_alarm_cancel(watch_alarm, NULL);
 }
 
-void port_watch_add(struct port_host *host)
+static void *watch_cards(void *argument)
 {
-    for (unsigned i = 0; host->kind == LEAT_PORT_PCI && i < host->device_count; i++)
-        port_reset_open(&host->devices[i]);
-    int rc = port_control_do(watch_add, host);
+    struct port_host *host = argument;
+    for (;;) {
+        uint64_t until_ns = leat_now_ns(CLOCK_MONOTONIC) + PORT_LOOK_NS;
+        struct timespec until = {(time_t)(until_ns / NS_PER_S), (long)(until_ns % NS_PER_S)};
+        if (sem_clockwait(&host->watch.stop, CLOCK_MONOTONIC, &until) == 0)
+            return NULL;
+        watch_host(host);
+    }
+}
+
+/* On the control thread, whose cores and signal mask the new thread inherits. */
+static void watch_start_thread(void *argument)
+{
+    struct port_host *host = argument;
+    host->watch.has_thread = pthread_create(&host->watch.thread, NULL, watch_cards, host) == 0;
+}
+
+static void watch_on_control_thread(void (*function)(void *), struct port_host *host)
+{
+    int rc = port_control_do(function, host);
     LEAT_ASSERT(rc == 0); /* the control thread is ours and never waits */
+}
+
+int port_watch_add(struct port_host *host)
+{
+    if (host->kind != LEAT_PORT_PCI) {
+        watch_on_control_thread(watch_add, host);
+        return 0;
+    }
+    for (unsigned i = 0; i < host->device_count; i++)
+        port_reset_open(&host->devices[i]);
+    sem_init(&host->watch.stop, 0, 0);
+    host->watch.grace_looks = WATCH_GRACE_LOOKS;
+    watch_host(host);
+    watch_on_control_thread(watch_start_thread, host);
+    return host->watch.has_thread ? 0 : LEAT_ESYSTEM;
 }
 
 void port_watch_remove(struct port_host *host)
 {
-    int rc = port_control_do(watch_remove, host);
-    LEAT_ASSERT(rc == 0);
-    for (unsigned i = 0; host->kind == LEAT_PORT_PCI && i < host->device_count; i++)
+    if (host->kind != LEAT_PORT_PCI) {
+        watch_on_control_thread(watch_remove, host);
+        return;
+    }
+    sem_post(&host->watch.stop);
+    if (host->watch.has_thread)
+        pthread_join(host->watch.thread, NULL);
+    sem_destroy(&host->watch.stop);
+    for (unsigned i = 0; i < host->device_count; i++)
         port_reset_close(&host->devices[i]);
 }

@@ -22,3 +22,10 @@ virtual_switch = executable('virtual_switch', 'virtual_switch.c', include_direct
 test('pci-virtual', python, args: files('test_virtual.py'), protocol: 'tap',
   depends: [virtual_leatd, virtual_switch, leat, ledger, libleat.get_shared_lib()], suite: ['pci', 'slow', 'unsanitized'], timeout: 600,
   env: {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'})
+
+# Always with the shared DPDK, which has the driver and lets the model replace four of its functions.
+test('pci-ena', executable('test_ena', 'test_ena.c', 'ena_model.c', export_dynamic: true,
+    c_args: ['-DALLOW_INTERNAL_API', '-DALLOW_EXPERIMENTAL_API'], include_directories: inc_dataplane_private,
+    link_with: [dataplane_port_lib, dataplane_udp_lib, dataplane_host_lib], link_args: ['-lrte_bus_vdev', '-lxdp', '-lbpf'],
+    dependencies: [dataplane_pure_dep, dpdk_dep.as_system('system'), threads_dep, cmocka_dep]),
+  protocol: 'tap', suite: ['pci', 'unsanitized'], env: dataplane_test_env, timeout: 200)
