@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #define CARD_TEXT_BYTES      32
-#define CARD_DIRECTORY_BYTES 96u
+#define CARD_DIRECTORY_BYTES 256u
 
 /* The first line of a file; empty if it cannot be read. */
 static const char *card_read(const char *directory, const char *name, char text[CARD_TEXT_BYTES])
@@ -24,22 +24,56 @@ static const char *card_read(const char *directory, const char *name, char text[
     return text;
 }
 
+/* The last part of what a link points to; empty if there is no such link. */
+static void card_link(const char *directory, const char *name, char text[CARD_TEXT_BYTES])
+{
+    char path[PATH_MAX];
+    char target[PATH_MAX] = "";
+    (void)snprintf(path, sizeof(path), "%s/%s", directory, name);
+    const char *slash =
+        readlink(path, target, sizeof(target) - 1) > 0 ? strrchr(target, '/') : NULL;
+    (void)snprintf(text, CARD_TEXT_BYTES, "%.31s", slash ? slash + 1 : "");
+}
+
+/* Where DPDK looks for the card. It also takes an address in upper case or without leading zeros.
+ */
+static void card_directory(const char *address, char directory[CARD_DIRECTORY_BYTES])
+{
+    const char *root = getenv("SYSFS_PCI_DEVICES");
+    unsigned long parts[4];
+    for (unsigned i = 0; i < 4; i++) {
+        char *end;
+        parts[i] = strtoul(address, &end, 16);
+        address = end + (*end != 0);
+    }
+    (void)snprintf(directory, CARD_DIRECTORY_BYTES, "%.180s/%04lx:%02lx:%02lx.%lx",
+                   root != NULL ? root : "/sys/bus/pci/devices", parts[0], parts[1], parts[2],
+                   parts[3]);
+}
+
+void card_list(const char *address, const char *pattern, glob_t *ret_paths)
+{
+    char directory[CARD_DIRECTORY_BYTES];
+    char path[PATH_MAX];
+    card_directory(address, directory);
+    (void)snprintf(path, sizeof(path), "%s/%s", directory, pattern);
+    *ret_paths = (glob_t){.gl_pathc = 0};
+    (void)glob(path, GLOB_BRACE, NULL, ret_paths);
+}
+
 void card_look(const char *address, struct card *ret_card)
 {
     char directory[CARD_DIRECTORY_BYTES];
-    char link[CARD_DIRECTORY_BYTES + 8];
-    char target[PATH_MAX] = "";
     char text[CARD_TEXT_BYTES];
     *ret_card = (struct card){.access = CARD_ABSENT, .numa_node = CARD_ANY_NODE};
-    (void)snprintf(directory, sizeof(directory), "/sys/bus/pci/devices/%.32s", address);
+    card_directory(address, directory);
     if (access(directory, F_OK) != 0)
         return;
     if (card_read(directory, "numa_node", text)[0] != 0)
         ret_card->numa_node = (int)strtol(text, NULL, 10);
-    (void)snprintf(link, sizeof(link), "%s/driver", directory);
-    const char *slash =
-        readlink(link, target, sizeof(target) - 1) > 0 ? strrchr(target, '/') : NULL;
-    (void)snprintf(ret_card->driver, sizeof(ret_card->driver), "%.31s", slash ? slash + 1 : "");
+    ret_card->vendor = (unsigned)strtoul(card_read(directory, "vendor", text), NULL, 16);
+    card_link(directory, "driver", ret_card->driver);
+    card_link(directory, "iommu_group", ret_card->group);
     if (strcmp(ret_card->driver, "vfio-pci") == 0)
         ret_card->access = strstr(card_read(directory, "iommu_group/name", text), "noiommu")
                                ? CARD_PHYSICAL

@@ -6,10 +6,12 @@
 #ifndef LEAT_DATAPLANE_CARD_H
 #define LEAT_DATAPLANE_CARD_H
 
+#include <glob.h>
 #include <stdbool.h>
 #include <stdint.h>
 
-#define CARD_ANY_NODE (-1)
+#define CARD_ANY_NODE        (-1)
+#define CARD_VENDOR_MELLANOX 0x15b3u
 
 enum card_access {
     CARD_ABSENT,
@@ -22,9 +24,14 @@ struct card {
     enum card_access access;
     int numa_node;   /* or CARD_ANY_NODE */
     char driver[32]; /* empty: none */
+    char group[32];  /* of the IOMMU; empty: none */
+    unsigned vendor;
 };
 
 void card_look(const char *address, struct card *ret_card);
+
+/* The paths in the card's directory that match `pattern`. The caller calls globfree(). */
+void card_list(const char *address, const char *pattern, glob_t *ret_paths);
 
 /* Free huge pages of any size, on one NUMA node or on CARD_ANY_NODE. */
 uint64_t card_free_huge_mib(int numa_node);

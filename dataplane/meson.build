@@ -13,13 +13,16 @@ dataplane_udp_lib = static_library('leat_dataplane_udp',
   'udp/udp_send.c', c_args: whole_objects,
   include_directories: [inc_dataplane, inc_dataplane_private], dependencies: [base_dep, threads_dep], pic: true)
 
-# What the leat command needs too. It does not link with DPDK.
-dataplane_host_lib = static_library('leat_dataplane_host', 'buffers.c', 'card.c', 'interface.c', c_args: whole_objects,
-  include_directories: [inc_dataplane, inc_dataplane_private], dependencies: base_dep, pic: true)
-
 dpdk_dep = dependency('libdpdk', version: '>=22.11')
 dpdk_shared = get_option('dpdk') == 'shared'
 dpdk_compile_dep = dpdk_dep.partial_dependency(compile_args: true, includes: true).as_system('system')
+
+# What the leat command needs too. It does not link with DPDK.
+dataplane_host_lib = static_library('leat_dataplane_host', 'buffers.c', 'card.c', 'host_access.c', 'host_network.c',
+  'interface.c', c_args: whole_objects + ['-DLEAT_DPDK_PLUGINS=' +
+    (dpdk_shared ? cc.get_define('RTE_EAL_PMD_PATH', dependencies: dpdk_compile_dep) : '""')],
+  include_directories: [inc_dataplane, inc_dataplane_private], dependencies: base_dep, pic: true)
+
 dataplane_port_lib = static_library('leat_dataplane_port',
   'dpdk/port_bell.c', 'dpdk/port_device.c', 'dpdk/port_dma.c', 'dpdk/port_eal.c', 'dpdk/port_handover.c',
   'dpdk/port_memif.c', 'dpdk/port_open.c', 'dpdk/port_peers.c', 'dpdk/port_plugins.c', 'dpdk/port_receive.c',

@@ -32,6 +32,7 @@
 
 #include "base/assert.h"
 #include "card.h"
+#include "dataplane/host.h"
 #include "leat/error.h"
 
 #define EAL_MEMORY_MIB_DEFAULT 64u
@@ -119,6 +120,7 @@ void port_eal_explain(const char *address, char *error, unsigned error_bytes)
 {
     struct card card;
     struct rlimit locked;
+    struct leat_objection objection;
     size_t used = strlen(error), left = error_bytes - used;
     card_look(address, &card);
     if (card.access == CARD_ABSENT)
@@ -128,6 +130,9 @@ void port_eal_explain(const char *address, char *error, unsigned error_bytes)
         snprintf(error + used, left,
                  "; %s is bound to %s: run `driverctl set-override %s vfio-pci`", address,
                  card.driver[0] ? card.driver : "no driver", address);
+    else if (leat_host_blocks_card(address, geteuid(), &objection) ||
+             leat_host_has_card_open(address, &objection))
+        snprintf(error, error_bytes, "opening the port: %s: %s", objection.text, objection.fix);
     else if (geteuid() != 0 && getrlimit(RLIMIT_MEMLOCK, &locked) == 0 &&
              locked.rlim_cur >> 20 < eal_memory_mib)
         snprintf(error + used, left,

@@ -163,7 +163,7 @@ def cards_and_cores(cluster):
     expect(found, "governor", "warning", "powersave")
     files.update({"devices/system/node/node1/cpulist": "0,8-15", "devices/system/cpu/isolated": "0-3",
                   "devices/system/cpu/cpu0/cpufreq/scaling_governor": "performance", f"{pages}/free_hugepages": "512"})
-    found = doctor(config, sysfs(files, {f"{card}/driver": "../vfio-pci", f"{card}/iommu_group": "../12"}))
+    found = doctor(config, sysfs(files, {f"{card}/driver": "../vfio-pci", f"{card}/iommu_group": "../99912"}))
     for name in ("card", "iommu", "huge_pages", "numa", "cores", "governor"):
         expect(found, name, "ok")
     found = doctor(config, sysfs({**files, f"{card}/vendor": "0x15b3"}, {f"{card}/driver": "../vfio-pci"}))
@@ -179,7 +179,7 @@ def second_port(cluster):
     cluster.write_config(node, net=f"{{kind: pci, interface: '{CARD}', backup: '{other}'}}")
     found = doctor(node.config, sysfs(files, {f"bus/pci/devices/{other}/driver": "../ice"}))
     expect(found, "card", "error", f"set-override {other} vfio-pci")
-    expect(found, "iommu", "warning", other)
+    expect(found, "iommu", "error", other, "needs huge pages")
     expect(found, "numa", "warning", other)
     cluster.write_config(node, net="{kind: af_packet, interface: eth0, backup: eth1}")
     found = doctor(node.config, sysfs({"class/net/eth0/mtu": "1500"}, {}))

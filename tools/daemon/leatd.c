@@ -17,6 +17,7 @@
 #include "base/http.h"
 #include "base/suggest.h"
 #include "daemon.h"
+#include "dataplane/host.h"
 #include "leat/error.h"
 #include "node/node.h"
 #include "storage/inspect.h"
@@ -98,6 +99,23 @@ static bool fits_data_directory(const struct leat_config *config, const char *pa
     return false;
 }
 
+/* False: the port would take traffic that the host needs. */
+static bool spares_host(const struct leat_config *config, const char *path)
+{
+    struct leat_objection objection;
+    uint32_t ipv4 = config->nodes[leat_config_node_index(config, config->node_id)].ipv4;
+    bool is_pci = config->net == LEAT_NET_PCI;
+    bool takes_card =
+        is_pci && (leat_host_uses_card(config->interface, &objection) ||
+                   (config->backup[0] && leat_host_uses_card(config->backup, &objection)));
+    bool cuts_off =
+        takes_card || ((is_pci || config->net == LEAT_NET_AF_XDP) &&
+                       leat_host_uses_address(ipv4, &objection) == LEAT_HOST_ADDRESS_UPLINK);
+    if (cuts_off)
+        (void)fprintf(stderr, "leatd: %s: %s: %s\n", path, objection.text, objection.fix);
+    return !cuts_off;
+}
+
 /* The threads beside the node inherit a mask without signals: the node's supervisor takes them. */
 static bool start_beside(const struct leat_config *config)
 {
@@ -161,6 +179,8 @@ int main(int argc, char **argv)
         fprintf(stderr, "leatd: %s\n", error);
         return EXIT_USAGE;
     }
+    if (!spares_host(&config, path))
+        return EXIT_USAGE;
     /* No core dump, and no debugger of the same user, gets at the keys. */
     if (leat_config_is_secure(&config))
         (void)prctl(PR_SET_DUMPABLE, 0);

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <inttypes.h>
 #include <limits.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "dataplane/host.h"
 #include "doctor/doctor.h"
 #include "node/node.h"
 
@@ -36,12 +39,49 @@ static void check_iommu(struct doctor *doctor, const char *card)
         doctor_say(doctor, "iommu", DOCTOR_OK, "%s is in IOMMU group %s", card, group);
         return;
     }
-    doctor_say(doctor, "iommu", DOCTOR_WARNING,
+    doctor_say(doctor, "iommu", doctor->config->huge_pages ? DOCTOR_WARNING : DOCTOR_ERROR,
                "no IOMMU protects the host from %s; the node needs huge pages, CAP_SYS_ADMIN "
                "and CAP_SYS_RAWIO",
                card);
     doctor_fix(doctor, "echo 'GRUB_CMDLINE_LINUX=\"$GRUB_CMDLINE_LINUX intel_iommu=on iommu=pt\"' "
                        ">/etc/default/grub.d/leat-iommu.cfg && update-grub && reboot");
+}
+
+static void object(struct doctor *doctor, enum doctor_verdict verdict,
+                   const struct leat_objection *objection)
+{
+    doctor_say(doctor, "card", verdict, "%s", objection->text);
+    doctor_fix(doctor, "%s", objection->fix);
+}
+
+/* The node runs as the owner of its data directory, which the packages' user would format. */
+static uid_t node_user(const struct leat_config *config)
+{
+    struct stat data;
+    if (stat(config->data_dir, &data) == 0)
+        return data.st_uid;
+    const struct passwd *packaged = getpwnam("leat");
+    return packaged ? packaged->pw_uid : geteuid();
+}
+
+/* A card in use is only a warning, because the node that this one replaces may have it. */
+static void check_access(struct doctor *doctor, const char *card)
+{
+    struct leat_objection objection;
+    if (leat_host_blocks_card(card, node_user(doctor->config), &objection))
+        object(doctor, DOCTOR_ERROR, &objection);
+    else if (doctor->pid == 0 && leat_host_has_card_open(card, &objection))
+        object(doctor, DOCTOR_WARNING, &objection);
+}
+
+static void check_address(struct doctor *doctor)
+{
+    const struct leat_config *config = doctor->config;
+    struct leat_objection objection;
+    enum leat_host_address use = leat_host_uses_address(
+        config->nodes[leat_config_node_index(config, config->node_id)].ipv4, &objection);
+    if (use != LEAT_HOST_ADDRESS_FREE)
+        object(doctor, use == LEAT_HOST_ADDRESS_UPLINK ? DOCTOR_ERROR : DOCTOR_WARNING, &objection);
 }
 
 /* Mellanox cards stay on their kernel driver. All others need one for user space. */
@@ -57,8 +97,12 @@ static void check_pci(struct doctor *doctor, const char *key, const char *card)
     bool is_mellanox = strcmp(vendor, VENDOR_MLX) == 0;
     const char *driver = card_link(card, "driver", target);
     const char *wanted = is_mellanox ? "mlx5_core" : "vfio-pci";
-    if (strcmp(driver, wanted) == 0 || (!is_mellanox && strstr(driver, "uio"))) {
+    struct leat_objection objection;
+    if (leat_host_uses_card(card, &objection)) {
+        object(doctor, DOCTOR_ERROR, &objection);
+    } else if (strcmp(driver, wanted) == 0 || (!is_mellanox && strstr(driver, "uio"))) {
         doctor_say(doctor, "card", DOCTOR_OK, "%s is bound to %s", card, driver);
+        check_access(doctor, card);
     } else {
         doctor_say(doctor, "card", DOCTOR_ERROR, "%s is bound to %s, expected %s", card,
                    driver[0] ? driver : "no driver", wanted);
@@ -200,6 +244,8 @@ void doctor_card(struct doctor *doctor)
         check_pci(doctor, "backup", config->backup);
     else if (config->backup[0])
         check_interface(doctor, "backup", config->backup);
+    if (config->net == LEAT_NET_PCI || config->net == LEAT_NET_AF_XDP)
+        check_address(doctor);
     if (config->net != LEAT_NET_PCI)
         doctor_say(doctor, "iommu", DOCTOR_SKIPPED, "only net.kind pci needs one");
     check_huge_pages(doctor);

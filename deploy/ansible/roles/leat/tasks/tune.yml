@@ -1,5 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 # What leat doctor asks for. A changed kernel command line takes effect at the next boot.
+- name: Refuse an address or a card that the host uses
+  ansible.builtin.command:
+    argv: "{{ ['sh', '-s', leat_ip | default('')] + (cards if leat_net.kind == 'pci' else []) }}"
+    stdin: "{{ lookup('file', 'unused.sh') }}"
+  vars:
+    cards: "{{ [leat_net.interface, leat_net.backup | default('')] | select | list }}"
+  when: leat_net.kind in ['pci', 'af_xdp']
+  changed_when: false
+  check_mode: false
+
 - name: Detect a container, whose kernel is not ours to tune
   ansible.builtin.command: systemd-detect-virt --container
   register: leat_container
@@ -99,17 +109,16 @@
           SUBSYSTEM=="vfio", KERNEL=="noiommu-*", TEST=="/sys/kernel/iommu_groups/%n/devices/{{ card }}", OWNER="leat"
           SUBSYSTEM=="uio", KERNELS=="{{ card }}", OWNER="leat"
           {% endfor %}
-    - name: Bind each card to vfio-pci, unless it is an mlx5 or the host uses it
+      register: leat_rules
+    - name: Apply the rules to cards that are bound already
+      ansible.builtin.shell: udevadm control --reload && udevadm trigger --action=add --subsystem-match=vfio --subsystem-match=uio
+      when: leat_rules is changed and leat_container.rc != 0
+      changed_when: true
+    - name: Bind each card to vfio-pci, unless it is an mlx5
       ansible.builtin.shell: |
         cd /sys/bus/pci/devices/{{ item | quote }} || exit 1
         [ "$(cat vendor)" != 0x15b3 ] || exit 0
         case $(basename "$(readlink driver)") in vfio-pci | *uio*) exit 0 ;; esac
-        for name in $(ls net 2>/dev/null); do
-          if [ -n "$(ip -o address show dev "$name" scope global)" ] || [ -e "net/$name/master" ]; then
-            echo "the host uses $name: remove its addresses, or name another card" >&2
-            exit 1
-          fi
-        done
         if [ ! -e iommu_group ] && ! grep -qs Y /sys/module/vfio/parameters/enable_unsafe_noiommu_mode; then
           echo waits
           exit 0
