@@ -162,11 +162,14 @@ static int open_files(struct leat_storage *storage, struct refusal refusal)
     int table[SLOT_COUNT] = {storage->lock_fd, storage->journal_fd, storage->votes_fd};
     if (leat_disk_open(&storage->disk) != LEAT_OK ||
         leat_disk_register_files(storage->disk, table, SLOT_COUNT) != LEAT_OK)
-        return leat_refuse(refusal.error, refusal.bytes, LEAT_ESYSTEM,
-                           "cannot set up io_uring: %s%s", strerror(errno),
-                           errno == EPERM ? ": set the sysctl kernel.io_uring_disabled to 0, and "
-                                            "allow io_uring in any seccomp filter"
-                                          : "");
+        return leat_refuse(
+            refusal.error, refusal.bytes, LEAT_ESYSTEM, "cannot set up io_uring: %s%s",
+            strerror(errno),
+            errno == EPERM ? ": set the sysctl kernel.io_uring_disabled to 0, and "
+                             "allow io_uring in any seccomp filter"
+            : errno == ENOSYS
+                ? ": allow io_uring in any seccomp filter, or install a kernel that has it"
+                : "");
     return LEAT_OK;
 }
 

@@ -131,9 +131,10 @@ static void check_io_uring(struct doctor *doctor)
     else
         doctor_say(doctor, "io_uring", DOCTOR_ERROR, "not available: %s", strerror(error));
     doctor_fix(doctor, disabled[0] && disabled[0] != '0'
-                           ? "sysctl -w kernel.io_uring_disabled=0"
+                           ? "echo kernel.io_uring_disabled=0 >/etc/sysctl.d/70-leat-io_uring.conf "
+                             "&& sysctl --system"
                            : "grep Seccomp /proc/self/status  # allow io_uring in the container, "
-                             "or install a kernel that has it");
+                             "or install a kernel that has it (docs/deployment.md)");
 }
 
 /* The node read cluster time between the question and the answer. */
