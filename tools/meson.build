@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # They link with all that a node is, and see the headers of their row in ARCHITECTURE.md.
 node_links = node_dep.partial_dependency(link_args: true, links: true)
-leatd_sources = files('daemon/leatd.c', 'daemon/metrics.c', 'daemon/notify.c')
+leatd_sources = files('daemon/leatd.c', 'daemon/link_test.c', 'daemon/metrics.c', 'daemon/notify.c')
 leatd_deps = [client_dep, cjson_dep, http_dep, systemd_dep]
 leatd = executable('leatd', leatd_sources,
   c_args: version_args + whole_objects, include_directories: [inc_leat, inc_base, inc_dataplane, inc_node, inc_storage],
@@ -44,7 +44,7 @@ leat = executable('leat', 'cli/leat.c',
   'cli/doctor/doctor_at_rest.c', 'cli/doctor/doctor_card.c', 'cli/doctor/doctor_disk.c',
   'cli/doctor/doctor_findings.c', 'cli/doctor/doctor_host.c', 'cli/doctor/doctor_links.c',
   'cli/doctor/doctor_pace.c', 'cli/doctor/doctor_peers.c', 'cli/doctor/doctor_store.c',
-  'cli/doctor/doctor_system.c', 'cli/doctor/leat_doctor.c',
+  'cli/doctor/doctor_link_test.c', 'cli/doctor/doctor_system.c', 'cli/doctor/leat_doctor.c',
   c_args: version_args + whole_objects,
   include_directories: [include_directories('cli'), inc_leat, inc_base, inc_client, inc_dataplane, inc_node, inc_storage],
   link_with: [node_libs, dataplane_host_lib, dataplane_pure_lib, replication_lib],

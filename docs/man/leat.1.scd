@@ -426,6 +426,13 @@ resumes the wait.
 	_status_ (ok, skipped, warning or error) and _text_. A warning or error also has _fix_, a command.
 	It exits with 1 if there is an error.
 
+*doctor* *--link* _NODE_ [*--seconds* _TIME_] [*--timeout* _TIME_] [*--config* _FILE_]
+	Measures MTU, loss, round trip and rate to the host of _NODE_, over the configured port. Run it
+	on both hosts while their nodes are stopped. It needs no data directory. It waits *--timeout*
+	(60 s) for the other host. Each measurement takes *--seconds* (1 s), and the last may saturate
+	the link. *--json* adds _link_, with _node_, _port_, _mtu_bytes_, _sent_, _lost_, _round_trips_,
+	_round_trip_p50_ns_, _round_trip_p99_ns_ and _bits_per_second_, or with _failure_.
+
 # CERTIFICATES
 
 *cert init* *--cluster* _UUID_ | *--config* _FILE_ [*--dir* _DIR_]

@@ -9,6 +9,7 @@ leatd - a node of a Leat cluster
 # SYNOPSIS
 
 *leatd* *--config* _FILE_ [*--check*]++
+*leatd* *--config* _FILE_ *--link* _NODE_ [*--seconds* _TIME_] [*--timeout* _TIME_]++
 *leatd* *--help* | *--version*
 
 # DESCRIPTION
@@ -25,6 +26,10 @@ directory once with *leat format* *--config* _FILE_.
 *--check*
 	Validates the configuration and exits. Changes nothing. If the data directory is formatted,
 	*worker.count* must be the number that it was formatted for.
+
+*--link* _NODE_, *--seconds* _TIME_, *--timeout* _TIME_
+	Runs the test of *leat doctor --link* instead of a node, and prints its figures as JSON. See
+	*leat*(1).
 
 *-h*, *--help*, *-V*, *--version*
 	Prints the usage or the version.
@@ -52,7 +57,7 @@ Logs are stored in *storage.data_dir*. Their newest bytes are also in *memory.ar
 	The node could not start, or did not shut down cleanly.
 
 *2*
-	Invalid configuration or usage.
+	Invalid configuration or usage. That includes a port that would cut the host off its network.
 
 *6*
 	Fail-stop: a write or flush failed, and the node stopped itself.

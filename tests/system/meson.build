@@ -37,7 +37,7 @@ foreach name, bound : {'caches': 400, 'tiering': 900, 'sparse': 400,
     'demo': 300, 'access': 240, 'audit': 240, 'sessions': 240, 'clock': 240, 'environment': 240, 'limits': 240,
     'lost_files': 300, 'divergence': 300, 'restore': 240, 'cluster': 240, 'udp': 300, 'network': 300, 'block': 240,
     'encryption': 600, 'cert': 240, 'txn': 400, 'txn_links': 300, 'backup_txn': 400, 'backup_cut': 400, 'bank': 600,
-    'membership': 600, 'placement': 600, 'recover': 400, 'backup': 400, 'setup': 200, 'metrics': 400,
+    'membership': 600, 'placement': 600, 'recover': 400, 'backup': 400, 'setup': 200, 'cards': 300, 'metrics': 400,
     'copies': 300, 'async': 240, 'health': 400, 'space': 400, 'write_path': 300, 'topic_rows': 400, 'groups': 600, 'compaction': 900}
   foreach stage : slow_tests.contains('test_' + name + '.py: ') ? ['short', 'slow'] : ['short']
     test('system ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),

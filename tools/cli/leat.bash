@@ -107,7 +107,7 @@ _leat() {
     'cert revoke') options='--serial' ;;
     'config init')
       options='--hosts --dir --net --interface --racks --mtu --cores --data-dir --metrics --no-encrypt' common='--json --help' ;;
-    doctor) options=--config common='--json --help' ;;
+    doctor) options='--config --link --seconds --timeout' common='--json --help' ;;
     backup) options='--log --topic --database --verify --key-file --max-pause' ;;
     restore) options='--log --topic --database --run --until --replicas --no-retention --key-file' ;;
     recover) options='--config --lost --report --dry-run --yes' common='--json --help' ;;

@@ -18,4 +18,14 @@ bool metrics_start(const struct leat_config *config);
 bool notify_start(const struct leat_config *config);
 void notify_stop(void);
 
+struct link_options {
+    uint32_t peer_id;
+    uint64_t step_ns;    /* of each measurement */
+    uint64_t timeout_ns; /* for the other host to start its test */
+};
+
+/* link_test.c: runs instead of the node, and prints a line of JSON. False: that line has a
+ * `failure`, or there is only a message on stderr. */
+bool link_test(const struct leat_config *config, const struct link_options *options);
+
 #endif

@@ -15,6 +15,7 @@
 
 #include "base/descriptors.h"
 #include "base/http.h"
+#include "base/parse.h"
 #include "base/suggest.h"
 #include "daemon.h"
 #include "dataplane/host.h"
@@ -22,17 +23,21 @@
 #include "node/node.h"
 #include "storage/inspect.h"
 
+#define SECOND_NS 1000000000ull
+
 /* documented in docs/operations.md */
 enum leatd_exit { EXIT_DONE = 0, EXIT_FAILED = 1, EXIT_USAGE = 2, EXIT_FENCED = 6 };
 
 static const char usage[] =
     "usage: leatd --config FILE [--check]\n"
+    "       leatd --config FILE --link NODE [--seconds TIME] [--timeout TIME]\n"
     "\n"
     "Runs one node of a Leat cluster. On SIGTERM or SIGINT it transfers leadership, flushes\n"
     "its disk and exits.\n"
     "\n"
     "  -c, --config FILE  the node's configuration (see man leat.yaml)\n"
     "      --check        validate the configuration and exit; changes nothing\n"
+    "      --link NODE    run the test of `leat doctor --link` instead of a node; prints JSON\n"
     "  -h, --help         print this text\n"
     "  -V, --version      print the version\n"
     "\n"
@@ -41,11 +46,10 @@ static const char usage[] =
     "after a failed write or flush.\n";
 
 static const struct option options[] = {
-    {"config", required_argument, NULL, 'c'},
-    {"check", no_argument, NULL, 'k'},
-    {"help", no_argument, NULL, 'h'},
-    {"version", no_argument, NULL, 'V'},
-    {NULL, 0, NULL, 0},
+    {"config", required_argument, NULL, 'c'},  {"check", no_argument, NULL, 'k'},
+    {"link", required_argument, NULL, 'l'},    {"seconds", required_argument, NULL, 's'},
+    {"timeout", required_argument, NULL, 't'}, {"help", no_argument, NULL, 'h'},
+    {"version", no_argument, NULL, 'V'},       {NULL, 0, NULL, 0},
 };
 
 /* After what was asked for was printed. */
@@ -81,6 +85,25 @@ static int option_error(const char *word)
     for (const struct option *option = options; option->name; option++)
         leat_suggest(&suggestion, option->name);
     return usage_error("unknown option %s%s", word, leat_suggestion_text(&suggestion, "--"));
+}
+
+/* False after a message. */
+static bool read_link_option(int option, const char *text, struct link_options *link)
+{
+    if (option == 'l') {
+        char *end;
+        unsigned long id = strtoul(text, &end, 10);
+        link->peer_id = *end == 0 && id <= UINT32_MAX ? (uint32_t)id : 0;
+        if (link->peer_id == 0)
+            usage_error("--link is '%s', expected a node's id", text);
+        return link->peer_id != 0;
+    }
+    uint64_t *ns = option == 's' ? &link->step_ns : &link->timeout_ns;
+    if (leat_parse_duration(text, SECOND_NS, ns) == LEAT_PARSED && *ns > 0)
+        return true;
+    usage_error("--%s is '%s', expected a time above 0, such as 5s",
+                option == 's' ? "seconds" : "timeout", text);
+    return false;
 }
 
 /* A start would refuse another number of workers, but only after the running node was stopped. */
@@ -129,6 +152,14 @@ static bool start_beside(const struct leat_config *config)
 
 static int run(const struct leat_config *config)
 {
+    leat_descriptors_raise();
+    /* glibc reserves 64 MiB of addresses at each thread's first allocation. Under RLIMIT_AS that
+     * would fail after the start, when the node can no longer refuse to run. */
+    mallopt(M_ARENA_MAX, 1);
+    /* Tables for LEAT_LOGS_MAX logs cost only the pages in use if each is a fresh mapping. By
+     * default, glibc moves them to the heap after the first free(), and calloc() clears them. */
+    mallopt(M_MMAP_THRESHOLD, 512 << 10);
+    mallopt(M_TRIM_THRESHOLD, 2 << 20);
     int rc = start_beside(config) ? leat_node_run(config) : LEAT_ESYSTEM;
     if (rc == LEAT_EFENCED)
         _exit(EXIT_FENCED); /* threads may still be in the kernel: nothing more may happen here */
@@ -142,6 +173,8 @@ int main(int argc, char **argv)
     static struct leat_config config;
     const char *path = NULL;
     char error[768];
+    struct link_options link = {.step_ns = SECOND_NS, .timeout_ns = 60 * SECOND_NS};
+    bool tests_link = false;
     int check = 0;
     int option;
     leat_descriptors_fill();
@@ -157,6 +190,13 @@ int main(int argc, char **argv)
         case 'k':
             check = 1;
             break;
+        case 'l':
+        case 's':
+        case 't':
+            tests_link = true;
+            if (!read_link_option(option, optarg, &link))
+                return EXIT_USAGE;
+            break;
         case 'h':
             fputs(usage, stdout);
             return output_done();
@@ -164,7 +204,7 @@ int main(int argc, char **argv)
             puts("leatd " LEAT_VERSION);
             return output_done();
         case ':':
-            return usage_error("--config needs a value");
+            return usage_error("%s needs a value", optopt == 'c' ? "--config" : argv[optind - 1]);
         default:
             return option_error(argv[optind - 1]);
         }
@@ -174,6 +214,8 @@ int main(int argc, char **argv)
                            argv[optind]);
     if (!path)
         return usage_error("--config FILE is missing");
+    if (tests_link && (check || link.peer_id == 0))
+        return usage_error("a link test needs --link NODE, and takes no --check");
     if (leat_config_read(path, &config, error, sizeof(error)) != LEAT_OK ||
         leat_node_check(&config, path, error, sizeof(error)) != LEAT_OK) {
         fprintf(stderr, "leatd: %s\n", error);
@@ -181,6 +223,8 @@ int main(int argc, char **argv)
     }
     if (!spares_host(&config, path))
         return EXIT_USAGE;
+    if (tests_link)
+        return link_test(&config, &link) ? output_done() : EXIT_FAILED;
     /* No core dump, and no debugger of the same user, gets at the keys. */
     if (leat_config_is_secure(&config))
         (void)prctl(PR_SET_DUMPABLE, 0);
@@ -194,13 +238,5 @@ int main(int argc, char **argv)
         printf("%s is valid: node %u of %u\n", path, config.node_id, config.node_count);
         return output_done();
     }
-    leat_descriptors_raise();
-    /* glibc reserves 64 MiB of addresses at each thread's first allocation. Under RLIMIT_AS that
-     * would fail after the start, when the node can no longer refuse to run. */
-    mallopt(M_ARENA_MAX, 1);
-    /* Tables for LEAT_LOGS_MAX logs cost only the pages in use if each is a fresh mapping. By
-     * default, glibc moves them to the heap after the first free(), and calloc() clears them. */
-    mallopt(M_MMAP_THRESHOLD, 512 << 10);
-    mallopt(M_TRIM_THRESHOLD, 2 << 20);
     return run(&config);
 }

@@ -23,6 +23,13 @@ bool leat_node_refuses_cleartext(const struct leat_config *config);
 /* What a DPDK port of this configuration needs for its packets. */
 unsigned leat_node_packet_memory_mib(const struct leat_config *config);
 
+struct leat_port;
+
+/* Starts the dataplane and opens the port of one worker, whose only peer is nodes[peer_index]. Pins
+ * this thread to that worker's core. The caller stops the dataplane, also after a failure. */
+int leat_node_open_port(const struct leat_config *config, uint32_t peer_index,
+                        struct leat_port **ret_port, char *error, unsigned error_bytes);
+
 /* Makes the node's data directory and logs (leat format). One line on failure. */
 int leat_node_format(const struct leat_config *config, char *error, unsigned error_bytes);
 

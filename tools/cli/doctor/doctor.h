@@ -10,8 +10,9 @@
  *   doctor_disk.c   file systems, write cache, flush time
  *   doctor_at_rest.c  encryption of the data directory and swap
  *   doctor_peers.c  reachability and path MTU
+ *   doctor_link_test.c  --link: MTU, loss, round trip and rate to another host
  *
- * One thread. Tests: tests/system/test_setup.py.
+ * One thread. Tests: tests/system/test_setup.py, tests/system/test_cards.py.
  */
 #ifndef LEAT_TOOLS_DOCTOR_H
 #define LEAT_TOOLS_DOCTOR_H
@@ -64,5 +65,12 @@ void doctor_at_rest(struct doctor *doctor, const char *data_path);
 void doctor_store(struct doctor *doctor);
 void doctor_links(struct doctor *doctor);
 void doctor_peers(struct doctor *doctor);
+
+struct doctor_link {
+    uint64_t peer_id, step_ns, timeout_ns;
+};
+
+/* Returns the figures, or NULL if the port was not opened. `path` is the configuration's. */
+cJSON *doctor_link_test(struct doctor *doctor, const char *path, const struct doctor_link *link);
 
 #endif

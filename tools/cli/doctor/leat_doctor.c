@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,16 +16,22 @@
 
 static const char help[] =
     "usage: leat doctor [--config FILE] [--json]\n"
+    "       leat doctor --link NODE [--seconds TIME] [--timeout TIME] [--config FILE] [--json]\n"
     "\n"
     "Checks this host for the node of FILE, before or after its start: card, IOMMU, huge pages,\n"
     "NUMA, cores, limits, io_uring, file systems, disk, clock and peers. Each warning and error\n"
     "comes with the command that fixes it. It changes nothing. It exits with 1 after an error.\n"
     "\n"
-    "  --config FILE  the node's configuration [" DEFAULT_CONFIG "]; without one, only the\n"
-    "                 host is checked\n"
+    "  --config FILE   the node's configuration [" DEFAULT_CONFIG "]; without one, only the\n"
+    "                  host is checked\n"
+    "  --link NODE     instead, measure MTU, loss, round trip and rate to the host of NODE, over\n"
+    "                  the configured port. Run it on both hosts while their nodes are stopped\n"
+    "  --seconds TIME  of each measurement; the last one saturates the link [1]\n"
+    "  --timeout TIME  how long to wait for the other host [60]\n"
     "\n"
     "examples:\n"
     "  leat doctor\n"
+    "  leat doctor --link 2\n"
     "  leat doctor --config node1.yaml --json\n";
 
 /* ---- the node ---- */
@@ -98,23 +105,66 @@ static void check_all(struct doctor *doctor, const char *path)
     }
 }
 
+/* CLI_OK, or an exit code after its message. */
+static int check_link(struct doctor *doctor, const struct cli_common *common,
+                      const struct doctor_link *link, cJSON *root)
+{
+    static struct leat_config config;
+    char error[DOCTOR_TEXT_BYTES];
+    const char *path = common->config ? common->config : DEFAULT_CONFIG;
+    if (link->step_ns == 0 || link->timeout_ns == 0)
+        return cli_usage(common, "--%s is 0, expected a time such as 5s",
+                         link->step_ns == 0 ? "seconds" : "timeout");
+    if (leat_config_read(path, &config, error, sizeof(error)) != LEAT_OK)
+        return cli_fail(CLI_USAGE, LEAT_ECONFIG, "%s", error);
+    if (link->peer_id > UINT32_MAX || link->peer_id == config.node_id ||
+        leat_config_node_index(&config, (uint32_t)link->peer_id) < 0)
+        return cli_usage(common, "--link is %" PRIu64 ", expected the id of another node in %s",
+                         link->peer_id, path);
+    if (!common->json)
+        cli_say(CLI_OK, "run `leat doctor --link %u` on the host of node %" PRIu64 " too",
+                config.node_id, link->peer_id);
+    doctor->config = &config;
+    cJSON_AddItemToObject(root, "link", doctor_link_test(doctor, path, link));
+    return cli_interrupted ? CLI_INTERRUPTED : CLI_OK;
+}
+
 /* ---- the result ---- */
 
 int cli_doctor(int count, char **arguments)
 {
     struct cli_common common = {
         .name = "doctor", .help = help, .local = true, .reads_config_itself = true};
-    int exit_code = cli_read(&common, NULL, 0, count, arguments);
+    struct doctor_link link = {.step_ns = CLI_SECOND_NS, .timeout_ns = 60 * CLI_SECOND_NS};
+    bool has_link = false;
+    bool has_seconds = false;
+    bool has_timeout = false;
+    const struct cli_option options[] = {
+        {"link", CLI_NUMBER, &link.peer_id, &has_link},
+        {"seconds", CLI_SECONDS, &link.step_ns, &has_seconds},
+        {"timeout", CLI_SECONDS, &link.timeout_ns, &has_timeout},
+    };
+    int exit_code =
+        cli_read(&common, options, sizeof(options) / sizeof(options[0]), count, arguments);
     if (common.done)
         return exit_code;
-    exit_code = cli_operands_at_most(&common, 0, "only --config FILE");
+    exit_code = cli_operands_at_most(&common, 0, "only options, such as --config FILE");
     if (exit_code != CLI_OK)
         return exit_code;
+    if (!has_link && (has_seconds || has_timeout))
+        return cli_usage(&common, "--%s needs --link NODE", has_seconds ? "seconds" : "timeout");
     if (common.socket)
         cli_warn(&common, "--socket has no effect: the configuration names the node");
     cJSON *root = cJSON_CreateObject();
     struct doctor doctor = {.findings = cJSON_AddArrayToObject(root, "findings")};
-    check_all(&doctor, common.config);
+    if (has_link)
+        exit_code = check_link(&doctor, &common, &link, root);
+    else
+        check_all(&doctor, common.config);
+    if (exit_code != CLI_OK) {
+        cJSON_Delete(root);
+        return exit_code;
+    }
     cJSON_Delete(doctor.status);
     cJSON_Delete(doctor.view);
     unsigned errors = doctor_count(doctor.findings, DOCTOR_ERROR);
