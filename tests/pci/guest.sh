@@ -7,11 +7,15 @@
 # The kernel is unpacked from its package, not installed.
 #
 # With --bare, the guest has no IOMMU and two NUMA nodes, and tests reset and failover instead (bare.sh).
+# With --rack, it runs the rack example on an e1000e, a virtio-net and an igb, with an NVMe disk (rack.sh). A QEMU
+# before 10 gets a second e1000e and one core: 7.2 has no igb, and with -icount it starts no second core.
 #
-# Usage: guest.sh [--bare] PORT_ECHO LEATD LEAT   Exit 77: what it needs is not here, and why.
+# Usage: guest.sh [--bare] PORT_ECHO LEATD LEAT, or guest.sh --rack LEATD LEAT
+# Exit 77: what it needs is not here, and why.
 set -euo pipefail
 
-bare=''
+bare='' rack='' boot=''
+cards=(e1000e e1000e e1000e) disk=virtio-blk-pci disk_size=256M
 # Three sanitized nodes need more than 384 MiB.
 machine=(-smp 1 -m 1024 -device 'intel-iommu,intremap=off,caching-mode=on,aw-bits=48')
 if [ "$1" = --bare ]; then
@@ -21,6 +25,16 @@ if [ "$1" = --bare ]; then
     machine+=(-object "memory-backend-ram,id=memory$node,size=384M" -numa "node,cpus=$node,memdev=memory$node")
   done
   shift
+elif [ "$1" = --rack ]; then
+  rack=yes boot='iommu=pt no_timer_check' cores=1
+  cards[1]=virtio-net-pci,disable-legacy=on,iommu_platform=on
+  if [[ $(qemu-system-x86_64 --version 2>&1) =~ version\ [1-9][0-9] ]]; then
+    cards[2]=igb cores=4 boot+=' isolcpus=2,3'
+  fi
+  # Time passes by instructions, so the profile's timeouts of milliseconds hold on a busy machine.
+  machine=(-smp "$cores" -m 2560 -icount 'shift=2,sleep=off' "${machine[@]:4}")
+  disk=nvme,serial=leat,logical_block_size=4096,physical_block_size=4096 disk_size=8G
+  shift
 fi
 programs=("$@")
 here=$(cd "$(dirname "$0")" && pwd)
@@ -28,6 +42,7 @@ PATH=$PATH:/usr/sbin:/sbin # mkfs.ext4, for who is not root
 limit_s=1500 # where this machine is emulated itself, and busy, 460 were too few
 modules=(irqbypass vfio vfio_virqfd vfio_iommu_type1 vfio-pci-core vfio-pci # each after what it needs
   virtio_ring virtio virtio_pci_legacy_dev virtio_pci_modern_dev virtio_pci virtio_blk
+  crc64 crc64_rocksoft_generic crc64-rocksoft crct10dif_common crct10dif_generic crc-t10dif t10-pi nvme-core nvme
   crc32c_generic crc16 mbcache jbd2 ext4 uio uio_pci_generic)
 
 skip() { echo "1..0 # SKIP $1"; exit 77; }
@@ -61,10 +76,10 @@ root=$work/root
 mkdir -p "$root"/{bin,proc,sys,dev,tmp,modules}
 cp "$(command -v busybox)" "$root/bin/busybox"
 ! ldd "$root/bin/busybox" >/dev/null 2>&1 || skip "busybox is not the static one (busybox-static)"
-cp "${programs[@]}" "$here/cluster.sh" "$here/bare.sh" "$root"
+cp "${programs[@]}" "$here"/{cluster,bare,rack}.sh "$here/../../docs/leat.rack.yaml" "$root"
 plugins=() # a shared DPDK loads the driver at run time, and the driver its bus
 if [[ $(ldd "${programs[0]}") = *librte_eal* ]]; then
-  plugins=("$(pkg-config --variable=libdir libdpdk)"/dpdk/pmds-*/librte_net_e1000.so.*.*)
+  plugins=("$(pkg-config --variable=libdir libdpdk)"/dpdk/pmds-*/librte_net_{e1000,virtio}.so.*.*)
   cp --parents "${plugins[@]}" "$root"
 fi
 ldd "${programs[@]}" "${plugins[@]}" | grep -o '[[:space:]]/[^ ]*' | sort -u | while read -r library; do
@@ -74,22 +89,22 @@ done
 for module in "${modules[@]}"; do
   find "$kernel/lib/modules" -name "$module.ko" -exec cp {} "$root/modules/" \;
 done
-{ head -n 1 "$here/init.sh"; echo "MODULES='${modules[*]}' BARE=$bare"; tail -n +2 "$here/init.sh"; } > "$root/init"
+{ head -n 1 "$here/init.sh"; echo "MODULES='${modules[*]}' BARE=$bare RACK=$rack"; tail -n +2 "$here/init.sh"; } > "$root/init"
 chmod +x "$root/init"
 (cd "$root" && find . | cpio -o -H newc --quiet) > "$work/initramfs"
-truncate -s 256M "$work/disk"
+truncate -s $disk_size "$work/disk"
 mkfs.ext4 -q -E lazy_itable_init=0,lazy_journal_init=0 "$work/disk"
 
 mkfifo "$work/monitor"
 exec 3<>"$work/monitor"
 timeout "$limit_s" qemu-system-x86_64 -machine q35 -accel tcg -cpu Westmere "${machine[@]}" \
   -nodefaults -display none -no-reboot -serial file:"$work/serial" \
-  -netdev hubport,id=wire1,hubid=1 -device e1000e,id=card1,netdev=wire1,mac=02:00:00:00:00:01 \
-  -netdev hubport,id=wire2,hubid=1 -device e1000e,id=card2,netdev=wire2,mac=02:00:00:00:00:02 \
-  -netdev hubport,id=wire3,hubid=1 -device e1000e,netdev=wire3,mac=02:00:00:00:00:03 \
-  -drive file="$work/disk",format=raw,if=virtio,cache=unsafe \
+  -netdev hubport,id=wire1,hubid=1 -device "${cards[0]}",id=card1,netdev=wire1,mac=02:00:00:00:00:01 \
+  -netdev hubport,id=wire2,hubid=1 -device "${cards[1]}",id=card2,netdev=wire2,mac=02:00:00:00:00:02 \
+  -netdev hubport,id=wire3,hubid=1 -device "${cards[2]}",netdev=wire3,mac=02:00:00:00:00:03 \
+  -drive file="$work/disk",format=raw,if=none,id=disk,cache=unsafe,discard=unmap,detect-zeroes=unmap -device "$disk",drive=disk \
   -kernel "$kernel"/boot/vmlinuz-* -initrd "$work/initramfs" \
-  -append "console=ttyS0 quiet intel_iommu=on panic=-1 mitigations=off init_on_alloc=0 cryptomgr.notests norandmaps" -monitor stdio <&3 >"$work/qemu" 2>&1 &
+  -append "console=ttyS0 quiet intel_iommu=on panic=-1 mitigations=off init_on_alloc=0 cryptomgr.notests norandmaps $boot" -monitor stdio <&3 >"$work/qemu" 2>&1 &
 qemu=$!
 
 until_said() { # until_said PATTERN: fails when the guest has ended without
@@ -100,7 +115,7 @@ until_said() { # until_said PATTERN: fails when the guest has ended without
 }
 if [ -n "$bare" ]; then
   until_said '^BARE flows with .link up 3, down 1' && echo 'set_link card2 off' >&3 || true
-else
+elif [ -z "$rack" ]; then
   until_said '^ONE link up 1, down 0, good [1-9]' && echo 'set_link card1 off' >&3 &&
     until_said '^ONE link up 1, down 1,' && echo 'set_link card1 on' >&3 || true
 fi
@@ -163,12 +178,22 @@ reset_and_failover() (
   echo "ok 2 - the backup takes over from a card that is reset, and that card from the backup"
 )
 
-echo "1..2"
+rack_example() (
+  sed -n 's/^RACK/#/p' "$work/lines"
+  grep -q '^RACK .* all is well$' "$work/lines" || fail 1 "the last step is missing; qemu ended with $status"
+  echo "ok 1 - the rack example runs on ${cards[*]%%,*} and NVMe; cores: $cores"
+)
+
 sound=true
-if [ -n "$bare" ]; then
+if [ -n "$rack" ]; then
+  echo "1..1"
+  rack_example || sound=false
+elif [ -n "$bare" ]; then
+  echo "1..2"
   without_iommu || sound=false
   reset_and_failover || sound=false
 else
+  echo "1..2"
   ports || sound=false
   cluster || sound=false
 fi

@@ -16,8 +16,9 @@ done
 cards='' driver=vfio-pci
 [ -z "$BARE" ] || driver=uio_pci_generic
 for device in /sys/bus/pci/devices/*; do
-  [ "$(cat "$device/vendor"):$(cat "$device/device")" = 0x8086:0x10d3 ] || continue
+  [ "$(cat "$device/class")" = 0x020000 ] || continue
   address=${device##*/}
+  [ ! -e "$device/driver" ] || echo "$address" > "$device/driver/unbind"
   echo $driver > "$device/driver_override"
   echo "$address" > /sys/bus/pci/drivers_probe
   echo "GUEST $address $(readlink "$device/driver") $(readlink "$device/iommu_group")"
@@ -26,6 +27,10 @@ done
 set -- $cards
 if [ -n "$BARE" ]; then
   timeout 400 /bare.sh "$@" 2>&1
+  poweroff -f
+fi
+if [ -n "$RACK" ]; then
+  timeout 120 /rack.sh "$@" 2>&1
   poweroff -f
 fi
 run() { # run WHO CARD SELF PEER: what it prints is on the console at once
