@@ -5,7 +5,7 @@ test('pci-guest', find_program('guest.sh'), args: [port_echo_exe, leatd, leat], 
 test('pci-guest without an IOMMU', find_program('guest.sh'), args: ['--bare', port_echo_exe, leatd, leat], protocol: 'tap',
   suite: ['pci', 'slow'], priority: 8, timeout: 1600)
 test('pci-guest with the rack example', find_program('guest.sh'), args: ['--rack', leatd, leat], protocol: 'tap',
-  suite: ['pci', 'slow', 'unsanitized'], priority: 8, timeout: 1600)
+  suite: ['pci', 'long', 'unsanitized'], priority: 8, timeout: 1600)
 
 # Nodes whose cards are DPDK's vhost and virtio-user ports. A static build has virtio's driver already.
 virtual_drivers = dpdk_shared ? '-Wl,--push-state,--no-as-needed,-l:librte_net_vhost.so,-l:librte_net_virtio.so,--pop-state' \
