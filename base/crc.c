@@ -71,6 +71,34 @@ uint32_t leat_crc32c(uint32_t crc, const void *bytes, size_t length_bytes)
     return ~crc32_iscsi((unsigned char *)(uintptr_t)bytes, (int)length_bytes, ~crc);
 }
 
+#define CRC_HEAD_BYTES 72u
+#define CRC_LOG_BYTES  192u /* the commonest message */
+
+__attribute__((target("sse4.2"))) static uint32_t crc_message(const unsigned char *at,
+                                                              size_t length_bytes)
+{
+    uint64_t running = _mm_crc32_u64(UINT32_MAX, crc_word(at));
+    running = _mm_crc32_u64(running, crc_word(at + 8) >> 32 << 32);
+#pragma GCC unroll 16
+    for (size_t i = 16; i < CRC_HEAD_BYTES; i += 8)
+        running = _mm_crc32_u64(running, crc_word(at + i));
+    if (length_bytes != CRC_LOG_BYTES)
+        return crc_short((uint32_t)running, at + CRC_HEAD_BYTES, length_bytes - CRC_HEAD_BYTES);
+#pragma GCC unroll 16
+    for (size_t i = CRC_HEAD_BYTES; i < CRC_LOG_BYTES; i += 8)
+        running = _mm_crc32_u64(running, crc_word(at + i));
+    return (uint32_t)running;
+}
+
+uint32_t leat_crc32c_message(const void *bytes, size_t length_bytes)
+{
+    static const unsigned char zeros[4];
+    const unsigned char *at = bytes;
+    if (__builtin_cpu_supports("sse4.2"))
+        return ~crc_message(at, length_bytes);
+    return ~crc_long(crc_long(crc_long(UINT32_MAX, at, 8), zeros, 4), at + 12, length_bytes - 12);
+}
+
 uint32_t leat_crc32c_copy(uint32_t crc, void *to, const void *from, size_t length_bytes)
 {
     char *dst = to;
