@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A link's round trip, congestion window and pace (docs/internals/transport.md). Pure.
+ * Tests: tests/replication/test_link.c, tests/sim/test_links.py.
+ */
+#ifndef LEAT_REPLICATION_WINDOW_H
+#define LEAT_REPLICATION_WINDOW_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* All zeros before the first sample. */
+struct leat_round_trip {
+    uint64_t smooth_ns, deviation_ns, latest_ns;
+    uint64_t least_ns;      /* of this period and the last */
+    uint64_t next_least_ns; /* of this one */
+    uint64_t period_end_ns;
+};
+
+struct leat_window {
+    uint32_t bytes;
+    bool is_queued; /* so much that bulk data makes way */
+    uint32_t datagram_bytes;
+    int32_t credit_bytes; /* that may be lost without a reduction */
+    bool is_starting;     /* it doubles in each round trip */
+    uint64_t ns_per_kib;  /* the pace; 0: none */
+    uint64_t queue_ns;    /* the longest delay that it may add */
+    uint64_t queued_ns;   /* since when every sample has shown more; 0: the last did not */
+    uint64_t excused_ns;
+    uint64_t reduced_ns;
+    struct leat_round_trip trip;
+};
+
+void leat_window_init(struct leat_window *window, uint32_t datagram_bytes, uint64_t queue_ns);
+void leat_window_sample(struct leat_window *window, uint64_t now_ns, uint64_t round_trip_ns,
+                        uint32_t flying_bytes);
+/* `was_limit`: the window held something back after these bytes were sent. */
+void leat_window_delivered(struct leat_window *window, uint64_t sent_ns, uint32_t bytes,
+                           bool was_limit);
+void leat_window_lost(struct leat_window *window, uint64_t now_ns, uint64_t sent_ns,
+                      uint32_t bytes);
+
+#endif

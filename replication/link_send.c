@@ -1,0 +1,289 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A link's sending half: what is in flight, what is lost, and when to ask. See link.h. Losses are
+ * found by the order of transmissions, as in RFC 8985.
+ */
+#include "core_private.h"
+#include "replication/link.h"
+
+#define WORDS         (LEAT_LINK_RING / 64)
+#define ASK_EVERY     LEAT_TABLE_SIZE(256u, 8u) /* messages */
+#define BURST_NS      250000u                   /* at the pace, beside a 32nd of the round trip */
+#define PING_NS       100000u
+#define LOSSY_NS      10000000000u
+#define SILENT_NS     1000000000u
+#define SILENT_PINGS  8u
+#define BACKOFF_MAX   10u
+#define REORDER_DECAY 16u
+
+/* ---- sending ---- */
+
+static void entry_launch(struct leat_link *link, struct leat_link_entry *entry, uint64_t now_ns,
+                         uint32_t number, uint32_t bytes)
+{
+    struct leat_link_sender *out = &link->out;
+    entry->sent_ns = now_ns;
+    entry->number = number;
+    entry->bytes = (uint16_t)bytes;
+    entry->state = LEAT_LINK_FLYING;
+    out->flying_bytes += bytes;
+    out->share_bytes[entry->share] += bytes;
+    link->sent_total++;
+    if (link->window.ns_per_kib == 0)
+        return;
+    uint64_t trip_ns = link->window.trip.least_ns;
+    uint64_t from_ns = max_u64(out->paced_ns, now_ns - min_u64(now_ns, BURST_NS + trip_ns / 32));
+    out->paced_ns = min_u64(from_ns + bytes * link->window.ns_per_kib / 1024, now_ns + trip_ns);
+}
+
+struct leat_link_entry *leat_link_track(struct leat_link *link, uint64_t now_ns, uint32_t number,
+                                        uint32_t bytes, enum leat_link_share share,
+                                        struct leat_link_trailer *trailer)
+{
+    struct leat_link_sender *out = &link->out;
+    if (out->next == out->floor) {
+        out->origin = out->next;
+        out->waited_ns = now_ns;
+    } else if (out->next - out->floor == LEAT_LINK_MESSAGES_MAX) {
+        return NULL;
+    }
+    struct leat_link_entry *entry = leat_link_entry(link, out->next);
+    entry->share = (uint8_t)share;
+    entry->copy = entry->losses = 0;
+    entry->term = 0;
+    entry->asks = false;
+    entry_launch(link, entry, now_ns, number, bytes);
+    trailer->sequence = out->next++;
+    trailer->flags |= LEAT_LINK_RELIABLE;
+    out->unasked_bytes += bytes;
+    if (out->unasked_bytes >= link->window.bytes / LEAT_LINK_PARTS || out->next % ASK_EVERY == 0) {
+        out->unasked_bytes = 0;
+        entry->asks = true;
+        trailer->flags |= LEAT_LINK_ASKS;
+    }
+    return entry;
+}
+
+/* ---- acknowledgements ---- */
+
+static void entry_land(struct leat_link_sender *out, const struct leat_link_entry *entry)
+{
+    LEAT_DASSERT(out->share_bytes[entry->share] >= entry->bytes);
+    out->flying_bytes -= entry->bytes;
+    out->share_bytes[entry->share] -= entry->bytes;
+}
+
+static inline void entry_end(struct leat_link *link, struct leat_link_entry *entry)
+{
+    if (entry->state == LEAT_LINK_LOST)
+        link->out.lost_count--;
+    else
+        entry_land(&link->out, entry);
+    if (entry->copy != 0)
+        leat_link_buffer_give(link, entry->copy);
+    link->out.delivered_bytes += entry->bytes;
+}
+
+/* The window learns only from messages that the receiver acknowledges at once. */
+__attribute__((noinline)) static void link_learn(struct leat_link *link, uint64_t now_ns,
+                                                 uint32_t sequence)
+{
+    struct leat_link_sender *out = &link->out;
+    const struct leat_link_entry *entry = leat_link_entry(link, sequence);
+    if (entry->losses == 0)
+        leat_window_sample(&link->window, now_ns, now_ns - entry->sent_ns, out->flying_bytes);
+    leat_window_delivered(&link->window, entry->sent_ns, out->delivered_bytes,
+                          out->limited_end - sequence <= LEAT_LINK_RING);
+    out->delivered_bytes = 0;
+}
+
+/* Returns the newest sequence that asked, or `end`. */
+static inline uint32_t link_raise_floor(struct leat_link *link, uint32_t end)
+{
+    uint32_t asked = end;
+    for (uint32_t sequence = link->out.floor; sequence != end; sequence++) {
+        struct leat_link_entry *entry = leat_link_entry(link, sequence);
+        if (entry->state == LEAT_LINK_ARRIVED) {
+            link->arrived[sequence / 64 % WORDS] &= ~(1ULL << sequence % 64);
+            continue;
+        }
+        entry_end(link, entry);
+        asked = entry->asks ? sequence : asked;
+    }
+    link->out.floor = end;
+    link->out.pings = 0;
+    return asked;
+}
+
+void leat_link_take_ack(struct leat_link *link, uint64_t now_ns, uint32_t acked)
+{
+    if (leat_link_is_settled(link, acked))
+        return;
+    uint32_t asked = link_raise_floor(link, acked);
+    link->out.waited_ns = now_ns;
+    if (asked != acked)
+        link_learn(link, now_ns, asked);
+}
+
+void leat_link_give_up(struct leat_link *link)
+{
+    (void)link_raise_floor(link, link->out.next);
+    link->out.delivered_bytes = 0;
+    LEAT_ASSERT(link->out.flying_bytes == 0 && link->out.lost_count == 0);
+}
+
+/* ---- losses ---- */
+
+/* The first sequence from this one on that has not arrived, or `out.next`. */
+static uint32_t link_skip_arrived(const struct leat_link *link, uint32_t sequence)
+{
+    for (;;) {
+        uint64_t open = ~link->arrived[sequence / 64 % WORDS] >> sequence % 64;
+        if (open != 0)
+            return sequence + (uint32_t)__builtin_ctzll(open);
+        sequence += 64 - sequence % 64;
+    }
+}
+
+static void entry_judge(struct leat_link *link, struct leat_link_entry *entry, uint64_t now_ns)
+{
+    struct leat_link_sender *out = &link->out;
+    uint64_t due_ns = entry->missed_ns + out->reorder_ns;
+    if (now_ns < due_ns) {
+        out->missed_due_ns = out->missed_due_ns ? min_u64(out->missed_due_ns, due_ns) : due_ns;
+        return;
+    }
+    entry_land(out, entry);
+    entry->state = LEAT_LINK_LOST;
+    entry->losses += entry->losses < UINT8_MAX;
+    out->lost_count++;
+    out->reorder_ns -= out->reorder_ns / REORDER_DECAY;
+    out->lossy_until_ns = now_ns + LOSSY_NS;
+    link->lost_total++;
+    leat_window_lost(&link->window, now_ns, entry->sent_ns, entry->bytes);
+}
+
+/* LK3: only a report makes a message lost. Without one, this looks at those that were missed. */
+static void link_find_losses(struct leat_link *link, uint64_t now_ns,
+                             const struct leat_link_report *report)
+{
+    link->out.missed_due_ns = 0;
+    for (uint32_t sequence = link_skip_arrived(link, link->out.floor); sequence != link->out.next;
+         sequence = link_skip_arrived(link, sequence + 1)) {
+        struct leat_link_entry *entry = leat_link_entry(link, sequence);
+        if (entry->state == LEAT_LINK_FLYING) {
+            if (report && !leat_link_precedes(report->newest, entry->number)) {
+                entry->state = LEAT_LINK_MISSED;
+                entry->missed_ns = now_ns;
+            } else if (entry->losses == 0) {
+                break; /* all further ones were sent later */
+            }
+        }
+        if (entry->state == LEAT_LINK_MISSED)
+            entry_judge(link, entry, now_ns);
+    }
+}
+
+static void link_take_words(struct leat_link *link, uint64_t now_ns, const uint64_t *words,
+                            uint32_t word_count)
+{
+    const struct leat_link_sender *out = &link->out;
+    uint32_t newest = out->next;
+    for (uint32_t i = 0; i < word_count; i++) {
+        uint32_t word = out->floor / 64 + i;
+        for (uint64_t news = words[i] & ~link->arrived[word % WORDS]; news != 0; news &= news - 1) {
+            uint32_t sequence = word * 64 + (uint32_t)__builtin_ctzll(news);
+            if (leat_link_is_settled(link, sequence + 1))
+                continue;
+            entry_end(link, leat_link_entry(link, sequence));
+            leat_link_entry(link, sequence)->state = LEAT_LINK_ARRIVED;
+            link->arrived[word % WORDS] |= 1ULL << sequence % 64;
+            newest = sequence;
+        }
+    }
+    if (newest != out->next)
+        link_learn(link, now_ns, newest);
+}
+
+void leat_link_take_report(struct leat_link *link, uint64_t now_ns, uint32_t acked,
+                           const struct leat_link_report *report, const uint64_t *words,
+                           uint32_t word_count)
+{
+    struct leat_link_sender *out = &link->out;
+    uint64_t trip_ns = link->window.trip.smooth_ns;
+    if (report->duplicates > 0)
+        out->reorder_ns = min_u64(2 * out->reorder_ns + trip_ns / 4, trip_ns + 10ULL * PING_NS);
+    if (acked != out->floor)
+        return;
+    out->pings = 0;
+    link_take_words(link, now_ns, words, word_count);
+    /* A receiver that was reset has forgotten what it held. */
+    (void)link_raise_floor(link, link_skip_arrived(link, out->floor));
+    link_find_losses(link, now_ns, report);
+}
+
+/* The oldest message holds all others up, so it waits for neither the window nor the pace. */
+bool leat_link_next_lost(struct leat_link *link, uint64_t now_ns, uint32_t *io_sequence)
+{
+    const struct leat_link_sender *out = &link->out;
+    bool has_room = out->flying_bytes < link->window.bytes && out->paced_ns <= now_ns;
+    while (out->lost_count > 0 && (has_room || *io_sequence == out->floor)) {
+        LEAT_ASSERT(*io_sequence != out->next);
+        if (leat_link_entry(link, *io_sequence)->state == LEAT_LINK_LOST)
+            return true;
+        *io_sequence = link_skip_arrived(link, *io_sequence + 1);
+    }
+    return false;
+}
+
+void leat_link_repair(struct leat_link *link, uint64_t now_ns, uint32_t sequence, uint32_t number,
+                      uint32_t bytes, struct leat_link_trailer *ret_trailer)
+{
+    struct leat_link_entry *entry = leat_link_entry(link, sequence);
+    LEAT_ASSERT(entry->state == LEAT_LINK_LOST);
+    link->out.lost_count--;
+    link->out.waited_ns = now_ns;
+    entry->asks = true;
+    entry_launch(link, entry, now_ns, number, bytes);
+    leat_link_stamp(link, ret_trailer);
+    ret_trailer->sequence = sequence;
+    ret_trailer->flags |= LEAT_LINK_RELIABLE | LEAT_LINK_ASKS | LEAT_LINK_AGAIN;
+}
+
+/* ---- the timer ---- */
+
+/* A link without recent losses waits until Raft's own question has had its answer. */
+static uint64_t link_ping_ns(const struct leat_link *link)
+{
+    const struct leat_link_sender *out = &link->out;
+    uint64_t heartbeat_ns = link->config.heartbeat_ns;
+    uint64_t margin_ns = out->waited_ns < out->lossy_until_ns ? PING_NS : heartbeat_ns / 2;
+    return out->waited_ns + link->window.trip.smooth_ns + 2 * link->window.trip.deviation_ns +
+           min_u64(margin_ns << min_u64(out->pings, BACKOFF_MAX), heartbeat_ns);
+}
+
+enum leat_link_timeout leat_link_tick(struct leat_link *link, uint64_t now_ns)
+{
+    struct leat_link_sender *out = &link->out;
+    if (out->missed_due_ns != 0 && now_ns >= out->missed_due_ns)
+        link_find_losses(link, now_ns, NULL);
+    if (out->floor == out->next || now_ns < link_ping_ns(link))
+        return LEAT_LINK_WAITS;
+    if (out->pings >= SILENT_PINGS && now_ns - out->pinged_ns >= SILENT_NS)
+        return LEAT_LINK_IS_SILENT;
+    if (out->pings++ == 0)
+        out->pinged_ns = now_ns;
+    out->waited_ns = now_ns;
+    return LEAT_LINK_PINGS;
+}
+
+uint64_t leat_link_deadline_ns(const struct leat_link *link, uint64_t now_ns)
+{
+    const struct leat_link_sender *out = &link->out;
+    if (out->floor == out->next)
+        return UINT64_MAX;
+    uint64_t due_ns = link_ping_ns(link);
+    if (out->missed_due_ns != 0)
+        due_ns = min_u64(due_ns, out->missed_due_ns);
+    return out->paced_ns > now_ns ? min_u64(due_ns, out->paced_ns) : due_ns;
+}
