@@ -126,6 +126,10 @@ static int boot_memory(struct node_worker *worker)
     if (!worker->peers.sets || !worker->txns.fetch.buffer || !worker->logs.base_scratch ||
         !worker->logs.catchup || !worker->logs.retention.block || !worker->clients.all)
         return LEAT_ENOMEM;
+    struct transport_memory *links = boot_map(sizeof(*links));
+    if (!links)
+        return LEAT_ENOMEM;
+    transport_open(&worker->peers, links);
     for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++) {
         worker->clients.reassembly.all[i].memory = boot_map(sizeof(struct reassembly_memory));
         if (!worker->clients.reassembly.all[i].memory)
@@ -273,6 +277,7 @@ void worker_shut(struct node_worker *worker)
     boot_unmap(worker->txns.fetch.buffer, TXN_FETCH_BYTES);
     boot_unmap(worker->peers.sealer, sizeof(struct sealer));
     boot_unmap(worker->peers.sets, LEAT_PORT_PEERS_MAX * sizeof(worker->peers.sets[0]));
+    boot_unmap(worker->peers.transport.memory, sizeof(struct transport_memory));
     trace_close(worker);
     free(worker->logs.base_scratch);
     free(worker->logs.catchup);

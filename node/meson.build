@@ -10,7 +10,7 @@ node_folders = {
                 'forced.c', 'forced_plan.c', 'guards.c', 'labels.c', 'racks.c', 'rebalance.c', 'tally.c', 'topic_apply.c',
                 'topic_judge.c'],
   'peer': ['conflict.c', 'gate.c', 'hello.c', 'items.c', 'marks.c', 'outsiders.c', 'path.c', 'peers.c', 'probe.c',
-           'configured.c', 'replay.c', 'roster.c', 'seal.c'],
+           'configured.c', 'replay.c', 'roster.c', 'seal.c', 'transport.c', 'transport_repair.c'],
   'secure': ['attempt.c', 'handshaker.c', 'requirement.c', 'sessions.c'],
   'log': ['campaigns.c', 'pager.c', 'pages.c', 'pages_free.c',
           'absence.c', 'arena.c', 'assemble.c', 'balance.c', 'cut.c', 'dma.c', 'heartbeats.c', 'history.c', 'holds.c', 'links.c', 'log.c',

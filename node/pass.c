@@ -334,7 +334,7 @@ static void pass_log(struct node_worker *worker, struct node_log *log, unsigned 
 /* Whose turn it is to send first. As long as the port takes all that is always the same one. */
 static uint32_t pass_first(struct node_worker *worker)
 {
-    uint64_t full = leat_port_counters(worker->env.port)->tx_full;
+    uint64_t full = leat_port_counters(worker->env.port)->tx_full + worker->peers.transport.waits;
     if (full != worker->full_seen) {
         worker->send_turn++;
         worker->logs.send_backwards = !worker->logs.send_backwards;
@@ -483,6 +483,8 @@ unsigned node_pass(struct node_worker *worker)
     if (worker->cuts.is_busy)
         work += cuts_tick(&worker->cuts);
     pass_logs(worker, &work);
+    if (worker->env.now_ns >= worker->peers.transport.due_ns)
+        transport_tick(&worker->peers, true, log_send_rebuild, &worker->logs);
     trace_point(worker, LEAT_TRACE_SENT);
     if (worker->peers.sealer)
         seal_flush(&worker->peers);

@@ -98,13 +98,10 @@ static void pass_take_probe(struct node_worker *worker, unsigned index,
 
 /* A note is about a log, but its sender may have no copy, and so does not know the generation. */
 __attribute__((noinline)) static void pass_take_note(struct node_worker *worker, unsigned index,
-                                                     struct node_link *link,
                                                      const struct leat_wire_view *view)
 {
     const struct leat_wire_note *note = view->body;
     struct node_log *log = worker_log(&worker->logs, note->to_log);
-    if (!peers_take_once(&worker->peers, link, view->header))
-        return;
     if (!log && note->hops == 0)
         worker->env.drops[LEAT_WIRE_DROP_LOG]++;
     if (note->kind != LEAT_NOTE_RESUME)
@@ -122,55 +119,14 @@ __attribute__((noinline)) static void pass_take_greeting(struct node_worker *wor
         (void)links_hear_conflict(&worker->logs, packet, view);
 }
 
-/* False for a heartbeat: a node that hears no more than those may sleep as if it heard nothing. */
-static bool pass_take_message(struct node_worker *worker, const struct leat_packet *packet,
-                              const struct leat_wire_view *view)
+static void pass_take_of_log(struct node_worker *worker, const struct leat_packet *packet,
+                             const struct leat_wire_view *view)
 {
     unsigned index = packet->peer;
-    const struct node_peer *peer = &worker->peers.all[index];
-    if (view->header->kind == LEAT_WIRE_HELLO || view->header->kind == LEAT_WIRE_CONFLICT) {
-        pass_take_greeting(worker, packet, view);
-        return true;
-    }
-    struct node_link *link = &worker->peers.all[index].links[view->header->worker];
-    if (!link->known || view->header->from_incarnation != link->incarnation) {
-        peers_hear_stranger(&worker->logs, index, view->header);
-        return true;
-    }
-    if (view->header->kind == LEAT_WIRE_HEARTBEAT) {
-        heartbeat_take(&worker->logs, index, view);
-        return false;
-    }
-    if (view->header->kind == LEAT_WIRE_PROBE) {
-        pass_take_probe(worker, index, view);
-        return false;
-    }
-    if (view->header->kind == LEAT_WIRE_USAGE) {
-        usage_take(&worker->logs, index, view);
-        return false;
-    }
-    if (view->header->kind == LEAT_WIRE_REPORT) {
-        reports_take(&worker->logs, index, view);
-        return false;
-    }
-    if (view->header->kind == LEAT_WIRE_NOTE) {
-        pass_take_note(worker, index, link, view);
-        return true;
-    }
-    if (view->header->kind == LEAT_WIRE_CUT) {
-        if (peers_take_once(&worker->peers, link, view->header))
-            cuts_take(&worker->cuts, index, view);
-        return true;
-    }
-    if (view->header->kind == LEAT_WIRE_LOGS) {
-        if (peers_take_once(&worker->peers, link, view->header))
-            pass_take_items(worker, peer, view);
-        return true;
-    }
-    struct node_log *log = pass_find_log(worker, peer, view->header->worker, view->header->log_id,
-                                         view->header->log_generation);
-    if (!log || !peers_take_once(&worker->peers, link, view->header))
-        return true;
+    struct node_log *log = pass_find_log(worker, &worker->peers.all[index], view->header->worker,
+                                         view->header->log_id, view->header->log_generation);
+    if (!log)
+        return;
     worker_wake(log);
     if (view->header->kind == LEAT_WIRE_LOG)
         pass_take_log(worker, log, index, view);
@@ -198,6 +154,74 @@ static bool pass_take_message(struct node_worker *worker, const struct leat_pack
         repair_take_data(&worker->logs, log, index, view);
     else
         worker->env.drops[LEAT_WIRE_DROP_KIND]++;
+}
+
+static void pass_deliver(struct node_worker *worker, const struct leat_packet *packet,
+                         const struct leat_wire_view *view)
+{
+    if (view->header->kind == LEAT_WIRE_NOTE)
+        pass_take_note(worker, packet->peer, view);
+    else if (view->header->kind == LEAT_WIRE_CUT)
+        cuts_take(&worker->cuts, packet->peer, view);
+    else if (view->header->kind == LEAT_WIRE_LOGS)
+        pass_take_items(worker, &worker->peers.all[packet->peer], view);
+    else if (view->header->kind != LEAT_WIRE_LINK)
+        pass_take_of_log(worker, packet, view);
+}
+
+/* The messages that waited behind a gap. They have no packet that could be retained. */
+__attribute__((noinline)) static void pass_deliver_held(struct node_worker *worker, uint16_t peer,
+                                                        struct node_link *link)
+{
+    const struct leat_packet packet = {.peer = peer};
+    for (uint16_t buffer; (buffer = leat_link_release(link->layer)) != 0;) {
+        const struct leat_wire_view view = transport_view(link, buffer);
+        pass_deliver(worker, &packet, &view);
+        leat_link_buffer_give(link->layer, buffer);
+    }
+}
+
+/* False for a heartbeat: a node that hears no more than those may sleep as if it heard nothing. */
+static bool pass_take_message(struct node_worker *worker, const struct leat_packet *packet,
+                              const struct leat_wire_view *view)
+{
+    unsigned index = packet->peer;
+    if (view->header->kind == LEAT_WIRE_HELLO || view->header->kind == LEAT_WIRE_CONFLICT) {
+        pass_take_greeting(worker, packet, view);
+        return true;
+    }
+    struct node_link *link = &worker->peers.all[index].links[view->header->worker];
+    if (!link->known || view->header->from_incarnation != link->incarnation) {
+        peers_hear_stranger(&worker->logs, index, view->header);
+        return true;
+    }
+    if (view->header->kind == LEAT_WIRE_HEARTBEAT) {
+        heartbeat_take(&worker->logs, index, view);
+        return false;
+    }
+    if (view->header->kind == LEAT_WIRE_PROBE) {
+        pass_take_probe(worker, index, view);
+        return false;
+    }
+    if (view->header->kind == LEAT_WIRE_USAGE) {
+        usage_take(&worker->logs, index, view);
+        return false;
+    }
+    if (view->header->kind == LEAT_WIRE_REPORT) {
+        reports_take(&worker->logs, index, view);
+        return false;
+    }
+    bool is_linked = view->header->version == LEAT_WIRE_VERSION_LINK;
+    if (!is_linked && view->header->log_id != 0 && /* a link must take even those in order */
+        !pass_find_log(worker, &worker->peers.all[index], view->header->worker,
+                       view->header->log_id, view->header->log_generation))
+        return true;
+    if (!peers_take_once(&worker->peers, link, view->header) ||
+        (is_linked && !transport_take(&worker->peers, link, view)))
+        return true;
+    pass_deliver(worker, packet, view);
+    if (is_linked && link->layer->in.held_count > 0)
+        pass_deliver_held(worker, packet->peer, link);
     return true;
 }
 
@@ -312,6 +336,8 @@ unsigned pass_receive(struct node_worker *worker)
             work += pass_take_packet(worker, &packets[i]);
     }
     leat_port_release(worker->env.port, packets, count);
+    if (worker->peers.transport.due_ns == 0) /* repairs go before new data */
+        transport_tick(&worker->peers, false, log_send_rebuild, &worker->logs);
     for (uint32_t i = 0; i < worker->logs.active_count; i++) {
         struct node_log *log = worker->logs.active[i];
         if (log->assembler.count > 0)

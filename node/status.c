@@ -68,6 +68,7 @@ static void status_fill_peers(struct node_worker *worker, struct node_status *st
             continue;
         uint32_t at = status->peer_count++;
         status->peers[at].node_id = peer->node_id;
+        status->peers[at].link = (struct node_status_link){0};
         status->peers[at].up = leat_port_peer_is_up(worker->env.port, i);
         status->peers[at].known = link->known;
         status->peers[at].refused = link->refused;
@@ -82,6 +83,25 @@ static void status_fill_peers(struct node_worker *worker, struct node_status *st
         const struct keyring_peer *keys =
             worker->peers.sealer ? seal_keys(&worker->peers, i) : NULL;
         status->peers[at].serial = keys ? atomic_load(&keys->serial) : 0;
+    }
+}
+
+static void status_add_links(const struct peer_table *peers, struct node_status *status)
+{
+    for (uint32_t i = 0; i < status->peer_count; i++) {
+        struct node_status_link *out = &status->peers[i].link;
+        int member = peers_member_of(peers, status->peers[i].node_id);
+        const struct node_peer *peer = member >= 0 ? &peers->all[peers->of_member[member]] : NULL;
+        for (unsigned other = 0; peer && other < peer->worker_count; other++) {
+            const struct node_link *link = &peer->links[other];
+            if (!link->layer)
+                continue;
+            if (out->round_trip_ns < transport_trip_ns(link))
+                out->round_trip_ns = transport_trip_ns(link);
+            out->window_bytes += link->is_reliable ? link->layer->window.bytes : 0;
+            out->sent += link->layer->sent_total;
+            out->lost += link->layer->lost_total;
+        }
     }
 }
 
@@ -260,8 +280,10 @@ void node_status_fill(struct node_worker *worker, struct node_status *status)
     }
     if (status->cursor == 0 && worker->env.pager)
         status_fill_memory(&worker->env, status);
-    if (status->cursor == 0)
+    if (status->cursor == 0) {
         status_fill_worker(worker, &status->workers[worker->env.number]);
+        status_add_links(&worker->peers, status);
+    }
     if (status->one)
         status_fill_one(worker, status);
     else

@@ -70,8 +70,10 @@ void follower_append(struct leat_core *core, const struct leat_message *message)
     if (message->flags & (LEAT_MESSAGE_LAZY | LEAT_MESSAGE_WAKEFUL))
         core->memory_wanted = max_u64(core->memory_wanted, message->end_pos);
     /* what goes on from here is acknowledged when it is verified (core_extend); bytes that were
-     * there already, or that leave a gap, at once: an acknowledgement was lost, or bytes were */
-    bool goes_on = message->begin_pos <= core->memory_pos && message->end_pos > core->memory_pos;
+     * there already, or that leave a gap, at once: an acknowledgement was lost, or bytes were.
+     * A caller that resends finds gaps itself, and most are only the pieces of one frame. */
+    bool goes_on = (message->begin_pos <= core->memory_pos || core->config.caller_resends) &&
+                   message->end_pos > core->memory_pos;
     if ((message->begin_pos < message->end_pos && !goes_on) || message->request != 0)
         core->ack_due = true;
 }

@@ -193,10 +193,11 @@ static void leader_retransmit(struct leat_core *core, struct leat_core_peer *pee
     if (core->now_ns - peer->progress_ns < core->config.retransmit_ns << peer->backoff ||
         !leader_awaits(core, peer))
         return;
-    if (peer->next_pos > peer->memory_pos)
-        core->counters.retransmits++;
+    if (!core->config.caller_resends || !leader_hears(core, peer)) {
+        core->counters.retransmits += peer->next_pos > peer->memory_pos;
+        peer->next_pos = peer->memory_pos;
+    }
     peer->progress_ns = core->now_ns;
-    peer->next_pos = peer->memory_pos;
     peer->notice = true;
     peer->asked = true;
     if (peer->backoff < LEADER_BACKOFF_MAX)

@@ -41,10 +41,21 @@ static const uint16_t wire_body_bytes[LEAT_WIRE_KIND_LAST + 1] = {
     [LEAT_WIRE_CUT] = sizeof(struct leat_wire_cut),
     [LEAT_WIRE_NOTE] = sizeof(struct leat_wire_note),
     [LEAT_WIRE_CONFLICT] = sizeof(struct leat_wire_conflict),
+    [LEAT_WIRE_LINK] = sizeof(struct leat_link_report),
 };
+
+static bool wire_body_fits(const struct leat_wire_header *header)
+{
+    if (header->version != LEAT_WIRE_VERSION_LINK)
+        return header->body_bytes == wire_body_bytes[header->kind];
+    return header->body_bytes == wire_body_bytes[header->kind] + sizeof(struct leat_link_trailer) &&
+           (LEAT_WIRE_LINKED_KINDS >> header->kind & 1);
+}
 
 static uint32_t wire_header_crc(const struct leat_wire_header *header, const void *body)
 {
+    if (body == header + 1)
+        return leat_crc32c_message(header, sizeof(*header) + header->body_bytes);
     struct leat_wire_header copy = *header;
     copy.crc = 0;
     uint32_t crc = leat_crc32c(0, &copy, sizeof(copy));
@@ -69,7 +80,7 @@ static uint32_t wire_payload_crc(const struct leat_wire_header *header, const vo
 void leat_wire_seal(struct leat_wire_header *header, const void *body, const void *payload)
 {
     LEAT_ASSERT(header->kind >= 1 && header->kind <= LEAT_WIRE_KIND_LAST);
-    LEAT_ASSERT(header->body_bytes == wire_body_bytes[header->kind]);
+    LEAT_ASSERT(wire_body_fits(header));
     header->magic = LEAT_WIRE_MAGIC;
     if (header->version == 0)
         header->version = LEAT_WIRE_VERSION;
@@ -321,6 +332,8 @@ static bool wire_body_is_valid(const struct leat_wire_header *header, const void
         return wire_report_is_valid(body, header->payload_bytes);
     case LEAT_WIRE_NOTE:
         return wire_note_is_valid(body, header->payload_bytes);
+    case LEAT_WIRE_LINK:
+        return header->version == LEAT_WIRE_VERSION_LINK;
     case LEAT_WIRE_CUT:
         return leat_wire_cut_is_valid(body, header->payload_bytes);
     case LEAT_WIRE_CONFLICT:
@@ -343,8 +356,7 @@ static int wire_check_shape(const struct leat_wire_header *header, uint32_t leng
         return LEAT_WIRE_DROP_MAGIC;
     if (header->version < LEAT_WIRE_VERSION || header->version > LEAT_WIRE_VERSION_MAX)
         return LEAT_WIRE_DROP_VERSION;
-    if (header->kind < 1 || header->kind > LEAT_WIRE_KIND_LAST ||
-        header->body_bytes != wire_body_bytes[header->kind])
+    if (header->kind < 1 || header->kind > LEAT_WIRE_KIND_LAST || !wire_body_fits(header))
         return LEAT_WIRE_DROP_KIND;
     uint64_t need_bytes = sizeof(*header) + (uint64_t)header->body_bytes + header->payload_bytes;
     if (length_bytes < need_bytes)

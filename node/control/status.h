@@ -64,6 +64,11 @@ struct node_status_latency {
     uint64_t within[STATUS_LATENCY_BOUNDS]; /* cumulative */
 };
 
+/* Of all links to one peer: the longest round trip, and sums. */
+struct node_status_link {
+    uint64_t round_trip_ns, window_bytes, sent, lost;
+};
+
 struct node_status_worker {
     uint32_t clients, log_count;
     uint64_t passes, busy_passes, rests, sleeps, client_violations, short_paths;
@@ -121,6 +126,7 @@ struct node_status {
         uint64_t serial; /* of its certificate; 0: there is no session */
         uint32_t mark;   /* the newest of this node's that is known to be on its disk (marks.c) */
         struct node_disk disk;
+        struct node_status_link link;
     } peers[LEAT_NODES_MAX];
     struct {
         uint64_t budget_bytes, whole_bytes, sparse_bytes, sparse_count, refusals;

@@ -342,6 +342,10 @@ static void status_peers_json(cJSON *root, const struct node_status *status)
         add(peer, "incarnation", status->peers[i].incarnation);
         add(peer, "mark", status->peers[i].mark);
         add(peer, "heard_ms_ago", status->peers[i].heard_ago_ns / 1000000);
+        add(peer, "round_trip_ns", status->peers[i].link.round_trip_ns);
+        add(peer, "window_bytes", status->peers[i].link.window_bytes);
+        add(peer, "messages_sent", status->peers[i].link.sent);
+        add(peer, "messages_lost", status->peers[i].link.lost);
         cJSON_AddItemToArray(peers, peer);
     }
 }

@@ -145,6 +145,7 @@ static void boot_core(struct node_log *log, const struct boot_walk *walk,
         .election_min_ns = config->election_min_ns,
         .election_max_ns = config->election_max_ns,
         .retransmit_ns = config->heartbeat_ns / 4,
+        .caller_resends = true,
         .window_bytes = config->window_bytes < log->arena.arena_bytes / 4
                             ? config->window_bytes
                             : log->arena.arena_bytes / 4,

@@ -22,6 +22,12 @@ static void ask_end(struct log_table *logs, struct fetch_ask *ask, int error)
     atomic_store_explicit(&command->done, true, memory_order_release);
 }
 
+/* A link takes up to three round trips for a repair. */
+static uint64_t ask_due_ns(const struct node_log *log, const struct node_fetch *fetch)
+{
+    return log->env->now_ns + RETRY_NS + 3 * transport_trip_ns(log_link(log, fetch->source));
+}
+
 static void ask_send(struct node_log *log, struct fetch_ask *ask)
 {
     const struct node_fetch *fetch = &ask->command->fetch;
@@ -33,7 +39,7 @@ static void ask_send(struct node_log *log, struct fetch_ask *ask)
         ask->position,
         min_u64(gap_end, ask->position + (is_old ? OLD_WINDOW_BYTES : FETCH_WINDOW_BYTES))};
     ask->asked_end = body.end_pos;
-    ask->due_ns = log->env->now_ns + RETRY_NS;
+    ask->due_ns = ask_due_ns(log, fetch);
     peers_send(log, peer, is_old ? LEAT_WIRE_REPAIR : LEAT_WIRE_FETCH, &body, sizeof(body), NULL,
                0);
 }
@@ -119,7 +125,7 @@ static void ask_take_bytes(struct node_log *log, struct fetch_ask *ask, uint64_t
     if (ask->pieces.intervals[0].begin <= ask->position) {
         ask->position = ask->pieces.intervals[0].end;
         ask->progress_ns = log->env->now_ns;
-        ask->due_ns = log->env->now_ns + RETRY_NS;
+        ask->due_ns = ask_due_ns(log, fetch);
         assembler_drop_below(&ask->pieces, ask->position);
     }
     if (ask->position == fetch->end_pos)

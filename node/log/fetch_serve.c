@@ -6,7 +6,7 @@
 #include "storage/blocks.h"
 
 #define SERVE_BURST 64u        /* datagrams of one window in a pass */
-#define SERVE_NS    200000000u /* for a window to leave through a full port */
+#define SERVE_NS    200000000u /* for a datagram to leave through a full port */
 
 static void serve_refuse(struct node_log *log, unsigned peer, uint64_t position, int error)
 {
@@ -124,11 +124,13 @@ static unsigned serve_send(struct node_log *log, struct fetch_serve *serve)
 {
     uint32_t room =
         (path_datagram_bytes(log->peers, serve->peer) -
-         (uint32_t)(sizeof(struct leat_wire_header) + sizeof(struct leat_wire_repair_data))) &
+         (uint32_t)(sizeof(struct leat_wire_header) + sizeof(struct leat_wire_repair_data) +
+                    sizeof(struct leat_link_trailer))) &
         ~(LEAT_FRAME_ALIGN - 1);
     unsigned sent = 0;
     for (; sent < SERVE_BURST && serve->position < serve->end_pos &&
-           !leat_port_is_full(log->env->port, serve->peer);
+           !transport_is_full(log->peers, serve->peer, peers_link(log->peers, serve->peer, log->id),
+                              LEAT_LINK_BULK);
          sent++) {
         const struct leat_wire_repair_data body = {.begin_pos = serve->position};
         uint32_t bytes = (uint32_t)min_u64(room, serve->end_pos - serve->position);
@@ -137,6 +139,7 @@ static unsigned serve_send(struct node_log *log, struct fetch_serve *serve)
                                  : log_at(log, serve->position),
                    bytes);
         serve->position += bytes;
+        serve->asked_ns = log->env->now_ns;
     }
     return sent;
 }

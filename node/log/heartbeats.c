@@ -292,7 +292,7 @@ static void heartbeat_take_asking(struct log_table *logs, unsigned index, unsign
         link->asks++;
     link->asked |= asks;
     if (link->asks >= ASKS_MOST && logs->env->now_ns >= logs->congested_ns)
-        path_stalls(logs->peers, index, other);
+        transport_doubt_path(logs->peers, index, other);
 }
 
 /* A peer that takes another for this node: who runs a copy of its disk wants to know. */
@@ -325,15 +325,23 @@ void heartbeat_take(struct log_table *logs, unsigned index, const struct leat_wi
     if (link->told_counter != heartbeat->heard_counter)
         logs->links_due_ns = 0;
     link->told_counter = heartbeat->heard_counter;
+    link->is_reliable |= logs->peers->all[index].wire_version >= LEAT_WIRE_VERSION_LINK;
     link->no_space = (heartbeat->flags & LEAT_HEARTBEAT_NO_SPACE) != 0;
     marks_hear(logs->peers, index, other, heartbeat);
     heartbeat_take_asking(logs, index, other, (heartbeat->flags & LEAT_HEARTBEAT_ASK) != 0);
     if (heartbeat->flags & LEAT_HEARTBEAT_REPLY) {
         if (logs->count > NODE_LOGS_MANY)
             campaigns_note_round_trip(logs, logs->env->now_ns - heartbeat->sent_ns);
+        uint64_t path_ns = logs->round_trip_ns;
+        if (link->layer && heartbeat->sent_ns <= logs->env->now_ns) {
+            struct leat_window *window = &link->layer->window;
+            leat_window_sample(window, logs->env->now_ns, logs->env->now_ns - heartbeat->sent_ns,
+                               link->layer->out.flying_bytes);
+            path_ns = window->trip.smooth_ns > path_ns ? window->trip.smooth_ns : path_ns;
+        }
         /* it heard this node within that time: both directions work, however long they are */
         if (logs->env->now_ns - heartbeat->sent_ns <
-            logs->env->config->election_min_ns + 2 * logs->round_trip_ns) {
+            logs->env->config->election_min_ns + 2 * path_ns) {
             link->answered_ns = logs->spoken_ns = logs->env->now_ns;
             active_catch_up(logs);
         }

@@ -225,6 +225,16 @@ static uint64_t links_newest_time(const struct log_table *logs)
     return floor_ns;
 }
 
+/* Raft's timers follow a path that is long for them. With many logs, campaigns.c has the measure.
+ */
+static void links_follow_round_trip(struct log_table *logs)
+{
+    uint64_t trip_ns = transport_majority_trip_ns(logs->peers);
+    if (logs->count <= NODE_LOGS_MANY && trip_ns != 0 &&
+        (logs->round_trip_ns != 0 || trip_ns > logs->env->config->heartbeat_ns / 4))
+        logs->round_trip_ns = trip_ns;
+}
+
 /* Not inlined: it is rare, and would make every pass longer. */
 __attribute__((noinline)) void links_probe(struct log_table *logs, uint64_t wall_ns)
 {
@@ -233,6 +243,7 @@ __attribute__((noinline)) void links_probe(struct log_table *logs, uint64_t wall
     logs_follow_peers(logs);
     if (logs->peers->sealer && logs->env->number == 0)
         gate_publish_peers(logs->peers);
+    links_follow_round_trip(logs);
     balance_tick(logs);
     reports_tick(logs);
     usage_tick(logs);

@@ -96,6 +96,9 @@ struct node_send {
     uint32_t head_count; /* how often the bytes at head_pos went, where the peer ends; 0: never */
     uint64_t head_pos;
     uint64_t head_ns;
+    uint64_t asked_pos;  /* where the peer ended when it was last asked */
+    uint32_t asked_mark; /* on the link, behind the question and the bytes before it */
+    bool is_asking;      /* those bytes are still leaving */
 };
 
 /* A client whose session seems lost at its leader: said only when a round, begun after that was

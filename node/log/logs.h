@@ -26,6 +26,7 @@
 #include "reports.h"
 #include "tiering.h"
 #include "usage.h"
+#include "transport.h"
 
 #define NODE_PLACES        (2u * NODE_LOGS_MAX) /* power of two */
 #define NODE_CATCHUP_BYTES (1u << 20)           /* two reads */
@@ -273,5 +274,13 @@ void repair_take(struct log_table *logs, struct node_log *log, unsigned peer,
 void repair_take_data(struct log_table *logs, struct node_log *log, unsigned peer,
                       const struct leat_wire_view *view);
 void repair_read_done(struct log_table *logs, int64_t result);
+
+static inline struct node_link *log_link(const struct node_log *log, unsigned member)
+{
+    return peers_link(log->peers, log->peers->of_member[member], log->id);
+}
+
+/* send.c; its context is the table. */
+transport_rebuild log_send_rebuild;
 
 #endif

@@ -255,6 +255,7 @@ void repair_read_done(struct log_table *logs, int64_t result)
     if (log)
         room = path_datagram_bytes(logs->peers, serve->peer) -
                (uint32_t)sizeof(struct leat_wire_header) -
+               (uint32_t)sizeof(struct leat_link_trailer) -
                (uint32_t)sizeof(struct leat_wire_repair_data);
     if (log && result < (int64_t)(serve->end_pos - serve->block_pos))
         repair_refuse(log, serve->peer, serve->begin_pos, LEAT_EDAMAGED);

@@ -18,27 +18,35 @@
 #define SEND_DOUBT_READS    8u
 #define SEND_STALLS         4u /* so often the very next bytes a peer needs, though it answers */
 
-struct datagram {
-    struct leat_wire_header header;
-    struct leat_message message;
-};
-_Static_assert(sizeof(struct datagram) ==
-                   sizeof(struct leat_wire_header) + sizeof(struct leat_message),
-               "header and body lie together");
+/* An APPEND is reliable. The link needs no copy of one whose bytes are in the arena. */
+static void send_track(struct node_log *log, struct node_link *link, struct transport_head *head,
+                       const void *payload)
+{
+    const struct leat_message *message = &head->message;
+    if (message->kind == LEAT_MESSAGE_APPEND_ACK)
+        (void)transport_stamp(link, &head->header);
+    if (message->kind != LEAT_MESSAGE_APPEND)
+        return;
+    if (payload && payload != log_at(log, message->begin_pos)) {
+        transport_keep(log->peers, link, &head->header, payload, LEAT_LINK_BULK);
+        return;
+    }
+    struct leat_link_entry *entry = transport_track(log->peers, link, &head->header, LEAT_LINK_LOG);
+    if (!entry)
+        return;
+    entry->term = message->term;
+    entry->log_id = log->id;
+    entry->position = message->begin_pos;
+}
 
-static void send_datagram(struct node_log *log, const struct leat_message *message,
-                          const void *payload, uint32_t payload_bytes, uint32_t arena,
-                          uint64_t payload_pos)
+__attribute__((flatten, noinline)) static void
+send_alone(struct node_log *log, const struct leat_message *message, const void *payload,
+           uint32_t payload_bytes, uint32_t arena, uint64_t payload_pos)
 {
     unsigned peer = log->peers->of_member[message->to];
-    if (log->peers->collects_items) {
-        if (payload_bytes >= LEAT_PORT_REFERENCE_BYTES_MIN && arena != LEAT_PORT_NO_ARENA)
-            items_make_way(log->peers, peer, log->id); /* an item would be a copy */
-        else if (items_add(log->peers, peer, log->id, log->generation, message, payload))
-            return;
-    }
     unsigned to_worker = peers_worker_of(&log->peers->all[peer], log->id);
-    struct datagram datagram;
+    struct node_link *link = &log->peers->all[peer].links[to_worker];
+    struct transport_head datagram;
     peers_header(log->peers, peer, LEAT_WIRE_LOG, &datagram.header);
     datagram.header.log_id = log->id;
     datagram.header.log_generation = log->generation;
@@ -47,15 +55,73 @@ static void send_datagram(struct node_log *log, const struct leat_message *messa
     datagram.header.version =
         (message->from_name | message->to_name) != 0 ? LEAT_WIRE_VERSION_NAMES : LEAT_WIRE_VERSION;
     datagram.message = *message;
+    if (link->is_reliable)
+        send_track(log, link, &datagram, payload);
     peers_transmit(log->peers, peer, to_worker, &datagram.header, payload, arena, payload_pos);
+}
+
+__attribute__((always_inline)) static inline void
+send_datagram(struct node_log *log, const struct leat_message *message, const void *payload,
+              uint32_t payload_bytes, uint32_t arena, uint64_t payload_pos)
+{
+    unsigned peer = log->peers->of_member[message->to];
+    if (log->peers->collects_items) {
+        if (payload_bytes >= LEAT_PORT_REFERENCE_BYTES_MIN && arena != LEAT_PORT_NO_ARENA)
+            items_make_way(log->peers, peer, log->id); /* an item would be a copy */
+        else if (items_add(log->peers, peer, log->id, log->generation, message, payload))
+            return;
+    }
+    send_alone(log, message, payload, payload_bytes, arena, payload_pos);
+}
+
+/* The core's timer has found no progress. What the link has delivered, and the peer still lacks
+ * when it is asked, the peer has dropped: that is sent again (LK7). True: `message` has gone with
+ * it. */
+__attribute__((noinline)) static bool send_again(struct node_log *log,
+                                                 const struct leat_message *message)
+{
+    const struct leat_core_peer *peer = &log->core.peers[message->to];
+    const struct node_link *link = log_link(log, message->to);
+    struct node_send *send = &log->sends[message->to];
+    if (!peer->matched || peer->next_pos <= peer->memory_pos ||
+        peer->memory_pos < log->core.base_pos ||
+        (message->begin_pos == peer->memory_pos && message->end_pos == peer->next_pos))
+        return false;
+    bool was_asked = send->asked_pos == peer->memory_pos;
+    if (link->is_reliable && was_asked &&
+        (send->is_asking || !transport_has_passed(link, send->asked_mark)))
+        return false;
+    send->asked_pos = peer->memory_pos;
+    send->is_asking = true;
+    log->sending |= leat_member_bit(message->to);
+    if (link->is_reliable && !was_asked)
+        return false;
+    struct leat_message again = *message;
+    again.begin_pos = peer->memory_pos;
+    again.end_pos = peer->next_pos;
+    log->core.counters.retransmits++;
+    log_send_append(log, &again);
+    return true;
+}
+
+/* An APPEND that only tells commits, which the bytes that wait for the window will carry. */
+static bool send_will_tell(const struct node_log *log, const struct leat_message *message)
+{
+    const struct node_send *send = &log->sends[message->to];
+    return send->range.begin < send->range.end && send->header.round == message->round &&
+           (message->request | message->flags | message->end_pos) == 0;
 }
 
 void log_send_message(struct node_log *log, const struct leat_message *message)
 {
+    if (message->request != 0 && message->kind == LEAT_MESSAGE_APPEND && send_again(log, message))
+        return;
     if (message->kind == LEAT_MESSAGE_APPEND && message->begin_pos < message->end_pos) {
         log_send_append(log, message);
         return;
     }
+    if (message->kind == LEAT_MESSAGE_APPEND && send_will_tell(log, message))
+        return;
     if (message->kind == LEAT_MESSAGE_VOTE_REQUEST && !campaign_may_ask(log))
         return;
     const void *runs = NULL;
@@ -76,7 +142,7 @@ void log_send_append(struct node_log *log, const struct leat_message *message)
         /* said at once and to this incarnation only (W5 a): never from a queue */
         struct leat_message clears = *message;
         clears.begin_pos = clears.end_pos = 0;
-        log_send_message(log, &clears);
+        send_datagram(log, &clears, NULL, 0, LEAT_PORT_NO_ARENA, 0);
     }
     log->sending |= leat_member_bit(message->to);
     send->header = *message;
@@ -118,6 +184,7 @@ void log_send_forget(struct node_log *log, unsigned member)
 {
     log->sends[member].range = (struct node_interval){0, 0};
     log->sends[member].resend = (struct node_interval){0, 0};
+    log->sends[member].is_asking = false;
     send_release(log, &log->sends[member]);
 }
 
@@ -143,8 +210,10 @@ bool log_send_pending(const struct node_log *log)
 
 /* Where the bytes to send from `begin` end: the arena's wrap, the datagram with room for so many,
  * or a PAD's header (its body is not sent). Sets *ret_next to where sending goes on. */
-static uint64_t send_piece_end(const struct node_log *log, uint32_t room, uint64_t begin,
-                               uint64_t end, uint64_t *ret_next)
+__attribute__((always_inline)) static inline uint64_t send_piece_end(const struct node_log *log,
+                                                                     uint32_t room, uint64_t begin,
+                                                                     uint64_t end,
+                                                                     uint64_t *ret_next)
 {
     uint64_t segment_end = leat_segment_base(&log->shape, begin) + log->shape.segment_bytes;
     uint64_t piece_end = begin + room < end ? begin + room : end;
@@ -243,8 +312,8 @@ static bool send_half_holds(const struct node_send *send, unsigned half, uint64_
 
 /* The bytes at the beginning of a range that the arena no longer has; lowers *end to where they
  * end. NULL: they have to be read first. */
-static const uint8_t *send_from_disk(struct node_log *log, unsigned member, uint64_t begin,
-                                     uint64_t *end)
+__attribute__((noinline)) static const uint8_t *
+send_from_disk(struct node_log *log, unsigned member, uint64_t begin, uint64_t *end)
 {
     struct node_send *send = &log->sends[member];
     unsigned half = send_half_holds(send, 1, begin);
@@ -262,17 +331,17 @@ static const uint8_t *send_from_disk(struct node_log *log, unsigned member, uint
 }
 
 /* Bytes of the log in a datagram. */
-static uint32_t send_room(const struct node_log *log, unsigned member)
+static uint32_t send_room(const struct node_log *log, unsigned peer)
 {
-    unsigned peer = log->peers->of_member[member];
-    uint32_t bytes = path_datagram_bytes(log->peers, peer) - (uint32_t)sizeof(struct datagram);
+    uint32_t bytes =
+        path_datagram_bytes(log->peers, peer) - (uint32_t)sizeof(struct transport_head);
     return bytes & ~(LEAT_FRAME_ALIGN - 1);
 }
 
 /* The very next bytes that a peer needs go out. If they went before, and it was heard since, and
  * needs them still, they did not arrive; congestion loses others, but these seldom time and again.
  */
-static void send_head(struct node_log *log, unsigned member)
+__attribute__((always_inline)) static inline void send_head(struct node_log *log, unsigned member)
 {
     struct node_send *send = &log->sends[member];
     const struct leat_core_peer *peer = &log->core.peers[member];
@@ -284,25 +353,32 @@ static void send_head(struct node_log *log, unsigned member)
     send->head_pos = peer->memory_pos;
     send->head_ns = log->env->now_ns;
     if (++send->head_count > SEND_STALLS && log->env->now_ns >= log->table->congested_ns)
-        path_stalls(log->peers, index, peers_worker_of(&log->peers->all[index], log->id));
+        transport_doubt_path(log->peers, index, peers_worker_of(&log->peers->all[index], log->id));
 }
 
 /* Sends from *range up to `burst` datagrams; moves its begin. While the port is full the rest
  * waits. */
-static unsigned send_range(struct node_log *log, unsigned member, struct node_interval *range,
-                           unsigned burst)
+__attribute__((always_inline)) static inline unsigned
+send_range(struct node_log *log, unsigned member, struct node_interval *range, unsigned burst)
 {
     struct node_send *send = &log->sends[member];
-    uint32_t room = send_room(log, member);
     unsigned sent = 0;
-    while (range->begin < range->end && sent < burst &&
-           !leat_port_is_full(log->env->port, log->peers->of_member[member])) {
-        struct leat_message message = send->header;
+    unsigned peer = log->peers->of_member[member];
+    const struct node_link *link = peers_link(log->peers, peer, log->id);
+    uint32_t room = send_room(log, peer);
+    uint64_t arena_low = node_arena_low(&log->arena);
+    struct leat_message message = send->header;
+    if (worker_awaits_memory(log->env))
+        message.flags |= LEAT_MESSAGE_WAKEFUL;
+    while (range->begin < range->end && sent < burst) {
+        bool is_on_disk = range->begin < arena_low;
+        if (transport_is_full(log->peers, peer, link, is_on_disk ? LEAT_LINK_BULK : LEAT_LINK_LOG))
+            break;
         const uint8_t *bytes = log_at(log, range->begin);
         uint64_t end = range->end;
         uint32_t arena = LEAT_PORT_NO_ARENA;
         uint64_t next;
-        if (range->begin < node_arena_low(&log->arena)) {
+        if (is_on_disk) {
             bytes = send_from_disk(log, member, range->begin, &end);
             if (!bytes)
                 break;
@@ -312,8 +388,7 @@ static unsigned send_range(struct node_log *log, unsigned member, struct node_in
         uint64_t piece_end = send_piece_end(log, room, range->begin, end, &next);
         message.begin_pos = range->begin;
         message.end_pos = piece_end;
-        if (worker_awaits_memory(log->env))
-            message.flags |= LEAT_MESSAGE_WAKEFUL;
+        message.request = next < range->end ? 0 : send->header.request; /* one answer is enough */
         if (range->begin >= log->durable_wanted) {
             message.flags |= LEAT_MESSAGE_LAZY;
             worker_expects(log->env);
@@ -342,16 +417,52 @@ static void send_give_up(struct node_log *log, struct node_send *send)
 static bool send_is_stuck(const struct node_log *log, unsigned member)
 {
     return log->env->now_ns - log->core.peers[member].heard_ns > log->core.config.election_max_ns &&
-           leat_port_is_full(log->env->port, log->peers->of_member[member]);
+           transport_is_full(log->peers, log->peers->of_member[member], log_link(log, member),
+                             LEAT_LINK_BULK);
+}
+
+__attribute__((always_inline)) static inline bool send_is_stale(const struct node_log *log,
+                                                                unsigned member)
+{
+    const struct node_send *send = &log->sends[member];
+    const struct leat_core_peer *peer = &log->core.peers[member];
+    return log->core.role != LEAT_LEADER || send->header.term != log->core.term ||
+           send->header.to_incarnation != peer->incarnation || send->header.to_name != peer->name;
+}
+
+const void *log_send_rebuild(void *context, unsigned peer, const struct leat_link_entry *entry,
+                             struct transport_head *head)
+{
+    struct node_log *log = worker_log(context, entry->log_id);
+    uint32_t bytes = entry->bytes - (uint32_t)sizeof(*head);
+    uint64_t begin = bytes > 0 ? entry->position : 0;
+    if (!log)
+        return NULL;
+    unsigned member = log->peers->all[peer].member;
+    if (entry->term != log->core.term || send_is_stale(log, member) ||
+        begin + bytes > log->core.memory_pos || (bytes > 0 && begin < node_arena_low(&log->arena)))
+        return NULL;
+    head->header.kind = LEAT_WIRE_LOG;
+    head->header.log_id = log->id;
+    head->header.log_generation = log->generation;
+    head->header.body_bytes = sizeof(*head) - sizeof(head->header);
+    head->header.payload_bytes = bytes;
+    head->message = log->sends[member].header;
+    head->message.request = 1; /* the lost message may have asked for an answer */
+    head->message.begin_pos = begin;
+    head->message.end_pos = begin + bytes;
+    head->message.commit_r = log->core.commit_r;
+    head->message.commit_d = log->core.commit_d;
+    head->message.round = log->core.round;
+    head->message.flags |= begin >= log->durable_wanted ? LEAT_MESSAGE_LAZY : 0;
+    return log_at(log, begin);
 }
 
 static unsigned send_burst_to(struct node_log *log, unsigned member)
 {
     struct node_send *send = &log->sends[member];
     const struct leat_core_peer *peer = &log->core.peers[member];
-    if (log->core.role != LEAT_LEADER || send->header.term != log->core.term ||
-        send->header.to_incarnation != peer->incarnation || send->header.to_name != peer->name ||
-        send_is_stuck(log, member)) {
+    if (send_is_stale(log, member) || send_is_stuck(log, member)) {
         send_give_up(log, send);
         return 0;
     }
@@ -362,7 +473,9 @@ static unsigned send_burst_to(struct node_log *log, unsigned member)
         send->resend.begin = peer->memory_pos;
     send->header.commit_r = log->core.commit_r;
     send->header.commit_d = log->core.commit_d;
-    unsigned work = send_range(log, member, &send->resend, NODE_SEND_BURST);
+    unsigned work = 0;
+    if (send->resend.begin < send->resend.end)
+        work = send_range(log, member, &send->resend, NODE_SEND_BURST);
     work += send_range(log, member, &send->range, NODE_SEND_BURST);
     if (send_is_empty(send))
         send_release(log, send);
@@ -379,8 +492,13 @@ unsigned log_send_burst(struct node_log *log)
         left &= ~leat_member_bit(member);
         if (!send_is_empty(&log->sends[member]))
             work += send_burst_to(log, member);
-        if (!send_is_pending(&log->sends[member]))
-            log->sending &= ~leat_member_bit(member);
+        if (send_is_pending(&log->sends[member]))
+            continue;
+        log->sending &= ~leat_member_bit(member);
+        if (log->sends[member].is_asking) {
+            log->sends[member].is_asking = false;
+            log->sends[member].asked_mark = transport_mark(log_link(log, member));
+        }
     }
     return work;
 }

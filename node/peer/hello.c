@@ -6,7 +6,7 @@
  */
 #include <string.h>
 
-#include "peers.h"
+#include "transport.h"
 
 #define PEER_SILENT_NS 1000000000u
 
@@ -171,6 +171,6 @@ void peers_greet(struct peer_table *peers, unsigned index, const struct leat_wir
         peer->mute_ns = peer->mute_heard_ns = 0;
     }
     (void)replay_take(&link->taken, view->header->number);
-    if (peers->env->clock_is_pending)
-        peers->probe_due_ns = 0;
+    transport_reset(peers, index, other);
+    peers->probe_due_ns = 0; /* for the clock, and for the wire version */
 }

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "peers.h"
+#include "transport.h"
 
 /* A longer payload costs more to copy and checksum than a header of its own does. */
 #define ITEM_PAYLOAD_BYTES_MAX  1536u
@@ -16,9 +16,10 @@
 struct logs_head {
     struct leat_wire_header header;
     struct leat_wire_logs body;
+    struct leat_link_trailer trailer;
 };
 
-static void items_send(struct peer_table *peers, unsigned index)
+__attribute__((noinline)) static void items_send(struct peer_table *peers, unsigned index)
 {
     struct node_items *items = &peers->all[index].items;
     struct logs_head head = {.body = {.to_incarnation = items->to_incarnation}};
@@ -27,6 +28,12 @@ static void items_send(struct peer_table *peers, unsigned index)
     head.header.version = LEAT_WIRE_VERSION_RELAY;
     head.header.body_bytes = sizeof(head.body);
     head.header.payload_bytes = items->used_bytes;
+    struct node_link *link = &peers->all[index].links[items->worker];
+    if (link->is_reliable && items->has_appends)
+        transport_keep(peers, link, &head.header, items->bytes, LEAT_LINK_LOG);
+    else if (link->is_reliable)
+        (void)transport_stamp(link, &head.header);
+    items->has_appends = false;
     peers_transmit(peers, index, items->worker, &head.header, items->bytes, LEAT_PORT_NO_ARENA, 0);
     items->used_bytes = items->room_bytes = 0;
     peers->has_items &= ~(1ULL << index);
@@ -86,6 +93,7 @@ bool items_add(struct peer_table *peers, unsigned index, uint32_t log_id, uint32
         memcpy(item + 1, payload, payload_bytes);
     items->used_bytes += item_bytes;
     items->last_log_id = log_id;
+    items->has_appends |= message->kind == LEAT_MESSAGE_APPEND;
     return true;
 }
 

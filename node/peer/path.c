@@ -46,12 +46,18 @@ uint32_t path_datagram_bytes(struct peer_table *peers, unsigned index)
 
 void path_stalls(struct peer_table *peers, unsigned index, unsigned other)
 {
-    struct node_peer *peer = &peers->all[index];
-    const struct node_link *link = &peer->links[other];
-    static _Thread_local struct logger_rate rate;
+    const struct node_link *link = &peers->all[index].links[other];
     LEAT_ASSERT(other < LEAT_WORKERS_MAX);
-    if (!link->known || link->no_space || peer->is_short ||
-        peers->env->now_ns - link->heard_ns > PATH_HEARTBEATS * peers->env->config->heartbeat_ns)
+    if (link->known && !link->no_space &&
+        peers->env->now_ns - link->heard_ns <= PATH_HEARTBEATS * peers->env->config->heartbeat_ns)
+        path_shorten(peers, index);
+}
+
+void path_shorten(struct peer_table *peers, unsigned index)
+{
+    struct node_peer *peer = &peers->all[index];
+    static _Thread_local struct logger_rate rate;
+    if (peer->is_short)
         return;
     bool again =
         peer->short_until_ns != 0 && peers->env->now_ns - peer->short_until_ns < PATH_AGAIN_NS;

@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "leat/error.h"
 #include "seal.h"
+#include "transport.h"
 
 #define PEER_BODY_MAX 72u
 
@@ -51,13 +52,17 @@ void peers_send_link(struct peer_table *peers, unsigned peer, unsigned to_worker
 {
     struct {
         struct leat_wire_header header;
-        uint8_t body[PEER_BODY_MAX];
+        uint8_t body[PEER_BODY_MAX + sizeof(struct leat_link_trailer)];
     } datagram;
     LEAT_ASSERT(body_bytes <= PEER_BODY_MAX);
     datagram.header = *header;
     datagram.header.body_bytes = body_bytes;
     datagram.header.payload_bytes = payload_bytes;
     memcpy(datagram.body, body, body_bytes);
+    struct node_link *link = &peers->all[peer].links[to_worker];
+    if (link->is_reliable && (LEAT_WIRE_LINKED_KINDS >> header->kind & 1))
+        transport_keep(peers, link, &datagram.header, payload,
+                       header->kind == LEAT_WIRE_REPAIR_DATA ? LEAT_LINK_BULK : LEAT_LINK_REQUEST);
     peers_transmit(peers, peer, to_worker, &datagram.header, payload, LEAT_PORT_NO_ARENA, 0);
 }
 

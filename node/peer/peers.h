@@ -7,6 +7,7 @@
  *   hello.c       who is there: hello, pins
  *   probe.c       clocks and attached clients
  *   marks.c       what shows an older copy of a disk
+ *   transport.h   repair, order and congestion control
  *   seal.h        encryption
  *   conflict.h    nodes of another history
  *   path.c        what the way to a peer carries
@@ -28,14 +29,20 @@
 #include "replication/cluster_clock.h"
 #include "replication/core.h"
 #include "replication/leases.h"
+#include "replication/link.h"
 
 #define NODE_HELLO_ANSWER 1u /* a flag of HELLO: the receiver shall answer with its own */
 
 /* This worker and one worker of a peer. Both speak in the name of their nodes' incarnations. */
 struct node_link {
-    bool known;    /* hello accepted: identity checked against the pin */
-    bool refused;  /* identity wrong: said once */
-    bool no_space; /* its disk is full, as it said last */
+    bool known;          /* hello accepted: identity checked against the pin */
+    bool refused;        /* identity wrong: said once */
+    bool no_space;       /* its disk is full, as it said last */
+    bool is_reliable;    /* the peer has a link layer, and answers (transport.h) */
+    bool is_timed;       /* transport.due_ns covers it */
+    uint32_t probe_mark; /* behind the last padded probe */
+    uint64_t peer_bit;
+    struct leat_link *layer; /* once it has been known */
     uint64_t incarnation;
     struct node_replay taken; /* of its messages in this incarnation */
     uint64_t hello_sent_ns;
@@ -78,6 +85,7 @@ struct node_items {
     uint32_t room_bytes; /* 0 while there is none */
     uint32_t worker;
     uint32_t last_log_id;
+    bool has_appends;
     uint64_t to_incarnation;
     uint8_t bytes[LEAT_TABLE_SIZE(8192u, 320u)];
 };
@@ -126,6 +134,14 @@ struct node_standing {
     atomic_bool is_empty[LEAT_WORKERS_MAX]; /* by each worker: a lone founder's, without records */
 };
 
+struct node_transport {
+    uint64_t due_ns;
+    uint64_t busy;  /* a bit for each index whose links may have something due */
+    uint64_t waits; /* times that a window held a message back */
+    struct leat_link_pool pool;
+    struct transport_memory *memory;
+};
+
 struct sealer;
 
 struct peer_table {
@@ -136,6 +152,7 @@ struct peer_table {
     uint32_t node_ids[LEAT_NODES_MAX]; /* by member index, this node's too; 0: free */
     bool collects_items;               /* until items_flush() */
     uint64_t has_items;                /* a bit for each index */
+    struct node_transport transport;
     uint64_t probe_due_ns;
     uint64_t probed_ns;
     bool wall_is_off;     /* the wall clock disagrees with cluster time, as logged last */
@@ -312,5 +329,6 @@ void marks_hear(struct peer_table *peers, unsigned peer, unsigned other,
  * and do not arrive. */
 uint32_t path_datagram_bytes(struct peer_table *peers, unsigned peer);
 void path_stalls(struct peer_table *peers, unsigned peer, unsigned other);
+void path_shorten(struct peer_table *peers, unsigned peer);
 
 #endif

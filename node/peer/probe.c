@@ -65,6 +65,11 @@ void peers_take_probe(struct peer_table *peers, unsigned index, const struct lea
     peer->probes = true;
     peer->feature_level = probe->feature_level;
     peer->wire_version = probe->wire_version;
+    for (unsigned other = 0; other < peer->worker_count; other++) {
+        struct node_link *link = &peer->links[other];
+        link->is_reliable |= probe->wire_version >= LEAT_WIRE_VERSION_LINK && link->known &&
+                             link->incarnation == view->header->from_incarnation;
+    }
     if ((probe->flags & LEAT_PROBE_REPLY) == 0) {
         probe_answer(peers, index, view->header->worker, probe->asked_ns, fingerprints,
                      fingerprint_count);

@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "conflict.h"
+#include "transport.h"
 
 #define ROSTER_GRACE_NS     2000000000u  /* for a removed node to learn of its removal */
 #define ROSTER_STRANGER_NS  10000000000u /* a silent node that nothing lists is forgotten */
@@ -206,6 +207,10 @@ static void roster_free(struct peer_table *peers, unsigned index)
     peers->clock.samples[index].received_ns = 0;
     peers->node_ids[peer->member] = 0;
     peers->freed |= leat_member_bit(peer->member);
+    for (unsigned other = 0; other < LEAT_WORKERS_MAX; other++) {
+        if (peer->links[other].layer)
+            transport_reset(peers, index, other);
+    }
     memset(peer, 0, sizeof(*peer));
 }
 

@@ -156,8 +156,9 @@ static void seal_send(struct peer_table *peers, unsigned peer, struct leat_aead_
                              LEAT_PORT_NO_ARENA, 0);
 }
 
-int seal_stage(struct peer_table *peers, unsigned peer, unsigned to_worker,
-               const struct leat_wire_header *header, const void *payload)
+__attribute__((noinline)) int seal_stage(struct peer_table *peers, unsigned peer,
+                                         unsigned to_worker, const struct leat_wire_header *header,
+                                         const void *payload)
 {
     struct seal_peer *state = seal_peer(peers, peer);
     uint32_t head_bytes = (uint32_t)sizeof(*header) + header->body_bytes;

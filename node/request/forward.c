@@ -19,8 +19,9 @@
 struct forward_datagram {
     struct leat_wire_header header;
     struct leat_wire_forward body;
+    struct leat_link_trailer trailer;
 };
-_Static_assert(sizeof(struct forward_datagram) ==
+_Static_assert(offsetof(struct forward_datagram, trailer) ==
                    sizeof(struct leat_wire_header) + sizeof(struct leat_wire_forward),
                "header and body lie together");
 
@@ -119,10 +120,19 @@ static bool forward_piece(struct node_log *log, const struct leat_uuid *client,
         datagram.body.sequence = leat_wide_sequence(append->sequence, append->writer_epoch);
         datagram.body.flags |= LEAT_FORWARD_WIDE | top << LEAT_FORWARD_WIDE_SHIFT;
     }
+    struct node_link *link = peers_link(log->peers, peer, log->id);
+    if (link->is_reliable)
+        transport_keep(log->peers, link, &datagram.header, payload, LEAT_LINK_REQUEST);
     /* the client may change its bytes meanwhile: the CRC is over what is copied out last,
      * so a torn piece is refused at the leader and the client's own loss */
     return peers_transmit(log->peers, peer, peers_worker_of(&log->peers->all[peer], log->id),
                           &datagram.header, payload, LEAT_PORT_NO_ARENA, 0) == LEAT_OK;
+}
+
+static bool forward_must_wait(const struct node_log *log, unsigned peer)
+{
+    return transport_is_full(log->peers, peer, peers_link(log->peers, peer, log->id),
+                             LEAT_LINK_REQUEST);
 }
 
 /* Goes on where the port was last full. */
@@ -140,7 +150,7 @@ static bool forward_pieces(struct node_log *log, const struct leat_uuid *client,
     now->tried_ns = log->env->now_ns;
     while (now->sent_bytes < append->payload_bytes) {
         uint32_t left = append->payload_bytes - now->sent_bytes, bytes = left < room ? left : room;
-        if (leat_port_is_full(log->env->port, peer) ||
+        if (forward_must_wait(log, peer) ||
             !forward_piece(log, client, append, oldest, now->sent_bytes, bytes))
             return false;
         now->sent_bytes += bytes;
@@ -179,11 +189,10 @@ bool forward_record(struct node_log *log, const struct leat_uuid *client,
     unsigned peer = log->peers->of_member[log->core.leader];
     uint32_t room = forward_room(log, peer);
     if (append->records > 1)
-        return !leat_port_is_full(log->env->port, peer) &&
-               forward_pack(log, client, append, oldest);
+        return !forward_must_wait(log, peer) && forward_pack(log, client, append, oldest);
     if (append->payload_bytes > room)
         return forward_pieces(log, client, append, oldest, room);
-    return !leat_port_is_full(log->env->port, peer) &&
+    return !forward_must_wait(log, peer) &&
            forward_piece(log, client, append, oldest, 0, append->payload_bytes);
 }
 

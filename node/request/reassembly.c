@@ -80,7 +80,7 @@ static bool reassembly_retain(struct node_reassembly *record, struct leat_port *
     if (record->filled_bytes + piece_bytes == record->total_bytes)
         return true;
     /* Two entries remain: for the copied pieces, and for the last. */
-    if (record->scatter.count + 2 >= NODE_PIECES_MAX ||
+    if (record->scatter.count + 2 >= NODE_PIECES_MAX || !packet->cookie ||
         !leat_port_retain(port, packet, piece_bytes))
         return false;
     record->memory->cookies[record->retained++] = packet->cookie;

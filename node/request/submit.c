@@ -286,6 +286,8 @@ static void client_begin_again(struct client_log *of_log, uint32_t role_epoch)
     of_log->submit = of_log->first;
     of_log->submitted = 0;
     of_log->role_epoch = role_epoch;
+    of_log->is_asking = false;
+    of_log->asked_sequence = 0;
 }
 
 /* The oldest come again each time: the leader may have had no room for them, or says what it has.
@@ -299,8 +301,38 @@ static void client_forward_again(struct client_table *clients, struct node_log *
     of_log->forwards++;
     of_log->spares = (of_log->forwards & (of_log->forwards - 1)) != 0;
     if (of_log->forwards >= CLIENT_FORWARDS_MOST)
-        path_stalls(clients->logs->peers, peer,
-                    peers_worker_of(&clients->logs->peers->all[peer], log->id));
+        transport_doubt_path(clients->logs->peers, peer,
+                             peers_worker_of(&clients->logs->peers->all[peer], log->id));
+}
+
+/* Nothing has ended for a while. The link repairs losses, so the leader is asked first. The
+ * question arrives behind the appends: if the leader then lacks the oldest, it has dropped them
+ * (LK7). */
+__attribute__((noinline)) static void client_forward_check(struct client_table *clients,
+                                                           const struct node_client *client,
+                                                           struct node_log *log,
+                                                           struct client_log *of_log)
+{
+    const struct node_link *link = log_link(log, log->core.leader);
+    struct node_append oldest = client_append(client, client_slot_at(client, of_log->first));
+    bool is_due = log->env->now_ns - of_log->forwarded_ns >
+                  CLIENT_FORWARD_RETRY_NS + 2 * transport_trip_ns(link);
+    if (of_log->asked_sequence != 0 && !transport_has_passed(link, of_log->asked_mark))
+        return;
+    bool is_dropped =
+        of_log->asked_sequence == oldest.sequence && of_log->taken_sequence < oldest.sequence;
+    of_log->asked_sequence = 0;
+    if (is_dropped || (is_due && !link->is_reliable)) {
+        client_forward_again(clients, log, of_log);
+    } else if (is_due) {
+        client_begin_again(of_log, log->role_epoch);
+        of_log->is_asking = true;
+        if (oldest.sequence <= of_log->taken_sequence)
+            return; /* client_forward() asks */
+        (void)forward_ask(log, &client->rings->client, &oldest, true);
+        of_log->asked_sequence = oldest.sequence;
+        of_log->asked_mark = transport_mark(link);
+    }
 }
 
 void clients_are_taken(struct client_table *clients, uint32_t owner, struct node_log *log,
@@ -335,7 +367,7 @@ static bool client_forward(struct node_log *log, const struct node_client *clien
     if (lacks <= of_log->taken_sequence)
         lacks = of_log->taken_sequence + 1;
     uint32_t each = append->payload_bytes > CLIENT_LARGE_BYTES ? 1 : CLIENT_FORWARDS_EACH;
-    if (again && of_log->spares && append->sequence >= lacks + each)
+    if (again && (of_log->is_asking || (of_log->spares && append->sequence >= lacks + each)))
         return true;
     return forward_record(log, id, append, oldest);
 }
@@ -385,8 +417,9 @@ __attribute__((always_inline)) static inline void client_submit(struct client_ta
     if (forwards && of_log->submit != of_log->first) {
         if (of_log->forwarded_ns == 0)
             of_log->forwarded_ns = clients->env->now_ns;
-        else if (clients->env->now_ns - of_log->forwarded_ns > CLIENT_FORWARD_RETRY_NS)
-            client_forward_again(clients, log, of_log);
+        else if (clients->env->now_ns - of_log->forwarded_ns > CLIENT_FORWARD_RETRY_NS ||
+                 of_log->asked_sequence != 0)
+            client_forward_check(clients, client, log, of_log);
     }
     if (of_log->submit == CLIENT_NO_SLOT)
         return;

@@ -41,6 +41,7 @@ struct table {
 
 #include "fields.h"
 #include "fields_cut.h"
+#include "fields_link.h"
 #include "fields_membership.h"
 #include "fields_sealed.h"
 #include "fields_topics.h"
@@ -122,6 +123,8 @@ static const struct table tables[] = {
     TABLE(leat_wire_replica),
     TABLE(leat_wire_usage),
     TABLE(leat_wire_copy),
+    TABLE(leat_link_trailer),
+    TABLE(leat_link_report),
     TABLE(leat_wire_cut),
     TABLE(leat_cut_row),
     TABLE(leat_hold),

@@ -142,7 +142,8 @@
     N(LEAT_WIRE_PROBE)                                                                             \
     N(LEAT_WIRE_REPORT)                                                                            \
     N(LEAT_WIRE_NOTE)                                                                              \
-    N(LEAT_WIRE_CONFLICT) N(LEAT_WIRE_USAGE) N(LEAT_WIRE_LOGS) N(LEAT_WIRE_FETCH) N(LEAT_WIRE_CUT)
+    N(LEAT_WIRE_CONFLICT)                                                                          \
+    N(LEAT_WIRE_USAGE) N(LEAT_WIRE_LOGS) N(LEAT_WIRE_FETCH) N(LEAT_WIRE_CUT) N(LEAT_WIRE_LINK)
 #define CONFLICTS(N)                                                                               \
     N(LEAT_CONFLICT_NONE)                                                                          \
     N(LEAT_CONFLICT_REMOVED)                                                                       \

@@ -155,7 +155,14 @@ unsigned peers_worker_of(const struct node_peer *peer, uint32_t log_id)
     return 0;
 }
 
-void path_stalls(struct peer_table *peers, unsigned peer, unsigned other)
+struct node_link *peers_link(struct peer_table *peers, unsigned peer, uint32_t log_id)
+{
+    static struct node_link link;
+    (void)peers, (void)peer, (void)log_id;
+    return &link;
+}
+
+void transport_doubt_path(struct peer_table *peers, unsigned peer, unsigned other)
 {
     (void)peers, (void)peer, (void)other;
 }

@@ -228,6 +228,11 @@ static void put_kind(unsigned kind)
     case LEAT_WIRE_NOTE:
         PUT(leat_wire_note, NULL, 0, .to_log = 1, .kind = LEAT_NOTE_VOTES, .count = 2, .to = 1);
         break;
+    case LEAT_WIRE_LINK:
+        wire_version = LEAT_WIRE_VERSION_LINK;
+        put_message(kind, (const uint32_t[6]){[5] = LEAT_LINK_ACKS}, 24, &(const uint64_t){2}, 8);
+        wire_version = LEAT_WIRE_VERSION;
+        break;
     case LEAT_WIRE_CUT:
         PUT(leat_wire_cut, NULL, 0, .run = 1, .attempt = 1, .step = LEAT_CUT_PAUSE);
         break;

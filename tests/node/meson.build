@@ -5,7 +5,7 @@ alone = {'catalogue': ['catalogue/catalogue', 'catalogue/tally'], 'replay': ['pe
   'absence': ['log/absence'], 'slow_disk': ['log/slow_disk'], 'pages': [], 'probe': ['peer/probe'],
   'items': ['peer/items']}
 stubs = {'absence': 'stub_logger.c', 'lifecycle': 'stub_logger.c', 'slow_disk': 'stub_logger.c',
-  'heartbeats': ['stub_logger.c', 'stub_peers.c'], 'probe': 'stub_peers.c'}
+  'heartbeats': ['stub_logger.c', 'stub_peers.c'], 'probe': 'stub_peers.c', 'items': 'stub_transport.c'}
 # What leaves the node, the test takes.
 wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram_bytes_max',
     '-Wl,--wrap=leat_port_is_full'],

@@ -50,7 +50,7 @@ void marks_hear(struct peer_table *of, unsigned peer, unsigned other,
     (void)other;
     (void)heartbeat;
 }
-void path_stalls(struct peer_table *of, unsigned peer, unsigned other)
+void transport_doubt_path(struct peer_table *of, unsigned peer, unsigned other)
 {
     (void)of;
     (void)peer;

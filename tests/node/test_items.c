@@ -195,8 +195,8 @@ static void a_short_path_takes_what_fits(void **state)
 {
     (void)state;
     rig.datagram_bytes = 548;
-    assert_true(add(2, append_of(400)));
-    assert_false(add(3, append_of(408)));
+    assert_true(add(2, append_of(384)));
+    assert_false(add(3, append_of(392)));
     assert_int_equal(rig.sent, 1);
     items_flush(&rig.peers);
     assert_int_equal(rig.sent, 1);

@@ -327,6 +327,10 @@ static void draw_transactions(bool always)
 /* A node that joins later has no marks by which to tell an old copy of a disk (ADR 0080). */
 static void draw_reconcile(void)
 {
+    if (draw.encrypt) /* the network cannot change a sealed PROBE */
+        draw.old_nodes = 0;
+    if (draw.port_mbit == 0 || draw.nodes != 3)
+        draw.streams = 0;
     if (draw.voters_least > draw.nodes)
         draw.voters_least = draw.nodes;
     /* Where a vote outlasts an election, the preferred node's candidacy fails again and again. */
@@ -360,6 +364,8 @@ void draw_make(const struct sim_overrides *overrides)
         draw.idle_after_ms = maybe_of(STREAM_PAGES, true, 5, 500);
         draw.no_pages_ppm = maybe_of(STREAM_PAGES, draw.idle_after_ms > 0, 10000, 500000);
     }
+    if (world_draw(STREAM_RELEASES, 4) == 0)
+        draw.old_nodes = world_between(STREAM_RELEASES, 1, draw.nodes);
     draw_depth();
     draw_beside();
     if (!scene_is_strict())

@@ -179,6 +179,15 @@
     X(holds_last, "1: no fault spoils a cut or breaks a hold; not drawn")                          \
     X(late_topics, "1: topics are created while a minority is away; not drawn")                    \
     X(late_move, "1: log 1 leaves node 1 during the last audit; needs five nodes; not drawn")      \
+    X(old_nodes, "the first nodes, whose links are those of a release without the link layer")     \
+    X(streams, "profile traffic: leaders that send")                                               \
+    X(via, "profile traffic: 1 if clients are on a follower's host")                               \
+    X(record_bytes, "profile traffic: of each record")                                             \
+    X(gap_us, "profile traffic: least time between appends")                                       \
+    X(port_mbit, "profile traffic: rate of a port of the switch")                                  \
+    X(queue_kib, "profile traffic: its queue")                                                     \
+    X(far_us, "profile traffic: more delay to and from node 3")                                    \
+    X(drop_nth, "profile traffic: this long datagram of the client's node is lost")                \
     X(loose, "1: about a fourth of the scene's numbers are drawn instead")
 
 struct sim_draw {

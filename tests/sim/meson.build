@@ -25,6 +25,7 @@ sim_sources = files(
   'checks/check_names.c', 'checks/check_rules.c', 'checks/check_said.c', 'checks/check_txn.c', 'checks/check_words.c',
   'checks/configs.c', 'checks/converge.c', 'checks/copies.c', 'checks/digests.c', 'checks/expulsion.c',
   'checks/footprint.c', 'checks/ledger.c', 'checks/overflows.c', 'checks/roster.c', 'checks/sealing.c',
+  'checks/check_transport.c', 'checks/traffic.c', 'actors/senders.c',
   'checks/spread.c', 'checks/check_tier.c', 'checks/check_cut.c', 'checks/check_holds.c', 'actors/backups.c',
   'actors/answers.c', 'actors/client.c', 'actors/guests.c', 'actors/operator.c', 'actors/owners.c', 'actors/passing.c',
   'actors/reader.c', 'actors/reshape.c', 'actors/restore.c', 'actors/streams.c', 'actors/streams_catalogue.c',
@@ -110,6 +111,8 @@ foreach name, sets : {'the feature level waits for a node': ['late_topics=1'],
   endforeach
   test('sim, ' + name, leat_sim, args: args, suite: ['sim', 'unsanitized'], timeout: 300)
 endforeach
+test('sim links', python, args: files('test_links.py'), depends: leat_sim, env: system_env, protocol: 'tap', timeout: 300,
+  suite: ['sim', 'unsanitized'])
 test('sim draws', python, args: [files('test_draws.py'), leat_sim], protocol: 'tap', suite: ['sim', 'unsanitized'])
 test('sim topics, fresh seeds', leat_sim, args: sim_args + ['--seeds', '20', '--profile', 'topics', '--twice'],
   suite: 'long', timeout: 900)

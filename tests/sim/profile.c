@@ -9,6 +9,7 @@
 #include "sealing.h"
 #include "streams.h"
 #include "tiers.h"
+#include "traffic.h"
 
 enum subject { NETWORK = 1, DISK = 2, PROCESS = 4, CLOCK = 8, USERS = 16, DAMAGE = 32 };
 
@@ -17,6 +18,7 @@ static const struct {
     enum subject subject;
 } faults[] = {
     {SIM_loss_ppm, NETWORK},
+    {SIM_old_nodes, NETWORK},
     {SIM_burst_ppm, NETWORK},
     {SIM_twice_ppm, NETWORK},
     {SIM_replay_ppm, NETWORK},
@@ -106,6 +108,7 @@ static const struct {
      0},
     {"beyond", "swarm, and any disk may rot: right or halted is owed, not that it goes on", ~0u},
     {"bare", "a short run of three nodes, with only the faults that --scene and --set add", 0},
+    {"traffic", "bare, but streams cross a switch with finite queues, and are counted", 0},
 };
 #define PROFILES (sizeof(profiles) / sizeof(profiles[0]))
 
@@ -184,6 +187,11 @@ void profile_apply(unsigned profile)
         go_beyond();
     if (!strcmp(profiles[profile].name, "bare"))
         go_bare();
+    if (!strcmp(profiles[profile].name, "traffic")) {
+        draw.scene = 0;
+        go_bare();
+        traffic_draw();
+    }
     if (profile_encrypts(profile))
         sealing_draw();
     if (!strcmp(profiles[profile].name, "topics"))

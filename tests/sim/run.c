@@ -21,6 +21,7 @@
 #include "backups.h"
 #include "tiers.h"
 #include "transact.h"
+#include "traffic.h"
 
 #define START_NS    (20 * SIM_S) /* for all nodes to be formatted and up, before any fault */
 #define CONVERGE_NS (60 * SIM_S) /* after the healing */
@@ -267,6 +268,10 @@ static void run_phases(void)
     const char *why = "";
     halted = false;
     run_start();
+    if (draw.streams > 0) {
+        traffic_run();
+        return;
+    }
     operators_begin();
     passing_begin();
     create_logs();

@@ -43,6 +43,7 @@ enum sim_stream {
     STREAM_TIERS,   /* tail caches and tiered storage */
     STREAM_PAGES,   /* sparse arenas */
     STREAM_BACKUPS,
+    STREAM_RELEASES,
     STREAM_COUNT,
 };
 

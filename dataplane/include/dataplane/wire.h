@@ -28,6 +28,9 @@
  *   LOGS        struct leat_wire_logs      items (wire_items.h); version 15
  *   FETCH       struct leat_wire_repair    -; to a node that reads version 15
  *   CUT         struct leat_wire_cut       see wire_cut.h; version 16
+ *   LINK        struct leat_link_report    its words; padding if it is reliable; version 17
+ *
+ * In version 17, a struct leat_link_trailer ends the body, and `body_bytes` includes it.
  *
  * The header's CRC covers header and body. The payload of an APPEND is proved by the chain of
  * frames in it (ADR 0003), every other (RECONCILE_REPLY's runs too) by payload_crc.
@@ -40,6 +43,7 @@
 
 #include "base/ring.h"
 #include "base/base_frame.h"
+#include "base/link_message.h"
 #include "base/message.h"
 #include "base/uuid.h"
 
@@ -48,7 +52,8 @@
 #define LEAT_WIRE_VERSION_NAMES  14u         /* adds replicas' names and requests about nodes */
 #define LEAT_WIRE_VERSION_RELAY  15u /* adds relayed notes, packs, CONFLICT, USAGE and LOGS */
 #define LEAT_WIRE_VERSION_CUT    16u /* adds CUT */
-#define LEAT_WIRE_VERSION_MAX    LEAT_WIRE_VERSION_CUT
+#define LEAT_WIRE_VERSION_LINK   17u /* adds LINK and the trailer */
+#define LEAT_WIRE_VERSION_MAX    LEAT_WIRE_VERSION_LINK
 #define LEAT_WIRE_NUMBER_BITS    48u
 #define LEAT_WIRE_ALIGN          8u /* where a message in a datagram begins: a multiple of it */
 #define LEAT_WIRE_TEXT_BYTES_MAX 256u
@@ -80,7 +85,8 @@ enum leat_wire_kind {
     LEAT_WIRE_LOGS = 19,
     LEAT_WIRE_FETCH = 20,
     LEAT_WIRE_CUT = 21,
-    LEAT_WIRE_KIND_LAST = LEAT_WIRE_CUT,
+    LEAT_WIRE_LINK = 22,
+    LEAT_WIRE_KIND_LAST = LEAT_WIRE_LINK,
 };
 
 struct leat_wire_header {
@@ -104,6 +110,21 @@ struct leat_wire_header {
 };
 _Static_assert(sizeof(struct leat_wire_header) == 72, "no padding");
 _Static_assert(offsetof(struct leat_wire_header, from_incarnation) == 40, "layout");
+
+/* The kinds that may have a trailer. */
+#define LEAT_WIRE_LINKED_KINDS                                                                     \
+    (1u << LEAT_WIRE_LOG | 1u << LEAT_WIRE_LOGS | 1u << LEAT_WIRE_FORWARD |                        \
+     1u << LEAT_WIRE_FORWARDED | 1u << LEAT_WIRE_TAIL | 1u << LEAT_WIRE_TAIL_REPLY |               \
+     1u << LEAT_WIRE_REPAIR | 1u << LEAT_WIRE_REPAIR_DATA | 1u << LEAT_WIRE_FETCH |                \
+     1u << LEAT_WIRE_NOTE | 1u << LEAT_WIRE_LINK)
+
+/* Of a message of version 17, whose body follows its header. */
+static inline const struct leat_link_trailer *
+leat_wire_trailer(const struct leat_wire_header *header)
+{
+    const void *body_end = (const uint8_t *)(header + 1) + header->body_bytes;
+    return (const struct leat_link_trailer *)body_end - 1;
+}
 
 struct leat_wire_logs {
     uint64_t to_incarnation; /* of every item; the header has the sender's */

@@ -64,6 +64,7 @@ struct leat_core_config {
     uint64_t election_min_ns; /* a follower campaigns between min and max without a leader */
     uint64_t election_max_ns;
     uint64_t retransmit_ns; /* without progress of a peer everything unacknowledged is sent again */
+    bool caller_resends;    /* instead, a peer that is heard only gets an APPEND with a request */
     uint64_t window_bytes;  /* sent and not acknowledged, per peer */
     uint64_t seed;          /* of the jitter; differs per node and log */
     uint64_t recovery_wait_ns;    /* for all members, in an election that needs an uncertain one */

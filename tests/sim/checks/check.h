@@ -63,6 +63,10 @@
     X(txn_reads)                                                                                   \
     X(txn_relayed)                                                                                 \
     X(txn_late_at_new_leader)                                                                      \
+    X(link_repairs)                                                                                \
+    X(link_holds)                                                                                  \
+    X(full_link)                                                                                   \
+    X(full_link_pool)                                                                              \
     X(full_bars)                                                                                   \
     X(full_rows)                                                                                   \
     X(full_memos)                                                                                  \

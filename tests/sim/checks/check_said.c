@@ -10,6 +10,7 @@
 #include "expulsion.h"
 #include "files.h"
 #include "map.h"
+#include "traffic.h"
 
 #define PASSES_TO_HEAR 4u
 
@@ -263,6 +264,8 @@ void check_sent(unsigned node, const struct sim_process *process, const void *he
     expulsion_check_sent(node, wire.worker, wire.kind);
     if (!cluster.nodes[node].lost)
         life_look(node, &wire);
+    if (transport_is_copy(header))
+        return;
     if (wire.kind == LEAT_WIRE_LOGS)
         items_look(node, &wire, body, payload);
     if (bytes < sizeof(wire) + sizeof(message) || wire.kind != LEAT_WIRE_LOG)

@@ -5,6 +5,7 @@
  */
 #include "check_private.h"
 #include "network.h"
+#include "traffic.h"
 
 static bool reassembly_is_full(const struct client_table *clients)
 {
@@ -41,6 +42,7 @@ void check_overflows(struct node_worker *worker)
     worker->txns.counters = (struct txn_counters){0};
     reached.txn_relayed += txn.notes_relayed;
     retained_look(worker);
+    check_transport(worker->env.config->node_id - 1, worker);
     if (LEAT_TABLE_SIZE(true, false))
         return;
     reached.full_memos += txn.memos_evicted;

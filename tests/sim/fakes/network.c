@@ -9,6 +9,7 @@
 #include "cluster.h"
 #include "datagram.h"
 #include "faults.h"
+#include "traffic.h"
 
 static struct sim_link links[SIM_HOSTS_MAX][SIM_HOSTS_MAX];
 struct sim_network network = {.links = links};
@@ -122,6 +123,8 @@ void network_transmit(struct datagram *datagram)
 {
     struct sim_link *link = &network.links[datagram->from][datagram->to];
     network.sent++;
+    if (traffic_carries(datagram))
+        return;
     if (world_chance(STREAM_NETWORK, network.replay_ppm))
         repeat(datagram, world.now_ns + world_draw(STREAM_NETWORK, network.replay_ns + 1),
                &fault_counts.replay);

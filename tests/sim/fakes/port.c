@@ -21,6 +21,7 @@
 #include "network.h"
 #include "sealing.h"
 #include "sleep.h"
+#include "traffic.h"
 
 #define RING_MAX     1024u /* datagrams that wait for a worker: more are dropped */
 #define REPLAYS_MAX  64u
@@ -512,6 +513,8 @@ int leat_port_send(struct leat_port *port, unsigned peer, unsigned worker, const
     if (payload_bytes > 0 &&
         (network.card_ns == 0 || arena >= ARENAS_MAX || !datagram_refer(&pending->ranges, &range)))
         memcpy(pending->bytes + range.at, payload, payload_bytes);
+    if (draw.old_nodes > 0)
+        transport_disguise(port->host, address_of(port, peer) % SIM_HOSTS_MAX, pending->bytes + at);
     pending->length_bytes = at + bytes;
     port->counters.tx_bytes += bytes;
     return LEAT_OK;

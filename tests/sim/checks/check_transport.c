@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See traffic.h.
+ */
+#include "check_private.h"
+#include "traffic.h"
+
+#define LOOK_EVERY 16u /* passes */
+
+/* Returns the buffers that the link holds. */
+static uint32_t layer_look(unsigned node, struct leat_link *link)
+{
+    uint32_t flying_bytes = 0, lost = 0, buffers = link->in.held_count;
+    for (uint32_t sequence = link->out.floor; sequence != link->out.next; sequence++) {
+        const struct leat_link_entry *entry = leat_link_entry(link, sequence);
+        flying_bytes += entry->state < LEAT_LINK_LOST ? entry->bytes : 0;
+        lost += entry->state == LEAT_LINK_LOST;
+        buffers += entry->state != LEAT_LINK_ARRIVED && entry->copy != 0;
+        reached.link_repairs += entry->losses > 0;
+    }
+    if (flying_bytes != link->out.flying_bytes || lost != link->out.lost_count)
+        world_fail("LK8", "a link of node %u counts %u bytes in flight, and has %u", node + 1,
+                   link->out.flying_bytes, flying_bytes);
+    reached.link_holds += link->in.held_count > 0;
+    reached.full_link += link->out.next - link->out.floor == LEAT_LINK_MESSAGES_MAX;
+    reached.full_link_pool += !leat_link_has_buffer(link);
+    return buffers;
+}
+
+static bool network_only_delays(void)
+{
+    return draw.loss_ppm <= 100000 && draw.damage_ppm + draw.mtu_ppm + draw.small_ms +
+                                              draw.bad_link_ms + draw.old_nodes + draw.reorder_ppm +
+                                              draw.bandwidth_kib_ms ==
+                                          0;
+}
+
+void check_transport(unsigned node, const struct node_worker *worker)
+{
+    const struct peer_table *peers = &worker->peers;
+    uint32_t buffers = peers->transport.pool.free_count;
+    if (worker->passes % LOOK_EVERY != 0)
+        return;
+    for (unsigned i = 0; i < peers->count; i++) {
+        const struct node_peer *peer = &peers->all[i];
+        for (unsigned other = 0; other < draw.workers; other++)
+            buffers += peer->links[other].layer ? layer_look(node, peer->links[other].layer) : 0;
+    }
+    if (buffers != TRANSPORT_POOL_BYTES / peers->transport.pool.buffer_bytes)
+        world_fail("LK8", "the links of node %u have lost a buffer, or share one", node + 1);
+    if (peers->short_paths > 0 && network_only_delays())
+        world_fail("LK6", "node %u shortens datagrams, and every path carries long ones", node + 1);
+}
+
+bool transport_is_copy(const struct leat_wire_header *header)
+{
+    return header->version == LEAT_WIRE_VERSION_LINK &&
+           (leat_wire_trailer(header)->flags & LEAT_LINK_AGAIN);
+}
+
+void transport_disguise(unsigned from, unsigned to, uint8_t *message)
+{
+    struct leat_wire_header *header = (void *)message;
+    struct leat_wire_probe *probe = (void *)(header + 1);
+    if (from >= draw.old_nodes && to >= draw.old_nodes)
+        return;
+    if (header->version >= LEAT_WIRE_VERSION_LINK && from != SIM_CLONE && to != SIM_CLONE &&
+        !cluster.cloned)
+        world_fail("LK9", "node %u sends a trailer to node %u, which reads none", from + 1, to + 1);
+    if (header->kind != LEAT_WIRE_PROBE)
+        return;
+    probe->wire_version = LEAT_WIRE_VERSION_LINK - 1;
+    leat_wire_seal(header, probe, probe + 1);
+}

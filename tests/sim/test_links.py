@@ -1,0 +1,89 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The budgets of the link layer, counted in the simulator (TAP). Usage: test_links.py [WORD...]"""
+import functools
+import json
+import os
+import subprocess
+import sys
+
+sys.path.append(os.path.join(os.path.dirname(__file__), ".."))
+import tap  # noqa: E402
+
+# `planted` names the folder of a program with a bug in LEAT_GATEWAYS.
+SIM = os.path.join(os.environ.get("LEAT_GATEWAYS", os.environ["LEAT_BUILD"]), "tests", "sim", "leat-sim")
+DATAGRAM, HEAD = 1472, 192  # the longest one, and what of it is not the log's
+HEARTBEATS = 12 * 144  # bytes in a millisecond, with the replies
+
+
+@functools.cache
+def run(**settings):
+    """Three nodes with the rack profile's timers. `via=1` puts the client on a follower's host."""
+    settings = {"streams": 1, "appends": 2000, "record_bytes": 4000, "via": 0, **settings}
+    done = subprocess.run([SIM, "--seed", os.environ.get("LEAT_TEST_SEED", "1"), "--profile", "traffic", "--no-shrink",
+                           *(word for key, value in settings.items() for word in ("--set", f"{key}={value}"))],
+                          capture_output=True, text=True)
+    assert done.returncode == 0, done.stdout[:600] + done.stderr
+    counts = json.loads(done.stdout.split("traffic: ")[1].splitlines()[0])
+    records = settings["streams"] * settings["appends"] * settings["record_bytes"]
+    needed = records * (2 + settings["via"]) * DATAGRAM / (DATAGRAM - HEAD) + HEARTBEATS * counts["ns"] / 1e6
+    counts["excess"] = round(counts["bytes"] / needed, 3)
+    print(f"# {counts}")
+    assert counts["role_changes"] == 0, "an election began"
+    return counts
+
+
+def at_most(value, budget):
+    assert 0 < value <= budget, f"{value:.3f}, and the budget is {budget}"
+
+
+def stream(_, **settings):
+    at_most(run(**settings)["excess"], 1.1)
+
+
+def large_record(_, **settings):
+    at_most(run(port_mbit=100, via=1, appends=1, record_bytes=1 << 20, **settings)["excess"], 1.2)
+
+
+def incast(_, **settings):
+    counts = run(streams=3, appends=3000, **settings)
+    at_most(counts["dropped"] / counts["datagrams"], 0.03)
+    at_most(0.8, counts["busy_ns"] / 3 / counts["ns"])
+
+
+def repair(_, delay_us, **settings):
+    counts = run(delay_us=delay_us, appends=100, record_bytes=2000, gap_us=delay_us // 2, drop_nth=50, **settings)
+    assert counts["dropped"] == 1
+    at_most(counts["repair_ns"] / (2000 * delay_us), 3)
+
+
+def loss(_, **settings):
+    at_most(0.7, run(**settings)["ns"] / run(**settings, loss_ppm=10000)["ns"])
+
+
+def distant_follower(_, **settings):
+    at_most(run(**settings, far_us=15000)["ns"] / run(**settings)["ns"], 1.1)
+
+
+def deep_queue(_, **settings):
+    """The window keeps the queue shorter than an election timeout."""
+    at_most(run(queue_kib=8192, **settings)["queued_ns"], 5e6)
+
+
+RATES = 1000, 25000
+CASES = [
+    *((stream, {"port_mbit": rate, "delay_us": delay, "via": via})
+      for rate in RATES for delay in (10, 500, 15000) for via in (0, 1)),
+    *((large_record, {"delay_us": delay}) for delay in (10, 15000)),
+    *((incast, {"port_mbit": rate}) for rate in RATES),
+    *((repair, {"port_mbit": rate, "delay_us": delay, "via": via})
+      for rate, delay in ((25000, 10), (1000, 500), (1000, 15000)) for via in (0, 1)),
+    *((loss, {"port_mbit": rate, "delay_us": 10, "via": 1}) for rate in RATES),
+    (distant_follower, {"port_mbit": 1000, "delay_us": 10, "via": 0}),
+    (deep_queue, {"port_mbit": 1000}),
+]
+
+if __name__ == "__main__":
+    TESTS = [(" ".join([test.__name__, *(f"{key}={value}" for key, value in settings.items())]),
+              functools.partial(test, **settings)) for test, settings in CASES]
+    sys.exit(tap.run_tests([test for test in TESTS if all(word in test[0] for word in sys.argv[1:])]))
