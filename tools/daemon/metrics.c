@@ -64,6 +64,13 @@ static const struct metric node_metrics[] = {
     {"leat_disk_repairs_total", "disk", "repairs", "Corrupt ranges repaired from other nodes."},
 };
 
+static const struct metric link_metrics[] = {
+    {"leat_link_round_trip_seconds", NULL, "round_trip_ns", "The smoothed round trip to that node."},
+    {"leat_link_window_bytes", NULL, "window_bytes", "The congestion window; 0 for a node of an older release."},
+    {"leat_link_sent_messages_total", NULL, "messages_sent", "Reliable messages sent to that node, with repairs."},
+    {"leat_link_lost_messages_total", NULL, "messages_lost", "Those of them that were lost."},
+};
+
 static const struct metric log_metrics[] = {
     {"leat_log_term", NULL, "term", "The log's Raft term."},
     {"leat_log_leader_id", NULL, "leader", "The node that leads the log; 0 if none is known."},
@@ -171,6 +178,20 @@ static void put_node(FILE *out, const cJSON *status, const cJSON *view)
     for (size_t i = 0; i < COUNT(node_metrics); i++) {
         leat_metric_family(out, node_metrics[i].name, node_metrics[i].help);
         put_sample(out, node_metrics[i].name, NULL, value_of(&node_metrics[i], status));
+    }
+}
+
+static void put_links(FILE *out, const cJSON *peers)
+{
+    const cJSON *peer;
+    char id[16];
+    for (size_t i = 0; i < COUNT(link_metrics); i++) {
+        const struct metric *metric = &link_metrics[i];
+        double unit = strstr(metric->field, "_ns") ? 1e9 : 1;
+        leat_metric_family(out, metric->name, metric->help);
+        cJSON_ArrayForEach(peer, peers)
+            put_sample(out, metric->name, LABELS("peer", id_text(peer, "node", id)),
+                       value_of(metric, peer) / unit);
     }
 }
 
@@ -331,6 +352,7 @@ static bool metrics_write(const void *context, FILE *out)
     if (has_answers) {
         drop_unnamed(cJSON_GetObjectItemCaseSensitive(status, "logs"));
         put_node(out, status, view);
+        put_links(out, member(status, "peers"));
         put_drops(out, status);
         cJSON_ArrayForEach(latency, member(status, "latencies")) put_latency(out, latency);
         put_space(out, config, "leat_filesystem_size_bytes", true);

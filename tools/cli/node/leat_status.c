@@ -71,6 +71,18 @@ static void put_disk(FILE *out, const cJSON *root)
     fputc('\n', out);
 }
 
+static void put_link_figures(FILE *out, const cJSON *peer)
+{
+    char trip[32];
+    uint64_t sent = cli_json_number(peer, "messages_sent");
+    if (cli_json_number(peer, "round_trip_ns") != 0)
+        fprintf(out, ", round trip %s", cli_about_ns(cli_json_number(peer, "round_trip_ns"), trip));
+    if (cli_json_number(peer, "window_bytes") != 0)
+        fprintf(out, ", loss %.2f%%, window %" PRIu64 " KiB",
+                sent ? 100.0 * (double)cli_json_number(peer, "messages_lost") / (double)sent : 0,
+                cli_json_number(peer, "window_bytes") >> 10);
+}
+
 static void put_links(FILE *out, const cJSON *root)
 {
     const cJSON *peer;
@@ -85,6 +97,7 @@ static void put_links(FILE *out, const cJSON *root)
                     cli_about_ns(cli_json_number(peer, "heard_ms_ago") * 1000000, heard));
         else
             fprintf(out, ", no contact yet");
+        put_link_figures(out, peer);
         fprintf(out, "%s\n",
                 cli_json_number(peer, "refused") ? ", REFUSED (see this node's log)" : "");
     }
