@@ -50,10 +50,10 @@ def mounts_of_our_own():
 
 
 class Switch:
-    """The faultswitch in place of the bridge between the nodes."""
+    """The faultswitch in place of a bridge."""
 
-    def __init__(self, stage):
-        wires, ports = stage.wires, [f"port{n.id}" for n in stage.cluster.nodes]
+    def __init__(self, stage, ports):
+        wires = stage.wires
         for port in ports:
             wires.inside("ip", "link", "set", port, "nomaster")
         # a switch has a processor of its own: starved of one it delays everything, whatever it was told
@@ -115,7 +115,11 @@ class Stage:
                 self.calls[node] = FaultCalls(self.base, node)
             self.through(node)
         if self.row.switch:
-            self.switch = Switch(self)
+            self.switch = Switch(self, [f"port{n.id}" for n in self.cluster.nodes])
+        for node in self.cluster.nodes if os.environ.get("LEAT_CHAOS_NOISE") else ():
+            noise = Switch(self, [f"near{node.id}", f"far{node.id}"])
+            self.cluster.helpers.append(noise.process)
+            noise.set(1, 2, loss=10, late=10, late_us=2000)
         make = FaultDisk if self.row.fault_disks else Disk
         for node in self.cluster.nodes:
             self.disks[node] = make(self.cluster, node, self.disk_bytes, kind=self.kind)
