@@ -8,7 +8,7 @@ logbench = executable('logbench', page, 'cpu.c', 'logbench/breakdown.c', 'logben
   'logbench/html.c', 'logbench/length.c', 'logbench/limits.c', 'logbench/load.c', 'logbench/logbench.c',
   'logbench/logs.c', 'logbench/network.c', 'logbench/option_values.c', 'logbench/options.c', 'logbench/parts.c', 'logbench/place.c', 'logbench/report.c',
   'logbench/scratch.c', 'logbench/standard.c', 'logbench/sustain.c', 'logbench/sweep.c', 'logbench/tail.c', 'logbench/txn.c',
-  'logbench/topics.c', 'logbench/topics_compact.c', 'logbench/topics_group.c', 'logbench/usage.c',
+  'logbench/topics.c', 'logbench/topics_compact.c', 'logbench/topics_group.c', 'logbench/usage.c', 'logbench/switch.c',
   dependencies: [client_dep, base_dep, dataplane_dep, storage_dep, cjson_dep, s3_dep, launch_dep, threads_dep],
   c_args: whole_objects, link_args: whole_program, install: true)
 micro_model = files('microbench/micro_node.c', 'microbench/micro_port.c', 'microbench/micro_disk.c')

@@ -54,6 +54,10 @@ struct bench_options {
     unsigned throttle_mib; /* with `founders`: placement.rebuild_rate */
     unsigned mtu_bytes;    /* with udp; 0: the nodes' default */
     unsigned election_ms;  /* the shortest election timeout; 0: the profile's */
+    bool has_switch;       /* between the nodes, with the next three */
+    double loss_percent, delay_seconds;
+    unsigned bottleneck_mbit; /* 0: none */
+    bool at_follower;         /* the clients' node does not lead */
     const char *attach;
     const char *net;       /* the nodes' port; NULL with --attach: not asked for */
     const char *profile;   /* of the nodes' settings */
@@ -146,13 +150,18 @@ struct bench_cluster {
     unsigned count;
     char directory[BENCH_PATH_BYTES]; /* empty: there is none */
     char uuid[LEAT_UUID_TEXT_BYTES];
-    uint32_t ipv4; /* plus a node's id */
-    int lock;      /* on it */
+    uint32_t ipv4;    /* plus a node's id */
+    int lock;         /* on it */
+    pid_t switch_pid; /* 0: there is none */
     pid_t pids[LEAT_NODES_MAX];
     char sockets[LEAT_NODES_MAX][BENCH_PATH_BYTES + 32];
     unsigned leader;   /* index */
     uint32_t *log_ids; /* options.logs many; the caller's to free() */
 };
+
+/* switch.c. With udp, a node reaches its peer at the address of that id plus BENCH_STAND_IN. */
+#define BENCH_STAND_IN 8u
+pid_t switch_start(const struct bench_options *options, const struct bench_cluster *cluster);
 
 /* One interval of the time line. */
 struct bench_interval {

@@ -99,8 +99,10 @@ static void write_network(FILE *file, const struct bench_options *options,
     char address[BENCH_ADDRESS_BYTES];
     bool udp = strcmp(options->net, "udp") == 0;
     fputs("nodes:\n", file);
-    for (unsigned id = 1; id <= cluster->count; id++)
-        fprintf(file, "  - {id: %u, ip: %s}\n", id, cluster_address(cluster, id, address));
+    for (unsigned id = 1; id <= cluster->count; id++) {
+        unsigned host = id + (udp && options->has_switch && id != index + 1 ? BENCH_STAND_IN : 0);
+        fprintf(file, "  - {id: %u, ip: %s}\n", id, cluster_address(cluster, host, address));
+    }
     if (cluster->network.exists)
         fprintf(file, "net: {kind: %s, interface: leat%u}\n", options->net, index + 1);
     else if (udp && options->mtu_bytes > 0)
@@ -489,7 +491,8 @@ int cluster_start(const struct bench_options *options, struct bench_cluster *clu
         cluster_stop(cluster);
         return 1;
     }
-    int failed = 0;
+    cluster->switch_pid = options->has_switch ? switch_start(options, cluster) : 0;
+    int failed = cluster->switch_pid < 0;
     for (unsigned i = 0; i < cluster->count && !failed && !bench_interrupted; i++) {
         progress(options, "cluster: node %u", i + 1);
         failed = make_node(options, cluster, i, NULL);
@@ -508,6 +511,9 @@ int cluster_start(const struct bench_options *options, struct bench_cluster *clu
 void cluster_stop(struct bench_cluster *cluster)
 {
     cluster_stop_nodes(cluster);
+    if (cluster->switch_pid > 0)
+        stop_node(cluster->switch_pid, 0);
+    cluster->switch_pid = 0;
     network_close(&cluster->network);
     if (cluster->directory[0] == '\0')
         return;

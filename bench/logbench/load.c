@@ -339,7 +339,10 @@ static uint32_t clients_start(const struct bench_options *options,
     for (uint32_t i = 0; i < options->clients; i++) {
         struct load_client *client = &clients[i];
         client->options = options;
-        client->socket = options->attach ? options->attach : cluster->sockets[cluster->leader];
+        client->socket =
+            options->attach
+                ? options->attach
+                : cluster->sockets[(cluster->leader + options->at_follower) % cluster->count];
         client->number = i;
         client->log_ids = cluster->log_ids;
         client->next_log = i % options->logs;

@@ -17,13 +17,13 @@
 
 #include "bench.h"
 
-/* $0 is the number of nodes. */
+/* $0 is the number of nodes, and $1 what joins their ports. */
 static const char network_script[] =
     "PATH=$PATH:/usr/sbin:/sbin\n"
     "up() { echo \"link set $1 addrgenmode none\"; echo \"link set $* up\"; }\n"
     "{ echo 'link add br0 type bridge'; up br0\n"
     "  for n in $(seq \"$0\"); do\n"
-    "    echo \"link add port$n type veth peer name leat$n\"; up port$n master br0; up leat$n\n"
+    "    echo \"link add port$n type veth peer name leat$n\"; up port$n $1; up leat$n\n"
     "  done\n"
     "} | ip -batch -\n";
 
@@ -50,7 +50,7 @@ static bool network_unshare(void)
 }
 
 /* In the child. It stops itself so that the parent can open its namespaces. */
-static _Noreturn void network_build(unsigned node_count)
+static _Noreturn void network_build(unsigned node_count, bool has_bridge)
 {
     char count[12];
     snprintf(count, sizeof(count), "%u", node_count);
@@ -61,7 +61,8 @@ static _Noreturn void network_build(unsigned node_count)
     }
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     raise(SIGSTOP);
-    execl("/bin/sh", "sh", "-c", network_script, count, (char *)NULL);
+    execl("/bin/sh", "sh", "-c", network_script, count, has_bridge ? "master br0" : "",
+          (char *)NULL);
     _exit(127);
 }
 
@@ -91,7 +92,7 @@ int network_make(const struct bench_options *options, struct bench_network *netw
     }
     pid_t pid = fork();
     if (pid == 0)
-        network_build(options->nodes);
+        network_build(options->nodes, !options->has_switch);
     int status = pid > 0 ? wait_status(pid, WUNTRACED) : 1;
     if (WIFSTOPPED(status)) {
         network->exists = true;

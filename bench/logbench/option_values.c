@@ -66,6 +66,14 @@ bool parse_seconds(const char *text, double low, double high, double *ret_second
     return true;
 }
 
+bool parse_loss(const char *text, double *ret_percent)
+{
+    char *end;
+    (void)snprintf(expected, sizeof(expected), "a percentage from 0 to 50, such as 0.1");
+    *ret_percent = strtod(text, &end);
+    return end != text && end[*end == '%'] == '\0' && *ret_percent >= 0 && *ret_percent <= 50;
+}
+
 bool parse_amounts(const char *text, uint64_t unit_bytes, double low, double high,
                    struct bench_list *ret_list)
 {

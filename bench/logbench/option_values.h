@@ -19,6 +19,9 @@ bool parse_whole(const char *text, double low, double high, unsigned *ret_value)
 
 bool parse_seconds(const char *text, double low, double high, double *ret_seconds);
 
+/* Per cent, with or without the sign. */
+bool parse_loss(const char *text, double *ret_percent);
+
 /* Amounts, separated by commas. */
 bool parse_amounts(const char *text, uint64_t unit_bytes, double low, double high,
                    struct bench_list *ret_list);

@@ -49,6 +49,10 @@ enum option_code {
     OPTION_NODES,
     OPTION_THROTTLE,
     OPTION_MTU,
+    OPTION_LOSS,
+    OPTION_DELAY,
+    OPTION_BOTTLENECK,
+    OPTION_FOLLOWER,
     OPTION_NO_LIMITS,
     OPTION_NO_PIN,
     OPTION_ENCRYPT,
@@ -89,6 +93,10 @@ static const struct option long_options[] = {
     {"nodes", required_argument, NULL, OPTION_NODES},
     {"throttle", required_argument, NULL, OPTION_THROTTLE},
     {"mtu", required_argument, NULL, OPTION_MTU},
+    {"loss", required_argument, NULL, OPTION_LOSS},
+    {"delay", required_argument, NULL, OPTION_DELAY},
+    {"bottleneck", required_argument, NULL, OPTION_BOTTLENECK},
+    {"follower", no_argument, NULL, OPTION_FOLLOWER},
     {"no-limits", no_argument, NULL, OPTION_NO_LIMITS},
     {"no-pin", no_argument, NULL, OPTION_NO_PIN},
     {"encrypt", no_argument, NULL, OPTION_ENCRYPT},
@@ -260,6 +268,18 @@ static int take_option(struct arguments *arguments, int code, const char *value)
     case OPTION_MTU:
         good = parse_whole(value, LEAT_PORT_MTU_MIN, LEAT_PORT_MTU_MAX, &options->mtu_bytes);
         break;
+    case OPTION_LOSS:
+        good = parse_loss(value, &options->loss_percent);
+        break;
+    case OPTION_DELAY:
+        good = parse_seconds(value, 0, 0.5, &options->delay_seconds);
+        break;
+    case OPTION_BOTTLENECK:
+        good = parse_whole(value, 1, 400000, &options->bottleneck_mbit);
+        break;
+    case OPTION_FOLLOWER:
+        options->at_follower = true;
+        break;
     case OPTION_NO_LIMITS:
         options->no_limits = true;
         break;
@@ -288,6 +308,7 @@ static int take_option(struct arguments *arguments, int code, const char *value)
 #define USES_NODES                                                                                 \
     (USES_HOST | BIT(OPTION_PROFILE) | BIT(OPTION_IDLE) | BIT(OPTION_PACE) | BIT(OPTION_HTML) |    \
      BIT(OPTION_NO_PIN) | BIT(OPTION_ENCRYPT) | BIT(OPTION_REKEY))
+#define USES_SWITCH (BIT(OPTION_LOSS) | BIT(OPTION_DELAY) | BIT(OPTION_BOTTLENECK))
 #define USES_APPEND (BIT(OPTION_ACK) | BIT(OPTION_SIZE) | BIT(OPTION_IN_FLIGHT))
 #define USES_LOAD                                                                                  \
     (USES_APPEND | BIT(OPTION_CLIENTS) | BIT(OPTION_RATE) | BIT(OPTION_SECONDS) | BIT(OPTION_WARM))
@@ -296,13 +317,14 @@ static int take_option(struct arguments *arguments, int code, const char *value)
 #define NOT_ATTACHED                                                                               \
     (BIT(OPTION_LOCAL) | BIT(OPTION_PROFILE) | BIT(OPTION_IDLE) | BIT(OPTION_PACE) |               \
      BIT(OPTION_WORKERS) | BIT(OPTION_NO_PIN) | BIT(OPTION_LOGS) | BIT(OPTION_ENCRYPT) |           \
-     BIT(OPTION_REKEY))
+     BIT(OPTION_REKEY) | USES_SWITCH | BIT(OPTION_FOLLOWER))
 
 static const struct command commands[] = {
     [COMMAND_LIMITS] = {"limits", false, USES_HOST | BIT(OPTION_LOCAL) | BIT(OPTION_SIZE)},
     [COMMAND_APPEND] = {"append", false,
                         USES_NODES | USES_LOAD | BIT(OPTION_LOCAL) | BIT(OPTION_ATTACH) |
-                            BIT(OPTION_WORKERS) | BIT(OPTION_LOGS) | BIT(OPTION_NO_LIMITS)},
+                            BIT(OPTION_WORKERS) | BIT(OPTION_LOGS) | BIT(OPTION_NO_LIMITS) |
+                            USES_SWITCH | BIT(OPTION_FOLLOWER)},
     [COMMAND_TAIL] = {"tail", false,
                       USES_NODES | USES_LOAD | BIT(OPTION_LOCAL) | BIT(OPTION_ATTACH) |
                           BIT(OPTION_WORKERS) | BIT(OPTION_READERS)},
@@ -443,6 +465,13 @@ static int settle(struct arguments *arguments)
                            options->net);
     if (!options->attach && !options->net)
         options->net = "memif";
+    options->has_switch = (arguments->given & USES_SWITCH) != 0;
+    if (options->has_switch && (strcmp(options->net, "memif") == 0 || options->workers > 1))
+        return usage_error(
+            "--loss, --delay and --bottleneck need one worker, and --net udp, af_packet or af_xdp",
+            NULL);
+    if ((options->has_switch || options->at_follower) && options->nodes == 1)
+        return usage_error("one node has no network and no follower: use --local 3", NULL);
     if (options->share > 0 && options->rate > 0)
         return usage_error("one of --share and --rate", NULL);
     if ((options->share > 0 || options->rate > 0) && lists->in_flights.count == 0)

@@ -275,6 +275,14 @@ cJSON *run_json(const struct bench_options *options, const char *what)
         cJSON_AddStringToObject(object, "varies", varied[options->over]);
     cJSON_AddNumberToObject(object, "nodes", options->nodes);
     cJSON_AddStringToObject(object, "net", options->net);
+    if (options->at_follower)
+        cJSON_AddTrueToObject(object, "follower");
+    if (options->has_switch) {
+        cJSON *network = cJSON_AddObjectToObject(object, "network");
+        cJSON_AddNumberToObject(network, "loss_percent", options->loss_percent);
+        cJSON_AddNumberToObject(network, "delay_us", options->delay_seconds * 1e6);
+        cJSON_AddNumberToObject(network, "bottleneck_mbit", options->bottleneck_mbit);
+    }
     if (!options->attach) {
         cJSON_AddStringToObject(object, "profile", options->profile);
         cJSON_AddStringToObject(object, "idle", place_idle(options));

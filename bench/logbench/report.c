@@ -53,6 +53,13 @@ static void print_append(const struct bench_options *options, const struct bench
            options->nodes, options->nodes == 1 ? "" : "s", options->net,
            options->replicated ? "replicated" : "durable", options->size_bytes, options->in_flight,
            options->clients, options->clients == 1 ? "" : "s", result->seconds);
+    if (options->at_follower)
+        puts("  the clients are on a follower's host");
+    if (options->has_switch)
+        printf("  the switch loses %g%%, and delays by %g us\n", options->loss_percent,
+               options->delay_seconds * 1e6);
+    if (options->bottleneck_mbit > 0)
+        printf("  it sends %u Mbit/s to each node\n", options->bottleneck_mbit);
     print_latency(result);
     print_rate(options, result);
     print_slowest(result);

@@ -35,7 +35,11 @@ veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and
 
 *append*
 	Measures the latency and rate of appends. A timeline in steps of 100 ms marks new segments, trims
-	and elections.
+	and elections. *--follower* puts the clients on a follower's host.
+
+	*--loss* _PERCENT_, *--delay* _TIME_ and *--bottleneck* _MBITS_ put a switch between the nodes. The delay
+	is for one direction. The bottleneck is the rate to each node, behind a queue of 128 KiB. The switch
+	shares the host's cores, so compare with *--loss 0*. It needs one worker, and a network other than *memif*.
 
 *tail*
 	Measures readers that follow the log during appends, and then one that replays it.

@@ -10,6 +10,8 @@ foreach name, bound : {'members': 600, 'txn': 300, 'topics': 300}
     args: [files('test_' + name + '.py'), logbench], depends: [leatd, leat, libleat.get_shared_lib()],
     env: system_env, protocol: 'tap', timeout: bound, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])
 endforeach
+test('bench switch', python, args: [files('test_switch.py'), logbench], depends: system_depends, env: system_env,
+  protocol: 'tap', timeout: 120, suite: ['system', 'unsanitized'])
 test('bench tier', python, args: files('test_tier.py'), depends: system_depends, env: system_env, protocol: 'tap',
   timeout: 300, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])
 load_echo = executable('load_echo', 'load_echo.c', '../../bench/compare/load.c', '../../bench/cpu.c', dependencies: base_dep)
