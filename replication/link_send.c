@@ -18,6 +18,14 @@
 
 /* ---- sending ---- */
 
+uint32_t leat_link_bulk_bytes(const struct leat_link *link)
+{
+    uint32_t live_bytes = link->out.flying_bytes - link->out.share_bytes[LEAT_LINK_BULK];
+    return link->window.is_queued && live_bytes > link->window.datagram_bytes
+               ? 0
+               : link->window.bytes / 4 * 3;
+}
+
 static void entry_launch(struct leat_link *link, struct leat_link_entry *entry, uint64_t now_ns,
                          uint32_t number, uint32_t bytes)
 {

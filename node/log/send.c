@@ -133,17 +133,20 @@ void log_send_message(struct node_log *log, const struct leat_message *message)
     send_datagram(log, message, runs, bytes, LEAT_PORT_NO_ARENA, 0);
 }
 
+/* Said at once and to this incarnation only (W5 a): never from a queue. */
+__attribute__((noinline)) static void send_clears(struct node_log *log,
+                                                  const struct leat_message *message)
+{
+    struct leat_message clears = *message;
+    clears.begin_pos = clears.end_pos = 0;
+    send_datagram(log, &clears, NULL, 0, LEAT_PORT_NO_ARENA, 0);
+}
+
 /* Queues a range. One that goes on where the queued one ends extends it; another is a
  * retransmission and takes its own place. */
 void log_send_append(struct node_log *log, const struct leat_message *message)
 {
     struct node_send *send = &log->sends[message->to];
-    if (message->flags & LEAT_MESSAGE_CLEARS) {
-        /* said at once and to this incarnation only (W5 a): never from a queue */
-        struct leat_message clears = *message;
-        clears.begin_pos = clears.end_pos = 0;
-        send_datagram(log, &clears, NULL, 0, LEAT_PORT_NO_ARENA, 0);
-    }
     log->sending |= leat_member_bit(message->to);
     send->header = *message;
     send->header.flags &= (uint8_t)~LEAT_MESSAGE_CLEARS;
@@ -161,6 +164,8 @@ void log_send_append(struct node_log *log, const struct leat_message *message)
         range->begin = message->begin_pos;
     else
         send->resend = (struct node_interval){message->begin_pos, message->end_pos};
+    if (message->flags & LEAT_MESSAGE_CLEARS)
+        send_clears(log, message);
 }
 
 static bool send_is_empty(const struct node_send *send)
@@ -210,10 +215,8 @@ bool log_send_pending(const struct node_log *log)
 
 /* Where the bytes to send from `begin` end: the arena's wrap, the datagram with room for so many,
  * or a PAD's header (its body is not sent). Sets *ret_next to where sending goes on. */
-__attribute__((always_inline)) static inline uint64_t send_piece_end(const struct node_log *log,
-                                                                     uint32_t room, uint64_t begin,
-                                                                     uint64_t end,
-                                                                     uint64_t *ret_next)
+static uint64_t send_piece_end(const struct node_log *log, uint32_t room, uint64_t begin,
+                               uint64_t end, uint64_t *ret_next)
 {
     uint64_t segment_end = leat_segment_base(&log->shape, begin) + log->shape.segment_bytes;
     uint64_t piece_end = begin + room < end ? begin + room : end;
@@ -341,7 +344,7 @@ static uint32_t send_room(const struct node_log *log, unsigned peer)
 /* The very next bytes that a peer needs go out. If they went before, and it was heard since, and
  * needs them still, they did not arrive; congestion loses others, but these seldom time and again.
  */
-__attribute__((always_inline)) static inline void send_head(struct node_log *log, unsigned member)
+__attribute__((noinline)) static void send_head(struct node_log *log, unsigned member)
 {
     struct node_send *send = &log->sends[member];
     const struct leat_core_peer *peer = &log->core.peers[member];
@@ -358,8 +361,8 @@ __attribute__((always_inline)) static inline void send_head(struct node_log *log
 
 /* Sends from *range up to `burst` datagrams; moves its begin. While the port is full the rest
  * waits. */
-__attribute__((always_inline)) static inline unsigned
-send_range(struct node_log *log, unsigned member, struct node_interval *range, unsigned burst)
+static unsigned send_range(struct node_log *log, unsigned member, struct node_interval *range,
+                           unsigned burst)
 {
     struct node_send *send = &log->sends[member];
     unsigned sent = 0;
@@ -394,7 +397,7 @@ send_range(struct node_log *log, unsigned member, struct node_interval *range, u
             worker_expects(log->env);
         }
         if (piece_end > range->begin) {
-            if (range->begin == log->core.peers[member].memory_pos)
+            if (!link->is_reliable && range->begin == log->core.peers[member].memory_pos)
                 send_head(log, member);
             send_datagram(log, &message, bytes, (uint32_t)(piece_end - range->begin), arena,
                           range->begin);
@@ -483,7 +486,7 @@ static unsigned send_burst_to(struct node_log *log, unsigned member)
 }
 
 /* Members take turns at being the first where they share a queue that is full. */
-unsigned log_send_burst(struct node_log *log)
+__attribute__((noinline)) static unsigned send_bursts(struct node_log *log)
 {
     unsigned work = 0;
     for (uint64_t left = log->sending; left != 0;) {
@@ -501,4 +504,9 @@ unsigned log_send_burst(struct node_log *log)
         }
     }
     return work;
+}
+
+unsigned log_send_burst(struct node_log *log)
+{
+    return log->sending != 0 ? send_bursts(log) : 0;
 }

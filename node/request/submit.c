@@ -25,7 +25,8 @@ static const void *client_payload(const struct node_client *client, const struct
     return client->rings->records + at + sizeof(struct leat_ring_record);
 }
 
-struct node_append client_append(const struct node_client *client, const struct client_slot *slot)
+__attribute__((always_inline)) static inline struct node_append
+slot_append(const struct node_client *client, const struct client_slot *slot)
 {
     return (struct node_append){
         .sequence = slot->sequence,
@@ -41,6 +42,11 @@ struct node_append client_append(const struct node_client *client, const struct 
         .payload_bytes = slot->payload_bytes,
         .records = 1,
     };
+}
+
+struct node_append client_append(const struct node_client *client, const struct client_slot *slot)
+{
+    return slot_append(client, slot);
 }
 
 static void client_end_recorded(struct client_table *clients, struct node_client *client,
@@ -447,7 +453,7 @@ __attribute__((always_inline)) static inline void client_submit(struct client_ta
         }
         if (budget->bytes >= bytes_max)
             break;
-        struct node_append append = client_append(client, slot);
+        struct node_append append = slot_append(client, slot);
         if (joins)
             last = client_join(log, client, number, budget->records, CLIENT_FRAME_BYTES, &append,
                                parts);

@@ -133,16 +133,14 @@ static inline void leat_link_stamp(struct leat_link *link, struct leat_link_trai
     link->in.owes &= ~(uint32_t)LEAT_LINK_OWES_ACK;
 }
 
+/* What bulk data may fill of the window. 0: only its share. */
+uint32_t leat_link_bulk_bytes(const struct leat_link *link);
+
 __attribute__((always_inline)) static inline bool
 leat_link_may_send(struct leat_link *link, uint64_t now_ns, enum leat_link_share share)
 {
     struct leat_link_sender *out = &link->out;
-    uint32_t limit = link->window.bytes;
-    if (share == LEAT_LINK_BULK)
-        limit = link->window.is_queued &&
-                        out->flying_bytes > out->share_bytes[share] + link->window.datagram_bytes
-                    ? 0
-                    : limit / 4 * 3;
+    uint32_t limit = share == LEAT_LINK_BULK ? leat_link_bulk_bytes(link) : link->window.bytes;
     if (out->next - out->floor >= LEAT_LINK_MESSAGES_MAX / 8 * 7 ||
         (share != LEAT_LINK_LOG && !leat_link_has_buffer(link) && out->next != out->floor))
         return false;
