@@ -98,7 +98,10 @@ static void status_add_links(const struct peer_table *peers, struct node_status 
                 continue;
             if (out->round_trip_ns < transport_trip_ns(link))
                 out->round_trip_ns = transport_trip_ns(link);
-            out->window_bytes += link->is_reliable ? link->layer->window.bytes : 0;
+            if (link->is_reliable && link->layer->sent_total >= out->sent_most) {
+                out->window_bytes = link->layer->window.bytes;
+                out->sent_most = link->layer->sent_total;
+            }
             out->sent += link->layer->sent_total;
             out->lost += link->layer->lost_total;
         }

@@ -277,8 +277,13 @@ enum leat_link_timeout leat_link_tick(struct leat_link *link, uint64_t now_ns)
         link_find_losses(link, now_ns, NULL);
     if (out->floor == out->next || now_ns < link_ping_ns(link))
         return LEAT_LINK_WAITS;
-    if (out->pings >= SILENT_PINGS && now_ns - out->pinged_ns >= SILENT_NS)
+    if (out->pings >= SILENT_PINGS && now_ns - out->pinged_ns >= SILENT_NS) {
+        for (uint32_t sequence = out->floor; sequence != out->next; sequence++)
+            link->lost_total += leat_link_entry(link, sequence)->state < LEAT_LINK_LOST;
+        leat_link_give_up(link);
+        leat_window_restart(&link->window);
         return LEAT_LINK_IS_SILENT;
+    }
     if (out->pings++ == 0)
         out->pinged_ns = now_ns;
     out->waited_ns = now_ns;

@@ -6,7 +6,7 @@
 
 #include "core_private.h"
 
-#define WINDOW_FIRST_BYTES (64u << 10)
+#define WINDOW_FIRST_BYTES (16u << 10)
 #define WINDOW_BYTES_MAX   (32u << 20)
 #define WINDOW_STEP_BYTES  1024u       /* for each round trip, beside a 64th of the window */
 #define HARMLESS_BYTES     (16u << 10) /* in flight: they cause no delay that matters */
@@ -40,6 +40,13 @@ void leat_window_init(struct leat_window *window, uint32_t datagram_bytes, uint6
                                    .is_starting = true,
                                    .queue_ns = queue_ns};
     window_set(window, WINDOW_FIRST_BYTES);
+}
+
+void leat_window_restart(struct leat_window *window)
+{
+    window->is_starting = true;
+    window->credit_bytes = CREDIT_DATAGRAMS * (int32_t)window->datagram_bytes;
+    window_set(window, 0);
 }
 
 static void window_reduce(struct leat_window *window, uint64_t now_ns)

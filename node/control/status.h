@@ -64,9 +64,9 @@ struct node_status_latency {
     uint64_t within[STATUS_LATENCY_BOUNDS]; /* cumulative */
 };
 
-/* Of all links to one peer: the longest round trip, and sums. */
+/* Of all links to one peer: the longest round trip, the window of the busiest, and sums. */
 struct node_status_link {
-    uint64_t round_trip_ns, window_bytes, sent, lost;
+    uint64_t round_trip_ns, window_bytes, sent, lost, sent_most;
 };
 
 struct node_status_worker {

@@ -38,7 +38,7 @@ struct node_link {
     bool known;          /* hello accepted: identity checked against the pin */
     bool refused;        /* identity wrong: said once */
     bool no_space;       /* its disk is full, as it said last */
-    bool is_reliable;    /* the peer has a link layer, and answers (transport.h) */
+    bool is_reliable;    /* the peer has a link layer (transport.h) */
     bool is_timed;       /* transport.due_ns covers it */
     uint32_t probe_mark; /* behind the last padded probe */
     uint64_t peer_bit;
@@ -77,6 +77,8 @@ struct node_forwarding {
     uint32_t log_id;
     uint32_t sent_bytes; /* 0: there is none */
     uint64_t tried_ns;
+    uint64_t missed_ns; /* since when others have waited without an attempt of it; else 0 */
+    bool is_wanted;     /* by another client, who gets the next turn */
 };
 
 /* The LOGS message that is being filled for a peer (items.c). */

@@ -90,7 +90,7 @@ static void transport_tick_link(struct peer_table *peers, unsigned peer, unsigne
     struct leat_link *layer = link->layer;
     uint64_t now_ns = peers->env->now_ns;
     enum leat_link_timeout timeout = ends_pass ? leat_link_tick(layer, now_ns) : LEAT_LINK_WAITS;
-    if (timeout == LEAT_LINK_IS_SILENT || !link->known) {
+    if (!link->known) {
         transport_reset(peers, peer, other);
         return;
     }

@@ -28,13 +28,14 @@ struct client_log {
     uint64_t decided_sequence; /* up to here it knows how they ended: that is asked for */
     uint64_t first;            /* the oldest unended slot; the words here hold while unended > 0 */
     uint64_t last;
-    uint64_t found;          /* the highest that was looked for, or any number */
-    uint64_t submit;         /* the slot to be sealed or forwarded next, or none */
-    uint64_t forwarded_ns;   /* when the oldest was last forwarded, or one last ended */
-    uint32_t forwards;       /* how often some were forwarded again since one ended */
-    bool spares;             /* this time only the oldest ones, and what was never sent */
-    bool gathered;           /* at the last look `submit` waited for its like */
-    bool is_asking;          /* this time none is sent again: the leader is asked what it has */
+    uint64_t found;        /* the highest that was looked for, or any number */
+    uint64_t submit;       /* the slot to be sealed or forwarded next, or none */
+    uint64_t forwarded_ns; /* when the oldest was last forwarded, or one last ended */
+    uint32_t forwards;     /* how often some were forwarded again since one ended */
+    bool spares;           /* this time only the oldest ones, and what was never sent */
+    bool gathered;         /* at the last look `submit` waited for its like */
+    bool is_asking;        /* this time none is sent again: the leader is asked what it has */
+    bool is_answered;
     uint32_t asked_mark;     /* on the link, behind that question */
     uint64_t asked_sequence; /* the oldest at that time; 0: no question is open */
     uint32_t unended;

@@ -135,6 +135,19 @@ static bool forward_must_wait(const struct node_log *log, unsigned peer)
                              LEAT_LINK_REQUEST);
 }
 
+/* A stall of the worker abandons no record: the time counts from a pass that lacked its attempt. */
+static bool forward_has_turn(struct node_forwarding *now, bool is_own, uint64_t now_ns)
+{
+    if (now->sent_bytes == 0)
+        return !(is_own && now->is_wanted && now->tried_ns == now_ns);
+    if (is_own)
+        return true;
+    now->is_wanted = true;
+    if (now->missed_ns == 0 && now->tried_ns != now_ns)
+        now->missed_ns = now_ns;
+    return now->missed_ns != 0 && now_ns - now->missed_ns >= FORWARD_ABANDONED_NS;
+}
+
 /* Goes on where the port was last full. */
 static bool forward_pieces(struct node_log *log, const struct leat_uuid *client,
                            const struct node_append *append, bool oldest, uint32_t room)
@@ -142,12 +155,13 @@ static bool forward_pieces(struct node_log *log, const struct leat_uuid *client,
     unsigned peer = log->peers->of_member[log->core.leader];
     struct node_forwarding *now = &log->peers->all[peer].forwarding;
     bool is_own = now->log_id == log->id && leat_uuid_equal(&now->client, client);
-    bool is_fresh = now->sent_bytes > 0 && log->env->now_ns - now->tried_ns < FORWARD_ABANDONED_NS;
-    if (is_fresh && !is_own)
+    if (!forward_has_turn(now, is_own, log->env->now_ns))
         return false;
     if (!is_own || now->sequence != append->sequence)
-        *now = (struct node_forwarding){*client, append->sequence, log->id, 0, 0};
+        *now = (struct node_forwarding){
+            .client = *client, .sequence = append->sequence, .log_id = log->id};
     now->tried_ns = log->env->now_ns;
+    now->missed_ns = 0;
     while (now->sent_bytes < append->payload_bytes) {
         uint32_t left = append->payload_bytes - now->sent_bytes, bytes = left < room ? left : room;
         if (forward_must_wait(log, peer) ||

@@ -323,10 +323,11 @@ __attribute__((noinline)) static void client_forward_check(struct client_table *
     struct node_append oldest = client_append(client, client_slot_at(client, of_log->first));
     bool is_due = log->env->now_ns - of_log->forwarded_ns >
                   CLIENT_FORWARD_RETRY_NS + 2 * transport_trip_ns(link);
-    if (of_log->asked_sequence != 0 && !transport_has_passed(link, of_log->asked_mark))
+    if (of_log->asked_sequence != 0 &&
+        (!transport_has_passed(link, of_log->asked_mark) || !(of_log->is_answered || is_due)))
         return;
-    bool is_dropped =
-        of_log->asked_sequence == oldest.sequence && of_log->taken_sequence < oldest.sequence;
+    bool is_dropped = of_log->is_answered && of_log->asked_sequence == oldest.sequence &&
+                      of_log->taken_sequence < oldest.sequence;
     of_log->asked_sequence = 0;
     if (is_dropped || (is_due && !link->is_reliable)) {
         client_forward_again(clients, log, of_log);
@@ -337,6 +338,7 @@ __attribute__((noinline)) static void client_forward_check(struct client_table *
             return; /* client_forward() asks */
         (void)forward_ask(log, &client->rings->client, &oldest, true);
         of_log->asked_sequence = oldest.sequence;
+        of_log->is_answered = oldest.payload_bytes == 0; /* that question is the append itself */
         of_log->asked_mark = transport_mark(link);
     }
 }
@@ -345,6 +347,7 @@ void clients_are_taken(struct client_table *clients, uint32_t owner, struct node
                        uint64_t taken, uint64_t decided)
 {
     struct client_log *of_log = &clients->all[owner].logs[log->index];
+    of_log->is_answered = true;
     of_log->decided_sequence = decided;
     if (taken > of_log->taken_sequence || taken >= of_log->sent_sequence)
         of_log->forwards = 0; /* nothing is wrong with the way */

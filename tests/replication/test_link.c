@@ -150,6 +150,8 @@ static void test_delay_loses_nothing(void **state)
     }
     assert_int_equal(rig.from.lost_total, 0);
     assert_int_equal(leat_link_tick(&rig.from, rig.now_ns + 1000 * MS), LEAT_LINK_IS_SILENT);
+    assert_int_equal(rig.from.lost_total, 1);
+    assert_int_equal(rig.from.window.bytes, 2 * BYTES);
 }
 
 static void test_jitter_does_not_close_the_window(void **state)
@@ -198,7 +200,7 @@ static void test_bulk_data_yields_and_does_not_starve(void **state)
     (void)state;
     while (leat_link_may_send(&rig.from, rig.now_ns, LEAT_LINK_BULK))
         (void)send_new(LEAT_LINK_BULK);
-    assert_true(rig.from.out.flying_bytes < rig.from.window.bytes / 5 * 4);
+    assert_true(rig.from.out.flying_bytes < rig.from.window.bytes / 4 * 3 + BYTES);
     leat_link_give_up(&rig.from);
     while (leat_link_may_send(&rig.from, rig.now_ns, LEAT_LINK_LOG))
         (void)send_new(LEAT_LINK_LOG);

@@ -13,7 +13,7 @@ import tap  # noqa: E402
 # `planted` names the folder of a program with a bug in LEAT_GATEWAYS.
 SIM = os.path.join(os.environ.get("LEAT_GATEWAYS", os.environ["LEAT_BUILD"]), "tests", "sim", "leat-sim")
 DATAGRAM, HEAD = 1472, 192  # the longest one, and what of it is not the log's
-HEARTBEATS = 12 * 144  # bytes in a millisecond, with the replies
+HEARTBEATS = 12 * 144  # bytes in each period, with the replies
 
 
 @functools.cache
@@ -26,7 +26,8 @@ def run(**settings):
     assert done.returncode == 0, done.stdout[:600] + done.stderr
     counts = json.loads(done.stdout.split("traffic: ")[1].splitlines()[0])
     records = settings["streams"] * settings["appends"] * settings["record_bytes"]
-    needed = records * (2 + settings["via"]) * DATAGRAM / (DATAGRAM - HEAD) + HEARTBEATS * counts["ns"] / 1e6
+    heartbeats = HEARTBEATS * counts["ns"] / 1e6 / settings.get("heartbeat_ms", 1)
+    needed = records * (2 + settings["via"]) * DATAGRAM / (DATAGRAM - HEAD) + heartbeats
     counts["excess"] = round(counts["bytes"] / needed, 3)
     print(f"# {counts}")
     assert counts["role_changes"] == 0, "an election began"
@@ -42,7 +43,7 @@ def stream(_, **settings):
 
 
 def large_record(_, **settings):
-    at_most(run(port_mbit=100, via=1, appends=1, record_bytes=1 << 20, **settings)["excess"], 1.2)
+    at_most(run(**{"port_mbit": 100, "via": 1, "appends": 1, "record_bytes": 1 << 20, **settings})["excess"], 1.2)
 
 
 def incast(_, **settings):
@@ -75,6 +76,9 @@ CASES = [
     *((stream, {"port_mbit": rate, "delay_us": delay, "via": via})
       for rate in RATES for delay in (10, 500, 15000) for via in (0, 1)),
     *((large_record, {"delay_us": delay}) for delay in (10, 15000)),
+    (large_record, {"delay_us": 2000, "loss_ppm": 30000, "appends": 6, "record_bytes": 200000, "in_flight": 4,
+                    "queue_kib": 8192, "heartbeat_ms": 30, "election_ms": 150}),
+    (large_record, {"port_mbit": 1, "record_bytes": 100000, "via": 0, "heartbeat_ms": 30, "election_ms": 150}),
     *((incast, {"port_mbit": rate}) for rate in RATES),
     *((repair, {"port_mbit": rate, "delay_us": delay, "via": via})
       for rate, delay in ((25000, 10), (1000, 500), (1000, 15000)) for via in (0, 1)),

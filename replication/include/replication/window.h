@@ -32,6 +32,8 @@ struct leat_window {
 };
 
 void leat_window_init(struct leat_window *window, uint32_t datagram_bytes, uint64_t queue_ns);
+/* After a silence: from the smallest size. */
+void leat_window_restart(struct leat_window *window);
 void leat_window_sample(struct leat_window *window, uint64_t now_ns, uint64_t round_trip_ns,
                         uint32_t flying_bytes);
 /* `was_limit`: the window held something back after these bytes were sent. */
