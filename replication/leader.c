@@ -281,7 +281,7 @@ bool leader_rests(const struct leat_core *core)
     for (uint64_t left = core->followers; left != 0;) {
         const struct leat_core_peer *peer = &core->peers[leat_member_take(&left)];
         if (peer->notice || peer->reconcile_reply || peer->untold_ns != 0 ||
-            leader_awaits(core, peer))
+            peer->next_pos < core->memory_pos || leader_awaits(core, peer))
             return false;
     }
     return true;

@@ -159,6 +159,16 @@ static void a_candidate_that_retires_does_not_win(void **state)
     }
 }
 
+/* It sends nothing to a follower that it does not hear. Heartbeats would then keep it asleep. */
+static void a_leader_with_unsent_frames_does_not_rest(void **state)
+{
+    struct leat_core *core = &leader->core;
+    (void)state;
+    assert_true(leat_core_rests(core));
+    core->durable_pos = core->memory_pos += 200;
+    assert_false(leat_core_rests(core));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -169,6 +179,7 @@ int main(void)
         cmocka_unit_test_setup(patience_ends_when_it_is_withdrawn, set_up),
         cmocka_unit_test_setup(a_patient_leader_steps_down_later, set_up),
         cmocka_unit_test_setup(who_retires_leaves_it_to_others, set_up),
+        cmocka_unit_test_setup(a_leader_with_unsent_frames_does_not_rest, set_up),
         cmocka_unit_test(a_candidate_that_retires_does_not_win),
     };
     return cmocka_run_group_tests_name("away", tests, NULL, NULL);
