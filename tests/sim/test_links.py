@@ -76,7 +76,7 @@ CASES = [
     *((stream, {"port_mbit": rate, "delay_us": delay, "via": via})
       for rate in RATES for delay in (10, 500, 15000) for via in (0, 1)),
     *((large_record, {"delay_us": delay}) for delay in (10, 15000)),
-    (large_record, {"delay_us": 2000, "loss_ppm": 30000, "appends": 6, "record_bytes": 200000, "in_flight": 4,
+    (large_record, {"delay_us": 20000, "loss_ppm": 30000, "appends": 4, "record_bytes": 200000, "in_flight": 4,
                     "queue_kib": 8192, "heartbeat_ms": 30, "election_ms": 150}),
     (large_record, {"port_mbit": 1, "record_bytes": 100000, "via": 0, "heartbeat_ms": 30, "election_ms": 150}),
     *((incast, {"port_mbit": rate}) for rate in RATES),
