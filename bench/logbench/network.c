@@ -17,13 +17,15 @@
 
 #include "bench.h"
 
-/* $0 is the number of nodes, and $1 what joins their ports. */
+/* $0 is the number of nodes, and $1 what joins their ports. DPDK names an af_packet fanout group by
+ * the process id xor the interface's index, so near indexes would collide. */
 static const char network_script[] =
     "PATH=$PATH:/usr/sbin:/sbin\n"
     "up() { echo \"link set $1 addrgenmode none\"; echo \"link set $* up\"; }\n"
     "{ echo 'link add br0 type bridge'; up br0\n"
     "  for n in $(seq \"$0\"); do\n"
-    "    echo \"link add port$n type veth peer name leat$n\"; up port$n $1; up leat$n\n"
+    "    echo \"link add leat$n index $((n * 4096)) type veth peer name port$n\"\n"
+    "    up port$n $1; up leat$n\n"
     "  done\n"
     "} | ip -batch -\n";
 
