@@ -3,6 +3,7 @@
  * The fields of the link layer, for format_tables.c.
  */
 #include "base/link_message.h"
+#include "field.h"
 
 static const struct field leat_link_trailer_fields[] = {
     F(leat_link_trailer, sequence, "of a reliable message; it wraps"),
