@@ -75,6 +75,7 @@ RATES = 1000, 25000
 CASES = [
     *((stream, {"port_mbit": rate, "delay_us": delay, "via": via})
       for rate in RATES for delay in (10, 500, 15000) for via in (0, 1)),
+    (stream, {"far_us": 15000, "appends": 8, "record_bytes": 200000, "gap_us": 60000}),
     *((large_record, {"delay_us": delay}) for delay in (10, 15000)),
     (large_record, {"delay_us": 20000, "loss_ppm": 30000, "appends": 4, "record_bytes": 200000, "in_flight": 4,
                     "queue_kib": 8192, "heartbeat_ms": 30, "election_ms": 150}),
