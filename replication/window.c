@@ -90,15 +90,18 @@ void leat_window_sample(struct leat_window *window, uint64_t now_ns, uint64_t ro
         window->queued_ns = 0;
     } else if (window->queued_ns == 0) {
         window->queued_ns = now_ns;
+        window->queued_bytes = flying_bytes;
     } else if (now_ns - round_trip_ns >= window->queued_ns) {
         window->queued_ns = now_ns;
-        if (flying_bytes <= HARMLESS_BYTES + window->datagram_bytes) {
+        if (max_u64(flying_bytes, window->queued_bytes) <=
+            HARMLESS_BYTES + window->datagram_bytes) {
             window->excused_ns = round_trip_ns;
         } else {
             window->reduced_ns = now_ns;
             window->bytes = (uint32_t)max_u64(window->bytes / 10 * 7ULL,
                                               min_u64(window->bytes, HARMLESS_BYTES));
         }
+        window->queued_bytes = flying_bytes;
     }
     window_set(window, window->bytes);
 }
@@ -112,7 +115,8 @@ void leat_window_delivered(struct leat_window *window, uint64_t sent_ns, uint32_
         window->credit_bytes = most;
     if (!was_limit || sent_ns < window->reduced_ns || window->queued_ns != 0)
         return;
-    uint64_t step = window->is_starting ? window->bytes : WINDOW_STEP_BYTES + window->bytes / 64;
+    uint64_t step =
+        window->is_starting ? window->bytes / 2 : WINDOW_STEP_BYTES + window->bytes / 64;
     window_set(window, window->bytes + step * bytes / window->bytes);
 }
 

@@ -21,11 +21,12 @@ struct leat_window {
     uint32_t bytes;
     bool is_queued; /* so much that bulk data makes way */
     uint32_t datagram_bytes;
-    int32_t credit_bytes; /* that may be lost without a reduction */
-    bool is_starting;     /* it doubles in each round trip */
-    uint64_t ns_per_kib;  /* the pace; 0: none */
-    uint64_t queue_ns;    /* the longest delay that it may add */
-    uint64_t queued_ns;   /* since when every sample has shown more; 0: the last did not */
+    int32_t credit_bytes;  /* that may be lost without a reduction */
+    bool is_starting;      /* it grows by half in each round trip */
+    uint64_t ns_per_kib;   /* the pace; 0: none */
+    uint64_t queue_ns;     /* the longest delay that it may add */
+    uint64_t queued_ns;    /* since when every sample has shown more; 0: the last did not */
+    uint32_t queued_bytes; /* in flight at that time */
     uint64_t excused_ns;
     uint64_t reduced_ns;
     struct leat_round_trip trip;
