@@ -257,7 +257,10 @@ static enum leat_storage_step turn_take(struct leat_storage *storage, enum turn 
 enum leat_storage_step leat_storage_prepare_step(struct leat_storage *storage)
 {
     LEAT_ASSERT(storage);
+    uint32_t reports = atomic_load_explicit(&storage->shared.report_tail, memory_order_relaxed);
     helper_check(storage);
+    if (reports != atomic_load_explicit(&storage->shared.report_tail, memory_order_relaxed))
+        return LEAT_STORAGE_WORKED; /* WK4: the caller wakes the worker */
     prepare_forget_full(storage);
     for (unsigned i = 0; i < TURNS; i++) {
         enum turn turn = (storage->background.helper_turn + i) % TURNS;
