@@ -75,11 +75,11 @@ static bool answered_all_the_same(const char **ret_why)
     return clients_are_done();
 }
 
-/* A stuck disk cannot create a mirror, or a log that does not exist yet. */
+/* A stuck disk cannot create a mirror, or its replica of a new log. */
 static bool needs_stuck_disk(unsigned node, uint32_t log)
 {
     return node == stuck_node &&
-           (!check_log_exists(log) || roster_name(log, node) == LEAT_NAME_MIRROR);
+           (!check_has_full_copy(node, log) || roster_name(log, node) == LEAT_NAME_MIRROR);
 }
 
 /* L4: a leader's disk is stuck, and all else is well: others lead soon, and appends end meanwhile.
