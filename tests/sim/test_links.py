@@ -77,8 +77,8 @@ CASES = [
       for rate in RATES for delay in (10, 500, 15000) for via in (0, 1)),
     (stream, {"far_us": 15000, "appends": 8, "record_bytes": 200000, "gap_us": 60000}),
     *((large_record, {"delay_us": delay}) for delay in (10, 15000)),
-    (large_record, {"delay_us": 20000, "loss_ppm": 30000, "appends": 4, "record_bytes": 200000, "in_flight": 4,
-                    "queue_kib": 8192, "heartbeat_ms": 30, "election_ms": 150}),
+    (stream, {"delay_us": 20000, "loss_ppm": 30000, "appends": 4, "record_bytes": 200000, "in_flight": 4,
+              "port_mbit": 100, "via": 1, "queue_kib": 8192, "heartbeat_ms": 30, "election_ms": 150}),
     (large_record, {"port_mbit": 1, "record_bytes": 100000, "via": 0, "heartbeat_ms": 30, "election_ms": 150}),
     *((incast, {"port_mbit": rate}) for rate in RATES),
     *((repair, {"port_mbit": rate, "delay_us": delay, "via": via})
