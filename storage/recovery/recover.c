@@ -243,12 +243,21 @@ static bool start_is_known(struct leat_storage *storage, const struct log *log,
     return segment_index_holds(storage, log, chain->position);
 }
 
+/* The journal names another frame before this BASE frame. */
+static bool start_is_refuted(const struct log *log, const struct leat_chain *chain)
+{
+    const struct leat_journal_entry *found = &log->recovery.found;
+    return found->cut_epoch != 0 && base_is_noted(log) && chain->position != 0 &&
+           chain->position == found->base_pos && chain->crc != found->base_crc;
+}
+
 /* The lowest that holds: of what no start knows to be the log's the likeliest. */
 static bool start_lowest(struct leat_storage *storage, struct log *log, uint64_t highest_pos,
                          struct leat_chain *ret_chain)
 {
     uint64_t base_pos = log->base_pos;
-    while (base_pos <= highest_pos && !start_holds(storage, log, base_pos, ret_chain))
+    while (base_pos <= highest_pos &&
+           (!start_holds(storage, log, base_pos, ret_chain) || start_is_refuted(log, ret_chain)))
         base_pos += log->shape.segment_bytes;
     return base_pos <= highest_pos;
 }

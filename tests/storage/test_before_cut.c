@@ -282,6 +282,27 @@ static void without_an_index_the_one_below_is_none_either(void **state)
     assert_int_equal(recovered->commit_d, 2 * RIG_SEGMENT); /* so far it is what was noted */
 }
 
+static void nor_is_it_when_all_below_is_trimmed(void **state)
+{
+    char path[600];
+    (void)state;
+    cut_below_a_base(2 * RIG_SEGMENT);
+    rig_start(&rig);
+    leat_storage_trim(rig.storage, 1, 2 * RIG_SEGMENT);
+    rig_append_durably(&rig, 1, 64);
+    rig_append_durably(&rig, 1, 64);
+    rig_crash(&rig);
+    rig_segment_path(&rig, 1, 2 * RIG_SEGMENT, path);
+    rig_file_write(path, 0, other, RIG_SEGMENT);
+    assert_int_equal(rig_open(&rig), LEAT_OK);
+    struct rig_log *log = &rig.logs[1];
+    struct leat_storage_arena arena = {.bytes = log->arena, .published_end = &log->published_end};
+    assert_int_equal(leat_storage_recover(rig.storage, 1, &arena, NULL, NULL, &log->recovered,
+                                          rig.error, sizeof(rig.error)),
+                     LEAT_ECORRUPT);
+    assert_non_null(strstr(rig.error, "no intact BASE frame"));
+}
+
 /* Seed 237: what may be cut has to be in memory. */
 static void no_more_is_recovered_than_a_cut_finds_in_memory(void **state)
 {
@@ -436,6 +457,7 @@ int main(void)
                                         setup_without_a_record, fake_rig_remove),
         RIG_CASE(a_base_of_before_is_no_place_to_begin),
         RIG_CASE(without_an_index_the_one_below_is_none_either),
+        RIG_CASE(nor_is_it_when_all_below_is_trimmed),
         RIG_CASE(no_more_is_recovered_than_a_cut_finds_in_memory),
         RIG_CASE(a_base_that_was_noted_is_begun_at),
         RIG_CASE(a_base_that_was_noted_is_begun_at_again),
