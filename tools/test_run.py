@@ -37,7 +37,7 @@ class Process:
         self.paths["json"].unlink(missing_ok=True)
         command = [*(["chrt", "--idle", "0"] if job.kind == Kind.BACKGROUND else ["env"]), *job.command,
                    *(["--name", job.name, "--out", str(self.paths["json"])] if job.is_gate else [])]
-        ramdisk = os.environ.get("LEAT_TEST_RAMDISK") if job.kind == Kind.BESIDE and job.name not in ON_DISK else None
+        ramdisk = job.kind == Kind.BESIDE and not job.name.startswith(ON_DISK) and os.environ.get("LEAT_TEST_RAMDISK")
         environment = ({"LEAT_TEST_DIR": ramdisk} if ramdisk else {}) | os.environ | job.environment
         with self.paths["stdout"].open("wb") as out, self.paths["stderr"].open("wb") as errors:
             self.child = subprocess.Popen(command, env=environment, cwd=job.folder or job.build,

@@ -84,7 +84,7 @@ TEST_INPUTS = {
     "* on Kafka": ("tests/apps/kafka/",),
     "pci-guest*": ("dataplane/", "tools/daemon/", "tools/cli/doctor/", "tests/pci/", "tests/dataplane/",
                    "docs/leat.rack.yaml"),
-    "deploy": ("deploy/", "debian/", "docs/deployment.md", "tests/deploy/", "tools/package.sh", "tools/daemon/"),
+    "deploy*": ("deploy/", "debian/", "docs/deployment.md", "tests/deploy/", "tools/package.sh", "tools/daemon/"),
     "bench budget": (*ENGINE, "bench/", "tests/bench/"),
     "bench rack": (*ENGINE, "bench/", "tests/bench/"),
     "bench *": ("bench/", "tests/bench/", "tools/cli/cluster/"),

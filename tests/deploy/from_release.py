@@ -9,7 +9,7 @@ from cluster import Skip, check, wait_for
 from build_cache import cached, installed
 from hosts import Rack, run
 from members import Load, audit
-from playbooks import SOURCE, Playbooks, boot, build, process_of
+from playbooks import SOURCE, Playbooks, boot, build, package, process_of
 
 RELEASE = "5ebc2217"
 GATEWAYS = "leat-sql", "leat-kv"
@@ -23,7 +23,7 @@ def release_packages():
             raise Skip(f"needs commit {RELEASE} in the git history")
         run("git", "archive", "--prefix=source/", "--output", f"{folder}/source.tar", RELEASE, cwd=SOURCE)
         run("tar", "-xf", "source.tar", cwd=folder)
-        run(f"{folder}/source/tools/package.sh", "--out", f"{folder}/dist")
+        package(folder / "source", folder / "dist")
     folder = cached(f"packages-{RELEASE}", [installed("gcc")], make)
     return f"{folder}/source", f"{folder}/dist"
 

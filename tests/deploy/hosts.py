@@ -7,6 +7,7 @@ import subprocess
 import sys
 
 from cluster import PATIENCE, check, wait_for
+from build_cache import cached
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
@@ -19,16 +20,19 @@ def run(*words, code=0, seconds=600, **options):
     return done
 
 
-def make_image(path, packages):
+def image_for(packages):
     """Has what the packages depend on, because the hosts reach no package archive."""
     with open("/etc/os-release", encoding="utf-8") as file:
         release = re.search(r"VERSION_CODENAME=(\w+)", file.read())[1]
     needs = ",".join(run("dpkg-deb", "--field", package, "Depends").stdout for package in packages)
     names = {need.split()[0] for need in needs.split(",") if "leat" not in need}
     names |= {"systemd", "systemd-sysv", "dbus", "python3", "iproute2"}
-    run("mmdebstrap", "--quiet", "--mode=root", "--variant=apt", "--include=" + ",".join(sorted(names)), release, path,
-        os.environ.get("LEAT_MIRROR", "http://deb.debian.org/debian"))
-    os.remove(os.path.join(path, "etc/apt/sources.list"))
+
+    def make(folder):
+        run("mmdebstrap", "--quiet", "--mode=root", "--variant=apt", "--include=" + ",".join(sorted(names)), release,
+            folder / "root", os.environ.get("LEAT_MIRROR", "http://deb.debian.org/debian"))
+        os.remove(folder / "root/etc/apt/sources.list")
+    return cached("image", [release, *sorted(names)], make) / "root"
 
 
 def own_cgroup():

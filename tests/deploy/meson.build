@@ -1,3 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-test('deploy', python, args: files('test_deploy.py'), depends: [leat, ledger], env: system_env,
-  protocol: 'tap', timeout: 2400, suite: ['system', 'unsanitized', 'slow'])
+foreach name, words : {'deploy': 'install', 'deploy, conversion': 'converted', 'deploy, from a release': '0.2.0'}
+  test(name, python, args: [files('test_deploy.py'), words], depends: [leat, ledger], env: system_env,
+    protocol: 'tap', timeout: 2400, suite: ['system', 'unsanitized', 'slow'])
+endforeach

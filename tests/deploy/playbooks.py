@@ -1,17 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds the packages and the hosts' image, and runs playbooks against test hosts."""
-import functools
 import glob
 import json
 import os
 import re
-import tempfile
+from pathlib import Path
 
 from cluster import Skip, check
-from hosts import HERE, Host, make_image, own_cgroup, run
+from build_cache import cached, installed
+from hosts import HERE, Host, image_for, own_cgroup, run
 
 SOURCE = os.path.join(HERE, "..", "..")
 PACKAGES = "leat-server", "leat-tools", "leat-sql", "leat-kafka", "leat-kv", "libleat0"
+PACKAGED = sorted(path for path in Path(SOURCE).iterdir() if not path.name.startswith((".", "build", "dist", "tests")))
 
 
 class Playbooks:
@@ -45,28 +46,25 @@ def process_of(host):
     return host.shell("systemctl show leat --property MainPID,NRestarts --value").stdout.split()
 
 
-@functools.cache
-def scratch():
-    """A directory for all tests, which is removed at the exit."""
-    return tempfile.TemporaryDirectory(prefix="leat-test-", dir=os.environ.get("LEAT_TEST_DIR", "/var/tmp"))
+def package(source, dist):
+    """debhelper replaces the home directory, where ccache would look."""
+    env = {**os.environ, "CCACHE_DIR": run("ccache", "--get-config", "cache_dir").stdout.strip(),
+           "DEB_CFLAGS_APPEND": "-g0", "DPKG_DEB_COMPRESSOR_TYPE": "gzip"}
+    run(f"{source}/tools/package.sh", "--out", dist, env=env)
 
 
 def build():
     """Returns the packages' directory, the packages and the image."""
+    def make(dist):
+        older = dist / "leat-server_0.0.1_amd64.deb"
+        older.touch()
+        package(SOURCE, dist)
+        check(not older.exists(), "package.sh left an older version")
     if os.geteuid() != 0 or not own_cgroup():
         raise Skip("needs root and cgroup2")
-    dist = os.environ.get("LEAT_TEST_PACKAGES", os.path.join(scratch().name, "dist"))
-    image = os.environ.get("LEAT_TEST_IMAGE", os.path.join(scratch().name, "image"))
-    if not os.path.exists(dist):
-        older = os.path.join(dist, "leat-server_0.0.1_amd64.deb")
-        os.mkdir(dist)
-        run("touch", older)
-        run(os.path.join(SOURCE, "tools", "package.sh"), "--out", dist)
-        check(not os.path.exists(older), "package.sh left an older version")
+    dist = os.environ.get("LEAT_TEST_PACKAGES") or str(cached("packages", [installed("gcc"), *PACKAGED], make))
     packages = [glob.glob(f"{dist}/{name}_*.deb")[0] for name in PACKAGES]
-    if not os.path.exists(image):
-        make_image(image, packages)
-    return dist, packages, image
+    return dist, packages, image_for(packages)
 
 
 def boot(cluster, rack, count):

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds the packages, and runs the playbooks of deploy/ansible against test hosts. Needs root and a Debian mirror.
 
-LEAT_TEST_PACKAGES and LEAT_TEST_IMAGE name packages and an image to reuse.
+LEAT_TEST_PACKAGES names a folder of packages to test instead.
 """
 import json
 import os
