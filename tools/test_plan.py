@@ -14,31 +14,20 @@ import subprocess
 import sys
 from pathlib import Path
 
-from test_jobs import tests_of
+from test_jobs import read, tests_of
 
 
-def read(build, name):
-    with open(os.path.join(build, name), encoding="utf-8") as file:
-        return json.load(file)
-
-
-def short(build):
-    needed = {target for test in tests_of(build, "short") for target in test["depends"]}
-    later = {target for test in read(build, "meson-info/intro-tests.json") for target in test["depends"]} - needed
-    for target in read(build, "meson-info/intro-targets.json"):
-        if target["id"] in needed or target["installed"] or (target["build_by_default"] and target["id"] not in later):
-            print(os.path.relpath(target["filename"][0], os.path.realpath(build)))
-
-
-def sanitized(build):
-    needed = {target for test in tests_of(build, "sanitized") for target in test["depends"]}
-    for target in read(build, "meson-info/intro-targets.json"):
-        if target["id"] in needed:
+def targets(build, stage):
+    needed = {target for test in tests_of(build, stage) for target in test["depends"]}
+    tested = {target for test in read(build, "tests") for target in test["depends"]}
+    for target in read(build, "targets"):
+        is_default = target["installed"] or (target["build_by_default"] and target["id"] not in tested)
+        if target["id"] in needed or (stage == "short" and is_default):
             print(os.path.relpath(target["filename"][0], os.path.realpath(build)))
 
 
 def warnings(build):
-    rows = read(build, "compile_commands.json")
+    rows = json.loads((build / "compile_commands.json").read_bytes())
     built = {row["file"] for row in rows if os.path.exists(os.path.join(build, row["output"]))}
     left = {row["file"]: shlex.split(row["command"]) for row in reversed(rows) if row["file"] not in built}
 
@@ -50,6 +39,6 @@ def warnings(build):
 
 
 if __name__ == "__main__":
-    questions = {("short", 3): short, ("sanitized", 3): sanitized, ("warnings", 3): warnings}
-    question = questions.get(("".join(sys.argv[2:3]), len(sys.argv)))
-    sys.exit(question(Path(sys.argv[1])) if question else __doc__)
+    if sys.argv[2:] in (["short"], ["sanitized"]):
+        sys.exit(targets(Path(sys.argv[1]), sys.argv[2]))
+    sys.exit(warnings(Path(sys.argv[1])) if sys.argv[2:] == ["warnings"] else __doc__)

@@ -9,10 +9,10 @@ test('explorer', explorer, args: ['--selftest'], protocol: 'tap', timeout: 300, 
   suite: ['unsanitized', 'slow'])
 
 membership_explorer = executable('leat-membership',
-  'membership/apply.c', 'membership/enabled.c', 'membership/invariants.c', 'membership/main.c',
+  'membership/apply.c', 'membership/enabled.c', 'membership/invariants.c', 'command/main.c',
   'membership/options.c', 'membership/print.c', 'membership/quorum.c', 'membership/search.c',
   'membership/selftest.c', 'store.c',
-  override_options: ['optimization=3'])
+  include_directories: 'membership', implicit_include_directories: false, override_options: ['optimization=3'])
 
 test('explorer-membership', membership_explorer, args: ['--selftest'], protocol: 'tap', timeout: 120,
   suite: ['unsanitized'])
@@ -20,9 +20,9 @@ test('explorer-membership-deep', membership_explorer, args: ['--selftest-deep'],
   timeout: 300, priority: 7, suite: ['unsanitized', 'slow'])
 
 transactions_explorer = executable('leat-transactions',
-  'transactions/apply.c', 'transactions/enabled.c', 'transactions/invariants.c', 'transactions/main.c',
+  'transactions/apply.c', 'transactions/enabled.c', 'transactions/invariants.c', 'command/main.c',
   'transactions/options.c', 'transactions/search.c', 'transactions/selftest.c', 'store.c',
-  override_options: ['optimization=3'])
+  include_directories: 'transactions', implicit_include_directories: false, override_options: ['optimization=3'])
 
 test('explorer-transactions', transactions_explorer, args: ['--selftest'], protocol: 'tap', timeout: 120,
   suite: ['unsanitized'])

@@ -246,10 +246,12 @@ struct rule_entry {
 extern const struct rule_entry rule_entries[RULE_COUNT];
 /* Parses words of the form key=value, separated by spaces. Prints the reason if it fails. */
 bool model_parse(const char *text, struct model *ret);
+int usage_print(void);
 
 /* print.c */
 extern const char *const verdict_texts[VERDICT_COUNT];
-void result_print(const struct model *model, const struct result *result);
+/* True if the result is a violation. */
+bool result_print(const struct model *model, const struct result *result);
 
 /* selftest.c */
 int selftest_run(bool deep);

@@ -105,7 +105,7 @@ static void print_state(const struct model *model, const struct state *state)
     }
 }
 
-void result_print(const struct model *model, const struct result *result)
+bool result_print(const struct model *model, const struct result *result)
 {
     struct state state;
     printf("# %s; %zu states%s\n", verdict_texts[result->verdict], result->states,
@@ -113,7 +113,7 @@ void result_print(const struct model *model, const struct result *result)
            : result->exhausted           ? ", exhausted"
                                          : ", NOT exhausted");
     if (result->verdict == VERDICT_OK)
-        return;
+        return false;
     state_init(model, &state);
     for (unsigned step = 0; step < result->length; step++) {
         event_apply(model, &state, result->schedule[step]);
@@ -121,4 +121,5 @@ void result_print(const struct model *model, const struct result *result)
         print_event(&state, result->schedule[step]);
     }
     print_state(model, &state);
+    return result->verdict != VERDICT_TOO_LARGE;
 }

@@ -227,11 +227,13 @@ bool is_finished(const struct model *model, const struct state *state);
 
 /* search.c */
 void search_run(const struct model *model, size_t states_max, struct result *ret);
-void result_print(const struct result *result);
+/* True if the result is a violation. */
+bool result_print(const struct model *model, const struct result *result);
 
 /* options.c */
 /* False after a line on stderr. */
 bool model_parse(const char *text, struct model *ret);
+int usage_print(void);
 
 /* selftest.c */
 int selftest_run(bool is_deep);

@@ -129,3 +129,24 @@ bool model_parse(const char *text, struct model *ret)
         (void)fprintf(stderr, "leat-transactions: txns= is missing; see --help\n");
     return ret->txn_count != 0;
 }
+
+int usage_print(void)
+{
+    puts("usage: leat-transactions KEY=VALUE... | --selftest | --selftest-deep\n"
+         "  txns=A0B,BC     one or two transactions over logs A to C; a digit is a condition\n"
+         "  elections=0..9  changes of leader (0)\n"
+         "  deposed=no|yes  the last leader runs on, and may be elected again (no)\n"
+         "  appends=0..9    plain records (0)\n"
+         "  fences=0..9     fences that shut the transactions' writers out (0)\n"
+         "  trims=0..9      trims (0)\n"
+         "  deletions=0..9  deletions of a log (0)\n"
+         "  bars=0..9       bars of other transactions; a log keeps one bar by name (0)\n"
+         "  rows=1..2       parts that a log holds at one time (2)\n"
+         "  window=1..3     uncommitted frames of a leader (2)\n"
+         "  without=RULE    switches a rule off; may be repeated\n"
+         "exit status: 0 no violation, 1 violation, 2 bad input, 3 too many states\n"
+         "rules:");
+    for (unsigned rule = 0; rule < RULE_COUNT; rule++)
+        printf("  %-12s %s\n", rule_entries[rule].name, rule_entries[rule].text);
+    return 0;
+}

@@ -64,10 +64,12 @@ static void event_print(struct event event)
     printf("\n");
 }
 
-void result_print(const struct result *result)
+bool result_print(const struct model *model, const struct result *result)
 {
+    (void)model;
     for (unsigned at = 0; at < result->length; at++)
         event_print(result->schedule[at]);
     printf("# %s; %zu states%s\n", verdict_texts[result->verdict], result->states,
            result->verdict == VERDICT_OK && !result->exhausted ? ", not exhausted" : "");
+    return result->verdict != VERDICT_OK;
 }

@@ -45,7 +45,7 @@ static bool expect(unsigned number, const char *text, enum verdict verdict)
              (verdict != VERDICT_OK || (result.exhausted && result.finished != 0 &&
                                         (model.budgets[BUDGET_BARS] == 0 || result.floors != 0)));
         if (!ok)
-            result_print(&result);
+            result_print(&model, &result);
     }
     printf("%s %u - %s: %s (%zu states)\n", ok ? "ok" : "not ok", number, text,
            verdict_texts[verdict], result.states);
