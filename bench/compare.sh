@@ -3,7 +3,8 @@
 # Leat beside etcd, NATS JetStream, libraft and Redis streams, three nodes each on this host. Installs Debian's packages
 # of them if they are missing (some start a service of their own: systemctl disable --now etcd redis-server nats-server mariadb),
 # builds Leat and the load clients, and measures. --set streams adds Aeron Cluster and Kafka, which Maven fetches, and
-# --set services and --set brokers measure the gateways. Usage: bench/compare.sh [options]; --help lists them.
+# --set loss drops datagrams. --set services and --set brokers measure the gateways.
+# Usage: bench/compare.sh [options]; --help lists them.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 build=${LEAT_COMPARE_BUILD:-build-compare}

@@ -31,6 +31,8 @@ mkdir -p "$out"
 git rev-parse --short=8 HEAD >"$out/commit"
 measure streams bench/compare.sh --set streams "${rounds[@]}" \
   --systems leat-durable,leat-paced,leat-udp,leat-encrypted,aeron-durable,kafka,leat-replicated,leat-memory-paced,aeron-memory
+measure loss bench/compare.sh --set loss "${rounds[@]}"
+measure network bench/network.py "$build/bench/logbench" --net udp
 measure others bench/compare.sh "${rounds[@]}" --systems leat-durable,etcd
 measure brokers bench/compare.sh --set brokers "${rounds[@]}"
 measure services bench/compare.sh --set services "${rounds[@]}"

@@ -20,7 +20,7 @@ all_test_packages=(clang libclang-rt-dev libfuse3-dev fuse3 qemu-system-x86 busy
   python3-mysqldb nodejs redis-server)
 compare_packages=(g++ libuv1-dev libraft-dev libnats-dev nats-server etcd-server redis-server libhiredis-dev
   libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc mariadb-server galera-4 rsync lsof sysbench
-  redis-tools maven default-jdk-headless)
+  redis-tools maven default-jdk-headless iproute2 nftables)
 package_packages=(build-essential debhelper lintian)
 soak_packages=(mmdebstrap debian-archive-keyring)
 

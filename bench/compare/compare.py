@@ -161,7 +161,7 @@ def arguments():
     parser.add_argument("--warm", type=float, default=1, metavar="S", help="before it [1]")
     parser.add_argument("--size", type=numbers, default=[64], metavar="B,...", help="payloads in bytes [64]")
     parser.add_argument("--inflight", type=numbers, default=[1, 4096], metavar="N,...", help="appends not ended at one time [1,4096]")
-    parser.add_argument("--set", choices=sets.SETS, help="fixed rows instead: streams (Aeron Cluster, Kafka), brokers (leat-kafka, Kafka) or services (Galera, Redis, etcd's locks)")
+    parser.add_argument("--set", choices=sets.SETS, help="fixed rows instead: streams (Aeron Cluster, Kafka), loss (Aeron Cluster), brokers (leat-kafka, Kafka) or services (Galera, Redis, etcd's locks)")
     parser.add_argument("--jvm-warm", type=float, default=12, metavar="S", help="load before a JVM's first row; Kafka gets nearly six times as much [12]")
     parser.add_argument("--systems", metavar="NAME,...",
                         help=f"[all but {', '.join(kind.name for kind in VARIANTS)}]")

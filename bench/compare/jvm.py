@@ -86,7 +86,7 @@ class Jvm(Stream):
 
 
 class Aeron(Jvm):
-    sync_level = 0
+    sync_level, mtu = 0, "32k"
     YIELD = "org.agrona.concurrent.YieldingIdleStrategy"
 
     def properties(self) -> list[str]:
@@ -96,7 +96,7 @@ class Aeron(Jvm):
             "aeron.archive.idle.strategy": self.YIELD, "aeron.cluster.idle.strategy": self.YIELD,
             "aeron.term.buffer.length": "16m", "aeron.ipc.term.buffer.length": "16m",
             "aeron.term.buffer.sparse.file": "false", "aeron.ipc.mtu.length": "8k",
-            "aeron.cluster.log.channel": "aeron:udp?term-length=16m|mtu=32k",
+            "aeron.cluster.log.channel": f"aeron:udp?term-length=16m|mtu={self.mtu}",
             "aeron.rcv.initial.window.length": "2m", "aeron.socket.so_rcvbuf": "2m", "aeron.socket.so_sndbuf": "2m",
             "aeron.archive.file.sync.level": self.sync_level, "aeron.archive.catalog.file.sync.level": self.sync_level,
             "aeron.cluster.file.sync.level": self.sync_level, "aeron.cluster.session.timeout": "60s"}

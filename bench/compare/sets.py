@@ -7,12 +7,13 @@ from typing import Any
 
 import brokers
 import jvm
+import loss
 import services
 import streams
 from systems import Failed, NotUp
 from workload import Results, run_rounds
 
-SETS: dict[str, Any] = {"streams": streams, "services": services, "brokers": brokers}
+SETS: dict[str, Any] = {"streams": streams, "services": services, "brokers": brokers, "loss": loss}
 
 
 def names(chosen: str) -> list[str]:

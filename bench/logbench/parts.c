@@ -208,7 +208,7 @@ void print_latency(const struct bench_result *result)
 {
     const struct leat_histogram *latency = &result->latency;
     printf("    p50 us    p90 us    p99 us  p99.9 us    max us   appends/s  errors\n");
-    printf("%10.1f%10.1f%10.1f%10.1f%10.1f%12.0f%8lu\n", us(leat_histogram_at(latency, 0.5)),
+    printf("%10.1f %9.1f %9.1f %9.1f %9.1f %11.0f %7lu\n", us(leat_histogram_at(latency, 0.5)),
            us(leat_histogram_at(latency, 0.9)), us(leat_histogram_at(latency, 0.99)),
            us(leat_histogram_at(latency, 0.999)), us(latency->max_ns),
            (double)result->appends / result->seconds, (unsigned long)result->errors);

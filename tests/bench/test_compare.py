@@ -206,6 +206,17 @@ def leat_itself(folder):
     check(not os.listdir(folder), f"left: {os.listdir(folder)}")
 
 
+def under_loss(folder):
+    if os.geteuid() != 0:
+        raise tap.Skip("needs root")
+    out = os.path.join(folder, "out.json")
+    subprocess.run([os.path.join(COMPARE, "compare.py"), "--build", BUILD, "--set", "loss", "--systems", "leat-udp", "--rounds", "1",
+                    "--seconds", "0.5", "--warm", "0", "--directory", folder, "--json", out], stdout=sys.stderr, check=True)
+    with open(out, encoding="utf-8") as file:
+        dropped = [row["rounds"][0]["dropped"] for row in json.load(file)["rows"]]
+    check(len(dropped) == 6 and not any(dropped[0::3]) and all(dropped[2::3]), f"{dropped}")
+
+
 def refused(_):
     for words, reason in ((["--systems", "etcd,mysql"], "mysql"), (["--rounds", "0"], "positive"), (["--inflight", "x"], "'x'"),
                           (["--directory", "/nonexistent"], "/nonexistent"), (["--json", "/nonexistent/out"], "/nonexistent/out")):
@@ -215,7 +226,7 @@ def refused(_):
     check(done.returncode == 0 and all(kind.name in done.stdout for kind in SYSTEMS), f"--list: {done.stdout}")
 
 
-TESTS = [measured_and_put_away, kept, ratios, table_for_people, turns, mounts, chart, load_clients, miscounted, leat_itself, refused]
+TESTS = [measured_and_put_away, kept, ratios, table_for_people, turns, mounts, chart, load_clients, miscounted, leat_itself, under_loss, refused]
 
 
 if __name__ == "__main__":
