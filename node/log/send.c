@@ -74,6 +74,13 @@ send_datagram(struct node_log *log, const struct leat_message *message, const vo
     send_alone(log, message, payload, payload_bytes, arena, payload_pos);
 }
 
+/* A follower whose disk is full or stuck drops what its arena cannot take. */
+static bool send_is_futile(const struct node_log *log, const struct leat_core_peer *peer)
+{
+    return peer->memory_pos < log->core.commit_d &&
+           peer->memory_pos - peer->durable_pos > log->arena.arena_bytes / 2;
+}
+
 /* The core's timer has found no progress. What the link has delivered, and the peer still lacks
  * when it is asked, the peer has dropped: that is sent again (LK7). True: `message` has gone with
  * it. */
@@ -84,7 +91,7 @@ __attribute__((noinline)) static bool send_again(struct node_log *log,
     const struct node_link *link = log_link(log, message->to);
     struct node_send *send = &log->sends[message->to];
     if (!peer->matched || peer->next_pos <= peer->memory_pos ||
-        peer->memory_pos < log->core.base_pos ||
+        peer->memory_pos < log->core.base_pos || send_is_futile(log, peer) ||
         (message->begin_pos == peer->memory_pos && message->end_pos == peer->next_pos))
         return false;
     bool was_asked = send->asked_pos == peer->memory_pos;

@@ -12,7 +12,7 @@
 #include "base/scatter.h"
 #include "log.h"
 
-#define NODE_REASSEMBLY_MAX  LEAT_TABLE_SIZE(4u, 1u) /* records at one time */
+#define NODE_REASSEMBLY_MAX  LEAT_TABLE_SIZE(16u, 1u) /* records at one time, one from each node */
 #define NODE_ENTRY_BYTES_MAX (LEAT_SEGMENT_BYTES_MAX / 4)
 #define NODE_PIECES_MAX      LEAT_TABLE_SIZE(NODE_ENTRY_BYTES_MAX / 1024u, 4u)
 

@@ -66,6 +66,11 @@ def distant_follower(_, **settings):
     at_most(run(**settings, far_us=15000)["ns"] / run(**settings)["ns"], 1.1)
 
 
+def stuck_disk(_, **settings):
+    """Node 3's arena fills. The window that it drops is repeated once, when its disk works again."""
+    at_most(run(appends=6000, **settings)["excess"], 1.2)
+
+
 def deep_queue(_, **settings):
     """The window keeps the queue shorter than an election timeout."""
     at_most(run(queue_kib=8192, **settings)["queued_ns"], 5e6)
@@ -85,6 +90,7 @@ CASES = [
       for rate, delay in ((25000, 10), (1000, 500), (1000, 15000)) for via in (0, 1)),
     *((loss, {"port_mbit": rate, "delay_us": 10, "via": 1}) for rate in RATES),
     (distant_follower, {"port_mbit": 1000, "delay_us": 10, "via": 0}),
+    (stuck_disk, {"stuck_ms": 600}),
     (deep_queue, {"port_mbit": 1000}),
 ]
 

@@ -165,6 +165,7 @@ void traffic_run(void)
     uint64_t campaigns = campaigns_count(), carried_bytes = 0;
     senders.counts = true;
     senders.began_ns = world.now_ns;
+    cluster.nodes[NODES - 1].host.stuck_until_ns = world.now_ns + draw.stuck_ms * SIM_MS;
     if (!streams_await(&senders.done))
         return;
     for (unsigned i = 0; i < NODES; i++)
