@@ -31,6 +31,7 @@ class Lossy(Stream):
     def rows(self) -> Iterable[tuple[str, Figures]]:
         enter_own_network()
         self.start()
+        self.run(MEASURES[0][0], 0, .5)  # waits for a leader
         self.retain()
         for point, _, _ in MEASURES:
             for per_mille in PER_MILLE:

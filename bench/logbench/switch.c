@@ -33,6 +33,12 @@ struct frame {
     uint8_t bytes[FRAME_BYTES];
 };
 
+struct packet {
+    struct sockaddr_in source;
+    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))];
+    uint8_t bytes[65536];
+};
+
 struct port {
     uint8_t mac[ETH_ALEN];
     uint64_t free_ns;
@@ -70,8 +76,10 @@ static int port_open(unsigned index)
         return -1;
     if (setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &buffer_bytes, sizeof(int)) != 0)
         (void)setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &buffer_bytes, sizeof(int));
-    if (is_raw)
+    if (is_raw) {
+        (void)setsockopt(fd, SOL_PACKET, PACKET_QDISC_BYPASS, &on, sizeof(on));
         return bind(fd, (const struct sockaddr *)&link, sizeof(link)) == 0 ? fd : -1;
+    }
     (void)setsockopt(fd, SOL_UDP, UDP_GRO, &on, sizeof(on));
     return bind(fd, (const struct sockaddr *)&address, sizeof(address)) == 0 ? fd : -1;
 }
@@ -109,32 +117,51 @@ static void take_frame(unsigned from, const uint8_t *bytes, size_t length_bytes)
     }
 }
 
-/* False: nothing has arrived. The datagrams of one packet are lost one by one. */
-static bool port_receive(unsigned index)
+/* The datagrams of one packet are lost one by one. */
+static void take_packet(unsigned to, const struct msghdr *message, size_t length_bytes)
 {
-    static uint8_t bytes[65536];
-    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))];
-    struct sockaddr_in source = {0};
-    struct msghdr message = {&source, sizeof(source), &(struct iovec){bytes, sizeof(bytes)},
-                             1,       control,        sizeof(control),
-                             0};
-    int length = (int)recvmsg(self.sockets[index].fd, &message, MSG_DONTWAIT), segment = length;
-    if (length <= 0)
-        return false;
-    if (self.cluster->network.exists) {
-        take_frame(index, bytes, (size_t)length);
-        return true;
-    }
-    unsigned from = ntohl(source.sin_addr.s_addr) - self.cluster->ipv4 - 1;
-    if (message.msg_controllen > 0)
-        memcpy(&segment, control + CMSG_LEN(0), sizeof(segment));
-    for (int at = 0; at < length && from < self.cluster->count; at += segment)
-        port_queue(from, index, bytes + at,
-                   (size_t)(length - at < segment ? length - at : segment));
-    return true;
+    const struct sockaddr_in *source = message->msg_name;
+    const uint8_t *bytes = message->msg_iov->iov_base;
+    unsigned from = ntohl(source->sin_addr.s_addr) - self.cluster->ipv4 - 1;
+    unsigned segment = (unsigned)length_bytes;
+    if (message->msg_controllen > 0)
+        memcpy(&segment, (const char *)message->msg_control + CMSG_LEN(0), sizeof(segment));
+    for (size_t at = 0; at < length_bytes && from < self.cluster->count; at += segment)
+        port_queue(from, to, bytes + at, length_bytes - at < segment ? length_bytes - at : segment);
 }
 
-/* Sends the oldest frame. With udp, due ones of the same sender and length go in the same call. */
+static void port_receive(unsigned index)
+{
+    static struct packet packets[BURST_MAX];
+    struct mmsghdr messages[BURST_MAX];
+    struct iovec vectors[BURST_MAX];
+    for (unsigned i = 0; i < BURST_MAX; i++) {
+        vectors[i] = (struct iovec){packets[i].bytes, sizeof(packets[i].bytes)};
+        messages[i].msg_hdr = (struct msghdr){.msg_name = &packets[i].source,
+                                              .msg_namelen = sizeof(packets[i].source),
+                                              .msg_iov = &vectors[i],
+                                              .msg_iovlen = 1,
+                                              .msg_control = packets[i].control,
+                                              .msg_controllen = sizeof(packets[i].control)};
+    }
+    int count = recvmmsg(self.sockets[index].fd, messages, BURST_MAX, MSG_DONTWAIT, NULL);
+    for (int i = 0; i < count; i++) {
+        if (self.cluster->network.exists)
+            take_frame(index, packets[i].bytes, messages[i].msg_len);
+        else
+            take_packet(index, &messages[i].msg_hdr, messages[i].msg_len);
+    }
+}
+
+static void send_frames(unsigned index, struct iovec *vectors, size_t count)
+{
+    struct mmsghdr messages[SEGMENTS_MAX];
+    for (size_t i = 0; i < count; i++)
+        messages[i].msg_hdr = (struct msghdr){.msg_iov = &vectors[i], .msg_iovlen = 1};
+    (void)sendmmsg(self.sockets[index].fd, messages, (unsigned)count, 0);
+}
+
+/* Sends due frames in one call. With udp, they must have the same sender and length. */
 static void port_send(unsigned index, uint64_t now_ns)
 {
     struct port *port = &self.ports[index];
@@ -146,10 +173,10 @@ static void port_send(unsigned index, uint64_t now_ns)
         .cmsg_len = CMSG_LEN(sizeof(uint16_t)), .cmsg_level = SOL_UDP, .cmsg_type = UDP_SEGMENT};
     struct msghdr message = {&target, sizeof(target), vectors, 0, control, sizeof(control), 0};
     bool is_raw = self.cluster->network.exists;
-    while (port->count > 0 && message.msg_iovlen < (is_raw ? 1 : SEGMENTS_MAX)) {
+    while (port->count > 0 && message.msg_iovlen < SEGMENTS_MAX) {
         struct frame *frame = &port->frames[port->first];
-        if (frame->due_ns > now_ns || frame->from != first->from ||
-            frame->length_bytes != first->length_bytes)
+        if (frame->due_ns > now_ns ||
+            (!is_raw && (frame->from != first->from || frame->length_bytes != first->length_bytes)))
             break;
         vectors[message.msg_iovlen++] = (struct iovec){frame->bytes, frame->length_bytes};
         port->first = (port->first + 1) % FRAMES_MAX;
@@ -158,7 +185,7 @@ static void port_send(unsigned index, uint64_t now_ns)
     memcpy(control, &head, sizeof(head));
     memcpy(control + CMSG_LEN(0), &first->length_bytes, sizeof(first->length_bytes));
     if (is_raw)
-        (void)send(self.sockets[index].fd, first->bytes, first->length_bytes, 0);
+        send_frames(index, vectors, message.msg_iovlen);
     else
         (void)sendmsg(self.sockets[first->from].fd, &message, 0);
 }
@@ -167,8 +194,8 @@ static void switch_pass(void)
 {
     uint64_t due_ns = leat_clock_monotonic_ns() + BENCH_LOOK_NS;
     for (unsigned i = 0; i < self.cluster->count; i++) {
-        for (unsigned left = self.sockets[i].revents ? BURST_MAX : 0; left > 0;)
-            left = port_receive(i) ? left - 1 : 0;
+        if (self.sockets[i].revents)
+            port_receive(i);
     }
     uint64_t now_ns = leat_clock_monotonic_ns();
     for (unsigned i = 0; i < self.cluster->count; i++) {
