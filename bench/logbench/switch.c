@@ -11,6 +11,7 @@
 #include <net/if.h>
 #include <netinet/udp.h>
 #include <poll.h>
+#include <sched.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -227,6 +228,8 @@ pid_t switch_start(const struct bench_options *options, const struct bench_clust
         _exit(1);
     }
     (void)prctl(PR_SET_TIMERSLACK, 1);
+    /* A frame that is due must not wait for a node's time slice. */
+    (void)sched_setscheduler(0, SCHED_FIFO, &(struct sched_param){.sched_priority = 1});
     for (;;)
         switch_pass();
 }
