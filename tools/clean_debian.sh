@@ -74,9 +74,6 @@ fi
 mkdir "$system/leat"
 if git rev-parse --git-dir >/dev/null 2>&1; then git ls-files -z; else find . -type f -not -path './build*' -print0; fi |
   tar --create --null --files-from=- | tar --extract --directory "$system/leat"
-if [ "$release" = bookworm ]; then # its compilers are too old, and this system has no conda client
-  printf 'leat:system+unsanitized / bindings %s: the binding\n' {go,java}{,', slow',', crossed'} >>"$system/leat/tests/expected-skips.txt"
-fi
 
 mount --bind "$system" "$system" # `ip netns exec` wants a root that is a mount
 mount -t proc proc "$system/proc"
