@@ -21,7 +21,6 @@ from test_jobs import CORES, ROOT, Job, Kind, jobs_of
 from test_results import Result, Results
 from test_summary import Sum, report
 
-SLOTS = CORES + 4  # tests with nodes mostly wait
 ON_DISK = "deploy", "system storage, slow", "operations, every action"  # like the jobs that run alone
 END_SECONDS = 60  # for a job that was told to end, to undo what it began
 
@@ -73,7 +72,8 @@ def next_job(waiting: list[Job], running: list[Kind]) -> Job | None:
     nodes = next((job for job in waiting if job.kind in (Kind.ALONE, Kind.BESIDE)), None)
     if Kind.BACKGROUND in first and running.count(Kind.BACKGROUND) < CORES:
         return first[Kind.BACKGROUND]
-    if nodes and Kind.ALONE not in running and running.count(Kind.BESIDE) < (SLOTS if nodes.kind == Kind.BESIDE else 1):
+    slots = CORES + (4 if nodes and nodes.stage == "short" else 2)  # short tests mostly wait for their nodes
+    if nodes and Kind.ALONE not in running and running.count(Kind.BESIDE) < (slots if nodes.kind == Kind.BESIDE else 1):
         return nodes
     if Kind.COMPUTES in first and running.count(Kind.COMPUTES) < (1 if nodes or Kind.ALONE in running else CORES):
         return first[Kind.COMPUTES]
