@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Records the result of each job that passed, by a hash of its inputs, in $XDG_CACHE_HOME/leat/results.
 
-The inputs are the job's command, the build's options, the system, and the files that test_select.py names.
+The inputs are the job's command and settings, the build's options, the system, and the files that test_select.py names.
 Clones share the records. The folder may be deleted at any time.
 """
 import contextlib
@@ -20,6 +20,8 @@ from lint_cache import cache_folder
 from test_jobs import Job, read
 
 Result = dict[str, Any]
+GATE = "tools/gates.py"
+SETTINGS = re.compile(r"LEAT_(?!BUILD_ROOT|TEST_PATIENCE|TEST_RAMDISK)")  # variables that change what a test does
 
 
 def hashed(value: object) -> str:
@@ -50,7 +52,7 @@ class Results:
 
     def inputs_of(self, job: Job) -> list[str]:
         """A test_*.py file in a folder of inputs counts only if the job runs or imports it."""
-        inputs = test_select.STAGE_INPUTS[job.stage] if job.is_gate else test_select.inputs_of(job.name)
+        inputs = (*test_select.STAGE_INPUTS[job.stage], GATE) if job.is_gate else test_select.inputs_of(job.name)
         if inputs is None:
             return list(self.files)
         used: set[str] = set()
@@ -64,7 +66,8 @@ class Results:
                                                         path.startswith(test_select.SCRIPT_FOLDERS)))]
 
     def entry_of(self, job: Job, inputs: list[str]) -> Path:
-        call = json.dumps([job.stage, job.name, job.command, job.environment])
+        settings = {name: os.environ[name] for name in sorted(filter(SETTINGS.match, os.environ))}
+        call = json.dumps([job.stage, job.name, job.command, settings | job.environment])
         return self.folder / hashed([call.replace(str(job.build.parent), "").replace(str(self.root), ""),
                                      options_of(job.build), os.geteuid(), platform.platform(),
                                      [(path, self.files[path]) for path in inputs]])

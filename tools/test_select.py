@@ -62,7 +62,7 @@ TESTS_BY_PREFIX = {
     "tests/sim/README.md": ["sim program"],
 }
 
-BASE = ("meson", "base/", "include/", "tests/unit_test.h")
+BASE = ("meson", "base/", "include/", "tests/unit_test.h", "tests/meson.build", "tools/meson.build", "tools/deps.sh")
 ENGINE = (*BASE, "client/", "crypto/", "dataplane/", "node/", "replication/", "storage/")
 EVERY_STAGE = ("meson", "tests/meson.build", "tests/expected-", "tools/deps.sh", "tools/gates.py", "tools/test")
 STAGE_INPUTS = {

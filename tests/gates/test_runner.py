@@ -48,10 +48,15 @@ def a_record_follows_its_inputs(folder):
     job = Job("slow", "system a", Kind.BESIDE, Path(folder, "plain"), [f"{root}/tests/system/test_a.py"])
     results, result = write("tests/system/test_a.py", "import test_b"), {"duration": 1}
     for path, is_input in (("node/node.c", True), ("tests/system/test_b.py", True), ("tests/system/cluster.py", True),
+                           ("tools/meson.build", True), ("tools/deps.sh", True), ("tools/gates.py", False),
                            ("tests/system/test_c.py", False), ("apps/sql/main.c", False), ("README.md", False)):
         results.store(job, result, True)
         results = write(path, "new")
         assert (results.find(job) is None) == is_input, path
+    assert "tools/gates.py" in results.inputs_of(Job("sim", "", Kind.BACKGROUND, job.build, [], is_gate=True))
+    os.environ["LEAT_SEEDS"] = "1"
+    assert not results.find(job), "a run with other settings counts"
+    del os.environ["LEAT_SEEDS"]
     results.store(job, result, False)
     assert not results.find(job), "a failure leaves the record"
     Results(root, 0).store(job, result, True)
