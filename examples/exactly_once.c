@@ -9,7 +9,8 @@
  *   ./exactly_once words loud shouter
  *
  * It runs until it is stopped. $LEAT_SOCKET selects the node. The output topic has at most 63
- * partitions, because a transaction spans 64 logs and the offsets take one.
+ * partitions, because a transaction spans 64 logs and the offsets take one. It stops if input
+ * was trimmed before it was read. `leat group reset` then chooses where to go on.
  */
 #include <ctype.h>
 #include <leat/bulk.h>

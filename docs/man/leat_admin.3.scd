@@ -27,6 +27,10 @@ topics, sets their retention, grows a topic, or lists placements. In _resource_,
 _name_. A field that is 0 takes its default. The answer's items are *struct leat_resource*, or *struct
 leat_placement*.
 
+The operations are LEAT_ADMIN_LOG_OPEN, LEAT_ADMIN_LOG_LIST, LEAT_ADMIN_LOG_CREATE,
+LEAT_ADMIN_LOG_DELETE, LEAT_ADMIN_LOG_RETAIN, LEAT_ADMIN_TOPIC_LIST, LEAT_ADMIN_TOPIC_CREATE,
+LEAT_ADMIN_TOPIC_DELETE, LEAT_ADMIN_TOPIC_RETAIN, LEAT_ADMIN_TOPIC_GROW and LEAT_ADMIN_PLACEMENTS.
+
 *leat_placements* writes the replicas and the leader of up to _max_ logs. Set the _size_ of the first
 element.
 

@@ -37,9 +37,14 @@ These functions use one buffer of flat records. It is aligned to 8 bytes. A flat
 leat_flat*, the value, the key, the headers, and padding to a multiple of 8 bytes. A header is the
 lengths of its name and its value, as two uint32_t, and then both.
 
+Set _size_, _bytes_ (the distance to the next record), _log_, _value_length_, _key_length_ and
+_header_count_. A record with a key needs LEAT_FLAT_KEY in _flags_, and one without a value
+LEAT_FLAT_NULL. _user_ comes back in the result.
+
 *leat_bulk_append* starts an append for each record until one cannot be started. It returns how many
-it started, or the error of the first. *leat_poll* gives their results. Flags make a record
-conditional, join it with the next one to an atomic batch, or make it a fence. *leat_bulk_route*
+it started, or the error of the first. *leat_poll* gives their results. LEAT_FLAT_AT makes a
+record conditional on _offset_. LEAT_FLAT_JOINED joins it with the next one to an atomic batch, and
+LEAT_FLAT_FENCE makes it a fence. *leat_bulk_route*
 writes the log and partition that each record has in a topic.
 
 *leat_bulk_commit_start* commits records and conditions as one transaction, in a call
@@ -48,6 +53,8 @@ writes the log and partition that each record has in a topic.
 # FEEDS
 
 A feed reads a log, a whole topic, or a group's share of a topic. It needs a non-blocking client.
+In _options_, set _size_, the start in _from_ and _value_, and either _log_ or _topic_. A member also
+sets _group_.
 *leat_feed_open_start* opens it in a call, and *leat_feed_close* frees it. Without LEAT_FEED_FOLLOW,
 it ends where each log ended when it was opened. A following feed also reads added partitions.
 
@@ -69,6 +76,13 @@ LEAT_EEND
 
 LEAT_ETRIMMED, LEAT_EROLLBACK, LEAT_EREVOKED
 	As for readers and groups. The next read goes on.
+
+LEAT_ESTALE
+	Compaction has removed a tombstone that the feed had not read. Discard what was read, and open
+	another feed. A group first needs *leat group reset*, or a new name.
+
+LEAT_ENOLOG
+	The log or topic was deleted.
 
 LEAT_EINVAL
 	A flat record is malformed, or the feed has no group.

@@ -66,6 +66,8 @@ Store a group's offsets, renew its lease, or read again
 Commit a transaction, optionally with a group's offsets
 	*leat_bulk_commit_start*(3)
 
+An operator trims logs, grants access, and resets or deletes groups with *leat*(1).
+
 # EXAMPLE
 
 ```
