@@ -85,7 +85,10 @@ static int measure_received(const char *shift, const char *certificates)
     micro_payload_bytes = LARGE_BYTES;
     micro_port_shift_bytes = (unsigned)strtoul(shift, NULL, 10) % 8;
     micro_certificates = certificates;
+    /* A log's first two rounds also go through the journal, and measure() leaves out one. */
+    micro_node_leader_forwarded(LARGE_APPENDS);
     measure("leader", micro_node_leader_forwarded, LARGE_APPENDS);
+    micro_node_follower(LARGE_APPENDS);
     measure("follower", micro_node_follower, LARGE_APPENDS);
     return 0;
 }
