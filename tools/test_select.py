@@ -99,7 +99,7 @@ TEST_INPUTS = {
     "apps kv*": KV,
     "apps kafka*": (*GATEWAYS, "apps/kafka/", "tests/apps/kafka/", "docs/kafka.md"),
     "system demo*": (*NODES, "tools/demo.sh"),
-    "system *": (*NODES, "bench/", "deploy/", "examples/", "tests/chaos/"),
+    "system *": (*NODES, "bench/logbench/", "bench/cpu.", "bench/meson.build", "deploy/", "examples/", "tests/chaos/"),
     "sanitized *": (*NODES, "apps/", "examples/", "tests/apps/"),
     "operations*": (*NODES, "apps/", "tests/apps/", "tests/chaos/", "tests/operations/"),
     "chaos harness": (*NODES, "tests/chaos/"),
