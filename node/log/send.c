@@ -74,10 +74,11 @@ send_datagram(struct node_log *log, const struct leat_message *message, const vo
     send_alone(log, message, payload, payload_bytes, arena, payload_pos);
 }
 
-/* A follower whose disk is full or stuck drops what its arena cannot take. */
+/* A follower whose disk is full or stuck drops what its arena cannot take. One that begins anew at
+ * a base states nothing as durable, although its arena is empty. */
 static bool send_is_futile(const struct node_log *log, const struct leat_core_peer *peer)
 {
-    return peer->memory_pos < log->core.commit_d &&
+    return peer->memory_pos < log->core.commit_d && !at_segment_base(log, peer->memory_pos) &&
            peer->memory_pos - peer->durable_pos > log->arena.arena_bytes / 2;
 }
 
