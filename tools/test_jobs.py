@@ -29,7 +29,7 @@ COMPUTING = "sim *", "explorer*", "replication_*", "unit_*", "fuzz *", "lint*", 
 # LEAT_TEST_LIGHT of the short tests (tests/system/cluster.py). The others have "small udp".
 LIGHT = {f"system {name}": "small" for name in ("append", "bad_input", "bank", "block", "encryption",
                                                 "environment", "failure", "namespaces", "network", "packets", "udp")}
-LIGHT |= {"system copies": "", "system typed_input": "udp"}
+LIGHT |= {"system copies": "", "system typed_input": "udp", "system write_path": "udp"}
 
 
 class Kind(IntEnum):
