@@ -23,6 +23,7 @@ import tempfile
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from busy import busy_processes  # noqa: E402
 from chart import draw  # noqa: E402
+import paired_sets  # noqa: E402
 import sets  # noqa: E402
 from systems import SYSTEMS, VARIANTS, VERSIONS, Failed, NotUp  # noqa: E402
 
@@ -157,11 +158,15 @@ def arguments():
     parser.add_argument("--build", required=True, help=argparse.SUPPRESS)
     parser.add_argument("--only-options", action="store_true", help=argparse.SUPPRESS)  # are looked at
     parser.add_argument("--rounds", type=int, default=5, metavar="N", help="of all systems, one after another [5]")
-    parser.add_argument("--seconds", type=float, default=3, metavar="S", help="measured, each [3]")
-    parser.add_argument("--warm", type=float, default=1, metavar="S", help="before it [1]")
+    parser.add_argument("--seconds", type=float, default=3, metavar="S", help="measured, each [3; in pairs: 0.5]")
+    parser.add_argument("--warm", type=float, default=1, metavar="S", help="before it [1; in pairs: 0.1]")
     parser.add_argument("--size", type=numbers, default=[64], metavar="B,...", help="payloads in bytes [64]")
     parser.add_argument("--inflight", type=numbers, default=[1, 4096], metavar="N,...", help="appends not ended at one time [1,4096]")
-    parser.add_argument("--set", choices=sets.SETS, help="fixed rows instead: streams (Aeron Cluster, Kafka), loss (Aeron Cluster), brokers (leat-kafka, Kafka) or services (Galera, Redis, etcd's locks)")
+    parser.add_argument("--set", choices=[*paired_sets.SETS, *sets.SETS],
+                        help="fixed rows instead. In pairs on RAM disks: paired (Aeron Cluster). "
+                        "In rounds: streams (Aeron Cluster, Kafka), loss (Aeron Cluster), brokers (leat-kafka, Kafka) or services (Galera, Redis, etcd's locks)")
+    parser.add_argument("--pairs", type=int, metavar="N", help="of windows, for each row of a paired set [16]")
+    parser.add_argument("--rows", metavar="NAME,...", help="of a paired set; --list names them [all]")
     parser.add_argument("--jvm-warm", type=float, default=12, metavar="S", help="load before a JVM's first row; Kafka gets nearly six times as much [12]")
     parser.add_argument("--systems", metavar="NAME,...",
                         help=f"[all but {', '.join(kind.name for kind in VARIANTS)}]")
@@ -169,10 +174,14 @@ def arguments():
     parser.add_argument("--busy", type=int, default=0, metavar="N", help="CPU-bound processes beside each system [0]")
     parser.add_argument("--directory", default="/var/tmp", metavar="DIR", help="on a real disk [/var/tmp]")
     parser.add_argument("--json", metavar="FILE", help="all figures, of each round too")
-    parser.add_argument("--chart", metavar="FILE", help="the medians as an SVG")
+    parser.add_argument("--chart", metavar="FILE", help="the medians as an SVG; with --set paired, latency against offered load")
     parser.add_argument("--list", action="store_true", help="the systems, and what their acknowledgement means")
     options = parser.parse_args()
-    if options.set:
+    if options.set in paired_sets.SETS:
+        options = paired_sets.arguments(parser)
+    elif (options.pairs, options.rows) != (None, None):
+        parser.error(f"--pairs and --rows need --set {' or '.join(paired_sets.SETS)}")
+    elif options.set:
         names = sets.names(options.set)
         if options.chart or options.busy or (options.size, options.inflight) != ([64], [1, 4096]):
             parser.error("--set has its own loads, and takes none of --size, --inflight, --busy and --chart")
@@ -224,7 +233,7 @@ def main():
     if options.only_options:
         return 0
     if options.set:
-        return sets.run(options, host(options.directory))
+        return (sets if options.set in sets.SETS else paired_sets).run(options, host(options.directory))
     versions = {kind.program: VERSIONS[kind.program]() for kind in options.kinds}
     for kind in options.kinds:
         print(f"{kind.name:16} {versions[kind.program]:24} {kind.durability}")

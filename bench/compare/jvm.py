@@ -103,7 +103,7 @@ class Aeron(Jvm):
         return [f"-D{name}={value}" for name, value in settings.items()]
 
     def memory(self, number: int) -> str:
-        return f"/dev/shm/{os.path.basename(self.folder)}-{number}"
+        return f"{self.shared_memory}/{os.path.basename(self.folder)}-{number}"
 
     def leads(self) -> bool:
         with open(os.path.join(self.folder, "node1.log"), encoding="utf-8", errors="replace") as log:

@@ -30,7 +30,11 @@ class Leat(Stream):
         return os.path.join(self.folder, f"node{number}.sock")
 
     def memory(self) -> str:
-        return f"/dev/shm/{os.path.basename(self.folder)}"
+        return f"{self.shared_memory}/{os.path.basename(self.folder)}"
+
+    def own_settings(self, number: int) -> dict[str, Any]:
+        """Sections that replace the common ones."""
+        return {}
 
     def configure(self, cluster: uuid.UUID, number: int) -> str:
         subnet = f"127.{1 + cluster.bytes[0] % 254}.{cluster.bytes[1]}" if self.net == "udp" else "10.77.0"
@@ -39,7 +43,7 @@ class Leat(Stream):
             "net": {"kind": "udp"} if self.net == "udp" else {"kind": "memif", "memif_dir": "memif"},
             "socket": self.socket(number), "storage": {"data_dir": f"data{number}"},
             "memory": {"arena_dir": self.memory()}, "worker": {"idle": "block", "pace": self.pace},
-            "placement": {"balance_after": 0}, "default_log": {"replicated": True}}
+            "placement": {"balance_after": 0}, "default_log": {"replicated": True}, **self.own_settings(number)}
         if self.is_encrypted:
             self.leat("cert", "issue", "--dir", self.folder, number)
             settings["security"] = {"ca": "ca.crt", "certificate": f"node{number}.crt", "key": f"node{number}.key"}

@@ -47,6 +47,7 @@ class Stream(Contender):
     """One cluster with one log. The log grows first, and then gets a retention."""
     points = [point for point in POINTS if not point.at_follower]
     launcher: tuple[str, ...] = ()
+    shared_memory = "/dev/shm"
 
     def start(self) -> None:
         raise NotImplementedError

@@ -7,9 +7,9 @@ from jvm import AeronDurable, AeronMemory, AeronOneCore, Kafka
 from leat_stream import (ALONE, LeatDurable, LeatEncrypted, LeatMemoryOneCore, LeatMemoryPaced, LeatMemoryUdp,
                          LeatOneCore, LeatPaced, LeatReplicated, LeatUdp)
 from loads import FULL, FULL_AT_FOLLOWER, FULL_RETAINED, LIGHT, POINTS, SINGLE, STEADY, STEADY_RETAINED, Point
+from pairs import KEEPS_UP
 from workload import Contender, Results, column, markdown, spread, verdict
 
-KEEPS_UP = 0.95  # of the offered rate
 KINDS: list[type[Contender]] = [LeatDurable, LeatPaced, LeatUdp, LeatEncrypted, AeronDurable, Kafka, LeatOneCore,
                                 AeronOneCore, LeatReplicated, LeatMemoryPaced, LeatMemoryUdp, LeatMemoryOneCore,
                                 AeronMemory]
@@ -84,8 +84,8 @@ def judged(results: Results, target: Target) -> list[str]:
 
 def report(results: Results) -> str:
     return "\n\n".join([
-        markdown(["load", "system", "appends/s", "p50, us", "p99, us", "p99.9, us", "longest, us", "cores used",
-                  "MB written afterwards"],
+        markdown(["load, on one real disk", "system", "appends/s", "p50, us", "p99, us", "p99.9, us", "longest, us",
+                  "cores used", "MB written afterwards"],
                  [measured(results, point, kind.name) for point in POINTS for kind in KINDS
                   if (kind.name, point.name) in results]),
         markdown(["measurement", "system", "result", "yardstick", "target", "ratio within a round", "met",

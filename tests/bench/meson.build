@@ -22,6 +22,8 @@ test('bench targets', python, args: files('test_targets.py'),
   protocol: 'tap', timeout: 60, suite: 'unsanitized')
 test('bench verdicts', python, args: files('test_verdicts.py'),
   protocol: 'tap', timeout: 60, suite: 'unsanitized')
+test('bench pairs', python, args: files('test_pairs.py'),
+  protocol: 'tap', timeout: 60, suite: 'unsanitized')
 # a budget is of one compiler and one way of building
 if get_option('optimization') == '2' and get_option('b_sanitize') == 'none' and meson.get_compiler('c').get_id() == 'gcc'
   test('bench budget', python,

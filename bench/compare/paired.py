@@ -1,0 +1,58 @@
+# SPDX-License-Identifier: Apache-2.0
+"""bench/compare.sh --set paired: Leat against Aeron Cluster on RAM disks, in alternating windows. Needs root."""
+import argparse
+import functools
+from collections.abc import Iterator
+
+import pairs
+from jvm import AeronDurable, AeronMemory
+from leat_stream import LeatReplicated
+from loads import FULL, STEADY
+from ram_clusters import AeronOnRam, LeatOnRam, OnRam, running
+from ramdisk import ram_disks
+
+DISK_BYTES = 1 << 30
+LEAT_WARM_WINDOWS = 4  # at full load, until segments are reused
+
+
+class DurableLeat(LeatOnRam):
+    name = "leat-udp"
+
+
+class MemoryLeat(LeatOnRam, LeatReplicated):
+    name = "leat-memory-udp"
+
+
+class DurableAeron(AeronOnRam, AeronDurable):
+    pass
+
+
+class MemoryAeron(AeronOnRam, AeronMemory):
+    pass
+
+
+LEVELS: dict[str, tuple[type[OnRam], type[OnRam]]] = {"durable": (DurableLeat, DurableAeron),
+                                                      "memory": (MemoryLeat, MemoryAeron)}
+KINDS = [kind for kinds in LEVELS.values() for kind in kinds]
+# Light loads run first, so that they do not inherit a heavy load's backlog or garbage.
+CURVE = {f"durable-{thousands}k": STEADY._replace(rate=1000 * thousands) for thousands in (10, 30, 100, 200, 400)}
+POINTS = {**CURVE, "durable-rate": FULL, "memory-100k": STEADY, "memory-rate": FULL}
+ROWS = {name: point.name for name, point in POINTS.items()}
+TARGETS = {("durable-rate", "rate"): 4.0, ("memory-rate", "rate"): 3.0,
+           **{(f"{level}-100k", figure): .2 for level in LEVELS for figure in ("p99", "p99.9")}}
+
+
+def measure(options: argparse.Namespace) -> Iterator[pairs.Row]:
+    with ram_disks(options.directory, 6, DISK_BYTES) as (tmpfs, disks):
+        for level, (ours, theirs) in LEVELS.items():
+            points = {name: POINTS[name] for name in options.rows if name.startswith(level)}
+            if not points:
+                continue
+            with (running(ours(options, tmpfs, disks[:3])) as leat,
+                  running(theirs(options, tmpfs, disks[3:])) as aeron):
+                leat.run(FULL, 0, LEAT_WARM_WINDOWS * options.seconds)
+                for name, point in points.items():
+                    windows = pairs.alternate({"Leat": functools.partial(leat.window, point),
+                                               "Aeron": functools.partial(aeron.window, point)}, options.pairs)
+                    figures = ("p50", "p99", "p99.9", "cpu") if point.rate else ("rate", "cpu")
+                    yield {"level": level, "size": point.size, **pairs.row_of(name, windows, figures, point.rate)}
