@@ -37,6 +37,7 @@
 #include <stdint.h>
 
 #include "append/chain.h"
+#include "append/linger.h"
 #include "base/arena.h"
 #include "base/base_frame.h"
 #include "base/control.h"
@@ -165,6 +166,7 @@ struct client_log {
     uint32_t ready_next;  /* place + 1 of the log behind it there; 0: it is the last */
     uint32_t places_mask; /* of as many places as it ever needed: see log_hold() */
     uint64_t *places;     /* sequence & places_mask -> count of the append; table_count of them */
+    struct linger_run run;
     struct client_tail tail;
     struct client_chain chain;
 };
@@ -206,6 +208,7 @@ struct leat_client {
     uint64_t next;
     unsigned in_flight;        /* not ended */
     uint64_t deadline_next_ns; /* no deadline before it */
+    struct client_linger linger;
 
     bool claimed;
     uint64_t claim_pos;
@@ -310,6 +313,7 @@ struct client_pace {
     uint64_t yields_until_ns;
     uint64_t spins_since_ns;       /* client_await() */
     uint64_t ticket, attach_count; /* of the last client_await() */
+    bool keeps_linger;             /* else a client_await() for results alone ends it */
 };
 void client_pause(struct client_pace *pace);
 
@@ -317,6 +321,13 @@ void client_pause(struct client_pace *pace);
 
 /* After the ring's tail was stored, if the doorbells are open. */
 void client_ring_doorbell(struct client_rings *rings, bool durable);
+static inline void client_ring_publish(struct client_rings *rings, uint64_t tail, bool durable)
+{
+    rings->tail = tail;
+    __atomic_store_n(&rings->shared->tail.value, tail, __ATOMIC_RELEASE); /* the records first */
+    if (rings->doorbells.are_open)
+        client_ring_doorbell(rings, durable);
+}
 /* Asks to be woken by results and by the logs in `follows`. Returns the ticket. The caller must
  * check for news afterwards. */
 uint64_t client_sleep_arm(struct leat_client *client, uint64_t follows);
@@ -492,6 +503,18 @@ static inline struct client_wish wish_of_one(enum leat_ack ack, uint64_t timeout
                                 .ack = ack,
                                 .timeout_ns = timeout_ns,
                                 .user = user};
+}
+
+static inline bool client_may_hold(const struct leat_client *client, size_t length)
+{
+    return client->linger.most_ns != 0 && !client->claimed && !client_is_forked(client) &&
+           length + sizeof(struct leat_ring_record) <= client->ring_bytes / LINGER_RING_SHARE;
+}
+
+static inline void client_linger_check(struct leat_client *client, uint64_t now_ns)
+{
+    if (now_ns >= client->linger.due_ns)
+        client_linger_end(client);
 }
 
 /* Copies a record into the ring and hands it over. */

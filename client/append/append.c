@@ -19,19 +19,13 @@ static uint8_t *ring_at(const struct leat_client *client, const struct client_ri
     return rings->records + (position & (client->ring_bytes - 1));
 }
 
-static void ring_publish(struct client_rings *rings, uint64_t tail, bool durable)
-{
-    rings->tail = tail;
-    __atomic_store_n(&rings->shared->tail.value, tail, __ATOMIC_RELEASE); /* the records first */
-    if (rings->doorbells.are_open)
-        client_ring_doorbell(rings, durable);
-}
-
 /* Room for `extent` contiguous bytes. What is left at the ring's end becomes a SKIP at once, so
  * that a record of any size finds room when the node has taken it. */
 static int ring_reserve(struct leat_client *client, uint64_t extent, uint64_t *ret_position)
 {
     struct client_rings *rings = &client->rings;
+    if (client->linger.count > 0)
+        client_linger_end(client);
     uint64_t room = client->ring_bytes - (rings->tail & (client->ring_bytes - 1));
     uint64_t wanted = extent > room ? room + extent : extent;
     if (wanted > client->ring_bytes - (rings->tail - rings->head))
@@ -48,7 +42,7 @@ static int ring_reserve(struct leat_client *client, uint64_t extent, uint64_t *r
             .payload_bytes = (uint32_t)(room - sizeof(skip)),
         };
         memcpy(ring_at(client, rings, rings->tail), &skip, sizeof(skip));
-        ring_publish(rings, rings->tail + room, false);
+        client_ring_publish(rings, rings->tail + room, false);
         available -= room;
     }
     if (extent > available)
@@ -57,13 +51,19 @@ static int ring_reserve(struct leat_client *client, uint64_t extent, uint64_t *r
     return LEAT_OK;
 }
 
+static inline bool window_is_closed(const struct leat_client *client)
+{
+    return client->in_flight >= client->in_flight_max ||
+           client->next - client->first >= client->table_count ||
+           client->identity != CLIENT_ID_GOOD;
+}
+
 static inline int log_room(struct leat_client *client, const struct client_log *log, size_t length,
                            uint64_t *ret_position)
 {
     if (length > log->entry_bytes_max || leat_ring_extent((uint32_t)length) > client->ring_bytes)
         return LEAT_ETOOBIG;
-    if (client->in_flight >= client->in_flight_max ||
-        client->next - client->first >= client->table_count || client->identity != CLIENT_ID_GOOD)
+    if (window_is_closed(client))
         return LEAT_EAGAIN;
     return ring_reserve(client, leat_ring_extent((uint32_t)length), ret_position);
 }
@@ -150,7 +150,7 @@ append_note(struct leat_client *client, uint32_t place, uint64_t position, uint3
     } else if (epoch > UINT32_MAX) {
         leat_ring_widen(&record, epoch);
     }
-    LEAT_ASSERT(position == client->rings.tail);
+    LEAT_ASSERT(position == client->rings.tail || client->linger.count > 0);
     *append = (struct client_append){
         .sequence = log->next_sequence,
         .user = wish->user,
@@ -178,8 +178,8 @@ static uint64_t append_enter(struct leat_client *client, uint32_t place, uint64_
                              uint64_t now_ns)
 {
     uint64_t sequence = append_note(client, place, position, payload_bytes, wish, now_ns);
-    ring_publish(&client->rings, position + leat_ring_extent(payload_bytes),
-                 wish->ack == LEAT_ACK_DURABLE);
+    client_ring_publish(&client->rings, position + leat_ring_extent(payload_bytes),
+                        wish->ack == LEAT_ACK_DURABLE);
     return sequence;
 }
 
@@ -238,7 +238,55 @@ int client_stage(struct leat_client *client, uint32_t log, const void *data, uin
 
 void client_staged_publish(struct leat_client *client, enum leat_ack ack)
 {
-    ring_publish(&client->rings, client->rings.tail, ack == LEAT_ACK_DURABLE);
+    if (client->linger.count == 0) /* else they were published when the linger began */
+        client_ring_publish(&client->rings, client->rings.tail, ack == LEAT_ACK_DURABLE);
+}
+
+/* A message keeps at least half of its timeout for the node. */
+static void hold_count(struct leat_client *client, const struct client_wish *wish, uint64_t now_ns)
+{
+    struct client_linger *linger = &client->linger;
+    uint64_t half_ns = wish->timeout_ns / 2;
+    uint64_t due_ns = now_ns + (half_ns < linger->most_ns ? half_ns : linger->most_ns);
+    linger->has_replicated |= wish->ack == LEAT_ACK_REPLICATED;
+    if (due_ns < linger->due_ns) {
+        linger->due_ns = due_ns;
+        if (client->wake >= 0)
+            client_remind(client, due_ns);
+    }
+    if (++linger->count >= client->in_flight_max / 2 || now_ns >= linger->due_ns)
+        linger->due_ns = 0;
+}
+
+int client_hold(struct leat_client *client, uint32_t log_id, size_t length,
+                const struct client_wish *wish, uint8_t **ret_bytes, uint64_t *ret_sequence)
+{
+    uint32_t place, extent = (uint32_t)leat_ring_extent((uint32_t)length);
+    uint64_t now_ns = client_now_ns();
+    append_prepare(client, now_ns);
+    int rc = client_log_to_append(client, log_id, &place);
+    if (rc != LEAT_OK)
+        return rc;
+    struct client_log *log = &client->logs[place];
+    rc = length > log->entry_bytes_max ? LEAT_ETOOBIG
+         : window_is_closed(client)    ? LEAT_EAGAIN
+                                       : check_wish(client, log, wish);
+    if (rc == LEAT_OK && extent > log->run.left_bytes)
+        rc = client_linger_reserve(client, place, extent);
+    if (rc != LEAT_OK)
+        return rc;
+    uint64_t position = log->run.next_pos;
+    log->run.next_pos += extent;
+    log->run.left_bytes -= extent;
+    /* The processor does not follow hundreds of runs by itself. */
+    __builtin_prefetch(ring_at(client, &client->rings, position + extent + 32), 1);
+    __builtin_prefetch(ring_at(client, &client->rings, position + extent + 96), 1);
+    hold_count(client, wish, now_ns);
+    uint64_t sequence = append_note(client, place, position, (uint32_t)length, wish, now_ns);
+    if (ret_sequence)
+        *ret_sequence = sequence;
+    *ret_bytes = ring_at(client, &client->rings, position) + sizeof(struct leat_ring_record);
+    return LEAT_OK;
 }
 
 int leat_append_start(struct leat_client *client, uint32_t log, const void *data, size_t length,
@@ -396,7 +444,7 @@ uint8_t *client_part_enter(struct leat_client *client, uint32_t place, uint32_t 
 
 void client_parts_publish(struct leat_client *client)
 {
-    ring_publish(&client->rings, client->rings.tail, true);
+    client_ring_publish(&client->rings, client->rings.tail, true);
 }
 
 int client_close_session(struct leat_client *client, uint32_t place)
@@ -447,5 +495,5 @@ void client_resubmit(struct leat_client *client, const struct client_rings *from
         append->ring_pos = tail;
         tail += leat_ring_extent(append->payload_bytes);
     }
-    ring_publish(&client->rings, tail, false);
+    client_ring_publish(&client->rings, tail, false);
 }

@@ -45,6 +45,7 @@ static unsigned deliver(struct leat_client *client, uint64_t deadline_ns,
 {
     struct leat_result result;
     unsigned count = 0;
+    client_linger_end(client);
     for (;;) {
         uint64_t now_ns = client_now_ns();
         int taken = leat_poll(client, &result, 1);

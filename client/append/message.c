@@ -126,12 +126,20 @@ static int message_start(struct leat_client *client, uint32_t log, const void *d
     if (message_is_plain(message))
         return client_start(client, log, message->value, message->value_length, wish, ret_sequence);
     int rc = message_admit(client, message, &bytes);
+    keyed.keyed = true;
+    if (rc == LEAT_OK && client_may_hold(client, bytes)) {
+        uint8_t *to;
+        rc = client_hold(client, log, bytes, &keyed, &to, ret_sequence);
+        if (rc == LEAT_OK)
+            message_encode(message, NULL, bytes, to);
+        client_linger_check(client, 0);
+        return rc;
+    }
     if (rc == LEAT_OK)
         rc = client_claim(client, log, bytes);
     if (rc != LEAT_OK)
         return rc;
     message_encode(message, NULL, bytes, client_claimed(client));
-    keyed.keyed = true;
     rc = client_publish(client, &keyed, ret_sequence);
     if (rc != LEAT_OK)
         leat_claim_abort(client);

@@ -57,7 +57,7 @@ int leat_wait(struct leat_client *client, struct leat_result *results, unsigned 
 {
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
     uint64_t ended_count = client->tasks.ended_count;
-    struct client_pace pace = {0};
+    struct client_pace pace = {.keeps_linger = true};
     if (max == 0)
         return LEAT_EINVAL;
     bool has_tasks = client_check_wait(client) == LEAT_EBLOCKS;
@@ -97,6 +97,7 @@ void client_append_await(struct leat_client *client, struct client_append *appen
     LEAT_ASSERT(append && !append->taken);
     client_append_take(client, &client->logs[append->log_place], append);
     append->taken = CLIENT_AWAITED;
+    client_linger_end(client);
     while (!append->ended && !(task && client_is_late(UINT64_MAX))) {
         if (task) {
             client_task_wait((struct client_wait){

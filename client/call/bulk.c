@@ -89,12 +89,20 @@ static int keyed_start(struct leat_client *client, const struct flat *flat,
                        struct client_wish *wish)
 {
     int rc = flat_admit(client, flat);
+    wish->keyed = true;
+    if (rc == LEAT_OK && client_may_hold(client, stored_bytes(flat, true)) && !wish->conditional) {
+        uint8_t *to;
+        rc = client_hold(client, flat->head->log, stored_bytes(flat, true), wish, &to, NULL);
+        if (rc == LEAT_OK)
+            flat_store(flat, true, to);
+        client_linger_check(client, 0);
+        return rc;
+    }
     if (rc == LEAT_OK)
         rc = client_claim(client, flat->head->log, stored_bytes(flat, true));
     if (rc != LEAT_OK)
         return rc;
     flat_store(flat, true, client_claimed(client));
-    wish->keyed = true;
     rc = client_publish(client, wish, NULL);
     if (rc != LEAT_OK)
         leat_claim_abort(client);
@@ -201,6 +209,8 @@ int leat_bulk_append(struct leat_client *client, const void *records, size_t byt
         return rc;
     if (count > 0)
         client_staged_publish(client, ack);
+    else
+        client_linger_end(client);
     *ret_used = used;
     return count;
 }

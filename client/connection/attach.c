@@ -142,6 +142,7 @@ static void drive_mapped(struct leat_client *client, uint64_t now_ns)
     if (!(client->reopens ? take_reopened(client, now_ns) : take_ready(client, now_ns)) ||
         reopen_next(client, now_ns))
         return;
+    client_linger_end(client); /* its runs lie in the old ring */
     struct client_rings before = client->rings;
     if (before.shared)
         client_take_completions(client, now_ns); /* what the old node answered stands */
@@ -185,6 +186,7 @@ static void identity_renew(struct leat_client *client)
 static void drive_connection(struct leat_client *client, uint64_t now_ns)
 {
     client->driven_ns = now_ns;
+    client_linger_check(client, now_ns);
     switch (client->state) {
     case CLIENT_DOWN:
         drive_down(client, now_ns);
@@ -243,12 +245,13 @@ static uint64_t table_count_for(uint32_t in_flight_max)
 static int client_make(const struct leat_options *options, struct leat_client **ret_client)
 {
     uint64_t ring_bytes = options->ring_bytes ? options->ring_bytes : CLIENT_RING_BYTES;
-    uint32_t in_flight = options->in_flight_max ? options->in_flight_max : CLIENT_IN_FLIGHT;
+    uint32_t in_flight = options->in_flight_max ? options->in_flight_max
+                         : options->linger_ns   ? LINGER_IN_FLIGHT
+                                                : CLIENT_IN_FLIGHT;
     const char *path = client_socket_path(options->socket);
     if (ring_bytes < LEAT_RING_BYTES_MIN || ring_bytes > LEAT_RING_BYTES_MAX ||
         (ring_bytes & (ring_bytes - 1)) != 0 || in_flight > LEAT_RING_COMPLETIONS_MAX ||
-        strlen(path) >= sizeof(((struct leat_client *)NULL)->path) ||
-        (options->reserved[0] | options->reserved[1]) != 0 ||
+        strlen(path) >= sizeof(((struct leat_client *)NULL)->path) || options->reserved[0] != 0 ||
         (options->explanation == NULL) != (options->explanation_bytes == 0))
         return LEAT_EINVAL;
     struct leat_client *client = calloc(1, sizeof(*client));
@@ -261,6 +264,7 @@ static int client_make(const struct leat_options *options, struct leat_client **
     client->in_flight_max = in_flight;
     client->table_count = table_count_for(in_flight);
     client->deadline_next_ns = UINT64_MAX;
+    client->linger = (struct client_linger){.most_ns = options->linger_ns, .due_ns = UINT64_MAX};
     client->tasks = (struct client_tasks){
         .end = &client->tasks.first, .remind_ns = UINT64_MAX, .socket_is_free = true};
     client->appends = calloc(client->table_count, sizeof(*client->appends));
@@ -343,6 +347,7 @@ void leat_detach(struct leat_client *client)
 {
     if (!client)
         return;
+    client_linger_end(client);
     if (client->is_nonblocking)
         tasks_finish(client);
     if (!client_is_forked(client) && client->in_flight > 0)

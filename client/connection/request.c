@@ -220,6 +220,7 @@ static int blocking_ask(struct leat_client *client, const struct leat_control_re
                         struct client_reply *ret_reply)
 {
     uint64_t timeout_ns = request->kind == LEAT_CONTROL_TAIL ? CLIENT_TAIL_NS : CLIENT_REQUEST_NS;
+    client_linger_end(client);
     if (client_exchange(client->socket, request, ret_reply, NULL, timeout_ns) == LEAT_OK)
         return LEAT_OK;
     /* An answer that comes later would be taken for another's. */

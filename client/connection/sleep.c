@@ -103,6 +103,11 @@ static bool sleep_until_retry(const struct leat_client *client, uint64_t until_n
 void client_await(struct leat_client *client, struct client_pace *pace, uint64_t follows,
                   uint64_t until_ns)
 {
+    if (client->linger.count > 0) {
+        client_linger_check(client,
+                            follows != 0 || pace->keeps_linger ? client_now_ns() : UINT64_MAX);
+        until_ns = client->linger.due_ns < until_ns ? client->linger.due_ns : until_ns;
+    }
     if (client_task_current()) {
         uint64_t look_ns =
             client_now_ns() + (client->state == CLIENT_DOWN ? SLEEP_MAX_NS : SLEEP_TASK_NS);

@@ -176,6 +176,9 @@ static void wake_set_timer(struct leat_client *client, uint64_t now_ns)
     uint64_t due_ns =
         client_next_deadline(client, client->is_nonblocking ? client->tasks.remind_ns
                                                             : wake_unread_due_ns(client, now_ns));
+    client_linger_check(client, now_ns);
+    if (client->linger.due_ns < due_ns)
+        due_ns = client->linger.due_ns;
     if (client->ready_first != 0 || wake_has_results(client))
         due_ns = now_ns; /* leat_append and leat_flush left results to be taken */
     if (client->state == CLIENT_DOWN && client->retry_ns < due_ns)

@@ -59,6 +59,26 @@ previous append to the log must have had a condition too, and must have stored t
 _offset_. Batches and flat records take the flag as well. While a node may be older than release 0.4,
 the start gives LEAT_EAGAIN until the previous append has its answer.
 
+# LINGER
+
+If *linger_ns* in the options of *leat_attach* is not 0, the client holds messages back and gathers
+them by log. That applies to single records with a key, headers, a null value or a timestamp, without
+a condition, and of at most an eighth of the ring. Each keeps its own result, and its order in its
+log. With a linger, *in_flight_max* defaults to 32768.
+
+The node gets all held messages at the first of these events:
+
+- One has waited for *linger_ns*, or for half of its timeout.
+- They take half of *in_flight_max*, or half of the ring.
+- The client starts another kind of append, a claim or a batch, or commits a transaction.
+- The client blocks in an append, in *leat_flush* or in a request to the node.
+- The client attaches again, closes or detaches.
+- The program calls *leat_bulk_append* without records. That call does not wait.
+
+The library has no thread. It checks the time in each start and *leat_poll*, and while it waits for
+results or records. *leat_poll_fd*(3) becomes readable when the time is up. A program that turns to
+other work must end the linger first.
+
 # ERRORS
 
 *leat_append_start*, *leat_append_at*, *leat_claim* and *leat_publish* append nothing if they fail:

@@ -56,7 +56,8 @@ struct leat_flat {
 /* Starts an append for each record, or batch, until one cannot be started. Each gets a result from
  * leat_poll. A batch takes its log, condition and `user` from its first record. Returns how many
  * were started, and writes the bytes that they took. If the first one cannot be started, it returns
- * that error: those of leat_append_start, and EINVAL for a malformed record. Any client. */
+ * that error: those of leat_append_start, and EINVAL for a malformed record. Any client.
+ * A call without records ends the linger (leat_options.linger_ns), and returns 0. */
 LEAT_API int leat_bulk_append(struct leat_client *client, const void *records, size_t bytes,
                               enum leat_ack ack, uint64_t timeout_ns, size_t *ret_used);
 

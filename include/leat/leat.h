@@ -79,7 +79,10 @@ struct leat_options {
     uint64_t attach_timeout_ns; /* 0: 5 s; the node may still be starting */
     char *explanation;          /* gets one line about why leat_attach failed; may be NULL */
     size_t explanation_bytes;
-    uint64_t reserved[2]; /* for later options; not zero: EINVAL */
+    uint64_t reserved[1]; /* for later options; not zero: EINVAL */
+    uint64_t linger_ns;   /* messages wait up to this long, to be gathered by log; 0: they do not.
+                             The program must keep polling or waiting: see leat_append(3). With a
+                             linger, in_flight_max defaults to 32768 */
 };
 
 struct leat_result {

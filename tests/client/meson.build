@@ -15,7 +15,7 @@ foreach name : ['config', 'control', 'append', 'delivery', 'identity', 'sequence
     env: client_test_env, protocol: 'tap', timeout: 60, priority: name == 'reader' ? 4 : 0)
 endforeach
 
-foreach name : ['verdicts', 'reopen']
+foreach name : ['verdicts', 'reopen', 'linger']
   test('client ' + name,
     executable('test_' + name, 'test_' + name + '.c', include_directories: inc_client_private,
       dependencies: [client_fake_dep, cmocka_dep]),
