@@ -79,6 +79,8 @@ struct bench_options {
     uint32_t logs;    /* appends go round over so many; 1: the default log */
     bool logs_alike;  /* one log too is made as many are, not the default log: for who compares */
     uint32_t workers; /* of each node */
+    uint32_t partitions; /* the logs are those of a topic, and records have keys; 0: no topic */
+    double linger_seconds;
     double seconds;
     double warm_seconds;
     unsigned rate; /* appends a second, all clients together; 0: as fast as the window lets */

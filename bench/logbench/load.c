@@ -167,21 +167,36 @@ static uint64_t load_due_ns(const struct load_client *load, uint64_t n)
     return load->base_ns + turn / rate * 1000000000u + turn % rate * 1000000000u / rate;
 }
 
+static int load_append(const struct load_client *load, struct leat_client *client,
+                       const uint8_t *bytes, uint64_t intended_ns)
+{
+    const struct bench_options *options = load->options;
+    enum leat_ack ack = options->replicated ? LEAT_ACK_REPLICATED : LEAT_ACK_DURABLE;
+    if (options->partitions == 0)
+        return leat_append_start(client, load->log_ids[load->next_log], bytes, options->size_bytes,
+                                 ack, LOAD_TIMEOUT_NS, intended_ns, NULL);
+    uint64_t key = load->started * options->clients + load->number;
+    const struct leat_message message = {.key = &key,
+                                         .key_length = sizeof(key),
+                                         .value = bytes,
+                                         .value_length = options->size_bytes};
+    uint32_t log = load->log_ids[leat_key_partition(&key, sizeof(key), options->partitions)];
+    return leat_message_start(client, log, &message, ack, LOAD_TIMEOUT_NS, intended_ns, NULL);
+}
+
 /* Starts what the window and the rate allow. Returns how many, or a negative error. */
 static int load_start(struct load_client *load, struct leat_client *client, uint8_t *bytes,
                       uint64_t now_ns)
 {
     const struct bench_options *options = load->options;
-    enum leat_ack ack = options->replicated ? LEAT_ACK_REPLICATED : LEAT_ACK_DURABLE;
     int started = 0;
     while (leat_in_flight(client) < options->in_flight && started < (int)LOAD_BATCH) {
-        uint64_t sequence, intended = options->rate ? load_due_ns(load, load->started) : now_ns;
+        uint64_t intended = options->rate ? load_due_ns(load, load->started) : now_ns;
         if (intended > now_ns)
             break;
         if (options->size_bytes >= sizeof(intended))
             memcpy(bytes, &intended, sizeof(intended));
-        int rc = leat_append_start(client, load->log_ids[load->next_log], bytes,
-                                   options->size_bytes, ack, LOAD_TIMEOUT_NS, intended, &sequence);
+        int rc = load_append(load, client, bytes, intended);
         if (rc == LEAT_EAGAIN)
             break;
         if (++load->next_log == options->logs)
@@ -276,10 +291,12 @@ static int load_loop(struct load_client *load, struct leat_client *client, uint8
     return LEAT_OK;
 }
 
-/* So that the whole window is in flight though logs overtake each other (leat.h). */
+/* So that the whole window is in flight though logs overtake each other (leat.h). A linger ends at
+ * half of the limit, so it must know the true window. */
 static uint32_t load_in_flight_max(const struct bench_options *options)
 {
-    uint32_t count = options->logs > 1 ? 2 * options->in_flight : options->in_flight;
+    uint32_t count = options->logs > 1 && options->linger_seconds == 0 ? 2 * options->in_flight
+                                                                       : options->in_flight;
     if (count > LEAT_RING_COMPLETIONS_MAX)
         return LEAT_RING_COMPLETIONS_MAX;
     return count < LEAT_RING_COMPLETIONS_MIN ? LEAT_RING_COMPLETIONS_MIN : count;
@@ -297,6 +314,7 @@ static void *load_thread(void *context)
         ring_bytes *= 2;
     struct leat_options options = {.socket = load->socket,
                                    .ring_bytes = ring_bytes,
+                                   .linger_ns = (uint64_t)(load->options->linger_seconds * 1e9),
                                    .in_flight_max = load_in_flight_max(load->options)};
     uint8_t *bytes = malloc(load->options->size_bytes + 1);
     int rc = bytes ? leat_attach(&options, &client) : LEAT_ENOMEM;

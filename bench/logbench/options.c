@@ -37,6 +37,8 @@ enum option_code {
     OPTION_IN_FLIGHT,
     OPTION_CLIENTS,
     OPTION_LOGS,
+    OPTION_PARTITIONS,
+    OPTION_LINGER,
     OPTION_LENGTH,
     OPTION_OVER,
     OPTION_WORKERS,
@@ -81,6 +83,8 @@ static const struct option long_options[] = {
     {"inflight", required_argument, NULL, OPTION_IN_FLIGHT},
     {"clients", required_argument, NULL, OPTION_CLIENTS},
     {"logs", required_argument, NULL, OPTION_LOGS},
+    {"partitions", required_argument, NULL, OPTION_PARTITIONS},
+    {"linger", required_argument, NULL, OPTION_LINGER},
     {"length", required_argument, NULL, OPTION_LENGTH},
     {"over", required_argument, NULL, OPTION_OVER},
     {"workers", required_argument, NULL, OPTION_WORKERS},
@@ -231,6 +235,13 @@ static int take_option(struct arguments *arguments, int code, const char *value)
     case OPTION_LOGS:
         good = parse_list(value, 1, BENCH_LOGS_MAX, &lists->logs);
         break;
+    case OPTION_PARTITIONS:
+        good = parse_whole(value, 1, BENCH_LOGS_MAX - 1, &options->partitions);
+        options->logs = options->partitions;
+        break;
+    case OPTION_LINGER:
+        good = parse_seconds(value, 0, 1, &options->linger_seconds);
+        break;
     case OPTION_OVER:
         options->over = parse_word(value, overs);
         good = options->over >= 0;
@@ -324,7 +335,8 @@ static const struct command commands[] = {
     [COMMAND_APPEND] = {"append", false,
                         USES_NODES | USES_LOAD | BIT(OPTION_LOCAL) | BIT(OPTION_ATTACH) |
                             BIT(OPTION_WORKERS) | BIT(OPTION_LOGS) | BIT(OPTION_NO_LIMITS) |
-                            USES_SWITCH | BIT(OPTION_FOLLOWER)},
+                            USES_SWITCH | BIT(OPTION_FOLLOWER) | BIT(OPTION_PARTITIONS) |
+                            BIT(OPTION_LINGER)},
     [COMMAND_TAIL] = {"tail", false,
                       USES_NODES | USES_LOAD | BIT(OPTION_LOCAL) | BIT(OPTION_ATTACH) |
                           BIT(OPTION_WORKERS) | BIT(OPTION_READERS)},
@@ -386,6 +398,10 @@ static int refuse_unused(const struct arguments *arguments)
     if (unused == 0 && arguments->command == COMMAND_SCALE && options->over != BENCH_OVER_LENGTH) {
         unused = arguments->given & BIT(OPTION_CLIENTS);
         what = "scale but with --over length";
+    }
+    if (unused == 0) {
+        unused = arguments->given & BIT(options->partitions ? OPTION_LOGS : OPTION_LINGER);
+        what = options->partitions ? "a topic (--partitions)" : "a run without --partitions";
     }
     for (const struct option *option = long_options; option->name && unused; option++) {
         if (option->val >= OPTION_LOCAL && (unused & BIT(option->val))) {

@@ -294,6 +294,10 @@ cJSON *run_json(const struct bench_options *options, const char *what)
     cJSON_AddNumberToObject(object, "inflight", options->in_flight);
     cJSON_AddNumberToObject(object, "clients", options->clients);
     cJSON_AddNumberToObject(object, "logs", options->logs);
+    if (options->partitions > 0) {
+        cJSON_AddNumberToObject(object, "partitions", options->partitions);
+        cJSON_AddNumberToObject(object, "linger_us", options->linger_seconds * 1e6);
+    }
     if (!options->attach)
         cJSON_AddNumberToObject(object, "workers", options->workers);
     cJSON_AddBoolToObject(object, "pinned", place_node(options, 0) >= 0);

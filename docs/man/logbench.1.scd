@@ -37,6 +37,10 @@ veth pairs and a bridge in a private network namespace. *af_xdp* needs root, and
 	Measures the latency and rate of appends. A timeline in steps of 100 ms marks new segments, trims
 	and elections. *--follower* puts the clients on a follower's host.
 
+	*--partitions* _N_ appends to the topic logbench-_N_, with a key of 8 bytes beside each value of *--size*.
+	With *--attach*, logbench creates the topic unless it exists, moves no leader, and does not delete it.
+	*--linger* _TIME_ gathers up to half of *--in-flight* by partition: see *leat_append*(3).
+
 	*--loss* _PERCENT_, *--delay* _TIME_ and *--bottleneck* _MBITS_ put a switch between the nodes. The delay
 	is for one direction. The bottleneck is the rate to each node, behind a queue of 128 KiB. The switch
 	shares the host's cores, so compare with *--loss 0*. It needs one worker, and a network other than *memif*.
