@@ -52,12 +52,13 @@ static int tail_follow(struct tail_reader *self, struct leat_reader *reader)
     leat_idle_init(&idle, LEAT_IDLE_YIELD, TAIL_SLEEP_NS, TAIL_SLEEP_NS);
     atomic_store(&self->ready, true);
     for (;;) {
+        bool is_stopped = atomic_load(self->stop); /* before the read, which then sees all */
         int rc = leat_reader_next(reader, &record);
         if (rc == LEAT_OK)
             tail_take(self, &record);
         else if (rc != LEAT_EAGAIN && rc != LEAT_EVERIFYING && rc != LEAT_ENONODE)
             return rc;
-        else if (rc == LEAT_EAGAIN && (atomic_load(self->stop) || bench_interrupted))
+        else if (rc == LEAT_EAGAIN && (is_stopped || bench_interrupted))
             return LEAT_OK; /* at the tail, and nobody appends any more */
         leat_idle_step(&idle, leat_clock_monotonic_ns(), rc == LEAT_OK, 0);
     }
