@@ -148,19 +148,22 @@ static bool frame_length_is_legal(const struct leat_log_shape *shape, uint64_t p
     }
 }
 
-/* Records that were appended one by one: to a batch and under a condition belongs a frame each. */
-static bool frame_may_hold_several(const struct leat_frame *frame, const void *payload)
-{
-    return frame->session != 0 && frame->sequence != 0 &&
-           (frame->type_flags & (LEAT_FRAME_FLAGS_BUILT & ~LEAT_FRAME_FLAG_KEYED)) == 0 &&
-           leat_records_are_sound(frame, payload);
-}
-
 static bool frame_may_continue(const struct leat_frame *frame)
 {
     bool of_transaction = leat_frame_type(frame) == LEAT_FRAME_DECIDE ||
                           (frame->type_flags & LEAT_FRAME_FLAG_TRANSACTION);
     return frame->sequence != 0 && (frame->session == 0) == of_transaction;
+}
+
+/* Records of one batch, or appends without a condition that were made one by one. */
+static bool frame_may_hold_several(const struct leat_frame *frame, const void *payload)
+{
+    bool may =
+        frame->type_flags & LEAT_FRAME_FLAG_PACKED
+            ? frame_may_continue(frame)
+            : frame->session != 0 && frame->sequence != 0 &&
+                  (frame->type_flags & (LEAT_FRAME_FLAGS_BUILT & ~LEAT_FRAME_FLAG_KEYED)) == 0;
+    return may && leat_records_are_sound(frame, payload);
 }
 
 static bool frame_payload_is_sane(const struct leat_frame *frame, const void *payload)
@@ -193,7 +196,7 @@ static bool frame_keeps_rules(const struct leat_log_shape *shape, const struct l
     if (frame->time_ns < chain->last_time_ns)
         return false;
     if (leat_chain_in_batch(chain) &&
-        (leat_frame_type(frame) != LEAT_FRAME_RECORD || leat_frame_more(frame) > 0 ||
+        (leat_frame_type(frame) != LEAT_FRAME_RECORD || leat_frame_more_appends(frame) > 0 ||
          frame->session != chain->batch_session || frame->sequence != chain->batch_sequence))
         return false;
     if ((frame->type_flags & LEAT_FRAME_FLAG_CONTINUES) && !frame_may_continue(frame))

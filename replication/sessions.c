@@ -140,7 +140,7 @@ apply_record(struct leat_sessions *sessions, uint64_t position, const struct lea
         return LEAT_OK; /* the last of the batch moves the row */
     struct leat_session_row *row = &sessions->rows[frame->session - 1];
     uint32_t more = leat_frame_more(frame);
-    row->last_sequence = frame->sequence + more;
+    row->last_sequence = frame->sequence + leat_frame_more_appends(frame);
     row->last_position = position;
     row->last_offset = refused ? refused->detail : frame->offset + more;
     row->last_error = refused ? refused->error : LEAT_OK;

@@ -500,9 +500,11 @@ __attribute__((noinline)) static int judge_frame(struct leat_reader *reader,
                                                  const struct leat_chain *begin)
 {
     const struct leat_chain behind = reader->chain;
-    if (reader->heeded == 0 ||
-        (frame->offset < reader->known.end_offset && frame->time_ns <= reader->known.time_ns))
+    uint64_t known_end = frame->time_ns <= reader->known.time_ns ? reader->known.end_offset : 0;
+    if (reader->heeded == 0 || behind.next_offset <= known_end)
         return 1;
+    if (reader->value < known_end) /* it lies within the frame */
+        reader->value = known_end;
     reader->known.end_offset = 0;
     reader->chain = *begin;
     if (reader->level == LEAT_ACK_REPLICATED &&

@@ -80,11 +80,15 @@ static void scout_begin(struct scout *scout, const struct leat_chain *chain)
     scout->place.chain = *chain;
 }
 
-/* Of the PROVISIONAL frame in `buffer`, which holds one record. */
+/* Of the PROVISIONAL frame in `buffer`, whose first record stands for all (PK3). */
 static struct leat_stamp stamp_in_buffer(const struct leat_reader *reader)
 {
     const struct leat_frame *frame = (const void *)reader->buffer;
-    return stamp_parse(reader->buffer + sizeof(*frame), frame->length_bytes - sizeof(*frame));
+    struct leat_records records;
+    struct leat_part first = {0};
+    leat_records_begin(&records, frame, frame + 1);
+    (void)leat_records_next(&records, &first);
+    return stamp_parse(first.bytes, first.length_bytes);
 }
 
 /* Lets a non-blocking client do other work after each step. */

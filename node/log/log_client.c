@@ -4,7 +4,7 @@
  * thread. Tests: tests/system/, tests/sim/.
  */
 #include "base/assert.h"
-#include "base/scatter.h"
+#include "log_pack.h"
 #include "logs.h"
 
 /* The worker's copy of the node table follows only with the probes, so this reads worker 0's. */
@@ -22,16 +22,6 @@ static uint32_t append_flags(const struct node_append *append)
            (append->traits & LEAT_RING_PROVISIONAL ? LEAT_FRAME_FLAG_PROVISIONAL : 0u);
 }
 
-/* Copies a part of a scattered payload to where the next frame's payload lies, and returns that. */
-static const void *log_gather(struct node_log *log, const struct leat_scatter *scatter, uint64_t at,
-                              uint32_t bytes)
-{
-    uint8_t *payload = log_at(log, log->chain.position) + LEAT_FRAME_HEADER_BYTES;
-    node_arena_horizon(&log->arena, log->chain.position + leat_batch_frame_extent(bytes));
-    leat_scatter_copy(scatter, at, payload, bytes);
-    return payload;
-}
-
 __attribute__((noinline)) static int log_append_scattered(struct node_log *log, uint32_t flags,
                                                           uint32_t session,
                                                           const struct node_append *append)
@@ -41,8 +31,10 @@ __attribute__((noinline)) static int log_append_scattered(struct node_log *log, 
     int rc = log_make_room(log, LEAT_FRAME_RECORD, leat_batch_frame_extent(bytes), 0);
     if (rc != LEAT_OK)
         return rc;
-    log_seal(log, LEAT_FRAME_RECORD | flags, session, append->sequence,
-             log_gather(log, append->scatter, 0, bytes), bytes);
+    uint8_t *payload = log_at(log, log->chain.position) + LEAT_FRAME_HEADER_BYTES;
+    node_arena_horizon(&log->arena, log->chain.position + leat_batch_frame_extent(bytes));
+    leat_scatter_copy(append->scatter, 0, payload, bytes);
+    log_seal(log, LEAT_FRAME_RECORD | flags, session, append->sequence, payload, bytes);
     log_count_appends(log, 1, bytes);
     log->durable_wanted = log->chain.position;
     return LEAT_OK;
@@ -63,7 +55,6 @@ static int log_append_batch(struct node_log *log, uint32_t flags, uint32_t sessi
 {
     uint32_t lengths[LEAT_BATCH_RECORDS_MAX], count;
     uint64_t frames_bytes;
-    uint64_t at = sizeof(struct leat_batch_item);
     int rc = log_batch_parse(log, append, lengths, &count, &frames_bytes);
     /* room for a TERM frame behind it: or a frame before the last would take the segment's rest */
     if (rc == LEAT_OK)
@@ -71,14 +62,9 @@ static int log_append_batch(struct node_log *log, uint32_t flags, uint32_t sessi
     if (rc != LEAT_OK)
         return rc;
     uint64_t begin = log->chain.position;
-    for (uint32_t i = 0; i < count; i++) { /* the lengths as parsed, whatever lies there now */
-        const void *record = append->scatter ? log_gather(log, append->scatter, at, lengths[i])
-                                             : (const uint8_t *)append->payload + at;
-        log_seal(log, LEAT_FRAME_RECORD | flags | (i + 1 < count ? LEAT_FRAME_FLAG_CONTINUES : 0u),
-                 session, append->sequence, record, lengths[i]);
-        log_count_appends(log, 1, lengths[i]);
-        at += leat_batch_item_extent(lengths[i]);
-    }
+    struct leat_pack pack = {
+        .payload = append->payload, .scatter = append->scatter, .lengths = lengths, .count = count};
+    log_seal_pack(log, flags, session, append->sequence, &pack);
     LEAT_ASSERT(!leat_chain_in_batch(&log->chain));
     LEAT_ASSERT(leat_segment_base(&log->shape, begin) ==
                 leat_segment_base(&log->shape, log->chain.position - 1));

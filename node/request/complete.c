@@ -175,6 +175,8 @@ static void clients_complete(struct client_table *clients, uint32_t owner, struc
         .offset = frame->offset + more,
         .level = (uint8_t)level,
     };
+    if (frame->type_flags & LEAT_FRAME_FLAG_PACKED) /* PK2 */
+        completion.offset += leat_frame_more(frame);
     if (leat_frame_type(frame) != LEAT_FRAME_RECORD)
         completion_note_refusal(frame, &completion);
     client_end_slot(clients, client, number, &completion);
@@ -232,10 +234,11 @@ void clients_complete_frame(struct client_table *clients, uint32_t owner, struct
                             const struct leat_frame *frame, uint64_t position,
                             enum leat_level level)
 {
-    uint32_t more = leat_frame_more(frame) == 0 ? 0
-                                                : client_complete_run(clients, &clients->all[owner],
-                                                                      log, frame, position, level);
-    for (; more <= leat_frame_more(frame); more++)
+    uint32_t most = leat_frame_more_appends(frame);
+    uint32_t more =
+        most == 0 ? 0
+                  : client_complete_run(clients, &clients->all[owner], log, frame, position, level);
+    for (; more <= most; more++)
         clients_complete(clients, owner, log, frame, more, position, level);
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "log_pack.h"
 #include "txn.h"
 
 #define STEP_RETRY_NS   1000000u /* of a step that lacked room or a frame */
@@ -27,15 +28,18 @@ static struct leat_decide_payload verdict_on(const struct leat_part_row *row,
 static void seal_records(struct node_log *log, const struct leat_part_view *view,
                          const uint8_t *item, uint64_t decide_pos)
 {
+    uint32_t lengths[LEAT_PART_RECORDS_MAX];
+    struct leat_pack pack = {.payload = item, .lengths = lengths};
     for (uint32_t i = 0; i < view->head.record_count; i++) {
-        uint32_t bytes = view->items[i].payload_bytes;
+        bool continues = i + 1 < view->head.record_count;
+        lengths[i] = view->items[i].payload_bytes;
+        pack.count++;
+        if (continues && view->items[i + 1].flags == view->items[i].flags)
+            continue; /* a frame's records are all keyed, or none is */
         uint32_t flags = LEAT_FRAME_FLAG_TRANSACTION |
-                         (i + 1 < view->head.record_count ? LEAT_FRAME_FLAG_CONTINUES : 0u) |
+                         (continues ? LEAT_FRAME_FLAG_CONTINUES : 0u) |
                          (view->items[i].flags & LEAT_PART_ITEM_KEYED ? LEAT_FRAME_FLAG_KEYED : 0u);
-        log_seal(log, LEAT_FRAME_RECORD | flags, 0, decide_pos, item + sizeof(view->items[i]),
-                 bytes);
-        log_count_appends(log, 1, bytes);
-        item += leat_part_item_extent(bytes);
+        log_seal_pack(log, flags, 0, decide_pos, &pack);
     }
 }
 

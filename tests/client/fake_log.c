@@ -165,11 +165,13 @@ uint64_t fake_log_record(struct fake_log *log, const void *data, uint32_t length
     return log_seal(log, LEAT_FRAME_RECORD, data, length);
 }
 
-void fake_log_provisional(struct fake_log *log, const void *data, uint32_t length)
+void fake_log_provisional(struct fake_log *log, const void *data, uint32_t length, uint32_t count)
 {
     log_make_room(log, (LEAT_FRAME_HEADER_BYTES + length + 7u) & ~7u);
-    log_seal(log, LEAT_FRAME_RECORD | LEAT_FRAME_FLAG_KEYED | LEAT_FRAME_FLAG_PROVISIONAL, data,
-             length);
+    log_seal(log,
+             LEAT_FRAME_RECORD | LEAT_FRAME_FLAG_KEYED | LEAT_FRAME_FLAG_PROVISIONAL |
+                 (count > 1 ? LEAT_FRAME_FLAG_PACKED : 0u) | LEAT_FRAME_MORE(count - 1),
+             data, length);
 }
 
 uint64_t fake_log_records(struct fake_log *log, const struct leat_part *records, uint32_t count)

@@ -51,7 +51,7 @@ uint64_t fake_log_record(struct fake_log *log, const void *data, uint32_t length
 uint64_t fake_log_records(struct fake_log *log, const struct leat_part *records, uint32_t count);
 /* Seals a frame with these type and flag bits, and 8 bytes of payload. */
 void fake_log_frame(struct fake_log *log, uint32_t type_flags);
-void fake_log_provisional(struct fake_log *log, const void *data, uint32_t length);
+void fake_log_provisional(struct fake_log *log, const void *data, uint32_t length, uint32_t count);
 void fake_log_term(struct fake_log *log, uint32_t term);
 void fake_log_commit(struct fake_log *log, uint64_t durable, uint64_t replicated);
 void fake_log_cut(struct fake_log *log, const struct leat_chain *to);

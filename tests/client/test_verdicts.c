@@ -4,6 +4,7 @@
  */
 #include <poll.h>
 
+#include "base/pack.h"
 #include "base/rng.h"
 #include "client/stamp.h"
 #include "read/reader_private.h"
@@ -20,21 +21,56 @@ static struct {
 } model[MOST];
 static unsigned pendings;
 
-static void put(uint32_t flags, uint32_t producer)
+/* Enters the next record into the model, and returns its length. */
+static uint32_t encode(uint32_t flags, uint32_t producer, uint8_t *bytes)
 {
-    uint8_t bytes[sizeof(struct leat_keyed_prefix) + LEAT_STAMP_BYTES];
     const struct leat_keyed_prefix prefix = {.value_at =
                                                  (uint32_t)(sizeof(prefix) + stamp_bytes(flags)),
                                              .flags = (uint16_t)(flags << LEAT_KEYED_STAMP_SHIFT)};
     memcpy(bytes, &prefix, sizeof(prefix));
     stamp_encode(&(struct leat_stamp){.flags = flags, .producer = producer},
                  bytes + sizeof(prefix));
+    model[written].flags = flags;
+    model[written++].producer = producer;
+    return prefix.value_at;
+}
+
+static void put(uint32_t flags, uint32_t producer)
+{
+    uint8_t bytes[sizeof(struct leat_keyed_prefix) + LEAT_STAMP_BYTES];
+    uint32_t length = encode(flags, producer, bytes);
     if (flags == 0)
         fake_log_record(&node->log, "", 0);
     else
-        fake_log_provisional(&node->log, bytes, prefix.value_at);
-    model[written].flags = flags;
-    model[written++].producer = producer;
+        fake_log_provisional(&node->log, bytes, length, 1);
+}
+
+/* PK3: a batch in the frames that a leader makes of it. */
+static void put_packed(struct leat_rng *rng)
+{
+    static const uint32_t kinds[] = {0,
+                                     LEAT_STAMP_TXN,
+                                     LEAT_STAMP_TXN,
+                                     LEAT_STAMP_TXN,
+                                     LEAT_STAMP_SPLIT,
+                                     LEAT_STAMP_COMMIT,
+                                     LEAT_STAMP_ABORT};
+    _Alignas(8) uint8_t items[1024];
+    _Alignas(8) uint8_t payload[1024];
+    uint32_t lengths[16];
+    struct leat_pack pack = {.payload = items, .lengths = lengths};
+    for (uint8_t *at = items; pack.count < 16;
+         at += leat_batch_item_extent(lengths[pack.count++])) {
+        uint32_t flags = kinds[leat_rng_below(rng, sizeof(kinds) / sizeof(kinds[0]))];
+        lengths[pack.count] =
+            encode(flags, (uint32_t)leat_rng_below(rng, 2), at + sizeof(struct leat_batch_item));
+    }
+    while (pack.count > 0) {
+        uint32_t count = leat_pack_count(&pack, LEAT_RECORDS_MAX, true);
+        uint32_t bytes = leat_pack_bytes(&pack, count);
+        leat_pack_take(&pack, count, payload);
+        fake_log_provisional(&node->log, payload, bytes, count);
+    }
 }
 
 static void put_random(struct leat_rng *rng, unsigned count, uint32_t producers)
@@ -125,6 +161,7 @@ static void test_followers_and_readers_from_anywhere(void **state)
     struct leat_reader *uncommitted = open_at(0, LEAT_ACK_DURABLE, LEAT_PARTITION_UNCOMMITTED);
     for (unsigned round = 0; round < 100; round++) {
         put_random(&rng, 1 + (unsigned)leat_rng_below(&rng, 60), 7);
+        put_packed(&rng);
         decide(false);
         expect_model(uncommitted);
         decide(true);

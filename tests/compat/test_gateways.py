@@ -11,6 +11,7 @@ from fixtures import HERE, leat, unpack, unpack_backup, verify
 from cluster import BUILD, check
 from gateways import Gateway, run_gateway_tests
 from resp import Client, expect
+from test_topics import records
 
 RELEASES = sorted(path.parent for path in HERE.glob("*/gateways.json"))
 
@@ -63,7 +64,13 @@ def format12_opens(cluster):
     expect(Client(Gateway(node, "kv").start().port)("INCR", "count"), 2)
 
 
-sys.exit(run_gateway_tests([("storage format 12 opens", format12_opens, gateway_data.SETTINGS),
+def format13_opens(cluster):
+    node, manifest = start(cluster, HERE / "format13/cluster")
+    expect([[row["offset"], row["data"]] for row in records(node, "--topic", "t")], manifest["records"])
+
+
+sys.exit(run_gateway_tests([("storage format 13 opens", format13_opens, gateway_data.SETTINGS),
+                            ("storage format 12 opens", format12_opens, gateway_data.SETTINGS),
                             ("a keyspace of version 2 opens", keyspace2_opens, gateway_data.SETTINGS)] + [
     test for release in RELEASES for test in (
         (f"the gateways' data of {release.name} opens", partial(opens, release), gateway_data.SETTINGS),

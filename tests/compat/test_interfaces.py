@@ -11,11 +11,14 @@ import commands
 from fixtures import RELEASES, run
 from cluster import BUILD, LEATD, PATIENCE, check, run_tests
 
+ONE = {"count": 1, **commands.SETTINGS}
 SHOWN = {}  # releases with the same command lines share one run of them
 
 
-def program_runs(release, cluster):
+def program_runs(release, is_upgraded, cluster):
     node = cluster.start()
+    if is_upgraded:  # it then reads packed batches
+        check(run("node", "upgrade", "--socket", node.socket).returncode == 0, "no upgrade")
     done = subprocess.run([os.path.join(BUILD, "tests/compat", f"program-{release.name}"), node.socket],
                           capture_output=True, text=True, timeout=60 * PATIENCE)
     check(done.returncode == 0, f"exit code {done.returncode}: {done.stderr}")
@@ -51,6 +54,7 @@ def configurations_work(release, cluster):
 
 
 sys.exit(run_tests([test for release in RELEASES for test in (
-    (f"a program built for {release.name} runs", partial(program_runs, release), {"count": 1, **commands.SETTINGS}),
+    (f"a program built for {release.name} runs", partial(program_runs, release, False), ONE),
+    (f"a program built for {release.name} runs at the highest level", partial(program_runs, release, True), ONE),
     (f"the command lines of {release.name} work", partial(commands_work, release), commands.SETTINGS),
     (f"the configuration files of {release.name} work", partial(configurations_work, release), {"count": 1}))]))

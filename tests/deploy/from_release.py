@@ -91,7 +91,7 @@ def follow_changelog(books, hosts):
     first.shell("leat backup --verify /var/tmp/backup")
     check(kv(first, "LEAT.UPGRADE") == "2", "the keyspace's version")
     first.shell("leat verify --transactions")
-    check("feature level 5" in first.shell("leat node upgrade").stdout, "the feature level")
+    check("feature level 6" in first.shell("leat node upgrade").stdout, "the feature level")
     books.variables["leat_kafka"] = True
     books.play("upgrade.yml")
     for host in hosts:

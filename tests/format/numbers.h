@@ -24,7 +24,9 @@
     N(LEAT_FRAME_FLAG_CONTINUES)                                                                   \
     N(LEAT_FRAME_FLAG_CONDITIONAL)                                                                 \
     N(LEAT_FRAME_FLAG_TRANSACTION)                                                                 \
-    N(LEAT_FRAME_FLAG_ENCRYPTED) N(LEAT_FRAME_FLAG_KEYED) N(LEAT_FRAME_FLAG_PROVISIONAL)
+    N(LEAT_FRAME_FLAG_ENCRYPTED)                                                                   \
+    N(LEAT_FRAME_FLAG_KEYED)                                                                       \
+    N(LEAT_FRAME_FLAG_PROVISIONAL) N(LEAT_FRAME_FLAG_PACKED) N(LEAT_FRAME_FLAG_COMPRESSED)
 #define PART_FLAGS(N) N(LEAT_PART_LOCKS) N(LEAT_PART_COMMITTED)
 #define VERDICTS(N)                                                                                \
     N(LEAT_VERDICT_COMMIT)                                                                         \

@@ -363,6 +363,7 @@ void draw_make(const struct sim_overrides *overrides)
     if (draw_reshapes() && !scene_is_strict()) /* they need feature level 4 */
         draw.owner_ppm = maybe_of(STREAM_OWNERS, true, 20000, 500000);
     if (draw_reshapes() && !scene_is_strict()) {
+        draw.upgrade_ms = maybe_of(STREAM_OWNERS, true, 1, 3000);
         draw.idle_after_ms = maybe_of(STREAM_PAGES, true, 5, 500);
         draw.no_pages_ppm = maybe_of(STREAM_PAGES, draw.idle_after_ms > 0, 10000, 500000);
     }

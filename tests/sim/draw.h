@@ -98,6 +98,7 @@
     X(condition_ppm, "appends under a condition")                                                  \
     X(restore_ppm, "single appends that restore a record; even logs then get an origin")           \
     X(txn_ppm, "appends that are a transaction over up to four logs")                              \
+    X(upgrade_ms, "until an operator raises the feature level to the highest")                     \
     X(owner_ppm, "appends that are owned batches")                                                 \
     X(txn_condition_ppm, "transactions with conditions")                                           \
     X(lost_parts_ms, "forwarded parts of transactions do not reach a log for a while")             \
@@ -231,7 +232,8 @@ uint64_t draw_journal_bytes(void);
 static inline bool draw_reshapes(void)
 {
     return draw.reshape_ms > 0 || draw.joiners > 0 || draw.idle_logs > 0 || draw.disaster ||
-           draw.txn_ppm > 0 || draw.owner_ppm > 0 || draw.stream_ms > 0 || draw.tier_ms > 0;
+           draw.txn_ppm > 0 || draw.owner_ppm > 0 || draw.stream_ms > 0 || draw.tier_ms > 0 ||
+           draw.upgrade_ms > 0;
 }
 
 /* How many nodes may be hurt or missing: a minority of every configuration. */

@@ -32,7 +32,7 @@ system_depends = [leatd, leat, leat_keeper, logbench, ledger, abuse, hostile, se
 foreach name, bound : {'caches': 400, 'tiering': 900, 'sparse': 400,
     'disk': 600, 'namespaces': 300, 'repair': 400, 'failure': 600, 'storage': 300, 'packets': 300,
     'readers': 400,
-    'topics': 400, 'backup_history': 400, 'consumers': 400, 'json': 120, 'histories': 400, 'owners': 400, 'backup_verdicts': 400,
+    'topics': 400, 'backup_history': 400, 'consumers': 400, 'json': 120, 'histories': 400, 'owners': 400, 'packing': 120, 'backup_verdicts': 400,
     'bad_input': 240, 'typed_input': 240, 'tail': 240, 'append': 240, 'logs': 400, 'cli': 240, 'hostile': 300,
     'demo': 300, 'access': 240, 'audit': 240, 'sessions': 240, 'clock': 240, 'environment': 240, 'limits': 240,
     'lost_files': 300, 'divergence': 300, 'restore': 240, 'cluster': 240, 'udp': 300, 'network': 300, 'block': 240,

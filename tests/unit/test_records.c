@@ -125,6 +125,9 @@ static void what_does_not_add_up_is_refused(void **state)
         {LEAT_FRAME_RECORD | LEAT_FRAME_MORE(255), 0, 0, 3, LEAT_ECHAIN},
         {LEAT_FRAME_RECORD, 0, 0, 77, LEAT_OK},
         {three | LEAT_FRAME_FLAG_CONTINUES, 0, 0, 3, LEAT_ECHAIN},
+        {three | LEAT_FRAME_FLAG_PACKED | LEAT_FRAME_FLAG_CONTINUES, 0, 0, 3, LEAT_OK},
+        {three | LEAT_FRAME_FLAG_PACKED, 0, 0, 9, LEAT_ECHAIN},
+        {three | LEAT_FRAME_FLAG_PACKED | LEAT_FRAME_FLAG_COMPRESSED, 0, 0, 3, LEAT_EVERSION},
         {three | LEAT_FRAME_FLAG_CONDITIONAL, 0, 0, 3, LEAT_ECHAIN},
         {LEAT_FRAME_SESSION_CLOSE | LEAT_FRAME_MORE(1), 0, 0, 3, LEAT_ECHAIN}, /* by its length */
         {LEAT_FRAME_PAD | LEAT_FRAME_MORE(1), 0, 0, 3, LEAT_EVERSION},

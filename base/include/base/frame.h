@@ -75,9 +75,11 @@ enum leat_frame_flag {
     LEAT_FRAME_FLAG_ENCRYPTED = 1 << 19,   /* reserved */
     LEAT_FRAME_FLAG_KEYED = 1 << 20,       /* RECORD: each record begins with a key and headers */
     LEAT_FRAME_FLAG_PROVISIONAL = 1 << 21, /* RECORD: may need a verdict, or be one (KF14) */
+    LEAT_FRAME_FLAG_PACKED = 1 << 22, /* RECORD: several of one batch, with one sequence (PK2) */
+    LEAT_FRAME_FLAG_COMPRESSED = 1 << 23, /* reserved (ADR 0123) */
     LEAT_FRAME_FLAGS_BUILT = LEAT_FRAME_FLAG_CONTINUES | LEAT_FRAME_FLAG_CONDITIONAL |
                              LEAT_FRAME_FLAG_TRANSACTION | LEAT_FRAME_FLAG_KEYED |
-                             LEAT_FRAME_FLAG_PROVISIONAL, /* RECORD */
+                             LEAT_FRAME_FLAG_PROVISIONAL | LEAT_FRAME_FLAG_PACKED, /* RECORD */
 };
 
 #define LEAT_FRAME_RECORDS_MAX      256u
@@ -181,6 +183,12 @@ static inline unsigned leat_frame_type(const struct leat_frame *frame)
 static inline uint32_t leat_frame_more(const struct leat_frame *frame)
 {
     return frame->type_flags >> 8 & 0xffu;
+}
+
+/* How many sequences it takes behind its first. */
+static inline uint32_t leat_frame_more_appends(const struct leat_frame *frame)
+{
+    return frame->type_flags & LEAT_FRAME_FLAG_PACKED ? 0 : leat_frame_more(frame);
 }
 
 /* A granted claim of an owner epoch is a REFUSED frame without an error, whose detail is the epoch.

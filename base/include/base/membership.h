@@ -22,7 +22,8 @@
 #define LEAT_FEATURE_LEVEL_TRANSACTIONS 3u
 #define LEAT_FEATURE_LEVEL_TOPICS       4u
 #define LEAT_FEATURE_LEVEL_SERVICES     5u
-#define LEAT_FEATURE_LEVEL_MAX          LEAT_FEATURE_LEVEL_SERVICES
+#define LEAT_FEATURE_LEVEL_PACKED       6u
+#define LEAT_FEATURE_LEVEL_MAX          LEAT_FEATURE_LEVEL_PACKED
 
 /* A replica's name is the placement version that added it (MB6). A mirror is a copy for the clients
  * of one node: it follows the leader, never votes, and is in no configuration. */

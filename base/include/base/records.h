@@ -3,7 +3,8 @@
  * What a RECORD frame holds. One record is the payload itself. Several share a frame when one
  * client's appends lay side by side in its ring (ADR 0091): first their lengths, 16 bits each, then
  * the records, each of the two padded with zeros to 8 bytes. They have the sequences and offsets
- * from the frame's on, and its position and time. Any thread. Tests: tests/unit/test_records.c.
+ * from the frame's on, and its position and time. The records of a PACKED frame have the same
+ * layout and one sequence. Any thread. Tests: tests/unit/test_records.c.
  */
 #ifndef LEAT_BASE_RECORDS_H
 #define LEAT_BASE_RECORDS_H

@@ -30,6 +30,19 @@ def handled(gateway, send):
 
 
 @test(1)
+def a_record_of_100_bytes_takes_128_in_the_log(cluster):
+    partition, node = leat(cluster).topic(), cluster.nodes[0]
+    values = [b"%100d" % i for i in range(1000)]
+    for _ in range(2):
+        partition.append(*values)
+    rows = records(node, "--topic", partition.topic)
+    taken = (rows[1000]["position"] - rows[0]["position"]) / 1000
+    print(f"# {taken} log bytes a record")
+    check(taken <= 128, f"{taken} log bytes a record")
+    equal(partition.values(70), values[70:] + values)
+
+
+@test(1)
 def kf14_native_and_kafka_clients_share_a_topic(cluster):
     brokers, node = leat(cluster), cluster.nodes[0]
     run(node, "topic", "create", "t", "--partitions", 1)

@@ -14,8 +14,9 @@
 #include "reshape.h"
 #include "transact.h"
 
-#define ATTACH_NS (300 * SIM_MS)
-#define AWAY_NS   (20 * SIM_MS) /* between looks whether a node listens */
+#define ATTACH_NS     (300 * SIM_MS)
+#define AWAY_NS       (20 * SIM_MS) /* between looks whether a node listens */
+#define UPGRADE_TRIES 50u
 
 static unsigned creating;
 
@@ -141,9 +142,24 @@ void operator_wish(enum operator_wish kind, unsigned node, uint32_t log, uint64_
     process_start(&cluster.nodes[node].host, operator_main, wish);
 }
 
+static void *upgrade_main(void *context)
+{
+    (void)context;
+    thread_sleep(draw.upgrade_ms * SIM_MS);
+    for (unsigned tries = 0; tries < UPGRADE_TRIES; tries++) {
+        const char *socket = cluster_socket(0);
+        if (socket && client_raise_level(socket, LEAT_FEATURE_LEVEL_MAX, NULL, NULL, 0) == LEAT_OK)
+            break;
+        thread_sleep(AWAY_NS);
+    }
+    return NULL;
+}
+
 void operators_begin(void)
 {
     creating = 0;
+    if (draw.upgrade_ms > 0)
+        process_start(&cluster.nodes[0].host, upgrade_main, NULL);
 }
 
 bool operators_are_done(void)

@@ -42,11 +42,15 @@ static void records_committed(uint32_t log_id, uint64_t begin, uint64_t end,
 {
     struct leat_records records;
     struct leat_part record;
+    bool is_packed = frame->type_flags & LEAT_FRAME_FLAG_PACKED;
+    if (is_packed && (draw.upgrade_ms == 0 || world.now_ns < draw.upgrade_ms * SIM_MS))
+        world_fail("PK1", "log %u has a packed frame before the upgrade", log_id);
+    reached.packed += is_packed;
     leat_records_begin(&records, frame, frame + 1);
     for (uint32_t i = 0; leat_records_next(&records, &record); i++)
-        ledger_committed(log_id, begin, end, frame->offset + i, frame->sequence + i, record.bytes,
-                         record.length_bytes);
-    reached.joined += leat_frame_more(frame) > 0;
+        ledger_committed(log_id, begin, end, frame->offset + i,
+                         frame->sequence + (is_packed ? 0 : i), record.bytes, record.length_bytes);
+    reached.joined += leat_frame_more_appends(frame) > 0;
 }
 
 static void truth_advance(unsigned node, struct truth *truth, const struct node_log *log)
