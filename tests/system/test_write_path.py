@@ -8,6 +8,7 @@ import os
 import re
 import subprocess
 import sys
+import threading
 
 from cluster import BUILD, LEAT, check, run_tests, skip_unless_root, wait_for, write_file
 from disks import MIB, Disk, command
@@ -79,14 +80,32 @@ def small_rounds(kind):
     return test
 
 
+@contextlib.contextmanager
+def busy_disk(folder):
+    """Another writer makes the disk the limit. Where the processor is the limit, rounds stay small."""
+    is_over = threading.Event()
+
+    def write():
+        while not is_over.is_set():
+            command("dd", "if=/dev/zero", f"of={folder}/rival", "bs=8M", "count=8", "oflag=direct,dsync", "conv=notrunc")
+    writer = threading.Thread(target=write)
+    writer.start()
+    try:
+        yield
+    finally:
+        is_over.set()
+        writer.join()
+
+
 def saturated_with_retention(cluster):
     node = cluster.start()
     command(LEAT, "log", "configure", "1", "--retention-bytes", str(3 * SEGMENT), "--socket", node.socket)
-    load = ("--size", "64", "--in-flight", "4096")
+    load = ("--size", "64", "--in-flight", "8192")
     first, _ = append(node, 4 * SEGMENT, *load)
     subprocess.run([LEAT, "tail", "--socket", node.socket, "--from", "0", "--count", "1"], capture_output=True,
                    timeout=60, check=False)  # a reader of old data
-    last, grown = append(node, 8 * SEGMENT, *load)
+    with busy_disk(cluster.dir):
+        last, grown = append(node, 8 * SEGMENT, *load)
     written = (grown["journal_bytes"] + grown["segment_bytes"]) / (last - first)
     print(f"# {written:.3f} bytes written a payload byte; {grown['recycled_segments']} segments recycled")
     check(written <= 1.1, f"{written:.3f} bytes written for a payload byte: {grown}")
