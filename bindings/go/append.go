@@ -252,6 +252,8 @@ func (s *stream) startSome(f *flight, first int, messages []Message, width int, 
 	c.disarm()
 	if !how.awaited {
 		c.dispatch()
+	} else {
+		c.endLinger()
 	}
 	return int(rc), nil
 }

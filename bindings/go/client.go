@@ -26,12 +26,14 @@ import (
 type Options struct {
 	Socket      string        // default: $LEAT_SOCKET, else /run/leat/leat.sock
 	Timeout     time.Duration // default: 30 s
-	MaxInFlight uint32        // default: 4,096 appends
+	MaxInFlight uint32        // default: 4,096 appends, or 32,768 with a linger
+	Linger      time.Duration // keyed records wait up to this long, to be gathered by partition
 }
 
 // A Client is a connection to a node. It survives restarts of that node, and must be closed.
 type Client struct {
 	timeout    time.Duration
+	linger     time.Duration
 	descriptor C.int
 	users      atomic.Int32 // goroutines in wait
 	closed     atomic.Bool
@@ -98,6 +100,8 @@ func Attach(ctx context.Context, options Options) (*Client, error) {
 func attach(options Options, timeout C.uint64_t) (*Client, *Error) {
 	c := &Client{timeout: cmp.Or(options.Timeout, 30*time.Second), results: make([]C.struct_leat_result, 256), out: new(outputs)}
 	given := C.struct_leat_options{in_flight_max: C.uint32_t(options.MaxInFlight), attach_timeout_ns: timeout, explanation_bytes: 256}
+	c.linger = max(options.Linger, 0)
+	given.linger_ns = C.uint64_t(c.linger)
 	given.explanation = (*C.char)(C.malloc(given.explanation_bytes))
 	defer C.free(unsafe.Pointer(given.explanation))
 	if options.Socket != "" {

@@ -6,6 +6,7 @@ package leat
 import "C"
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -50,7 +51,7 @@ func (c *Client) Flush(ctx context.Context) error {
 
 func (c *Client) flush(ctx context.Context, unended func(*flight) int) error {
 	var left []*flight
-	if err := c.locked(func() error { left = slices.Clone(c.flights); return nil }); err != nil {
+	if err := c.locked(func() error { c.endLinger(); left = slices.Clone(c.flights); return nil }); err != nil {
 		return err
 	}
 	left = slices.DeleteFunc(left, func(f *flight) bool { return f == nil })
@@ -77,6 +78,12 @@ func (c *Client) flush(ctx context.Context, unended func(*flight) int) error {
 
 func (c *Client) isIn(state C.unsigned) bool { return c.isOpen() && C.leat_state(c.raw, state) != 0 }
 
+func (c *Client) endLinger() {
+	if c.linger > 0 && c.isOpen() {
+		C.leat_bulk_append(c.raw, nil, 0, C.LEAT_ACK_DURABLE, 0, &c.out.bytes)
+	}
+}
+
 // dispatch has outstanding work go on without further calls.
 func (c *Client) dispatch() {
 	if !c.hasCourier && c.isIn(C.LEAT_STATE_BUSY) {
@@ -88,13 +95,14 @@ func (c *Client) dispatch() {
 func (c *Client) deliver() {
 	for busy := true; busy; {
 		pumps := c.pumps.Load()
-		if time.Sleep(courierDelay); pumps != c.pumps.Load() {
+		if time.Sleep(min(courierDelay, cmp.Or(c.linger/2, courierDelay))); pumps != c.pumps.Load() {
 			continue
 		}
 		c.mu.Lock()
 		for c.isOpen() && c.sleeper == nil && !c.armed {
 			c.pump(0)
 		}
+		c.endLinger()
 		if busy = c.isIn(C.LEAT_STATE_BUSY); busy {
 			_ = c.sleep(context.Background(), time.Time{}) // nothing expires
 		}

@@ -130,6 +130,14 @@ func TestRecordsOfManyGoroutinesOutliveTheirClient(t *testing.T) {
 	}
 }
 
+func TestNothingWaitsForALongLinger(t *testing.T) {
+	client := must(Attach(ctx, Options{Timeout: time.Hour, Linger: time.Hour}))
+	log, keyed := must(client.Log(ctx, "default")), Message{Key: []byte("k")}
+	must(log.Append(ctx, keyed))
+	log.Start(ctx, keyed)
+	expect(t, client.Close(), nil)
+}
+
 func TestAFlushFailsUntilTheResultIsTaken(t *testing.T) {
 	client, log := open(t)
 	pending := log.Start(ctx, Message{Value: make([]byte, 2<<20)})

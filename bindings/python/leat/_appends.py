@@ -106,6 +106,7 @@ class Flight:
 
 def finish(started: Operation[Flight]) -> Operation[Any]:
     flight = yield from started
+    flight.connection.end_linger()
     return (yield from flight.result())
 
 
@@ -122,6 +123,7 @@ def flush(connection: Connection, timeout: float | None, is_last: bool = False) 
     connection.disarm()
     try:
         while left:
+            connection.end_linger()  # also of those that had waited for room
             if not _unended(left[-1]):
                 left.pop()
             elif connection.pumps == pumps:

@@ -215,15 +215,16 @@ class Client:
 
 
 def attach(socket: str | os.PathLike[str] | None = None, *, timeout: float = DEFAULT_TIMEOUT,
-           in_flight_max: int = 4096) -> Client:
+           in_flight_max: int = 4096, linger: float = 0) -> Client:
     """Connects to the node at `socket`, else at $LEAT_SOCKET, else at /run/leat/leat.sock.
 
     `timeout` is the default of each call. The attach itself waits that long for a node, or 5 s if it is not given.
+    Keyed records that are submitted wait up to `linger` seconds, to be gathered by partition.
     """
     slices = attach_slices(timeout)
     slice_ns = next(slices)
     while True:
         try:
-            return Client(ThreadConnection(socket, timeout, in_flight_max, slice_ns))
+            return Client(ThreadConnection(socket, timeout, in_flight_max, slice_ns, linger))
         except Error as error:
             slice_ns = slices.send(error)

@@ -117,12 +117,13 @@ class Connection(ABC):
     is_closed = True  # until it is attached
 
     def __init__(self, socket: str | os.PathLike[str] | None, timeout: float, in_flight_max: int,
-                 attach_ns: int) -> None:
+                 attach_ns: int, linger: float) -> None:
+        self.linger = linger
         self.flights: dict[int, bytearray] = {}
         self.queue: deque[Any] = deque()  # the starts of flights that wait for room
         self.handle, self.descriptor = _native.attach(
             None if socket is None else os.fspath(socket), unsigned("in_flight_max", in_flight_max, 32), attach_ns,
-            self.flights, self.queue)
+            nanoseconds("linger", linger), self.flights, self.queue)
         self.pumps = 0
         self.timeout = timeout
         self.lock = threading.RLock()
@@ -201,6 +202,10 @@ class Connection(ABC):
             if not isinstance(interruption, Error):
                 operation.throw(interruption)  # a signal's exception may have bypassed it
             raise
+
+    def end_linger(self) -> None:
+        if self.linger and not self.is_closed:
+            _native.end_linger(self.handle)
 
     def deadline(self, timeout: float | None) -> float:
         return time.monotonic() + nanoseconds("timeout", self.timeout if timeout is None else timeout) / 1e9

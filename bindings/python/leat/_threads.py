@@ -20,11 +20,11 @@ COURIER_SECONDS = 0.01  # without a pump, before the courier steps in
 
 class ThreadConnection(Connection):
     def __init__(self, socket: str | os.PathLike[str] | None, timeout: float, in_flight_max: int,
-                 attach_ns: int) -> None:
+                 attach_ns: int, linger: float) -> None:
         self.users: set[int] = set()
         self.sleepers = bytearray(8)  # struct sleepers (native/sleep.c)
         self.has_courier = False
-        super().__init__(socket, timeout, in_flight_max, attach_ns)
+        super().__init__(socket, timeout, in_flight_max, attach_ns, linger)
 
     @property
     def sleeper(self) -> int:
@@ -87,12 +87,13 @@ class ThreadConnection(Connection):
     def deliver(self) -> None:
         while True:
             pumps = self.pumps
-            time.sleep(COURIER_SECONDS)
+            time.sleep(min(COURIER_SECONDS, self.linger / 2 or math.inf))
             if pumps != self.pumps:
                 continue
             with self.lock:
                 while self.is_busy() and not self.sleepers[0] and not self.is_armed:
                     self.step(math.inf, 0)
+                self.end_linger()
                 if not self.is_busy():
                     self.has_courier = False
                     return

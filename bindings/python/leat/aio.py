@@ -181,12 +181,12 @@ class Client:
 
 
 async def attach(socket: str | os.PathLike[str] | None = None, *, timeout: float = DEFAULT_TIMEOUT,
-                 in_flight_max: int = 4096) -> Client:
+                 in_flight_max: int = 4096, linger: float = 0) -> Client:
     slices = attach_slices(timeout)
     slice_ns = next(slices)
     while True:
         try:
-            connection = await asyncio.to_thread(LoopConnection, socket, timeout, in_flight_max, slice_ns)
+            connection = await asyncio.to_thread(LoopConnection, socket, timeout, in_flight_max, slice_ns, linger)
         except Error as error:
             slice_ns = slices.send(error)
         else:

@@ -169,6 +169,19 @@ NATIVE(tell)
     Py_RETURN_NONE;
 }
 
+NATIVE(end_linger)
+{
+    struct connection *connection;
+    PyObject *owner;
+    size_t used;
+    if (!PyArg_ParseTuple(arguments, "O", &owner) ||
+        !(connection = PyCapsule_GetPointer(owner, CONNECTION)))
+        return NULL;
+    if (connection->client)
+        (void)leat_bulk_append(connection->client, NULL, 0, LEAT_ACK_DURABLE, 0, &used);
+    Py_RETURN_NONE;
+}
+
 NATIVE(losses)
 {
     struct connection *connection;
@@ -242,7 +255,11 @@ NATIVE(pump)
 }
 
 PyMethodDef append_functions[] = {
-    {"append", append, METH_VARARGS, NULL}, {"withdraw", withdraw, METH_VARARGS, NULL},
-    {"tell", tell, METH_VARARGS, NULL},     {"losses", losses, METH_VARARGS, NULL},
-    {"pump", pump, METH_VARARGS, NULL},     {0},
+    {"append", append, METH_VARARGS, NULL},
+    {"withdraw", withdraw, METH_VARARGS, NULL},
+    {"tell", tell, METH_VARARGS, NULL},
+    {"losses", losses, METH_VARARGS, NULL},
+    {"end_linger", end_linger, METH_VARARGS, NULL},
+    {"pump", pump, METH_VARARGS, NULL},
+    {0},
 };

@@ -110,8 +110,8 @@ NATIVE(attach)
     char why[256] = "";
     struct leat_options options = {.explanation = why, .explanation_bytes = sizeof(why)};
     PyObject *flights, *queue;
-    if (!PyArg_ParseTuple(arguments, "zIKOO", &options.socket, &options.in_flight_max,
-                          &options.attach_timeout_ns, &flights, &queue))
+    if (!PyArg_ParseTuple(arguments, "zIKKOO", &options.socket, &options.in_flight_max,
+                          &options.attach_timeout_ns, &options.linger_ns, &flights, &queue))
         return NULL;
     struct connection *connection = calloc(1, sizeof(*connection));
     PyObject *capsule =

@@ -123,6 +123,21 @@ class Threads(unittest.TestCase):
         self.assertRaises(leat.Incomplete, pending.result)
         self.client.flush()
 
+    def test_nothing_waits_for_a_long_linger(self) -> None:
+        self.client.create_topic("lingering", partitions=4)
+        messages = [leat.Message(b"%d" % i, b"%d" % (i % 7)) for i in range(1000)]
+        with leat.attach(timeout=3600, in_flight_max=64, linger=3600) as client:
+            topic = client.topic("lingering")
+            topic.append(messages[0])
+            topic.submit_many(messages[1:-1])
+            client.flush()
+            topic.submit(messages[-1])
+            while len(records := list(self.client.topic("lingering").read())) < len(messages):
+                time.sleep(0.001)
+        for key in range(7):
+            self.assertEqual([record.value for record in records if record.key == b"%d" % key],
+                             [message.value for message in messages[key::7]])
+
     def test_a_submit_without_time_needs_only_room(self) -> None:
         for key in None, b"the first key":
             self.assertIsNotNone(self.log.submit(b"x", key=key, timeout=0).result())

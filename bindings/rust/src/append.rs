@@ -146,6 +146,7 @@ impl Stream {
         Op::new(&self.owner, move |state, progress| {
             if progress.slot.is_none() {
                 progress.slot = Some(ready!(self.start(state, progress, batch.as_ref(), mark))?);
+                state.end_linger();
             }
             take(state, &mut progress.slot)
         })

@@ -37,6 +37,11 @@ impl Options {
 
     /// Connects to the node, and blocks that long for one that is starting.
     pub fn attach_within(&self, timeout: Duration) -> Result<Client> {
+        self.attach_lingering(timeout, Duration::ZERO)
+    }
+
+    /// As [`Options::attach_within`]. Submitted records with keys wait up to `linger`, to be gathered by partition.
+    pub fn attach_lingering(&self, timeout: Duration, linger: Duration) -> Result<Client> {
         let mut why = [0; 256];
         let socket = self.socket.as_ref().map(|path| CString::new(path.as_os_str().as_encoded_bytes())).transpose();
         let socket = socket.map_err(|_| Error::invalid("the socket's path has a zero byte"))?;
@@ -44,6 +49,7 @@ impl Options {
             socket: socket.as_deref().map_or(std::ptr::null(), CStr::as_ptr),
             in_flight_max: self.in_flight_max,
             attach_timeout_ns: nanoseconds(timeout),
+            linger_ns: if linger.is_zero() { 0 } else { nanoseconds(linger) },
             explanation: why.as_mut_ptr(),
             explanation_bytes: why.len(),
             ..Default::default()
@@ -152,6 +158,7 @@ impl Client {
                 state.slots.flushes += 1;
                 number = Some(state.slots.flushes);
             }
+            state.end_linger();
             let is_late = progress.misses > 0 && state.client().and(progress.left_ns()).is_err();
             if !is_late && state.slots.unended(number).next().is_some() {
                 return Poll::Pending;

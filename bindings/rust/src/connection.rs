@@ -30,6 +30,7 @@ pub struct State {
     /// Nothing was started since leat_poll found no results.
     is_armed: bool,
     has_sleeper: bool,
+    linger: Option<Duration>,
     /// A thread drives the client while nobody waits.
     has_courier: bool,
     /// It takes no more appends.
@@ -58,6 +59,14 @@ impl State {
     #[inline]
     fn is_busy(&self) -> bool {
         self.is_in(sys::STATE_BUSY) || self.client.is_some() && !self.slots.queue.is_empty()
+    }
+
+    #[inline]
+    pub(crate) fn end_linger(&self) {
+        if let (Some(_), Some(client)) = (self.linger, self.client) {
+            // SAFETY: the client is open and locked.
+            unsafe { sys::leat_bulk_append(client, std::ptr::null(), 0, 0, 0, &mut 0) };
+        }
     }
 
     /// Asks for a pump before anyone sleeps on.
@@ -112,8 +121,9 @@ impl Connection {
             check(sys::leat_attach(options, &mut client))?;
             check(sys::leat_nonblocking(client)).inspect_err(|_| sys::leat_detach(client))?
         };
-        let state =
-            Mutex::new(State { client: Some(client), results: vec![Default::default(); 256], ..State::default() });
+        let linger = (options.linger_ns > 0).then(|| Duration::from_nanos(options.linger_ns));
+        let results = vec![Default::default(); 256];
+        let state = Mutex::new(State { client: Some(client), linger, results, ..State::default() });
         Ok(Connection {
             state,
             woken: Condvar::new(),
@@ -168,14 +178,15 @@ impl Connection {
     pub fn dispatch(self: &Arc<Self>, state: &mut State) {
         if !state.has_courier && state.is_busy() {
             let (connection, pumps) = (self.clone(), state.pumps);
+            let delay = state.linger.map_or(COURIER_DELAY, |linger| COURIER_DELAY.min(linger / 2));
             let builder = std::thread::Builder::new().name("leat".into());
-            state.has_courier = builder.spawn(move || connection.deliver(pumps)).is_ok();
+            state.has_courier = builder.spawn(move || connection.deliver(pumps, delay)).is_ok();
         }
     }
 
-    fn deliver(&self, mut pumps: u64) -> Result<()> {
+    fn deliver(&self, mut pumps: u64, delay: Duration) -> Result<()> {
         loop {
-            std::thread::sleep(COURIER_DELAY);
+            std::thread::sleep(delay);
             let mut state = self.lock()?;
             let client = state.client()?;
             if std::mem::replace(&mut pumps, state.pumps) != state.pumps {
@@ -184,6 +195,7 @@ impl Connection {
             while !state.has_sleeper && !state.is_armed {
                 state.pump(client, 0);
             }
+            state.end_linger();
             if !state.is_busy() {
                 state.has_courier = false;
                 return Ok(());
@@ -200,6 +212,7 @@ impl Connection {
         state.disarm();
         let pumps = state.pumps;
         while state.slots.unended(None).next().is_some() && state.client.is_some() {
+            state.end_linger();
             let until = until.filter(|_| state.pumps != pumps && (state.is_armed || state.has_sleeper));
             if until.is_some_and(|until| until <= Instant::now()) {
                 break;

@@ -91,7 +91,7 @@ declare! {
 
     struct leat_options {
         socket: *const c_char, ring_bytes: usize, in_flight_max: u32, attach_timeout_ns: u64, explanation: *mut u8,
-        explanation_bytes: usize, reserved: [u64; 2]
+        explanation_bytes: usize, reserved: [u64; 1], linger_ns: u64
     }
     struct leat_result {
         sequence: u64, position: u64, offset: u64, user: u64, log: u32, error: i32, ack: u32, last_sequence: u64,

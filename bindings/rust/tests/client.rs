@@ -171,6 +171,17 @@ fn a_commit_follows_the_appends_that_wait_for_room() -> leat::Result<()> {
 }
 
 #[test]
+fn nothing_waits_for_a_long_linger() -> leat::Result<()> {
+    let hour = Duration::from_secs(3600);
+    let client = Options { timeout: hour, ..Options::default() }.attach_lingering(hour, hour)?;
+    client.create_log("lingering", Default::default()).wait()?;
+    let log = client.log("lingering").wait()?;
+    log.append(Message::keyed("k", "x")).wait()?;
+    let _pending = log.submit(Message::keyed("k", "x")).wait()?;
+    client.flush().wait()
+}
+
+#[test]
 fn a_flush_fails_until_the_result_is_taken() -> leat::Result<()> {
     let ((client, _), (rival, _)) = (open(), open());
     rival.create_log("taken", Default::default()).wait()?;

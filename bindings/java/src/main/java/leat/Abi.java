@@ -103,6 +103,7 @@ final class Abi {
         int ATTACH_TIMEOUT_NS = 24;
         int EXPLANATION = 32;
         int EXPLANATION_BYTES = 40;
+        int LINGER_NS = 56;
         int SIZEOF = 64;
     }
 

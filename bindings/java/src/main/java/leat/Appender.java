@@ -121,6 +121,10 @@ public final class Appender implements AutoCloseable {
         checkThread();
         while (reported < queued) {
             try {
+                if (connection.lingerNs > 0) {
+                    send();
+                    connection.run(connection::endLinger);
+                }
                 collect(true);
             } catch (LeatException interruption) {
                 throw new OutcomeUnknownException(interruption);

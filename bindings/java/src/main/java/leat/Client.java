@@ -39,10 +39,17 @@ public final class Client implements AutoCloseable {
 
     /** Also says how long to wait for a node that is starting. */
     public static Client attach(Path socket, int inFlightMax, Duration timeout) {
+        return attach(socket, inFlightMax, timeout, Duration.ZERO);
+    }
+
+    /** Also lets keyed records wait up to {@code linger}, to be gathered by partition. */
+    public static Client attach(Path socket, int inFlightMax, Duration timeout, Duration linger) {
+        long lingerNs = linger.isZero() ? 0 : Native.nanoseconds("linger", linger);
         int window = (int) Native.unsigned("inFlightMax", inFlightMax);
         long attachNs = Native.nanoseconds("timeout", timeout);
         // leat_attach would pin a virtual thread's carrier, and ignore an interrupt.
-        var attached = CompletableFuture.supplyAsync(() -> new Client(new Connection(socket, window, attachNs)),
+        var attached = CompletableFuture.supplyAsync(
+            () -> new Client(new Connection(socket, window, attachNs, lingerNs)),
             Thread.ofPlatform().daemon().name("leat-attach")::start);
         try {
             return attached.get();

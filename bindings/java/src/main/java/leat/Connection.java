@@ -31,6 +31,7 @@ final class Connection {
     final Flights flights = new Flights();
     final Completer completer = new Completer(this);
     final Watcher watcher = new Watcher(this);
+    final long lingerNs;
     final Delivery delivery = new Delivery(this);
     long pumps;
     volatile long timeoutNs = 30_000_000_000L;
@@ -46,13 +47,15 @@ final class Connection {
     /** The last sleep lasted until its timeout. */
     private boolean isQuiet;
 
-    Connection(Path socket, int inFlightMax, long attachNs) {
+    Connection(Path socket, int inFlightMax, long attachNs, long lingerNs) {
+        this.lingerNs = lingerNs;
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment options = arena.allocate(Abi.Options.SIZEOF, 8);
             if (socket != null) {
                 options.set(JAVA_LONG, Abi.Options.SOCKET, Native.name(arena, socket.toString()).address());
             }
             options.set(JAVA_INT, Abi.Options.IN_FLIGHT_MAX, inFlightMax);
+            options.set(JAVA_LONG, Abi.Options.LINGER_NS, lingerNs);
             MemorySegment why = arena.allocate(256);
             options.set(JAVA_LONG, Abi.Options.ATTACH_TIMEOUT_NS, attachNs);
             options.set(JAVA_LONG, Abi.Options.EXPLANATION, why.address());
@@ -239,5 +242,11 @@ final class Connection {
         flights.abandon();
         completer.wake();
         watcher.wake();
+    }
+
+    void endLinger() {
+        if (lingerNs > 0 && isOpen()) {
+            Native.BULK_APPEND.fast(client, 0, 0, Abi.ACK_DURABLE, 0, out.address());
+        }
     }
 }

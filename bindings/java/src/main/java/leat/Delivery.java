@@ -91,6 +91,7 @@ final class Delivery {
         }
         long deadline = System.nanoTime() + timeoutNs;
         List<LongSupplier> all = connection.flights.unended(isLast);
+        connection.endLinger();
         connection.catchUp();
         for (LongSupplier unended : all) {
             while (unended.getAsLong() > 0 && deadline - System.nanoTime() > 0 && connection.isOpen()

@@ -87,6 +87,7 @@ public abstract sealed class Destination permits Log, Topic {
         try {
             var flight = new Flight();
             flight.partition = start(flight, batch, flags, offset);
+            connection.endLinger();
             return flight.await(connection);
         } finally {
             connection.lock.unlock();

@@ -52,6 +52,7 @@ final class Watcher {
             } else if (!isCourier) {
                 wanted.awaitUninterruptibly();
             } else if (isUnattended()) {
+                connection.endLinger();
                 isCourier = connection.attend();
             }
         }
@@ -59,8 +60,9 @@ final class Watcher {
 
     private boolean isUnattended() {
         long pumps = connection.pumps;
+        long delayNs = connection.lingerNs > 0 ? Math.min(DELAY_NS, connection.lingerNs / 2) : DELAY_NS;
         try {
-            return wanted.awaitNanos(DELAY_NS) <= 0 && pumps == connection.pumps;
+            return wanted.awaitNanos(delayNs) <= 0 && pumps == connection.pumps;
         } catch (InterruptedException ignored) {
             return false;
         }
