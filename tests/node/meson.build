@@ -49,6 +49,9 @@ test('node-tls',
     dependencies: [crypto_dep, base_dep, libcrypto_dep, libssl_dep, cmocka_dep]),
   protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')
 
+test('node-aead',
+  executable('test_aead', 'test_aead.c', dependencies: [base_dep, crypto_aead_dep, libcrypto_dep, cmocka_dep]),
+  protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')
 test('node-seal',
   executable('test_seal', 'test_seal.c', seal_rig_sources, include_directories: inc_node_private,
     dependencies: [seal_rig_deps, libcrypto_dep, cmocka_dep]),
