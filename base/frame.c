@@ -59,7 +59,8 @@ __attribute__((always_inline)) inline uint32_t leat_frame_crc(const struct leat_
     return crc;
 }
 
-void leat_chain_advance(struct leat_chain *chain, const struct leat_frame *frame, uint64_t extent)
+__attribute__((always_inline)) inline void
+leat_chain_advance(struct leat_chain *chain, const struct leat_frame *frame, uint64_t extent)
 {
     if (leat_frame_type(frame) == LEAT_FRAME_TERM) {
         chain->term = frame->term;

@@ -64,6 +64,27 @@ static bool padding_is_zero(const uint8_t *bytes, uint32_t length_bytes)
     return last >> 8 * (length_bytes % 8) == 0; /* little-endian */
 }
 
+/* Adds four lengths at a time. `ret_bits` gets the bits that any of them has, in some lane. */
+static inline uint32_t lengths_sum(const uint8_t *payload, uint32_t count, uint64_t *ret_bits)
+{
+    const uint64_t even = 0x0000ffff0000ffffu;
+    uint64_t sums = 0;
+    *ret_bits = 0;
+    for (size_t at = 0; at < count * sizeof(uint16_t); at += sizeof(uint64_t)) {
+        uint64_t lengths;
+        memcpy(&lengths, payload + at, sizeof(lengths));
+        *ret_bits |= lengths;
+        sums += (lengths & even) + (lengths >> 16 & even);
+    }
+    return (uint32_t)(sums + (sums >> 32));
+}
+
+uint32_t leat_records_sum(const void *payload, uint32_t count)
+{
+    uint64_t bits;
+    return lengths_sum(payload, count, &bits);
+}
+
 bool leat_records_are_sound(const struct leat_frame *frame, const void *payload)
 {
     uint32_t count = 1 + leat_frame_more(frame), at = leat_records_head_bytes(count);
@@ -72,6 +93,10 @@ bool leat_records_are_sound(const struct leat_frame *frame, const void *payload)
         return true;
     if (at > payload_bytes || !padding_is_zero(payload, count * (uint32_t)sizeof(uint16_t)))
         return false;
+    uint64_t bits;
+    uint32_t sum = lengths_sum(payload, count, &bits);
+    if ((bits & 0x0007000700070007u) == 0) /* no record has padding */
+        return at + sum == payload_bytes;
     for (uint32_t i = 0; i < count; i++) {
         uint32_t length = record_length(payload, i);
         if (leat_record_extent(length) > payload_bytes - at ||

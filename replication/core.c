@@ -58,8 +58,8 @@ void core_follow(struct leat_core *core, uint32_t term, uint8_t leader, uint64_t
     election_reset_timer(core);
 }
 
-struct leat_message *core_message(struct leat_core *core, struct leat_core_effects *effects,
-                                  unsigned kind, uint8_t to)
+__attribute__((always_inline)) inline struct leat_message *
+core_message(struct leat_core *core, struct leat_core_effects *effects, unsigned kind, uint8_t to)
 {
     LEAT_ASSERT(effects->message_count < LEAT_CORE_MESSAGES_MAX);
     LEAT_ASSERT(to < LEAT_NODES_MAX && to != core->config.self);
@@ -139,7 +139,8 @@ static void core_campaign_now(struct leat_core *core, const struct leat_message 
     election_campaign(core, true);
 }
 
-static void core_take_message(struct leat_core *core, const struct leat_core_input *input)
+__attribute__((always_inline)) static inline void
+core_take_message(struct leat_core *core, const struct leat_core_input *input)
 {
     const struct leat_message *message = input->message;
     LEAT_ASSERT(message->from < LEAT_NODES_MAX);
@@ -204,7 +205,9 @@ static void core_extend(struct leat_core *core, uint64_t position)
         core->ack_since_ns = core->now_ns;
 }
 
-void leat_core_step(struct leat_core *core, const struct leat_core_input *input)
+/* Inlined at link time, where most callers know the kind. */
+__attribute__((always_inline)) inline void leat_core_step(struct leat_core *core,
+                                                          const struct leat_core_input *input)
 {
     LEAT_ASSERT(input->now_ns >= core->now_ns);
     core->now_ns = input->now_ns;

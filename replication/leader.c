@@ -347,8 +347,9 @@ void leader_advance(struct leat_core *core)
     }
 }
 
-static void leader_emit_append(struct leat_core *core, struct leat_core_effects *effects,
-                               uint8_t to, uint64_t begin, uint64_t end)
+__attribute__((always_inline)) static inline void
+leader_emit_append(struct leat_core *core, struct leat_core_effects *effects, uint8_t to,
+                   uint64_t begin, uint64_t end)
 {
     struct leat_core_peer *peer = &core->peers[to];
     struct leat_message *message = core_message(core, effects, LEAT_MESSAGE_APPEND, to);

@@ -74,8 +74,8 @@ static uint64_t member_position(const struct leat_core *core, unsigned member, b
 }
 
 /* The position that a majority has reached: the majority-th largest. */
-static uint64_t half_position(const struct leat_core *core, const struct leat_core_half *half,
-                              bool durable)
+__attribute__((noinline)) static uint64_t
+half_position(const struct leat_core *core, const struct leat_core_half *half, bool durable)
 {
     uint64_t sorted[LEAT_MEMBERS_MAX] = {0};
     unsigned count = 0;
@@ -89,7 +89,8 @@ static uint64_t half_position(const struct leat_core *core, const struct leat_co
     return sorted[half_majority(half) - 1];
 }
 
-uint64_t quorum_position(const struct leat_core *core, bool durable)
+__attribute__((always_inline)) inline uint64_t quorum_position(const struct leat_core *core,
+                                                               bool durable)
 {
     if (core->is_trio) { /* at each poll of each log: the middle one */
         uint64_t a = member_position(core, core->trio[0], durable);

@@ -157,13 +157,13 @@ static int apply_vote(struct leat_sessions *sessions, uint64_t position,
     return apply_record(sessions, position, frame, head.error != LEAT_OK ? &refused : NULL);
 }
 
-int leat_sessions_apply(struct leat_sessions *sessions, uint64_t position,
-                        const struct leat_frame *frame, const void *payload)
+__attribute__((noinline)) static int apply_other(struct leat_sessions *sessions, uint64_t position,
+                                                 const struct leat_frame *frame,
+                                                 const void *payload)
 {
     struct leat_session_payload session;
     struct leat_refused_payload refused;
     switch (leat_frame_type(frame)) {
-    case LEAT_FRAME_RECORD:
     case LEAT_FRAME_FENCE:
     case LEAT_FRAME_ORIGIN:
         return apply_record(sessions, position, frame, NULL);
@@ -185,6 +185,14 @@ int leat_sessions_apply(struct leat_sessions *sessions, uint64_t position,
     default:
         return LEAT_OK;
     }
+}
+
+int leat_sessions_apply(struct leat_sessions *sessions, uint64_t position,
+                        const struct leat_frame *frame, const void *payload)
+{
+    return leat_frame_type(frame) == LEAT_FRAME_RECORD
+               ? apply_record(sessions, position, frame, NULL)
+               : apply_other(sessions, position, frame, payload);
 }
 
 uint32_t leat_sessions_find(const struct leat_sessions *sessions, const struct leat_uuid *client)

@@ -76,7 +76,7 @@ static int log_append_batch(struct node_log *log, uint32_t flags, uint32_t sessi
 static int log_append_several(struct node_log *log, uint32_t session,
                               const struct node_append *append)
 {
-    uint64_t frame_bytes = leat_batch_frame_extent(append->payload_bytes), bytes = 0;
+    uint64_t frame_bytes = leat_batch_frame_extent(append->payload_bytes);
     int rc = log_make_room(log, LEAT_FRAME_RECORD, frame_bytes, 0);
     if (rc != LEAT_OK)
         return rc;
@@ -86,9 +86,7 @@ static int log_append_several(struct node_log *log, uint32_t session,
     LEAT_ASSERT(laid == append->payload_bytes);
     log_seal(log, LEAT_FRAME_RECORD | append_flags(append) | LEAT_FRAME_MORE(append->records - 1),
              session, append->sequence, payload, append->payload_bytes);
-    for (uint32_t i = 0; i < append->records; i++)
-        bytes += append->parts[i].length_bytes;
-    log_count_appends(log, append->records, bytes);
+    log_count_appends(log, append->records, leat_records_sum(payload, append->records));
     log->durable_wanted = log->chain.position;
     return LEAT_OK;
 }

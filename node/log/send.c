@@ -369,8 +369,8 @@ __attribute__((noinline)) static void send_head(struct node_log *log, unsigned m
 
 /* Sends from *range up to `burst` datagrams; moves its begin. While the port is full the rest
  * waits. */
-static unsigned send_range(struct node_log *log, unsigned member, struct node_interval *range,
-                           unsigned burst)
+__attribute__((always_inline)) static inline unsigned
+send_range(struct node_log *log, unsigned member, struct node_interval *range, unsigned burst)
 {
     struct node_send *send = &log->sends[member];
     unsigned sent = 0;

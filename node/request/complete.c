@@ -68,6 +68,8 @@ void clients_tell(struct client_table *clients)
             client_tell(client);
             told = true;
         }
+        if (client->slot_first == client->slot_next && client->released == client->taken)
+            continue;
         client_release(clients, client);
         all_ended = all_ended && client->slot_first == client->slot_next;
     }

@@ -168,6 +168,7 @@ client_join(const struct node_log *log, const struct node_client *client, uint64
         room = log->shape.entry_bytes_max;
     if (most > LEAT_RECORDS_MAX)
         most = LEAT_RECORDS_MAX;
+    const int64_t sure = (int64_t)room - leat_records_head_bytes(most); /* fits with any head */
     /* In locals, because the compiler must assume that `parts` overlaps them. */
     const struct client_slot *slots = client->slots;
     const uint8_t *payloads = client->rings->records + sizeof(struct leat_ring_record);
@@ -177,7 +178,7 @@ client_join(const struct node_log *log, const struct node_client *client, uint64
             (client_may_join(log, of_log, slot, append, count) && slot->level == append->level &&
              slot->sequence == append->sequence + count))) {
         uint32_t with = bytes + leat_record_extent(slot->payload_bytes);
-        if (leat_records_head_bytes(count + 1) + with > room)
+        if (with > sure && leat_records_head_bytes(count + 1) + with > room)
             break;
         parts[count++] =
             (struct leat_part){payloads + (slot->ring_pos & ring_mask), slot->payload_bytes};

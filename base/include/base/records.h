@@ -39,6 +39,9 @@ static inline uint32_t leat_records_head_bytes(uint32_t count)
  * of payload they are. */
 uint32_t leat_records_lay(void *payload, const struct leat_part *records, uint32_t count);
 
+/* The sum of the lengths in such a payload. */
+uint32_t leat_records_sum(const void *payload, uint32_t count);
+
 /* Is the payload of a RECORD frame laid out as its header says? (Of one record any is.) */
 bool leat_records_are_sound(const struct leat_frame *frame, const void *payload);
 
