@@ -3,7 +3,8 @@
 # Usage: bench/publish.sh FOLDER
 #
 # Measures every figure of docs/performance.md on the checked-out commit, and writes each benchmark's
-# output to FOLDER. Installs the other systems if they are missing. Run nothing else meanwhile.
+# output to FOLDER. Installs the other systems if they are missing. Needs root and 18 GiB of free memory.
+# Run nothing else meanwhile.
 set -euo pipefail
 
 case ${1:--} in
@@ -29,6 +30,10 @@ measure() {
 
 mkdir -p "$out"
 git rev-parse --short=8 HEAD >"$out/commit"
+measure paired bench/compare.sh --set paired --json "$out/paired.json" --chart "$out/latency.svg"
+measure paired-again bench/compare.sh --set paired --json "$out/paired-again.json"
+measure agreement bench/compare/agree.py "$out/paired.json" "$out/paired-again.json"
+measure partitions bench/compare.sh --set partitions --json "$out/partitions.json"
 measure streams bench/compare.sh --set streams "${rounds[@]}" \
   --systems leat-durable,leat-paced,leat-udp,leat-encrypted,aeron-durable,kafka,leat-replicated,leat-memory-paced,aeron-memory
 measure loss bench/compare.sh --set loss "${rounds[@]}"

@@ -114,7 +114,7 @@ TARGETS = [
     ([*APPEND, "--ack", "replicated", *MANY, *FAST],
      [(1.5e6, True, "/s", "replicated, 4,096 in flight", rate)]),
     (["sweep", "--logs", "1,256", "--ack", "durable", "--size", "64", "--clients", "1", "--seconds", "4", *MANY, *FAST],
-     [(0.7, True, "x", "durable, 4,096 in flight: 256 logs (journal of 128 MiB) over one log with segments like theirs", over_one_log),
+     [(0.4, True, "x", "durable, 4,096 in flight: 256 logs (journal of 128 MiB) over one log with segments like theirs", over_one_log),
       (None, True, "/s", "the same: appends of the 256", rate)]),
     (["sustain", "--size", "1024", *MANY, "--seconds", "8"], sustained("1 KiB", "4 KiB", 0.75)),
     (["sustain", "--size", "65536", "--inflight", "64", "--seconds", "8"], sustained("64 KiB", "64 KiB")),

@@ -96,6 +96,8 @@ class Leat(Stream):
         before_s = self.servers_cpu_s()
         seen = self.logbench("append", "--attach", self.socket(host), "--ack", self.ack, "--size", point.size,
                              "--inflight", point.inflight, *(("--rate", point.rate) if point.rate else ()),
+                             *(("--partitions", point.partitions) if point.partitions else ()),
+                             *(("--linger", point.linger) if point.linger else ()),
                              "--warm", warm, "--seconds", seconds, "--no-limits")[0]
         return {**seen, **{f"{name}_us": seen["latency_us"][name] for name in ("p50", "p99", "p999", "max")},
                 "servers_cpu_s": (self.servers_cpu_s() - before_s) * seconds / (warm + seconds),

@@ -17,6 +17,8 @@ class Point(NamedTuple):
     rate: int = 0  # appends a second; 0: the window is kept full
     retained: bool = False
     at_follower: bool = False
+    partitions: int = 0  # Leat only: keyed records for a topic, instead of the default log
+    linger: str = ""
 
     @property
     def name(self) -> str:

@@ -11,7 +11,8 @@ from loads import FULL, STEADY
 from ram_clusters import AeronOnRam, LeatOnRam, OnRam, running
 from ramdisk import ram_disks
 
-DISK_BYTES = 1 << 30
+DISK_BYTES, NODES_BYTES = 1 << 30, 6 << 30
+WARM_S = .1
 LEAT_WARM_WINDOWS = 4  # at full load, until segments are reused
 
 
@@ -43,7 +44,7 @@ TARGETS = {("durable-rate", "rate"): 4.0, ("memory-rate", "rate"): 3.0,
 
 
 def measure(options: argparse.Namespace) -> Iterator[pairs.Row]:
-    with ram_disks(options.directory, 6, DISK_BYTES) as (tmpfs, disks):
+    with ram_disks(options.directory, 6, DISK_BYTES, NODES_BYTES) as (tmpfs, disks):
         for level, (ours, theirs) in LEVELS.items():
             points = {name: POINTS[name] for name in options.rows if name.startswith(level)}
             if not points:

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The options and output of the sets that alternate two sides on RAM disks.
 
-Such a set is a module with KINDS (its systems), ROWS (a description by name), TARGETS (see `pairs.report`) and
-`measure(options)`, which yields the rows that `options.rows` names."""
+Such a set is a module with KINDS (its systems), ROWS (a description by name), TARGETS (see `pairs.report`),
+WARM_S (before each window) and `measure(options)`, which yields the rows that `options.rows` names."""
 import argparse
 import contextlib
 import json
@@ -14,16 +14,17 @@ import jvm
 import latency_chart
 import paired
 import pairs
+import partitions
 from systems import Failed, NotUp
 
-SETS: dict[str, Any] = {"paired": paired}
-DEFAULTS = {"pairs": 16, "seconds": .5, "warm": .1}
+SETS: dict[str, Any] = {"paired": paired, "partitions": partitions}
+DEFAULTS = {"pairs": 16, "seconds": .5}
 WINDOW_S_MAX = 5  # all tries of a window must end within the timeouts of a stopped Aeron
 
 
-def arguments(parser: argparse.ArgumentParser) -> argparse.Namespace:
-    """Parses the command line again, with these sets' defaults."""
-    options = parser.parse_args(namespace=argparse.Namespace(**DEFAULTS))
+def arguments(parser: argparse.ArgumentParser, set_name: str) -> argparse.Namespace:
+    """Parses the command line again, with the set's defaults."""
+    options = parser.parse_args(namespace=argparse.Namespace(**DEFAULTS, warm=SETS[set_name].WARM_S))
     known = SETS[options.set].ROWS
     chosen = known if options.rows is None else options.rows.split(",")
     if set(chosen) - set(known):
@@ -64,7 +65,7 @@ def run(options: argparse.Namespace, host: dict[str, Any]) -> int:
         print(f"compare: {failure}; the table has what was measured before", file=sys.stderr)
     print("\n" + pairs.report(rows, chosen.TARGETS))
     result = {"bench": "compare", "set": options.set, "host": {**host, "directory": None}, "versions": versions,
-              **{name: getattr(options, name) for name in DEFAULTS}, "ended_by": failure, "rows": rows}
+              **{name: getattr(options, name) for name in (*DEFAULTS, "warm")}, "ended_by": failure, "rows": rows}
     if options.json:
         with open(options.json, "w", encoding="utf-8") as file:
             json.dump(result, file, indent=1)

@@ -32,10 +32,13 @@ class OnRam(Stream):
     def awake(self) -> contextlib.AbstractContextManager[None]:
         raise NotImplementedError
 
-    def window(self, point: Point) -> Figures:
+    def watch(self, point: Point) -> Figures:
         warm, seconds = self.options.warm, self.options.seconds
+        return pairs.watched(lambda: figures_of(self.run(point, warm, seconds)), warm, seconds)
+
+    def window(self, point: Point) -> Figures:
         with self.awake():
-            return pairs.watched(lambda: figures_of(self.run(point, warm, seconds)), warm, seconds)
+            return self.watch(point)
 
 
 Cluster = TypeVar("Cluster", bound=OnRam)

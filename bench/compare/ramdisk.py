@@ -14,18 +14,17 @@ from systems import Failed
 from workload import call
 
 CLONE_NEWNS = 0x20000
-SPARE_BYTES = 4 << 30  # for the nodes themselves
 MORTAL = ("setpriv", "--pdeathsig", "KILL")
 
 
 def obstacle(total_bytes: int) -> str | None:
-    """Why this host cannot have such disks."""
+    """Why this host cannot have such disks. `total_bytes` includes the nodes' memory."""
     if os.geteuid() != 0 or not os.access("/dev/loop-control", os.W_OK):
         return "RAM disks need root and loop devices"
     with open("/proc/meminfo", encoding="ascii") as file:
         free_bytes = next(int(line.split()[1]) << 10 for line in file if line.startswith("MemAvailable:"))
-    if free_bytes < total_bytes + SPARE_BYTES:
-        return f"RAM disks and nodes need {total_bytes + SPARE_BYTES >> 30} GiB, and {free_bytes >> 30} are available"
+    if free_bytes < total_bytes:
+        return f"RAM disks and nodes need {total_bytes >> 30} GiB, and {free_bytes >> 30} are available"
     return None
 
 
@@ -41,9 +40,9 @@ def mount_disk(image: str, folder: str, size_bytes: int) -> None:
 
 
 @contextlib.contextmanager
-def ram_disks(directory: str, count: int, size_bytes: int) -> Iterator[tuple[str, list[str]]]:
+def ram_disks(directory: str, count: int, size_bytes: int, nodes_bytes: int) -> Iterator[tuple[str, list[str]]]:
     """Yields a tmpfs for sockets, output and shared memory, and the disks' folders. All are below `directory`."""
-    if reason := obstacle(count * size_bytes):
+    if reason := obstacle(count * size_bytes + nodes_bytes):
         raise Failed(reason)
     if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNS) != 0:
         raise Failed(f"RAM disks need a mount namespace: {os.strerror(ctypes.get_errno())}")

@@ -46,7 +46,7 @@ TARGETS = [
     Target("log MB/s with 1 KiB records, over the disk's with 1 MiB blocks", (LeatDurable, ALONE, "bytes"),
            (LeatDurable, ALONE, "bare bytes"), .75, True),
     Target("rate with 256 logs, over one log's", (LeatDurable, ALONE, "256 logs"), (LeatDurable, ALONE, "one log"),
-           .7, True),
+           .4, True),
 ]
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Measures leat-kv against the targets in bench/README.md. Each is a TAP test that fails above its target.
+"""Measures leat-kv against its targets. Each is a TAP test that fails above its target.
 
 Usage: LEAT_BUILD=BUILD tests/apps/measure_kv.py [failover] [million]
 """

@@ -20,7 +20,7 @@ count = 1 + (int(open(runs).read()) if os.path.exists(runs) else 0)
 if sys.argv[1] != "limits":
     open(runs, "w").write(str(count))
 limits = {"disk_write_us_p50": 1, "disk_write_shared_us_p50": 2, "disk_write_shared_bytes_s": 1, "disk_write_shared_large_bytes_s": 2}
-rates = [1000, 500] if "1,256" in sys.argv else [1000]
+rates = [1000, 250] if "1,256" in sys.argv else [1000]
 for rate in rates:
     print(json.dumps({"host": {"cpu": "made up", "cores": 2, "kernel": "6", "disk": "d"}, "limits": limits, "appends": 100,
                       "errors": 3 if count >= int(os.environ.get("FAILS_FROM", 99)) else 0, "campaigns": int(count == 3),
@@ -67,7 +67,7 @@ def missed(folder):
     check(found["replicated, 4,096 in flight"]["verdict"] == "missed", "1,000 a second are not enough")
     found, _ = rows(folder, "--runs", "1", "--only", "256 logs")
     ratio, _ = found.values()
-    check(ratio["values"] == [0.5] and ratio["verdict"] == "missed", f"{ratio}")
+    check(ratio["values"] == [0.25] and ratio["verdict"] == "missed", f"{ratio}")
 
 
 def never(folder):
