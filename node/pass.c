@@ -75,7 +75,7 @@ static void pass_take_life(struct node_worker *worker, const struct leat_storage
     }
 }
 
-__attribute__((always_inline)) static inline unsigned pass_storage(struct node_worker *worker)
+static unsigned pass_storage(struct node_worker *worker)
 {
     struct leat_storage_event events[PASS_EVENTS_MAX];
     int count = leat_storage_poll(worker->env.storage, worker->env.now_ns, events, PASS_EVENTS_MAX);
@@ -310,8 +310,7 @@ static void pass_expire(struct node_worker *worker, struct node_log *log)
 
 /* ---- the pass ---- */
 
-__attribute__((always_inline)) static inline void pass_log(struct node_worker *worker,
-                                                           struct node_log *log, unsigned *work)
+static void pass_log(struct node_worker *worker, struct node_log *log, unsigned *work)
 {
     pass_expire(worker, log);
     slow_disk_watch(log);
@@ -405,7 +404,7 @@ static unsigned pass_measure_room(struct node_worker *worker)
     return work;
 }
 
-__attribute__((always_inline)) static inline void pass_timers(struct node_worker *worker)
+static void pass_timers(struct node_worker *worker)
 {
     peers_tick(&worker->logs);
     admin_tick(&worker->requests);
