@@ -11,6 +11,8 @@
 #include "base/assert.h"
 #include "client_private.h"
 
+#define APPENDS_AHEAD 8u
+
 enum leat_end leat_outcome(int error)
 {
     switch (error) {
@@ -200,6 +202,21 @@ static void completion_take(struct leat_client *client, const struct leat_comple
         append->result.ack = (enum leat_ack)completion->level;
 }
 
+/* After a linger, completions come log by log, but their appends lie in the table by their starts.
+ */
+__attribute__((always_inline)) static inline void
+append_prefetch(const struct leat_client *client, const struct leat_completion *completion)
+{
+    const struct client_log *log = client_log_find(client, completion->log_id);
+    if (!log || !log->places)
+        return;
+    const char *append =
+        (const char *)client_at(client, log->places[completion->sequence & log->places_mask]);
+    for (size_t at = 0; at < sizeof(struct client_append); at += 64)
+        __builtin_prefetch(append + at, 1);
+    __builtin_prefetch(append + sizeof(struct client_append) - 1, 1);
+}
+
 void client_take_completions(struct leat_client *client, uint64_t now_ns)
 {
     struct client_rings *rings = &client->rings;
@@ -213,6 +230,9 @@ void client_take_completions(struct leat_client *client, uint64_t now_ns)
     while (rings->completion_head != tail) {
         struct leat_completion completion =
             rings->completions[rings->completion_head & (client->table_count - 1)];
+        if (client->linger.most_ns != 0 && tail - rings->completion_head > APPENDS_AHEAD)
+            append_prefetch(client, &rings->completions[(rings->completion_head + APPENDS_AHEAD) &
+                                                        (client->table_count - 1)]);
         rings->completion_head++;
         completion_take(client, &completion, now_ns);
     }
