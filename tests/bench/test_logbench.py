@@ -158,6 +158,9 @@ def counted_by_the_log(folder):
         check("port is memif, not af_packet" in done.stderr, done.stderr)
         meant = seen["latency_us"]["count"] - seen["behind"]
         check(meant <= records() <= meant + 0.2 * 500 + 10, f"{meant} measured, the log has {records()}")
+        for linger_us in 0, 5000:  # the second run finds the topic
+            seen = measured(folder, "append", *load, "--partitions", "4", "--linger", f"{linger_us}us")
+            check((seen["partitions"], seen["linger_us"], seen["errors"]) == (4, linger_us, 0), f"a topic: {seen}")
         seen, before = measured(folder, "tail", *load, "--readers", "2"), records()
         check(seen["net"] == "memif" and seen["host"]["pmd"] == "net_memif", f"the node's port, to readers: {seen['net']}")
         meant = seen["latency_us"]["count"] - seen["behind"]
@@ -375,6 +378,7 @@ def refused(folder):
                           (["breakdown", "--workers", "2"], "--workers"), (["append", "--local", "1", "--length", "1"], "--length"),
                           (["scale", "--length", "4,2"], "4,2"), (["scale", "--over", "the moon"], "the moon"), (["breakdown", "--attach", "x"], "--attach"),
                           (["append", "--attach", "x", "--logs", "4"], "--logs"),
+                          (["append", "--linger", "1ms"], "--partitions"), (["append", "--partitions", "2", "--logs", "2"], "--logs"),
                           (["append", "--size", "2MiB"], "--size is '2MiB', expected a size from 0 to 1MiB"),
                           (["append", "--seconds", "2d"], "expected a duration from 0.1s to 86400s"),
                           (["sustain", "--retain", "1500K"], "in steps of 1MiB"), (["apend"], "did you mean 'append'"),

@@ -4,6 +4,7 @@ package leat;
 import static java.lang.foreign.ValueLayout.JAVA_LONG;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertFalse;
+import static org.junit.Assert.assertNull;
 import static org.junit.Assert.assertThrows;
 import static org.junit.Assert.assertTrue;
 import static org.junit.Assert.fail;
@@ -130,6 +131,19 @@ public final class ClientIT {
             log.append(SAMPLE);
             thread.join();
             assertTrue(waiting.resultNow());
+        }
+    }
+
+    @Test
+    public void nothingWaitsForALongLinger() {
+        Message keyed = Message.keyed(new byte[1], new byte[1]);
+        try (Client lingering = Client.attach(null, 64, Duration.ofSeconds(5), Duration.ofHours(1))) {
+            Log own = lingering.log("default");
+            own.append(keyed);
+            try (Appender appender = own.appender(8, (token, partition, offset, error) -> assertNull(error))) {
+                appender.append(0, keyed);
+            }
+            own.appendAsync(keyed);
         }
     }
 
