@@ -277,9 +277,10 @@ static void pass_tell_space(struct node_worker *worker)
 }
 
 /* A wait for a segment is normal for a moment; one that lasts explains itself. */
-static void pass_watch_space(struct node_worker *worker)
+__attribute__((noinline)) static void pass_watch_space(struct node_worker *worker)
 {
     static _Thread_local struct logger_rate rate;
+    worker->space_due_ns = worker->env.now_ns + PASS_WAIT_NS / 100;
     pass_tell_space(worker);
     uint64_t waits = leat_storage_counters(worker->env.storage)->segment_waits;
     if (waits == worker->segment_waits_seen && worker->segment_wait_began_ns == 0)
@@ -482,7 +483,8 @@ unsigned node_pass(struct node_worker *worker)
         work += pass_fetch(worker);
     if (worker->cuts.is_busy)
         work += cuts_tick(&worker->cuts);
-    pass_logs(worker, &work);
+    if (worker->logs.active_count > 0)
+        pass_logs(worker, &work);
     if (worker->env.now_ns >= worker->peers.transport.due_ns)
         transport_tick(&worker->peers, true, log_send_rebuild, &worker->logs);
     trace_point(worker, LEAT_TRACE_SENT);
@@ -496,7 +498,8 @@ unsigned node_pass(struct node_worker *worker)
         return 1;
     clients_tell(&worker->clients);
     leat_storage_submit(worker->env.storage, worker->env.now_ns);
-    pass_watch_space(worker);
+    if (worker->env.now_ns >= worker->space_due_ns)
+        pass_watch_space(worker);
     pass_put_to_sleep(worker);
     if (commands_run(worker) > 0) {
         clients_tell(&worker->clients);

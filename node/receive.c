@@ -8,9 +8,10 @@
 #include "worker.h"
 
 /* `message` has this worker's member indexes. */
-static void pass_step_message(struct node_worker *worker, struct node_log *log,
-                              const struct leat_message *message, const uint8_t *payload,
-                              uint32_t payload_bytes)
+__attribute__((always_inline)) static inline void
+pass_step_message(struct node_worker *worker, struct node_log *log,
+                  const struct leat_message *message, const uint8_t *payload,
+                  uint32_t payload_bytes)
 {
     bool carries = message->kind == LEAT_MESSAGE_APPEND && message->begin_pos < message->end_pos;
     bool names_base = message->kind == LEAT_MESSAGE_RECONCILE_REPLY ||

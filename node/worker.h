@@ -57,6 +57,7 @@ struct node_worker {
     uint64_t started_ns;
     uint64_t full_seen; /* the port's tx_full at the last pass */
     uint32_t send_turn; /* moves on when the port was full: another log is the first to send */
+    uint64_t space_due_ns;
     uint64_t segment_waits_seen, segment_waited_ns, segment_wait_began_ns;
     uint64_t full_changed_ns; /* since when full_told is no longer so; 0: it is so */
     bool full_told;           /* that the disk is full, in the node's log */

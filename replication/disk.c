@@ -45,7 +45,7 @@ void disk_issue(struct leat_core *core, struct leat_core_effects *effects)
     effects->write_last_term = runs_last(core).term;
 }
 
-void disk_persisted(struct leat_core *core, uint64_t sequence)
+__attribute__((always_inline)) inline void disk_persisted(struct leat_core *core, uint64_t sequence)
 {
     uint64_t durable_before = core->durable_pos;
     uint32_t done = 0;

@@ -187,6 +187,8 @@ int leat_flush(struct leat_client *client, uint64_t timeout_ns)
         return LEAT_EBLOCKS;
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
     struct client_pace pace = {0};
+    if (!client_is_forked(client))
+        client_linger_end(client);
     for (;;) {
         if (leat_poll(client, NULL, 0) < 0)
             return LEAT_EFORK;

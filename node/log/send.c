@@ -223,8 +223,10 @@ bool log_send_pending(const struct node_log *log)
 
 /* Where the bytes to send from `begin` end: the arena's wrap, the datagram with room for so many,
  * or a PAD's header (its body is not sent). Sets *ret_next to where sending goes on. */
-static uint64_t send_piece_end(const struct node_log *log, uint32_t room, uint64_t begin,
-                               uint64_t end, uint64_t *ret_next)
+__attribute__((always_inline)) static inline uint64_t send_piece_end(const struct node_log *log,
+                                                                     uint32_t room, uint64_t begin,
+                                                                     uint64_t end,
+                                                                     uint64_t *ret_next)
 {
     uint64_t segment_end = leat_segment_base(&log->shape, begin) + log->shape.segment_bytes;
     uint64_t piece_end = begin + room < end ? begin + room : end;
