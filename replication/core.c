@@ -139,8 +139,8 @@ static void core_campaign_now(struct leat_core *core, const struct leat_message 
     election_campaign(core, true);
 }
 
-__attribute__((noinline, flatten)) static void
-core_take_message(struct leat_core *core, const struct leat_core_input *input)
+__attribute__((noinline)) static void core_take_message(struct leat_core *core,
+                                                        const struct leat_core_input *input)
 {
     const struct leat_message *message = input->message;
     LEAT_ASSERT(message->from < LEAT_NODES_MAX);

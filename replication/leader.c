@@ -74,11 +74,14 @@ uint64_t leat_core_begin_round(struct leat_core *core)
 
 static void leader_note_loss(struct leat_core *core, struct leat_core_peer *peer, uint8_t flags)
 {
+    if (!(flags & (LEAT_MESSAGE_AMNESIAC | LEAT_MESSAGE_DAMAGED))) {
+        peer->amnesiac = peer->damaged = false;
+        peer->clearing_round = 0;
+        return;
+    }
     peer->amnesiac = flags & LEAT_MESSAGE_AMNESIAC;
     peer->damaged = flags & LEAT_MESSAGE_DAMAGED;
-    if (!peer->amnesiac && !peer->damaged)
-        peer->clearing_round = 0;
-    else if (peer->clearing_round == 0)
+    if (peer->clearing_round == 0)
         peer->clearing_round = leat_core_begin_round(core);
 }
 
