@@ -11,7 +11,7 @@ storage_sources = files(
   'recovery/genesis.c', 'recovery/lock.c', 'recovery/open.c', 'recovery/overlay.c', 'recovery/rebuild.c',
   'recovery/recover.c', 'recovery/tidy.c',
   'votes/votes.c', 'votes/witness.c',
-  'background/check.c', 'background/making.c', 'background/prepare.c', 'background/prove.c',
+  'background/check.c', 'background/first.c', 'background/making.c', 'background/prepare.c', 'background/prove.c',
   'background/index.c', 'background/repair.c', 'background/scrub.c', 'background/spares.c', 'background/thread.c',
   'background/rest.c', 'segments/rest.c')
 storage_lib = static_library('leat_storage', storage_sources, c_args: whole_objects,

@@ -2,6 +2,7 @@
  *
  * Between the files of the background thread ("the helper"), and private to this folder:
  *   prepare.c  the step, which gives each job its turn; segments that come and go
+ *   first.c    the first segments of sparse logs, many at a time
  *   making.c   the files of logs that are created or deleted
  *   check.c    the periodic check that files are still there
  *   scrub.c    sealed segments, read through and indexed
@@ -40,6 +41,13 @@ void helper_tell_room(struct leat_storage *storage);
  * with zeros, if that is configured or the file system cannot reserve; else there is nothing more
  * to be done. False with errno set. */
 bool segment_reserve(const struct leat_storage *storage, struct log *log);
+/* The same without zeros, whatever is configured. */
+bool segment_reserve_unwritten(const struct leat_storage *storage, const struct log *log, int fd);
+/* The segment and its directory are flushed: the worker may write to it. */
+void helper_publish(struct leat_storage *storage, struct log *log, uint64_t base_pos);
+
+/* first.c. Prepares the log's first segment with those of other logs. False: it did nothing. */
+bool first_prepare(struct leat_storage *storage, struct log *log);
 
 /* check.c */
 void helper_check(struct leat_storage *storage);

@@ -57,12 +57,7 @@ static enum prepared prepare_publish(struct leat_storage *storage, struct log *l
         helper_fence(storage, "a flush", -rc);
         return PREPARED_WAITS;
     }
-    uint64_t base_pos = log->background.preparing_pos;
-    log->background.prepared_now++;
-    unsigned slot = (unsigned)(base_pos / log->shape.segment_bytes % READY_SLOTS);
-    /* release: pairs with segment_ready_below() */
-    atomic_store_explicit(&log->helper.ready[slot], base_pos + 1, memory_order_release);
-    atomic_store_explicit(&storage->shared.full, false, memory_order_relaxed);
+    helper_publish(storage, log, log->background.preparing_pos);
     if (scrub_is_behind(log))
         helper_owe(storage, (uint32_t)(log - storage->logs));
     return PREPARED_MORE;
@@ -123,7 +118,7 @@ static enum prepared prepare_segment(struct leat_storage *storage, uint32_t inde
 {
     struct log *log = &storage->logs[index];
     uint64_t base_pos;
-    if (rest_retract(storage, log))
+    if (rest_retract(storage, log) || first_prepare(storage, log))
         return PREPARED_MORE;
     if (log->background.preparing_fd < 0)
         return prepare_find(log, &base_pos) ? prepare_open(storage, index, base_pos)
@@ -146,8 +141,9 @@ static enum prepared prepare_segment(struct leat_storage *storage, uint32_t inde
 static bool prepare_is_ahead(const struct leat_storage *storage, const struct log *log)
 {
     uint64_t ahead_bytes = storage->config.segments_ahead * log->shape.segment_bytes;
-    return log->background.preparing_pos + ahead_bytes >
-           atomic_load_explicit(&log->helper.want_end, memory_order_relaxed);
+    return log->background.preparing_pos > 0 &&
+           log->background.preparing_pos + ahead_bytes >
+               atomic_load_explicit(&log->helper.want_end, memory_order_relaxed);
 }
 
 static enum prepared prepare_log(struct leat_storage *storage, uint32_t index)

@@ -126,3 +126,18 @@ bool segment_reserve(const struct leat_storage *storage, struct log *log)
     log->background.preparing_done = reserved && !zeros ? log->shape.segment_bytes : 0;
     return reserved || errno == EOPNOTSUPP;
 }
+
+bool segment_reserve_unwritten(const struct leat_storage *storage, const struct log *log, int fd)
+{
+    return storage_room(storage) >= log->shape.segment_bytes &&
+           fallocate(fd, 0, 0, (off_t)log->shape.segment_bytes) == 0;
+}
+
+void helper_publish(struct leat_storage *storage, struct log *log, uint64_t base_pos)
+{
+    log->background.prepared_now++;
+    unsigned slot = (unsigned)(base_pos / log->shape.segment_bytes % READY_SLOTS);
+    /* release: pairs with segment_ready_below() */
+    atomic_store_explicit(&log->helper.ready[slot], base_pos + 1, memory_order_release);
+    atomic_store_explicit(&storage->shared.full, false, memory_order_relaxed);
+}
