@@ -50,3 +50,9 @@ void leat_pages_make_range_huge(int descriptor, void *map, size_t offset, size_t
            madvise((uint8_t *)map + at, LEAT_HUGE_PAGE_BYTES, MADV_COLLAPSE) == 0)
         at += LEAT_HUGE_PAGE_BYTES;
 }
+
+void leat_pages_collapse(void *map, size_t bytes)
+{
+    if (madvise(map, bytes, MADV_HUGEPAGE) == 0)
+        (void)madvise(map, bytes, MADV_COLLAPSE);
+}

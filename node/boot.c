@@ -272,6 +272,7 @@ void worker_shut(struct node_worker *worker)
         leat_storage_close(worker->env.storage);
     for (uint32_t l = 0; l < worker->logs.count; l++)
         log_free(worker->logs.all[l]);
+    pool_close(&worker->logs.pool);
     for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++)
         boot_unmap(worker->clients.reassembly.all[i].memory, sizeof(struct reassembly_memory));
     boot_unmap(worker->txns.fetch.buffer, TXN_FETCH_BYTES);

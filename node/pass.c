@@ -414,8 +414,8 @@ static void pass_timers(struct node_worker *worker)
     if (worker->deletion)
         life_tick(worker);
     repair_tick(&worker->logs);
-    if (worker->env.now_ns >= worker->logs.history_due_ns)
-        history_tick(&worker->logs);
+    if (worker->env.now_ns >= worker->logs.walks.due_ns)
+        walks_step(&worker->logs);
     if (worker->env.now_ns >= worker->logs.pages.due_ns)
         pages_tick(&worker->logs);
     if (worker->env.now_ns >= worker->clients.reassembly.due_ns)

@@ -111,7 +111,7 @@ static uint64_t sleep_deadline_ns(const struct node_sleep *sleep)
     if (need == CLIENTS_NEED_TICKS || sleep_has_requests(worker))
         longest_ns = earlier(longest_ns, SLEEP_TICK_NS);
     uint64_t until_ns = earlier(env->now_ns + longest_ns, worker->logs.due_next_ns);
-    until_ns = earlier(until_ns, earlier(worker->logs.history_due_ns, worker->peers.probe_due_ns));
+    until_ns = earlier(until_ns, earlier(worker->logs.walks.due_ns, worker->peers.probe_due_ns));
     if (worker->requests.admin && (worker->peers.directory.feature_level != 0 || env->recovery))
         until_ns = earlier(until_ns, worker->requests.admin->plan_due_ns);
     if (worker->logs.pages.watched_count > 0)

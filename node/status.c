@@ -153,15 +153,28 @@ static void status_fill_worker(struct node_worker *worker, struct node_status_wo
     status_fill_latency(&worker->logs.commit_latency, &out->commit_latency);
 }
 
-/* A question about one log costs the same beside any number of others. */
-static void status_fill_catalogue(const struct node_catalogue *catalogue,
-                                  struct node_status *status)
+/* False: there are more rows. A question about one log costs the same beside any number of others.
+ * A catalogue that has changed between two slices is copied at once, so that the request ends. */
+static bool status_fill_catalogue(const struct catalogue_state *state, struct node_status *status)
 {
-    const struct leat_catalogue_row *row = catalogue_find(catalogue, status->log_id);
-    if (!status->one)
+    const struct node_catalogue *catalogue = state->committed;
+    uint32_t first = status->rows_copied;
+    if (status->one) {
+        const struct leat_catalogue_row *row = catalogue_find(catalogue, status->log_id);
+        if (row)
+            catalogue_load(&status->catalogue, row, 1);
+        return true;
+    }
+    if (first > 0 &&
+        (status->rows_version != state->version || status->rows_total != catalogue->count)) {
         catalogue_copy(&status->catalogue, catalogue);
-    else if (row)
-        catalogue_load(&status->catalogue, row, 1);
+        status->rows_copied = status->rows_total;
+        return true;
+    }
+    status->rows_version = state->version;
+    status->rows_total = catalogue->count;
+    status->rows_copied += first == 0 ? STATUS_LOGS_PER_PASS : STATUS_ROWS_PER_PASS;
+    return catalogue_copy_rows(&status->catalogue, catalogue, first, status->rows_copied);
 }
 
 static void status_fill_node(struct node_worker *worker, struct node_status *status)
@@ -180,7 +193,6 @@ static void status_fill_node(struct node_worker *worker, struct node_status *sta
     status->expelled = (uint8_t)peers_expulsion(&worker->peers);
     status->conflict_count = conflict_list(&worker->peers, status->conflicts);
     status->worker_count = worker->env.config->worker_count;
-    status_fill_catalogue(worker->catalogue.committed, status);
     status->disk = usage_disk(&worker->logs, status->node_id);
     if (status->cluster)
         usage_space(&worker->logs, &status->catalogue, &status->space);
@@ -189,8 +201,8 @@ static void status_fill_node(struct node_worker *worker, struct node_status *sta
 }
 
 /* A slice of the log's session table; false when there is more. */
-static bool status_fill_sessions(const struct node_log *log, uint32_t first,
-                                 struct node_status *status)
+static bool status_fill_sessions(const struct client_table *clients, const struct node_log *log,
+                                 uint32_t first, struct node_status *status)
 {
     uint32_t end = first + STATUS_SESSIONS_PER_PASS;
     if (end > LEAT_SESSIONS_MAX)
@@ -199,7 +211,7 @@ static bool status_fill_sessions(const struct node_log *log, uint32_t first,
         const struct leat_session_row *row = leat_sessions_row(log->committed.sessions, i + 1);
         if (row && status->session_count < LEAT_SESSIONS_MAX)
             status->sessions[status->session_count++] = (struct node_status_session){
-                .row = *row, .attached = log_owner(log, i + 1) != NODE_NO_CLIENT};
+                .row = *row, .attached = clients_find(clients, &row->client) != NODE_NO_CLIENT};
     }
     return end == LEAT_SESSIONS_MAX ||
            (first == 0 && status->session_count == log->committed.sessions->count);
@@ -244,16 +256,14 @@ static void status_fill_one(const struct node_worker *worker, struct node_status
         status->workers[worker->env.number].log_count++;
         status_fill_parts(log, status);
     }
-    bool whole = !log || status_fill_sessions(log, first, status);
+    bool whole = !log || status_fill_sessions(&worker->clients, log, first, status);
     status->cursor = whole ? STATUS_CURSOR_END : 1 + first + STATUS_SESSIONS_PER_PASS;
 }
 
 static void status_fill_all(const struct node_worker *worker, struct node_status *status)
 {
     uint32_t filled = 0, i = status->cursor;
-    /* Each slice waits for a pass, so more logs make slices longer and not more numerous. */
-    uint32_t most = STATUS_LOGS_PER_PASS * (1 + worker->logs.count / (LEAT_LOGS_FEW + 1));
-    for (; i < worker->logs.count && filled < most; i++) {
+    for (; i < worker->logs.count && filled < STATUS_LOGS_PER_PASS; i++) {
         const struct node_log *log = worker->logs.all[i];
         if (!log || status->log_count == NODE_LOGS_MAX)
             continue;
@@ -270,13 +280,17 @@ static void status_fill_memory(const struct node_env *env, struct node_status *s
     status->memory.whole_bytes = env->pager->whole_bytes;
     status->memory.sparse_bytes = env->pager->sparse_bytes;
     status->memory.sparse_count = env->pager->sparse_count;
+    status->memory.allocated_bytes = env->pager->allocated_bytes;
     status->memory.refusals = env->pager->refusals;
 }
 
 void node_status_fill(struct node_worker *worker, struct node_status *status)
 {
-    if (status->cursor == 0 && worker->env.number == 0)
+    if (status->cursor == 0 && worker->env.number == 0) {
+        if (!status_fill_catalogue(&worker->catalogue, status))
+            return;
         status_fill_node(worker, status);
+    }
     if (status->cluster) {
         node_view_fill(worker, status);
         return;

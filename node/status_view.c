@@ -87,8 +87,7 @@ void node_view_fill(const struct node_worker *worker, struct node_status *status
 {
     const struct log_table *logs = &worker->logs;
     uint32_t at = status->cursor, work = 0;
-    uint32_t most = VIEW_PER_PASS * (1 + logs->count / (LEAT_LOGS_FEW + 1)); /* as in status.c */
-    for (; at < logs->count && work < most; at++) {
+    for (; at < logs->count && work < VIEW_PER_PASS; at++) {
         if (logs->all[at])
             view_fill_log(logs->all[at], status);
         work += VIEW_PER_PASS / STATUS_LOGS_PER_PASS;

@@ -180,7 +180,7 @@ void worker_port_config(const struct leat_config *config, uint32_t number,
                         struct leat_port_config *ret_port);
 
 /* log_boot.c */
-struct node_log *log_new(void);
+struct node_log *log_new(struct log_table *logs);
 void log_free(struct node_log *log);
 /* Recovers log `index` of the worker's storage from disk and arena. */
 int log_boot(struct node_worker *worker, uint32_t index, const struct leat_uuid *boot,

@@ -204,7 +204,7 @@ static void create(unsigned index, uint32_t log_id)
                                                      .segment_bytes = LEAT_SEGMENT_BYTES_MIN,
                                                      .arena_bytes = LEAT_ARENA_BYTES_MIN};
     must(node_boot_id(&boot_id), "boot id");
-    command.log = log_new();
+    command.log = log_new(&worker->logs);
     LEAT_ASSERT(command.log);
     must(log_prepare(command.log, worker, &boot_id, &command.change.row, error, sizeof(error)),
          error);

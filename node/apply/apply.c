@@ -170,7 +170,8 @@ static void log_apply_session(struct node_worker *worker, struct node_log *log,
     memcpy(&session, payload, sizeof(session));
     uint32_t owner = clients_find(&worker->clients, &session.client);
     bool opened = leat_frame_type(frame) == LEAT_FRAME_SESSION_OPEN;
-    log_set_owner(log, session.session, opened ? owner : NODE_NO_CLIENT);
+    bool is_owned = opened && clients_has_joined(&worker->clients, owner, log);
+    log_set_owner(log, session.session, is_owned ? owner : NODE_NO_CLIENT);
     if (opened || owner == NODE_NO_CLIENT)
         return;
     /* An idle client gets no completion. Release: pairs with client_check_expiry(). */

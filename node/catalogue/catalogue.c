@@ -77,15 +77,26 @@ void catalogue_load_nodes(struct node_catalogue *catalogue, const struct leat_ba
     memcpy(catalogue->placements, base->placements, placements_bytes);
 }
 
+bool catalogue_copy_rows(struct node_catalogue *to, const struct node_catalogue *from,
+                         uint32_t first, uint32_t end)
+{
+    size_t rows = least(end, from->count) - least(first, from->count);
+    size_t titles = least(end, from->title_count) - least(first, from->title_count);
+    if (first == 0)
+        memcpy(to, from, offsetof(struct node_catalogue, rows));
+    memcpy(to->rows + first, from->rows + first, rows * sizeof(from->rows[0]));
+    memcpy(to->placements + first, from->placements + first, rows * sizeof(from->placements[0]));
+    to->title_count = from->title_count;
+    if (catalogue_has_labels(from)) {
+        memcpy(to->labels + first, from->labels + first, rows * sizeof(from->labels[0]));
+        memcpy(to->titles + first, from->titles + first, titles * sizeof(from->titles[0]));
+    }
+    return end >= from->count && end >= from->title_count;
+}
+
 void catalogue_copy(struct node_catalogue *to, const struct node_catalogue *from)
 {
-    memcpy(to, from, offsetof(struct node_catalogue, rows) + from->count * sizeof(from->rows[0]));
-    memcpy(to->placements, from->placements, from->count * sizeof(from->placements[0]));
-    to->title_count = from->title_count;
-    if (!catalogue_has_labels(from))
-        return;
-    memcpy(to->labels, from->labels, from->count * sizeof(from->labels[0]));
-    memcpy(to->titles, from->titles, from->title_count * sizeof(from->titles[0]));
+    (void)catalogue_copy_rows(to, from, 0, LEAT_LOGS_MAX);
 }
 
 /* ---- applying ---- */

@@ -68,6 +68,9 @@ void catalogue_load(struct node_catalogue *catalogue, const struct leat_catalogu
 void catalogue_load_nodes(struct node_catalogue *catalogue, const struct leat_base *base);
 /* Copies only the rows that are in use. */
 void catalogue_copy(struct node_catalogue *to, const struct node_catalogue *from);
+/* A slice of that copy. True: it was the last. */
+bool catalogue_copy_rows(struct node_catalogue *to, const struct node_catalogue *from,
+                         uint32_t first, uint32_t end);
 /* A new log. Returns 0 or LEAT_ECORRUPT. */
 int catalogue_add(struct node_catalogue *catalogue, const struct leat_catalogue_row *row,
                   const struct leat_placement_row *placement);

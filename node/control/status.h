@@ -13,8 +13,10 @@
 #include "keyring.h"
 #include "log.h"
 #include "usage.h"
+#include "walks.h"
 
-#define STATUS_LOGS_PER_PASS     32u
+#define STATUS_LOGS_PER_PASS     NODE_STEP_LOGS
+#define STATUS_ROWS_PER_PASS     LEAT_TABLE_SIZE(512u, 2u) /* of the catalogue, copied as a block */
 #define STATUS_SESSIONS_PER_PASS 128u
 #define STATUS_PARTS_MAX         128u /* the oldest of a log */
 #define STATUS_CURSOR_END        UINT32_MAX
@@ -97,6 +99,8 @@ struct node_status {
     /* how far it is */
     uint32_t worker;
     uint32_t cursor; /* 0: the worker begins; of all logs: its next; of one: 1 + its next session */
+    uint32_t rows_copied, rows_total; /* of the catalogue, before worker 0 begins */
+    uint64_t rows_version;
     /* told */
     const struct leat_config *config;
     uint32_t founder_count;
@@ -129,7 +133,7 @@ struct node_status {
         struct node_status_link link;
     } peers[LEAT_NODES_MAX];
     struct {
-        uint64_t budget_bytes, whole_bytes, sparse_bytes, sparse_count, refusals;
+        uint64_t budget_bytes, whole_bytes, sparse_bytes, sparse_count, refusals, allocated_bytes;
     } memory; /* of arenas */
     uint32_t worker_count;
     struct node_status_worker workers[LEAT_WORKERS_MAX];

@@ -260,7 +260,7 @@ static void life_create_log(struct node_lifecycle *life, const struct leat_catal
     uint32_t worker = row->log_id % life->config->worker_count;
     struct life_slot *slot = slot_free(life, worker);
     char error[512];
-    struct node_log *log = log_new();
+    struct node_log *log = log_new(&life->workers[worker]->logs);
     int rc = log ? life_prepare(life, log, row, error, sizeof(error)) : LEAT_ENOMEM;
     if (rc != LEAT_OK) {
         static struct logger_rate rate;

@@ -287,30 +287,35 @@ static int boot_recover(struct node_worker *worker, struct node_log *log,
     return LEAT_ECORRUPT;
 }
 
-/* A log and its tables. They take pages only as they fill (base/untouched.h). */
+/* A log's tables. They take pages only as they fill (base/untouched.h). */
 struct log_memory {
-    struct node_log log;
     struct leat_sessions committed, tail;
     struct log_parts_memory parts;
 };
 
 #define LOG_MAP_BYTES (sizeof(struct log_memory) + LEAT_BLOCK_BYTES)
 
-struct node_log *log_new(void)
+struct node_log *log_new(struct log_table *logs)
 {
     static _Atomic uint32_t made;
     uint8_t *map = mmap(NULL, LOG_MAP_BYTES, PROT_READ | PROT_WRITE,
                         MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     if (map == MAP_FAILED)
         return NULL;
+    struct node_log *log = pool_take(&logs->pool);
+    if (!log) {
+        munmap(map, LOG_MAP_BYTES);
+        return NULL;
+    }
     madvise(map, LOG_MAP_BYTES, MADV_NOHUGEPAGE);
     /* At one offset in their pages, all logs would compete for the same cache sets. */
     struct log_memory *memory = (void *)(map + made++ * 320 % LEAT_BLOCK_BYTES);
-    memory->log.map = map;
-    memory->log.committed.sessions = &memory->committed;
-    memory->log.tail.sessions = &memory->tail;
-    log_give_parts(&memory->log, &memory->parts);
-    return &memory->log;
+    log_bind(log, logs);
+    log->map = map;
+    log->committed.sessions = &memory->committed;
+    log->tail.sessions = &memory->tail;
+    log_give_parts(log, &memory->parts);
+    return log;
 }
 
 void log_free(struct node_log *log)
@@ -322,6 +327,7 @@ void log_free(struct node_log *log)
     node_arena_close(&log->arena);
     free(log->boot);
     munmap(log->map, LOG_MAP_BYTES);
+    pool_give(&log->table->pool, log);
 }
 
 static bool boot_reserve(void *arena, uint64_t begin_pos, uint64_t end_pos)
@@ -425,7 +431,7 @@ static int boot_log(struct node_worker *worker, struct node_log *log, const stru
 int log_boot(struct node_worker *worker, uint32_t index, const struct leat_uuid *boot,
              struct node_log **ret_log, char *error, unsigned error_bytes)
 {
-    struct node_log *log = log_new();
+    struct node_log *log = log_new(&worker->logs);
     if (log)
         log->boot = calloc(1, sizeof(*log->boot));
     if (!log || !log->boot) {
@@ -433,7 +439,6 @@ int log_boot(struct node_worker *worker, uint32_t index, const struct leat_uuid 
         log_free(log);
         return LEAT_ENOMEM;
     }
-    log_bind(log, &worker->logs);
     log->index = index;
     int rc = boot_log(worker, log, boot, error, error_bytes);
     if (rc != LEAT_OK)
@@ -513,7 +518,6 @@ int log_prepare(struct node_log *log, struct node_worker *worker, const struct l
     bool valid, restored;
     info.shape = (struct leat_log_shape){leat_frame_salt(&info.log, row->generation),
                                          row->entry_bytes_max, row->segment_bytes};
-    log_bind(log, &worker->logs);
     log->id = row->log_id;
     log->generation = row->generation;
     log->genesis.uuid = info.log;

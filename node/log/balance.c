@@ -60,23 +60,29 @@ static void balance_log(struct node_log *log, bool drained, uint32_t *transfers_
     balance_transfer(log, preferred);
 }
 
-void balance_tick(struct log_table *logs)
+void balance_begin(struct log_table *logs)
 {
-    uint32_t node_id = logs->env->config->node_id;
-    bool drained = node_is_drained(logs->peers, node_id);
-    if (logs->peers->directory.feature_level == 0 || logs->env->draining ||
-        (!drained && logs->env->config->placement.balance_after_ns == 0))
-        return;
-    uint32_t transfers_left = logs->env->now_ns - logs->balanced_ns < BALANCE_INTERVAL_NS
-                                  ? 0
-                                  : 1 + logs->count / BALANCE_SHARE;
-    for (uint32_t i = 0; i < logs->led_count; i++) {
-        struct node_log *log = worker_log(logs, logs->led[i].log_id);
-        if (!log || !leat_core_may_append(&log->core))
-            continue;
-        if (drained || (log->group.placement.leader_id != node_id && !log->group.changes))
-            balance_log(log, drained, &transfers_left);
-        else
-            log->leading.preferred_ns = 0;
-    }
+    struct walk_table *walks = &logs->walks;
+    walks->is_drained = node_is_drained(logs->peers, logs->env->config->node_id);
+    walks->balances = logs->peers->directory.feature_level != 0 &&
+                      (walks->is_drained || logs->env->config->placement.balance_after_ns != 0);
+    walks->transfers_left = logs->env->now_ns - logs->balanced_ns < BALANCE_INTERVAL_NS
+                                ? 0
+                                : 1 + logs->count / BALANCE_SHARE;
+}
+
+bool balance_visit(struct log_table *logs, uint32_t index)
+{
+    struct walk_table *walks = &logs->walks;
+    struct node_log *log = logs->all[index];
+    if (!walks->balances || logs->env->draining || logs->reigns[index].term == 0)
+        return false;
+    if (!leat_core_may_append(&log->core))
+        return true;
+    if (walks->is_drained ||
+        (log->group.placement.leader_id != logs->env->config->node_id && !log->group.changes))
+        balance_log(log, walks->is_drained, &walks->transfers_left);
+    else
+        log->leading.preferred_ns = 0;
+    return true;
 }

@@ -72,8 +72,7 @@ void history_reconciled(struct node_log *log)
     log->search = (struct node_term_search){.active = !core->installing && core->commit_d > 0,
                                             .commit_pos = core->commit_d,
                                             .run = core->leader_runs[first]};
-    if (log->table->history_due_ns == UINT64_MAX)
-        log->table->history_due_ns = log->env->now_ns + SEARCH_INTERVAL_NS;
+    walks_want(&log->table->walks, WALK_HISTORY, log->env->now_ns + SEARCH_INTERVAL_NS);
 }
 
 /* Anything above the commit position that the follower kept or received proves that the logs agree.
@@ -107,19 +106,17 @@ static void search_step(struct node_log *log)
     leat_core_step(&log->core, &input);
 }
 
-void history_tick(struct log_table *logs)
+bool history_visit(struct log_table *logs, uint32_t index)
 {
-    logs->history_due_ns = UINT64_MAX;
-    for (uint32_t i = 0; i < logs->count; i++) {
-        struct node_log *log = logs->all[i];
-        if (!log || !log->search.active)
-            continue;
-        log->search.active = search_is_needed(log);
-        if (log->search.active)
-            search_step(log);
-        if (log->search.active)
-            logs->history_due_ns = logs->env->now_ns + SEARCH_INTERVAL_NS;
-    }
+    struct node_log *log = logs->all[index];
+    if (!log || !log->search.active)
+        return log != NULL;
+    log->search.active = search_is_needed(log);
+    if (log->search.active)
+        search_step(log);
+    if (log->search.active)
+        walks_want(&logs->walks, WALK_HISTORY, logs->env->now_ns + SEARCH_INTERVAL_NS);
+    return true;
 }
 
 /* A term has one TERM frame in one place, and its CRC covers that place. */

@@ -29,8 +29,8 @@ void history_withdraw(struct node_log *log);
 
 /* The follower has just reconciled. Starts a search if the runs could not be compared. */
 void history_reconciled(struct node_log *log);
-/* Sends the requests of active searches. Call when log_table.history_due_ns has come. */
-void history_tick(struct log_table *logs);
+/* Sends the request of an active search (walks.h). */
+bool history_visit(struct log_table *logs, uint32_t index);
 /* A REPAIR_DATA message arrived. It may answer the log's search. */
 void history_take_data(struct node_log *log, const struct leat_wire_view *view);
 

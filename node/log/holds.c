@@ -55,14 +55,12 @@ uint64_t holds_limit(struct node_log *log, uint64_t position)
     return held_pos;
 }
 
-void holds_tick(struct log_table *logs)
+bool holds_visit(struct log_table *logs, uint32_t index)
 {
-    for (uint32_t word = 0; word * 64 < logs->count; word++) {
-        while (logs->holds.keeping[word] != 0) {
-            struct node_log *log =
-                logs->all[word * 64 + leat_member_take(&logs->holds.keeping[word])];
-            if (log)
-                worker_wake(log);
-        }
-    }
+    uint64_t bit = UINT64_C(1) << index % 64;
+    if (!(logs->holds.keeping[index / 64] & bit))
+        return false;
+    logs->holds.keeping[index / 64] &= ~bit;
+    worker_wake(logs->all[index]);
+    return true;
 }

@@ -25,7 +25,7 @@ struct hold_table {
 void holds_set(struct log_table *logs, uint64_t run, const struct leat_hold *hold);
 /* The replica would drop its files below `position`. Returns below where it may. */
 uint64_t holds_limit(struct node_log *log, uint64_t position);
-/* With each round of probes: the logs that keep files look again. */
-void holds_tick(struct log_table *logs);
+/* In the survey (walks.h): a log that keeps files looks again. */
+bool holds_visit(struct log_table *logs, uint32_t index);
 
 #endif

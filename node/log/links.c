@@ -216,10 +216,10 @@ void peers_tick(struct log_table *logs)
     logs->links_due_ns = links_next_ns(logs);
 }
 
-static uint64_t links_newest_time(const struct log_table *logs)
+/* Raises floor_ns to the newest timestamp of the first logs. */
+static uint64_t links_newest_time(const struct log_table *logs, uint32_t most, uint64_t floor_ns)
 {
-    uint64_t floor_ns = 0;
-    for (uint32_t i = 0; i < logs->count; i++) {
+    for (uint32_t i = 0; i < logs->count && i < most; i++) {
         if (logs->all[i] && logs->all[i]->chain.last_time_ns > floor_ns)
             floor_ns = logs->all[i]->chain.last_time_ns;
     }
@@ -245,13 +245,11 @@ __attribute__((noinline)) void links_probe(struct log_table *logs, uint64_t wall
     if (logs->peers->sealer && logs->env->number == 0)
         gate_publish_peers(logs->peers);
     links_follow_round_trip(logs);
-    balance_tick(logs);
-    reports_tick(logs);
-    usage_tick(logs);
-    holds_tick(logs);
+    walks_want(&logs->walks, WALK_SURVEY, logs->env->now_ns);
     if (logs->peers->clock.member_count == 0)
-        peers_begin_clock(logs->peers, links_newest_time(logs));
-    else if (logs->peers->cluster_size > 1 && logs->peers->clock.state != LEAT_CLOCK_CONFIRMED)
-        logs->peers->clock.floor_ns = links_newest_time(logs); /* the logs may have caught up */
+        peers_begin_clock(logs->peers, links_newest_time(logs, logs->count, 0));
+    else if (logs_bound_clock(logs)) /* they may have caught up. The survey reads the others */
+        logs->peers->clock.floor_ns =
+            links_newest_time(logs, NODE_STEP_LOGS, logs->peers->clock.floor_ns);
     peers_probe(logs->peers, wall_ns);
 }

@@ -301,7 +301,9 @@ struct node_log {
     uint32_t owner_count;     /* later sessions have none */
     uint16_t owners[LEAT_SESSIONS_MAX]; /* by session - 1: attached client slot + 1; 0: none */
 
-    void *map;             /* the mapping that it lies in */
+    void *map;             /* the mapping of its tables */
+    uint32_t pool_slot;    /* pool.h */
+    uint64_t visited_pos;  /* its end at the last pool_visit() */
     struct boot_log *boot; /* what recovery found, until the log serves */
     struct {
         struct leat_uuid uuid;

@@ -3,6 +3,8 @@
  * The logs of one worker, and the work that spans them. log.h has a single log.
  *
  *   worker_logs.c  its logs: by id, which are busy, which are due
+ *   pool.c         the memory that they lie in
+ *   walks.c        housekeeping, a few logs in each pass
  *   links.c        what the links to peers need from the logs
  *   heartbeats.c   which logs lead and who hears them, said for all at once (G4)
  *   balance.c      leaders that hand over to spread the load
@@ -23,10 +25,12 @@
 #include "holds.h"
 #include "log.h"
 #include "peers.h"
+#include "pool.h"
 #include "reports.h"
 #include "tiering.h"
 #include "usage.h"
 #include "transport.h"
+#include "walks.h"
 
 #define NODE_PLACES        (2u * NODE_LOGS_MAX) /* power of two */
 #define NODE_CATCHUP_BYTES (1u << 20)           /* two reads */
@@ -105,17 +109,16 @@ struct log_table {
     struct usage_table *usage; /* worker 0's */
     uint32_t count;            /* the highest index ever used, plus one */
     uint32_t active_count;
-    uint32_t due_group;      /* that was read last */
-    uint64_t awaited_bytes;  /* of all logs that are not active: wanted durable, and not yet */
-    uint64_t due_next_ns;    /* not above the lowest of due_ns */
-    uint64_t history_due_ns; /* for history_tick(); UINT64_MAX: it has no work */
-    uint64_t links_due_ns;   /* for peers_tick(); 0: a link has changed */
-    uint64_t balanced_ns;    /* when a leader was last handed to its preferred node */
-    uint64_t spoken_ns;      /* when a peer last spoke for all logs at once (heartbeats.c) */
-    uint64_t prompted_ns;    /* when a worker that blocks last received a heartbeat */
-    bool send_backwards;     /* changes when the port was full: another member is the first */
-    bool disk_stuck;         /* a write is in flight for longer than a disk may take */
-    bool disk_full;          /* as of the last usage_tick() */
+    uint32_t due_group;     /* that was read last */
+    uint64_t awaited_bytes; /* of all logs that are not active: wanted durable, and not yet */
+    uint64_t due_next_ns;   /* not above the lowest of due_ns */
+    uint64_t links_due_ns;  /* for peers_tick(); 0: a link has changed */
+    uint64_t balanced_ns;   /* when a leader was last handed to its preferred node */
+    uint64_t spoken_ns;     /* when a peer last spoke for all logs at once (heartbeats.c) */
+    uint64_t prompted_ns;   /* when a worker that blocks last received a heartbeat */
+    bool send_backwards;    /* changes when the port was full: another member is the first */
+    bool disk_stuck;        /* a write is in flight for longer than a disk may take */
+    bool disk_full;         /* as of the last usage_tick() */
     bool led_changed;
     bool reigns_changed;
     uint64_t round_trip_ns; /* with many logs: the recent peak of the heartbeats'; else 0 */
@@ -125,6 +128,7 @@ struct log_table {
     uint64_t led_counter;   /* of the own set of led logs */
     uint32_t led_hash;
     uint32_t led_count;
+    struct walk_table walks;
     struct node_absence absence;
     struct leat_histogram commit_latency; /* sampled: one commit of each led log at a time */
     uint32_t genesis_crc[2];
@@ -150,6 +154,9 @@ struct log_table {
     struct leat_wire_led reigns[NODE_LOGS_MAX]; /* by index; term 0: the log does not lead */
     struct report_table reports;
     struct hold_table holds;
+    struct log_pool pool;
+    /* by connection and index: the logs that may have it among their users */
+    uint64_t opened[NODE_CLIENTS_MAX][NODE_LOGS_MAX / 64];
 };
 
 /* Gives a new log its worker's state. */
@@ -172,6 +179,12 @@ static inline void logs_note_reign(const struct node_log *log, uint32_t term)
 {
     log->table->reigns_changed |= log->table->reigns[log->index].term != term;
     log->table->reigns[log->index] = (struct leat_wire_led){log->id, term};
+}
+
+/* Until cluster time is confirmed, it is judged by the logs' newest timestamp. */
+static inline bool logs_bound_clock(const struct log_table *logs)
+{
+    return logs->peers->cluster_size > 1 && logs->peers->clock.state != LEAT_CLOCK_CONFIRMED;
 }
 
 /* The least time between two rounds over all logs. */
@@ -205,8 +218,9 @@ void logs_follow_peers(struct log_table *logs);
 /* This worker hosts log 0 and does not hear a leader of it. */
 bool logs_lack_leader(struct log_table *logs);
 
-/* balance.c: a few times a second */
-void balance_tick(struct log_table *logs);
+/* balance.c: for the survey (walks.h) */
+void balance_begin(struct log_table *logs);
+bool balance_visit(struct log_table *logs, uint32_t index);
 
 /* absence.c. This pass comes `absence_ns` after the last: long beside an election timeout. */
 void absence_note(struct log_table *logs, uint64_t absence_ns);

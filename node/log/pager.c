@@ -51,12 +51,22 @@ void pager_free_outside(const struct node_arena *arena, uint64_t begin_pos, uint
     }
 }
 
+static bool pager_step_pool(struct pager_queue *queue)
+{
+    if (!atomic_load(&queue->busy_pool))
+        return false;
+    struct log_pool *pool = atomic_exchange(&queue->busy_pool, NULL);
+    if (pool_make_huge(pool))
+        atomic_store(&queue->busy_pool, pool);
+    return true;
+}
+
 static bool pager_step(struct pager_queue *queue)
 {
     uint32_t done = atomic_load_explicit(&queue->done, memory_order_relaxed);
     /* acquire: pairs with pages_ask() */
     if (done == atomic_load_explicit(&queue->asked, memory_order_acquire))
-        return false;
+        return pager_step_pool(queue);
     struct pager_job *job = &queue->jobs[done % PAGER_JOBS];
     if (job->frees)
         pager_free_outside(&job->log->arena, job->begin_pos, job->end_pos);

@@ -11,6 +11,7 @@
 
 #include "log.h"
 #include "pause.h"
+#include "pool.h"
 
 #define PAGER_JOBS LEAT_TABLE_SIZE(256u, 2u) /* of a worker; a power of two */
 
@@ -25,6 +26,7 @@ struct pager_queue {
     _Alignas(128) _Atomic uint32_t asked; /* the worker writes */
     uint32_t taken;                       /* the worker's own */
     const struct leat_doorbell *bell;     /* the worker's */
+    _Atomic(struct log_pool *) busy_pool; /* it may have a chunk for pool_make_huge() */
     _Alignas(128) _Atomic uint32_t done;  /* the pager writes */
     struct pager_job jobs[PAGER_JOBS];
 };
@@ -35,8 +37,12 @@ struct node_pager {
     _Atomic uint64_t whole_bytes;  /* of the arenas that are not sparse */
     _Atomic uint64_t sparse_bytes; /* reserved in the others */
     _Atomic uint64_t sparse_count;
-    _Atomic uint64_t short_until_ns; /* until then busy logs give pages back too */
-    _Atomic uint64_t refusals;       /* of reservations that appends waited for */
+    _Atomic uint64_t short_until_ns;   /* until then busy logs give pages back too */
+    _Atomic uint64_t starved_until_ns; /* and all that they can, whatever their shares */
+    _Atomic uint64_t busy_bytes,
+        kept_bytes;                   /* the arenas' sizes: of busy logs; of those that keep them */
+    _Atomic uint64_t allocated_bytes; /* by all reservations so far */
+    _Atomic uint64_t refusals;        /* of reservations that appends waited for */
     pthread_t thread;
     atomic_bool stop;
 };

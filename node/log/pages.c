@@ -12,6 +12,7 @@
 #define AHEAD_BYTES_MAX (4u << 20)
 #define AHEAD_SHARE     64u /* of the memory that is left, at most */
 #define RETRY_NS        5000000u
+#define STARVED_NS      50000000u /* a write that waits so long for memory suspends all shares */
 #define SHORT_NS        1000000000u
 
 /* ---- the account ---- */
@@ -29,16 +30,6 @@ static void pages_charge(struct node_log *log, uint64_t bytes)
         atomic_fetch_add(&pager->sparse_count,
                          (uint64_t)(bytes != 0) - (pages->charged_bytes != 0));
     pages->charged_bytes = bytes;
-}
-
-/* What sparse arenas may take together. One of them can always fill, so that all make progress. */
-static uint64_t pages_allowance(const struct node_log *log)
-{
-    const struct node_pager *pager = log->env->pager;
-    uint64_t budget = log->env->arena_budget_bytes;
-    return max_u64(budget - min_u64(budget, atomic_load(&pager->whole_bytes)),
-                   atomic_load(&pager->sparse_count) * LEAT_SPARSE_CHARGE_BYTES +
-                       log->arena.arena_bytes);
 }
 
 static void pages_set(struct node_log *log, uint64_t begin_pos, uint64_t end_pos)
@@ -67,6 +58,7 @@ bool pages_open(struct node_log *log, uint64_t begin_pos, uint64_t end_pos)
 
 void pages_close(struct node_log *log)
 {
+    pages_set_busy(log, false);
     if (log->pages.charged_bytes != 0)
         pages_charge(log, 0);
 }
@@ -117,6 +109,10 @@ static void pages_lack(struct node_log *log, const char *what)
     atomic_store(&env->pager->short_until_ns, env->now_ns + SHORT_NS);
     if (log->pages.refused_pos == 0)
         return;
+    if (log->pages.lacks_ns == 0)
+        log->pages.lacks_ns = env->now_ns;
+    if (env->now_ns - log->pages.lacks_ns >= STARVED_NS)
+        atomic_store(&env->pager->starved_until_ns, env->now_ns + SHORT_NS);
     atomic_fetch_add(&env->pager->refusals, 1);
     logger_limited(env->out, &rate, env->now_ns, LEAT_LOG_WARNING,
                    "log %u: appends are waiting for memory: %s", log->id, what);
@@ -198,7 +194,8 @@ struct node_log *pages_take_done(struct log_table *logs)
         pages_charge(log, log->pages.charged_before);
         pages_lack(log, "memory.arena_dir is full");
     } else if (job->begin_pos == log->pages.end_pos) { /* else the log was reset meanwhile */
-        log->pages.retry_ns = 0;
+        atomic_fetch_add(&logs->env->pager->allocated_bytes, job->end_pos - job->begin_pos);
+        log->pages.retry_ns = log->pages.lacks_ns = 0;
         pages_set(log, log->pages.begin_pos, job->end_pos);
     }
     return log;

@@ -17,9 +17,10 @@ struct node_log;
 
 struct log_pages {
     bool is_sparse;
-    bool has_holes; /* only [begin_pos, end_pos) may be written */
-    bool has_job;   /* in the pager's queue */
-    bool owes_term; /* a new leader's TERM frame waits for pages */
+    bool has_holes;           /* only [begin_pos, end_pos) may be written */
+    bool has_job;             /* in the pager's queue */
+    bool owes_term;           /* a new leader's TERM frame waits for pages */
+    bool is_busy, keeps_ring; /* pages_share.c */
     uint64_t begin_pos, end_pos;
     uint64_t ask_pos;           /* a write beyond it asks for more */
     uint64_t refused_pos;       /* the end of the furthest write that waits; 0: none does */
@@ -27,6 +28,7 @@ struct log_pages {
     uint64_t awaited_pos;       /* the log's end when that one got its pages */
     uint64_t padded_pos;        /* the end of the sweep's last PAD frame */
     uint64_t retry_ns;          /* after a reservation has failed */
+    uint64_t lacks_ns;          /* since when a write waits for memory; 0: none does */
     uint64_t charged_bytes;     /* to the node's account */
     uint64_t charged_before;    /* the reservation in flight */
     uint64_t rested_pos;        /* the log's end when it was last idle */
@@ -60,6 +62,14 @@ bool pages_can_ask(const struct node_log *log);
 void pages_keep_only(struct node_log *log, uint64_t begin_pos, uint64_t end_pos);
 /* The next log whose job is done; NULL: none. */
 struct node_log *pages_take_done(struct log_table *logs);
+
+/* ---- pages_share.c ---- */
+
+/* What sparse arenas may take together. One of them can always fill, so that all make progress. */
+uint64_t pages_allowance(const struct node_log *log);
+void pages_set_busy(struct node_log *log, bool is_busy);
+/* What the log may hold while memory is short. UINT64_MAX: its whole ring. */
+uint64_t pages_share(struct node_log *log);
 
 /* ---- pages_free.c ---- */
 

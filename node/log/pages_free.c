@@ -9,8 +9,8 @@
 #include "storage/sparse.h"
 
 #define SWEEP_NS          20000000u
-#define SWEEP_SHORT_NS    2000000u /* while memory is short */
-#define SWEEP_LOGS        LEAT_TABLE_SIZE(128u, 2u)
+#define SWEEP_SHORT_NS    2000000u                           /* while memory is short */
+#define BUSY_BYTES        LEAT_TABLE_SIZE(256u << 10, 8192u) /* of growth since a log was idle */
 #define AWAITED_NS        5000000000u /* for a write that waited to be sent again */
 #define BUSY_AHEAD_BYTES  (64u << 10) /* that a busy log keeps while memory is short */
 #define LAST_FRAMES_BYTES (8u << 10)  /* an idle log frees longer ones behind a PAD frame */
@@ -121,13 +121,14 @@ static uint64_t written_end(const struct node_log *log)
                                 : end_pos;
 }
 
-static void shrink(struct node_log *log, bool is_idle)
+static void shrink(struct node_log *log, bool is_idle, uint64_t share_bytes)
 {
     const struct log_pages *pages = &log->pages;
     uint64_t begin_pos = block_of(node_arena_low(&log->arena));
     uint64_t end_pos = block_end(written_end(log) + 1) + PAGES_SPARE_BYTES;
     if (!is_idle)
-        end_pos = max_u64(end_pos, block_end(pages->admitted_pos)) + BUSY_AHEAD_BYTES;
+        end_pos = max_u64(end_pos, block_end(pages->admitted_pos)) +
+                  max_u64(BUSY_AHEAD_BYTES, block_of(share_bytes / 2));
     if (pages->has_holes)
         end_pos = min_u64(end_pos, pages->end_pos);
     if (begin_pos < end_pos && end_pos - begin_pos < pages->charged_bytes)
@@ -160,19 +161,25 @@ static bool sweep_log(struct node_log *log, bool is_short)
     uint64_t awaited_ns = pages->awaited_pos == log->chain.position ? AWAITED_NS : 0;
     bool is_idle =
         log->env->now_ns - pages->seen_ns >= max_u64(log->env->config->idle_after_ns, awaited_ns);
+    pages_set_busy(log, !is_idle && log->chain.position >= pages->rested_pos + BUSY_BYTES);
     if ((!is_idle && !is_short) || !pages_can_ask(log) || log->installing ||
         log->core.cut_settling || log->env->draining)
+        return false;
+    /* Half of a share is for the pages ahead. Each freeing costs a write and a read. */
+    uint64_t share_bytes = pages_share(log);
+    if (pages->charged_bytes < share_bytes &&
+        log->chain.position - node_arena_low(&log->arena) < share_bytes / 2)
         return false;
     bool is_final = horizon_raise(log) && log->applied.position == log->chain.position &&
                     log->core.durable_pos == log->chain.position;
     if (is_final && pad_last_block(log))
         return false;
-    shrink(log, is_idle);
+    shrink(log, is_idle, share_bytes);
     if (!is_idle || !is_final ||
         !(log_is_cache(log) || leat_storage_rest(log->env->storage, log->index)))
         return false;
     pages->rested_pos = log->chain.position;
-    pages->refused_pos = 0;
+    pages->refused_pos = pages->lacks_ns = 0;
     if (log->chain.position - node_arena_low(&log->arena) > LAST_FRAMES_BYTES)
         pages->ask_pos = 0; /* its leader's PAD frame brings another look */
     return pages->has_holes;
@@ -197,8 +204,9 @@ static void sweep(struct log_table *logs)
 {
     struct pages_table *table = &logs->pages;
     bool is_short = logs->env->now_ns < atomic_load(&logs->env->pager->short_until_ns);
-    table->sweep_ns = logs->env->now_ns + (is_short ? SWEEP_SHORT_NS : SWEEP_NS);
-    for (uint64_t left = min_u64(table->watched_count, SWEEP_LOGS); left > 0; left--) {
+    table->sweep_ns = logs->env->now_ns + (is_short ? SWEEP_SHORT_NS : SWEEP_NS) /
+                                              (table->watched_count > NODE_STEP_LOGS ? 2 : 1);
+    for (uint64_t left = min_u64(table->watched_count, NODE_STEP_LOGS); left > 0; left--) {
         uint32_t index = sweep_next(table);
         struct node_log *log = logs->all[index];
         if (log && log->pages.is_sparse && !sweep_log(log, is_short))

@@ -4,8 +4,6 @@
  */
 #include "logs.h"
 
-/* Bounds of one tick. With 1,024 logs on one worker, damage is found within four ticks. */
-#define REPORTS_LOGS_PER_TICK     256u
 #define REPORTS_REPLICAS_PER_TICK 16384u /* all peers get 1,024 reports within four ticks */
 #define REPORTS_PER_MESSAGE       64u
 #define REPORTS_LATE_NS           2000000000u /* what takes longer is reported */
@@ -122,28 +120,21 @@ unsigned reports_of_log(const struct node_log *log,
     return count;
 }
 
-static void reports_collect(struct log_table *logs)
+bool reports_visit(struct log_table *logs, uint32_t index, bool is_sampled)
 {
     struct report_table *table = &logs->reports;
-    for (uint32_t i = 0; i < logs->count && i < REPORTS_LOGS_PER_TICK; i++) {
-        table->next_log = (table->next_log + 1) % logs->count;
-        if (logs->all[table->next_log])
-            reports_sample(logs->all[table->next_log]);
-        table->watched[table->next_log / 64] |= 1ull << table->next_log % 64;
+    uint64_t *watched = &table->watched[index / 64], bit = UINT64_C(1) << index % 64;
+    if (is_sampled) {
+        reports_sample(logs->all[index]);
+        *watched |= bit;
     }
-    table->own_count = 0;
-    for (uint32_t word = 0; word < NODE_LOGS_MAX / 64; word++) {
-        for (uint64_t left = table->watched[word]; left != 0;) {
-            unsigned bit = leat_member_take(&left);
-            const struct node_log *log = logs->all[word * 64 + bit];
-            if (table->own_count + LEAT_HOLDERS_MAX > NODE_REPORTS_MAX)
-                return;
-            unsigned count = log ? reports_of_log(log, table->own + table->own_count) : 0;
-            table->own_count += count;
-            if (count == 0)
-                table->watched[word] &= ~(1ull << bit);
-        }
-    }
+    if (!(*watched & bit) || table->own_count + LEAT_HOLDERS_MAX > NODE_REPORTS_MAX)
+        return is_sampled;
+    unsigned count = reports_of_log(logs->all[index], table->own + table->own_count);
+    table->own_count += count;
+    if (count == 0)
+        *watched &= ~bit;
+    return true;
 }
 
 /* ---- sending ---- */
@@ -188,7 +179,6 @@ static void reports_send(struct log_table *logs, unsigned index, unsigned other)
 void reports_tick(struct log_table *logs)
 {
     struct report_table *table = &logs->reports;
-    reports_collect(logs);
     uint32_t sent = 0;
     for (uint32_t i = 0; i < logs->peers->count && sent < REPORTS_REPLICAS_PER_TICK; i++) {
         unsigned index = table->next_peer = (table->next_peer + 1) % logs->peers->count;

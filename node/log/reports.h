@@ -25,7 +25,6 @@ struct node_report {
 
 struct report_table {
     uint64_t watched[NODE_LOGS_MAX / 64]; /* by index: logs that had something to report */
-    uint32_t next_log;                    /* the others are looked at in turn */
     uint32_t next_peer;
     uint64_t told; /* peers whose last round was not empty */
     uint32_t own_count, heard_count;
@@ -39,7 +38,8 @@ uint32_t reports_own_flags(const struct node_log *log);
 unsigned reports_of_log(const struct node_log *log,
                         struct leat_wire_replica ret_replicas[LEAT_HOLDERS_MAX]);
 
-/* With each round of probes. */
+/* The survey (walks.h) collects the reports log by log, and then sends them. */
+bool reports_visit(struct log_table *logs, uint32_t index, bool is_sampled);
 void reports_tick(struct log_table *logs);
 void reports_take(struct log_table *logs, unsigned peer, const struct leat_wire_view *view);
 

@@ -8,10 +8,9 @@
 
 #include "logs.h"
 
-#define USAGE_LOGS_PER_TICK 256u
-#define USAGE_AGAIN_NS      1000000000u
-#define USAGE_STUCK_NS      2000000000u
-#define MIB_BITS            20u
+#define USAGE_AGAIN_NS 1000000000u
+#define USAGE_STUCK_NS 2000000000u
+#define MIB_BITS       20u
 
 /* ---- this node ---- */
 
@@ -21,27 +20,24 @@ static uint64_t usage_of_log(const struct node_log *log)
     return bytes > log->shape.segment_bytes ? (uint64_t)log->id << 32 | bytes >> MIB_BITS : 0;
 }
 
-static void usage_measure_logs(const struct log_table *logs, struct usage_worker *own)
+void usage_visit(const struct log_table *logs, uint32_t index)
 {
-    uint32_t end = own->next_index + USAGE_LOGS_PER_TICK;
-    for (; own->next_index < logs->count && own->next_index < end; own->next_index++) {
-        const struct node_log *log = logs->all[own->next_index];
-        atomic_store_explicit(&own->copies[own->next_index], log ? usage_of_log(log) : 0,
-                              memory_order_relaxed);
-        if (!log)
-            continue;
-        if (log->shape.segment_bytes > own->round_segment_bytes)
-            own->round_segment_bytes = log->shape.segment_bytes;
-        own->round_has_damage |= log->core.is_voter && (log->core.damaged || log->core.diverged);
-    }
-    atomic_store_explicit(&own->count, logs->count, memory_order_relaxed);
-    if (own->next_index < logs->count)
+    struct usage_worker *own = &logs->usage->workers[logs->env->number];
+    const struct node_log *log = logs->all[index];
+    atomic_store_explicit(&own->copies[index], log ? usage_of_log(log) : 0, memory_order_relaxed);
+    if (!log)
         return;
+    if (log->shape.segment_bytes > own->round_segment_bytes)
+        own->round_segment_bytes = log->shape.segment_bytes;
+    own->round_has_damage |= log->core.is_voter && (log->core.damaged || log->core.diverged);
+}
+
+static void usage_end_round(struct usage_worker *own)
+{
     own->segment_bytes = own->round_segment_bytes;
     own->has_damage = own->round_has_damage;
     own->round_segment_bytes = 0;
     own->round_has_damage = false;
-    own->next_index = 0;
 }
 
 /* A disk counts as full before a write finds it so: an idle log would never notice. */
@@ -50,7 +46,7 @@ static void usage_measure(struct log_table *logs)
     const struct leat_storage *storage = logs->env->storage;
     struct usage_worker *own = &logs->usage->workers[logs->env->number];
     uint64_t room_bytes = leat_storage_room_bytes(storage);
-    usage_measure_logs(logs, own);
+    atomic_store_explicit(&own->count, logs->count, memory_order_relaxed);
     logs->disk_full =
         leat_storage_is_full(storage) || (room_bytes != 0 && room_bytes < own->segment_bytes);
     bool is_stuck = leat_storage_oldest_write_ns(storage, logs->env->now_ns) > USAGE_STUCK_NS;
@@ -104,10 +100,12 @@ static void usage_send(const struct log_table *logs, unsigned index, struct leat
     } while (usage.first < own->count);
 }
 
-void usage_tick(struct log_table *logs)
+void usage_tick(struct log_table *logs, bool ends_round)
 {
     struct usage_table *table = logs->usage;
     const struct usage_node *own = &table->own;
+    if (ends_round)
+        usage_end_round(&table->workers[logs->env->number]);
     usage_measure(logs);
     if (logs->env->number != 0)
         return;

@@ -32,10 +32,10 @@ struct usage_worker {
     _Atomic uint32_t flags;
     _Atomic uint32_t count;
     _Atomic uint64_t copies[NODE_LOGS_MAX]; /* by index: log id << 32 | MiB; 0: nothing to list */
-    uint32_t next_index;                    /* the rest is the worker's own */
-    uint64_t segment_bytes;                 /* the largest of its logs, as of the last round, */
-    uint64_t round_segment_bytes;           /* and so far in this one */
-    bool has_damage, round_has_damage;      /* likewise */
+    /* The rest is the worker's own. */
+    uint64_t segment_bytes;            /* the largest of its logs, as of the last round, */
+    uint64_t round_segment_bytes;      /* and so far in this one */
+    bool has_damage, round_has_damage; /* likewise */
 };
 
 struct usage_node {
@@ -56,8 +56,9 @@ struct usage_table {
     struct usage_node peers[LEAT_PORT_PEERS_MAX];
 };
 
-/* Any worker, with each round of probes. */
-void usage_tick(struct log_table *logs);
+/* Any worker, during and after a survey (walks.h). A round ends when all logs were visited. */
+void usage_visit(const struct log_table *logs, uint32_t index);
+void usage_tick(struct log_table *logs, bool ends_round);
 
 /* The rest is for worker 0. */
 void usage_take(struct log_table *logs, unsigned peer, const struct leat_wire_view *view);

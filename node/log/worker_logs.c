@@ -261,7 +261,7 @@ __attribute__((noinline)) static void groups_wake_due(struct log_table *logs)
 {
     uint32_t count = (logs->count + NODE_DUE_GROUP - 1) / NODE_DUE_GROUP;
     uint32_t active_max =
-        logs->count > NODE_LOGS_MANY ? logs->active_count + WAKES_MAX : UINT32_MAX;
+        logs->active_count + (logs->count > NODE_LOGS_MANY ? WAKES_MAX : NODE_STEP_LOGS);
     uint32_t group = logs->due_group;
     /* Heartbeats come back late: retransmissions and campaigns would only lengthen the queues. */
     if (logs->env->now_ns < logs->congested_ns) {

@@ -41,6 +41,7 @@ struct client_log {
     uint32_t unended;
     uint32_t submitted;  /* about: of the unended ones */
     uint32_t role_epoch; /* of the log when `submit` was set */
+    bool is_joined;      /* clients_join() */
 };
 
 /* An attached client at its home, or its guest at another worker (handover.h). */
@@ -68,6 +69,7 @@ struct node_client {
     uint32_t busy_count;
     uint64_t busy[NODE_LOGS_MAX / 64]; /* logs with unended slots */
     struct client_log logs[NODE_LOGS_MAX];
+    uint64_t joined[NODE_LOGS_MAX / 64]; /* logs whose is_joined may be set */
 };
 
 static inline struct client_slot *client_slot_at(const struct node_client *client, uint64_t number)

@@ -21,7 +21,7 @@ void clients_adopt(struct client_table *clients, struct node_log *log)
 {
     log_clear_owners(log);
     for (uint32_t i = 0; i < clients->high; i++) {
-        if (!clients->all[i].rings)
+        if (!clients->all[i].rings || !clients_has_joined(clients, i, log))
             continue;
         uint32_t session =
             leat_sessions_find(log->committed.sessions, &clients->all[i].rings->client);
@@ -63,21 +63,34 @@ static uint32_t clients_session(const struct node_log *log, const struct leat_uu
     return session;
 }
 
-static void clients_own(struct client_table *clients, uint32_t place)
+__attribute__((noinline, cold)) void clients_join(struct client_table *clients,
+                                                  struct node_client *client, struct node_log *log)
 {
-    for (uint32_t l = 0; l < clients->logs->count; l++) {
-        struct node_log *log = clients->logs->all[l];
-        if (!log)
-            continue;
-        uint32_t session = clients_session(log, &clients->all[place].rings->client);
-        if (session != 0)
-            log_set_owner(log, session, place);
+    LEAT_ASSERT(client->logs[log->index].unended == 0);
+    /* A leader's late answer to an earlier client in this place may have left its sequences. */
+    client->logs[log->index] = (struct client_log){.is_joined = true};
+    client->joined[log->index / 64] |= UINT64_C(1) << log->index % 64;
+    uint32_t session = clients_session(log, &client->rings->client);
+    if (session != 0)
+        log_set_owner(log, session, (uint32_t)(client - clients->all));
+}
+
+/* Moves *io_index to the set's first log at or behind it. False: there is none. */
+static bool set_next(const uint64_t set[NODE_LOGS_MAX / 64], uint32_t *io_index)
+{
+    for (uint32_t index = *io_index; index < NODE_LOGS_MAX; index += 64 - index % 64) {
+        uint64_t bits = set[index / 64] >> index % 64;
+        if (bits != 0) {
+            *io_index = index + (uint32_t)__builtin_ctzll(bits);
+            return true;
+        }
     }
+    return false;
 }
 
 static void clients_disown(struct client_table *clients, uint32_t place)
 {
-    for (uint32_t l = 0; l < clients->logs->count; l++) {
+    for (uint32_t l = 0; set_next(clients->all[place].joined, &l); l++) {
         struct node_log *log = clients->logs->all[l];
         for (uint32_t s = 1; log && s <= log->owner_count; s++) {
             if (log_owner(log, s) == place)
@@ -92,14 +105,13 @@ struct node_client *clients_enter(struct client_table *clients, struct node_ring
     for (uint32_t i = 0; i < NODE_CLIENTS_MAX; i++) {
         struct node_client *client = &clients->all[i];
         if (client->rings)
-            continue; /* a free one is all zeroes */
+            continue;
         client->rings = rings;
         client->home = home;
         client->slots = rings->slots + clients->env->number * rings->completion_count;
         client->slot_mask = rings->completion_count - 1;
         if (i >= clients->high)
             clients->high = i + 1;
-        clients_own(clients, i);
         return client;
     }
     return NULL;
@@ -149,8 +161,10 @@ static uint32_t client_awaits_memory(const struct node_client *client)
 void clients_use_log(struct node_log *log, const struct node_rings *rings)
 {
     uint64_t any = 0;
-    if (rings)
+    if (rings) {
         log->group.users[rings->connection / 64] |= 1ull << rings->connection % 64;
+        log->table->opened[rings->connection][log->index / 64] |= 1ull << log->index % 64;
+    }
     for (unsigned i = 0; i < NODE_CLIENTS_MAX / 64; i++)
         any |= log->group.users[i];
     atomic_store_explicit(&log->group.unused_ns, any != 0 ? 0 : log->env->now_ns,
@@ -169,7 +183,9 @@ bool clients_have_appended(const struct client_table *clients, const struct node
 static void clients_leave_logs(struct client_table *clients, const struct node_rings *rings)
 {
     uint64_t bit = 1ull << rings->connection % 64;
-    for (uint32_t l = 0; l < clients->logs->count; l++) {
+    uint64_t *opened = clients->logs->opened[rings->connection];
+    for (uint32_t l = 0; set_next(opened, &l); l++) {
+        opened[l / 64] &= ~(1ull << l % 64);
         struct node_log *log = clients->logs->all[l];
         if (!log || !(log->group.users[rings->connection / 64] & bit))
             continue;
@@ -177,6 +193,14 @@ static void clients_leave_logs(struct client_table *clients, const struct node_r
         log->pages.older_users[rings->connection / 64] &= ~bit;
         clients_use_log(log, NULL);
     }
+}
+
+static void client_clear(struct node_client *client)
+{
+    for (uint32_t l = 0; set_next(client->joined, &l); l++)
+        client->logs[l] = (struct client_log){0};
+    leat_clear_changes(client->joined, sizeof(client->joined));
+    leat_clear_changes(client, offsetof(struct node_client, logs));
 }
 
 void clients_forget(struct client_table *clients, const struct node_rings *rings)
@@ -187,8 +211,7 @@ void clients_forget(struct client_table *clients, const struct node_rings *rings
             continue;
         clients_disown(clients, i);
         clients->env->await_memory -= client_awaits_memory(&clients->all[i]);
-        leat_clear_changes(&clients->all[i], offsetof(struct node_client, logs) +
-                                                 clients->logs->count * sizeof(struct client_log));
+        client_clear(&clients->all[i]);
     }
 }
 

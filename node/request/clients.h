@@ -59,6 +59,14 @@ struct client_table {
 
 /* clients.c */
 uint32_t clients_find(const struct client_table *clients, const struct leat_uuid *client);
+/* Before a client's first append to a log. It owns its session there only from now on, so that an
+ * attach visits no log, and a detach only the client's own. */
+void clients_join(struct client_table *clients, struct node_client *client, struct node_log *log);
+static inline bool clients_has_joined(const struct client_table *clients, uint32_t place,
+                                      const struct node_log *log)
+{
+    return place != NODE_NO_CLIENT && clients->all[place].logs[log->index].is_joined;
+}
 /* Who of the attached clients owns which session of a log, anew from its committed table. */
 void clients_adopt(struct client_table *clients, struct node_log *log);
 /* Which attached client's session that is, or NODE_NO_CLIENT. The owners are as of the end of the

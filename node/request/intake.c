@@ -114,6 +114,8 @@ static int client_admit(struct client_table *clients, struct node_client *client
     if (error != LEAT_OK)
         return error;
     struct client_log *of_log = &client->logs[log->index];
+    if (!of_log->is_joined)
+        clients_join(clients, client, log);
     /* rising; not always by one: after a reconnect only what has not ended is handed over again */
     if (record->sequence < of_log->next_sequence)
         return LEAT_EPROTO;

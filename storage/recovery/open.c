@@ -22,6 +22,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/pages.h"
 #include "base/crc.h"
 #include "base/pages.h"
 
@@ -300,7 +301,9 @@ static int open_entries(struct leat_storage *storage, struct refusal refusal)
         room *= 2;
     struct seen seen = {calloc(room, sizeof(*seen.slots)), room - 1};
     storage->image.links = calloc(entries + 1, sizeof(*storage->image.links));
-    storage->logs = calloc(storage->logs_max, sizeof(*storage->logs));
+    /* in huge pages: a round goes over all busy logs */
+    storage->logs =
+        leat_block_alloc(max_u64(storage->logs_max * sizeof(*storage->logs), LEAT_HUGE_PAGE_BYTES));
     storage->deleted = calloc(entries + 1, sizeof(*storage->deleted));
     int rc = LEAT_OK;
     if (!storage->logs || !storage->deleted || !storage->image.links || !seen.slots)
@@ -574,7 +577,7 @@ void storage_free(struct leat_storage *storage)
     leat_block_free(storage->image.bytes);
     free(storage->image.rows);
     free(storage->image.links);
-    free(storage->logs);
+    leat_block_free(storage->logs);
     const int fds[] = {storage->journal_fd, storage->votes_fd, storage->lock_fd};
     for (unsigned i = 0; i < 3; i++) {
         if (fds[i] >= 0)

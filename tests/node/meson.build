@@ -14,7 +14,7 @@ wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram
     '-Wl,--wrap=leat_storage_repair_begin', '-Wl,--wrap=leat_storage_repair_abandon', '-Wl,--wrap=worker_log'],
   'dispatch': ['-Wl,--wrap=leat_port_receive', '-Wl,--wrap=leat_port_release', '-Wl,--wrap=worker_log',
     '-Wl,--wrap=leat_core_step'],
-  'resend': ['-Wl,--wrap=peers_transmit'],
+  'pool': ['-Wl,--wrap=leat_pages_collapse'], 'resend': ['-Wl,--wrap=peers_transmit'],
   'cut': ['-Wl,--wrap=leat_storage_room_bytes'], 'rounds': ['-Wl,--wrap=leat_core_round_is_answered'],
   'trims': ['-Wl,--wrap=log_append', '-Wl,--wrap=log_publish', '-Wl,--wrap=leat_port_recall',
     '-Wl,--wrap=log_use_config', '-Wl,--wrap=leat_storage_cut'],
@@ -24,7 +24,7 @@ wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram
 with_core = [node_dep.partial_dependency(compile_args: true, includes: true), replication_dep, base_dep]
 needs = {'lifecycle': node_dep, 'heartbeats': with_core, 'absence': with_core, 'slow_disk': with_core,
   'probe': with_core, 'items': with_core}
-foreach name : ['catalogue', 'resend', 'replay', 'receive', 'doubt', 'forward', 'gather', 'lifecycle', 'budget', 'held', 'access', 'heartbeats', 'absence', 'slow_disk', 'pages', 'part_fetch', 'probe', 'items', 'placement', 'forced', 'topics', 'reassembly', 'repair', 'cut', 'dispatch', 'rounds', 'sparse', 'trims', 'membership']
+foreach name : ['catalogue', 'resend', 'replay', 'receive', 'doubt', 'forward', 'gather', 'lifecycle', 'budget', 'held', 'access', 'heartbeats', 'absence', 'slow_disk', 'pages', 'part_fetch', 'probe', 'items', 'placement', 'pool', 'forced', 'topics', 'reassembly', 'repair', 'cut', 'dispatch', 'rounds', 'sparse', 'trims', 'membership']
   sources = ['test_' + name + '.c']
   foreach source : alone.get(name, [])
     sources += '../../node/' + source + '.c'

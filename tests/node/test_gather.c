@@ -75,6 +75,7 @@ static unsigned frames_after(uint64_t passed_ns)
 /* Each log has an append on its way, and behind the first log's another one waits. */
 static int setup(void **state)
 {
+    static struct leat_sessions no_sessions;
     (void)state;
     memset(&rig, 0, sizeof(rig));
     worker_join_parts(&rig.worker);
@@ -96,6 +97,7 @@ static int setup(void **state)
             .index = i,
             .id = i + 1,
             .active = true,
+            .committed.sessions = &no_sessions,
             .shape.entry_bytes_max = LEAT_RECORDS_BYTES_MAX,
             .core = {.role = LEAT_LEADER, .term_end = 1, .transfer_to = LEAT_CORE_NOBODY}};
         log_bind(&rig.logs[i], &rig.worker.logs);

@@ -39,8 +39,9 @@ int node_boot_id(struct leat_uuid *ret_boot)
     return LEAT_OK;
 }
 
-struct node_log *log_new(void)
+struct node_log *log_new(struct log_table *table)
 {
+    (void)table;
     return calloc(1, sizeof(struct node_log));
 }
 

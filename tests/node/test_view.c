@@ -14,9 +14,10 @@
 #include "status.h"
 #include "worker.h"
 
-#define MS      1000000ull
-#define WORKERS 2u
-#define TICKS   4u /* in which a worker looks at all of its logs */
+#define MS       1000000ull
+#define ALL_LOGS (UINT32_MAX - 1)
+#define WORKERS  2u
+#define TICKS    4u /* in which a worker looks at all of its logs */
 
 static const struct leat_config sender_config = {
     .node_id = 1, .worker_count = 1, .election_max_ns = 300 * MS};
@@ -31,7 +32,7 @@ static const struct leat_config viewer_config = {
 static struct node_worker *sender, *viewers[WORKERS];
 static struct node_catalogue catalogue;
 static struct node_log *logs;
-static unsigned messages, passes;
+static unsigned messages, usage_messages, passes, visits;
 static cJSON *view;
 
 /* ---- the port and the storage ---- */
@@ -55,7 +56,8 @@ int __wrap_leat_port_send(struct leat_port *port, unsigned peer, unsigned worker
     assert_int_equal(parsed.header->version,
                      is_usage ? LEAT_WIRE_VERSION_RELAY : LEAT_WIRE_VERSION_NAMES);
     (is_usage ? usage_take : reports_take)(&viewers[worker]->logs, 0, &parsed);
-    messages++;
+    messages += !is_usage;
+    usage_messages += is_usage;
     return LEAT_OK;
 }
 
@@ -71,7 +73,8 @@ uint32_t __wrap_leat_storage_damaged_segments(const struct leat_storage *storage
 uint32_t __wrap_leat_storage_damaged_segments(const struct leat_storage *storage, uint32_t index)
 {
     (void)storage;
-    return index == log_with_damaged_segment;
+    visits++;
+    return index == log_with_damaged_segment || log_with_damaged_segment == ALL_LOGS;
 }
 
 /* Log N takes N MiB. */
@@ -165,7 +168,10 @@ static int set_up(void **state)
         sender->logs.all[sender->logs.count++] = &logs[id];
     }
     log_with_damaged_segment = UINT32_MAX;
-    messages = 0;
+    messages = usage_messages = 0;
+    sender->logs.usage = calloc(2, sizeof(struct usage_table));
+    assert_non_null(sender->logs.usage);
+    viewers[0]->logs.usage = sender->logs.usage + 1;
     pass_time(10000 * MS);
     return 0;
 }
@@ -176,17 +182,32 @@ static int tear_down(void **state)
     cJSON_Delete(view);
     view = NULL;
     free(logs);
+    free(sender->logs.usage);
     free(sender);
     for (unsigned w = 0; w < WORKERS; w++)
         free(viewers[w]);
     return 0;
 }
 
+/* LG6. Returns how many logs it visited. */
+static unsigned survey(void)
+{
+    unsigned total = 0;
+    walks_want(&sender->logs.walks, WALK_SURVEY, sender->env.now_ns);
+    while (sender->logs.walks.due_ns <= sender->env.now_ns) {
+        visits = 0;
+        walks_step(&sender->logs);
+        assert_in_range(visits, 0, 64);
+        total += visits;
+    }
+    return total;
+}
+
 static void tick(unsigned count)
 {
     while (count-- > 0) {
         pass_time(250 * MS);
-        reports_tick(&sender->logs);
+        survey();
     }
 }
 
@@ -202,8 +223,11 @@ static void look(struct node_worker *const *workers)
     status->founders[1] = 9;
     catalogue_copy(&status->catalogue, &catalogue);
     passes = 0;
-    for (uint32_t w; node_status_next(status, status->config->worker_count, &w); passes++)
+    for (uint32_t w; node_status_next(status, status->config->worker_count, &w); passes++) {
+        visits = 0;
         node_view_fill(workers[w], status);
+        assert_in_range(visits, 0, 64);
+    }
     char *text = node_status_json(status);
     cJSON_Delete(view);
     view = cJSON_Parse(text);
@@ -341,22 +365,19 @@ static void lag_is_reported_only_to_this_release(void **state)
 
 static void sizes_arrive_in_parts(void **state)
 {
-    static struct usage_table tables[2];
     static struct node_space space;
     (void)state;
-    sender->logs.usage = &tables[0];
-    viewers[0]->logs.usage = &tables[1];
     free_bytes = 5u << 20;
     for (uint32_t id = 0; id < LEAT_LOGS_FEW; id++)
         logs[id].shape.segment_bytes = 1u << 20;
     sender->peers.all[0].wire_version = LEAT_WIRE_VERSION_NAMES;
     for (unsigned i = 0; i < TICKS; i++)
-        usage_tick(&sender->logs);
-    assert_int_equal(messages, 0);
+        survey();
+    assert_int_equal(usage_messages, 0);
     assert_true(usage_disk(&viewers[0]->logs, 1).is_awaited);
     sender->peers.all[0].wire_version = LEAT_WIRE_VERSION_RELAY;
     sender->peers.all[0].links[0].incarnation = viewers[0]->env.incarnation = 1;
-    usage_tick(&sender->logs);
+    survey();
     usage_space(&viewers[0]->logs, &catalogue, &space);
     assert_int_equal(space.known, node_bit(1));
     assert_int_equal(space.free_bytes[1], 5u << 20);
@@ -364,7 +385,7 @@ static void sizes_arrive_in_parts(void **state)
         assert_int_equal(space.log_bytes[id], id > 1 ? (uint64_t)id << 20 : 0);
     assert_int_equal(usage_disk(&viewers[0]->logs, 1).flags, 0);
     free_bytes = 1;
-    usage_tick(&sender->logs);
+    survey();
     assert_int_equal(usage_disk(&viewers[0]->logs, 1).flags, LEAT_DISK_FULL);
     viewers[0]->peers.all[0].links[0].incarnation++; /* it has restarted */
     assert_false(usage_disk(&viewers[0]->logs, 1).is_known);
@@ -420,12 +441,55 @@ static void level_1_puts_every_log_on_the_founders(void **state)
     expect("nodes", 1, "rack", "\"r9\"");
 }
 
+static void a_survey_of_all_logs_takes_many_steps(void **state)
+{
+    (void)state;
+    log_with_damaged_segment = ALL_LOGS;
+    tick(TICKS);
+    assert_int_equal(survey(), LEAT_LOGS_FEW);
+}
+
+static void a_client_comes_and_goes_without_a_look_at_other_logs(void **state)
+{
+    static struct leat_sessions sessions;
+    static struct client_slot slot;
+    struct node_rings rings = {
+        .client = {{1}}, .connection = 70, .slots = &slot, .completion_count = 1};
+    const struct leat_session_row row = {.session = 1, .client = rings.client};
+    const struct leat_base_head head = {.session_count = 1};
+    const struct leat_session_closed closed = {0};
+    struct client_table *clients = &sender->clients;
+    struct node_log *own = &logs[700];
+    (void)state;
+    void *forbidden = mmap(NULL, sizeof(*own), PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    for (uint32_t i = 0; i < LEAT_LOGS_FEW; i++)
+        sender->logs.all[i] = i == own->index ? own : forbidden;
+    leat_sessions_load(&sessions,
+                       &(struct leat_base){.head = &head, .sessions = &row, .closed = &closed});
+    own->committed.sessions = &sessions;
+    worker_join_parts(sender);
+    clients->all = calloc(1, sizeof(*clients->all));
+    assert_int_equal(clients_attach(clients, &rings), LEAT_OK);
+    clients_use_log(own, &rings);
+    clients_join(clients, clients->all, own);
+    assert_int_equal(log_owner(own, 1), 0);
+    assert_int_equal(own->group.unused_ns, 0);
+    clients_forget(clients, &rings);
+    assert_int_equal(log_owner(own, 1), NODE_NO_CLIENT);
+    assert_int_equal(own->group.unused_ns, sender->env.now_ns);
+    assert_false(clients_has_joined(clients, 0, own));
+    free(clients->all);
+    munmap(forbidden, sizeof(*own));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(lag_is_reported_only_to_this_release),
+        TEST(a_client_comes_and_goes_without_a_look_at_other_logs),
+        TEST(a_survey_of_all_logs_takes_many_steps),
         TEST(sizes_arrive_in_parts),
         TEST(nothing_is_sent_while_all_is_well),
         TEST(damage_is_seen_until_it_ends),

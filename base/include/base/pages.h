@@ -23,4 +23,7 @@ size_t leat_pages_make_huge(int descriptor, size_t bytes);
 /* The same for the huge pages that lie wholly in a range of holes. `map` maps the whole file. */
 void leat_pages_make_range_huge(int descriptor, void *map, size_t offset, size_t bytes);
 
+/* Moves anonymous memory that is in use into huge pages. Before Linux 6.1, that happens later. */
+void leat_pages_collapse(void *map, size_t bytes);
+
 #endif
