@@ -166,6 +166,8 @@ static int command_of_log(struct node_worker *worker, struct node_log *log,
         clients_use_log(log, command->rings);
     switch (command->kind) {
     case NODE_COMMAND_LOG:
+        if (command->needs_flat && !fold_forbid(log))
+            return mirrors_park(worker, command);
         return command_log_fd(command, log);
     case NODE_COMMAND_SEGMENT:
         return log_answer_remote(log, command, &rc) ? rc : command_segment_fd(worker, command, log);

@@ -281,6 +281,7 @@ static void status_fill_memory(const struct node_env *env, struct node_status *s
     status->memory.sparse_bytes = env->pager->sparse_bytes;
     status->memory.sparse_count = env->pager->sparse_count;
     status->memory.allocated_bytes = env->pager->allocated_bytes;
+    status->memory.folded_count = env->pager->folded_count;
     status->memory.refusals = env->pager->refusals;
 }
 

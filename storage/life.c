@@ -135,7 +135,7 @@ static void life_init(struct leat_storage *storage, struct log *log,
     log->uuid = uuid;
     log->shape = (struct leat_log_shape){leat_frame_salt(&uuid, generation),
                                          format->entry_bytes_max, format->segment_bytes};
-    log->arena_bytes = format->arena_bytes;
+    log->ring_bytes = log->arena_bytes = format->arena_bytes;
     log->accepts_replicated = format->accepts_replicated;
     log->is_sparse = format->is_sparse;
     log_directory_name(log->log_id, log->generation, log->directory);

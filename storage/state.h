@@ -48,7 +48,8 @@ struct log {
     char directory[64]; /* relative to the worker's */
 
     uint8_t *arena;
-    int arena_buffer; /* registered buffer, or none */
+    uint64_t ring_bytes; /* arena_bytes, or a segment while the arena is folded */
+    int arena_buffer;    /* registered buffer, or none */
     struct leat_uuid arena_id;
     struct leat_uuid boot;
 

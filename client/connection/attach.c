@@ -127,6 +127,8 @@ static bool reopen_next(struct leat_client *client, uint64_t now_ns)
         if ((log->held == 0 && !is_claimed) || log->reopened)
             continue;
         struct leat_control_request request = client_request(LEAT_CONTROL_LOG, log->log_id);
+        request.position = LEAT_CONTROL_READS_ACTIVE;
+        request.ring_bytes = LEAT_CONTROL_READS_FOLDED;
         int rc = client_send(client->socket, &request);
         client->reopens = i + 1;
         client->asked_ns = now_ns;

@@ -21,7 +21,7 @@ static int check_arena(const struct leat_arena_header *header, uint32_t log_id, 
 {
     if (header->magic != LEAT_ARENA_MAGIC)
         return LEAT_ECORRUPT;
-    if (header->version != LEAT_ARENA_VERSION)
+    if (!leat_arena_version_is_known(header->version))
         return LEAT_EVERSION;
     if (header->log_id != log_id || !is_power_of_two(header->arena_bytes) ||
         !is_power_of_two(header->segment_bytes) || header->segment_bytes < LEAT_SEGMENT_BYTES_MIN ||
@@ -42,6 +42,7 @@ static int map_arena(struct leat_client *client, uint32_t log_id, uint32_t purpo
     struct leat_control_request request = client_request(LEAT_CONTROL_LOG, log_id);
     request.node_id = purpose;
     request.position = LEAT_CONTROL_READS_ACTIVE;
+    request.ring_bytes = LEAT_CONTROL_READS_FOLDED;
     int rc = client_ask(client, &request, &reply);
     if (rc != LEAT_OK)
         return rc;

@@ -109,12 +109,16 @@ bool reader_in_arena(const struct leat_reader *reader, uint64_t position)
 static bool arena_copy(const struct leat_reader *reader, uint64_t position, uint64_t length,
                        void *to)
 {
-    uint64_t at = position & (reader->arena_bytes - 1);
-    uint64_t epoch = client_load(&reader->arena->epoch.value);
-    LEAT_ASSERT(at + length <= reader->arena_bytes); /* no frame wraps: whole segments */
-    reader_memory(to, reader->bytes + at, length);
-    __atomic_thread_fence(
-        __ATOMIC_ACQUIRE); /* pairs with the writer's fence before it overwrites */
+    uint64_t epoch = client_load(&reader->arena->epoch.value), fold;
+    do {
+        fold = client_load(&reader->arena->fold.value);
+        uint64_t at =
+            leat_arena_place(reader->arena_bytes, reader->shape.segment_bytes, fold, position);
+        LEAT_ASSERT(at + length <= reader->arena_bytes); /* no frame wraps: whole segments */
+        reader_memory(to, reader->bytes + at, length);
+        /* pairs with the writer's fence before it overwrites */
+        __atomic_thread_fence(__ATOMIC_ACQUIRE);
+    } while (__atomic_load_n(&reader->arena->fold.value, __ATOMIC_RELAXED) != fold);
     return __atomic_load_n(&reader->arena->horizon.value, __ATOMIC_RELAXED) <= position &&
            __atomic_load_n(&reader->arena->epoch.value, __ATOMIC_RELAXED) == epoch;
 }

@@ -146,6 +146,7 @@ struct node_command {
     uint32_t log_id;
     bool evicts;     /* MIRROR_DELETE: placement.mirror_idle need not have passed */
     bool converts;   /* MIRROR_DELETE: its clients move to another kind of copy */
+    bool needs_flat; /* LOG: the client cannot read a folded arena */
     bool reads_held; /* SEGMENT: also one that is trimmed */
     uint32_t node_id;
     uint64_t position;

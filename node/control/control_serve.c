@@ -203,6 +203,8 @@ static bool push_command(struct node_control *control, struct control_connection
     command->log_id = request->log_id;
     command->node_id = request->node_id;
     command->position = request->position;
+    command->needs_flat =
+        request->kind == LEAT_CONTROL_LOG && request->ring_bytes != LEAT_CONTROL_READS_FOLDED;
     command->reads_held = connection->user.operates && request->ring_bytes == LEAT_CONTROL_HELD;
     command->rings = connection->attached || kind == NODE_COMMAND_ATTACH ? connection->rings : NULL;
     command->change = request->change;

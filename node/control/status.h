@@ -133,7 +133,8 @@ struct node_status {
         struct node_status_link link;
     } peers[LEAT_NODES_MAX];
     struct {
-        uint64_t budget_bytes, whole_bytes, sparse_bytes, sparse_count, refusals, allocated_bytes;
+        uint64_t budget_bytes, whole_bytes, sparse_bytes, sparse_count, refusals;
+        uint64_t allocated_bytes, folded_count;
     } memory; /* of arenas */
     uint32_t worker_count;
     struct node_status_worker workers[LEAT_WORKERS_MAX];

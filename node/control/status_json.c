@@ -404,6 +404,7 @@ static void status_memory_json(cJSON *root, const struct node_status *status)
     add(object, "sparse_bytes", status->memory.sparse_bytes);
     add(object, "sparse_arenas", status->memory.sparse_count);
     add(object, "waits", status->memory.refusals);
+    add(object, "folded", status->memory.folded_count);
     add(object, "allocated_bytes", status->memory.allocated_bytes);
 }
 

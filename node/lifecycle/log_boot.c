@@ -395,6 +395,8 @@ static int boot_log(struct node_worker *worker, struct node_log *log, const stru
     int rc = boot_open_arena(log, info, boot, &valid, &state->restored, error, error_bytes);
     if (rc != LEAT_OK)
         return rc;
+    if (!fold_recover(log, valid))
+        return boot_without_pages(log, error, error_bytes);
     bool was_amnesiac = (info->entry.flags & LEAT_JOURNAL_AMNESIAC) != 0;
     struct leat_storage_arena arena = {
         .bytes = log->arena.bytes,

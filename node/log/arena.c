@@ -86,7 +86,7 @@ int node_arena_directory(const char *directory, const struct leat_uuid *node, ch
 static bool arena_is_valid(const struct leat_arena_header *header,
                            const struct leat_storage_log_info *info, const struct leat_uuid *boot)
 {
-    return header->magic == LEAT_ARENA_MAGIC && header->version == LEAT_ARENA_VERSION &&
+    return header->magic == LEAT_ARENA_MAGIC && leat_arena_version_is_known(header->version) &&
            header->log_id == info->log_id && header->generation == info->generation &&
            header->arena_bytes == info->arena_bytes &&
            header->segment_bytes == info->shape.segment_bytes &&
@@ -100,7 +100,9 @@ void node_arena_reset(struct node_arena *arena, const struct leat_storage_log_in
 {
     struct leat_arena_header *header = arena->header;
     uint64_t instance = header->instance.value; /* who still maps the file shall see another life */
+    bool may_fold = header->may_fold.value != 0;
     memset(header, 0, sizeof(*header));
+    header->may_fold.value = may_fold;
     header->instance.value = instance;
     header->version = LEAT_ARENA_VERSION;
     header->log_id = info->log_id;
@@ -164,6 +166,9 @@ int node_arena_open(struct node_arena *arena, const char *directory, const struc
     arena->bytes = (uint8_t *)map + LEAT_ARENA_HEADER_BYTES;
     arena->hints = (uint64_t *)(void *)(arena->bytes + info->arena_bytes);
     arena->arena_bytes = info->arena_bytes;
+    arena->ring_mask = info->arena_bytes - 1;
+    if (status.st_size == 0)
+        arena->header->may_fold.value = 1;
     arena->hinted_pos = UINT64_MAX;
     arena->descriptor = fd;
     *ret_valid = was_whole && arena_is_valid(arena->header, info, boot);
@@ -181,6 +186,36 @@ failed:
     if (fd >= 0)
         close(fd);
     return LEAT_ESYSTEM;
+}
+
+void node_arena_fold(struct node_arena *arena, uint64_t base_pos)
+{
+    struct leat_arena_header *header = arena->header;
+    LEAT_ASSERT(header->may_fold.value && header->fold.value == 0 &&
+                header->horizon.value >= base_pos);
+    __atomic_store_n(&header->version, LEAT_ARENA_VERSION_FOLDED, __ATOMIC_RELAXED);
+    store_release(&header->fold, base_pos + 1);
+    arena->bytes += base_pos % arena->arena_bytes;
+    arena->ring_mask = header->segment_bytes - 1;
+}
+
+/* No source is overwritten, so a start can repeat this. */
+void node_arena_unfold(struct node_arena *arena, uint64_t begin_pos, uint64_t end_pos)
+{
+    struct leat_arena_header *header = arena->header;
+    LEAT_ASSERT(begin_pos % LEAT_BLOCK_BYTES == 0 && end_pos - begin_pos <= header->segment_bytes);
+    arena->bytes = (uint8_t *)header + LEAT_ARENA_HEADER_BYTES;
+    arena->ring_mask = arena->arena_bytes - 1;
+    for (uint64_t position = begin_pos; position < end_pos; position += LEAT_BLOCK_BYTES) {
+        uint64_t to = position & arena->ring_mask;
+        uint64_t from = leat_arena_place(arena->arena_bytes, header->segment_bytes,
+                                         header->fold.value, position);
+        if (to != from)
+            memcpy(arena->bytes + to, arena->bytes + from, LEAT_BLOCK_BYTES);
+    }
+    store_release(&header->fold, 0);
+    __atomic_store_n(&header->version, LEAT_ARENA_VERSION, __ATOMIC_RELEASE);
+    atomic_thread_fence(memory_order_release); /* pairs with the reader's acquire fence */
 }
 
 void node_arena_close(struct node_arena *arena)

@@ -101,8 +101,8 @@ void log_receive(struct node_log *log, const struct leat_message *message, const
     }
     log->counters.datagrams_duplicate += assembler_has(&log->assembler, begin, end);
     if (end > limit || begin % LEAT_FRAME_ALIGN != 0 || end % LEAT_FRAME_ALIGN != 0 ||
-        (begin & (log->arena.arena_bytes - 1)) + (end - begin) > log->arena.arena_bytes ||
-        !log_has_pages(log, end) || !assembler_add(&log->assembler, begin, end)) {
+        (begin ^ (end - 1)) > log->arena.ring_mask || !log_has_pages(log, end) ||
+        !assembler_add(&log->assembler, begin, end)) {
         log->counters.datagrams_window++;
         return;
     }

@@ -54,7 +54,8 @@ struct boot_log;
 
 struct node_arena {
     struct leat_arena_header *header;
-    uint8_t *bytes; /* ring of arena_bytes */
+    uint8_t *bytes; /* ring of arena_bytes, or of one segment while it is folded */
+    uint64_t ring_mask;
     uint64_t *hints;
     uint64_t hinted_pos; /* its piece has a hint at or below it; UINT64_MAX: not known of any */
     uint64_t arena_bytes;
@@ -326,7 +327,7 @@ static inline bool log_is_unused(uint64_t unused_ns, uint64_t now_ns,
 
 static inline uint8_t *log_at(const struct node_log *log, uint64_t position)
 {
-    return log->arena.bytes + (position & (log->arena.arena_bytes - 1));
+    return log->arena.bytes + (position & log->arena.ring_mask);
 }
 
 /* LG4: may the arena be written up to end_pos? Asks for more pages in time. */
@@ -381,6 +382,10 @@ int node_arena_open(struct node_arena *arena, const char *directory, const struc
 /* Begins a new arena in the file: all state dropped, a new id. */
 void node_arena_reset(struct node_arena *arena, const struct leat_storage_log_info *info,
                       const struct leat_uuid *boot);
+/* LG7. All bytes in use lie in the segment at base_pos. */
+void node_arena_fold(struct node_arena *arena, uint64_t base_pos);
+/* Copies the bytes in use to their own places, which are reserved. */
+void node_arena_unfold(struct node_arena *arena, uint64_t begin_pos, uint64_t end_pos);
 void node_arena_close(struct node_arena *arena);
 void node_arena_horizon(struct node_arena *arena, uint64_t end_pos);
 /* A frame begins at `position`: noted when it is its piece's first. */

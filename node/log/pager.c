@@ -70,7 +70,7 @@ static bool pager_step(struct pager_queue *queue)
     struct pager_job *job = &queue->jobs[done % PAGER_JOBS];
     if (job->frees)
         pager_free_outside(&job->log->arena, job->begin_pos, job->end_pos);
-    else
+    if (job->reserves)
         job->failed = !pager_reserve(&job->log->arena, job->begin_pos, job->end_pos);
     /* release: pairs with pages_take_done() */
     atomic_store_explicit(&queue->done, done + 1, memory_order_release);

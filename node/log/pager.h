@@ -18,7 +18,8 @@
 struct pager_job {
     struct node_log *log;
     uint64_t begin_pos, end_pos; /* whole blocks */
-    bool frees;                  /* all pages outside the range. Otherwise the range is reserved */
+    bool frees;                  /* all pages outside the range */
+    bool reserves;               /* the range, after that */
     bool failed;                 /* the pager writes */
 };
 
@@ -37,10 +38,10 @@ struct node_pager {
     _Atomic uint64_t whole_bytes;  /* of the arenas that are not sparse */
     _Atomic uint64_t sparse_bytes; /* reserved in the others */
     _Atomic uint64_t sparse_count;
-    _Atomic uint64_t short_until_ns;   /* until then busy logs give pages back too */
-    _Atomic uint64_t starved_until_ns; /* and all that they can, whatever their shares */
-    _Atomic uint64_t busy_bytes,
-        kept_bytes;                   /* the arenas' sizes: of busy logs; of those that keep them */
+    _Atomic uint64_t short_until_ns;         /* until then busy logs give pages back too */
+    _Atomic uint64_t starved_until_ns;       /* and all that they can, whatever their shares */
+    _Atomic uint64_t busy_bytes, busy_count; /* the sizes of busy logs' arenas */
+    _Atomic uint64_t folded_bytes, folded_count;
     _Atomic uint64_t allocated_bytes; /* by all reservations so far */
     _Atomic uint64_t refusals;        /* of reservations that appends waited for */
     pthread_t thread;

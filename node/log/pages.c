@@ -32,12 +32,14 @@ static void pages_charge(struct node_log *log, uint64_t bytes)
     pages->charged_bytes = bytes;
 }
 
-static void pages_set(struct node_log *log, uint64_t begin_pos, uint64_t end_pos)
+void pages_set(struct node_log *log, uint64_t begin_pos, uint64_t end_pos)
 {
     struct log_pages *pages = &log->pages;
     pages->begin_pos = begin_pos;
     pages->end_pos = end_pos;
     pages->ask_pos = end_pos - (end_pos - min_u64(end_pos, log->chain.position)) / 2;
+    if (pages->fold != FOLD_FLAT) /* the sweep moves its range */
+        pages->ask_pos = end_pos;
     pages->has_holes = end_pos - begin_pos < log->arena.arena_bytes;
 }
 
@@ -59,6 +61,7 @@ bool pages_open(struct node_log *log, uint64_t begin_pos, uint64_t end_pos)
 void pages_close(struct node_log *log)
 {
     pages_set_busy(log, false);
+    pages_set_fold(log, FOLD_FLAT);
     if (log->pages.charged_bytes != 0)
         pages_charge(log, 0);
 }
@@ -89,6 +92,13 @@ static void pages_ask(struct pager_job job)
     /* release: pairs with pager_step() */
     atomic_store_explicit(&queue->asked, asked + 1, memory_order_release);
     leat_doorbell_ring(&log->env->pager->pause.bell);
+}
+
+void pages_reserve(const struct pager_job *job, uint64_t charge_bytes)
+{
+    job->log->pages.charged_before = job->log->pages.charged_bytes;
+    pages_charge(job->log, charge_bytes);
+    pages_ask(*job);
 }
 
 void pages_watch(struct node_log *log)
@@ -135,7 +145,7 @@ static void pages_grow(struct node_log *log)
     struct log_pages *pages = &log->pages;
     struct node_pager *pager = log->env->pager;
     uint64_t allowance = pages_allowance(log);
-    uint64_t left_bytes = allowance - min_u64(allowance, atomic_load(&pager->sparse_bytes));
+    uint64_t left_bytes = pages_left_bytes(log);
     uint64_t end_pos =
         pages_wish(log, block_end(max_u64(pages->refused_pos, pages->end_pos + 1)), left_bytes);
     uint64_t charge =
@@ -146,9 +156,10 @@ static void pages_grow(struct node_log *log)
         pages_lack(log, "raise memory.budget");
         return;
     }
-    pages->charged_before = pages->charged_bytes;
-    pages_charge(log, charge);
-    pages_ask((struct pager_job){.log = log, .begin_pos = pages->end_pos, .end_pos = end_pos});
+    pages_reserve(
+        &(struct pager_job){
+            .log = log, .begin_pos = pages->end_pos, .end_pos = end_pos, .reserves = true},
+        charge);
 }
 
 bool pages_admit(struct node_log *log, uint64_t end_pos)
@@ -157,7 +168,7 @@ bool pages_admit(struct node_log *log, uint64_t end_pos)
     if (end_pos > pages->end_pos)
         pages->refused_pos = max_u64(pages->refused_pos, end_pos);
     pages_watch(log); /* also while a job is in flight: no further frame may follow */
-    if (pages_can_ask(log) && log->env->now_ns >= pages->retry_ns)
+    if (pages->fold == FOLD_FLAT && pages_can_ask(log) && log->env->now_ns >= pages->retry_ns)
         pages_grow(log);
     return end_pos <= pages->end_pos;
 }
@@ -168,6 +179,12 @@ void pages_reset(struct node_log *log, uint64_t position)
     log->pages.refused_pos = 0;
     if (!log->pages.has_holes)
         return;
+    if (log->arena.header->fold.value != 0) { /* V1 guards the old bytes, as in a whole ring */
+        pages_set_fold(log, FOLD_FOLDED);
+        pages_set(log, position, position + log->shape.segment_bytes);
+        return;
+    }
+    pages_set_fold(log, FOLD_FLAT);
     pages_set(log, position, position);
     (void)pages_admit(log, position);
 }
@@ -179,7 +196,7 @@ void pages_keep_only(struct node_log *log, uint64_t begin_pos, uint64_t end_pos)
         (struct pager_job){.log = log, .begin_pos = begin_pos, .end_pos = end_pos, .frees = true});
 }
 
-struct node_log *pages_take_done(struct log_table *logs)
+const struct pager_job *pages_take_done(struct log_table *logs)
 {
     struct pager_queue *queue = queue_of(logs->env);
     /* acquire: pairs with pager_step() */
@@ -188,15 +205,17 @@ struct node_log *pages_take_done(struct log_table *logs)
     const struct pager_job *job = &queue->jobs[queue->taken++ % PAGER_JOBS];
     struct node_log *log = job->log;
     log->pages.has_job = false;
+    if (job->reserves && !job->failed)
+        atomic_fetch_add(&logs->env->pager->allocated_bytes, job->end_pos - job->begin_pos);
     if (job->frees) {
         pages_charge(log, job->end_pos - job->begin_pos);
     } else if (job->failed) {
         pages_charge(log, log->pages.charged_before);
         pages_lack(log, "memory.arena_dir is full");
-    } else if (job->begin_pos == log->pages.end_pos) { /* else the log was reset meanwhile */
-        atomic_fetch_add(&logs->env->pager->allocated_bytes, job->end_pos - job->begin_pos);
+    } else if (log->pages.fold == FOLD_FLAT &&
+               job->begin_pos == log->pages.end_pos) { /* else the log was reset meanwhile */
         log->pages.retry_ns = log->pages.lacks_ns = 0;
         pages_set(log, log->pages.begin_pos, job->end_pos);
     }
-    return log;
+    return job;
 }

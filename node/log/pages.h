@@ -14,13 +14,23 @@
 
 struct log_table;
 struct node_log;
+struct pager_job;
+
+enum fold_state {
+    FOLD_FLAT,
+    FOLD_ENTERING, /* the pager reserves one segment's place, and frees the rest */
+    FOLD_FOLDED,   /* all segments use that place */
+    FOLD_LEAVING,  /* the pager reserves the own places of the bytes in use */
+    FOLD_LEFT,     /* they were copied there. Writes and packets may still read the old place */
+};
 
 struct log_pages {
     bool is_sparse;
-    bool has_holes;           /* only [begin_pos, end_pos) may be written */
-    bool has_job;             /* in the pager's queue */
-    bool owes_term;           /* a new leader's TERM frame waits for pages */
-    bool is_busy, keeps_ring; /* pages_share.c */
+    bool has_holes; /* only [begin_pos, end_pos) may be written */
+    bool has_job;   /* in the pager's queue */
+    bool owes_term; /* a new leader's TERM frame waits for pages */
+    bool is_busy;   /* pages_share.c */
+    uint8_t fold;   /* enum fold_state */
     uint64_t begin_pos, end_pos;
     uint64_t ask_pos;           /* a write beyond it asks for more */
     uint64_t refused_pos;       /* the end of the furthest write that waits; 0: none does */
@@ -29,6 +39,8 @@ struct log_pages {
     uint64_t padded_pos;        /* the end of the sweep's last PAD frame */
     uint64_t retry_ns;          /* after a reservation has failed */
     uint64_t lacks_ns;          /* since when a write waits for memory; 0: none does */
+    uint64_t moved_ns;          /* folded: when the range last moved, or had room */
+    uint64_t flat_until_ns;     /* it does not fold before */
     uint64_t charged_bytes;     /* to the node's account */
     uint64_t charged_before;    /* the reservation in flight */
     uint64_t rested_pos;        /* the log's end when it was last idle */
@@ -60,16 +72,36 @@ void pages_watch(struct node_log *log);
 bool pages_can_ask(const struct node_log *log);
 /* Gives up all pages outside a part of the present range. */
 void pages_keep_only(struct node_log *log, uint64_t begin_pos, uint64_t end_pos);
-/* The next log whose job is done; NULL: none. */
-struct node_log *pages_take_done(struct log_table *logs);
+/* The next job that is done, until another is asked for; NULL: none. */
+const struct pager_job *pages_take_done(struct log_table *logs);
+void pages_set(struct node_log *log, uint64_t begin_pos, uint64_t end_pos);
+/* Asks for a reservation, after which the arena holds `charge_bytes` at most. */
+void pages_reserve(const struct pager_job *job, uint64_t charge_bytes);
 
 /* ---- pages_share.c ---- */
 
 /* What sparse arenas may take together. One of them can always fill, so that all make progress. */
 uint64_t pages_allowance(const struct node_log *log);
 void pages_set_busy(struct node_log *log, bool is_busy);
-/* What the log may hold while memory is short. UINT64_MAX: its whole ring. */
-uint64_t pages_share(struct node_log *log);
+uint64_t pages_left_bytes(const struct node_log *log);
+void pages_set_fold(struct node_log *log, enum fold_state state);
+/* The busy logs' rings do not fit, and a segment for this one does. */
+bool pages_favour_fold(const struct node_log *log);
+/* What a flat log may hold while memory is short. UINT64_MAX: its whole ring. */
+uint64_t pages_share(const struct node_log *log);
+
+/* ---- pages_fold.c. written_pos is the end of all bytes in the arena, verified or not ---- */
+
+bool fold_is_wanted(const struct node_log *log);
+/* False: not now. */
+bool fold_enter(struct node_log *log, uint64_t written_pos);
+/* For the sweep, after it has raised the horizon of a log that is not flat. */
+void fold_step(struct node_log *log, uint64_t written_pos);
+void fold_take_job(const struct pager_job *job);
+/* LG8: the arena never folds again. False: it is still folded. */
+bool fold_forbid(struct node_log *log);
+/* Recovery needs a flat arena. Blocks. False: memory.arena_dir is full. */
+bool fold_recover(struct node_log *log, bool is_valid);
 
 /* ---- pages_free.c ---- */
 

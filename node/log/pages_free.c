@@ -150,6 +150,36 @@ static bool pad_last_block(struct node_log *log)
     return true;
 }
 
+/* A follower has dropped what it had no pages for. */
+static void resume(struct node_log *log)
+{
+    uint64_t refused_pos = log->pages.refused_pos;
+    if (refused_pos == 0 || !log_has_pages(log, refused_pos))
+        return;
+    log->pages.admitted_pos = refused_pos;
+    log->pages.awaited_pos = log->chain.position;
+    log->pages.refused_pos = 0;
+    worker_wake(log);
+    log_ask_again(log, refused_pos);
+}
+
+/* A folded log makes room when half of its ring is in use. */
+static void sweep_folded(struct node_log *log)
+{
+    const struct log_pages *pages = &log->pages;
+    struct pages_table *table = &log->table->pages;
+    uint64_t written_pos = written_end(log), begin_pos = pages->begin_pos;
+    bool is_tight =
+        pages->refused_pos != 0 || written_pos >= begin_pos + log->shape.segment_bytes / 2;
+    if (pages->fold == FOLD_FOLDED && (is_tight || !pages->is_busy) && !horizon_raise(log) &&
+        !is_tight && log->arena.header->may_fold.value)
+        return; /* an idle log first frees what it would have to copy */
+    fold_step(log, written_pos);
+    resume(log);
+    if (is_tight || pages->fold != FOLD_FOLDED)
+        table->sweep_ns = min_u64(table->sweep_ns, log->env->now_ns + SWEEP_SHORT_NS);
+}
+
 /* True: the log rests, and needs no further look until it asks for pages. */
 static bool sweep_log(struct node_log *log, bool is_short)
 {
@@ -162,8 +192,18 @@ static bool sweep_log(struct node_log *log, bool is_short)
     bool is_idle =
         log->env->now_ns - pages->seen_ns >= max_u64(log->env->config->idle_after_ns, awaited_ns);
     pages_set_busy(log, !is_idle && log->chain.position >= pages->rested_pos + BUSY_BYTES);
-    if ((!is_idle && !is_short) || !pages_can_ask(log) || log->installing ||
-        log->core.cut_settling || log->env->draining)
+    if (!pages_can_ask(log) || log->installing || log->core.cut_settling)
+        return false;
+    if (pages->fold != FOLD_FLAT) {
+        sweep_folded(log);
+        return false;
+    }
+    if (pages->is_busy && fold_is_wanted(log)) {
+        (void)horizon_raise(log);
+        if (fold_enter(log, written_end(log)))
+            return false;
+    }
+    if ((!is_idle && !is_short) || log->env->draining)
         return false;
     /* Half of a share is for the pages ahead. Each freeing costs a write and a read. */
     uint64_t share_bytes = pages_share(log);
@@ -216,28 +256,17 @@ static void sweep(struct log_table *logs)
     }
 }
 
-/* A follower has dropped what it had no pages for. */
-static void resume(struct node_log *log)
-{
-    uint64_t refused_pos = log->pages.refused_pos;
-    if (refused_pos == 0 || !log_has_pages(log, refused_pos))
-        return;
-    log->pages.admitted_pos = refused_pos;
-    log->pages.awaited_pos = log->chain.position;
-    log->pages.refused_pos = 0;
-    worker_wake(log);
-    log_ask_again(log, refused_pos);
-}
-
 void pages_tick(struct log_table *logs)
 {
     struct pages_table *table = &logs->pages;
     table->due_ns = UINT64_MAX;
     if (!logs->env->pager)
         return;
-    for (struct node_log *log; (log = pages_take_done(logs)) != NULL;) {
-        if (logs->all[log->index] == log) /* else it is being deleted */
-            resume(log);
+    for (const struct pager_job *job; (job = pages_take_done(logs)) != NULL;) {
+        if (logs->all[job->log->index] != job->log) /* it is being deleted */
+            continue;
+        fold_take_job(job);
+        resume(job->log);
     }
     if (logs->env->now_ns >= table->sweep_ns)
         sweep(logs);

@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * How busy logs divide the memory of sparse arenas when it is short (pages.h). A log that has its
- * whole ring reuses the pages. So all keep their rings if these fit, and otherwise as many as fit
- * three quarters of the memory. The others share the rest. Tests: tests/system/test_sparse.py.
+ * whole ring reuses the pages, and so does a folded one. So all keep their rings if these fit.
+ * Otherwise as many as fit are folded, and the others share the rest.
+ * Tests: tests/system/test_sparse.py.
  */
 #include "logs.h"
 #include "pager.h"
 #include "storage/blocks.h"
+
+#define WHOLE_RINGS_MAX                                                                            \
+    LEAT_TABLE_SIZE(UINT64_MAX, 0u) /* busy logs beyond these count as too many */
 
 uint64_t pages_allowance(const struct node_log *log)
 {
@@ -17,41 +21,68 @@ uint64_t pages_allowance(const struct node_log *log)
                        log->arena.arena_bytes);
 }
 
-static void count_arena(const struct node_log *log, _Atomic uint64_t *sum_bytes, bool *io_counts,
-                        bool counts)
+uint64_t pages_left_bytes(const struct node_log *log)
 {
-    if (counts && !*io_counts)
-        atomic_fetch_add(sum_bytes, log->arena.arena_bytes);
-    if (!counts && *io_counts) {
-        uint64_t before = atomic_fetch_sub(sum_bytes, log->arena.arena_bytes);
-        LEAT_ASSERT(before >= log->arena.arena_bytes);
-    }
-    *io_counts = counts;
+    uint64_t allowance = pages_allowance(log);
+    return allowance - min_u64(allowance, atomic_load(&log->env->pager->sparse_bytes));
 }
 
 void pages_set_busy(struct node_log *log, bool is_busy)
 {
-    if (is_busy == log->pages.is_busy)
+    uint64_t change = (uint64_t)is_busy - log->pages.is_busy;
+    log->pages.is_busy = is_busy;
+    if (change == 0)
         return;
-    count_arena(log, &log->env->pager->kept_bytes, &log->pages.keeps_ring, false);
-    count_arena(log, &log->env->pager->busy_bytes, &log->pages.is_busy, is_busy);
+    atomic_fetch_add(&log->env->pager->busy_count, change);
+    atomic_fetch_add(&log->env->pager->busy_bytes, change * log->arena.arena_bytes);
 }
 
-/* Other workers change the sums meanwhile. A wrong share lasts until the next sweep. */
-uint64_t pages_share(struct node_log *log)
+void pages_set_fold(struct node_log *log, enum fold_state state)
 {
-    struct node_pager *pager = log->env->pager;
-    struct log_pages *pages = &log->pages;
-    if (!pages->is_busy || log->env->now_ns < atomic_load(&pager->starved_until_ns))
+    uint64_t change = (uint64_t)(state != FOLD_FLAT) - (log->pages.fold != FOLD_FLAT);
+    log->pages.fold = (uint8_t)state;
+    if (change == 0)
+        return;
+    atomic_fetch_add(&log->env->pager->folded_count, change);
+    atomic_fetch_add(&log->env->pager->folded_bytes, change * log->shape.segment_bytes);
+}
+
+/* What the idle logs leave. Other workers change all sums, so a result holds for one sweep. */
+static uint64_t busy_room_bytes(const struct node_log *log)
+{
+    const struct node_pager *pager = log->env->pager;
+    uint64_t allowance = pages_allowance(log), count = atomic_load(&pager->sparse_count);
+    count -= min_u64(count, atomic_load(&pager->busy_count));
+    return allowance - min_u64(allowance, count * LEAT_SPARSE_CHARGE_BYTES);
+}
+
+static bool rings_fit(const struct node_log *log)
+{
+    const struct node_pager *pager = log->env->pager;
+    uint64_t count = atomic_load(&pager->busy_count);
+    return min_u64(count, WHOLE_RINGS_MAX) == count &&
+           atomic_load(&pager->busy_bytes) <= busy_room_bytes(log);
+}
+
+/* The flat logs keep a quarter of the memory, and enough for one of them to fill. */
+bool pages_favour_fold(const struct node_log *log)
+{
+    uint64_t room = busy_room_bytes(log), folded = atomic_load(&log->env->pager->folded_bytes);
+    if (log->pages.fold == FOLD_FLAT)
+        folded += log->shape.segment_bytes;
+    return log->pages.is_busy && !rings_fit(log) &&
+           folded + max_u64(room / 4, log->arena.arena_bytes) <= room;
+}
+
+uint64_t pages_share(const struct node_log *log)
+{
+    const struct node_pager *pager = log->env->pager;
+    if (!log->pages.is_busy || log->env->now_ns < atomic_load(&pager->starved_until_ns))
         return 0;
-    uint64_t ring_bytes = log->arena.arena_bytes, room = pages_allowance(log);
-    uint64_t busy = atomic_load(&pager->busy_bytes), kept = atomic_load(&pager->kept_bytes);
-    room -= min_u64(room, atomic_load(&pager->sparse_count) * LEAT_SPARSE_CHARGE_BYTES);
-    bool keeps =
-        busy <= room ||
-        kept + (pages->keeps_ring ? 0 : ring_bytes) + max_u64(room / 4, ring_bytes) <= room;
-    count_arena(log, &pager->kept_bytes, &pages->keeps_ring, keeps);
-    if (keeps)
+    if (rings_fit(log))
         return UINT64_MAX;
-    return kept < room ? (room - kept) / ((busy - kept) / ring_bytes + 1) : 0;
+    uint64_t room = busy_room_bytes(log), count = atomic_load(&pager->busy_count);
+    room -= min_u64(room, atomic_load(&pager->folded_bytes));
+    count -= min_u64(count, atomic_load(&pager->folded_count));
+    return min_u64(room / (count + 1), log->arena.arena_bytes);
 }

@@ -353,7 +353,7 @@ void log_take_shape(struct log *log, const uint8_t *base_frame)
 {
     const struct leat_base_head *head = (const void *)(base_frame + LEAT_FRAME_HEADER_BYTES);
     log->shape.entry_bytes_max = head->entry_bytes_max;
-    log->arena_bytes = head->arena_bytes;
+    log->ring_bytes = log->arena_bytes = head->arena_bytes;
     log->accepts_replicated = head->flags & LEAT_BASE_ACCEPTS_REPLICATED;
     log->is_sparse = head->flags & LEAT_BASE_SPARSE;
 }

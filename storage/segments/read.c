@@ -62,7 +62,7 @@ int leat_storage_read(struct leat_storage *storage, uint32_t index, uint64_t pos
     uint32_t from_disk = (uint32_t)(placed_pos - position);
     memset(read->buffer + from_disk, 0, length_bytes - from_disk);
     if (log->durable_pos > placed_pos)
-        memcpy(read->buffer + from_disk, log->arena + placed_pos % log->arena_bytes,
+        memcpy(read->buffer + from_disk, log->arena + placed_pos % log->ring_bytes,
                min_u64(log->durable_pos, end_pos) - placed_pos);
     if (from_disk > 0) {
         int fd = segment_open_for_read(storage, log, base_pos);

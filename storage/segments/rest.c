@@ -31,6 +31,8 @@ uint64_t leat_storage_read_back(struct leat_storage *storage, uint32_t index, ui
     if (!differs && known_pos < placed_pos) {
         rest->compared_pos = known_pos;
         rest->asked_pos = placed_pos;
+        rest->ring = log->arena;
+        rest->ring_bytes = log->ring_bytes;
         rest->asked_epoch = log->cut_epoch;
         atomic_store_explicit(&rest->compare_end, placed_pos, memory_order_release);
         helper_look_at(storage, index);
@@ -44,6 +46,23 @@ void leat_storage_free_below(struct leat_storage *storage, uint32_t index, uint6
     LEAT_ASSERT(log->is_sparse);
     log_look_for_base(log, log->issued_end); /* while the arena has that frame */
     log->rest.freed_pos = position;
+}
+
+void leat_storage_move_ring(struct leat_storage *storage, uint32_t index, uint8_t *bytes,
+                            uint64_t ring_bytes)
+{
+    struct log *log = &storage->logs[index];
+    LEAT_ASSERT(log->is_sparse && ring_bytes % log->shape.segment_bytes == 0);
+    log->arena = bytes;
+    log->ring_bytes = ring_bytes;
+}
+
+bool leat_storage_reads_arena(const struct leat_storage *storage, uint32_t index)
+{
+    const struct log *log = &storage->logs[index];
+    /* acquire: pairs with rest_compare() */
+    return log->flying > 0 ||
+           atomic_load_explicit(&log->rest.compare_end, memory_order_acquire) != 0;
 }
 
 int leat_storage_active_fd(struct leat_storage *storage, uint32_t index, uint64_t position,

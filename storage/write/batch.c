@@ -197,7 +197,7 @@ void log_look_for_base(struct log *log, uint64_t reach)
     if ((!none && base_pos <= log->segments.noted_base) || base_pos >= reach ||
         reach - base_pos > log->arena_bytes || base_pos < block_of(log->rest.freed_pos))
         return;
-    if (leat_chain_at_base(&log->shape, base_pos, log->arena + base_pos % log->arena_bytes,
+    if (leat_chain_at_base(&log->shape, base_pos, log->arena + base_pos % log->ring_bytes,
                            log->shape.segment_bytes, &chain) != LEAT_OK)
         return; /* memory went on over it */
     log_note_base(log, base_pos, chain.crc);

@@ -10,8 +10,8 @@
 
 static uint8_t *part_lay(const struct log *log, const struct leat_journal_entry *part, uint8_t *to)
 {
-    uint64_t at = (part->end_pos - part->tail_bytes) & (log->arena_bytes - 1);
-    uint64_t unwrapped = min_u64(part->tail_bytes, log->arena_bytes - at);
+    uint64_t at = (part->end_pos - part->tail_bytes) & (log->ring_bytes - 1);
+    uint64_t unwrapped = min_u64(part->tail_bytes, log->ring_bytes - at);
     LEAT_ASSERT(part->tail_bytes % LEAT_FRAME_ALIGN == 0); /* so no padding follows */
     memcpy(to, part, sizeof(*part));
     to += sizeof(*part);

@@ -235,7 +235,7 @@ static void reset_freeze(struct log *log, uint64_t position)
     log->frozen.place_end = block_of(end_pos);
     log->frozen.place_pos = min_u64(log->placed_pos, log->frozen.place_end);
     log->frozen.claim = log->claim;
-    memcpy(log->frozen.tail, log->arena + block_of(end_pos) % log->arena_bytes,
+    memcpy(log->frozen.tail, log->arena + block_of(end_pos) % log->ring_bytes,
            log->frozen.entry.tail_bytes);
 }
 

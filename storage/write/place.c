@@ -25,7 +25,7 @@ struct operation *place_issue(struct leat_storage *storage, uint32_t index, uint
     segment->users++;
     operation->segment = segment;
     operation->file = (struct leat_disk_file){segment->fd, LEAT_DISK_NO_SLOT};
-    operation->bytes = log->arena + (*io_pos & (log->arena_bytes - 1));
+    operation->bytes = log->arena + (*io_pos & (log->ring_bytes - 1));
     operation->left_bytes = (uint32_t)length;
     operation->offset = *io_pos - base_pos;
     operation->buffer = log->arena_buffer;

@@ -261,6 +261,8 @@ static const struct field leat_arena_header_fields[] = {
     F(leat_arena_header, instance, "counts starts of the node; 0: it never served"),
     F(leat_arena_header, leadership, "struct leat_arena_leadership"),
     F(leat_arena_header, local_pos, "a hint: below, only the object store has the log"),
+    F(leat_arena_header, fold, "0, or 1 + the base of the segment whose place all use (version 4)"),
+    F(leat_arena_header, may_fold, "1: every client that has mapped the file knows fold"),
 };
 
 static const struct field leat_arena_leadership_fields[] = {

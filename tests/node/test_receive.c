@@ -20,6 +20,7 @@ static int setup(void **state)
     the_log = calloc(1, sizeof(*the_log));
     assert_non_null(the_log);
     the_log->arena.arena_bytes = ARENA;
+    the_log->arena.ring_mask = ARENA - 1;
     the_log->arena.bytes = calloc(1, ARENA);
     the_log->arena.header = aligned_alloc(4096, 4096);
     assert_non_null(the_log->arena.header);

@@ -25,8 +25,10 @@ static bool is_sent_again(uint64_t memory_pos, uint64_t durable_pos)
     worker_join_parts(&worker);
     worker.env.config = &config;
     worker.peers.all[0].worker_count = 1;
-    log = (struct node_log){
-        .shape.segment_bytes = MIB, .arena.arena_bytes = 2 * MIB, .core.commit_d = 9 * MIB};
+    log = (struct node_log){.shape.segment_bytes = MIB,
+                            .arena.arena_bytes = 2 * MIB,
+                            .arena.ring_mask = 2 * MIB - 1,
+                            .core.commit_d = 9 * MIB};
     log_bind(&log, &worker.logs);
     log.core.peers[1] = (struct leat_core_peer){.matched = true,
                                                 .memory_pos = memory_pos,

@@ -113,6 +113,7 @@ static void b1_a_cut_at_a_base_keeps_its_frame(void **state)
     static const struct leat_core_effects effects = {.cut_pos = 10 * SEGMENT};
     the_log.arena.bytes = (uint8_t *)frames;
     the_log.arena.arena_bytes = 2 * SEGMENT;
+    the_log.arena.ring_mask = 2 * SEGMENT - 1;
     assert_int_equal(log_cut(&the_log, &effects), LOG_CUT_PLAIN);
     assert_int_equal(disk_end, effects.cut_pos + frames->length_bytes);
 }

@@ -3,6 +3,8 @@
 """Sparse arenas on real nodes (docs/internals/scale.md)."""
 import glob
 import os
+import socket
+import struct
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -76,6 +78,63 @@ def busy_logs_share_the_budget(cluster):
         holds(node, log, data)
 
 
+def feed(node, logs, data):
+    with ThreadPoolExecutor(len(logs)) as pool:
+        list(pool.map(lambda log: run(node, "append", "--log", log, "--timeout", "60s", data=data), logs))
+    return data
+
+
+def memory_of(node):
+    return node.answer()["memory"]
+
+
+def feed_without_pages(node, logs, data):
+    before = memory_of(node)["allocated_bytes"]
+    feed(node, logs, data)
+    check(memory_of(node)["allocated_bytes"] == before, f"{before} bytes were allocated, and now {memory_of(node)}")
+    return data
+
+
+def rings_that_fit(cluster):
+    """They take over three quarters of the budget."""
+    node = cluster.start()
+    logs = [create(node, f"s{i}") for i in range(7)]
+    until(lambda: feed(node, logs, lines(2100)) and memory_of(node)["sparse_bytes"] == 14 << 20, "whole rings")
+    feed_without_pages(node, logs, lines(4200))
+
+
+def open_as_earlier_release(node, log):
+    """Returns the arena's version."""
+    with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as link:
+        link.connect(node.socket)
+        link.send(struct.pack("<IHHI196x", 0x4c544354, 4, 2, log))
+        with os.fdopen(socket.recv_fds(link, 4096, 1)[1][0], "rb") as arena:
+            return struct.unpack("<8xI", arena.read(12))[0]
+
+
+def folded_rings(cluster):
+    """LG7 and LG8. The arenas are twice the budget."""
+    node = cluster.start()
+    logs = [ask(node, "log", "create", f"s{i}", "--sparse", "--segment", "1MiB", "--arena", "4MiB")["log"]
+            for i in range(8)]
+    data = feed(node, logs, lines(700))
+    until(lambda: memory_of(node)["folded"] == 8 and memory_of(node)["sparse_bytes"] == 8 << 20, "all fold")
+    data += feed(node, logs, lines(1100, "b"))
+    data += feed_without_pages(node, logs, lines(3000, "c") + lines(2000, "large", 160 << 10) + lines(100, "d"))
+    check(open_as_earlier_release(node, logs[0]) == 3, "LG8: an earlier release got a folded arena")
+    for log in logs:
+        holds(node, log, data)
+    node.kill()
+    node.start()
+    healthy(node)
+    for log in logs:
+        until(lambda log=log: node.says(f"log {log}: recovered from memory and disk"), "LG7: the arena is kept")
+    data += feed(node, logs, lines(1000, "e"))
+    until(lambda: memory_of(node)["folded"] == 7, "LG8: all but one fold again")
+    for log in logs:
+        holds(node, log, data)
+
+
 def full_tmpfs(cluster):
     """LG4: appends wait, and the node lives."""
     skip_unless_root("for a tmpfs")
@@ -145,6 +204,8 @@ if __name__ == "__main__":
     sys.exit(run_tests([
         ("an idle log frees its memory and spares", idle_log, idle_after("100ms", 3)),
         ("busy logs share the budget", busy_logs_share_the_budget, idle_after("1h", budget="8MiB")),
+        ("rings that fit reuse their pages", rings_that_fit, idle_after("1h", budget="20MiB")),
+        ("folded rings reuse their pages", folded_rings, idle_after("1h", budget="20MiB")),
         ("a full tmpfs makes appends wait", full_tmpfs, idle_after("1h")),
         ("a lost write is not freed", lost_write, idle_after("3s")),
         ("a backup keeps a log sparse", backup_keeps_it, idle_after("100ms")),

@@ -13,15 +13,17 @@
 #ifndef LEAT_BASE_ARENA_H
 #define LEAT_BASE_ARENA_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "base/lineage.h"
 #include "base/uuid.h"
 
-#define LEAT_ARENA_MAGIC        0x314152414554414cULL
-#define LEAT_ARENA_VERSION      3u
-#define LEAT_ARENA_HEADER_BYTES 4096u
+#define LEAT_ARENA_MAGIC          0x314152414554414cULL
+#define LEAT_ARENA_VERSION        3u
+#define LEAT_ARENA_VERSION_FOLDED 4u /* while `fold` may be set, which earlier releases ignore */
+#define LEAT_ARENA_HEADER_BYTES   4096u
 
 /* A sparse index of the ring, behind it: a position for each LEAT_ARENA_HINT_STEP_BYTES of it, at
  * (position / step) modulo their count: where the first frame begins that begins in that piece.
@@ -89,9 +91,25 @@ struct leat_arena_header {
     struct leat_arena_word instance; /* counts starts of the node; 0: it never served */
     struct leat_arena_leadership leadership;
     struct leat_arena_word local_pos; /* a hint: below, only the object store has the log */
+    struct leat_arena_word fold; /* 0, or 1 + the base of the segment whose place all use (LG7) */
+    struct leat_arena_word may_fold; /* 1: every client that has mapped the file knows `fold` */
 };
 _Static_assert(offsetof(struct leat_arena_header, published_end) == 128, "own cache lines");
 _Static_assert(sizeof(struct leat_arena_header) <= LEAT_ARENA_HEADER_BYTES, "one page");
+
+static inline bool leat_arena_version_is_known(uint32_t version)
+{
+    return version == LEAT_ARENA_VERSION || version == LEAT_ARENA_VERSION_FOLDED;
+}
+
+/* Where a position lies in the ring. A reader loads `fold` before and after it copies. */
+static inline uint64_t leat_arena_place(uint64_t arena_bytes, uint64_t segment_bytes, uint64_t fold,
+                                        uint64_t position)
+{
+    if (fold != 0)
+        position = (fold & ~(segment_bytes - 1)) | (position & (segment_bytes - 1));
+    return position & (arena_bytes - 1);
+}
 
 static inline uint64_t leat_arena_hint_count(uint64_t arena_bytes)
 {

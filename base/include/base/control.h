@@ -85,6 +85,8 @@ enum leat_control_kind {
 /* As LOG's position: the client reads a segment's file no further than the `offset` of SEGMENT's
  * reply. That is 0 for a sealed segment (LG3). */
 #define LEAT_CONTROL_READS_ACTIVE 1u
+/* As LOG's ring_bytes: the client reads a folded arena (LG8). */
+#define LEAT_CONTROL_READS_FOLDED 2u
 
 struct leat_control_request {
     uint32_t magic;

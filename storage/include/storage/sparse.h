@@ -16,6 +16,12 @@ uint64_t leat_storage_read_back(struct leat_storage *storage, uint32_t index, ui
 /* The arena is about to lose its bytes below `position`, which are committed and in place. */
 void leat_storage_free_below(struct leat_storage *storage, uint32_t index, uint64_t position);
 
+/* The arena was folded or unfolded (LG7). What is in flight still reads the old place. */
+void leat_storage_move_ring(struct leat_storage *storage, uint32_t index, uint8_t *bytes,
+                            uint64_t ring_bytes);
+/* A write or a read-back is in flight. */
+bool leat_storage_reads_arena(const struct leat_storage *storage, uint32_t index);
+
 /* As leat_storage_segment_fd(), for freed bytes of a segment that is not sealed. The file holds the
  * log up to *ret_end_pos. LEAT_EAGAIN: `position` was not freed. LEAT_EVERIFYING: its block is
  * being written again. */

@@ -51,6 +51,7 @@
     X(objects_supplied)                                                                            \
     X(objects_deleted)                                                                             \
     X(pages_freed)                                                                                 \
+    X(folded_passes)                                                                               \
     X(pages_refused)                                                                               \
     X(combined)                                                                                    \
     X(combined_recoveries)                                                                         \

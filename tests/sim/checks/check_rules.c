@@ -254,6 +254,9 @@ void check_rules(unsigned node, const struct replica *before, const struct node_
     replicated_look(node, before, log);
     trim_look(node, log);
     check_holds(node, log);
+    reached.folded_passes += log_at(log, log->chain.position) !=
+                             (const uint8_t *)log->arena.header + LEAT_ARENA_HEADER_BYTES +
+                                 log->chain.position % log->arena.arena_bytes;
     if (before->role != LEAT_LEADER || before->term != log->core.term || before->log != log)
         leads_since_ns[node][log->id] = world.now_ns;
 }
