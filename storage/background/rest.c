@@ -25,8 +25,8 @@ static bool file_equals_arena(struct leat_storage *storage, const struct log *lo
         return false;
     int rc = leat_file_read(fd, buffer, bytes, position - base_pos);
     close(fd);
-    return rc == LEAT_OK &&
-           memcmp(buffer, log->rest.ring + position % log->rest.ring_bytes, bytes) == 0;
+    uint64_t ring_bytes = (uint64_t)log->rest.ring_blocks * LEAT_BLOCK_BYTES;
+    return rc == LEAT_OK && memcmp(buffer, log->rest.ring + position % ring_bytes, bytes) == 0;
 }
 
 bool rest_compare(struct leat_storage *storage, struct log *log)

@@ -32,7 +32,7 @@ uint64_t leat_storage_read_back(struct leat_storage *storage, uint32_t index, ui
         rest->compared_pos = known_pos;
         rest->asked_pos = placed_pos;
         rest->ring = log->arena;
-        rest->ring_bytes = log->ring_bytes;
+        rest->ring_blocks = (uint32_t)(log->ring_bytes / LEAT_BLOCK_BYTES);
         rest->asked_epoch = log->cut_epoch;
         atomic_store_explicit(&rest->compare_end, placed_pos, memory_order_release);
         helper_look_at(storage, index);

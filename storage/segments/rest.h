@@ -20,12 +20,13 @@ struct log_rest {
     uint64_t asked_epoch; /* the cut epoch that compared_pos belongs to */
     /* The files equal the arena below. The background thread's while compare_end is set. */
     uint64_t compared_pos;
-    const uint8_t *ring; /* the arena as it lay when the read-back began */
-    uint64_t ring_bytes;
     /* The worker sets these two, and the background thread clears them when it is done. */
     _Atomic uint64_t compare_end;
     _Atomic uint64_t retract_pos; /* remove the segments that were prepared from here on */
     _Atomic bool is_resting;      /* worker writes */
+    /* The arena as it lay when the read-back began. */
+    uint32_t ring_blocks;
+    const uint8_t *ring;
 };
 
 #endif
