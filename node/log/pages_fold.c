@@ -10,11 +10,11 @@
 #include "storage/blocks.h"
 #include "storage/sparse.h"
 
-#define STUCK_NS LEAT_TABLE_SIZE(1000000000ull, 50000000ull) /* a write waits, and nothing moves   \
-                                                              */
-#define FLAT_NS     (5 * STUCK_NS)                           /* after it has unfolded */
-#define GROWN_SHARE LEAT_TABLE_SIZE(2u, 128u) /* of a segment, that a log writes before it folds   \
-                                               */
+/* A log unfolds if a write waits so long while nothing moves. It then stays flat for a while. */
+#define STUCK_NS LEAT_TABLE_SIZE(1000000000ull, 50000000ull)
+#define FLAT_NS  (5 * STUCK_NS)
+/* Of a segment, that a log writes before it folds. */
+#define GROWN_SHARE LEAT_TABLE_SIZE(2u, 128u)
 
 static void storage_follow(struct node_log *log)
 {
