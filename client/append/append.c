@@ -13,6 +13,9 @@
 #include "base/assert.h"
 #include "txn_private.h"
 
+#define APPENDS_AHEAD    8u
+#define RING_AHEAD_BYTES 1024u
+
 static uint8_t *ring_at(const struct leat_client *client, const struct client_rings *rings,
                         uint64_t position)
 {
@@ -151,18 +154,22 @@ append_note(struct leat_client *client, uint32_t place, uint64_t position, uint3
         leat_ring_widen(&record, epoch);
     }
     LEAT_ASSERT(position == client->rings.tail || client->linger.count > 0);
-    *append = (struct client_append){
-        .sequence = log->next_sequence,
-        .user = wish->user,
-        .start_ns = now_ns,
-        .deadline_ns = client_deadline(now_ns, wish->timeout_ns),
-        .ring_pos = position,
-        .payload_bytes = payload_bytes,
-        .log_place = place,
-        .record_count = wish->record_count,
-        .fence_epoch = wish->fence_epoch,
-        .level = (uint8_t)wish->ack,
-    };
+    /* The doorbell's fence waits for these stores, so the next appends' lines are fetched now. */
+    __builtin_prefetch(client_at(client, client->next + APPENDS_AHEAD), 1);
+    __builtin_prefetch(&client_at(client, client->next + APPENDS_AHEAD)->level, 1);
+    __builtin_prefetch(ring_at(client, &client->rings, position + RING_AHEAD_BYTES), 1);
+    __builtin_prefetch(ring_at(client, &client->rings, position + RING_AHEAD_BYTES + 64), 1);
+    memset(append, 0, offsetof(struct client_append, result)); /* its end writes the result */
+    append->sequence = log->next_sequence;
+    append->user = wish->user;
+    append->start_ns = now_ns;
+    append->deadline_ns = client_deadline(now_ns, wish->timeout_ns);
+    append->ring_pos = position;
+    append->payload_bytes = payload_bytes;
+    append->log_place = place;
+    append->record_count = wish->record_count;
+    append->fence_epoch = wish->fence_epoch;
+    append->level = (uint8_t)wish->ack;
     if (append->deadline_ns < client->deadline_next_ns)
         client->deadline_next_ns = append->deadline_ns;
     log_hold(log, client->next);

@@ -230,7 +230,7 @@ void client_take_completions(struct leat_client *client, uint64_t now_ns)
     while (rings->completion_head != tail) {
         struct leat_completion completion =
             rings->completions[rings->completion_head & (client->table_count - 1)];
-        if (client->linger.most_ns != 0 && tail - rings->completion_head > APPENDS_AHEAD)
+        if (tail - rings->completion_head > APPENDS_AHEAD)
             append_prefetch(client, &rings->completions[(rings->completion_head + APPENDS_AHEAD) &
                                                         (client->table_count - 1)]);
         rings->completion_head++;
