@@ -359,8 +359,9 @@ resumes the wait.
 *node drain* _NODE_ [*--end*]
 	Transfers the leadership of all logs away from the node, or lets it lead again.
 
-*node upgrade*
-	Raises the cluster's feature level. Older versions cannot run in the cluster afterwards.
+*node upgrade* [*--level* _N_]
+	Raises the cluster's feature level to _N_, by default the highest.
+	Older versions cannot run in the cluster afterwards.
 
 *health*
 	Exits with 0 if every log takes appends and would survive the losses that its replicas and the

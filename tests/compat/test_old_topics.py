@@ -44,7 +44,7 @@ def topics_are_converted(cluster):
     node.program = LEATD
     node.start()
     members.healthy(node)
-    members.run(node, "node", "upgrade")
+    members.run(node, "node", "upgrade", "--level", 5)  # the old tool is static, and reads no packed batch
     check(members.ask(node, "log", "info", "t.tc.c")["label"]["kind"] == "consumer", "the conversion")
     check(numbers_of(records(node, "--topic", "t", "--consumer", "c")) == list(range(30, 40)), "the old offsets")
 

@@ -6,7 +6,7 @@ import sys
 from itertools import groupby
 
 from cluster import run_tests
-from members import create, run, settings
+from members import create, refused, run, settings
 from test_owners import ABORT, COMMIT, FIRST, TXN, put, record, same, values
 from test_topics import records, topic
 
@@ -25,6 +25,8 @@ def transaction(node, log, texts):
 def transactions_are_packed(cluster):
     node, texts = cluster.start(), [str(i) * (1 + i % 9) for i in range(130)]
     create(node, "a")
+    run(node, "node", "upgrade", "--level", 5)
+    refused(node, "node", "upgrade", "--level", 99, saying=["expected 3 to"])
     same(transaction(node, "a", texts), [1] * 130)
     run(node, "node", "upgrade")
     same(transaction(node, "a", texts), [64, 64, 2])

@@ -87,6 +87,7 @@ _leat() {
     'log move') options='--to --from --cancel --unpin --no-wait --timeout' logs=true ;;
     'node add' | 'node replace') options='--rack --id' ;;
     'node remove' | 'node rm') options='--no-wait --timeout' ;;
+    'node upgrade') options='--level' ;;
     'node drain') options='--end --no-wait --timeout' ;;
     'node wait') options=--timeout ;;
     status) options='--log --watch' logs=true ;;

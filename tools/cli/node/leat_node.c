@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/membership.h"
+#include "client/catalogue.h"
 #include "common/leat_view.h"
 
 #define COMMON_USAGE "[--json] [--socket PATH | --config FILE]\n"
@@ -50,11 +52,13 @@ static const char drain_help[] =
     "  leat node drain 2 --end\n";
 
 static const char upgrade_help[] =
-    "usage: leat node upgrade " COMMON_USAGE "\n"
+    "usage: leat node upgrade [--level N] " COMMON_USAGE "\n"
     "Raises the cluster's feature level, after every node has been restarted with the new "
     "version.\n"
     "Older versions cannot run in the cluster afterwards. The first command that changes nodes or\n"
     "placement raises the level too.\n"
+    "\n"
+    "  --level N  raise it only to N, for programs that link an older libleat statically\n"
     "\n"
     "example:\n"
     "  leat node upgrade\n";
@@ -276,12 +280,21 @@ int cli_node_upgrade(int count, char **arguments)
         .name = "node upgrade", .help = upgrade_help, .changes_catalogue = true};
     char explanation[512] = "";
     uint32_t level = 0;
-    int exit_code = cli_read(&common, NULL, 0, count, arguments);
+    uint64_t wanted = LEAT_FEATURE_LEVEL_MAX;
+    bool is_given = false;
+    const struct cli_option option = {"level", CLI_NUMBER, &wanted, &is_given};
+    int exit_code = cli_read(&common, &option, 1, count, arguments);
     if (common.done)
         return exit_code;
     if (common.operand_count != 0)
         return cli_operands_at_most(&common, 0, "only options");
-    int rc = leat_cluster_upgrade(common.socket, &level, explanation, sizeof(explanation));
+    if (wanted < LEAT_FEATURE_LEVEL_TRANSACTIONS || wanted > LEAT_FEATURE_LEVEL_MAX)
+        return cli_usage(&common, "--level %" PRIu64 ": expected %u to %u", wanted,
+                         LEAT_FEATURE_LEVEL_TRANSACTIONS, LEAT_FEATURE_LEVEL_MAX);
+    int rc = is_given
+                 ? client_raise_level(common.socket, (uint32_t)wanted, &level, explanation,
+                                      sizeof(explanation))
+                 : leat_cluster_upgrade(common.socket, &level, explanation, sizeof(explanation));
     if (rc != LEAT_OK)
         return cli_changed(&common, rc, explanation);
     if (explanation[0])
