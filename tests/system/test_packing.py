@@ -26,9 +26,10 @@ def transactions_are_packed(cluster):
     node, texts = cluster.start(), [str(i) * (1 + i % 9) for i in range(130)]
     create(node, "a")
     run(node, "node", "upgrade", "--level", 5)
-    refused(node, "node", "upgrade", "--level", 99, saying=["expected 3 to"])
+    refused(node, "node", "upgrade", "--level", 99, saying=["expected 3 to"], code=2)
     same(transaction(node, "a", texts), [1] * 130)
     run(node, "node", "upgrade")
+    refused(node, "node", "upgrade", "--level", 5, saying=["never lowered"], code=2)
     same(transaction(node, "a", texts), [64, 64, 2])
     same(transaction(node, "a", ["a", "b", "c" * 20000, "d" * 9000, "e" * 9000, "f"]), [2, 1, 1, 2])
     before = records(node, "--log", "a")

@@ -297,6 +297,11 @@ int cli_node_upgrade(int count, char **arguments)
                  : leat_cluster_upgrade(common.socket, &level, explanation, sizeof(explanation));
     if (rc != LEAT_OK)
         return cli_changed(&common, rc, explanation);
+    if (is_given && level > wanted)
+        return cli_usage(&common,
+                         "--level %" PRIu64 ": the cluster is at level %" PRIu32
+                         ", which is never lowered",
+                         wanted, level);
     if (explanation[0])
         cli_warn(&common, "a higher level was refused: %s", explanation);
     printf(common.json ? "{\"done\":true,\"feature_level\":%" PRIu32 "}\n"
