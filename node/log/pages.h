@@ -29,6 +29,7 @@ struct log_pages {
     bool has_holes; /* only [begin_pos, end_pos) may be written */
     bool has_job;   /* in the pager's queue */
     bool owes_term; /* a new leader's TERM frame waits for pages */
+    bool is_pinned; /* an older library keeps it from freeing pages */
     bool is_busy;   /* pages_share.c */
     uint8_t fold;   /* enum fold_state */
     uint64_t begin_pos, end_pos;
@@ -82,6 +83,7 @@ void pages_reserve(const struct pager_job *job, uint64_t charge_bytes);
 
 /* What sparse arenas may take together. One of them can always fill, so that all make progress. */
 uint64_t pages_allowance(const struct node_log *log);
+void pages_set_pinned(struct node_log *log, bool is_pinned);
 void pages_set_busy(struct node_log *log, bool is_busy);
 uint64_t pages_left_bytes(const struct node_log *log);
 void pages_set_fold(struct node_log *log, enum fold_state state);

@@ -191,6 +191,7 @@ static bool sweep_log(struct node_log *log, bool is_short)
     uint64_t awaited_ns = pages->awaited_pos == log->chain.position ? AWAITED_NS : 0;
     bool is_idle =
         log->env->now_ns - pages->seen_ns >= max_u64(log->env->config->idle_after_ns, awaited_ns);
+    pages_set_pinned(log, has_older_users(log));
     pages_set_busy(log, !is_idle && log->chain.position >= pages->rested_pos + BUSY_BYTES);
     if (!pages_can_ask(log) || log->installing || log->core.cut_settling)
         return false;

@@ -123,7 +123,23 @@ def sparse_logs_are_read(cluster):
         sparse.rests(node, log)
 
 
-sys.exit(run_tests([("the releases read a sparse log", sparse_logs_are_read, sparse.idle_after("100ms")),
+def folded_logs_make_room(cluster):
+    """A log that a release reads needs its whole ring."""
+    node = cluster.start()
+    program = tool_of("5ebc2217", node)[0]
+    logs = [members.ask(node, "log", "create", f"s{i}", "--sparse", "--segment", "1MiB", "--arena", "4MiB")["log"]
+            for i in range(20)]
+    members.until(lambda: sparse.feed(node, logs, sparse.lines(700)) and sparse.memory_of(node)["folded"] >= 12, "folds")
+    for log in logs[:3]:
+        reader = subprocess.Popen([program, "tail", "--log", str(log), "--from", "0", "--follow", "--socket",
+                                   node.socket], stdout=subprocess.PIPE)
+        cluster.helpers.append(reader)
+        check(reader.stdout.read(1), "the reader has ended")
+    sparse.feed(node, logs[:6], sparse.lines(5000))
+
+
+sys.exit(run_tests([("folded logs make room", folded_logs_make_room, sparse.idle_after("1h", budget="24MiB")),
+                    ("the releases read a sparse log", sparse_logs_are_read, sparse.idle_after("100ms")),
                     ("the topics of 0.2.0 are converted, and it still uses them", topics_are_converted,
                      members.settings(1)),
                     ("the releases never give a provisional record", stamps_are_read_or_refused, members.settings(1)),
