@@ -129,7 +129,8 @@ def folded_logs_make_room(cluster):
     program = tool_of("5ebc2217", node)[0]
     logs = [members.ask(node, "log", "create", f"s{i}", "--sparse", "--segment", "1MiB", "--arena", "4MiB")["log"]
             for i in range(20)]
-    members.until(lambda: sparse.feed(node, logs, sparse.lines(700)) and sparse.memory_of(node)["folded"] >= 12, "folds")
+    members.until(lambda: sparse.feed(node, logs, sparse.lines(700)) and sparse.memory_of(node)["folded"] >= 12,
+                  "folds")
     for log in logs[:3]:
         reader = subprocess.Popen([program, "tail", "--log", str(log), "--from", "0", "--follow", "--socket",
                                    node.socket], stdout=subprocess.PIPE)

@@ -87,7 +87,8 @@ def busy_disk(folder):
 
     def write():
         while not is_over.is_set():
-            command("dd", "if=/dev/zero", f"of={folder}/rival", "bs=8M", "count=8", "oflag=direct,dsync", "conv=notrunc")
+            command("dd", "if=/dev/zero", f"of={folder}/rival", "bs=8M", "count=8", "oflag=direct,dsync",
+                    "conv=notrunc")
     writer = threading.Thread(target=write)
     writer.start()
     try:
