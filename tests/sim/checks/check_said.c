@@ -63,6 +63,8 @@ void check_flush_told(unsigned node, const struct node_worker *worker)
     unsigned heard = 0;
     if (!sim_current->process->flush_fences)
         return;
+    if (peers_expulsion(&worker->peers) != LEAT_CONFLICT_NONE && !worker->env.is_expelled)
+        return; /* the file `expelled` fences nothing, and this worker stops at its next probe */
     told[node][worker->env.number]++;
     for (unsigned i = 0; i < worker->env.config->worker_count; i++)
         heard += told[node][i] > PASSES_TO_HEAR;
