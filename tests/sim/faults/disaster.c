@@ -32,6 +32,7 @@ static struct {
     bool survives[SIM_HOSTS_MAX];
     char paths[SIM_HOSTS_MAX][32];
     unsigned steps; /* the reports, then the orders */
+    bool was_lost[SIM_HOSTS_MAX];
     bool is_busy;
     uint32_t plan_id;
     uint64_t started_ns;
@@ -73,9 +74,15 @@ bool disaster_has_struck(const char **ret_why)
         if (may_survive(&cluster.nodes[i]) && any(++left) == 0)
             chosen = i;
     }
+    if (left == 0) { /* another fault has taken the last one, and a recovery needs a survivor */
+        for (unsigned i = 0; i < cluster.count; i++)
+            cluster.nodes[i].away &= !all.was_lost[i];
+        return false;
+    }
     if (left > 1 && (left >= all.losses || any(4) == 0)) {
         if (any(4) == 0) {
             lose(&cluster.nodes[chosen]);
+            all.was_lost[chosen] = true;
             all.losses++;
         }
         return false;
