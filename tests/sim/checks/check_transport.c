@@ -64,8 +64,10 @@ void transport_disguise(unsigned from, unsigned to, uint8_t *message)
     struct leat_wire_probe *probe = (void *)(header + 1);
     if (from >= draw.old_nodes && to >= draw.old_nodes)
         return;
+    /* A node tries each address that it has heard of for a silent peer. Another node drops that. */
+    bool is_misdirected = from >= draw.old_nodes && header->to_node > draw.old_nodes;
     if (header->version >= LEAT_WIRE_VERSION_LINK && from != SIM_CLONE && to != SIM_CLONE &&
-        !cluster.cloned)
+        !cluster.cloned && !is_misdirected)
         world_fail("LK9", "node %u sends a trailer to node %u, which reads none", from + 1, to + 1);
     if (header->kind != LEAT_WIRE_PROBE)
         return;
