@@ -555,12 +555,14 @@ void client_tail_close(struct leat_client *client, struct client_log *log);
 /* leat_batch_reserve. LEAT_EINVAL: the batch's earlier records differ in `keyed`. */
 int client_batch_reserve(struct leat_client *client, size_t length, bool keyed, void **ret_bytes);
 
-/* ---- txn.c ---- */
+/* ---- level.c and txn.c ---- */
 
 /* Before the first transaction or keyed record of an attach: see leat_txn_begin. */
 int client_require_level(struct leat_client *client);
 /* The same for owner epochs and stamps, which need feature level 4. */
 int client_require_owners(struct leat_client *client);
+/* For a wish whose `ack` has LEAT_STORED. */
+int client_wish_stored(struct leat_client *client, struct client_wish *wish);
 /* Adds a record to the open transaction. Its bytes are to be written before the next call. */
 int client_txn_reserve(struct leat_client *client, uint32_t log_id, size_t length, bool keyed,
                        void **ret_bytes);

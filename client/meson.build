@@ -7,7 +7,7 @@ client_sources = files(
   'connection/log.c', 'connection/release.c', 'connection/request.c', 'connection/session.c', 'connection/sleep.c',
   'connection/task.c', 'connection/wake.c',
   'append/append.c', 'append/batch.c', 'append/message.c', 'append/poll.c', 'append/restore.c', 'append/results.c',
-  'append/chain.c', 'append/close.c', 'append/linger.c', 'append/stamp.c', 'append/txn.c',
+  'append/chain.c', 'append/close.c', 'append/level.c', 'append/linger.c', 'append/stamp.c', 'append/txn.c',
   'read/reader.c', 'read/reader_bytes.c', 'read/reader_memory.c', 'read/reader_seek.c', 'read/tail.c',
   'read/reader_wait.c', 'read/scout.c', 'read/txn_read.c', 'read/verdicts.c', 'read/watch.c',
   'admin/admin.c', 'admin/catalogue.c', 'admin/cluster.c', 'admin/logs.c',

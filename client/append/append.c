@@ -409,7 +409,8 @@ int leat_publish(struct leat_client *client, enum leat_ack ack, uint64_t timeout
     struct client_wish wish = wish_of_one(ack, timeout_ns, user);
     if (!client->claimed || client->claim_is_batch)
         return client_is_forked(client) ? LEAT_EFORK : LEAT_EINVAL;
-    return client_publish(client, &wish, ret_sequence);
+    int rc = (ack & LEAT_STORED) ? client_wish_stored(client, &wish) : LEAT_OK;
+    return rc == LEAT_OK ? client_publish(client, &wish, ret_sequence) : rc;
 }
 
 void client_parts_prepare(struct leat_client *client)

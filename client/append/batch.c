@@ -117,7 +117,8 @@ static int batch_commit(struct leat_client *client, struct client_wish *wish,
     if (client->batch_provisional > 0)
         wish->traits |= LEAT_RING_PROVISIONAL;
     LEAT_ASSERT(client->claim_bytes <= client->claim_room);
-    return client_publish(client, wish, ret_sequence);
+    int rc = (wish->ack & LEAT_STORED) ? client_wish_stored(client, wish) : LEAT_OK;
+    return rc == LEAT_OK ? client_publish(client, wish, ret_sequence) : rc;
 }
 
 int leat_batch_commit(struct leat_client *client, enum leat_ack ack, uint64_t timeout_ns,

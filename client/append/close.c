@@ -37,7 +37,9 @@ unsigned leat_state(const struct leat_client *client, unsigned flags)
         state |= LEAT_STATE_BUSY;
     if ((flags & LEAT_STATE_OPENING) && is_opening(client))
         state |= LEAT_STATE_OPENING;
-    return state;
+    if (client->state == CLIENT_UP)
+        state |= LEAT_STATE_ATTACHED | (client->rings.doorbells.are_open ? LEAT_STATE_WOKEN : 0);
+    return state & flags;
 }
 
 static unsigned deliver(struct leat_client *client, uint64_t deadline_ns,

@@ -73,7 +73,9 @@ extern "C" {
     X(LEAT_EEND, -55, "the feed has given all its records")                                        \
     X(LEAT_EDISOWNED, -56, "the log has another owner epoch")                                      \
     X(LEAT_ESTALE, -57, "a compaction dropped deletions that the reader had not read: start over") \
-    X(LEAT_ERETENTION, -58, "the log's retention could destroy the service's state: remove it")
+    X(LEAT_ERETENTION, -58, "the log's retention could destroy the service's state: remove it")    \
+    X(LEAT_EREJECTED, -59, "the service did not accept the command")                               \
+    X(LEAT_EDIFFERS, -60, "the service's output does not match its commands")
 
 enum leat_error {
 #define LEAT_ERROR_ENUM(name, value, sentence) name = value,

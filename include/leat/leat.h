@@ -126,6 +126,8 @@ enum leat_state_flag {
     LEAT_STATE_NODE_UP = 1, /* a node listens at the socket. Finding out takes system calls */
     LEAT_STATE_BUSY = 2,    /* appends, or members that leave, need further calls of leat_poll */
     LEAT_STATE_OPENING = 4, /* it is attaching again, or asking the node about a log or a feature */
+    LEAT_STATE_ATTACHED = 8, /* it was attached at the last leat_poll */
+    LEAT_STATE_WOKEN = 16,   /* the node makes leat_poll_fd readable at once (worker.idle: block) */
 };
 
 /* Returns those of `flags` that hold now. It does not wait. None holds in a child after fork(). */
@@ -145,6 +147,10 @@ LEAT_API int leat_claim(struct leat_client *client, uint32_t log, size_t length,
 LEAT_API int leat_publish(struct leat_client *client, enum leat_ack ack, uint64_t timeout_ns,
                           uint64_t user, uint64_t *ret_sequence);
 LEAT_API void leat_claim_abort(struct leat_client *client);
+
+/* Added to the `ack` of leat_publish or of a batch's commit: the records are messages, in the form
+ * that leat_reader_stored gives. Errors: also those of leat_message_start. */
+#define LEAT_STORED 256u
 
 /* When a session loses appends (LEAT_ESESSION) or is unknown (LEAT_ENOSESSION), all unended appends
  * of the log end so, and the library resends none of them: the application decides what to append
@@ -542,6 +548,9 @@ LEAT_API int leat_amnesia_accept(const char *socket, uint32_t log, char *explana
                                  size_t explanation_bytes);
 LEAT_API int leat_trim(const char *socket, uint32_t log, uint64_t position, char *explanation,
                        size_t explanation_bytes);
+
+/* Added to leat_trim's `position` by libleat-service. A service's topics refuse other trims. */
+#define LEAT_TRIM_OWN (1ull << 63)
 
 /* Closes the session of `client`, a UUID as in leat_status_log's "session_rows". Any node may be
  * asked. Returns 0 once the committed log has no such session, also if it had none. A client that
