@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What a service's processes and operators agree on beside the commands. The last record of
+ * NAME.ctl holds all of it, and a conditional append replaces it. An empty log stands for zeros.
+ */
+#ifndef LEAT_SERVICE_CONTROL_H
+#define LEAT_SERVICE_CONTROL_H
+
+#include "machine/record.h"
+
+#define CONTROL_FORMAT     1u
+#define CONTROL_MEMBERS    16u
+#define CONTROL_SNAPSHOTS  3u
+#define CONTROL_AMENDMENTS 1024u
+#define CONTROL_TEXT_BYTES 400u
+#define MEMBER_BEAT_NS     SECOND
+#define MEMBER_LIFE_NS     (5 * SECOND)
+#define SNAPSHOT_BYTES     (64ull << 20) /* the default of control.snapshot_bytes */
+
+/* How far a state has come. */
+struct progress {
+    uint64_t offset;  /* of the next command */
+    uint64_t time_ns; /* of the last one */
+    uint64_t hash;    /* of all commands */
+    uint64_t previous_hash;
+    uint64_t command_bytes;
+    uint64_t output_offset; /* of the next output */
+    uint64_t version;
+};
+
+struct member {
+    uint64_t id;      /* 0: the slot is free */
+    uint64_t seen_ns; /* log time of its last report; stored as 0 in that report */
+    uint64_t offset;  /* of the command that it applies now, or next */
+    uint64_t lag_ns;  /* for how long a command has been waiting for it, at least */
+    uint64_t version, version_max;
+    uint32_t sessions, timers;
+    uint32_t pid;
+    uint16_t leader_node; /* its node, if that leads NAME.out; else 0 */
+    uint8_t role;         /* enum leat_server_role */
+    uint8_t takes_snapshots;
+    char host[32];
+};
+
+struct snapshot {
+    struct progress progress; /* its offset names the snapshot */
+    uint64_t id;
+    uint64_t piece_offset; /* in NAME.snap; no piece lies below it */
+    uint64_t bytes, hash;
+    uint64_t was_loaded; /* SV6 */
+};
+
+enum fault_kind {
+    FAULT_NONE = 0,
+    /* control.halt: no process goes on. */
+    FAULT_DIFFERENCE = 1,     /* the same commands gave another output (SV4) */
+    FAULT_LOST_COMMANDS = 2,  /* an output stems from commands that are gone (SV9) */
+    FAULT_LOST_OUTPUT = 3,    /* output below output_offset is gone, and cannot be produced again */
+    FAULT_STALE_SNAPSHOT = 4, /* the snapshot `offset` stems from commands that are gone */
+    /* control.failure: a process has stopped. It is cleared when one gets past `offset`. */
+    FAULT_INPUT = 5, /* SV11 */
+    FAULT_TOO_OLD = 6,
+    /* control.trouble: it is cleared by the next snapshot, or when this one is discarded. */
+    FAULT_SNAPSHOT = 7,
+    FAULT_RESTORE = 8,
+};
+
+struct fault {
+    uint32_t kind;
+    uint32_t input_kind; /* FAULT_INPUT: enum leat_input_kind */
+    uint64_t input_id;   /* FAULT_INPUT: the timer, or the session that closes */
+    uint64_t offset;     /* in NAME.in */
+    uint64_t output_offset;
+    char text[CONTROL_TEXT_BYTES]; /* one line that names the process and the offsets */
+};
+
+/* An operator's lasting change to what the commands mean. */
+enum amendment_kind {
+    AMEND_SKIP = 1, /* one input of the record at `offset`, whose log time is `value` (SV11) */
+    AMEND_JUMP = 2, /* the output that would lie at `offset` lies at `value` (SV9) */
+};
+
+struct amendment {
+    uint32_t kind;
+    uint32_t input_kind; /* 0: the record's own input, and no timer or expiry before it */
+    uint64_t input_id;
+    uint64_t offset, value;
+};
+
+struct amendments {
+    uint64_t count;
+    struct amendment items[CONTROL_AMENDMENTS]; /* only `count` are stored */
+};
+
+struct control {
+    uint64_t epoch; /* when it changes, every process loads its state again */
+    uint64_t retention_bytes, retention_ns; /* of the commands; 0: none */
+    uint64_t snapshot_bytes; /* of commands between two snapshots, at least; 0: the default */
+    uint64_t wanted_offset;  /* an operator waits for a snapshot at or above it */
+    uint64_t floor_offset;   /* a state below it may lack its commands */
+    uint64_t taker;          /* the member that is taking a snapshot */
+    uint64_t snapshot_count;
+    struct snapshot snapshots[CONTROL_SNAPSHOTS]; /* oldest first */
+    struct fault halt, failure, trouble;
+    struct member members[CONTROL_MEMBERS];
+    struct amendments amendments;
+};
+
+_Static_assert(sizeof(struct member) == 96 && sizeof(struct snapshot) == 96 &&
+                   sizeof(struct fault) == 432 && sizeof(struct amendment) == 32 &&
+                   offsetof(struct control, amendments) == 3184,
+               "stored formats");
+
+static inline bool member_is_alive(const struct member *member, uint64_t now_ns)
+{
+    return member->id != 0 && (member->seen_ns == 0 || member->seen_ns + MEMBER_LIFE_NS > now_ns);
+}
+
+/* A snapshot of zeros if there is none. */
+static inline struct snapshot control_newest(const struct control *control)
+{
+    return control->snapshot_count > 0 ? control->snapshots[control->snapshot_count - 1]
+                                       : (struct snapshot){0};
+}
+
+static inline void control_drop_snapshot(struct control *control, uint64_t index)
+{
+    control->snapshot_count--;
+    memmove(&control->snapshots[index], &control->snapshots[index + 1],
+            (control->snapshot_count - index) * sizeof(struct snapshot));
+}
+
+#endif

@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The records that the library writes to a service's topics (docs/internals/services.md). Each is a
+ * message whose only header is named "leat" and holds a tag. Only an event has a key.
+ */
+#ifndef LEAT_SERVICE_RECORD_H
+#define LEAT_SERVICE_RECORD_H
+
+#include <stdbool.h>
+#include <string.h>
+
+#include "leat/leat.h"
+
+#define MILLISECOND 1000000ull
+#define SECOND      (1000 * MILLISECOND)
+
+enum tag_kind {
+    TAG_PLAIN = 0, /* never stored: a command without a tag */
+    /* NAME.in */
+    TAG_CALL = 1,      /* number: of the call */
+    TAG_OPEN = 2,      /* number: the session's timeout; value: its label */
+    TAG_CLOSE = 3,     /* number: enum leat_close_reason */
+    TAG_KEEPALIVE = 4, /* number: of the last call */
+    TAG_TICK = 5,
+    TAG_VERSION = 6, /* number: the version. Needs TAG_BY_OWNER */
+    /* NAME.out */
+    TAG_REPLY = 16, /* number: of the call */
+    TAG_EVENT = 17,
+    TAG_OPENED = 18,
+    TAG_CLOSED = 19,
+    TAG_VOID = 20, /* the outputs from the offset `number` up to this one do not count (SV9) */
+    /* NAME.snap and NAME.ctl */
+    TAG_PIECE = 32,   /* session: the snapshot's id; number: the piece's first byte */
+    TAG_CONTROL = 33, /* number: the format */
+};
+
+#define TAG_BY_OWNER 1u /* the writer may administer NAME.in */
+
+/* In NAME.in, the log's leader overwrites `flags` and `user`. */
+struct tag {
+    uint8_t kind;
+    uint8_t flags;
+    int16_t error; /* of an output */
+    uint32_t user;
+    uint64_t session;
+    uint64_t number;
+};
+
+struct output_tag {
+    struct tag tag;
+    uint64_t command_offset; /* of the record that caused it */
+    uint64_t command_hash;   /* of all commands up to that one (SV9) */
+};
+
+/* A message as a log stores it: this prefix, the key, the header, and the value. */
+struct stored_prefix {
+    uint32_t value_at;
+    uint16_t has_key;
+    uint16_t header_count;
+    uint32_t key_bytes;
+};
+
+struct stored_header {
+    uint32_t name_bytes;
+    uint32_t value_bytes;
+    char name[4];
+};
+
+/* What precedes the value in every topic but NAME.out. */
+struct tagged {
+    struct stored_prefix prefix;
+    struct stored_header header;
+    struct tag tag;
+};
+
+#define OUTPUT_OVERHEAD (offsetof(struct tagged, tag) + sizeof(struct output_tag))
+
+_Static_assert(sizeof(struct tagged) == 48 && OUTPUT_OVERHEAD == 64, "stored formats");
+
+struct span {
+    const void *data;
+    size_t length;
+};
+
+struct command {
+    struct tag tag;
+    struct span key, value;
+    uint64_t offset, time_ns;
+};
+
+struct output {
+    struct output_tag head;
+    struct span key, value;
+};
+
+static inline uint8_t *span_put(uint8_t *to, struct span span)
+{
+    if (span.length > 0)
+        memcpy(to, span.data, span.length);
+    return to + span.length;
+}
+
+static inline bool span_equals(struct span a, struct span b)
+{
+    return a.length == b.length && (a.length == 0 || memcmp(a.data, b.data, a.length) == 0);
+}
+
+static inline struct tagged tagged_of(struct tag tag)
+{
+    return (struct tagged){
+        {sizeof(struct tagged), 0, 1, 0}, {4, sizeof(tag), {'l', 'e', 'a', 't'}}, tag};
+}
+
+/* The record that the reader has just given, if it is a message. Otherwise the span is empty. */
+static inline struct span stored_message(const struct leat_reader *reader)
+{
+    struct span stored;
+    return leat_reader_stored(reader, &stored.data, &stored.length) == 1 ? stored
+                                                                         : (struct span){0};
+}
+
+/* Describes the record that the reader has just given. */
+static inline void command_read(const struct leat_reader *reader, const struct leat_record *record,
+                                struct command *command)
+{
+    const struct tagged form = tagged_of((struct tag){0});
+    const size_t tag_at = offsetof(struct tagged, tag);
+    struct span stored = stored_message(reader);
+    *command = (struct command){.value = {record->data, record->length},
+                                .offset = record->offset,
+                                .time_ns = record->time_ns};
+    if (stored.length >= sizeof(form) && memcmp(stored.data, &form, tag_at) == 0)
+        memcpy(&command->tag, (const uint8_t *)stored.data + tag_at, sizeof(command->tag));
+    else if (stored.length > 0)
+        (void)leat_reader_key(reader, &command->key.data, &command->key.length);
+}
+
+static inline size_t output_bytes(const struct output *output)
+{
+    return OUTPUT_OVERHEAD + output->key.length + output->value.length;
+}
+
+static inline void output_encode(const struct output *output, uint8_t *to)
+{
+    const struct stored_prefix prefix = {(uint32_t)(OUTPUT_OVERHEAD + output->key.length),
+                                         output->key.data != NULL, 1, (uint32_t)output->key.length};
+    const struct stored_header header = {4, sizeof(output->head), {'l', 'e', 'a', 't'}};
+    to = span_put(to, (struct span){&prefix, sizeof(prefix)});
+    to = span_put(to, output->key);
+    to = span_put(to, (struct span){&header, sizeof(header)});
+    to = span_put(to, (struct span){&output->head, sizeof(output->head)});
+    span_put(to, output->value);
+}
+
+/* A record of another form gets the kind TAG_PLAIN. */
+static inline struct output output_decode(struct span stored)
+{
+    struct output output = {0};
+    struct stored_prefix prefix;
+    const uint8_t *bytes = stored.data;
+    if (stored.length < OUTPUT_OVERHEAD)
+        return output;
+    memcpy(&prefix, bytes, sizeof(prefix));
+    if (prefix.value_at != OUTPUT_OVERHEAD + prefix.key_bytes || prefix.value_at > stored.length)
+        return output;
+    memcpy(&output.head, bytes + prefix.value_at - sizeof(output.head), sizeof(output.head));
+    output.key = (struct span){prefix.has_key ? bytes + sizeof(prefix) : NULL, prefix.key_bytes};
+    output.value = (struct span){bytes + prefix.value_at, stored.length - prefix.value_at};
+    return output;
+}
+
+#endif

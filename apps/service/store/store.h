@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Blocking access to a service's four topics, for its processes and for the tools. One thread.
+ */
+#ifndef LEAT_SERVICE_STORE_H
+#define LEAT_SERVICE_STORE_H
+
+#include "machine/control.h"
+
+enum store_log { STORE_IN, STORE_OUT, STORE_SNAP, STORE_CTL, STORE_LOGS };
+
+#define STORE_PIECE_BYTES (256u << 10)
+#define STORE_ANYWHERE    UINT64_MAX
+
+extern const char *const store_suffixes[STORE_LOGS]; /* ".in" and so on */
+
+struct store {
+    struct leat_client *client;
+    char *socket; /* may be NULL */
+    char name[LEAT_LONG_NAME_BYTES];
+    uint32_t logs[STORE_LOGS];
+    uint64_t timeout_ns; /* of one step */
+    struct leat_reader *control_reader;
+    uint64_t control_end;     /* the offset behind `control` */
+    uint64_t control_time_ns; /* its log time */
+    struct control control, draft;
+    char why[2 * CONTROL_TEXT_BYTES]; /* explains the last error, or is empty */
+};
+
+/* ---- store.c ---- */
+
+/* Finds the topics and attaches. `options` may set the socket and the client's sizes. Call
+ * store_close also after an error. Errors: ENOTFOUND, EAGAIN (being restored), as leat_attach. */
+int store_open(struct store *store, const struct leat_options *options, const char *name,
+               uint64_t timeout_ns);
+void store_close(struct store *store);
+
+/* Writes store->why, and returns `error`. */
+__attribute__((format(printf, 3, 4))) int store_explain(struct store *store, int error,
+                                                        const char *format, ...);
+/* store->why, or else the error's text. */
+const char *store_why(const struct store *store, int error);
+/* False if the error may pass. It tells a removed service from a replica that has moved. */
+bool store_error_is_final(struct store *store, int error);
+
+/* The log's next offset, linearizable at the durable level. */
+int store_end(struct store *store, enum store_log log, uint64_t *ret_offset);
+/* Opens a durable reader and waits for its first record. Close *reader also after an error. */
+int store_read(struct store *store, enum store_log log, enum leat_from from, uint64_t value,
+               struct leat_reader **reader, struct leat_record *ret_record);
+/* Appends durably at the offset `at`, or STORE_ANYWHERE. `ret_offset` may be NULL. */
+int store_append(struct store *store, enum store_log log, uint64_t at, struct span tag,
+                 struct span value, uint64_t *ret_offset);
+
+/* ---- register.c ---- */
+
+/* Makes store->control current, linearizably. */
+int control_load(struct store *store);
+/* Takes the newer records that this node has, without waiting. */
+int control_follow(struct store *store);
+/* Lets `change` edit a copy of the control record, and stores that. It starts over if another
+ * writer was faster. If `change` returns other than 0, that is the result, and nothing is stored.
+ */
+int control_change(struct store *store,
+                   int (*change)(struct store *store, struct control *draft, void *context),
+                   void *context);
+
+/* ---- snapshots.c ---- */
+
+/* Called between two pieces. An error ends the transfer. */
+struct store_pulse {
+    int (*beat)(void *context);
+    void *context;
+};
+
+/* Returns 1 if the commands still lead to `progress`, and 0 if not. Errors: also ETRIMMED. */
+int store_has_history(struct store *store, const struct progress *progress);
+/* Appends the file's pieces, and completes `snapshot`, whose progress is set. */
+int snapshot_upload(struct store *store, int file, struct snapshot *snapshot,
+                    struct store_pulse pulse);
+/* Returns a new file with the snapshot. Errors: also ECORRUPT, ETRIMMED. */
+int snapshot_download(struct store *store, const struct snapshot *snapshot,
+                      struct store_pulse pulse);
+/* Adds a snapshot to `draft`, and drops the oldest one that SV6 does not need. */
+void control_add_snapshot(struct control *draft, const struct snapshot *snapshot);
+/* Trims the pieces of dropped snapshots, and the commands that the retention and SV6 allow. */
+int store_trim(struct store *store);
+
+/* ---- steps.c: an operator's steps. Each explains a refusal in store->why. ---- */
+
+/* Waits until a snapshot includes every command so far. */
+int step_snapshot(struct store *store, struct snapshot *ret_snapshot);
+int step_discard(struct store *store, uint64_t snapshot_offset);
+/* Skips the input that has failed at `offset`, or else that record's own. */
+int step_skip(struct store *store, uint64_t offset);
+/* Appends a version record. Unless forced, it refuses if no process runs or one is too old, and it
+ * waits until a process has applied the record. */
+int step_upgrade(struct store *store, uint64_t version, bool force, uint64_t *ret_offset);
+
+struct resumption {
+    uint64_t void_begin, void_end; /* offsets of NAME.out that no longer count */
+    uint64_t discarded_snapshots;
+    bool has_process; /* one has caught up since. False: none is running */
+};
+
+/* Ends a halt, and waits until the running processes have caught up. EDIFFERS: they halted again.
+ * With `accepts_loss`, what contradicts the commands becomes void first (SV9). */
+int step_resume(struct store *store, bool accepts_loss, struct resumption *ret_resumption);
+
+#endif
