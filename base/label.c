@@ -18,6 +18,8 @@ bool leat_label_is_sane(const struct leat_label_row *label)
     bool is_numbered = label->role == LEAT_LABEL_PARTITION || label->role == LEAT_LABEL_IMAGE;
     if (label->role > LEAT_LABEL_ROLE_LAST || (label->flags & ~LEAT_LABEL_FLAGS))
         return false;
+    if ((label->flags & LEAT_LABEL_OF_SERVICE) && (label->flags & (label->flags - 1)))
+        return false;
     if (label->role == LEAT_LABEL_TOPIC)
         return label->index >= 1 && label->index <= LEAT_PARTITIONS_MAX;
     return is_numbered ? label->index < LEAT_PARTITIONS_MAX : label->index == 0;
@@ -156,7 +158,8 @@ static void adopt_partition(const struct leat_labelled_rows *table, uint32_t top
         return;
     (void)leat_marker_parse(table->rows[topic].name, stem);
     uint32_t number = leat_partition_parse(table->rows[row].name, stem);
-    if (number >= parent->index || (parent->flags & LEAT_LABEL_COMPACTED) ||
+    if (number >= parent->index ||
+        (parent->flags & (LEAT_LABEL_COMPACTED | LEAT_LABEL_OF_SERVICE)) ||
         leat_labels_child(table, &parent->uuid, LEAT_LABEL_PARTITION, number) != LEAT_NO_ROW)
         return;
     label->role = LEAT_LABEL_PARTITION;

@@ -69,12 +69,15 @@ bool leat_topic_new_log(const struct leat_topic_payload *payload, uint32_t step,
     ret_log->row = payload->row;
     ret_log->row.log_id += step;
     ret_log->label = leat_label_new(&ret_log->row, &payload->request);
+    if (change->label.role != LEAT_LABEL_TOPIC)
+        ret_log->row.flags |= change->label.flags & LEAT_LABEL_OF_SERVICE;
     if (change->operation == LEAT_TOPIC_CREATE_LOG) {
         make_labelled(&change->label, ret_log);
         return true;
     }
     ret_log->label.flags = change->label.flags & LEAT_LABEL_COMPACTED;
     uint32_t added = (payload->founding_count - markers) / (ret_log->label.flags ? 2 : 1);
+    ret_log->label.flags |= change->label.flags & LEAT_LABEL_OF_SERVICE;
     if (strlen(stem) >= LEAT_STEM_BYTES || added == 0 || added > change->partitions)
         return false;
     if (step < markers) {

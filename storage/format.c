@@ -47,7 +47,7 @@ static struct leat_catalogue_row genesis_row(const struct leat_format_log *log)
         .log_id = log->log_id,
         .generation = format_generation(log),
         .flags = (log->accepts_replicated ? LEAT_BASE_ACCEPTS_REPLICATED : 0u) |
-                 (log->is_sparse ? LEAT_BASE_SPARSE : 0u),
+                 (log->is_sparse ? LEAT_BASE_SPARSE : 0u) | log->service_flag,
         .entry_bytes_max = log->entry_bytes_max,
         .segment_bytes = log->segment_bytes,
         .arena_bytes = log->arena_bytes,
@@ -75,7 +75,7 @@ uint64_t leat_genesis_frame(const struct leat_format_config *config,
     } payload = {.head = {
                      .version = LEAT_BASE_VERSION,
                      .flags = (log->accepts_replicated ? LEAT_BASE_ACCEPTS_REPLICATED : 0u) |
-                              (log->is_sparse ? LEAT_BASE_SPARSE : 0u),
+                              (log->is_sparse ? LEAT_BASE_SPARSE : 0u) | log->service_flag,
                      .cluster = config->cluster,
                      .log = uuid,
                      .log_id = log->log_id,

@@ -15,6 +15,11 @@
 
 #define PARTITION_SEGMENT_BYTES (4 * TOPIC_MIB)
 #define PARTITION_ARENA_BYTES   (16 * TOPIC_MIB)
+#define SERVICE_FLAGS           (LEAT_LABEL_OF_SERVICE >> LEAT_LABEL_SERVICE_SHIFT)
+
+_Static_assert(LEAT_TOPIC_COMMANDS << LEAT_LABEL_SERVICE_SHIFT == LEAT_LABEL_COMMANDS &&
+                   LEAT_TOPIC_CONTROL << LEAT_LABEL_SERVICE_SHIFT == LEAT_LABEL_CONTROL,
+               "the flags have one order");
 
 struct change {
     const char *socket;
@@ -131,7 +136,8 @@ static int check_partitions(uint32_t partitions, const struct topic_why *why)
 
 static int define_check(const struct leat_topic_info *info, const struct topic_why *why)
 {
-    if (info->size < sizeof(*info) || (info->flags & ~(uint32_t)LEAT_TOPIC_COMPACTED))
+    if (info->size < sizeof(*info) || (info->flags & ~(LEAT_TOPIC_COMPACTED | SERVICE_FLAGS)) ||
+        (info->flags & (info->flags - 1)))
         return topic_explain(why, LEAT_EINVAL, "the struct has a wrong size or unknown flags");
     if (!leat_title_is_legal(info->name))
         return topic_explain(why, LEAT_EINVAL,
@@ -184,7 +190,9 @@ static int define_at_once(struct change *change, const struct leat_topic_info *i
     change_settings(change, info);
     change->request.partitions = info->partitions;
     change->request.replicas = info->replicas;
-    change->request.label.flags = info->flags & LEAT_TOPIC_COMPACTED ? LEAT_LABEL_COMPACTED : 0;
+    change->request.label.flags = info->flags & LEAT_TOPIC_COMPACTED
+                                      ? LEAT_LABEL_COMPACTED
+                                      : (uint16_t)(info->flags << LEAT_LABEL_SERVICE_SHIFT);
     memcpy(change->request.title.name, info->name, strlen(info->name));
     int rc = client_access_fill(settings->grants, LEAT_LOG_GRANTS, &change->row.access);
     if (rc == LEAT_OK)
@@ -213,7 +221,8 @@ static int define(const char *socket, const struct leat_topic_info *info, bool n
     bool is_new = rc == LEAT_ENOTFOUND;
     topic_explain(&change.why, LEAT_OK, "%s", "");
     if (!is_new && (needs_labels || catalogue->missing == 0 ||
-                    (topic_label_of(catalogue, catalogue->marker)->flags & LEAT_LABEL_COMPACTED)))
+                    (topic_label_of(catalogue, catalogue->marker)->flags &
+                     (LEAT_LABEL_COMPACTED | LEAT_LABEL_OF_SERVICE))))
         rc = topic_explain(&change.why, LEAT_EEXISTS,
                            "a topic named '%s' exists already, with %" PRIu32 " partitions",
                            info->name, catalogue->partitions);
@@ -280,6 +289,18 @@ int leat_topic_delete(const char *socket, const char *name, char *explanation,
     return change_end(&change, rc);
 }
 
+int client_service_topic_ask(const char *socket, const struct leat_topic_info *info,
+                             enum leat_topic_operation operation, char *explanation,
+                             size_t explanation_bytes)
+{
+    struct change change = {.socket = socket, .why = {explanation, explanation_bytes}};
+    change.request.label.flags = (uint16_t)(info->flags << LEAT_LABEL_SERVICE_SHIFT);
+    change_settings(&change, info);
+    int rc = change_begin(&change, info->name);
+    return change_end(&change,
+                      rc == LEAT_OK ? change_ask(&change, operation, TOPIC_CHANGE_NS) : rc);
+}
+
 static int configure_selected(struct change *change, const struct leat_topic_info *info)
 {
     if (!change->catalogue->all.has_labels)
@@ -314,7 +335,7 @@ int leat_topic_alter(const char *socket, const struct leat_topic_info *info, cha
     if (rc != LEAT_OK)
         return change_end(&change, rc);
     topic_info_fill(change.catalogue, &present);
-    if (present.flags != info->flags)
+    if ((present.flags ^ info->flags) & ~SERVICE_FLAGS)
         rc = topic_explain(&change.why, LEAT_EINVAL,
                            "compaction is chosen when a topic is created, and cannot be changed");
     else

@@ -43,6 +43,7 @@ void topic_info_fill(const struct topic_catalogue *catalogue, struct leat_topic_
     info->partitions = catalogue->partitions;
     info->missing = catalogue->missing;
     info->settings = *first_log(catalogue);
+    info->flags = (label->flags & LEAT_LABEL_OF_SERVICE) >> LEAT_LABEL_SERVICE_SHIFT;
     if (!(label->flags & LEAT_LABEL_COMPACTED))
         return;
     info->flags = LEAT_TOPIC_COMPACTED;

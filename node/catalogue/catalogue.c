@@ -417,6 +417,35 @@ static int judge_service(const struct node_catalogue *catalogue,
     return LEAT_EINVAL;
 }
 
+/* SV12. A forced deletion remains for a log that has lost its quorum. A restore sets the limits. */
+static int judge_service_topic(const struct node_catalogue *catalogue,
+                               const struct node_catalogue_limits *limits,
+                               const struct leat_catalogue_payload *asked, char *why,
+                               unsigned why_bytes)
+{
+    const struct leat_catalogue_row *row = &asked->row;
+    const struct leat_catalogue_row *known = catalogue_find(catalogue, row->log_id);
+    unsigned flag =
+        known ? catalogue_service_flag(catalogue, (uint32_t)(known - catalogue->rows)) : 0;
+    if (flag == 0)
+        return LEAT_OK;
+    if (asked->operation == LEAT_CATALOGUE_DELETE && asked->reserved != LEAT_CATALOGUE_FORCED) {
+        (void)snprintf(why, why_bytes, "log %s belongs to a service: see leat service rm",
+                       known->name);
+        return LEAT_EINVAL;
+    }
+    bool may_resize = limits->is_for_service || known->retention_ns == LEAT_ROW_RESTORING;
+    if (asked->operation != LEAT_CATALOGUE_CONFIGURE || flag == LEAT_LABEL_OUTPUT ||
+        row->retention_ns == LEAT_ROW_RESTORING ||
+        (row->retention_ns == 0 && (may_resize || row->retention_bytes == known->retention_bytes)))
+        return LEAT_OK;
+    (void)snprintf(why, why_bytes,
+                   "log %s belongs to a service, which sets its retention: see leat service "
+                   "configure",
+                   known->name);
+    return LEAT_EINVAL;
+}
+
 static int judge_access(const struct leat_access *access, char *why, unsigned why_bytes)
 {
     if (leat_access_is_legal(access))
@@ -471,6 +500,8 @@ int catalogue_judge(const struct node_catalogue *catalogue,
                     struct leat_catalogue_payload *payload, char *why, unsigned why_bytes)
 {
     why[0] = 0;
+    if (judge_service_topic(catalogue, limits, payload, why, why_bytes) != LEAT_OK)
+        return LEAT_EINVAL;
     payload->reserved = 0;
     if (payload->operation == LEAT_CATALOGUE_CREATE)
         return judge_create(catalogue, limits, log_time_ns, &payload->row, why, why_bytes);

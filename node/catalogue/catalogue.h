@@ -33,10 +33,22 @@ static inline bool catalogue_has_labels(const struct node_catalogue *catalogue)
     return catalogue->feature_level >= LEAT_FEATURE_LEVEL_TOPICS;
 }
 
+/* Which topic of a service the log belongs to, as a label's flag. 0: none. */
+static inline unsigned catalogue_service_flag(const struct node_catalogue *catalogue,
+                                              uint32_t index)
+{
+    return catalogue_has_labels(catalogue) ? catalogue->labels[index].flags & LEAT_LABEL_OF_SERVICE
+                                           : 0;
+}
+
 /* No retention trims such a log. Its retention_bytes is a size limit. */
 static inline bool catalogue_is_service(const struct node_catalogue *catalogue, uint32_t index)
 {
-    return catalogue_has_labels(catalogue) && catalogue->labels[index].role == LEAT_LABEL_SERVICE;
+    const struct leat_label_row *label = &catalogue->labels[index];
+    return catalogue_has_labels(catalogue) &&
+           (label->role == LEAT_LABEL_SERVICE ||
+            (label->role == LEAT_LABEL_PARTITION &&
+             (label->flags & (LEAT_LABEL_COMMANDS | LEAT_LABEL_SNAPSHOTS))));
 }
 
 /* Until level 4, log 0's BASE frames hold the catalogue (LG1). */
@@ -54,7 +66,9 @@ struct node_catalogue_limits {
     uint32_t logs_per_user;       /* the node's user and root have no such limits */
     uint64_t disk_per_user_bytes; /* that a user's logs may keep together; 0: no limit */
     bool unlimited;               /* asked by the node's user or root */
+    bool is_for_service;          /* asked by `leat service` */
     uint32_t uid;
+    uint64_t preferred_nodes; /* for a new log */
     /* Of the catalogue, kept up to date by who judges many logs (tally.h); else NULL. */
     const struct catalogue_sums *sums;
     const struct catalogue_filter *filter;

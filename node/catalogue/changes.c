@@ -413,7 +413,7 @@ int changes_judge(const struct node_catalogue *catalogue, const struct node_heal
 /* Live nodes with room come first. Returns the chosen node with the least room in *ret_fullest. */
 static uint64_t choose_founders(const struct change *change, const struct node_loads *loads,
                                 const struct leat_catalogue_row *log, unsigned want,
-                                unsigned *ret_fullest)
+                                uint64_t preferred, unsigned *ret_fullest)
 {
     const struct node_catalogue *catalogue = change->catalogue;
     uint64_t staying = planner_staying(catalogue), fitting = 0, founders = 0, least = UINT64_MAX;
@@ -426,8 +426,12 @@ static uint64_t choose_founders(const struct change *change, const struct node_l
                        : 0;
         usable &= loads->disk_room[i] / 2 >= log->segment_bytes ? UINT64_MAX : ~node_bit(i);
     }
-    const uint64_t choices[] = {fitting & usable & active, fitting & usable, fitting & live,
-                                fitting, staying};
+    const uint64_t choices[] = {fitting & usable & preferred,
+                                fitting & usable & active,
+                                fitting & usable,
+                                fitting & live,
+                                fitting,
+                                staying};
     for (unsigned i = 0; i < sizeof(choices) / sizeof(choices[0]); i++)
         founders = planner_choose(catalogue, loads, founders, choices[i], want);
     for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
@@ -475,7 +479,8 @@ int changes_judge_create(const struct node_catalogue *catalogue, const struct no
     else
         planner_loads(catalogue, health, &loads);
     uint64_t arena_bytes = create->row.arena_bytes;
-    uint64_t founders = choose_founders(&change, &loads, &create->row, factor, &fullest);
+    uint64_t founders =
+        choose_founders(&change, &loads, &create->row, factor, limits->preferred_nodes, &fullest);
     uint64_t room = planner_room(catalogue, &loads, fullest);
     placed.disk_room_bytes = founders_disk_room(&loads, founders);
     /* The catalogue sums all arenas. Only the fullest founder's room limits this one. */

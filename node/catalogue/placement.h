@@ -184,6 +184,12 @@ uint64_t planner_choose_fitting(const struct node_catalogue *catalogue,
 /* Sets the preferred leader, unless the present one may stay. */
 void planner_prefer(const struct node_catalogue *catalogue, const struct node_health *health,
                     const struct node_loads *loads, struct leat_placement_row *row);
+/* If the log at `index` is a service's output: the commands that were created last before it. Else
+ * NULL. Services that are created at the same time can be paired wrongly, which costs only a hop.
+ */
+const struct leat_placement_row *planner_commands_of(const struct node_catalogue *catalogue,
+                                                     const struct leat_label_row *label,
+                                                     uint32_t index);
 /* The next change that the leader makes by itself. False: there is none. */
 bool planner_next(const struct node_catalogue *catalogue, const struct node_health *health,
                   struct leat_cluster_payload *ret_payload);

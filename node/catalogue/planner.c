@@ -99,7 +99,9 @@ void planner_add_load(const struct node_catalogue *catalogue, const struct node_
         }
         loads->replicas[node]++;
         loads->worker_replicas[node][worker] += index != 0;
-        if (catalogue->nodes[node].node_id != row->leader_id)
+        /* An output follows its commands. If it counted, it would drive them away. */
+        if (catalogue->nodes[node].node_id != row->leader_id ||
+            catalogue_service_flag(catalogue, index) == LEAT_LABEL_OUTPUT)
             continue;
         loads->leaders[node]++;
         loads->worker_leaders[node][worker]++;
@@ -227,6 +229,21 @@ static bool leads_less(const struct node_catalogue *catalogue, const struct node
     return own < other || (own == other && loads->leaders[node] + margin < loads->leaders[than]);
 }
 
+const struct leat_placement_row *planner_commands_of(const struct node_catalogue *catalogue,
+                                                     const struct leat_label_row *label,
+                                                     uint32_t index)
+{
+    if (!catalogue_has_labels(catalogue) || label->role != LEAT_LABEL_PARTITION ||
+        !(label->flags & LEAT_LABEL_OUTPUT))
+        return NULL;
+    while (index-- > 0) {
+        if (catalogue->labels[index].role == LEAT_LABEL_PARTITION &&
+            (catalogue->labels[index].flags & LEAT_LABEL_COMMANDS))
+            return &catalogue->placements[index];
+    }
+    return NULL;
+}
+
 void planner_prefer(const struct node_catalogue *catalogue, const struct node_health *health,
                     const struct node_loads *loads, struct leat_placement_row *row)
 {
@@ -337,6 +354,18 @@ static bool plan_move(const struct plan *plan, struct leat_placement_row *ret_ro
     return false;
 }
 
+static void plan_follow_commands(const struct plan *plan, uint32_t index,
+                                 struct leat_placement_row *row)
+{
+    const struct node_catalogue *catalogue = plan->catalogue;
+    const struct leat_placement_row *commands =
+        planner_commands_of(catalogue, &catalogue->labels[index], index);
+    int node = commands ? catalogue_node(catalogue, commands->leader_id) : -1;
+    if (node >= 0 && (may_lead(catalogue, plan->health, placement_nodes(row, row->target)) &
+                      node_bit((unsigned)node)))
+        row->leader_id = commands->leader_id;
+}
+
 static bool plan_leader(const struct plan *plan, struct leat_placement_row *ret_row)
 {
     for (uint32_t i = 0; i < plan->catalogue->count; i++) {
@@ -344,6 +373,7 @@ static bool plan_leader(const struct plan *plan, struct leat_placement_row *ret_
         if (ret_row->holder_count == 0)
             continue;
         planner_prefer(plan->catalogue, plan->health, &plan->loads, ret_row);
+        plan_follow_commands(plan, i, ret_row);
         if (ret_row->leader_id != plan->catalogue->placements[i].leader_id)
             return true;
     }

@@ -115,6 +115,21 @@ static int judge_one_log(const struct trial *trial, const struct node_catalogue_
     return LEAT_OK;
 }
 
+/* The same, but a service's output begins where its commands are. */
+static int judge_beside(const struct trial *trial, struct node_catalogue_limits limits,
+                        struct leat_new_log log, struct leat_founding *ret_founding)
+{
+    const struct node_catalogue *scratch = trial->given->scratch;
+    const struct leat_placement_row *commands =
+        planner_commands_of(scratch, &log.label, scratch->count);
+    int leader = commands ? catalogue_node(scratch, commands->leader_id) : -1;
+    limits.preferred_nodes = commands ? placement_nodes(commands, commands->target) : 0;
+    int rc = judge_one_log(trial, &limits, &log.row, ret_founding);
+    if (rc == LEAT_OK && leader >= 0 && (ret_founding->nodes & node_bit((unsigned)leader)))
+        ret_founding->leader_id = commands->leader_id;
+    return rc;
+}
+
 /* Completes the frame's row as the first new log's, and keeps its name. */
 static int judge_model(const struct trial *trial, const struct node_catalogue_limits *limits)
 {
@@ -172,14 +187,13 @@ static int judge_new_logs(const struct trial *trial, const struct node_catalogue
         struct leat_new_log log;
         if (!topic_new_log(scratch, head, step, &log))
             return refuse(trial, LEAT_EINVAL, "malformed request");
-        struct leat_catalogue_row judged = log.row;
         if (trial->request->operation != LEAT_TOPIC_CREATE_LOG &&
             filter_find_name(&tally.filter, scratch, log.row.name))
             rc = check_name_is_free(trial, log.row.name,
                                     log.label.role == LEAT_LABEL_PARTITION ? "a partition"
                                                                            : "a log of the topic");
         if (rc == LEAT_OK)
-            rc = judge_one_log(trial, &tally.limits, &judged, &trial->frame->foundings[step]);
+            rc = judge_beside(trial, tally.limits, log, &trial->frame->foundings[step]);
         if (rc != LEAT_OK)
             return rc;
         if (topic_add_log(scratch, &tally.filter, &log, &trial->frame->foundings[step]) != 0)
@@ -201,6 +215,24 @@ static int check_no_retention(const struct trial *trial)
                   "records");
 }
 
+/* For a new topic, or a restored log, with a service's flag. */
+static int check_for_service(const struct trial *trial, uint32_t partitions)
+{
+    unsigned flag = trial->request->label.flags & LEAT_LABEL_OF_SERVICE;
+    uint64_t age_ns = trial->head->row.retention_ns;
+    if (flag == 0)
+        return LEAT_OK;
+    if (trial->catalogue->feature_level < LEAT_FEATURE_LEVEL_PACKED)
+        return refuse(trial, LEAT_EVERSION,
+                      "services need feature level %u: an operator must run 'leat node upgrade'",
+                      LEAT_FEATURE_LEVEL_PACKED);
+    if (partitions != 1 ||
+        (flag != LEAT_LABEL_OUTPUT && age_ns != 0 && age_ns != LEAT_ROW_RESTORING))
+        return refuse(trial, LEAT_EINVAL,
+                      "a service's topic has one partition, and only its output has an age limit");
+    return LEAT_OK;
+}
+
 static int judge_create(const struct trial *trial)
 {
     const struct leat_topic_request *request = trial->request;
@@ -220,6 +252,9 @@ static int judge_create(const struct trial *trial)
         return refuse(trial, LEAT_EQUOTA,
                       "a compacted topic has no size limit, so it does not fit quotas.disk: ask an "
                       "operator to create it and to grant you its use");
+    change->label.flags |= request->label.flags & LEAT_LABEL_OF_SERVICE;
+    if (rc == LEAT_OK)
+        rc = check_for_service(trial, request->partitions);
     return rc == LEAT_OK ? judge_new_logs(trial, limits) : rc;
 }
 
@@ -304,6 +339,8 @@ static int judge_create_log(const struct trial *trial)
     if (is_group && !is_restored && replicas_like(trial->catalogue, at) > DEFAULT_REPLICAS)
         trial->head->change.replicas = replicas_like(trial->catalogue, at);
     int rc = is_restored ? check_restored(trial, parent) : LEAT_OK;
+    if (rc == LEAT_OK)
+        rc = check_for_service(trial, label->index + (label->role == LEAT_LABEL_PARTITION));
     return rc == LEAT_OK ? judge_new_logs(trial, trial->given->limits) : rc;
 }
 
@@ -328,8 +365,10 @@ static int judge_as_log(const struct trial *trial, enum leat_catalogue_operation
 {
     const struct topic_judgement *given = trial->given;
     struct leat_catalogue_payload change = {.operation = operation, .row = trial->head->row};
+    struct node_catalogue_limits limits = *given->limits;
+    limits.is_for_service = (trial->request->label.flags & LEAT_LABEL_OF_SERVICE) != 0;
     change.row.log_id = log_id;
-    int rc = catalogue_judge(given->scratch, given->limits, given->log_time_ns, &change, given->why,
+    int rc = catalogue_judge(given->scratch, &limits, given->log_time_ns, &change, given->why,
                              given->why_bytes);
     return rc == LEAT_OK ? catalogue_apply(given->scratch, &change) : rc;
 }
@@ -355,7 +394,14 @@ static int judge_on_topic(const struct trial *trial)
     if (rc != LEAT_OK || !topic)
         return rc;
     switch (trial->request->operation) {
+    case LEAT_TOPIC_DELETE:
+        if ((topic->flags ^ trial->request->label.flags) & LEAT_LABEL_OF_SERVICE) /* SV12 */
+            return refuse(trial, LEAT_EINVAL,
+                          "the topic belongs to a service: see leat service rm");
+        return LEAT_OK;
     case LEAT_TOPIC_GROW:
+        if (topic->flags & LEAT_LABEL_OF_SERVICE) /* SV12 */
+            return refuse(trial, LEAT_EINVAL, "the topic belongs to a service, and cannot grow");
         return judge_grow(trial, topic);
     case LEAT_TOPIC_CONFIGURE:
         return judge_configure(trial, topic);

@@ -65,6 +65,7 @@ static void boot_begin_at(struct boot_walk *walk, const void *payload)
     struct leat_base base = leat_base_parts(payload);
     struct leat_chain chain = leat_base_chain(base.head);
     log->genesis.head = *base.head;
+    log->service_flag = base.head->flags & LEAT_LABEL_OF_SERVICE;
     memcpy(log->genesis.members, base.members,
            base.head->member_count * sizeof(log->genesis.members[0]));
     log_load_base(log, &chain, payload);
@@ -525,6 +526,7 @@ int log_prepare(struct node_log *log, struct node_worker *worker, const struct l
     log->genesis.uuid = info.log;
     log->shape = info.shape;
     log->accepts_replicated = info.accepts_replicated;
+    log->service_flag = row->flags & LEAT_LABEL_OF_SERVICE;
     int rc = boot_open_arena(log, &info, boot, &valid, &restored, error, error_bytes);
     if (rc == LEAT_OK)
         node_arena_reset(&log->arena, &info, boot); /* what lies there is of a failed creation */

@@ -42,6 +42,7 @@ int life_create(struct node_worker *worker, struct node_command *command)
                 .segment_bytes = row->segment_bytes,
                 .arena_bytes = row->arena_bytes,
                 .is_sparse = log->pages.is_sparse,
+                .service_flag = log->service_flag,
                 .accepts_replicated = log->accepts_replicated},
         .arena_bytes = log->arena.bytes,
         .arena = log->arena.header->arena,

@@ -272,6 +272,7 @@ struct node_log {
     uint64_t awaited_bytes; /* while it is not active: what is wanted durable and is not */
     bool active;            /* in the worker's list of logs to be gone over in this pass */
     bool accepts_replicated;
+    uint8_t service_flag; /* LEAT_LABEL_OF_SERVICE: see log_service.h */
     bool tail_is_valid;
     bool installing;  /* reset to a base whose frame has not come yet: the chains are not known */
     uint64_t sending; /* the members whose `sends` may have work */

@@ -19,7 +19,8 @@
 
 #define OPERATE_RETRY_NS    50000000u
 #define OPERATE_TRANSFERS   3u
-#define OPERATE_DEADLINE_NS 3000000000u /* libleat waits for 5 s */
+#define OPERATE_DEADLINE_NS 3000000000u  /* libleat waits for 5 s */
+#define TRIM_OWN            (1ull << 63) /* LEAT_TRIM_OWN of leat/leat.h */
 
 /* ---- at the leader ---- */
 
@@ -188,7 +189,7 @@ int operate_begin(struct request_table *requests, struct node_log *log,
                       .operation = closes      ? LEAT_OPERATE_SESSION_CLOSE
                                    : transfers ? LEAT_OPERATE_TRANSFER
                                                : LEAT_OPERATE_TRIM,
-                      .position = closes ? 0 : command->position,
+                      .position = closes ? 0 : command->position & ~TRIM_OWN,
                       .to_node = transfers ? command->node_id : 0,
                       .uid = command->uid},
             .client = command->client,

@@ -3,6 +3,7 @@
  * leat: what a person and a script do with a node. Commands by name.
  * One thread. Tests: tests/client/test_cli.sh, tests/system/test_cli.py.
  */
+#include "service/commands.h"
 #include "setup/leat_cert.h"
 #include "topic/leat_topic.h"
 
@@ -49,6 +50,9 @@ static const char usage[] =
     "  group ls       list the consumer groups, their members and their lag\n"
     "  group reset    move a group's offsets\n"
     "  group rm       delete a group\n"
+    "\n"
+    "  service create create a replicated service\n"
+    "  service rm     delete a service and its history\n"
     "\n"
     "  node ls        list the cluster's nodes\n"
     "  node add       register a new node and print its token\n"
@@ -136,6 +140,8 @@ static const struct command {
     {"group rm", cli_group_rm},
     {"consumer ls", cli_consumer_ls},
     {"consumer rm", cli_consumer_rm},
+    {"service create", cli_service_create},
+    {"service rm", cli_service_rm},
     {"txn ls", cli_txn_ls},
     {"txn", cli_txn},
     {"node ls", cli_node_ls},
@@ -257,7 +263,7 @@ static bool is_group(const char *word)
            strcmp(word, "replica") == 0 || strcmp(word, "cluster") == 0 ||
            strcmp(word, "node") == 0 || strcmp(word, "cert") == 0 || strcmp(word, "config") == 0 ||
            strcmp(word, "topic") == 0 || strcmp(word, "consumer") == 0 ||
-           strcmp(word, "group") == 0;
+           strcmp(word, "group") == 0 || strcmp(word, "service") == 0;
 }
 
 /* The lines of the usage that are of "log ..." or "session ...". */

@@ -35,8 +35,17 @@ enum leat_label_flag {
     LEAT_LABEL_COMPACTED = 4, /* a topic, and each of its partitions */
     /* A compacted partition that a forced recovery may have cut below its image (CP4). */
     LEAT_LABEL_SHORTENED = 8,
-    LEAT_LABEL_FLAGS = 15,
+    /* A topic of a service, and its partition, have one of these. Feature level 6. The partition's
+     * row and BASE frames repeat it in their flags, so its leader needs no catalogue for SV12. */
+    LEAT_LABEL_COMMANDS = 16,
+    LEAT_LABEL_OUTPUT = 32,
+    LEAT_LABEL_SNAPSHOTS = 64,
+    LEAT_LABEL_CONTROL = 128,
+    LEAT_LABEL_FLAGS = 255,
 };
+
+#define LEAT_LABEL_OF_SERVICE    240u
+#define LEAT_LABEL_SERVICE_SHIFT 3u /* from enum leat_topic_flag to these */
 
 struct leat_label_row {
     struct leat_uuid uuid;
@@ -78,7 +87,8 @@ enum leat_topic_operation {
     LEAT_TOPIC_OPERATION_LAST = LEAT_TOPIC_PROTECT,
 };
 
-/* It goes with a struct leat_catalogue_payload whose operation is 0, and uses that one's row. */
+/* It goes with a struct leat_catalogue_payload whose operation is 0, and uses that one's row.
+ * `leat service` repeats a topic's flag in `label` to delete it or to change its limit (SV12). */
 struct leat_topic_request {
     uint32_t operation; /* enum leat_topic_operation; 0: none */
     uint32_t partitions;

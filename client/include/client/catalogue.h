@@ -42,6 +42,12 @@ int client_topic_ask(const char *socket, const struct leat_catalogue_row *row,
                      const struct leat_topic_request *request, uint64_t timeout_ns,
                      uint32_t *ret_log, char *explanation, size_t explanation_bytes);
 
+/* Deletes a service's topic, or gives it the retention of `info`. The node refuses the public
+ * functions for that (SV12). */
+int client_service_topic_ask(const char *socket, const struct leat_topic_info *info,
+                             enum leat_topic_operation operation, char *explanation,
+                             size_t explanation_bytes);
+
 /* leat_restore_create with the replicas, label and title of `request`. */
 int client_log_create_labelled(const char *socket, const struct leat_log_entry *settings,
                                bool is_sparse, const struct leat_topic_request *request,

@@ -38,7 +38,8 @@ struct leat_format_log {
     uint64_t arena_bytes;
     bool accepts_replicated;
     bool is_sparse;
-    uint32_t generation; /* 0: the first */
+    uint8_t service_flag; /* LEAT_LABEL_OF_SERVICE, which its BASE frames repeat */
+    uint32_t generation;  /* 0: the first */
     uint32_t owner_uid;
     uint64_t retention_bytes;             /* 0: none */
     uint64_t retention_ns;                /* 0: none */
