@@ -6,6 +6,7 @@
 #ifndef LEAT_SERVICE_CONTROL_H
 #define LEAT_SERVICE_CONTROL_H
 
+#include "leat/server.h"
 #include "machine/record.h"
 
 #define CONTROL_FORMAT     1u
@@ -116,11 +117,24 @@ static inline bool member_is_alive(const struct member *member, uint64_t now_ns)
     return member->id != 0 && (member->seen_ns == 0 || member->seen_ns + MEMBER_LIFE_NS > now_ns);
 }
 
+/* A standby that keeps up. */
+static inline bool member_is_spare(const struct member *member, uint64_t now_ns)
+{
+    return member_is_alive(member, now_ns) && member->role == LEAT_SERVER_STANDBY &&
+           member->lag_ns == 0;
+}
+
 /* A snapshot of zeros if there is none. */
 static inline struct snapshot control_newest(const struct control *control)
 {
     return control->snapshot_count > 0 ? control->snapshots[control->snapshot_count - 1]
                                        : (struct snapshot){0};
+}
+
+/* Whether snapshots must prove that they load, because commands are trimmed (SV6). */
+static inline bool control_needs_loads(const struct control *control)
+{
+    return control->retention_bytes != 0 || control->retention_ns != 0 || control->floor_offset > 0;
 }
 
 static inline void control_drop_snapshot(struct control *control, uint64_t index)

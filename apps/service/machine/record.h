@@ -14,6 +14,21 @@
 #define MILLISECOND 1000000ull
 #define SECOND      (1000 * MILLISECOND)
 
+static inline uint64_t lesser(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static inline uint64_t greater(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static inline uint64_t time_after(uint64_t time_ns, uint64_t span_ns)
+{
+    return time_ns + lesser(span_ns, UINT64_MAX - time_ns);
+}
+
 enum tag_kind {
     TAG_PLAIN = 0, /* never stored: a command without a tag */
     /* NAME.in */

@@ -40,7 +40,9 @@ __attribute__((format(printf, 3, 4))) int store_explain(struct store *store, int
                                                         const char *format, ...);
 /* store->why, or else the error's text. */
 const char *store_why(const struct store *store, int error);
-/* False if the error may pass. It tells a removed service from a replica that has moved. */
+/* False if the error may pass. */
+bool client_error_is_final(int error);
+/* The same, but it asks the node to tell a removed service from a replica that has moved. */
 bool store_error_is_final(struct store *store, int error);
 
 /* The log's next offset, linearizable at the durable level. */

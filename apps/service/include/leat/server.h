@@ -103,7 +103,7 @@ enum leat_action_kind {
     LEAT_ACT_REJECT = 2,   /* data is the reason. It replaces a reply, and undoes nothing else */
     LEAT_ACT_EMIT = 3,     /* key, data. The caller of the session `id` gets it too; 0: none */
     LEAT_ACT_SCHEDULE = 4, /* sets or moves the timer `id` to deadline_ns. A deadline that has
-                              passed fires as soon as the log time moves on */
+                              passed fires with a later record */
     LEAT_ACT_CANCEL = 5,   /* the timer `id` */
     /* The input could not be handled, and data says why. A snapshot is abandoned, and a restore
      * falls back to an older state. After an input from the log, that input's output is dropped

@@ -1,0 +1,217 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Reads the output at the replicated level (SV8), and copies this session's part to the inbox.
+ * Output that is rolled back comes again at the same offsets. Tests: tests/apps/service/.
+ */
+#include <assert.h>
+#include <stdio.h>
+
+#include "caller/caller_private.h"
+#include "leat/async.h"
+
+#define PUMP_RECORDS 4096u
+#define RESULTS      64u
+#define INBOX_BYTES  (16u << 20) /* above it, the output waits in its log */
+
+static void post(struct leat_caller *caller, struct letter head, struct span key, struct span value)
+{
+    bool is_awaited = head.kind == LEAT_REPLY_CALL && head.number == caller->awaited;
+    struct letter *letter = queue_add(is_awaited ? &caller->reply : &caller->inbox,
+                                      sizeof(head) + key.length + value.length);
+    if (!letter) {
+        caller->has_lost_letter = true;
+        return;
+    }
+    head.has_key = key.data != NULL;
+    head.key_length = (uint32_t)key.length;
+    head.length = (uint32_t)value.length;
+    *letter = head;
+    span_put(span_put((uint8_t *)(letter + 1), key), value);
+}
+
+static void end_call(struct leat_caller *caller, int error, uint64_t offset, struct span value)
+{
+    assert(caller->ended < caller->sent);
+    const struct letter head = {
+        .kind = LEAT_REPLY_CALL, .error = error, .number = ++caller->ended, .offset = offset};
+    post(caller, head, (struct span){0}, value);
+}
+
+void caller_end(struct leat_caller *caller, int error, const char *why)
+{
+    if (caller->error != LEAT_OK)
+        return;
+    caller->error = error;
+    snprintf(caller->why, sizeof(caller->why), "the session has ended: %.280s", why);
+    while (caller->ended < caller->sent)
+        end_call(caller, LEAT_ENOSESSION, UINT64_MAX,
+                 (struct span){caller->why, strlen(caller->why)});
+}
+
+static void take_closed(struct leat_caller *caller, int error)
+{
+    caller->is_close_sent = true;
+    if (error == LEAT_ESESSIONS)
+        caller_end(caller, error, "the service has too many sessions");
+    else if (error == LEAT_EREJECTED)
+        caller_end(caller, error, "an operator has skipped it");
+    else if (error == LEAT_EDEADLINE)
+        caller_end(caller, LEAT_ENOSESSION,
+                   "it expired, because the service heard nothing for its timeout");
+    else
+        caller_end(caller, LEAT_ENOSESSION, "the service has lost it, or some of its calls");
+}
+
+static void take_output(struct leat_caller *caller, const struct output *output, uint64_t offset)
+{
+    const struct tag *tag = &output->head.tag;
+    if (tag->kind == TAG_VOID && caller->is_open)
+        caller_end(caller, LEAT_ENOSESSION, "an operator has accepted a loss");
+    if (tag->session != caller->session)
+        return;
+    if (tag->kind == TAG_REPLY && tag->number > caller->ended) {
+        if (tag->number == caller->ended + 1 && tag->number <= caller->sent)
+            end_call(caller, tag->error, offset, output->value);
+        else
+            caller_end(caller, LEAT_ENOSESSION, "replies were lost");
+    } else if (tag->kind == TAG_EVENT && caller->wants_events) {
+        post(caller, (struct letter){.kind = LEAT_REPLY_EVENT, .offset = offset}, output->key,
+             output->value);
+    } else if (tag->kind == TAG_OPENED) {
+        caller->is_open = true;
+    } else if (tag->kind == TAG_CLOSED) {
+        take_closed(caller, tag->error);
+    }
+}
+
+static void reader_failed(struct leat_caller *caller, int error)
+{
+    if (error == LEAT_ETRIMMED && (caller->wants_events || caller->ended < caller->sent)) {
+        caller_end(caller, LEAT_ENOSESSION, "the output was trimmed before this caller read it");
+    } else if (client_error_is_final(error)) {
+        caller_end(caller, error, leat_error_text(error));
+    } else if (error == LEAT_ENOLOG || error == LEAT_ECLOSED) { /* the replica may have moved */
+        leat_reader_close(caller->reader);
+        caller->reader = NULL;
+    }
+}
+
+/* Returns 0 if more may be waiting, and otherwise why not. */
+static int read_output(struct leat_caller *caller)
+{
+    struct leat_record record;
+    int rc = LEAT_OK;
+    if (!caller->reader)
+        rc = leat_reader_open(caller->client, caller->store.logs[STORE_OUT], LEAT_FROM_OFFSET,
+                              caller->output_offset, LEAT_ACK_REPLICATED, &caller->reader);
+    for (unsigned i = 0; i < PUMP_RECORDS && rc == LEAT_OK; i++) {
+        if (caller->error != LEAT_OK || caller->has_lost_letter ||
+            (queue_bytes(&caller->inbox) > INBOX_BYTES && caller->awaited == 0))
+            return LEAT_EBUSY;
+        rc = leat_reader_next(caller->reader, &record);
+        if (rc != LEAT_OK)
+            break;
+        const struct output output = output_decode(stored_message(caller->reader));
+        bool is_new = record.offset >= caller->output_offset;
+        if (is_new)
+            caller->output_offset = record.offset + 1;
+        /* After a forced recovery, other output can lie at a known offset. */
+        if (is_new || output.head.tag.kind != TAG_EVENT)
+            take_output(caller, &output, record.offset);
+        if (is_new)
+            caller->command_hash = output.head.command_hash;
+        else if (record.offset + 1 == caller->output_offset && caller->is_open &&
+                 output.head.command_hash != caller->command_hash)
+            caller_end(caller, LEAT_ENOSESSION, "the service has lost commands");
+    }
+    reader_failed(caller, rc);
+    return rc == LEAT_EROLLBACK || rc == LEAT_ETRIMMED ? LEAT_OK : rc;
+}
+
+static void take_results(struct leat_caller *caller)
+{
+    struct leat_result results[RESULTS];
+    int count;
+    while ((count = leat_poll(caller->client, results, RESULTS)) > 0) {
+        for (int i = 0; i < count; i++) {
+            if (results[i].error != LEAT_OK)
+                caller_end(caller, results[i].error, leat_error_text(results[i].error));
+        }
+    }
+    if (count < 0)
+        caller_end(caller, count, leat_error_text(count));
+}
+
+static void watch_connection(struct leat_caller *caller)
+{
+    struct leat_log_info log;
+    int connection = LEAT_ENONODE;
+    if (leat_state(caller->client, LEAT_STATE_ATTACHED) &&
+        leat_log_info(caller->client, caller->store.logs[STORE_IN], &log) == LEAT_OK)
+        connection = log.leader_node != 0 ? LEAT_OK : LEAT_ENOLEADER;
+    const struct letter head = {
+        .kind = LEAT_REPLY_CONNECTION, .error = connection, .offset = UINT64_MAX};
+    if (connection != caller->connection)
+        post(caller, head, (struct span){0}, (struct span){0});
+    caller->connection = connection;
+}
+
+static uint64_t next_deadline_ns(const struct leat_caller *caller)
+{
+    return caller->ended < caller->sent
+               ? caller->deadlines_ns[(caller->ended + 1) & caller->deadline_mask]
+               : UINT64_MAX;
+}
+
+bool caller_pump(struct leat_caller *caller)
+{
+    static const char late[] = "no reply came in time: see 'leat service info'";
+    uint64_t now_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE), inbox_pos = caller->inbox.tail_pos;
+    uint64_t ended = caller->ended;
+    bool was_open = caller->is_open;
+    take_results(caller);
+    int rc = read_output(caller);
+    /* A reply that this caller was too slow to read is not late. */
+    while (rc != LEAT_OK && rc != LEAT_EBUSY && next_deadline_ns(caller) < now_ns)
+        end_call(caller, LEAT_EDEADLINE, UINT64_MAX, (struct span){late, sizeof(late) - 1});
+    if (caller->wants_events && caller->is_open && caller->error == LEAT_OK)
+        watch_connection(caller);
+    if (caller->has_lost_letter)
+        caller_end(caller, LEAT_ENOMEM, leat_error_text(LEAT_ENOMEM));
+    /* This thread has consumed the sleeper's wake-up. */
+    if (caller->is_sleeping &&
+        (rc == LEAT_OK || caller->error != LEAT_OK || caller->ended != ended ||
+         caller->is_open != was_open || caller->inbox.tail_pos != inbox_pos))
+        system_signal(caller->sleeper_wake);
+    return rc == LEAT_OK;
+}
+
+void caller_await(struct leat_caller *caller, bool (*is_done)(const struct leat_caller *),
+                  uint64_t timeout_ns)
+{
+    uint64_t start_ns = 0;
+    caller_note(caller, CALLER_POLLED);
+    for (bool goes_on = true; goes_on;) {
+        bool has_more = caller_pump(caller);
+        if (is_done(caller) || timeout_ns == 0)
+            return;
+        uint64_t now_ns = system_now_ns();
+        start_ns = start_ns != 0 ? start_ns : now_ns;
+        uint64_t waited_ns = now_ns - start_ns;
+        if (waited_ns >= timeout_ns)
+            return;
+        /* Another thread may offer meanwhile, so an idle caller stays alert for a while. */
+        uint64_t idle_ns = caller->ended < caller->sent && waited_ns < SECOND
+                               ? waited_ns
+                               : now_ns - caller->sent_ns;
+        uint64_t sleep_ns = lesser(system_patience_ns(caller->client, idle_ns, caller->spin_ns),
+                                   timeout_ns - waited_ns);
+        sleep_ns =
+            lesser(sleep_ns, greater(next_deadline_ns(caller), now_ns + MILLISECOND) - now_ns);
+        caller->is_sleeping = true;
+        pthread_mutex_unlock(&caller->lock);
+        goes_on = has_more || system_sleep(caller->descriptor, caller->sleeper_wake, sleep_ns);
+        pthread_mutex_lock(&caller->lock);
+        caller->is_sleeping = false;
+    }
+}

@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Opens a caller's session, keeps it alive, and closes it. See caller_private.h.
+ * Tests: tests/apps/service/test_sessions.py.
+ */
+#include <stdio.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "caller/caller_private.h"
+#include "leat/async.h"
+#include "machine/sessions.h"
+
+#define TIMEOUT_NS         (30 * SECOND)
+#define SESSION_TIMEOUT_NS (10 * SECOND)
+#define IN_FLIGHT          4096u
+#define IN_FLIGHT_MAX      32768u
+#define LABEL_BYTES        255u
+#define KEEPER_NS          (25 * MILLISECOND)
+#define CLOSE_NS           (2 * SECOND)
+
+static void send_close(struct leat_caller *caller)
+{
+    uint64_t reason = caller->error == LEAT_OK ? LEAT_CLOSED_BY_CALLER : LEAT_CLOSED_EXPIRED;
+    if (!caller->is_close_sent)
+        caller->is_close_sent = caller_send(caller, TAG_CLOSE, reason, (struct span){0}) == LEAT_OK;
+}
+
+/* An idle caller also reads on, so that its next reply is not behind hours of others' output. */
+static bool keep(struct leat_caller *caller)
+{
+    bool has_more = caller_pump(caller);
+    uint64_t silent_ns = system_now_ns() - caller->sent_ns;
+    if (caller->error != LEAT_OK)
+        send_close(caller);
+    else if (silent_ns + KEEPER_NS >= caller->session_timeout_ns / SESSION_KEEPALIVE_SHARE &&
+             leat_in_flight(caller->client) == 0)
+        (void)caller_send(caller, TAG_KEEPALIVE, caller->sent, (struct span){0});
+    return has_more;
+}
+
+/* While the program both calls and polls, the keeper leaves the lock alone. */
+static void *keeper_run(void *context)
+{
+    struct leat_caller *caller = context;
+    while (!atomic_load(&caller->is_closing)) {
+        bool has_more = false;
+        if (atomic_exchange(&caller->activity, 0) != (CALLER_SENT | CALLER_POLLED)) {
+            pthread_mutex_lock(&caller->lock);
+            has_more = keep(caller);
+            pthread_mutex_unlock(&caller->lock);
+        }
+        system_sleep(-1, caller->keeper_wake, has_more ? MILLISECOND / 20 : KEEPER_NS);
+    }
+    return NULL;
+}
+
+static int take_options(struct leat_caller *caller, const struct leat_caller_options *options)
+{
+    caller->session = system_random_id();
+    caller->timeout_ns = options->timeout_ns != 0 ? options->timeout_ns : TIMEOUT_NS;
+    caller->session_timeout_ns =
+        options->session_timeout_ns != 0 ? options->session_timeout_ns : SESSION_TIMEOUT_NS;
+    caller->spin_ns = options->spin_ns;
+    caller->in_flight_max = options->in_flight_max != 0 ? options->in_flight_max : IN_FLIGHT;
+    caller->wants_events = options->flags & LEAT_CALLER_EVENTS;
+    if (caller->session_timeout_ns < SESSION_TIMEOUT_MIN_NS ||
+        caller->session_timeout_ns > SESSION_TIMEOUT_MAX_NS)
+        return store_explain(&caller->store, LEAT_EINVAL,
+                             "the session's timeout is %g s, expected 1 s to 1 h",
+                             (double)caller->session_timeout_ns / SECOND);
+    if (caller->in_flight_max > IN_FLIGHT_MAX)
+        return store_explain(&caller->store, LEAT_EINVAL,
+                             "the limit of calls in flight is %u, expected at most %u",
+                             caller->in_flight_max, IN_FLIGHT_MAX);
+    if (options->label && strlen(options->label) > LABEL_BYTES)
+        return store_explain(&caller->store, LEAT_EINVAL, "the label has more than %u bytes",
+                             LABEL_BYTES);
+    while (caller->deadline_mask + 1 < caller->in_flight_max)
+        caller->deadline_mask = 2 * caller->deadline_mask + 1;
+    caller->deadlines_ns = calloc(caller->deadline_mask + 1, sizeof(uint64_t));
+    return caller->deadlines_ns ? LEAT_OK : LEAT_ENOMEM;
+}
+
+static bool is_answered(const struct leat_caller *caller)
+{
+    return caller->is_open || caller->error != LEAT_OK;
+}
+
+/* The caller's own client may not wait any more, so another one reads the control record. */
+static int explain_silence(struct store *own)
+{
+    struct store *store = malloc(sizeof(*store));
+    const struct leat_options attach = {.socket = own->socket, .attach_timeout_ns = SECOND / 4};
+    const char *cause = "is one running? See 'leat service info'";
+    if (!store)
+        return LEAT_EDEADLINE;
+    if (store_open(store, &attach, own->name, SECOND / 4) == LEAT_OK &&
+        control_load(store) == LEAT_OK) {
+        const struct control *control = &store->control;
+        const struct fault *fault =
+            control->halt.kind != FAULT_NONE ? &control->halt : &control->failure;
+        cause = fault->kind != FAULT_NONE ? fault->text : cause;
+    }
+    store_explain(own, LEAT_EDEADLINE, "no process of the service '%s' has answered: %s", own->name,
+                  cause);
+    store_close(store);
+    free(store);
+    return LEAT_EDEADLINE;
+}
+
+static int session_begin(struct leat_caller *caller, const char *label, uint64_t deadline_ns)
+{
+    for (uint64_t now_ns; !is_answered(caller) && (now_ns = system_now_ns()) < deadline_ns;) {
+        if (caller->pid != 0) {
+            caller_await(caller, is_answered, deadline_ns - now_ns);
+        } else if (caller_send(caller, TAG_OPEN, caller->session_timeout_ns,
+                               (struct span){label, strlen(label)}) != LEAT_OK) {
+            caller_await(caller, is_answered, MILLISECOND);
+        } else if (system_thread(&caller->keeper, keeper_run, caller) == LEAT_OK) {
+            caller->pid = getpid();
+        } else {
+            return LEAT_ESYSTEM;
+        }
+    }
+    if (caller->error != LEAT_OK)
+        return store_explain(&caller->store, caller->error, "%s", caller->why);
+    return caller->is_open ? LEAT_OK : explain_silence(&caller->store);
+}
+
+static int caller_connect(struct leat_caller *caller, const struct leat_caller_options *options)
+{
+    struct store *store = &caller->store;
+    uint64_t deadline_ns = time_after(system_now_ns(), caller->timeout_ns);
+    const struct leat_options attach = {
+        .socket = options->socket,
+        .in_flight_max = (uint32_t)greater(2ull * caller->in_flight_max, 64),
+        .attach_timeout_ns = lesser(caller->timeout_ns, 5 * SECOND)};
+    if (caller->keeper_wake < 0 || caller->sleeper_wake < 0)
+        return LEAT_ESYSTEM;
+    int rc = store_open(store, &attach, options->name, caller->timeout_ns);
+    if (rc == LEAT_OK)
+        rc = store_end(store, STORE_OUT, &caller->output_offset);
+    caller->client = store->client;
+    if (rc == LEAT_OK && (caller->descriptor = leat_nonblocking(caller->client)) < 0)
+        rc = caller->descriptor;
+    pthread_mutex_lock(&caller->lock);
+    if (rc == LEAT_OK)
+        rc = session_begin(caller, options->label ? options->label : "", deadline_ns);
+    pthread_mutex_unlock(&caller->lock);
+    if (rc == LEAT_EACCESS)
+        store_explain(store, rc, "this user may not call '%s': see 'leat service allow'",
+                      store->name);
+    return rc;
+}
+
+int leat_caller_open(const struct leat_caller_options *options, struct leat_caller **ret_caller,
+                     uint64_t *ret_session)
+{
+    if (!options || options->size < sizeof(*options) ||
+        (options->flags & ~(uint32_t)LEAT_CALLER_EVENTS))
+        return LEAT_EINVAL;
+    struct leat_caller *caller = calloc(1, sizeof(*caller));
+    if (!caller)
+        return LEAT_ENOMEM;
+    pthread_mutex_init(&caller->lock, NULL);
+    caller->keeper_wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    caller->sleeper_wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    int rc = take_options(caller, options);
+    if (rc == LEAT_OK)
+        rc = caller_connect(caller, options);
+    if (rc != LEAT_OK) {
+        if (options->explanation)
+            snprintf(options->explanation, options->explanation_bytes, "%s",
+                     store_why(&caller->store, rc));
+        leat_caller_close(caller);
+        return rc;
+    }
+    *ret_caller = caller;
+    if (ret_session)
+        *ret_session = caller->session;
+    return LEAT_OK;
+}
+
+static bool is_flushed(const struct leat_caller *caller)
+{
+    return (caller->is_close_sent || caller->error != LEAT_OK) &&
+           leat_in_flight(caller->client) == 0;
+}
+
+static void session_end(struct leat_caller *caller)
+{
+    uint64_t deadline_ns = system_now_ns() + CLOSE_NS;
+    atomic_store(&caller->is_closing, true);
+    system_signal(caller->keeper_wake);
+    pthread_join(caller->keeper, NULL);
+    (void)leat_caller_claim(caller, 0, NULL);
+    pthread_mutex_lock(&caller->lock);
+    do {
+        send_close(caller);
+        caller_await(caller, is_flushed, MILLISECOND);
+    } while (!is_flushed(caller) && system_now_ns() < deadline_ns);
+    pthread_mutex_unlock(&caller->lock);
+}
+
+unsigned leat_caller_close(struct leat_caller *caller)
+{
+    if (!caller || (caller->pid != 0 && caller->pid != getpid()))
+        return 0; /* after fork(), the keeper's changes may be half made */
+    if (caller->pid != 0)
+        session_end(caller);
+    unsigned unknown = (unsigned)(caller->sent - caller->taken);
+    leat_reader_close(caller->reader);
+    store_close(&caller->store);
+    if (caller->keeper_wake >= 0)
+        close(caller->keeper_wake);
+    if (caller->sleeper_wake >= 0)
+        close(caller->sleeper_wake);
+    free(caller->inbox.bytes);
+    free(caller->given.bytes);
+    free(caller->reply.bytes);
+    free(caller->deadlines_ns);
+    free(caller);
+    return unknown;
+}

@@ -1,0 +1,403 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See machine.h. Anyone who may append can write any tag, so none of its fields is trusted except
+ * the two that the leader sets. Tests: tests/apps/service/.
+ */
+#include "machine/machine.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+static const char SKIPPED[] = "an operator has skipped the command";
+
+uint64_t command_hash(const struct command *command, uint64_t previous_hash)
+{
+    const struct {
+        uint64_t previous, time_ns, key, value;
+        struct tag tag;
+    } parts = {previous_hash, command->time_ns,
+               command->key.data ? XXH3_64bits(command->key.data, command->key.length) : 0,
+               XXH3_64bits(command->value.data, command->value.length), command->tag};
+    return XXH3_64bits(&parts, sizeof(parts));
+}
+
+/* ---- amendments ---- */
+
+static const struct amendment *amendment_from(const struct machine *machine, uint32_t kind,
+                                              uint64_t offset)
+{
+    static const struct amendment none = {.offset = UINT64_MAX};
+    const struct amendment *first = &none;
+    for (uint64_t i = 0; i < machine->amendments.count; i++) {
+        const struct amendment *item = &machine->amendments.items[i];
+        if (item->kind == kind && item->offset >= offset && item->offset < first->offset)
+            first = item;
+    }
+    return first;
+}
+
+static void follow_jumps(struct machine *machine)
+{
+    uint64_t *offset = &machine->progress.output_offset;
+    const struct amendment *jump;
+    while ((jump = amendment_from(machine, AMEND_JUMP, *offset))->offset == *offset &&
+           jump->value > *offset)
+        *offset = jump->value;
+    machine->jump_offset = jump->offset;
+}
+
+static bool is_skipped(const struct machine *machine, uint32_t input_kind, uint64_t input_id)
+{
+    if (machine->command.offset != machine->skip_offset)
+        return false;
+    const struct amendment skip = {AMEND_SKIP, input_kind, input_id, machine->command.offset,
+                                   machine->command.time_ns};
+    for (uint64_t i = 0; i < machine->amendments.count; i++) {
+        if (memcmp(&machine->amendments.items[i], &skip, sizeof(skip)) == 0)
+            return true;
+    }
+    return false;
+}
+
+void machine_reset(struct machine *machine, const struct progress *progress)
+{
+    timers_release(&machine->timers);
+    machine->sessions.count = 0;
+    machine->outbox.head_pos = machine->outbox.tail_pos;
+    machine->progress = progress ? *progress : (struct progress){.version = 1};
+    machine->start_offset = machine->progress.offset;
+    machine->phase = MACHINE_IDLE;
+    machine->input_kind = 0;
+    machine->skip_offset = amendment_from(machine, AMEND_SKIP, 0)->offset;
+    follow_jumps(machine);
+}
+
+void machine_release(struct machine *machine)
+{
+    timers_release(&machine->timers);
+    free(machine->outbox.bytes);
+    free(machine->reply.bytes);
+}
+
+/* ---- outputs ---- */
+
+/* The program must not go on, or its output would depend on this process's memory. */
+static int out_of_memory(struct machine *machine)
+{
+    fault_set(&machine->fault, FAULT_NONE, machine->command.offset, "out of memory");
+    return machine->error = LEAT_ENOMEM;
+}
+
+static int produce(struct machine *machine, struct tag tag, struct span key, struct span value)
+{
+    const struct output output = {
+        {tag, machine->command.offset, machine->progress.hash}, key, value};
+    struct produced *entry = queue_add(&machine->outbox, sizeof(*entry) + output_bytes(&output));
+    if (!entry)
+        return out_of_memory(machine);
+    entry->offset = machine->progress.output_offset++;
+    entry->length = output_bytes(&output);
+    output_encode(&output, entry->stored);
+    if (machine->progress.output_offset == machine->jump_offset)
+        follow_jumps(machine);
+    return LEAT_OK;
+}
+
+static int tell_session(struct machine *machine, uint8_t kind, uint64_t session, int16_t error)
+{
+    const struct tag tag = {.kind = kind, .error = error, .session = session};
+    return produce(machine, tag, (struct span){0}, (struct span){0});
+}
+
+static int answer(struct machine *machine, int16_t error, struct span value)
+{
+    struct tag tag = {.kind = TAG_REPLY, .error = error};
+    if (machine->command.tag.kind == TAG_CALL) {
+        tag.session = machine->command.tag.session;
+        tag.number = machine->command.tag.number;
+    }
+    return produce(machine, tag, (struct span){0}, value);
+}
+
+/* ---- inputs. Each function returns as machine_next ---- */
+
+static int give(struct machine *machine, struct leat_input *input, uint32_t kind,
+                const struct session *session)
+{
+    *input = machine_input(machine, kind);
+    if (session) {
+        input->session = session->id;
+        input->user = (uint32_t)session->user;
+    }
+    machine->input_kind = kind;
+    machine->input_id = input->session;
+    machine->input_pos = machine->outbox.tail_pos;
+    return 1;
+}
+
+static int give_record(struct machine *machine, struct leat_input *input, uint32_t kind,
+                       const struct session *session)
+{
+    give(machine, input, kind, session);
+    input->data = machine->command.value.data;
+    input->length = machine->command.value.length;
+    input->key = machine->command.key.data;
+    input->key_length = machine->command.key.length;
+    return 1;
+}
+
+static int take_command(struct machine *machine, struct leat_input *input,
+                        const struct session *session)
+{
+    if (is_skipped(machine, 0, 0))
+        return answer(machine, LEAT_EREJECTED, (struct span){SKIPPED, sizeof(SKIPPED) - 1});
+    machine->has_reply = false;
+    machine->reply_error = LEAT_OK;
+    machine->reply_length = 0;
+    return give_record(machine, input, LEAT_INPUT_COMMAND, session);
+}
+
+static int take_timer(struct machine *machine, struct leat_input *input)
+{
+    const struct timer timer = machine->timers.heap[0];
+    timers_cancel(&machine->timers, timer.id);
+    if (is_skipped(machine, LEAT_INPUT_TIMER, timer.id))
+        return 0;
+    give(machine, input, LEAT_INPUT_TIMER, NULL);
+    machine->input_id = input->id = timer.id;
+    input->deadline_ns = timer.deadline_ns;
+    return 1;
+}
+
+/* `error` is what the caller learns: 0, EDEADLINE (silence) or ESESSION (lost calls). */
+static int take_close(struct machine *machine, struct leat_input *input, struct session *session,
+                      int16_t error)
+{
+    const struct session closed = *session;
+    sessions_remove(&machine->sessions, session);
+    int rc = tell_session(machine, TAG_CLOSED, closed.id, error);
+    if (rc != LEAT_OK || is_skipped(machine, LEAT_INPUT_SESSION_CLOSE, closed.id) ||
+        (machine->phase == MACHINE_DONE && is_skipped(machine, 0, 0)))
+        return rc;
+    give(machine, input, LEAT_INPUT_SESSION_CLOSE, &closed);
+    input->code = error == LEAT_OK ? LEAT_CLOSED_BY_CALLER : LEAT_CLOSED_EXPIRED;
+    return 1;
+}
+
+static int take_open(struct machine *machine, struct leat_input *input, const struct tag *tag)
+{
+    if (is_skipped(machine, 0, 0))
+        return tell_session(machine, TAG_CLOSED, tag->session, LEAT_EREJECTED);
+    if (machine->sessions.count == SESSIONS_MAX)
+        return tell_session(machine, TAG_CLOSED, tag->session, LEAT_ESESSIONS);
+    const struct session session = {
+        .id = tag->session,
+        .heard_ns = machine->progress.time_ns,
+        .timeout_ns =
+            machine->has_lasting_sessions
+                ? UINT64_MAX
+                : lesser(greater(tag->number, SESSION_TIMEOUT_MIN_NS), SESSION_TIMEOUT_MAX_NS),
+        .user = tag->user};
+    sessions_add(&machine->sessions, session);
+    return give_record(machine, input, LEAT_INPUT_SESSION_OPEN, &session);
+}
+
+/* SV7. */
+static int take_session_record(struct machine *machine, struct leat_input *input,
+                               const struct tag *tag)
+{
+    struct session *session = sessions_find(&machine->sessions, tag->session);
+    if (tag->session == 0 || tag->session > INT64_MAX)
+        return 0;
+    if (tag->kind == TAG_OPEN)
+        return session ? 0 : take_open(machine, input, tag);
+    if (!session)
+        return tag->kind == TAG_CLOSE
+                   ? 0
+                   : tell_session(machine, TAG_CLOSED, tag->session, LEAT_ENOSESSION);
+    if (session->user != tag->user)
+        return 0;
+    if (tag->kind == TAG_CLOSE)
+        return take_close(machine, input, session,
+                          tag->number == LEAT_CLOSED_BY_CALLER ? LEAT_OK : LEAT_ESESSION);
+    session->heard_ns = machine->progress.time_ns;
+    if (tag->number <= session->number)
+        return 0;
+    if (tag->kind == TAG_KEEPALIVE || tag->number > session->number + 1)
+        return take_close(machine, input, session, LEAT_ESESSION);
+    session->number = tag->number;
+    return take_command(machine, input, session);
+}
+
+/* SV10. */
+static int take_version(struct machine *machine, struct leat_input *input, const struct tag *tag)
+{
+    if (!(tag->flags & TAG_BY_OWNER) || tag->number <= machine->progress.version ||
+        is_skipped(machine, 0, 0))
+        return 0;
+    if (tag->number > machine->version_max) {
+        fault_set(&machine->fault, FAULT_TOO_OLD, machine->command.offset,
+                  "the service has version %" PRIu64 " from offset %" PRIu64
+                  " on, and the program has only version %" PRIu64,
+                  tag->number, machine->command.offset, machine->version_max);
+        return machine->error = LEAT_EVERSION;
+    }
+    machine->progress.version = tag->number;
+    return give(machine, input, LEAT_INPUT_VERSION, NULL);
+}
+
+static int take_record(struct machine *machine, struct leat_input *input)
+{
+    const struct tag *tag = &machine->command.tag;
+    switch (tag->kind) {
+    case TAG_PLAIN:
+        return take_command(machine, input, NULL);
+    case TAG_CALL:
+    case TAG_OPEN:
+    case TAG_CLOSE:
+    case TAG_KEEPALIVE:
+        return take_session_record(machine, input, tag);
+    case TAG_VERSION:
+        return take_version(machine, input, tag);
+    default:
+        return 0;
+    }
+}
+
+void machine_begin(struct machine *machine)
+{
+    const struct command *command = &machine->command;
+    struct progress *progress = &machine->progress;
+    assert(machine->phase == MACHINE_IDLE && command->offset >= progress->offset);
+    if (command->time_ns > progress->time_ns) {
+        sessions_pass_time(&machine->sessions, progress->time_ns, command->time_ns);
+        progress->time_ns = command->time_ns;
+    }
+    progress->offset = command->offset + 1;
+    progress->previous_hash = progress->hash;
+    progress->hash = command_hash(command, progress->hash);
+    progress->command_bytes += sizeof(struct tagged) + command->key.length + command->value.length;
+    machine->hashes[command->offset % MACHINE_HASHES] = progress->hash;
+    if (machine->skip_offset < command->offset)
+        machine->skip_offset = amendment_from(machine, AMEND_SKIP, command->offset)->offset;
+    machine->phase = MACHINE_TIMERS;
+}
+
+static int end_input(struct machine *machine)
+{
+    uint32_t kind = machine->input_kind;
+    machine->input_kind = 0;
+    if (kind == LEAT_INPUT_COMMAND && (machine->has_reply || machine->command.tag.kind == TAG_CALL))
+        return answer(machine, machine->reply_error,
+                      (struct span){machine->reply.bytes, machine->reply_length});
+    if (kind == LEAT_INPUT_SESSION_OPEN)
+        return tell_session(machine, TAG_OPENED, machine->input_id, LEAT_OK);
+    return LEAT_OK;
+}
+
+int machine_next(struct machine *machine, struct leat_input *input)
+{
+    uint64_t now_ns = machine->progress.time_ns;
+    int rc = machine->error != LEAT_OK ? machine->error : end_input(machine);
+    while (rc == 0 && machine->phase == MACHINE_TIMERS) {
+        if (machine->timers.count > 0 && timers_due_ns(&machine->timers) <= now_ns)
+            rc = take_timer(machine, input);
+        else
+            machine->phase = MACHINE_EXPIRY;
+    }
+    while (rc == 0 && machine->phase == MACHINE_EXPIRY) {
+        struct session *expired = sessions_expired(&machine->sessions, now_ns);
+        if (!expired)
+            machine->phase = MACHINE_DONE;
+        rc = expired ? take_close(machine, input, expired, LEAT_EDEADLINE)
+                     : take_record(machine, input);
+    }
+    if (rc == 0)
+        machine->phase = MACHINE_IDLE;
+    return rc;
+}
+
+uint64_t machine_tick_ns(const struct machine *machine)
+{
+    uint64_t quiet_ns = machine->sessions.count > 0
+                            ? machine->sessions.shortest_ns / SESSION_TICK_SHARE
+                            : UINT64_MAX;
+    return lesser(timers_due_ns(&machine->timers), time_after(machine->progress.time_ns, quiet_ns));
+}
+
+/* ---- actions ---- */
+
+static int act_reply(struct machine *machine, struct span value, int16_t error)
+{
+    if (machine->input_kind != LEAT_INPUT_COMMAND || (machine->has_reply && error == LEAT_OK))
+        return LEAT_EINVAL;
+    if (value.length > LEAT_OUTPUT_BYTES) {
+        value.length = error == LEAT_OK ? 0 : LEAT_OUTPUT_BYTES;
+        error = (int16_t)(error == LEAT_OK ? LEAT_ETOOBIG : error);
+    }
+    if (value.length >= machine->reply.capacity &&
+        !queue_make_room(&machine->reply, value.length + 1))
+        return out_of_memory(machine);
+    span_put(machine->reply.bytes, value);
+    machine->has_reply = true;
+    machine->reply_error = error;
+    machine->reply_length = value.length;
+    return LEAT_OK;
+}
+
+/* SV11. */
+static int act_fail(struct machine *machine, struct span reason)
+{
+    char timer[32];
+    snprintf(timer, sizeof(timer), "timer %" PRIu64, machine->input_id);
+    const char *const names[] = {[LEAT_INPUT_COMMAND] = "the command",
+                                 [LEAT_INPUT_TIMER] = timer,
+                                 [LEAT_INPUT_SESSION_OPEN] = "the opening of a session",
+                                 [LEAT_INPUT_SESSION_CLOSE] = "the closing of a session",
+                                 [LEAT_INPUT_VERSION] = "the change of version"};
+    fault_set(&machine->fault, FAULT_INPUT, machine->command.offset,
+              "%s at offset %" PRIu64 " failed: %.*s", names[machine->input_kind],
+              machine->command.offset, (int)lesser(reason.length, 200), (const char *)reason.data);
+    machine->fault.input_kind = machine->input_kind;
+    machine->fault.input_id = machine->input_id;
+    assert(machine->outbox.head_pos <= machine->input_pos);
+    machine->outbox.tail_pos = machine->input_pos;
+    machine->error = LEAT_EREJECTED;
+    return LEAT_OK;
+}
+
+int machine_act(struct machine *machine, const struct leat_action *action)
+{
+    const struct span value = {action->data ? action->data : "", action->length};
+    if (machine->input_kind == 0 || machine->error != LEAT_OK)
+        return LEAT_EINVAL;
+    switch (action->kind) {
+    case LEAT_ACT_REPLY:
+        return act_reply(machine, value, LEAT_OK);
+    case LEAT_ACT_REJECT:
+        return act_reply(machine, value, LEAT_EREJECTED);
+    case LEAT_ACT_EMIT:
+        if (value.length > LEAT_OUTPUT_BYTES ||
+            action->key_length > LEAT_OUTPUT_BYTES - value.length)
+            return LEAT_ETOOBIG;
+        return produce(machine, (struct tag){.kind = TAG_EVENT, .session = action->id},
+                       (struct span){action->key, action->key_length}, value);
+    case LEAT_ACT_SCHEDULE: {
+        /* A timer that sets itself into the past must not hold up the commands. */
+        uint64_t earliest_ns = machine->phase == MACHINE_TIMERS ? machine->progress.time_ns + 1 : 0;
+        const struct timer timer = {greater(action->deadline_ns, earliest_ns), action->id};
+        int rc = timers_set(&machine->timers, timer);
+        return rc < 0 ? out_of_memory(machine) : rc;
+    }
+    case LEAT_ACT_CANCEL:
+        return timers_cancel(&machine->timers, action->id);
+    case LEAT_ACT_FAIL:
+        return act_fail(machine, value);
+    default:
+        return LEAT_EINVAL;
+    }
+}

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The deterministic part of a service (SV1). It turns each record into the program's inputs, and
+ * the program's actions into outputs. It reads no clock and knows no cluster, so a live process, a
+ * replay and a unit test share it.
+ */
+#ifndef LEAT_SERVICE_MACHINE_H
+#define LEAT_SERVICE_MACHINE_H
+
+#include "leat/server.h"
+#include "machine/control.h"
+#include "machine/queue.h"
+#include "machine/sessions.h"
+#include "machine/timers.h"
+
+#define MACHINE_HASHES 16384u
+
+/* An entry of the outbox. */
+struct produced {
+    uint64_t offset;
+    uint64_t length;
+    uint8_t stored[];
+};
+
+/* A record gives its due timers, then the expired sessions, and then its own input. */
+enum machine_phase { MACHINE_IDLE, MACHINE_TIMERS, MACHINE_EXPIRY, MACHINE_DONE };
+
+struct machine {
+    uint64_t version_max;
+    bool has_lasting_sessions; /* a test closes them itself */
+    struct progress progress;  /* includes the current record */
+    uint64_t start_offset;
+    struct timers timers;
+    struct queue outbox; /* what its owner has not taken yet */
+    int error;           /* final; `fault` explains it */
+
+    enum machine_phase phase;
+    struct command command;
+    uint32_t input_kind; /* 0: the program handles none */
+    uint64_t input_id;
+    uint64_t input_pos; /* the outbox's tail before the input */
+    bool has_reply;
+    int16_t reply_error;
+    size_t reply_length;
+    struct queue reply;
+
+    uint64_t skip_offset, jump_offset; /* of the next amendments */
+    struct fault fault;
+    struct amendments amendments;
+    struct sessions sessions;
+    uint64_t hashes[MACHINE_HASHES]; /* of the latest commands, by offset */
+};
+
+/* ---- machine.c ---- */
+
+uint64_t command_hash(const struct command *command, uint64_t previous_hash);
+/* Forgets timers, sessions and the outbox, and stands at `progress`. NULL: the beginning. */
+void machine_reset(struct machine *machine, const struct progress *progress);
+void machine_release(struct machine *machine);
+/* Takes machine->command, whose bytes must stay until machine_next has returned 0. */
+void machine_begin(struct machine *machine);
+/* Ends the previous input. Returns 1 with the record's next one, 0, or machine->error. */
+int machine_next(struct machine *machine, struct leat_input *input);
+int machine_act(struct machine *machine, const struct leat_action *action);
+/* The log time at which a quiet log needs a tick. */
+uint64_t machine_tick_ns(const struct machine *machine);
+
+static inline struct leat_input machine_input(const struct machine *machine, uint32_t kind)
+{
+    return (struct leat_input){.kind = kind,
+                               .data = "",
+                               .offset = machine->progress.offset - (machine->progress.offset > 0),
+                               .time_ns = machine->progress.time_ns,
+                               .version = machine->progress.version};
+}
+
+static inline const struct produced *outbox_first(const struct machine *machine)
+{
+    const struct queue *outbox = &machine->outbox;
+    return queue_bytes(outbox) > 0 ? queue_at(outbox, outbox->head_pos) : NULL;
+}
+
+static inline size_t produced_extent(const struct produced *produced)
+{
+    return queue_extent(sizeof(*produced) + produced->length);
+}
+
+static inline struct span produced_span(const struct produced *produced)
+{
+    return produced ? (struct span){produced->stored, produced->length} : (struct span){0};
+}
+
+static inline void outbox_drop_first(struct machine *machine)
+{
+    struct queue *outbox = &machine->outbox;
+    outbox->head_pos += produced_extent(queue_at(outbox, outbox->head_pos));
+}
+
+/* The offset of the first output that was not dropped. */
+static inline uint64_t outbox_offset(const struct machine *machine)
+{
+    const struct produced *first = outbox_first(machine);
+    return first ? first->offset : machine->progress.output_offset;
+}
+
+/* ---- image.c: a snapshot's file has the program's bytes, and then the machine's ---- */
+
+int image_create(void);
+int image_write(int file, struct span bytes);
+int image_read(int file, uint64_t at, void *bytes, size_t length);
+int machine_save(const struct machine *machine, int file);
+/* Leaves only the program's bytes in the file. Errors: ECORRUPT, EVERSION, ENOMEM, EIO. */
+int machine_load(struct machine *machine, int file);
+
+/* ---- fault.c ---- */
+
+__attribute__((format(printf, 4, 5))) void fault_set(struct fault *fault, enum fault_kind kind,
+                                                     uint64_t offset, const char *format, ...);
+void fault_of_lost_output(struct fault *fault, uint64_t begin_offset, uint64_t end_offset);
+/* Describes how the outbox's first entry differs from `other`. Either may be absent. */
+void fault_of_mismatch(struct fault *fault, const struct machine *machine, struct span other,
+                       const char *other_place);
+
+#endif

@@ -1,0 +1,350 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The driver of a process that serves in a cluster. It alternates between a slice of commands and
+ * the upkeep, and sleeps when neither had work. See live.h. Tests: tests/apps/service/.
+ */
+#include "server/live.h"
+
+#include <inttypes.h>
+#include <unistd.h>
+
+#include "leat/async.h"
+
+#define SLICE_RECORDS 512u
+#define OUTBOX_BYTES  (16u << 20) /* of unconfirmed output, above which commands wait */
+#define EXCHANGE_NS   (10 * MILLISECOND)
+#define NAP_NS        (2 * MILLISECOND) /* a busy standby works in batches */
+#define DRAIN_NS      SECOND
+#define RESULTS       32u
+
+static int live_open(struct leat_server *server, const struct leat_server_options *options)
+{
+    struct live *live = (struct live *)server;
+    const struct leat_options attach = {.socket = options->socket,
+                                        .explanation = server->fault.text,
+                                        .explanation_bytes = sizeof(server->fault.text)};
+    pthread_mutex_init(&live->reads.adding, NULL);
+    live->spin_ns = options->spin_ns;
+    live->told_role = live->base_file = -1;
+    int rc = steward_open(&live->steward, server, options);
+    if (rc == LEAT_OK)
+        rc = leat_attach(&attach, &live->client);
+    if (rc != LEAT_OK)
+        return rc;
+    server->fault.text[0] = 0;
+    live->command_log = live->steward.store.logs[STORE_IN];
+    live->output_log = live->steward.store.logs[STORE_OUT];
+    live->descriptor = leat_nonblocking(live->client);
+    return live->descriptor < 0 ? live->descriptor : LEAT_OK;
+}
+
+static void close_commands(struct live *live)
+{
+    leat_reader_close(live->commands);
+    live->commands = NULL;
+    live->is_verified = live->is_at_end = false;
+}
+
+static void live_close(struct leat_server *server)
+{
+    struct live *live = (struct live *)server;
+    steward_close(&live->steward);
+    close_commands(live);
+    publisher_reset(live);
+    leat_detach(live->client);
+    if (live->base_file >= 0)
+        close(live->base_file);
+}
+
+/* ---- the steward ---- */
+
+static uint32_t role_now(const struct live *live)
+{
+    if (live->orders.halt.kind != FAULT_NONE)
+        return LEAT_SERVER_HALTED;
+    if (!live->is_caught_up)
+        return LEAT_SERVER_LOADING;
+    return live->publisher.state == PUBLISHER_ON ? LEAT_SERVER_PUBLISHER : LEAT_SERVER_STANDBY;
+}
+
+static void describe(struct live *live)
+{
+    const struct machine *machine = &live->server.first;
+    const struct leat_log_info *log = &live->publisher.log;
+    struct standing *standing = &live->standing;
+    standing->role = role_now(live);
+    standing->leader_node = log->role == LEAT_ROLE_LEADER ? log->leader_node : 0;
+    if (!live->is_running || machine->error != LEAT_OK)
+        return;
+    standing->progress = machine->progress;
+    standing->confirmed_offset = outbox_offset(machine);
+    standing->sessions = machine->sessions.count;
+    standing->timers = machine->timers.count;
+}
+
+/* Returns true if it has taken the state of a new generation. */
+static bool exchange(struct live *live)
+{
+    struct steward *steward = &live->steward;
+    bool is_urgent = live->exchange_ns == 0;
+    live->exchange_ns = live->now_ns + EXCHANGE_NS;
+    describe(live);
+    atomic_store(&steward->has_orders, false);
+    pthread_mutex_lock(&steward->lock);
+    steward->told = live->standing;
+    live->orders = steward->given;
+    bool is_new = live->orders.generation != live->standing.generation;
+    if (is_new && live->orders.has_base) {
+        live->base_file = steward->base_file;
+        steward->base_file = -1;
+        live->server.first.amendments = steward->amendments;
+    }
+    pthread_mutex_unlock(&steward->lock);
+    if (is_urgent)
+        system_signal(steward->wake);
+    if (live->is_running && (is_new || live->orders.halt.kind != FAULT_NONE))
+        live_abandon(live, NULL);
+    return is_new && live->orders.has_base;
+}
+
+static int give_base(struct live *live, struct leat_input *input)
+{
+    int file = live->base_file;
+    live->base_file = -1;
+    live->standing = (struct standing){.generation = live->orders.generation};
+    live->goal_offset = live->orders.command_end;
+    live->goal_output_offset = live->orders.output_end;
+    close_commands(live);
+    publisher_reset(live);
+    return server_give_restore(&live->server, file, input);
+}
+
+static void hand_over_snapshot(struct live *live, const struct fault *fault)
+{
+    struct leat_server *server = &live->server;
+    struct steward *steward = &live->steward;
+    live->standing.snapshots++;
+    pthread_mutex_lock(&steward->lock);
+    bool is_wanted = steward->given.generation == live->standing.generation;
+    if (is_wanted && fault) {
+        steward->taken = (struct taken){.file = -1, .fault = *fault};
+    } else if (is_wanted) {
+        steward->taken = (struct taken){.file = server->file, .progress = server->first.progress};
+        server->file = -1;
+    }
+    pthread_mutex_unlock(&steward->lock);
+}
+
+static int live_file_done(struct leat_server *server, uint32_t kind, const struct fault *fault)
+{
+    struct live *live = (struct live *)server;
+    live->exchange_ns = 0;
+    if (kind == LEAT_INPUT_SNAPSHOT)
+        hand_over_snapshot(live, fault);
+    else if (fault && server->file < 0)
+        return server_explain(server, LEAT_EREJECTED, fault->text);
+    else if (fault)
+        live_abandon(live, fault);
+    else
+        live->is_running = live->standing.is_restored = true;
+    return LEAT_OK;
+}
+
+/* ---- commands ---- */
+
+/* A new reader starts at the last applied record, which a forced recovery may have replaced. */
+static int take_command(struct live *live)
+{
+    struct machine *machine = &live->server.first;
+    const struct progress *progress = &machine->progress;
+    struct leat_record record;
+    int rc = LEAT_OK;
+    if (!live->commands) {
+        live->is_verified = progress->offset == 0;
+        rc = leat_reader_open(live->client, live->command_log, LEAT_FROM_OFFSET,
+                              progress->offset - !live->is_verified, LEAT_ACK_DURABLE,
+                              &live->commands);
+    }
+    if (rc == LEAT_OK)
+        rc = leat_reader_next(live->commands, &record);
+    if (rc != LEAT_OK) {
+        bool is_at_end = rc == LEAT_EAGAIN && live->is_verified;
+        live->has_worked |= is_at_end && !live->is_at_end; /* a tick may be due */
+        live->is_at_end = is_at_end;
+        return live_reader_failed(live, &live->commands, rc);
+    }
+    live->has_worked = true;
+    live->is_at_end = false;
+    command_read(live->commands, &record, &machine->command);
+    if (live->is_verified) {
+        machine_begin(machine);
+        return DRIVER_BEGAN;
+    }
+    live->is_verified = command_hash(&machine->command, progress->previous_hash) == progress->hash;
+    if (!live->is_verified)
+        live_abandon(live, NULL);
+    return LEAT_OK;
+}
+
+/* The coarse clock ends a slice of slow commands, so that their replies do not wait. */
+static void begin_slice(struct live *live)
+{
+    live->budget = SLICE_RECORDS;
+    live->slice_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE);
+}
+
+static bool slice_goes_on(const struct live *live)
+{
+    return live->is_running && queue_bytes(&live->server.first.outbox) < OUTBOX_BYTES &&
+           (live->budget == SLICE_RECORDS ||
+            (live->budget > 0 && system_clock_ns(CLOCK_MONOTONIC_COARSE) == live->slice_ns));
+}
+
+/* ---- upkeep ---- */
+
+/* Sends, arms the descriptor, and then looks at the output. */
+static int pump(struct live *live)
+{
+    struct leat_result results[RESULTS];
+    int count;
+    live->due_ns = UINT64_MAX;
+    publisher_send(live);
+    live->now_ns = system_now_ns();
+    do {
+        count = leat_poll(live->client, results, RESULTS);
+        if (!leat_state(live->client, LEAT_STATE_ATTACHED))
+            close_commands(live);
+        for (int i = 0; i < count; i++) {
+            if (client_error_is_final(results[i].error))
+                return results[i].error;
+            if (results[i].log == live->output_log)
+                publisher_take_result(live, &results[i]);
+            else
+                live->ticker.is_in_flight = false;
+        }
+    } while (count > 0);
+    live->has_worked = false;
+    return count == 0 && live->is_running ? publisher_watch(live) : count;
+}
+
+static int give_notice(struct live *live, struct leat_input *input)
+{
+    const struct machine *machine = &live->server.first;
+    struct leat_log_info log;
+    bool is_connected = leat_state(live->client, LEAT_STATE_ATTACHED) &&
+                        leat_log_info(live->client, live->command_log, &log) == LEAT_OK &&
+                        log.leader_node != 0;
+    if (live->is_running && live->is_verified && machine->progress.offset >= live->goal_offset &&
+        outbox_offset(machine) >= live->goal_output_offset)
+        live->is_caught_up = true;
+    if (live->is_connected != is_connected) {
+        *input = machine_input(machine, LEAT_INPUT_CONNECTION);
+        input->code = live->is_connected = is_connected;
+        return 1;
+    }
+    if (live->told_role == (int)role_now(live))
+        return reads_give(live, input);
+    live->exchange_ns = 0;
+    *input = machine_input(machine, LEAT_INPUT_ROLE);
+    input->code = live->told_role = (int)role_now(live);
+    input->data = live->orders.halt.text;
+    input->length = strlen(input->data);
+    return 1;
+}
+
+static int upkeep(struct live *live, struct leat_input *input)
+{
+    int rc = pump(live);
+    if (rc != LEAT_OK)
+        return rc;
+    if (live->worked_offset != live->server.first.progress.offset) {
+        live->worked_offset = live->server.first.progress.offset;
+        live->worked_ns = live->now_ns;
+    }
+    if ((live->now_ns >= live->exchange_ns || atomic_load(&live->steward.has_orders)) &&
+        exchange(live))
+        return give_base(live, input);
+    if (live->orders.error != LEAT_OK)
+        return server_explain(&live->server, live->orders.error, live->orders.halt.text);
+    if (live->is_running && live->standing.snapshots != live->orders.snapshots)
+        return server_give_snapshot(&live->server, input);
+    ticker_step(live);
+    reads_query(live);
+    return give_notice(live, input);
+}
+
+static bool live_sleep(struct live *live)
+{
+    const struct machine *machine = &live->server.first;
+    uint64_t idle_ns = live->now_ns - live->worked_ns;
+    bool is_needed =
+        live->publisher.state != PUBLISHER_OFF || reads_are_waiting(live) || !live->is_caught_up;
+    bool naps = !is_needed && live->is_at_end && idle_ns < NAP_NS;
+    if (live->is_running && (live->standing.progress.offset != machine->progress.offset ||
+                             live->standing.confirmed_offset != outbox_offset(machine)))
+        live_wake_at(live, live->exchange_ns);
+    uint64_t until_ns = greater(lesser(live->due_ns, live->server.deadline_ns), live->now_ns);
+    uint64_t most_ns =
+        naps ? NAP_NS
+             : system_patience_ns(live->client, is_needed ? idle_ns : UINT64_MAX, live->spin_ns);
+    return system_sleep(naps ? -1 : live->descriptor, live->server.wake,
+                        lesser(most_ns, until_ns - live->now_ns));
+}
+
+static int live_next(struct leat_server *server, struct leat_input *input)
+{
+    struct live *live = (struct live *)server;
+    atomic_store_explicit(&live->steward.offset, server->first.progress.offset,
+                          memory_order_relaxed);
+    for (bool is_armed = false;;) {
+        int rc = slice_goes_on(live) ? take_command(live) : 0;
+        live->budget = rc == DRIVER_BEGAN ? live->budget - 1 : 0;
+        if (rc != 0)
+            return rc;
+        if (is_armed && !live->has_worked) {
+            if (server->deadline_ns == 0)
+                server->deadline_ns = time_after(live->now_ns, server->timeout_ns);
+            if (live->now_ns >= server->deadline_ns || !live_sleep(live))
+                return 0;
+            if (atomic_load(&server->is_asked_to_stop))
+                return server_explain(server, LEAT_EEND, "the server was asked to stop");
+            is_armed = false;
+        } else if ((rc = upkeep(live, input)) != 0) {
+            if (rc == 1 && input->kind == LEAT_INPUT_READ)
+                begin_slice(live); /* reads must not starve the commands */
+            return rc;
+        } else {
+            is_armed = true;
+        }
+        begin_slice(live);
+    }
+}
+
+/* All processes may fail at the same command, and the callers before it still get their replies. */
+static void live_stopping(struct leat_server *server)
+{
+    struct live *live = (struct live *)server;
+    const struct fault fault = server->fault;
+    uint64_t deadline_ns = system_now_ns() + DRAIN_NS;
+    if (server->error == LEAT_EFORK)
+        return;
+    while (server->error != LEAT_ENOMEM && pump(live) == LEAT_OK && live->is_running &&
+           live->is_connected && outbox_first(&server->first) && live->now_ns < deadline_ns)
+        system_sleep(live->descriptor, -1, MILLISECOND);
+    if (live->standing.fault.kind == FAULT_NONE)
+        live->standing.fault = fault;
+    exchange(live);
+    steward_close(&live->steward);
+    if (fault.kind == FAULT_INPUT)
+        fault_set(&server->fault, FAULT_INPUT, fault.offset,
+                  "%s. Correct the program, or run 'leat service skip %s %" PRIu64 "'", fault.text,
+                  live->steward.store.name, fault.offset);
+}
+
+const struct driver live_driver = {.server_bytes = sizeof(struct live),
+                                   .open = live_open,
+                                   .next = live_next,
+                                   .file_done = live_file_done,
+                                   .stopping = live_stopping,
+                                   .read = reads_add,
+                                   .close = live_close};

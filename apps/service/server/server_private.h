@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A server is a machine and a driver. server.c gives the program the machine's inputs. Between two
+ * records it asks the driver, which is live.c, replay.c or rehearsal.c.
+ */
+#ifndef LEAT_SERVER_PRIVATE_H
+#define LEAT_SERVER_PRIVATE_H
+
+#include <stdatomic.h>
+
+#include "machine/machine.h"
+#include "store/store.h"
+#include "store/system.h"
+
+#define DRIVER_BEGAN 2 /* server->machine has a new record */
+
+struct driver {
+    /* `server` is zeroed memory of server_bytes. `close` also follows an error. */
+    size_t server_bytes;
+    int (*open)(struct leat_server *server, const struct leat_server_options *options);
+    /* Returns DRIVER_BEGAN, or as leat_server_next. */
+    int (*next)(struct leat_server *server, struct leat_input *input);
+    /* The program has ended a snapshot or a restore. If `fault` is NULL, server->file has the whole
+     * snapshot, and the driver may take it. */
+    int (*file_done)(struct leat_server *server, uint32_t kind, const struct fault *fault);
+    void (*stopping)(struct leat_server *server); /* may be NULL, like `read` */
+    int (*read)(struct leat_server *server, uint64_t id, uint64_t timeout_ns);
+    void (*close)(struct leat_server *server);
+};
+
+/* The first member of each driver's struct. */
+struct leat_server {
+    const struct driver *driver;
+    struct machine *machine;
+    uint32_t instance;
+    bool has_snapshots;
+    atomic_bool is_asked_to_stop;
+    int wake;             /* an eventfd */
+    uint64_t timeout_ns;  /* of this leat_server_next */
+    uint64_t deadline_ns; /* 0: not computed yet */
+    int error;
+    struct fault fault; /* explains `error`, or the failure of the open file */
+    int file;
+    uint32_t file_kind; /* the input that has the file; 0: none */
+    char path[32];
+    struct machine first;
+};
+
+extern const struct driver live_driver, replay_driver, rehearsal_driver;
+
+/* ---- file.c ---- */
+
+/* Both return as leat_server_next. The restore takes `file`; -1 stands for the empty state. */
+int server_give_snapshot(struct leat_server *server, struct leat_input *input);
+int server_give_restore(struct leat_server *server, int file, struct leat_input *input);
+void server_fail_file(struct leat_server *server, struct span reason);
+int server_end_file(struct leat_server *server);
+
+static inline int server_explain(struct leat_server *server, int error, const char *text)
+{
+    fault_set(&server->fault, FAULT_NONE, 0, "%s", text);
+    return error;
+}
+
+#endif

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Clocks, ids, threads and waiting, for servers and callers.
+ */
+#ifndef LEAT_SERVICE_SYSTEM_H
+#define LEAT_SERVICE_SYSTEM_H
+
+#include <pthread.h>
+#include <time.h>
+
+#include "machine/record.h"
+
+static inline uint64_t system_clock_ns(clockid_t clock)
+{
+    struct timespec now;
+    clock_gettime(clock, &now);
+    return (uint64_t)now.tv_sec * SECOND + (uint64_t)now.tv_nsec;
+}
+
+static inline uint64_t system_now_ns(void)
+{
+    return system_clock_ns(CLOCK_MONOTONIC);
+}
+
+/* A random number from 1 to INT64_MAX. */
+uint64_t system_random_id(void);
+/* Starts a thread that takes no signals. */
+int system_thread(pthread_t *thread, void *(*run)(void *), void *context);
+/* Makes an eventfd readable. */
+void system_signal(int event);
+/* Sleeps until the client's descriptor or the eventfd is readable, and resets the eventfd. Either
+ * may be -1. False: a signal has ended the sleep. */
+bool system_sleep(int descriptor, int event, uint64_t timeout_ns);
+/* How long a loop that has had no work for `idle_ns` may sleep on its client's descriptor. With 0,
+ * system_sleep only yields. */
+uint64_t system_patience_ns(const struct leat_client *client, uint64_t idle_ns, uint64_t spin_ns);
+
+#endif
