@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Opens a caller's session, keeps it alive, and closes it. See caller_private.h.
- * Tests: tests/apps/service/test_sessions.py.
+ * Tests: tests/apps/service/test_service_sessions.py.
  */
 #include <stdio.h>
 #include <sys/eventfd.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Describes a fault in one line, and tells a difference (SV4) from lost commands (SV9).
- * Tests: tests/apps/service/test_faults.py.
+ * Tests: tests/apps/service/test_service_faults.py.
  */
 #include <inttypes.h>
 #include <stdarg.h>
@@ -12,7 +12,8 @@
 #define QUOTE_BYTES   40u
 #define QUOTE_CONTEXT 24u /* equal bytes before the first difference */
 
-void fault_set(struct fault *fault, enum fault_kind kind, uint64_t offset, const char *format, ...)
+void fault_write(struct fault *fault, enum fault_kind kind, uint64_t offset, const char *format,
+                 ...)
 {
     va_list arguments;
     struct fault made = {.kind = kind, .offset = offset};
@@ -28,9 +29,9 @@ void fault_set(struct fault *fault, enum fault_kind kind, uint64_t offset, const
 
 void fault_of_lost_output(struct fault *fault, uint64_t begin_offset, uint64_t end_offset)
 {
-    fault_set(fault, FAULT_LOST_OUTPUT, 0,
-              "the outputs %" PRIu64 " to %" PRIu64 " were lost, and cannot be produced again",
-              begin_offset, end_offset - 1);
+    fault_write(fault, FAULT_LOST_OUTPUT, 0,
+                "the outputs %" PRIu64 " to %" PRIu64 " were lost, and cannot be produced again",
+                begin_offset, end_offset - 1);
     fault->output_offset = end_offset;
 }
 
@@ -101,14 +102,14 @@ void fault_of_mismatch(struct fault *fault, const struct machine *machine, struc
     struct span a_part = shows_keys ? a.key : a.value, b_part = shows_keys ? b.key : b.value;
     size_t from = quote_start(a_part, b_part);
     if (has_other_commands(machine, &a.head, &b.head))
-        fault_set(fault, FAULT_LOST_COMMANDS, b.head.command_offset,
-                  "output %" PRIu64 " stems from a command at offset %" PRIu64 " that was lost",
-                  output_offset, b.head.command_offset);
+        fault_write(fault, FAULT_LOST_COMMANDS, b.head.command_offset,
+                    "output %" PRIu64 " stems from a command at offset %" PRIu64 " that was lost",
+                    output_offset, b.head.command_offset);
     else
-        fault_set(fault, FAULT_DIFFERENCE, offset,
-                  "%soutput %" PRIu64 " differs for the command at offset %" PRIu64
-                  ": %s here, and %s %s",
-                  shows_keys ? "the key of " : "", output_offset, offset,
-                  quote_of(&a, a_part, from).text, quote_of(&b, b_part, from).text, other_place);
+        fault_write(fault, FAULT_DIFFERENCE, offset,
+                    "%soutput %" PRIu64 " differs for the command at offset %" PRIu64
+                    ": %s here, and %s %s",
+                    shows_keys ? "the key of " : "", output_offset, offset,
+                    quote_of(&a, a_part, from).text, quote_of(&b, b_part, from).text, other_place);
     fault->output_offset = output_offset;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A snapshot as a file in memory: the program's bytes, the timers, the sessions, and a trailer
- * (SV5). Tests: tests/apps/service/test_snapshots.py.
+ * (SV5). Tests: tests/apps/service/test_service_snapshots.py.
  */
 #include <assert.h>
 #include <errno.h>
@@ -83,7 +83,7 @@ static int64_t image_parse(struct machine *machine, const uint8_t *bytes, size_t
         memcpy(&session, at, sizeof(session));
         if (sessions_find(&machine->sessions, session.id))
             return LEAT_ECORRUPT;
-        sessions_add(&machine->sessions, session);
+        sessions_insert(&machine->sessions, session);
     }
     return (int64_t)(length - own_bytes);
 }

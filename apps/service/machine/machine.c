@@ -88,7 +88,7 @@ void machine_release(struct machine *machine)
 /* The program must not go on, or its output would depend on this process's memory. */
 static int out_of_memory(struct machine *machine)
 {
-    fault_set(&machine->fault, FAULT_NONE, machine->command.offset, "out of memory");
+    fault_write(&machine->fault, FAULT_NONE, machine->command.offset, "out of memory");
     return machine->error = LEAT_ENOMEM;
 }
 
@@ -202,7 +202,7 @@ static int take_open(struct machine *machine, struct leat_input *input, const st
                 ? UINT64_MAX
                 : lesser(greater(tag->number, SESSION_TIMEOUT_MIN_NS), SESSION_TIMEOUT_MAX_NS),
         .user = tag->user};
-    sessions_add(&machine->sessions, session);
+    sessions_insert(&machine->sessions, session);
     return give_record(machine, input, LEAT_INPUT_SESSION_OPEN, &session);
 }
 
@@ -240,10 +240,10 @@ static int take_version(struct machine *machine, struct leat_input *input, const
         is_skipped(machine, 0, 0))
         return 0;
     if (tag->number > machine->version_max) {
-        fault_set(&machine->fault, FAULT_TOO_OLD, machine->command.offset,
-                  "the service has version %" PRIu64 " from offset %" PRIu64
-                  " on, and the program has only version %" PRIu64,
-                  tag->number, machine->command.offset, machine->version_max);
+        fault_write(&machine->fault, FAULT_TOO_OLD, machine->command.offset,
+                    "the service has version %" PRIu64 " from offset %" PRIu64
+                    " on, and the program has only version %" PRIu64,
+                    tag->number, machine->command.offset, machine->version_max);
         return machine->error = LEAT_EVERSION;
     }
     machine->progress.version = tag->number;
@@ -359,9 +359,10 @@ static int act_fail(struct machine *machine, struct span reason)
                                  [LEAT_INPUT_SESSION_OPEN] = "the opening of a session",
                                  [LEAT_INPUT_SESSION_CLOSE] = "the closing of a session",
                                  [LEAT_INPUT_VERSION] = "the change of version"};
-    fault_set(&machine->fault, FAULT_INPUT, machine->command.offset,
-              "%s at offset %" PRIu64 " failed: %.*s", names[machine->input_kind],
-              machine->command.offset, (int)lesser(reason.length, 200), (const char *)reason.data);
+    fault_write(&machine->fault, FAULT_INPUT, machine->command.offset,
+                "%s at offset %" PRIu64 " failed: %.*s", names[machine->input_kind],
+                machine->command.offset, (int)lesser(reason.length, 200),
+                (const char *)reason.data);
     machine->fault.input_kind = machine->input_kind;
     machine->fault.input_id = machine->input_id;
     assert(machine->outbox.head_pos <= machine->input_pos);

@@ -114,8 +114,8 @@ int machine_load(struct machine *machine, int file);
 
 /* ---- fault.c ---- */
 
-__attribute__((format(printf, 4, 5))) void fault_set(struct fault *fault, enum fault_kind kind,
-                                                     uint64_t offset, const char *format, ...);
+__attribute__((format(printf, 4, 5))) void fault_write(struct fault *fault, enum fault_kind kind,
+                                                       uint64_t offset, const char *format, ...);
 void fault_of_lost_output(struct fault *fault, uint64_t begin_offset, uint64_t end_offset);
 /* Describes how the outbox's first entry differs from `other`. Either may be absent. */
 void fault_of_mismatch(struct fault *fault, const struct machine *machine, struct span other,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See sessions.h. Tests: tests/apps/service/test_sessions.py.
+ * See sessions.h. Tests: tests/apps/service/test_service_sessions.py.
  */
 #include "machine/sessions.h"
 
@@ -26,22 +26,16 @@ struct session *sessions_find(struct sessions *sessions, uint64_t id)
                                                                       : NULL;
 }
 
-static void sessions_recount(struct sessions *sessions)
-{
-    sessions->safe_ns = 0;
-    sessions->shortest_ns = UINT64_MAX;
-    for (uint32_t i = 0; i < sessions->count; i++)
-        sessions->shortest_ns = lesser(sessions->shortest_ns, sessions->items[i].timeout_ns);
-}
-
-void sessions_add(struct sessions *sessions, struct session session)
+void sessions_insert(struct sessions *sessions, struct session session)
 {
     assert(sessions->count < SESSIONS_MAX && !sessions_find(sessions, session.id));
     uint32_t place = sessions_place(sessions, session.id);
     memmove(&sessions->items[place + 1], &sessions->items[place],
             (sessions->count++ - place) * sizeof(session));
     sessions->items[place] = session;
-    sessions_recount(sessions);
+    sessions->safe_ns = 0;
+    if (sessions->count == 1 || session.timeout_ns < sessions->shortest_ns)
+        sessions->shortest_ns = session.timeout_ns;
 }
 
 void sessions_remove(struct sessions *sessions, struct session *session)
@@ -49,7 +43,9 @@ void sessions_remove(struct sessions *sessions, struct session *session)
     size_t place = (size_t)(session - sessions->items);
     assert(place < sessions->count);
     memmove(session, session + 1, (--sessions->count - place) * sizeof(*session));
-    sessions_recount(sessions);
+    sessions->shortest_ns = UINT64_MAX;
+    for (uint32_t i = 0; i < sessions->count; i++)
+        sessions->shortest_ns = lesser(sessions->shortest_ns, sessions->items[i].timeout_ns);
 }
 
 void sessions_pass_time(struct sessions *sessions, uint64_t before_ns, uint64_t now_ns)

@@ -33,7 +33,7 @@ struct sessions {
 };
 
 struct session *sessions_find(struct sessions *sessions, uint64_t id);
-void sessions_add(struct sessions *sessions, struct session session);
+void sessions_insert(struct sessions *sessions, struct session session);
 void sessions_remove(struct sessions *sessions, struct session *session);
 /* For each record, with the time of the one before it. */
 void sessions_pass_time(struct sessions *sessions, uint64_t before_ns, uint64_t now_ns);

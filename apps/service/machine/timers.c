@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See timers.h. The index uses linear probing. Tests: tests/apps/service/test_machine.py.
+ * See timers.h. The index uses linear probing. Tests: tests/apps/service/test_service_machine.py.
  */
 #include "machine/timers.h"
 

@@ -42,10 +42,10 @@ int server_give_restore(struct leat_server *server, int file, struct leat_input 
         return rc;
     if (machine->progress.version <= machine->version_max)
         return give_file(server, LEAT_INPUT_RESTORE, input);
-    fault_set(&server->fault, FAULT_TOO_OLD, machine->progress.offset - 1,
-              "the snapshot at offset %" PRIu64 " has version %" PRIu64
-              ", and the program has only version %" PRIu64,
-              machine->progress.offset, machine->progress.version, machine->version_max);
+    fault_write(&server->fault, FAULT_TOO_OLD, machine->progress.offset - 1,
+                "the snapshot at offset %" PRIu64 " has version %" PRIu64
+                ", and the program has only version %" PRIu64,
+                machine->progress.offset, machine->progress.version, machine->version_max);
     return LEAT_EVERSION;
 }
 
@@ -53,13 +53,13 @@ void server_fail_file(struct leat_server *server, struct span reason)
 {
     bool writes = server->file_kind == LEAT_INPUT_SNAPSHOT;
     uint64_t offset = server->machine->progress.offset;
-    fault_set(&server->fault, writes ? FAULT_SNAPSHOT : FAULT_RESTORE, offset,
-              "%s at offset %" PRIu64 " failed: %.*s",
-              writes              ? "writing the snapshot"
-              : server->file >= 0 ? "loading the snapshot"
-                                  : "creating the state",
-              offset, (int)lesser(reason.length, 200),
-              reason.data ? (const char *)reason.data : "");
+    fault_write(&server->fault, writes ? FAULT_SNAPSHOT : FAULT_RESTORE, offset,
+                "%s at offset %" PRIu64 " failed: %.*s",
+                writes              ? "writing the snapshot"
+                : server->file >= 0 ? "loading the snapshot"
+                                    : "creating the state",
+                offset, (int)lesser(reason.length, 200),
+                reason.data ? (const char *)reason.data : "");
 }
 
 int server_end_file(struct leat_server *server)

@@ -336,9 +336,9 @@ static void live_stopping(struct leat_server *server)
     exchange(live);
     steward_close(&live->steward);
     if (fault.kind == FAULT_INPUT)
-        fault_set(&server->fault, FAULT_INPUT, fault.offset,
-                  "%s. Correct the program, or run 'leat service skip %s %" PRIu64 "'", fault.text,
-                  live->steward.store.name, fault.offset);
+        fault_write(&server->fault, FAULT_INPUT, fault.offset,
+                    "%s. Correct the program, or run 'leat service skip %s %" PRIu64 "'",
+                    fault.text, live->steward.store.name, fault.offset);
 }
 
 const struct driver live_driver = {.server_bytes = sizeof(struct live),
@@ -346,5 +346,5 @@ const struct driver live_driver = {.server_bytes = sizeof(struct live),
                                    .next = live_next,
                                    .file_done = live_file_done,
                                    .stopping = live_stopping,
-                                   .read = reads_add,
+                                   .read = reads_enqueue,
                                    .close = live_close};

@@ -119,7 +119,7 @@ void ticker_step(struct live *live);
 
 /* ---- reads.c ---- */
 
-int reads_add(struct leat_server *server, uint64_t id, uint64_t timeout_ns);
+int reads_enqueue(struct leat_server *server, uint64_t id, uint64_t timeout_ns);
 void reads_query(struct live *live);
 /* Returns 1 with a read that has ended, or 0. */
 int reads_give(struct live *live, struct leat_input *input);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Chooses the state from which a process starts: the newest snapshot that loads and whose output is
- * in the log, or else the empty state. Tests: tests/apps/service/test_snapshots.py, test_loss.py.
+ * in the log, or else the empty state. Tests: tests/apps/service/test_service_snapshots.py,
+ * test_service_loss.py.
  */
 #include <assert.h>
 #include <inttypes.h>
@@ -25,9 +26,9 @@ static int give_base(struct steward *steward, struct snapshot base)
         file = snapshot_download(store, &base, (struct store_pulse){steward_pulse, steward});
     if (file == LEAT_ECORRUPT || file == LEAT_ETRIMMED) {
         steward->unusable[steward->unusable_count++ % CONTROL_SNAPSHOTS] = base.id;
-        fault_set(&steward->unsaid, FAULT_RESTORE, base.progress.offset,
-                  "the snapshot at offset %" PRIu64 " is incomplete or damaged",
-                  base.progress.offset);
+        fault_write(&steward->unsaid, FAULT_RESTORE, base.progress.offset,
+                    "the snapshot at offset %" PRIu64 " is incomplete or damaged",
+                    base.progress.offset);
     }
     if (base.id != 0 && file < 0)
         return file;
@@ -53,9 +54,9 @@ static int lack_base(struct steward *steward, uint64_t needed_offset)
         fault_of_lost_output(&steward->unsaid, steward->orders.output_end, needed_offset);
         return LEAT_OK;
     }
-    fault_set(&steward->orders.halt, FAULT_NONE, 0,
-              "the first commands are trimmed, and the program can load no snapshot%s%s",
-              store->control.trouble.kind != FAULT_NONE ? ": " : "", store->control.trouble.text);
+    fault_write(&steward->orders.halt, FAULT_NONE, 0,
+                "the first commands are trimmed, and the program can load no snapshot%s%s",
+                store->control.trouble.kind != FAULT_NONE ? ": " : "", store->control.trouble.text);
     steward->orders.error = LEAT_ETRIMMED;
     return LEAT_OK;
 }
@@ -80,9 +81,9 @@ int steward_load(struct steward *steward)
         if (rc == LEAT_ETRIMMED)
             break;
         if (rc == 0) /* SV9 */
-            fault_set(&steward->unsaid, FAULT_STALE_SNAPSHOT, base.progress.offset,
-                      "the snapshot at offset %" PRIu64 " stems from commands that were lost",
-                      base.progress.offset);
+            fault_write(&steward->unsaid, FAULT_STALE_SNAPSHOT, base.progress.offset,
+                        "the snapshot at offset %" PRIu64 " stems from commands that were lost",
+                        base.progress.offset);
         if (rc <= 0)
             return rc;
         if (base.progress.output_offset <= steward->orders.output_end)

@@ -55,8 +55,8 @@ static void record_fault(const struct steward *steward, struct control *draft)
     struct fault named;
     if (fault->kind == FAULT_NONE || (slot == &draft->halt && slot->kind != FAULT_NONE))
         return;
-    fault_set(&named, FAULT_NONE, 0, "process %" PRIu32 " on %s: %s", steward->member.pid,
-              steward->member.host, fault->text);
+    fault_write(&named, FAULT_NONE, 0, "process %" PRIu32 " on %s: %s", steward->member.pid,
+                steward->member.host, fault->text);
     *slot = *fault;
     memcpy(slot->text, named.text, sizeof(slot->text));
     if (fault->kind == FAULT_SNAPSHOT)

@@ -2,7 +2,8 @@
  *
  * Publishes the outbox (SV3), and compares it with the durable output (SV4). There is no election:
  * a process tries when output stays missing, and stops when a condition fails. The timings only
- * choose who tries first. Tests: tests/apps/service/test_failover.py, test_faults.py.
+ * choose who tries first. Tests: tests/apps/service/test_service_failover.py,
+ * test_service_faults.py.
  */
 #include <assert.h>
 #include <inttypes.h>
@@ -10,10 +11,11 @@
 
 #include "server/live.h"
 
-#define BESIDE_LEADER_NS (2 * MILLISECOND) /* of a still log, for a process on its leader's node   \
-                                            */
-#define ELSEWHERE_NS  (40 * MILLISECOND)   /* for the others */
-#define SLOW_NS       (250 * MILLISECOND)  /* of missing output, while the log moves */
+#define BESIDE_LEADER_NS                                                                           \
+    (2 * MILLISECOND)                     /* of a still log, for a process on its leader's node    \
+                                           */
+#define ELSEWHERE_NS  (40 * MILLISECOND)  /* for the others */
+#define SLOW_NS       (250 * MILLISECOND) /* of missing output, while the log moves */
 #define YIELD_REST_NS (10 * SECOND)
 #define BATCH_BYTES   (128u << 10)
 #define BATCHES_MAX   1024u

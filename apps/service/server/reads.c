@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Linearizable reads. Those that wait together share one query for the end of the commands.
- * Tests: tests/apps/service/test_failover.py.
+ * Tests: tests/apps/service/test_service_failover.py.
  */
 #include "server/live.h"
 
 #define QUERY_RETRY_NS (10 * MILLISECOND)
 
-int reads_add(struct leat_server *server, uint64_t id, uint64_t timeout_ns)
+int reads_enqueue(struct leat_server *server, uint64_t id, uint64_t timeout_ns)
 {
     struct reads *reads = &((struct live *)server)->reads;
     pthread_mutex_lock(&reads->adding);

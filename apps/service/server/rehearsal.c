@@ -4,7 +4,7 @@
  *
  *   first instance -> second instance -> compare and give the outputs -> snapshot -> restore
  *
- * Tests: tests/apps/service/test_machine.py.
+ * Tests: tests/apps/service/test_service_machine.py.
  */
 #include <inttypes.h>
 #include <unistd.h>

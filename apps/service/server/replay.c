@@ -45,8 +45,8 @@ static int replay_open(struct leat_server *server, const struct leat_server_opti
                               " names no report of this release's 'leat service replay'");
     if (!options->name || strcmp(options->name, report->name) != 0 ||
         report->state != REPORT_UNOPENED) {
-        fault_set(&server->fault, FAULT_NONE, 0, "this replay serves only '%s', and only once",
-                  report->name);
+        fault_write(&server->fault, FAULT_NONE, 0, "this replay serves only '%s', and only once",
+                    report->name);
         return LEAT_EINVAL;
     }
     const struct leat_options attach = {.socket =

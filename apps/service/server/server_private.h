@@ -58,7 +58,7 @@ int server_end_file(struct leat_server *server);
 
 static inline int server_explain(struct leat_server *server, int error, const char *text)
 {
-    fault_set(&server->fault, FAULT_NONE, 0, "%s", text);
+    fault_write(&server->fault, FAULT_NONE, 0, "%s", text);
     return error;
 }
 

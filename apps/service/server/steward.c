@@ -65,7 +65,8 @@ static int steward_round(struct steward *steward)
     }
     if (!steward->orders.has_base)
         return steward_load(steward);
-    if (system_now_ns() >= steward->survey_ns && (rc = survey(steward)) != LEAT_OK)
+    if (system_now_ns() >= steward->survey_ns &&
+        store_error_is_final(&steward->store, rc = survey(steward)))
         return rc;
     rc = steward_take(steward);
     if (steward->member.role != LEAT_SERVER_LOADING && standing->role != LEAT_SERVER_LOADING &&
@@ -85,7 +86,7 @@ static void *steward_run(void *context)
         int rc = steward_round(steward);
         if (store_error_is_final(store, rc)) {
             steward->orders.error = rc == LEAT_EDELETED ? LEAT_ENOLOG : rc;
-            fault_set(&steward->orders.halt, FAULT_NONE, 0, "%s", store_why(store, rc));
+            fault_write(&steward->orders.halt, FAULT_NONE, 0, "%s", store_why(store, rc));
         }
         steward_exchange(steward);
         system_sleep(-1, steward->wake, ROUND_NS);

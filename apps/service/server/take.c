@@ -2,7 +2,7 @@
  *
  * Takes a snapshot (SV5): claim the turn in the control record, let the program write, wait until
  * the output so far is confirmed, store the pieces, and list the snapshot.
- * Tests: tests/apps/service/test_snapshots.py.
+ * Tests: tests/apps/service/test_service_snapshots.py.
  */
 #include <inttypes.h>
 #include <unistd.h>
@@ -97,9 +97,9 @@ static int store_taken(struct steward *steward, struct taken *taken)
     if (rc == LEAT_OK)
         return control_change(store, list_snapshot, &listing);
     if (rc != LEAT_EAGAIN)
-        fault_set(&taken->fault, FAULT_SNAPSHOT, taken->progress.offset,
-                  "storing the snapshot at offset %" PRIu64 " failed: %s", taken->progress.offset,
-                  leat_error_text(rc));
+        fault_write(&taken->fault, FAULT_SNAPSHOT, taken->progress.offset,
+                    "storing the snapshot at offset %" PRIu64 " failed: %s", taken->progress.offset,
+                    leat_error_text(rc));
     return rc;
 }
 

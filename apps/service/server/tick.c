@@ -3,7 +3,7 @@
  * Appends a tick when a timer or a session needs the time to move on a quiet log (SV2). The log's
  * time is at least its last record's, plus what has passed since that was read. The record may have
  * been old then, so the wall clock may cause one earlier tick for each deadline.
- * Tests: tests/apps/service/test_failover.py.
+ * Tests: tests/apps/service/test_service_failover.py.
  */
 #include "server/live.h"
 

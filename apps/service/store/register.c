@@ -63,7 +63,7 @@ static int control_reach(struct store *store, uint64_t end)
             store->control_end = 0;
             return LEAT_OK;
         }
-        rc = store_read(store, STORE_CTL, LEAT_FROM_OFFSET, end - 1, &store->control_reader,
+        rc = store_seek(store, STORE_CTL, LEAT_FROM_OFFSET, end - 1, &store->control_reader,
                         &record);
         if (rc == LEAT_OK)
             rc = control_take(store, &record);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Stores and fetches snapshots, and trims what they make dispensable. See store.h.
- * Tests: tests/apps/service/test_snapshots.py.
+ * Tests: tests/apps/service/test_service_snapshots.py.
  */
 #include <assert.h>
 #include <unistd.h>
@@ -30,7 +30,7 @@ int store_has_history(struct store *store, const struct progress *progress)
         return rc;
     if (end == 0)
         return 1;
-    rc = store_read(store, STORE_IN, LEAT_FROM_OFFSET, progress->offset - (progress->offset > 0),
+    rc = store_seek(store, STORE_IN, LEAT_FROM_OFFSET, progress->offset - (progress->offset > 0),
                     &reader, &record);
     if (rc == LEAT_OK) {
         command_read(reader, &record, &command);
@@ -85,7 +85,7 @@ static int download_into(struct store *store, const struct snapshot *snapshot, i
     int rc = store_end(store, STORE_SNAP, &end);
     if (rc != LEAT_OK || end <= snapshot->piece_offset)
         return rc != LEAT_OK ? rc : LEAT_ECORRUPT;
-    rc = store_read(store, STORE_SNAP, LEAT_FROM_OFFSET, snapshot->piece_offset, &reader, &record);
+    rc = store_seek(store, STORE_SNAP, LEAT_FROM_OFFSET, snapshot->piece_offset, &reader, &record);
     while (rc == LEAT_OK) {
         command_read(reader, &record, &piece);
         if (piece.tag.kind == TAG_PIECE && piece.tag.session == snapshot->id &&
@@ -148,7 +148,7 @@ static int position_of(struct store *store, enum store_log log, enum leat_from f
 {
     struct leat_reader *reader;
     struct leat_record record;
-    int rc = store_read(store, log, from, value, &reader, &record);
+    int rc = store_seek(store, log, from, value, &reader, &record);
     leat_reader_close(reader);
     if (rc == LEAT_OK)
         *ret_position = record.position;

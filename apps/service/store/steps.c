@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * An operator's steps. Each changes the control record or appends a command, and the processes
- * follow. See store.h. Tests: tests/apps/service/test_faults.py.
+ * follow. See store.h. Tests: tests/apps/service/test_service_faults.py.
  */
 #include <inttypes.h>
 
@@ -190,7 +190,7 @@ static int output_is_past(struct store *store, uint64_t offset, bool has_failed)
     int rc = store_end(store, STORE_OUT, &end);
     if (rc != LEAT_OK || end == 0)
         return rc;
-    rc = store_read(store, STORE_OUT, LEAT_FROM_OFFSET, end - 1, &reader, &record);
+    rc = store_seek(store, STORE_OUT, LEAT_FROM_OFFSET, end - 1, &reader, &record);
     if (rc == LEAT_OK) {
         const struct output_tag last = output_decode(stored_message(reader)).head;
         bool is_own = last.tag.kind == TAG_REPLY || last.tag.kind == TAG_OPENED ||
@@ -237,7 +237,7 @@ int step_skip(struct store *store, uint64_t offset)
         return store_explain(store, LEAT_EINVAL,
                              "the offset is %" PRIu64 ", but %s.in ends at %" PRIu64, offset,
                              store->name, end);
-    rc = store_read(store, STORE_IN, LEAT_FROM_OFFSET, offset, &reader, &record);
+    rc = store_seek(store, STORE_IN, LEAT_FROM_OFFSET, offset, &reader, &record);
     leat_reader_close(reader);
     if (rc != LEAT_OK)
         return rc;

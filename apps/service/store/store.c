@@ -144,7 +144,7 @@ int store_end(struct store *store, enum store_log log, uint64_t *ret_offset)
     return rc;
 }
 
-int store_read(struct store *store, enum store_log log, enum leat_from from, uint64_t value,
+int store_seek(struct store *store, enum store_log log, enum leat_from from, uint64_t value,
                struct leat_reader **reader, struct leat_record *ret_record)
 {
     uint64_t deadline_ns = time_after(system_now_ns(), store->timeout_ns);

@@ -48,7 +48,7 @@ bool store_error_is_final(struct store *store, int error);
 /* The log's next offset, linearizable at the durable level. */
 int store_end(struct store *store, enum store_log log, uint64_t *ret_offset);
 /* Opens a durable reader and waits for its first record. Close *reader also after an error. */
-int store_read(struct store *store, enum store_log log, enum leat_from from, uint64_t value,
+int store_seek(struct store *store, enum store_log log, enum leat_from from, uint64_t value,
                struct leat_reader **reader, struct leat_record *ret_record);
 /* Appends durably at the offset `at`, or STORE_ANYWHERE. `ret_offset` may be NULL. */
 int store_append(struct store *store, enum store_log log, uint64_t at, struct span tag,
