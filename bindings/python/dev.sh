@@ -6,12 +6,12 @@ python=$LEAT_PYTHON
 
 step_build() {
   local flags name
-  read -ra flags < <(pkg-config --cflags --libs leat)
-  cp -r leat examples/bank.py tests/driver.py "$LEAT_OUT"
+  read -ra flags < <(pkg-config --cflags --libs leat-service)
+  cp -r leat examples/bank.py tests/driver.py tests/tally.py "$LEAT_OUT"
   "$python" -m compileall -q "$LEAT_OUT/leat"
   cc -O2 -Wall -Wextra -Werror -shared -fPIC -fvisibility=hidden native/*.c "${flags[@]}" \
     -isystem "$("$python" -c 'import sysconfig; print(sysconfig.get_path("include"))')" -o "$LEAT_OUT/leat/_native.abi3.so"
-  for name in bank driver; do launcher "$LEAT_OUT/$name" "$python" -S "$LEAT_OUT/$name.py"; done
+  for name in bank driver tally; do launcher "$LEAT_OUT/$name" "$python" -S "$LEAT_OUT/$name.py"; done
 }
 
 # tools/lint.py runs flake8, mypy and clang-tidy over the rest of this folder.

@@ -32,9 +32,14 @@ def library_environment():
     libraries, include = Path(BUILD).resolve() / "client", SOURCE / "include"
     text = (f"includedir={include}\nlibdir={libraries}\nName: leat\nDescription: libleat\nVersion: 0.4.0\n"
             "Cflags: -I${includedir}\nLibs: -L${libdir} -lleat\n")
-    folder = cached("pkgconfig", [text], lambda out: (out / "leat.pc").write_text(text, encoding="utf-8"))
-    return {**os.environ, "PKG_CONFIG_PATH": str(folder), "LD_LIBRARY_PATH": str(libraries),
-            "LEAT_INCLUDE": str(include)}
+    apps, headers = libraries.parent / "apps", SOURCE / "apps/service/include"
+    files = {"leat.pc": text, "leat-service.pc": (
+        f"includedir={headers}\nlibdir={apps}\nName: leat-service\nDescription: libleat-service\nVersion: 0.4.0\n"
+        "Requires: leat\nCflags: -I${includedir}\nLibs: -L${libdir} -lleat-service\n")}
+    folder = cached("pkgconfig", list(files.values()),
+                    lambda out: [(out / name).write_text(files[name], encoding="utf-8") for name in files])
+    return {**os.environ, "PKG_CONFIG_PATH": str(folder), "LD_LIBRARY_PATH": f"{libraries}:{apps}",
+            "LEAT_INCLUDE": str(include), "LEAT_SERVICE_INCLUDE": str(headers)}
 
 
 def run(*command, cwd=None, seconds=600, **variables):
@@ -69,7 +74,7 @@ def built(language):
     inputs = [SOURCE / "bindings" / language, SOURCE / "bindings/common.sh",
               installed(*TOOLS[language], path=toolchain(language).get("PATH"))]
     inputs += [SOURCE / "client/libleat.map"] * (language != "java")
-    inputs += [SOURCE / "include"] * (language in ("go", "python"))
+    inputs += [SOURCE / "include", SOURCE / "apps/service/include"] * (language in ("go", "python"))
     if language == "rust":  # rustup replaces the compiler behind this program
         inputs.append(run("rustc", "--version", **toolchain(language)))
     return cached(f"binding-{language}", inputs, lambda out: dev(language, "build", out=out))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-binding_depends = [leatd, leat, libleat.get_shared_lib()]
+binding_depends = [leatd, leat, libleat.get_shared_lib(), libservice]
 foreach language : ['go', 'java', 'python', 'rust']
   test('bindings ' + language, python, args: [files('test_binding.py'), language, 'short'], depends: binding_depends,
     env: system_env, protocol: 'tap', timeout: 400, priority: 6, suite: ['system', 'unsanitized'])

@@ -8,11 +8,16 @@ except ImportError as error:
                       ) from error
 
 from ._blocking import Client, Log, Member, Pending, Reader, Topic, Transaction, attach
+from ._caller import Caller
+from ._server import Role, Server
+from ._service import Command, Context, Event, Service
 from ._types import Batch, Level, Message, Placement, Position, Settings, Start
 from .errors import (AlreadyExists, Closed, ConditionFailed, Conflict, Error, FencedOut, Forked, Incomplete, NodeDown,
-                     NotFound, OutcomeUnknown, Revoked, RolledBack, Stale, Timeout, Trimmed, Undelivered)
+                     NotFound, OutcomeUnknown, Revoked, RolledBack, Stale, Timeout, Trimmed, Undelivered,
+                     Differs, Rejected, SessionEnded)
 
 __all__ = ["LIBRARY_VERSION", "AlreadyExists", "Batch", "Client", "Closed", "ConditionFailed", "Conflict", "Error",
            "FencedOut", "Forked", "Incomplete", "Level", "Log", "Member", "Message", "NodeDown", "NotFound",
            "OutcomeUnknown", "Pending", "Placement", "Position", "Reader", "Record", "Revoked", "RolledBack",
-           "Settings", "Stale", "Start", "Timeout", "Topic", "Transaction", "Trimmed", "Undelivered", "attach"]
+           "Settings", "Stale", "Start", "Timeout", "Topic", "Transaction", "Trimmed", "Undelivered", "attach",
+           "Caller", "Command", "Context", "Differs", "Event", "Rejected", "Role", "Server", "Service", "SessionEnded"]

@@ -3,15 +3,20 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable
+import weakref
+from collections.abc import Callable, Iterable
+from contextlib import ExitStack
 from functools import partial
-from typing import Generic, Optional, Self, TypeVar, cast
+from typing import Any, Generic, Optional, Self, TypeVar, cast
 
 from . import _native
 from ._appends import Flight, finish, flush
+from ._caller import Caller, Link, Listeners, Session
 from ._connection import DEFAULT_TIMEOUT, attach_slices, reconcile
 from ._handles import READ_LIMIT, MemberBase, ReaderBase, StreamBase, TransactionBase, keyed
 from ._native import Record
+from ._server import Role, Server
+from ._service import Event, S
 from ._threads import ThreadConnection
 from ._types import Batch, Bytes, Item, Level, Placement, Position, Settings, Start
 from .errors import Error, Undelivered
@@ -150,6 +155,7 @@ class Client:
 
     def __init__(self, connection: ThreadConnection) -> None:
         self._connection = connection
+        self._children: weakref.WeakSet[Caller | Server[Any]] = weakref.WeakSet()
 
     def __enter__(self) -> Self:
         return self
@@ -165,8 +171,34 @@ class Client:
         self._connection.run(flush(self._connection, timeout))
 
     def close(self, *, timeout: float | None = None) -> None:
-        """Flushes, and closes the client and its readers. It closes them also if it raises Undelivered."""
-        self._connection.close(timeout)
+        """Flushes, and closes the client and all that it has opened. It does so also if it raises Undelivered."""
+        with ExitStack() as stack:
+            stack.callback(self._connection.close, timeout)
+            for child in sorted(self._children, key=lambda child: isinstance(child, Caller)):
+                stack.callback(child.close if isinstance(child, Caller) else child.stop)
+
+    def service(self, name: str, *, label: str = "", timeout: float | None = None, session_timeout: float = 10,
+                in_flight_max: int = 4096, on_event: Callable[[Event], object] | None = None,
+                on_connection: Callable[[Link], object] | None = None) -> Caller:
+        """Opens a session with a replicated service. `timeout` holds for that, and for each call."""
+        self._connection.check()
+        caller = Caller(Session(self._connection.socket, name, label,
+                                self._connection.timeout if timeout is None else timeout, session_timeout,
+                                in_flight_max, Listeners(on_event, on_connection)))
+        self._children.add(caller)
+        return caller
+
+    def server(self, name: str, factory: Callable[[], S], *, on_role: Callable[[Role], object] | None = None,
+               on_connection: Callable[[bool], object] | None = None) -> Server[S]:
+        """Joins a replicated service. `factory`, usually the class, makes a new instance for each restore."""
+        self._connection.check()
+        server = Server(self._connection.socket, name, factory, self._connection.timeout, on_role, on_connection)
+        self._children.add(server)
+        return server
+
+    def serve(self, name: str, factory: Callable[[], S]) -> None:
+        """Joins a replicated service, and serves on this thread until the client is closed."""
+        self.server(name, factory).run()
 
     def is_node_up(self) -> bool:
         """Whether a node listens at the socket."""

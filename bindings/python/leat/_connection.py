@@ -118,11 +118,11 @@ class Connection(ABC):
 
     def __init__(self, socket: str | os.PathLike[str] | None, timeout: float, in_flight_max: int,
                  attach_ns: int, linger: float) -> None:
-        self.linger = linger
+        self.linger, self.socket = linger, None if socket is None else os.fspath(socket)
         self.flights: dict[int, bytearray] = {}
         self.queue: deque[Any] = deque()  # the starts of flights that wait for room
         self.handle, self.descriptor = _native.attach(
-            None if socket is None else os.fspath(socket), unsigned("in_flight_max", in_flight_max, 32), attach_ns,
+            self.socket, unsigned("in_flight_max", in_flight_max, 32), attach_ns,
             nanoseconds("linger", linger), self.flights, self.queue)
         self.pumps = 0
         self.timeout = timeout

@@ -93,3 +93,47 @@ ADMIN_TOPIC_CREATE: int
 ADMIN_TOPIC_DELETE: int
 ADMIN_TOPIC_GROW: int
 ADMIN_PLACEMENTS: int
+EEND: int
+ETOOBIG: int
+EREJECTED: int
+SERVER_NO_SNAPSHOTS: int
+SERVER_TEST: int
+ASK_READ: int
+ASK_STOP: int
+CALLER_EVENTS: int
+REPLY_EVENT: int
+REPLY_CONNECTION: int
+INPUT_COMMAND: int
+INPUT_TIMER: int
+INPUT_SESSION_OPEN: int
+INPUT_SESSION_CLOSE: int
+INPUT_VERSION: int
+INPUT_SNAPSHOT: int
+INPUT_RESTORE: int
+INPUT_ROLE: int
+INPUT_CONNECTION: int
+INPUT_READ: int
+INPUT_REPLY: int
+INPUT_EVENT: int
+ACT_REPLY: int
+ACT_REJECT: int
+ACT_EMIT: int
+ACT_SCHEDULE: int
+ACT_CANCEL: int
+ACT_FAIL: int
+
+def service_close(server_or_caller: _Handle, /) -> None: ...
+def server_open(socket: str | None, name: str, flags: int, version: int, /) -> _Handle: ...
+# The fields of struct leat_input.
+def server_next(server: _Handle, timeout_ns: int, /) -> tuple[Any, ...]: ...
+# server_act and caller_offer return their errors.
+def server_act(server: _Handle, kind: int, data: object, key: object, id: int, deadline_ns: int, /) -> int: ...
+def server_ask(server: _Handle, what: int, id: int, timeout_ns: int, /) -> None: ...
+def server_feed(server: _Handle, kind: int, code: int, data: bytes, key: bytes | None, time_ns: int, version: int,
+                session: int, user: int, /) -> None: ...
+# The caller and its session.
+def caller_open(socket: str | None, name: str, label: str, flags: int, timeout_ns: int, session_timeout_ns: int,
+                in_flight_max: int, /) -> tuple[_Handle, int]: ...
+def caller_offer(caller: _Handle, data: object, /) -> int: ...
+# Each reply's kind, error, number, data and key.
+def caller_poll(caller: _Handle, timeout_ns: int, /) -> list[tuple[int, int, int, bytes, bytes | None]]: ...

@@ -4,16 +4,21 @@ from __future__ import annotations
 
 import asyncio
 import os
-from collections.abc import Iterable
+import time
+import weakref
+from collections.abc import Callable, Iterable
+from contextlib import AsyncExitStack
 from functools import partial
 from typing import Generic, Optional, Self, TypeVar, cast
 
 from . import _native
 from ._appends import Flight, finish, flush
-from ._connection import DEFAULT_TIMEOUT, Operation, attach_slices, reconcile
+from ._caller import RETRY_SECONDS, CallerBase, Link, Listeners, Session
+from ._connection import DEFAULT_TIMEOUT, Operation, attach_slices, reconcile, time_left_ns, unknown_after
 from ._handles import READ_LIMIT, MemberBase, ReaderBase, StreamBase, TransactionBase, keyed
 from ._loop import LoopConnection
 from ._native import Record
+from ._service import Event
 from ._types import Batch, Bytes, Item, Level, Placement, Position, Settings, Start
 from .errors import Error, Undelivered
 
@@ -119,9 +124,41 @@ class Transaction(TransactionBase[LoopConnection]):
         await self._connection.run(self._commit(timeout))
 
 
+class Caller(CallerBase):
+    def __init__(self, session: Session) -> None:
+        super().__init__(session)
+        self._turn = asyncio.Lock()  # tasks that wait for room keep their order
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *details: object) -> None:
+        try:
+            await self.close()
+        except Undelivered as error:
+            reconcile(error, details)
+
+    async def call(self, value: Bytes) -> bytes:
+        deadline = time.monotonic() + self._session.timeout
+        async with self._turn:
+            while not (future := self._session.offer(value)):
+                time_left_ns(deadline)
+                await asyncio.sleep(RETRY_SECONDS)
+        try:
+            return await asyncio.wrap_future(future)
+        except asyncio.CancelledError as interruption:
+            raise unknown_after(interruption)
+
+    async def close(self) -> None:
+        await asyncio.sleep(0)  # tasks that were created before start their calls
+        async with self._turn:
+            await asyncio.to_thread(self._session.close)
+
+
 class Client:
     def __init__(self, connection: LoopConnection) -> None:
         self._connection = connection
+        self._callers: weakref.WeakSet[Caller] = weakref.WeakSet()
 
     async def __aenter__(self) -> Self:
         return self
@@ -137,7 +174,23 @@ class Client:
         await self._connection.run(flush(self._connection, timeout))
 
     async def close(self, *, timeout: float | None = None) -> None:
-        await self._connection.close(timeout)
+        async with AsyncExitStack() as stack:
+            stack.push_async_callback(self._connection.close, timeout)
+            for caller in self._callers:
+                stack.push_async_callback(caller.close)
+
+    async def service(self, name: str, *, label: str = "", timeout: float | None = None, session_timeout: float = 10,
+                      in_flight_max: int = 4096, on_event: Callable[[Event], object] | None = None,
+                      on_connection: Callable[[Link], object] | None = None) -> Caller:
+        """The listeners run in this event loop."""
+        self._connection.check()
+        soon = asyncio.get_running_loop().call_soon_threadsafe
+        listeners = Listeners(on_event and partial(soon, on_event), on_connection and partial(soon, on_connection))
+        caller = await asyncio.to_thread(lambda: Caller(Session(
+            self._connection.socket, name, label, self._connection.timeout if timeout is None else timeout,
+            session_timeout, in_flight_max, listeners)))
+        self._callers.add(caller)
+        return caller
 
     def is_node_up(self) -> bool:
         return self._connection.is_in(_native.STATE_NODE_UP)

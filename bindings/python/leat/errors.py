@@ -95,11 +95,24 @@ class Stale(Error):
     """The reader of a compacted topic may have missed a deletion. Read it again from the start."""
 
 
+class Rejected(Error):
+    """The service has rejected the command, or has failed at it. `explanation` is the reason."""
+
+
+class SessionEnded(Error):
+    """The caller's session has ended, and the call was not sent. Open a new caller."""
+
+
+class Differs(Error):
+    """The same commands gave different output."""
+
+
 _CLASSES: dict[str, type[Error]] = {
     "LEAT_ECONDITION": ConditionFailed, "LEAT_EFENCEDOUT": FencedOut, "LEAT_ECONFLICT": Conflict,
     "LEAT_ENOLOG": NotFound, "LEAT_ENOTFOUND": NotFound, "LEAT_EEXISTS": AlreadyExists, "LEAT_EAGAIN": Timeout,
     "LEAT_ECLOSED": Closed, "LEAT_EFORK": Forked, "LEAT_ETRIMMED": Trimmed, "LEAT_EROLLBACK": RolledBack,
-    "LEAT_EREVOKED": Revoked, "LEAT_ESTALE": Stale}
+    "LEAT_EREVOKED": Revoked, "LEAT_ESTALE": Stale, "LEAT_EREJECTED": Rejected, "LEAT_ENOSESSION": SessionEnded,
+    "LEAT_EDIFFERS": Differs}
 
 
 def error_of(code: int, is_unknown: bool = False, detail: int = 0, explanation: str = "") -> Error:

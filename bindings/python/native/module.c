@@ -67,6 +67,34 @@ static const struct {
     CONSTANT(ADMIN_TOPIC_DELETE),
     CONSTANT(ADMIN_TOPIC_GROW),
     CONSTANT(ADMIN_PLACEMENTS),
+    CONSTANT(EEND),
+    CONSTANT(ETOOBIG),
+    CONSTANT(EREJECTED),
+    CONSTANT(SERVER_NO_SNAPSHOTS),
+    CONSTANT(SERVER_TEST),
+    CONSTANT(ASK_READ),
+    CONSTANT(ASK_STOP),
+    CONSTANT(CALLER_EVENTS),
+    CONSTANT(REPLY_EVENT),
+    CONSTANT(REPLY_CONNECTION),
+    CONSTANT(INPUT_COMMAND),
+    CONSTANT(INPUT_TIMER),
+    CONSTANT(INPUT_SESSION_OPEN),
+    CONSTANT(INPUT_SESSION_CLOSE),
+    CONSTANT(INPUT_VERSION),
+    CONSTANT(INPUT_SNAPSHOT),
+    CONSTANT(INPUT_RESTORE),
+    CONSTANT(INPUT_ROLE),
+    CONSTANT(INPUT_CONNECTION),
+    CONSTANT(INPUT_READ),
+    CONSTANT(INPUT_REPLY),
+    CONSTANT(INPUT_EVENT),
+    CONSTANT(ACT_REPLY),
+    CONSTANT(ACT_REJECT),
+    CONSTANT(ACT_EMIT),
+    CONSTANT(ACT_SCHEDULE),
+    CONSTANT(ACT_CANCEL),
+    CONSTANT(ACT_FAIL),
 };
 
 PyMODINIT_FUNC PyInit__native(void)
@@ -81,6 +109,7 @@ PyMODINIT_FUNC PyInit__native(void)
                   PyModule_AddFunctions(module, append_functions) ||
                   PyModule_AddFunctions(module, record_functions) ||
                   PyModule_AddFunctions(module, sleep_functions) ||
+                  PyModule_AddFunctions(module, service_functions) ||
                   PyModule_AddStringConstant(module, "VERSION", leat_version());
     for (size_t i = 0; !failed && i < sizeof(constants) / sizeof(constants[0]); i++)
         failed = PyModule_AddIntConstant(module, constants[i].name, constants[i].value);

@@ -13,6 +13,8 @@
 #include <Python.h>
 #include <leat/admin.h>
 #include <leat/bulk.h>
+#include <leat/caller.h>
+#include <leat/server.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -53,7 +55,7 @@ void connection_close_orphans(struct connection *connection);
 
 int records_init(PyObject *module);
 extern PyMethodDef handle_functions[], call_functions[], append_functions[], record_functions[],
-    sleep_functions[];
+    sleep_functions[], service_functions[];
 
 #define NATIVE(name) static PyObject *name(PyObject *Py_UNUSED(module), PyObject *arguments)
 

@@ -1,0 +1,175 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The class of a replicated service, and the dispatch of libleat-service's inputs to it."""
+from __future__ import annotations
+
+import os
+import traceback
+from abc import ABC, abstractmethod
+from collections.abc import Callable
+from typing import BinaryIO, ClassVar, Generic, NamedTuple, TypeVar
+
+from . import _native
+from ._types import Bytes, unsigned
+from .errors import Error, error_of
+
+
+class Command(NamedTuple):
+    value: bytes
+    key: bytes | None = None
+
+
+class Event(NamedTuple):
+    value: bytes
+    key: bytes | None = None
+    session: int | None = None
+
+
+class Input(NamedTuple):
+    """struct leat_input"""
+    kind: int
+    code: int
+    data: bytes
+    key: bytes | None
+    offset: int
+    time_ns: int
+    version: int
+    session: int
+    id: int
+    deadline_ns: int
+    user: int
+    instance: int
+
+
+class Context:
+    """Describes one input, and acts for it. It is valid until the method that got it returns."""
+    __slots__ = "_handle", "offset", "time_ns", "version", "session", "user", "deadline_ns"
+
+    def __init__(self, handle: _native._Handle, given: Input) -> None:
+        self._handle: _native._Handle | None = handle
+        self.offset, self.time_ns, self.version = given.offset, given.time_ns, given.version
+        self.session = given.session or None
+        self.user = given.user if given.session else None
+        self.deadline_ns = given.deadline_ns  # of the timer that fires
+
+    def _act(self, kind: int, data: Bytes = b"", key: Bytes | None = None, number: int = 0, time_ns: int = 0) -> bool:
+        if self._handle is None:
+            raise error_of(_native.EINVAL, explanation="a context is valid only until its method returns")
+        result = _native.server_act(self._handle, kind, data, key, number, time_ns)
+        if result < 0:
+            raise error_of(result, explanation="only apply() can reply, and only once" * (result == _native.EINVAL))
+        return result == 1
+
+    def reply(self, value: Bytes) -> None:
+        """Without it, the caller gets an empty reply."""
+        self._act(_native.ACT_REPLY, value)
+
+    def reject(self, reason: str) -> None:
+        """The caller gets Rejected. Changes of the state, events and timers are not undone."""
+        self._act(_native.ACT_REJECT, reason.encode(errors="replace"))
+
+    def emit(self, value: Bytes, key: Bytes | None = None, *, session: int | None = None) -> None:
+        """Publishes an event exactly once. With a session, its caller gets the event too."""
+        self._act(_native.ACT_EMIT, value, key, unsigned("session", session or 0))
+
+    def schedule(self, timer: int, deadline_ns: int) -> bool:
+        """Sets or moves a timer, in log time. Returns whether it existed."""
+        return self._act(_native.ACT_SCHEDULE, b"", None, unsigned("timer", timer),
+                         min(max(deadline_ns, 0), 2 ** 64 - 1))
+
+    def cancel(self, timer: int) -> bool:
+        """Returns whether the timer existed."""
+        return self._act(_native.ACT_CANCEL, b"", None, unsigned("timer", timer))
+
+
+class Service(ABC):
+    """A deterministic state machine. Its methods run on one thread. An exception stops the process."""
+    VERSION: ClassVar[int] = 1  # the newest logic that the class has; context.version is the one in force
+
+    @abstractmethod
+    def apply(self, command: Command, context: Context) -> None:
+        """Handles a call, or a plain record of NAME.in."""
+
+    def on_timer(self, timer: int, context: Context) -> None:
+        """The timer has fired, and no longer exists."""
+
+    def on_session_open(self, label: str, context: Context) -> None:
+        """A caller has connected as context.session."""
+
+    def on_session_close(self, expired: bool, context: Context) -> None:
+        """The caller of context.session has closed it, or was lost."""
+
+    def on_version(self, context: Context) -> None:
+        """An operator has raised context.version."""
+
+    def snapshot(self, file: BinaryIO) -> None:
+        """Writes the state. Without this method and restore(), each start replays all commands."""
+        raise NotImplementedError("the service defines restore(), but no snapshot()")
+
+    def restore(self, file: BinaryIO) -> None:
+        """Reads a snapshot into a new instance."""
+        raise NotImplementedError("the service defines snapshot(), but no restore()")
+
+
+S = TypeVar("S", bound=Service)
+
+
+class Machine(Generic[S]):
+    """A native server, and the instances that its inputs go to."""
+
+    def __init__(self, socket: str | None, name: str, factory: Callable[[], S], flags: int = 0) -> None:
+        if isinstance(factory, Service) or not isinstance(sample := factory(), Service):
+            raise TypeError("expected a subclass of leat.Service, or a function that returns a new instance of one")
+        if type(sample).snapshot is Service.snapshot and type(sample).restore is Service.restore:
+            flags |= _native.SERVER_NO_SNAPSHOTS
+        self.factory, self.instances = factory, [sample, sample]
+        self.cause: Exception | None = None
+        self.handle = _native.server_open(socket, name, flags, unsigned("VERSION", sample.VERSION))
+
+    def step(self, timeout_ns: int) -> Input:
+        """Takes the next input, and gives it to the service if it is the service's."""
+        try:
+            given = Input._make(_native.server_next(self.handle, timeout_ns))
+        except Error as error:
+            raise error from self.cause
+        self.cause = None
+        try:
+            if given.kind in (_native.INPUT_SNAPSHOT, _native.INPUT_RESTORE):
+                self.transfer(given)
+            elif 0 < given.kind <= _native.INPUT_VERSION:
+                self.apply(self.instances[given.instance], given)
+        except Exception as error:
+            self.cause = error
+            reason = "".join(traceback.format_exception_only(error)).strip()
+            _native.server_act(self.handle, _native.ACT_FAIL, reason.encode(errors="replace"), None, 0, 0)
+        return given
+
+    def apply(self, service: S, given: Input) -> None:
+        context = Context(self.handle, given)
+        try:
+            if given.kind == _native.INPUT_COMMAND:
+                apply: Callable[[Command, Context], object] = service.apply
+                if apply(Command(given.data, given.key), context) is not None:
+                    raise TypeError("apply() must not be async or return a value: use context.reply()")
+            elif given.kind == _native.INPUT_TIMER:
+                service.on_timer(given.id, context)
+            elif given.kind == _native.INPUT_SESSION_OPEN:
+                service.on_session_open(given.data.decode(errors="replace"), context)
+            elif given.kind == _native.INPUT_SESSION_CLOSE:
+                service.on_session_close(given.code != 0, context)
+            else:
+                service.on_version(context)
+        finally:
+            context._handle = None
+
+    def transfer(self, given: Input) -> None:
+        if given.kind == _native.INPUT_SNAPSHOT:
+            with os.fdopen(os.dup(given.code), "wb") as sink:
+                self.instances[given.instance].snapshot(sink)
+            return
+        service = self.factory()
+        if any(service is known for known in self.instances):
+            raise TypeError("the factory must return a new instance each time")
+        self.instances[given.instance] = service
+        if given.code >= 0:
+            with os.fdopen(os.dup(given.code), "rb") as source:
+                service.restore(source)

@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Servers and callers (leat/server.h, leat/caller.h). The Python classes make sure that no other
+ * thread is in a call when they close one. A closed capsule has another name.
+ */
+#include "native.h"
+
+#define SERVER  "leat.server"
+#define CALLER  "leat.caller"
+#define REPLIES 256u
+
+static int pointer_of(PyObject *capsule, const char *name, void **ret_pointer)
+{
+    if (!PyCapsule_IsValid(capsule, name))
+        return native_explain(LEAT_ECLOSED, "the server or caller is closed") != NULL;
+    *ret_pointer = PyCapsule_GetPointer(capsule, name);
+    return 1;
+}
+
+static int server_of(PyObject *capsule, void *ret_server)
+{
+    return pointer_of(capsule, SERVER, ret_server);
+}
+
+static int caller_of(PyObject *capsule, void *ret_caller)
+{
+    return pointer_of(capsule, CALLER, ret_caller);
+}
+
+static int bytes_or_none(PyObject *object, Py_buffer *ret_view)
+{
+    *ret_view = (Py_buffer){0};
+    return object == Py_None ? 0 : PyObject_GetBuffer(object, ret_view, PyBUF_SIMPLE);
+}
+
+NATIVE(service_close)
+{
+    PyObject *capsule;
+    if (!PyArg_ParseTuple(arguments, "O!", &PyCapsule_Type, &capsule))
+        return NULL;
+    void *server =
+        PyCapsule_IsValid(capsule, SERVER) ? PyCapsule_GetPointer(capsule, SERVER) : NULL;
+    void *caller =
+        PyCapsule_IsValid(capsule, CALLER) ? PyCapsule_GetPointer(capsule, CALLER) : NULL;
+    PyCapsule_SetName(capsule, "leat.closed");
+    PyThreadState *thread = PyEval_SaveThread();
+    leat_server_close(server);
+    leat_caller_close(caller);
+    PyEval_RestoreThread(thread);
+    Py_RETURN_NONE;
+}
+
+NATIVE(server_open)
+{
+    char why[512] = "";
+    struct leat_server *server;
+    struct leat_server_options options = {
+        .size = sizeof(options), .explanation = why, .explanation_bytes = sizeof(why)};
+    if (!PyArg_ParseTuple(arguments, "zsIk", &options.socket, &options.name, &options.flags,
+                          &options.version))
+        return NULL;
+    PyThreadState *thread = PyEval_SaveThread();
+    int rc = leat_server_open(&options, &server);
+    PyEval_RestoreThread(thread);
+    return rc == LEAT_OK ? PyCapsule_New(server, SERVER, NULL) : native_explain(rc, why);
+}
+
+NATIVE(server_next)
+{
+    struct leat_server *server;
+    struct leat_input in;
+    uint64_t timeout_ns;
+    if (!PyArg_ParseTuple(arguments, "O&k", server_of, &server, &timeout_ns))
+        return NULL;
+    /* Getting the GIL back from a busy thread takes 5 ms, so it is released only for a wait. */
+    int rc = leat_server_next(server, 0, &in);
+    if (rc == 0 && timeout_ns > 0) {
+        PyThreadState *thread = PyEval_SaveThread();
+        rc = leat_server_next(server, timeout_ns, &in);
+        PyEval_RestoreThread(thread);
+    }
+    if (rc < 0)
+        return native_explain(rc, in.data);
+    return Py_BuildValue("Iiy#y#kkkkkkII", in.kind, in.code, in.data ? in.data : "",
+                         (Py_ssize_t)in.length, in.key, (Py_ssize_t)in.key_length, in.offset,
+                         in.time_ns, in.version, in.session, in.id, in.deadline_ns, in.user,
+                         in.instance);
+}
+
+NATIVE(server_act)
+{
+    struct leat_server *server;
+    struct leat_action action = {0};
+    Py_buffer data, key;
+    PyObject *key_object, *result = NULL;
+    if (!PyArg_ParseTuple(arguments, "O&Iy*Okk", server_of, &server, &action.kind, &data,
+                          &key_object, &action.id, &action.deadline_ns))
+        return NULL;
+    if (bytes_or_none(key_object, &key) == 0) {
+        action.data = data.buf;
+        action.length = (size_t)data.len;
+        action.key = key.buf;
+        action.key_length = (size_t)key.len;
+        result = PyLong_FromLong(leat_server_act(server, &action));
+    }
+    PyBuffer_Release(&key);
+    PyBuffer_Release(&data);
+    return result;
+}
+
+NATIVE(server_ask)
+{
+    struct leat_server *server;
+    unsigned what;
+    uint64_t id, timeout_ns;
+    if (!PyArg_ParseTuple(arguments, "O&Ikk", server_of, &server, &what, &id, &timeout_ns))
+        return NULL;
+    int rc = leat_server_ask(server, what, id, timeout_ns);
+    return rc == LEAT_OK ? Py_NewRef(Py_None) : native_fail(rc);
+}
+
+NATIVE(server_feed)
+{
+    struct leat_server *server;
+    struct leat_input in = {0};
+    if (!PyArg_ParseTuple(arguments, "O&Iiy#z#kkkI", server_of, &server, &in.kind, &in.code,
+                          &in.data, &in.length, &in.key, &in.key_length, &in.time_ns, &in.version,
+                          &in.session, &in.user))
+        return NULL;
+    int rc = leat_server_feed(server, &in);
+    return rc == LEAT_OK ? Py_NewRef(Py_None) : native_fail(rc);
+}
+
+NATIVE(caller_open)
+{
+    char why[800] = "";
+    struct leat_caller *caller;
+    uint64_t session;
+    struct leat_caller_options options = {
+        .size = sizeof(options), .explanation = why, .explanation_bytes = sizeof(why)};
+    if (!PyArg_ParseTuple(arguments, "zssIkkI", &options.socket, &options.name, &options.label,
+                          &options.flags, &options.timeout_ns, &options.session_timeout_ns,
+                          &options.in_flight_max))
+        return NULL;
+    PyThreadState *thread = PyEval_SaveThread();
+    int rc = leat_caller_open(&options, &caller, &session);
+    PyEval_RestoreThread(thread);
+    if (rc != LEAT_OK)
+        return native_explain(rc == LEAT_EDEADLINE ? LEAT_EAGAIN : rc, why);
+    return Py_BuildValue("Nk", PyCapsule_New(caller, CALLER, NULL), session);
+}
+
+NATIVE(caller_offer)
+{
+    struct leat_caller *caller;
+    Py_buffer data;
+    if (!PyArg_ParseTuple(arguments, "O&y*", caller_of, &caller, &data))
+        return NULL;
+    int64_t number = leat_caller_offer(caller, data.buf, (size_t)data.len);
+    PyBuffer_Release(&data);
+    return PyLong_FromLong(number);
+}
+
+NATIVE(caller_poll)
+{
+    struct leat_caller *caller;
+    struct leat_reply replies[REPLIES];
+    uint64_t timeout_ns;
+    if (!PyArg_ParseTuple(arguments, "O&k", caller_of, &caller, &timeout_ns))
+        return NULL;
+    PyThreadState *thread = PyEval_SaveThread();
+    int count = leat_caller_poll(caller, replies, REPLIES, timeout_ns);
+    PyEval_RestoreThread(thread);
+    if (count < 0)
+        return native_explain(count, count == LEAT_ENOSESSION ? replies[0].data : "");
+    PyObject *list = PyList_New(count);
+    for (int i = 0; list && i < count; i++) {
+        const struct leat_reply *reply = &replies[i];
+        PyObject *row =
+            Py_BuildValue("Iiky#y#", reply->kind, reply->error, reply->number, reply->data,
+                          (Py_ssize_t)reply->length, reply->key, (Py_ssize_t)reply->key_length);
+        if (!row || PyList_SetItem(list, i, row) != 0)
+            Py_CLEAR(list);
+    }
+    return list;
+}
+
+PyMethodDef service_functions[] = {
+    {"service_close", service_close, METH_VARARGS, NULL},
+    {"server_open", server_open, METH_VARARGS, NULL},
+    {"server_next", server_next, METH_VARARGS, NULL},
+    {"server_act", server_act, METH_VARARGS, NULL},
+    {"server_ask", server_ask, METH_VARARGS, NULL},
+    {"server_feed", server_feed, METH_VARARGS, NULL},
+    {"caller_open", caller_open, METH_VARARGS, NULL},
+    {"caller_offer", caller_offer, METH_VARARGS, NULL},
+    {"caller_poll", caller_poll, METH_VARARGS, NULL},
+    {0},
+};

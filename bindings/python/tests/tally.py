@@ -1,0 +1,168 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The service of the shared scenarios, and their driver (bindings/README.md). Each command is a method."""
+import asyncio
+import queue
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from typing import BinaryIO
+
+import leat
+import leat.aio
+from leat.testing import Harness
+
+Words = list[object]
+
+
+class Tally(leat.Service):
+    total = forgotten = 0
+
+    def apply(self, command: leat.Command, context: leat.Context) -> None:
+        verb, _, rest = command.value.partition(b" ")
+        if verb == b"add":
+            self.total += int(rest) * context.version
+            context.reply(b"%d" % self.total)
+            context.emit(b"%d" % self.total, b"total")
+        elif verb == b"echo":
+            context.reply(rest)
+        elif verb == b"timer":
+            timer, milliseconds = map(int, rest.split())
+            context.reply(b"%d" % context.schedule(timer, context.time_ns + milliseconds * 10 ** 6))
+        elif verb == b"cancel":
+            context.reply(b"%d" % context.cancel(int(rest)))
+        elif verb == b"tell":
+            context.emit(rest, b"told", session=context.session)
+        elif verb == b"who":
+            context.reply(b"%d %d %d %d %s" % (context.session or 0, context.user or 0, context.offset,
+                                               context.time_ns, command.key or b"-"))
+        elif verb == b"zeros":
+            context.reply(b"0" * int(rest))
+        elif verb == b"clock":
+            context.reply(b"%d" % time.time_ns())
+        elif verb == b"forget":
+            self.forgotten += 1
+            context.reply(b"%d" % self.forgotten)
+        elif verb == b"crash":
+            context.emit(b"", b"crash")
+            raise ArithmeticError("on purpose")
+        else:
+            context.reject("unknown verb")
+
+    def on_timer(self, timer: int, context: leat.Context) -> None:
+        context.emit(b"%d@%d" % (timer, context.deadline_ns), b"timer")
+
+    def on_session_open(self, label: str, context: leat.Context) -> None:
+        context.emit(label.encode(), b"open")
+
+    def on_session_close(self, expired: bool, context: leat.Context) -> None:
+        context.emit(b"%d" % (context.session or 0), b"expired" if expired else b"closed")
+
+    def on_version(self, context: leat.Context) -> None:
+        context.emit(b"%d" % context.version, b"version")
+
+    def snapshot(self, file: BinaryIO) -> None:
+        file.write(b"%d" % self.total)
+
+    def restore(self, file: BinaryIO) -> None:
+        self.total = int(file.read())
+
+
+def show(event: leat.Event) -> str:
+    return f"{(event.key or b'').decode()}={event.value.decode()}"
+
+
+class Driver:
+    def __init__(self) -> None:
+        self.news: dict[str, str] = {}
+        self.heard: queue.Queue[str] = queue.Queue()
+
+    def serve(self, socket: str, name: str, version: str) -> None:
+        Tally.VERSION = int(version)
+        self.news = {"role": "loading", "link": "down"}
+        self.server = leat.attach(socket).server(
+            name, Tally, on_role=lambda role: self.news.update(role=role),
+            on_connection=lambda is_up: self.news.update(link="up" if is_up else "down"))
+        self.serving = ThreadPoolExecutor().submit(self.server.run)
+
+    def role(self) -> Words:
+        return list(self.news.values())
+
+    def read(self, milliseconds: str) -> Words:
+        return [self.server.read(lambda tally: tally.total, timeout=int(milliseconds) / 1000)]
+
+    def stop(self) -> None:
+        self.server.stop()
+        self.ended()
+
+    def ended(self) -> None:
+        self.serving.result()
+
+    def open(self, socket: str, name: str, label: str, timeout: str, session_timeout: str) -> Words:
+        self.place = socket, name
+        self.caller = leat.attach(socket).service(
+            name, label=label, timeout=int(timeout) / 1000, session_timeout=int(session_timeout) / 1000,
+            in_flight_max=256, on_event=lambda event: self.heard.put(show(event)), on_connection=self.heard.put)
+        return [self.caller.session]
+
+    def call(self, *words: str) -> Words:
+        return [self.caller.call(" ".join(words).encode()).decode()]
+
+    def pipeline(self, count: str, *words: str) -> Words:
+        futures = [self.caller.submit(" ".join(words).encode()) for _ in range(int(count))]
+        return [future.result().decode() for future in futures]
+
+    def together(self, count: str, *words: str) -> Words:
+        async def calls() -> Words:
+            async with await leat.aio.attach(self.place[0]) as client:
+                caller = await client.service(self.place[1], in_flight_max=8)
+                replies = await asyncio.gather(*(caller.call(" ".join(words).encode()) for _ in range(int(count))))
+                return [reply.decode() for reply in replies]
+        return asyncio.run(calls())
+
+    def hear(self) -> Words:
+        return [self.heard.get()]
+
+    def close(self) -> None:
+        self.caller.close()
+
+    def test(self, time_ns: str) -> None:
+        Tally.VERSION = 2
+        self.harness = Harness(Tally, time_ns=int(time_ns))
+
+    def test_call(self, session: str, *words: str) -> Words:
+        return [self.harness.call(" ".join(words).encode(), session=int(session) or None).decode()]
+
+    def test_advance(self, milliseconds: str) -> None:
+        self.harness.advance(int(milliseconds) / 1000)
+
+    def test_open(self, label: str, user: str) -> Words:
+        return [self.harness.open_session(label, user=int(user))]
+
+    def test_close(self, session: str, how: str) -> None:
+        self.harness.close_session(int(session), expired=how == "expired")
+
+    def test_upgrade(self, version: str) -> None:
+        self.harness.upgrade(int(version))
+
+    def test_events(self) -> Words:
+        events, self.harness.events = self.harness.events, []
+        return list(map(show, events))
+
+
+def main() -> None:
+    if sys.argv[1:]:
+        Tally.VERSION = int(sys.argv[2])
+        return leat.attach().serve(sys.argv[1], Tally)
+    driver = Driver()
+    for command, *words in map(str.split, sys.stdin):
+        try:
+            print("ok", *getattr(driver, command.replace("-", "_"))(*words) or (), flush=True)
+        except leat.Error as error:
+            outcome = "unknown" if isinstance(error, leat.OutcomeUnknown) else "no"
+            print("error", error.name, outcome, 0, error.explanation, flush=True)
+    if driver.news and hasattr(driver, "server"):
+        driver.server.stop()
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,23 @@
+# SPDX-License-Identifier: Apache-2.0
+tally = executable('tally', 'tally.c', 'tally_driver.c', dependencies: service_dep)
+tally_depends = [leatd, leat, libservice, tally]
+foreach name : ['failover', 'faults', 'loss', 'machine', 'sessions', 'snapshots']
+  foreach stage : name == 'loss' ? ['slow'] : ['short', 'slow']
+    test('service ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_service_' + name + '.py'),
+      depends: tally_depends, env: apps_env + (name == 'loss' ? {} : {'LEAT_TEST_STAGE': stage}), protocol: 'tap',
+      timeout: 600, priority: 5, suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
+  endforeach
+  if get_option('b_sanitize') != 'none'
+    test('sanitized service, ' + name, python, args: files('test_service_' + name + '.py'), depends: tally,
+      env: {'LEAT_GATEWAYS': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}, protocol: 'tap', timeout: 600,
+      suite: ['nodes', 'unsanitized'])
+  endif
+endforeach
+
+foreach language : ['c', 'python']
+  foreach stage : ['short', 'slow']
+    test('service in ' + language + (stage == 'slow' ? ', slow' : ''), python,
+      args: [files('../../bindings/test_services.py'), language, stage], depends: tally_depends, env: apps_env,
+      protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
+  endforeach
+endforeach

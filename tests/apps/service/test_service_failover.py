@@ -1,0 +1,86 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Output appears once, whichever process publishes it."""
+from rig import TICK, Service, check, main, nodes, publisher_of, run, same, until, words
+from links import cut, enter_namespace, mend
+from members import lead
+
+
+def sv3_a_paused_publisher_repeats_nothing(cluster):
+    service = Service(cluster)
+    processes, caller = [service.serve(), service.serve()], service.caller()
+    for turn in range(4):
+        with publisher_of(processes, caller).paused():
+            same(caller("pipeline", 500, "add 1")[-1], str(500 * turn + 500), "the last reply")
+    same([process.total() for process in processes], [2000, 2000], "the totals")
+    service.has_totals(range(1, 2001))
+
+
+def sv2_a_timer_fires_once_on_a_quiet_log(cluster):
+    service = Service(cluster)
+    processes, caller = [service.serve(), service.serve()], service.caller()
+    publisher = publisher_of(processes, caller)
+    caller("call", "timer 1 300")
+    publisher.kill()
+    deadline = int(service.events("timer", 1)[0].split("@")[1])
+    service.append(kind=TICK)
+    caller("call", "add 1")
+    service.has_totals([1])
+    commands = service.records("in")
+    same([output.command for output in service.outputs() if output.key == "timer"],
+         [next(record.offset for record in commands if record.time_ns >= deadline)], "where it fired")
+    check(sum(record.headers[0][1][0] == TICK for record in commands) <= 5, "too many ticks")
+
+
+def a_slow_process_holds_up_nobody(cluster):
+    service = Service(cluster)
+    slow, caller = service.serve(fault="slow"), service.caller()
+    slow.becomes("publisher")
+    service.serve()
+    same(caller("pipeline", 20000, "add 1")[-1], "20000", "the last of calls that take the slow process 400 s")
+    until(lambda: str(slow.process.pid).encode() in run(service.node, "health", code=None).stdout, "its lag to show")
+
+
+def a_process_that_is_cut_off_reads_nothing_stale(cluster):
+    service = Service(cluster)
+    near, far = service.serve(cluster.nodes[0]), service.serve(cluster.nodes[2])
+    caller = service.caller()
+    lead(cluster.nodes[2], f"{service.name}.out.0")
+    until(lambda: publisher_of([near, far], caller) is far, "the process beside the leader to publish")
+    cut(cluster, (1, 3), (2, 3))
+    same(caller("pipeline", 100, "add 1"), words(range(1, 101)), "the replies")
+    far.fails("EAGAIN", "read", 500)
+    mend()
+    same(far.total(), 100, "the total")
+    service.has_totals(range(1, 101))
+
+
+def all_nodes_lose_power_under_calls(cluster):
+    service = Service(cluster, "--snapshot-bytes", "1MiB")
+    processes, caller = [service.serve(node) for node in cluster.nodes], service.caller()
+    for turn in range(4):
+        caller.send("pipeline", 50000, "add 1")
+        until(lambda: processes[1].total() > 50000 * turn, "the first calls")
+        cluster.power_cycle()
+        same(caller.result(), words(range(50000 * turn + 1, 50000 * turn + 50001)), "the replies")
+    service.has_totals(range(1, 200001))
+    service.replay()
+
+
+def replicas_move_and_the_service_is_removed(cluster):
+    service = Service(cluster, "--replicas", 1)
+    process, caller = service.serve(), service.caller()
+    for turn, node in enumerate((1, 2, 1, 3), 1):
+        for suffix in "in", "out", "snap", "ctl":
+            run(service.node, "log", "move", f"{service.name}.{suffix}.0", "--to", node)
+        same(caller("call", "add 1"), [str(turn)], "the reply")
+        service.snapshot()
+    service.do("rm", "--yes", "--force")
+    process.refuses("ENOLOG", "ended", saying="removed")
+    same(caller.hears(), "ended", "the news")
+
+
+if __name__ == "__main__":
+    enter_namespace()
+    main((sv3_a_paused_publisher_repeats_nothing, nodes(1)), (sv2_a_timer_fires_once_on_a_quiet_log, nodes(1)),
+         (a_slow_process_holds_up_nobody, nodes(1)), (a_process_that_is_cut_off_reads_nothing_stale, nodes()),
+         (all_nodes_lose_power_under_calls, nodes()), (replicas_move_and_the_service_is_removed, nodes()))

@@ -1,0 +1,73 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Programs that differ, fail or are too old, and the operator's steps for them."""
+from rig import REPLY, VOID, WAIT_MS, Service, Tally, check, main, nodes, same, until
+
+
+def sv4_the_wall_clock_halts_every_process(cluster):
+    service = Service(cluster)
+    first = service.serve()
+    offset = service.append(b"clock")
+    first.becomes("publisher")
+    second = service.start().becomes("halted")
+    first.becomes("halted")
+    service.is_unhealthy(f"process {second.process.pid}", f"offset {offset}", "not deterministic")
+    service.append(b"add 1")
+    Tally(cluster).refuses("EAGAIN", "open", service.node.socket, service.name, "ann", 1000, 1000, saying="differs")
+    service.refuses("snapshot", saying="halted")
+    same(len(service.outputs()), 1, "the outputs")
+    service.refuses("resume", saying="differs")
+    second("stop")
+    service.do("resume", "--accept-loss")
+    service.has_totals([1])
+    same([output.kind for output in service.outputs()[:3]], [REPLY, VOID, REPLY], "the outputs")
+
+
+def sv10_a_version_holds_from_one_offset(cluster):
+    service = Service(cluster)
+    old, new, caller = service.serve(), service.serve(version=2), service.caller()
+    caller("call", "add 1")
+    service.refuses("upgrade", 2, saying=f"process {old.process.pid}")
+    service.do("upgrade", 2, "--force")
+    same(caller("call", "add 1"), ["3"], "the reply")
+    old.refuses("EVERSION", "ended", saying="version 2 from offset 2")
+    service.snapshot()
+    service.start().refuses("EVERSION", "ended", saying="has version 2")
+    new("stop")
+    service.serve(version=3)
+    same(caller("call", "add 1"), ["5"], "the reply after a restore")
+    service.replay(2)
+
+
+def sv11_a_failed_command_is_named_and_skipped(cluster):
+    service = Service(cluster)
+    processes, caller = [service.serve(), service.serve()], service.caller()
+    with processes[0].paused(), processes[1].paused():
+        good = service.append(b"add 1")
+        caller.send("call", "crash")
+        until(lambda: len(service.records("in")) == good + 2, "the call")
+    for process in processes:
+        process.refuses("EREJECTED", "ended", saying=f"offset {good + 1} failed: on purpose")
+    service.has_totals([1])
+    service.is_unhealthy(f"offset {good + 1}", "on purpose")
+    service.refuses("skip", good, saying="cannot be skipped")
+    service.refuses("skip", good + 2, saying="ends at")
+    service.do("skip", good + 1)
+    service.serve()
+    check("skipped" in caller.receive(), "the caller does not learn of the skip")
+    same((caller("call", "add 1"), service.events("crash")), (["2"], []), "the reply and the dropped event")
+    service.replay()
+
+
+def a_skipped_timer_spares_its_record(cluster):
+    service = Service(cluster)
+    service.append(b"timer 13 0")
+    offset = service.append(b"add 1")
+    service.start(fault="timer").refuses("EREJECTED", "ended", saying=f"timer 13 at offset {offset}")
+    service.do("skip", offset)
+    same(service.serve(fault="timer")("read", WAIT_MS), ["1"], "the total")
+
+
+if __name__ == "__main__":
+    main(*((test, nodes(1)) for test in (
+        sv4_the_wall_clock_halts_every_process, sv10_a_version_holds_from_one_offset,
+        sv11_a_failed_command_is_named_and_skipped, a_skipped_timer_spares_its_record)))

@@ -1,0 +1,66 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A call is applied once, for its user, and a session ends only by its caller's silence (SV7)."""
+import os
+import time
+
+from rig import CALL, CLOSE, OPEN, VERSION, Service, as_user, check, main, nodes, same, until
+from cluster import skip_unless_root
+
+USER = 65531
+HOUR_NS = 3600 * 10 ** 9
+
+
+def sv7_a_number_counts_once(cluster):
+    service = Service(cluster)
+    service.append(kind=OPEN, session=7, number=HOUR_NS)
+    for number, amount in (1, 1), (1, 10), (2, 100), (4, 1000), (3, 10000):
+        service.append(b"add %d" % amount, kind=CALL, session=7, number=number)
+    same(service.serve().total(), 101, "the total")
+    same(service.events("expired", 1), ["7"], "the session with a gap")
+
+
+def sv7_sv10_records_of_another_user_are_void(cluster):
+    skip_unless_root()
+    os.chmod(cluster.dir, 0o777)
+    service = Service(cluster)
+    service.do("allow", "--user", USER)
+    service.serve(version=2)
+    caller = service.caller()
+
+    def forge():
+        service.append(b"add 10", kind=CALL, session=caller.session, number=1)
+        service.append(kind=CLOSE, session=caller.session)
+        service.append(kind=VERSION, number=2)
+        service.append(b"add 100")
+    as_user(USER, forge)
+    same(caller("call", "add 1"), ["101"], "the reply")
+
+
+def sv7_only_a_silent_caller_expires(cluster):
+    service = Service(cluster)
+    service.serve()
+    idle, silent = service.caller(session_ms=2000), service.caller(session_ms=2000)
+    with silent.paused():
+        same(service.events("expired", 1), [str(silent.session)], "the expired sessions")
+        silent.send("call", "add 10")
+    check(silent.receive()[1] == "LEAT_ENOSESSION", "the call of an expired session")
+    same(idle("call", "add 1"), ["1"], "the reply")
+    idle.kill()
+    same(service.events("expired", 2)[1], str(idle.session), "the session on a quiet log")
+
+
+def sv7_an_outage_ends_no_session(cluster):
+    service = Service(cluster)
+    service.serve()
+    caller, node = service.caller(session_ms=2000), service.node
+    node.kill()
+    overdue = time.monotonic() + 2.5
+    until(lambda: time.monotonic() > overdue, "the session's timeout to pass")
+    node.start()
+    same(caller("call", "add 1"), ["1"], "the reply")
+
+
+if __name__ == "__main__":
+    main((sv7_a_number_counts_once, nodes(1)),
+         (sv7_sv10_records_of_another_user_are_void, nodes(1, more=f"clients: {{uids: [{USER}]}}\n")),
+         (sv7_only_a_silent_caller_expires, nodes(1)), (sv7_an_outage_ends_no_session, nodes(1)))

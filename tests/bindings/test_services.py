@@ -1,0 +1,151 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The scenarios of replicated services for one language (TAP). Usage: test_services.py LANGUAGE short|slow [WORD...]"""
+import contextlib
+import os
+import sys
+
+from binding import LANGUAGES, ROOT, check, lack, running_cluster, same, tap
+
+sys.path.insert(0, str(ROOT / "tests/apps/service"))
+from rig import REPLY, WAIT_MS, Service, Tally, nodes, program, publisher_of, until, words  # noqa: E402
+
+START_NS = 1_700_000_000 * 10 ** 9
+MS = 10 ** 6
+
+
+def a_unit_test_needs_no_cluster(cluster, language):
+    unit = Tally(cluster, language, LEAT_SOCKET=os.path.join(cluster.dir, "none"))
+    unit("test", START_NS)
+    ann, bob = unit.number("test-open", "ann", 1000), unit.number("test-open", "bob", 0)
+    same(unit("test-call", ann, "who"), words([ann, 1000, 2, START_NS, "-"]), "the context")
+    same(unit("test-call", 0, "add 5"), ["5"], "a plain command")
+    unit.refuses("EREJECTED", "test-call", ann, "nonsense", saying="unknown verb")
+    unit("test-upgrade", 2)
+    same(unit("test-call", ann, "add 5"), ["15"], "the second version")
+    same([unit.number("test-call", ann, text) for text in ("timer 7 9", "timer 7 50", "timer 8 1", "cancel 8")],
+         [0, 1, 0, 1], "whether each timer existed")
+    unit("test-advance", 49)
+    unit("test-close", ann, "expired")
+    unit("test-advance", 1)
+    unit("test-close", bob, "closed")
+    same(unit("test-events"), ["open=ann", "open=bob", "total=5", "version=2", "total=15", f"expired={ann}",
+                               f"timer=7@{START_NS + 50 * MS}", f"closed={bob}"], "the events")
+    unit.fails("ENOSESSION", "test-call", ann, "add 1")
+    unit("test-call", 0, "forget")
+    unit.refuses("EDIFFERS", "test-call", 0, "forget", saying='reply "2" here, and reply "1"')
+    unit("test", START_NS)
+    unit.refuses("EDIFFERS", "test-call", 0, "clock", saying="not deterministic")
+    unit.finish()
+
+
+def calls_events_and_snapshots(cluster, language):
+    service = Service(cluster, language=language)
+    both = service.serve()
+    both.refuses("ENOTFOUND", "open", service.node.socket, "none", "ann", WAIT_MS, 1000, saying="leat service create")
+    service.caller(within=both)
+    same(both("call", "who")[:3], words([both.session, os.getuid(), 1]), "the context")
+    same(both("pipeline", 600, "add 1"), words(range(1, 601)), "pipelined replies")
+    same(sorted(map(int, both("together", 40, "add 1"))), list(range(601, 641)), "concurrent replies")
+    both.refuses("EREJECTED", "call", "nonsense", saying="unknown verb")
+    both.fails("ETOOBIG", "call", "x" * 2 ** 20)
+    both.fails("ETOOBIG", "call", "zeros", 2 ** 20 - 255, outcome="unknown")
+    same(len(both("call", "zeros", 2 ** 20 - 256)[0]), 2 ** 20 - 256, "the largest reply")
+    same((both("call", "tell news"), both.hears()), ([], "told=news"), "an event for the session")
+    service.append(b"who", b"key")
+    service.append(b"add 1")
+    same(both.total(), 641, "a read")
+    until(lambda: both("role") == ["publisher", "up"], "the listeners")
+    service.snapshot()
+    both("stop")
+    both("serve", service.node.socket, service.name, 1)
+    same(both("call", "add 1"), ["642"], "the restored state and session")
+    both("call", "timer 3 1")
+    service.events("timer", 1)
+    both("close")
+    both.fails("ECLOSED", "call", "add 1")
+    until(lambda: str(both.session) in service.events("closed"), "the end of the session")
+    service.has_totals(range(1, 643))
+    check(any(output.kind == REPLY and output.value.endswith(" key") for output in service.outputs()), "no key")
+    both.refuses("EREJECTED", "ended", saying=f"skip {service.name} {service.append(b'crash')}")
+    both.finish()
+
+
+def calls_go_on_through_kills(cluster, language):
+    service = Service(cluster, language=language)
+    processes = [service.serve(node) for node in cluster.nodes]
+    caller, total = service.caller(cluster.nodes[0]), 0
+    for victim in [*cluster.nodes, None]:
+        publisher = publisher_of(processes, caller)
+        caller.send("pipeline", 10000, "add 1")
+        until(lambda: publisher.total() > total, "the first calls")
+        (victim or publisher).kill()
+        if victim is caller.node:
+            until(lambda: processes[0]("role")[1] == "down", "the news of the lost node")
+            victim.start()
+        same(caller.result(), words(range(total + 1, total + 10001)), "the replies")
+        total += 10000
+        if victim and victim is not caller.node:
+            victim.start()
+    service.has_totals(range(1, total + 1))
+    service.replay()
+
+
+def a_caller_hears_of_its_connection_and_its_end(cluster, language):
+    service = Service(cluster, language=language)
+    caller = Tally(cluster, language, cluster.nodes[2])
+    caller.refuses("EAGAIN", "open", caller.node.socket, service.name, "early", 2000, 1000, saying="no process")
+    process = service.serve()
+    service.caller(within=caller, session_ms=3000, timeout_ms=3000)
+    with process.paused():
+        caller.fails("EDEADLINE", "call", "add 1", outcome="unknown")
+    same(caller("call", "add 1"), ["2"], "the call after a late one")
+    caller.node.kill()
+    same(caller("hear"), ["down"], "the news")
+    until(lambda: str(caller.session) in service.events("expired"), "the expiry")
+    caller.node.start()
+    same(caller.hears(), "ended", "the news")
+    caller.refuses("ENOSESSION", "call", "add 1", saying="expired")
+    same(process.total(), 2, "the total")
+
+
+def languages_serve_together_until_one_reads_the_clock(cluster, language):
+    service = Service(cluster, language=language)
+    others = [name for name in ["c", *LANGUAGES] if name != language and (name == "c" or not lack(name))]
+    processes = [service.serve(version=2)]
+    caller = service.caller()
+    caller("call", "add 1")
+    service.snapshot()
+    processes += [service.serve(version=2, language=name) for name in others if program(name).exists()]
+    service.do("upgrade", 2)
+    for command in "add 2", "who", "timer 1 0", "tell x", "nonsense", "echo":
+        caller.answer("call", command)
+    same({process.total() for process in processes}, {5}, "the totals")
+    offset = service.append(b"clock")
+    for process in processes:
+        process.becomes("halted").fails("EDIFFERS", "read", WAIT_MS)
+    service.is_unhealthy(f"offset {offset}", "not deterministic")
+    check(f"offset {offset}" in service.replay(2, code=1), "the replay does not name the command")
+
+
+SHORT = [a_unit_test_needs_no_cluster, calls_events_and_snapshots]
+SLOW = [calls_go_on_through_kills, a_caller_hears_of_its_connection_and_its_end,
+        languages_serve_together_until_one_reads_the_clock]
+
+
+def main():
+    if len(sys.argv) < 3 or sys.argv[2] not in ("short", "slow"):
+        sys.exit(__doc__)
+    language, part, *chosen = sys.argv[1:]
+    tests = [(test.__name__.replace("_", " "), lambda cluster, test=test: test(cluster, language))
+             for test in (SHORT if part == "short" else SLOW)
+             if not chosen or any(word in test.__name__ for word in chosen)]
+    lacking = language != "c" and lack(language)
+    if lacking or part == "slow":
+        return tap.run_tests(tests, lambda: running_cluster(**nodes()), lacking)
+    with running_cluster(**nodes(1)) as cluster:
+        return tap.run_tests(tests, lambda: contextlib.nullcontext(cluster))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
