@@ -19,7 +19,7 @@ static char *line, why[1024];
 static bool is_unknown;
 static FILE *answer;
 
-static char *word(void)
+static const char *word(void)
 {
     return line ? strsep(&line, " ") : "";
 }
@@ -333,7 +333,8 @@ static void run_line(void)
                     {"test-close", test_close},
                     {"test-upgrade", test_upgrade},
                     {"test-events", test_events}};
-    char *name = word(), *words;
+    const char *name = word();
+    char *words;
     size_t length;
     int rc = LEAT_EINVAL;
     answer = open_memstream(&words, &length);
