@@ -33,8 +33,8 @@ bool leat_node_row_is_sane(const struct leat_node_row *row)
     if (row->state == LEAT_NODE_FREE)
         return memcmp(row, &free_row, sizeof(*row)) == 0;
     return row->node_id != 0 && row->state <= LEAT_NODE_LEAVING &&
-           (row->flags & ~LEAT_NODE_DRAINED) == 0 && row->rack[LEAT_RACK_BYTES - 1] == 0 &&
-           row->address.host[LEAT_HOST_BYTES - 1] == 0;
+           (row->flags & ~(LEAT_NODE_DRAINED | LEAT_NODE_CLIENT)) == 0 &&
+           row->rack[LEAT_RACK_BYTES - 1] == 0 && row->address.host[LEAT_HOST_BYTES - 1] == 0;
 }
 
 bool leat_placement_is_sane(const struct leat_placement_row *row, const struct leat_node_row *nodes)
@@ -52,6 +52,7 @@ bool leat_placement_is_sane(const struct leat_placement_row *row, const struct l
     }
     for (unsigned i = 0; i < row->holder_count; i++) {
         if (row->rows[i] >= LEAT_NODES_MAX || nodes[row->rows[i]].state == LEAT_NODE_FREE ||
+            leat_node_is_client(&nodes[row->rows[i]]) ||
             (i > 0 && row->rows[i] <= row->rows[i - 1]) || row->names[i] > row->version)
             return false;
     }

@@ -65,7 +65,7 @@ foreach page, functions : man_pages
 endforeach
 
 # What the messages of leatd and the man pages send people to.
-install_data('leat.example.yaml', 'leat.single.yaml', 'leat.rack.yaml', 'guide.md', 'operations.md',
+install_data('leat.example.yaml', 'leat.single.yaml', 'leat.rack.yaml', 'guide.md', 'operations.md', 'client-nodes.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('backup.md', 'configuration.md', 'monitoring.md', 'troubleshooting.md', 'upgrades.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')

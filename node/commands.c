@@ -19,7 +19,8 @@ static bool nodes_know_chains(const struct node_log *log)
 {
     const struct peer_table *peers = log->table->peers;
     for (unsigned i = 0; i < peers->count; i++) {
-        if (peers->all[i].node_id != 0 && peers->all[i].wire_version < LEAT_WIRE_VERSION_CUT)
+        if (peers->all[i].node_id != 0 && !peers->all[i].is_client &&
+            peers->all[i].wire_version < LEAT_WIRE_VERSION_CUT)
             return false;
     }
     return true;
@@ -210,8 +211,12 @@ static int command_run(struct node_worker *worker, struct node_command *command)
         node_status_fill(worker, command->status);
         return LEAT_OK;
     case NODE_COMMAND_CATALOGUE:
+        if (mirrors_await_catalogue(worker, command))
+            return mirrors_park(worker, command);
         return command_catalogue(worker, command);
     case NODE_COMMAND_PARTITIONS:
+        if (mirrors_await_catalogue(worker, command))
+            return mirrors_park(worker, command);
         return command_partitions(worker, command);
     case NODE_COMMAND_CHANGE:
         return worker->env.is_expelled ? LEAT_EREMOVED : admin_begin(&worker->requests, command);

@@ -26,7 +26,7 @@ node_folders = {
   '.': ['apply/apply.c', 'lifecycle/caches.c', 'lifecycle/expulsion.c', 'lifecycle/lifecycle.c', 'lifecycle/lifecycle_place.c',
         'lifecycle/log_boot.c', 'lifecycle/log_life.c', 'lifecycle/mirrors.c', 'lifecycle/removed.c',
         'boot.c', 'commands.c', 'format.c', 'node.c', 'pass.c', 'port_config.c', 'preflight.c', 'receive.c', 'recover.c',
-        'port_alone.c', 'report.c', 'sleep.c', 'status.c', 'status_view.c', 'trace.c'],
+        'port_alone.c', 'rejoin.c', 'report.c', 'sleep.c', 'status.c', 'status_view.c', 'trace.c'],
 }
 inc_node = include_directories('include')
 dataplane_headers = dataplane_dep.partial_dependency(compile_args: true, includes: true)

@@ -30,6 +30,7 @@
 #include "pause.h"
 #include "port_config.h"
 #include "recover.h"
+#include "rejoin.h"
 #include "report.h"
 #include "sleep.h"
 #include "worker.h"
@@ -76,6 +77,8 @@ struct node {
     atomic_int phase;         /* raised by worker 0 */
     atomic_int fatal;         /* a negative enum leat_error, of any worker: all stop at once (V4) */
     atomic_bool stop_wanted;  /* by the supervisor: a signal came */
+    int stop_signal;          /* which one; SIGUSR1 is worker 0's, for a restart */
+    bool restarts;            /* by worker 0: it has sent that */
     atomic_bool control_gone; /* by the supervisor: every client is detached */
     atomic_bool helper_stop;
     pthread_t supervisor, helper;
@@ -145,6 +148,7 @@ static void node_signals(sigset_t *set)
     sigemptyset(set);
     sigaddset(set, SIGTERM);
     sigaddset(set, SIGINT);
+    sigaddset(set, SIGUSR1);
     struct sigaction hangup; /* one that nohup has us ignore would be waited for all the same */
     if (sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN)
         sigaddset(set, SIGHUP);
@@ -156,11 +160,10 @@ static void *node_supervise(void *context)
 {
     struct node *node = context;
     sigset_t set;
-    int signal_number;
     node_signals(&set);
     do
-        sigwait(&set, &signal_number);
-    while (signal_number == SIGHUP && logger_reopen(&node->out, node->config));
+        sigwait(&set, &node->stop_signal);
+    while (node->stop_signal == SIGHUP && logger_reopen(&node->out, node->config));
     atomic_store(&node->stop_wanted, true);
     node_wake_workers(node);
     while (atomic_load(&node->phase) < NODE_CLOSING) {
@@ -258,6 +261,8 @@ static bool node_all_reached(const struct node *node, int phase)
 static void node_advance_phase(struct node *node)
 {
     int phase = atomic_load_explicit(&node->phase, memory_order_relaxed);
+    if (node->lanes[0].worker->peers.own_standing.restarts && !node->restarts && !node->stop_wanted)
+        node->restarts = pthread_kill(node->supervisor, SIGUSR1) == 0;
     if (phase == NODE_SERVING && atomic_load_explicit(&node->stop_wanted, memory_order_relaxed)) {
         logger_line(&node->out, LEAT_LOG_INFO,
                     "stopping: transferring leadership and draining writes");
@@ -416,7 +421,9 @@ static int node_stop_clean(struct node *node)
         rc = rc == LEAT_OK ? one : rc;
     }
     logger_line(&node->out, LEAT_LOG_INFO, "stopped%s", rc == LEAT_OK ? "" : ", not clean");
-    return rc;
+    for (uint32_t i = 0; i < node->lane_count && rc == LEAT_OK; i++)
+        rc = rejoin_prepare(node->lanes[i].worker);
+    return rc == LEAT_OK && node->restarts && node->stop_signal == SIGUSR1 ? LEAT_NODE_RESTART : rc;
 }
 
 static int node_serve(struct node *node)
@@ -533,7 +540,7 @@ static int node_load_recovery(struct node *node)
         recover_load(node->config, &node->recovery, &node->recovery_is_new, error, sizeof(error));
     if (rc != LEAT_OK)
         logger_line(&node->out, LEAT_LOG_ERROR, "%s", error);
-    return rc;
+    return rc == LEAT_OK ? rejoin_finish(node->config, &node->out) : rc;
 }
 
 static int node_consume_recovery(struct node *node)

@@ -247,6 +247,12 @@ static int report_make(const struct leat_config *config, struct recovery_report 
         !leat_uuid_equal(&storage.identity.cluster, &config->cluster))
         return refuse(refusal, LEAT_ENODE, "%s belongs to another node or cluster than %s says",
                       config->data_dir, config->path);
+    int row = catalogue_node(&report->catalogue, config->node_id);
+    if (row >= 0 && leat_node_is_client(&report->catalogue.nodes[row]))
+        return refuse(refusal, LEAT_EINVAL,
+                      "node %" PRIu32
+                      " is a client node: recover the other nodes, and it rejoins by itself",
+                      config->node_id);
     if (survey.unclean)
         return refuse(
             refusal, LEAT_EINVAL,

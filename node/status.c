@@ -70,6 +70,7 @@ static void status_fill_peers(struct node_worker *worker, struct node_status *st
         status->peers[at].node_id = peer->node_id;
         status->peers[at].link = (struct node_status_link){0};
         status->peers[at].up = leat_port_peer_is_up(worker->env.port, i);
+        status->peers[at].is_client = peer->is_client;
         status->peers[at].known = link->known;
         status->peers[at].refused = link->refused;
         status->peers[at].heard = link->known && peers_is_live(&worker->peers, peer);
@@ -189,6 +190,7 @@ static void status_fill_node(struct node_worker *worker, struct node_status *sta
     status->incarnation = worker->env.incarnation;
     status->uptime_ns = worker->env.now_ns - worker->started_ns;
     status->cluster_time_ns = worker->env.stamp_ns;
+    status->is_client = worker->peers.is_client;
     status->draining = worker->env.draining;
     status->expelled = (uint8_t)peers_expulsion(&worker->peers);
     status->conflict_count = conflict_list(&worker->peers, status->conflicts);

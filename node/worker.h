@@ -37,6 +37,7 @@ struct node_trace {
 /* A command that waits for a copy of its log (mirrors.c). */
 struct node_parked {
     struct node_command *command; /* NULL: free */
+    bool awaits_catalogue;        /* first (CN3) */
     uint64_t since_ns;
     _Atomic uint32_t wanted_log;  /* for the lifecycle thread; 0: none */
     _Atomic uint32_t refused_log; /* from it: there is no room for that one */
@@ -149,6 +150,8 @@ void expulsion_store(const struct leat_config *config, struct node_logger *out,
 void expulsion_follow(struct node_worker *worker);
 
 /* mirrors.c */
+/* CN3: the catalogue here may be of another history, or lack a log that the client has used. */
+bool mirrors_await_catalogue(const struct node_worker *worker, const struct node_command *command);
 /* For a command whose log has no copy here. Returns its result, or NODE_COMMAND_LATER. */
 int mirrors_park(struct node_worker *worker, struct node_command *command);
 /* A parked command that can run now (*ret_error 0) or has failed; NULL: none. */

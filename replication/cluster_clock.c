@@ -51,6 +51,7 @@ void leat_cluster_clock_hear(struct leat_cluster_clock *clock, unsigned peer, ui
         .received_ns = now_ns,
         .wall_offset_ns = reading->wall_ns - middle_ns,
         .time_offset_ns = reading->time_ns - middle_ns,
+        .has_time = reading->time_ns != 0,
         .confirmed = reading->confirmed,
     };
     /* Any node may lead next, so all must know of a step. A step to a time that lies ahead of
@@ -228,6 +229,24 @@ int64_t leat_cluster_clock_update(struct leat_cluster_clock *clock, uint64_t now
         ((clock->doubtful && clock->member_count > 1) || clock_may_be_early(clock, &view, now_ns));
     clock->follows_own = backed == 0 && clock->offset_ns == view.walls[0] && !clock->doubtful;
     return step_ns;
+}
+
+int64_t leat_cluster_clock_adopt(struct leat_cluster_clock *clock, uint64_t now_ns,
+                                 uint64_t wall_ns)
+{
+    const struct leat_clock_sample *best = NULL;
+    for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
+        const struct leat_clock_sample *sample = &clock->samples[i];
+        if (sample->received_ns != 0 && now_ns - sample->received_ns <= LEAT_CLOCK_SAMPLE_NS &&
+            sample->has_time && (!best || sample->confirmed > best->confirmed))
+            best = sample;
+    }
+    if (!best)
+        return 0;
+    clock->doubtful = false;
+    clock->follows_own = leat_clocks_agree(wall_ns - now_ns, best->time_offset_ns);
+    return clock_set(clock, now_ns, best->time_offset_ns,
+                     best->confirmed ? LEAT_CLOCK_CONFIRMED : LEAT_CLOCK_PROVISIONAL);
 }
 
 uint64_t leat_cluster_clock_age(const struct leat_cluster_clock *clock, uint64_t time_ns,

@@ -4,6 +4,7 @@
  * which makes it one; a crash in between leaves a directory that open calls unformatted. The
  * genesis BASE frame of a log is less than a block, so it lies in the first journal record.
  */
+#include "format_write.h"
 #include "state.h"
 #include "disk/files.h"
 #include "segments/segments.h"
@@ -412,12 +413,10 @@ static void format_name_node(struct format *format)
     memcpy(format->identity.member_ids, config->member_ids, sizeof(config->member_ids));
 }
 
-int leat_storage_format(const struct leat_format_config *config, char *error, unsigned error_bytes)
+int format_write(const struct leat_format_config *config, const struct leat_uuid *disk, char *error,
+                 unsigned error_bytes)
 {
     struct format format = {.config = config, .error = error, .error_bytes = error_bytes};
-    int rc = format_check_directory(&format);
-    if (rc != LEAT_OK)
-        return rc;
     format_name_node(&format);
     format.buffer = leat_block_alloc(HELPER_WRITE_BYTES);
     struct leat_rng random;
@@ -428,7 +427,9 @@ int leat_storage_format(const struct leat_format_config *config, char *error, un
                            "out of memory, or no random numbers are available");
     }
     format.identity.journal_secret = (uint32_t)leat_rng_next(&random);
-    rc = format_lock(&format, config->directory);
+    if (disk)
+        format.identity.node = *disk;
+    int rc = format_lock(&format, config->directory);
     for (uint32_t worker = 0; worker < config->worker_count && rc == LEAT_OK; worker++)
         rc = format_worker(&format, worker);
     if (rc == LEAT_OK && leat_path_flush(config->directory) != LEAT_OK)
@@ -439,4 +440,11 @@ int leat_storage_format(const struct leat_format_config *config, char *error, un
         rc = format_identity(&format);
     leat_block_free(format.buffer);
     return rc;
+}
+
+int leat_storage_format(const struct leat_format_config *config, char *error, unsigned error_bytes)
+{
+    const struct format format = {.config = config, .error = error, .error_bytes = error_bytes};
+    int rc = format_check_directory(&format);
+    return rc == LEAT_OK ? format_write(config, NULL, error, error_bytes) : rc;
 }

@@ -92,10 +92,13 @@ static bool address_read(const char *text, struct leat_node_address *address)
 static int row_fill(const struct leat_new_node *node, struct leat_node_row *row, char *explanation,
                     size_t explanation_bytes)
 {
-    static const uint64_t zeros[4];
+    static const uint64_t zeros[3];
     const char *address = node->address ? node->address : "";
     if (node->reserved_word != 0 || memcmp(node->reserved, zeros, sizeof(zeros)) != 0)
         return client_invalid(explanation, explanation_bytes, "reserved fields must be zero");
+    if (node->flags > LEAT_NEW_NODE_CLIENT)
+        return client_invalid(explanation, explanation_bytes,
+                              "flags must be 0 or LEAT_NEW_NODE_CLIENT");
     if ((node->address || node->replaces == 0) && !address_read(address, &row->address))
         return client_invalid(explanation, explanation_bytes,
                               "the address is '%.120s', expected a host's IPv4 address, or a host "
@@ -107,9 +110,23 @@ static int row_fill(const struct leat_new_node *node, struct leat_node_row *row,
                               node->rack, LEAT_RACK_BYTES - 1);
     row->node_id = node->node;
     row->replaces = node->replaces;
+    row->flags = node->flags != 0 ? LEAT_NODE_CLIENT : 0;
     row->worker_count = node->worker_count;
     row->address.port = node->port;
     return LEAT_OK;
+}
+
+/* The leader of an older release would ignore the flag, and add a node that takes replicas. */
+static int check_client_level(const char *socket, char *explanation, size_t explanation_bytes)
+{
+    struct client_catalogue *catalogue = malloc(sizeof(*catalogue));
+    int rc = catalogue ? client_catalogue_read(socket, catalogue) : LEAT_ENOMEM;
+    if (rc == LEAT_OK && catalogue->feature_level < LEAT_FEATURE_LEVEL_CLIENT_NODES)
+        rc = client_invalid(explanation, explanation_bytes,
+                            "a client node needs feature level %u: run 'leat node upgrade' first",
+                            LEAT_FEATURE_LEVEL_CLIENT_NODES);
+    free(catalogue);
+    return rc;
 }
 
 /* ---- nodes ---- */
@@ -119,6 +136,8 @@ int leat_cluster_add(const char *socket, const struct leat_new_node *node, uint3
 {
     struct leat_cluster_request request = {.operation = LEAT_CLUSTER_ADD};
     int rc = row_fill(node, &request.node, explanation, explanation_bytes);
+    if (rc == LEAT_OK && leat_node_is_client(&request.node))
+        rc = check_client_level(socket, explanation, explanation_bytes);
     return rc != LEAT_OK ? rc : operate(socket, &request, ret_node, explanation, explanation_bytes);
 }
 

@@ -126,7 +126,7 @@ static bool wire_logs_are_valid(const uint8_t *payload, uint32_t payload_bytes)
 
 static bool wire_hello_is_valid(const struct leat_wire_hello *hello, uint32_t payload_bytes)
 {
-    return (hello->flags & ~1u) == 0 && payload_bytes == 0;
+    return (hello->flags & ~3u) == 0 && payload_bytes == 0;
 }
 
 static bool wire_heartbeat_is_valid(const struct leat_wire_heartbeat *heartbeat,
@@ -286,7 +286,9 @@ static bool wire_conflict_is_valid(const struct leat_wire_conflict *conflict,
 {
     return conflict->finding <= LEAT_CONFLICT_LAST &&
            conflict->expelled <= LEAT_CONFLICT_NOT_JOINED &&
-           (conflict->flags & ~LEAT_CONFLICT_ASKS) == 0 && payload_bytes == 0;
+           (conflict->flags & ~LEAT_CONFLICT_ASKS) == 0 &&
+           payload_bytes ==
+               (conflict->finding == LEAT_CONFLICT_OUTDATED ? sizeof(struct leat_uuid) : 0);
 }
 
 static bool wire_body_is_valid(const struct leat_wire_header *header, const void *body,

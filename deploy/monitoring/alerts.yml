@@ -12,7 +12,7 @@ groups:
           action: "Start the node, or replace it with leat node replace."
 
       - alert: LeatNodeUnreachable
-        expr: min by (job, node) (leat_cluster_node_up{state!="joining"}) == 0
+        expr: min by (job, node) (leat_cluster_node_up{state!~"joining|client"}) == 0
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -11,7 +11,7 @@ leat-cluster - run a Leat cluster on this host
 *leat cluster up* [*--nodes* _N_] [*--net* *memif*|*udp*] [*--replicated*] [*--encrypt*] [*--sql*] [*--kv*] [*--kafka*] [*--no-start*]++
 *leat cluster status*++
 *leat cluster start*|*stop*|*kill* _NODE_++
-*leat cluster add* [*--rack* _NAME_]++
+*leat cluster add* [*--client*] [*--rack* _NAME_]++
 *leat cluster replace* _NODE_ [*--rack* _NAME_]++
 *leat cluster remove* _NODE_++
 *leat cluster down* [*--purge*]
@@ -51,7 +51,7 @@ Programs that use *libleat*(3) need a socket's path, which *leat cluster status*
 	Adds a node with the next number, and returns when it holds its replicas. Its configuration is a
 	copy of another node's, except for *socket*, *storage* and *log*. The command rewrites *nodes*
 	in the other files and keeps your other edits. With memif it restarts the other nodes one at a
-	time.
+	time. *--client* raises the feature level to 6, and adds a client node, which holds no replicas.
 
 *replace* _NODE_
 	Adds a node that takes over the replicas of _NODE_, and then stops _NODE_ and deletes its files.

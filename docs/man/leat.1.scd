@@ -339,9 +339,11 @@ resumes the wait.
 	Lists each node's state, address, rack, replicas, leaders and highest feature level. *--json*
 	prints the cluster view of *leat_cluster*(3). Aliases: *node list*, *nodes*.
 
-*node add* _ADDRESS_[:_PORT_] [*--rack* _NAME_] [*--id* _N_]
+*node add* _ADDRESS_[:_PORT_] [*--client*] [*--rack* _NAME_] [*--id* _N_]
 	Registers a node, and prints its id, its token for *format --join* and the next steps. *--json*
 	prints the node's object in the cluster view, with _node_ and _token_.
+	*--client* adds a client node, which holds no replicas. It needs feature level 6. *health*,
+	*node upgrade* and *recover* do not count it. Its successor by *node replace* is one too.
 
 *node replace* _NODE_ [_ADDRESS_[:_PORT_]] [*--rack* _NAME_] [*--id* _N_]
 	As *node add*, for a node that takes over the replicas of _NODE_. The address and the rack
@@ -354,7 +356,8 @@ resumes the wait.
 	Cancels the node's join, replacement or removal.
 
 *node wait* [_NODE_]
-	Waits until _NODE_ holds its replicas or has left. Without _NODE_, waits for all changes.
+	Waits until _NODE_ holds its replicas or has left. Without _NODE_, waits for all changes but
+	those of client nodes.
 
 *node drain* _NODE_ [*--end*]
 	Transfers the leadership of all logs away from the node, or lets it lead again.

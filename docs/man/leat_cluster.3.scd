@@ -40,7 +40,8 @@ progress. The first change raises the cluster's feature level to 2, which releas
 
 *leat_cluster_add* registers a node and returns its id. The node's *token* in the cluster view is
 the argument of *leat format --join*. If _replaces_ is set, the new node takes over that node's
-replicas, and that node leaves.
+replicas, and that node leaves. *LEAT_NEW_NODE_CLIENT* in _flags_ adds a client node, which never
+holds a replica. That needs feature level 6. The successor of a client node is one too.
 
 *leat_cluster_remove* moves a node's replicas to other nodes and then removes it. Its id is never
 used again. *leat_cluster_cancel* cancels a node's join, replacement or removal.
@@ -63,7 +64,7 @@ given), *last_log_id* (the same for logs), and three arrays. *expelled* is empty
 node has stopped serving: removed, banned or not_joined. *expelled_text* says so in words.
 
 *nodes*
-	*id*, *state* (joining, active or leaving), *drained*, *up*, *address*, *port*, *rack*,
+	*id*, *state* (joining, active or leaving), *client*, *drained*, *up*, *address*, *port*, *rack*,
 	*feature_level* (the highest that it supports; 0 if unknown), *replaces*, the numbers of
 	*replicas* and *leaders*, and the *token* of a joining node. *disk_bytes* and *disk_free_bytes* are
 	0 if they are not known. *disk_full*, *disk_stuck* and *unreported* are as in *leat health*.

@@ -42,6 +42,10 @@ directory once with *leat format* *--config* _FILE_.
 *SIGHUP*
 	Reopens *log.file*. A node without a log file shuts down.
 
+*SIGUSR1*
+	Like *SIGTERM*. After a forced recovery, a client node sends it to itself, and then starts again
+	in the same process.
+
 Killing the process loses no acknowledged record.
 
 # FILES

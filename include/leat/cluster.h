@@ -20,6 +20,10 @@ extern "C" {
  * the caller frees. leat_cluster(3) lists the fields. Errors: as of leat_logs. */
 LEAT_API int leat_cluster_status(const char *socket, char **ret_json);
 
+/* A client node serves the applications of its host, and never holds a replica. It needs feature
+ * level 6. The successor of a client node is one too. */
+#define LEAT_NEW_NODE_CLIENT 1u
+
 struct leat_new_node {
     const char *address;   /* an IPv4 address or a host name; NULL: that of `replaces` */
     const char *rack;      /* NULL: none, or that of `replaces` */
@@ -28,7 +32,8 @@ struct leat_new_node {
     uint16_t port;         /* UDP port of its first worker; 0: as `replaces`, or another node */
     uint16_t worker_count; /* 0: the node reports it when it joins */
     uint32_t reserved_word;
-    uint64_t reserved[4]; /* for later settings; not zero: EINVAL */
+    uint64_t flags;       /* LEAT_NEW_NODE_CLIENT, or 0 */
+    uint64_t reserved[3]; /* for later settings; not zero: EINVAL */
 };
 
 /* Registers a node. Its "token" in the cluster view is the argument of leat format --join. */

@@ -71,6 +71,11 @@ static bool log_apply_catalogue(struct node_worker *worker, const struct node_lo
 static bool log_apply_cluster(struct node_worker *worker, const struct node_log *log,
                               const struct leat_cluster_payload *payload)
 {
+    if (payload->effect == LEAT_EFFECT_LEVEL && payload->result > LEAT_FEATURE_LEVEL_MAX)
+        logger_line(worker->env.out, LEAT_LOG_ERROR,
+                    "the cluster is at feature level %u, and this release supports %u: upgrade "
+                    "this node; its data directory is intact",
+                    payload->result, LEAT_FEATURE_LEVEL_MAX);
     if (log->id != 0 || catalogue_apply_cluster(worker->catalogue.committed, payload) != LEAT_OK)
         return false;
     if (payload->effect == LEAT_EFFECT_PLACE)

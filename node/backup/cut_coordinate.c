@@ -25,8 +25,9 @@ static void cut_send(struct peer_table *peers, unsigned peer, unsigned worker,
 static bool link_reads_cuts(const struct peer_table *peers, const struct node_peer *peer,
                             unsigned worker)
 {
-    return peer->wire_version >= LEAT_WIRE_VERSION_CUT && link_is_needed(peers, peer, worker) &&
-           peer->links[worker].known && peers_is_live(peers, peer);
+    return !peer->is_client && peer->wire_version >= LEAT_WIRE_VERSION_CUT &&
+           link_is_needed(peers, peer, worker) && peer->links[worker].known &&
+           peers_is_live(peers, peer);
 }
 
 /* ---- asking ---- */

@@ -90,7 +90,9 @@ static int judge_drain(const struct change *change)
     int index = catalogue_node(change->catalogue, change->request->node.node_id);
     if (index < 0)
         return refuse_node(change, change->request->node.node_id);
-    change_node(change, index)->flags = change->request->node.flags & LEAT_NODE_DRAINED;
+    struct leat_node_row *row = change_node(change, index);
+    row->flags =
+        (row->flags & LEAT_NODE_CLIENT) | (change->request->node.flags & LEAT_NODE_DRAINED);
     return LEAT_OK;
 }
 
@@ -159,6 +161,7 @@ static struct leat_node_row joining_row(const struct change *change, int replace
     struct leat_node_row row = {
         .node_id = asked->node_id != 0 ? asked->node_id : catalogue->last_node_id + 1,
         .state = LEAT_NODE_JOINING,
+        .flags = (replaced >= 0 ? like : asked)->flags & LEAT_NODE_CLIENT,
         .worker_count = asked->worker_count,
         .replaces = asked->replaces,
         .address = asked->address,
@@ -175,6 +178,21 @@ static struct leat_node_row joining_row(const struct change *change, int replace
     return row;
 }
 
+static int check_client_node(const struct change *change, int replaced)
+{
+    const struct node_catalogue *catalogue = change->catalogue;
+    if (catalogue->feature_level < LEAT_FEATURE_LEVEL_CLIENT_NODES)
+        return change_refuse(change, LEAT_EINVAL,
+                             "a client node needs feature level %u: run 'leat node upgrade' first",
+                             LEAT_FEATURE_LEVEL_CLIENT_NODES);
+    if (replaced >= 0 && !leat_node_is_client(&catalogue->nodes[replaced]))
+        return change_refuse(change, LEAT_EINVAL,
+                             "a client node cannot take the replicas of node %" PRIu32
+                             ": add the one, and remove the other",
+                             catalogue->nodes[replaced].node_id);
+    return LEAT_OK;
+}
+
 static int judge_add(const struct change *change)
 {
     const struct node_catalogue *catalogue = change->catalogue;
@@ -184,6 +202,9 @@ static int judge_add(const struct change *change)
     uint64_t free_rows = catalogue_nodes_in(catalogue, LEAT_NODE_FREE);
     if (replaces != 0 && replaced < 0)
         return refuse_node(change, replaces);
+    if (leat_node_is_client(&change->request->node) &&
+        check_client_node(change, replaced) != LEAT_OK)
+        return LEAT_EINVAL;
     if (successor >= 0 && catalogue->nodes[replaced].state == LEAT_NODE_LEAVING) {
         change_node(change, successor); /* the replacement has begun already */
         return LEAT_OK;
@@ -278,6 +299,11 @@ static int check_receiver(const struct change *change, const struct node_loads *
 {
     const struct leat_node_row *to = &change->catalogue->nodes[node];
     const struct leat_catalogue_row *log = catalogue_find(change->catalogue, row->log_id);
+    if (leat_node_is_client(to))
+        return change_refuse(change, LEAT_EINVAL,
+                             "node %" PRIu32
+                             " is a client node, which holds no replicas: choose another node",
+                             to->node_id);
     if (to->state != LEAT_NODE_ACTIVE)
         return change_refuse(change, LEAT_EINVAL, "node %" PRIu32 " is %s: choose an active node",
                              to->node_id,
@@ -470,8 +496,10 @@ int changes_judge_create(const struct node_catalogue *catalogue, const struct no
         (factor != 0 && (factor % 2 == 0 || factor > LEAT_MEMBERS_MAX || factor > size)))
         return change_refuse(&change, LEAT_EINVAL,
                              "--replicas is %" PRIu32
-                             ", expected 1, 3, 5 or 7, and at most the cluster's %u node%s",
-                             factor, size, size == 1 ? "" : "s");
+                             ", expected 1, 3, 5 or 7, and at most the cluster's %u node%s%s",
+                             factor, size, size == 1 ? "" : "s",
+                             catalogue_client_nodes(catalogue) ? " (client nodes do not count)"
+                                                               : "");
     if (factor == 0)
         factor = size > LEAT_MEMBERS_MAX ? DEFAULT_FACTOR_LARGE : LEAT_MEMBERS_MAX;
     if (limits->loads)

@@ -68,6 +68,40 @@ uint32_t recovery_name(const struct recovery_order *order, uint32_t log_id, uint
     return LEAT_NAME_MIRROR;
 }
 
+/* ---- the disks of client nodes (CN4) ---- */
+
+/* The id of such a disk. The last two words tell it from a random id. */
+struct client_disk {
+    uint32_t version, reports_crc, magic, node_id;
+};
+_Static_assert(sizeof(struct client_disk) == sizeof(struct leat_uuid), "no padding");
+
+struct leat_uuid recovery_make_disk(const struct recovery_order *order, uint32_t node_id)
+{
+    const struct client_disk words = {order->version, order->reports_crc, RECOVERY_ORDER_MAGIC,
+                                      node_id};
+    struct leat_uuid disk;
+    memcpy(&disk, &words, sizeof(disk));
+    return disk;
+}
+
+uint32_t recovery_disk_version(const struct leat_uuid *disk, uint32_t node_id)
+{
+    struct client_disk words = {0};
+    if (disk)
+        memcpy(&words, disk, sizeof(words));
+    return words.magic == RECOVERY_ORDER_MAGIC && words.node_id == node_id ? words.version : 0;
+}
+
+const struct leat_uuid *recovery_client_disk(const struct recovery_order *order, uint32_t node_id)
+{
+    for (uint32_t i = 0; order && i < LEAT_NODES_MAX; i++) {
+        if (order->survivors[i].node_id == node_id && leat_node_is_client(&order->survivors[i]))
+            return &order->survivors[i].disk;
+    }
+    return NULL;
+}
+
 /* ---- bringing the catalogue to the order ---- */
 
 /* The lost nodes go last, so their absence shows that all else is done. */
@@ -111,6 +145,22 @@ static bool next_survivor(const struct recovery_order *order,
             .effect = LEAT_EFFECT_NODE, .index = (uint16_t)index, .node = *row};
         ret_payload->node.state = LEAT_NODE_ACTIVE;
         ret_payload->node.disk = order->survivors[i].disk;
+        return true;
+    }
+    return false;
+}
+
+static bool next_client(const struct recovery_order *order, const struct node_catalogue *catalogue,
+                        struct leat_cluster_payload *ret_payload)
+{
+    for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
+        const struct leat_node_row *row = &catalogue->nodes[i];
+        const struct leat_uuid *disk = recovery_client_disk(order, row->node_id);
+        if (!disk || leat_uuid_equal(disk, &row->disk))
+            continue;
+        *ret_payload = (struct leat_cluster_payload){
+            .effect = LEAT_EFFECT_NODE, .index = (uint16_t)i, .node = *row};
+        ret_payload->node.disk = *disk;
         return true;
     }
     return false;
@@ -185,6 +235,7 @@ bool recovery_next(const struct recovery_order *order, const struct node_catalog
 {
     return !recovery_is_applied(order, catalogue) &&
            (next_survivor(order, catalogue, ret_payload) ||
+            next_client(order, catalogue, ret_payload) ||
             next_placement(order, catalogue, ret_payload) ||
             next_lost(order, catalogue, ret_payload));
 }

@@ -85,8 +85,9 @@ struct recovery_order {
     uint32_t log_count;
     uint32_t reports_crc;
     uint32_t lost[LEAT_NODES_MAX];
-    struct leat_node_row survivors[LEAT_NODES_MAX]; /* by id */
-    struct recovery_log logs[LEAT_LOGS_MAX];        /* by id */
+    /* By id. The client nodes follow them, with their new disks (CN4), and then zeros. */
+    struct leat_node_row survivors[LEAT_NODES_MAX];
+    struct recovery_log logs[LEAT_LOGS_MAX]; /* by id */
 };
 
 /* ---- forced_plan.c ---- */
@@ -103,6 +104,11 @@ int recovery_plan(const struct recovery_report *const *reports, uint32_t report_
 bool recovery_order_is_sane(const struct recovery_order *order);
 bool recovery_bans(const struct recovery_order *order, uint32_t node_id);
 bool recovery_has_survivor(const struct recovery_order *order, uint32_t node_id);
+/* The disk that the order gives a client node; NULL: it lists no such client node. */
+const struct leat_uuid *recovery_client_disk(const struct recovery_order *order, uint32_t node_id);
+struct leat_uuid recovery_make_disk(const struct recovery_order *order, uint32_t node_id);
+/* The version of the order that gave the node this disk; 0: none did, or `disk` is NULL. */
+uint32_t recovery_disk_version(const struct leat_uuid *disk, uint32_t node_id);
 /* What survivors compare in their HELLOs; 0: there is no order. */
 uint32_t recovery_id(const struct recovery_order *order);
 /* NULL: the order does not list that log. */

@@ -130,7 +130,7 @@ static bool is_retired(const struct planning *plan, uint32_t node_id)
 static int check_node(const struct planning *plan, uint32_t node_id)
 {
     if (node_id == 0 || is_retired(plan, node_id) || recovery_bans(plan->order, node_id) ||
-        recovery_has_survivor(plan->order, node_id))
+        recovery_has_survivor(plan->order, node_id) || recovery_client_disk(plan->order, node_id))
         return LEAT_OK;
     return refuse(plan, "node %" PRIu32 " has no report: give its report, or add it to --lost",
                   node_id);
@@ -161,10 +161,26 @@ static int check_survivor(const struct planning *plan, const struct recovery_rep
     if (is_retired(plan, node_id))
         return refuse(plan, "node %" PRIu32 " was removed from the cluster: leave its report out",
                       node_id);
+    if (row >= 0 && leat_node_is_client(&catalogue->nodes[row]))
+        return refuse(plan, "node %" PRIu32 " is a client node: leave its report out", node_id);
     if (row >= 0 && !leat_uuid_is_zero(&catalogue->nodes[row].disk) &&
         !leat_uuid_equal(&catalogue->nodes[row].disk, &report->node.disk))
         return refuse(plan, "node %" PRIu32 " was formatted again: add it to --lost", node_id);
     return check_report_nodes(plan, report);
+}
+
+/* CN4: a client node may have seen more than any survivor, so its disk is no longer accepted. */
+static void plan_client_nodes(const struct planning *plan)
+{
+    struct recovery_order *order = plan->order;
+    const struct node_catalogue *catalogue = &plan->source->catalogue;
+    uint32_t count = order->survivor_count;
+    for (uint64_t left = catalogue_client_nodes(catalogue); left != 0 && count < LEAT_NODES_MAX;) {
+        struct leat_node_row row = catalogue->nodes[node_take(&left)];
+        row.disk = recovery_make_disk(order, row.node_id);
+        if (!recovery_bans(order, row.node_id))
+            order->survivors[count++] = row;
+    }
 }
 
 static int plan_nodes(const struct planning *plan)
@@ -182,6 +198,7 @@ static int plan_nodes(const struct planning *plan)
     if (rows > LEAT_NODES_MAX)
         return refuse(plan, "the survivors and the recovered node table have more than %u nodes",
                       LEAT_NODES_MAX);
+    plan_client_nodes(plan);
     int rc = LEAT_OK;
     for (uint32_t i = 0; i < plan->count && rc == LEAT_OK; i++)
         rc = check_survivor(plan, plan->reports[i]);

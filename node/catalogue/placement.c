@@ -27,6 +27,14 @@ uint64_t catalogue_nodes_in(const struct node_catalogue *catalogue, enum leat_no
     return nodes;
 }
 
+uint64_t catalogue_client_nodes(const struct node_catalogue *catalogue)
+{
+    uint64_t nodes = 0;
+    for (unsigned i = 0; i < LEAT_NODES_MAX; i++)
+        nodes |= leat_node_is_client(&catalogue->nodes[i]) ? node_bit(i) : 0;
+    return nodes;
+}
+
 const struct leat_placement_row *catalogue_placement(const struct node_catalogue *catalogue,
                                                      uint32_t log_id)
 {
@@ -179,6 +187,11 @@ static int apply_node(struct node_catalogue *catalogue, unsigned index,
     if (is_new                         ? row->node_id <= catalogue->last_node_id /* MB10 */
         : row->state == LEAT_NODE_FREE ? node_holds_replicas(catalogue, index)
                                        : row->node_id != before.node_id)
+        return LEAT_ECORRUPT;
+    if (is_new
+            ? leat_node_is_client(row) && catalogue->feature_level < LEAT_FEATURE_LEVEL_CLIENT_NODES
+            : row->state != LEAT_NODE_FREE &&
+                  leat_node_is_client(row) != leat_node_is_client(&before))
         return LEAT_ECORRUPT;
     apply_succession(catalogue, &before, row);
     catalogue->nodes[index] = *row;

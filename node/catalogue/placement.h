@@ -89,6 +89,7 @@ static inline bool catalogue_has_nodes(const struct node_catalogue *catalogue)
 /* The node's row; -1: it has none. */
 int catalogue_node(const struct node_catalogue *catalogue, uint32_t node_id);
 uint64_t catalogue_nodes_in(const struct node_catalogue *catalogue, enum leat_node_state state);
+uint64_t catalogue_client_nodes(const struct node_catalogue *catalogue);
 /* NULL: no such log, or the cluster has no placements yet. */
 const struct leat_placement_row *catalogue_placement(const struct node_catalogue *catalogue,
                                                      uint32_t log_id);
@@ -155,7 +156,8 @@ struct node_loads {
 
 void planner_loads(const struct node_catalogue *catalogue, const struct node_health *health,
                    struct node_loads *ret_loads);
-/* The nodes that count for a log's size: the active ones, and those whose successor is joining. */
+/* The nodes that count for a log's size: the active ones, and those whose successor is joining.
+ * No client node is among them (CN1). */
 uint64_t planner_staying(const struct node_catalogue *catalogue);
 /* What is left of a node's memory budget. */
 uint64_t planner_room(const struct node_catalogue *catalogue, const struct node_loads *loads,

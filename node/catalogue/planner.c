@@ -125,7 +125,7 @@ bool planner_has_place(const struct node_catalogue *catalogue, const struct node
            node_worker_logs(&catalogue->nodes[row]);
 }
 
-uint64_t planner_staying(const struct node_catalogue *catalogue)
+static uint64_t nodes_staying(const struct node_catalogue *catalogue)
 {
     uint64_t staying = catalogue_nodes_in(catalogue, LEAT_NODE_ACTIVE);
     for (uint64_t left = catalogue_nodes_in(catalogue, LEAT_NODE_JOINING); left != 0;) {
@@ -133,6 +133,11 @@ uint64_t planner_staying(const struct node_catalogue *catalogue)
         staying |= awaits >= 0 ? node_bit((unsigned)awaits) : 0;
     }
     return staying;
+}
+
+uint64_t planner_staying(const struct node_catalogue *catalogue)
+{
+    return nodes_staying(catalogue) & ~catalogue_client_nodes(catalogue);
 }
 
 uint64_t planner_room(const struct node_catalogue *catalogue, const struct node_loads *loads,
@@ -383,7 +388,7 @@ static bool plan_leader(const struct plan *plan, struct leat_placement_row *ret_
 bool planner_next(const struct node_catalogue *catalogue, const struct node_health *health,
                   struct leat_cluster_payload *ret_payload)
 {
-    uint64_t active = catalogue_nodes_in(catalogue, LEAT_NODE_ACTIVE);
+    uint64_t active = catalogue_nodes_in(catalogue, LEAT_NODE_ACTIVE) & planner_staying(catalogue);
     uint64_t leaving = catalogue_nodes_in(catalogue, LEAT_NODE_LEAVING);
     bool many_silent = 3 * node_set_count(active & ~health->live) > node_set_count(active);
     struct plan plan = {.catalogue = catalogue,
@@ -392,7 +397,7 @@ bool planner_next(const struct node_catalogue *catalogue, const struct node_heal
                         .receivers = active & health->live,
                         .dead = many_silent ? 0 : health->dead};
     planner_loads(catalogue, health, &plan.loads);
-    for (uint64_t left = leaving & ~plan.staying; left != 0;) {
+    for (uint64_t left = leaving & ~nodes_staying(catalogue); left != 0;) {
         unsigned node = node_take(&left);
         if (plan.loads.replicas[node] != 0)
             continue;

@@ -33,6 +33,9 @@ static const struct {
          "knows another data directory under this node's id", ""},
     [LEAT_CONFLICT_OTHER_PLAN] = {"other_plan", "has not stored this node's recovery plan",
                                   "has a recovery plan that this node has not stored", ""},
+    [LEAT_CONFLICT_OUTDATED] = {"outdated", "is a client node from before the forced recovery",
+                                "takes this node for a client node from before a forced recovery",
+                                ""},
 };
 
 const char *conflict_name(enum leat_conflict conflict)

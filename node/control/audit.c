@@ -321,6 +321,8 @@ static void add_cluster(cJSON *line, const struct leat_cluster_request *request,
         cJSON_AddStringToObject(line, "address", text);
     else if (adds)
         add_untrusted(line, "address", address->host, sizeof(address->host));
+    if (adds && leat_node_is_client(&request->node))
+        cJSON_AddTrueToObject(line, "client_node");
     if (request->operation == LEAT_CLUSTER_DRAIN)
         cJSON_AddBoolToObject(line, "drained", (request->node.flags & LEAT_NODE_DRAINED) != 0);
     if (request->operation == LEAT_CLUSTER_REVOKE)

@@ -110,7 +110,7 @@ struct node_status {
     enum leat_config_net net;
     uint64_t incarnation, uptime_ns;
     uint64_t cluster_time_ns; /* 0: not set yet */
-    bool draining;
+    bool draining, is_client;
     struct node_disk disk;
     uint8_t expelled; /* enum leat_conflict */
     uint32_t conflict_count;
@@ -123,7 +123,7 @@ struct node_status {
     uint32_t peer_count;
     struct {
         uint32_t node_id;
-        bool up, known, refused, heard;
+        bool up, known, refused, heard, is_client;
         uint32_t feature_level; /* 0: not known */
         uint32_t worker_count;
         uint64_t incarnation, heard_ago_ns;

@@ -365,6 +365,7 @@ static void status_peers_json(cJSON *root, const struct node_status *status)
         cJSON *peer = cJSON_CreateObject();
         add(peer, "node", status->peers[i].node_id);
         cJSON_AddBoolToObject(peer, "link", status->peers[i].up);
+        cJSON_AddBoolToObject(peer, "client", status->peers[i].is_client);
         cJSON_AddBoolToObject(peer, "known", status->peers[i].known);
         cJSON_AddBoolToObject(peer, "refused", status->peers[i].refused);
         cJSON_AddBoolToObject(peer, "encrypted", status->peers[i].serial != 0);
@@ -428,6 +429,7 @@ char *node_status_json(struct node_status *status)
     add(root, "incarnation", status->incarnation);
     add(root, "uptime_ms", status->uptime_ns / 1000000);
     add(root, "cluster_time_ns", status->cluster_time_ns);
+    cJSON_AddBoolToObject(root, "client", status->is_client);
     cJSON_AddBoolToObject(root, "draining", status->draining);
     cJSON_AddBoolToObject(root, "left_cluster", status->expelled != LEAT_CONFLICT_NONE);
     cJSON_AddBoolToObject(root, "disk_full", (status->disk.flags & LEAT_DISK_FULL) != 0);

@@ -499,6 +499,8 @@ static void *lifecycle_thread(void *context)
             node_pause(life->pause, true); /* its placements are from before the recovery */
             continue;
         }
+        if (life_is_member(life))
+            atomic_store(&life->workers[0]->peers.own_standing.is_current, true);
         life_tell_leader(life);
         life->has_waiters = life_has_waiters(life);
         if (life->left || life->has_waiters || leat_clock_monotonic_ns() >= life->next_ns)

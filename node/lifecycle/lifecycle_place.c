@@ -138,10 +138,19 @@ bool life_is_idle_mirror(const struct node_lifecycle *life, const struct life_ru
                          now_ns, life->config);
 }
 
+static bool life_wants_cache(const struct node_lifecycle *life, const struct life_running *running)
+{
+    if (!life_is_mirror(life, running))
+        return false;
+    int row = catalogue_node(&life->catalogue, life->config->node_id);
+    return life->config->placement.mirrors == LEAT_MIRRORS_CACHE ||
+           (row >= 0 && leat_node_is_client(&life->catalogue.nodes[row]));
+}
+
 void life_choose_kind(const struct node_lifecycle *life, struct node_log *log,
                       struct life_running *running)
 {
-    if (life->config->placement.mirrors != LEAT_MIRRORS_CACHE || !life_is_mirror(life, running))
+    if (!life_wants_cache(life, running))
         return;
     log->group.is_cache = running->is_cache = true;
     log_dma_close(log); /* a cache never leads */
@@ -155,8 +164,7 @@ bool life_is_misfit(const struct node_lifecycle *life, const struct life_running
     const struct node_log *log = running->log;
     if (running->placement.leader_id == 0)
         return false;
-    bool wants_cache =
-        life->config->placement.mirrors == LEAT_MIRRORS_CACHE && life_is_mirror(life, running);
+    bool wants_cache = life_wants_cache(life, running);
     if (running->is_cache != wants_cache)
         return true;
     return wants_cache && atomic_load_explicit(&log->group.unused_ns, memory_order_relaxed) != 0 &&
@@ -175,6 +183,9 @@ static bool report_description(struct node_lifecycle *life,
     if (index < 0)
         return false;
     const struct leat_node_row *row = &life->catalogue.nodes[index];
+    if (recovery_disk_version(&env->node, row->node_id) >
+        recovery_disk_version(&row->disk, row->node_id))
+        return false; /* CN4: log 0 is about to get this disk */
     if (!leat_uuid_is_zero(&row->disk) && !life_is_member(life)) {
         if (!life->refused_disk)
             logger_line(life->out, LEAT_LOG_ERROR,

@@ -47,11 +47,23 @@ static int mirrors_judge(struct node_worker *worker, struct node_command *comman
     return LEAT_EACCESS;
 }
 
+static bool reads_catalogue(const struct node_command *command)
+{
+    return command->kind == NODE_COMMAND_CATALOGUE || command->kind == NODE_COMMAND_PARTITIONS;
+}
+
+bool mirrors_await_catalogue(const struct node_worker *worker, const struct node_command *command)
+{
+    return command->user && !atomic_load(&worker->peers.standing->is_current) &&
+           !worker->env.is_expelled && peers_may_be_client(&worker->peers);
+}
+
 int mirrors_park(struct node_worker *worker, struct node_command *command)
 {
     struct node_parked *room = NULL;
     uint32_t own = 0;
-    int rc = mirrors_judge(worker, command);
+    bool awaits = mirrors_await_catalogue(worker, command) || reads_catalogue(command);
+    int rc = awaits ? LEAT_OK : mirrors_judge(worker, command);
     if (rc != LEAT_OK)
         return rc;
     if (command->kind == NODE_COMMAND_TAIL && command->position == LEAT_CONTROL_TAIL_ANY)
@@ -70,9 +82,10 @@ int mirrors_park(struct node_worker *worker, struct node_command *command)
     if (!node_may_take_place(command->uid, own, NODE_PARKED_MAX - worker->parking.count))
         return LEAT_EAGAIN;
     room->command = command;
+    room->awaits_catalogue = awaits;
     room->since_ns = worker->env.now_ns;
     atomic_store_explicit(&room->refused_log, 0, memory_order_relaxed);
-    atomic_store_explicit(&room->wanted_log, command->log_id, memory_order_relaxed);
+    atomic_store_explicit(&room->wanted_log, awaits ? 0 : command->log_id, memory_order_relaxed);
     worker->parking.count++;
     return NODE_COMMAND_LATER;
 }
@@ -97,6 +110,28 @@ void mirrors_mark_copying(struct node_log *log)
         __atomic_fetch_and(flags, ~(uint32_t)LEAT_ARENA_COPYING, __ATOMIC_RELEASE);
 }
 
+/* Once the catalogue is current, a log's command goes on to wait for the copy. */
+static int catalogue_verdict(struct node_worker *worker, struct node_parked *parked, bool is_late)
+{
+    struct node_command *command = parked->command;
+    if (mirrors_await_catalogue(worker, command)) {
+        if (!is_late)
+            return NODE_COMMAND_LATER;
+        snprintf(command->text, command->text_bytes,
+                 "node %u has not reached the leader of log 0 since its start: try again",
+                 worker->env.config->node_id);
+        return reads_catalogue(command) ? LEAT_ENOLEADER : LEAT_EAGAIN;
+    }
+    if (reads_catalogue(command))
+        return LEAT_OK;
+    int rc = mirrors_judge(worker, command);
+    if (rc != LEAT_OK)
+        return rc;
+    parked->awaits_catalogue = false;
+    atomic_store_explicit(&parked->wanted_log, command->log_id, memory_order_relaxed);
+    return NODE_COMMAND_LATER;
+}
+
 /* NODE_COMMAND_LATER: it stays parked. */
 static int parked_verdict(struct node_worker *worker, struct node_parked *parked)
 {
@@ -105,6 +140,8 @@ static int parked_verdict(struct node_worker *worker, struct node_parked *parked
     bool is_late = worker->env.now_ns - parked->since_ns > PARKED_NS || worker->env.draining;
     if (worker->env.is_expelled)
         return LEAT_EREMOVED;
+    if (parked->awaits_catalogue)
+        return catalogue_verdict(worker, parked, is_late);
     if (log && log->group.leaves && command->rings &&
         (log->group.users[command->rings->connection / 64] >> command->rings->connection % 64 & 1))
         return LEAT_EAGAIN; /* its connection ends only after this answer */
@@ -122,7 +159,7 @@ static int parked_verdict(struct node_worker *worker, struct node_parked *parked
     }
     if (mirrors_judge(worker, command) == LEAT_ENOLOG)
         return LEAT_ENOLOG;
-    if (is_late && worker->logs.disk_full &&
+    if (is_late && worker->logs.disk_full && !worker->peers.is_client &&
         worker->env.config->placement.mirrors == LEAT_MIRRORS_FULL) {
         snprintf(command->text, command->text_bytes,
                  "node %u has no replica of log %u, and its disk is too full for a mirror: use a "

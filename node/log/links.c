@@ -86,6 +86,11 @@ bool peers_take_hello(struct log_table *logs, unsigned index, const struct leat_
         return true;
     }
     if (!link->known || link->incarnation != hello->incarnation) {
+        if (hello->incarnation < link->incarnation &&
+            recovery_disk_version(&hello->node, peer->node_id) != 0) {
+            logs->peers->freed |= leat_member_bit(peer->member); /* CN4: it counts from the start */
+            logs_follow_peers(logs);
+        }
         peers_greet(logs->peers, index, view);
         conflict_forget(logs->peers, peer->node_id);
         heartbeat_new_life(logs, index, other, hello->incarnation);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * MB15. A CONFLICT answers a HELLO that shows another history, or a CONFLICT that asks. An answer
- * is never longer than its question, and at most two more messages follow it. See conflict.h.
+ * is never longer than a HELLO, and at most two more messages follow it. See conflict.h.
  */
 #include "conflict.h"
 
@@ -12,6 +12,7 @@
 #include "seal.h"
 
 #define CONFLICT_CURRENT_NS 5000000000u /* after its last message */
+#define CONFLICT_UNLED_NS   1000000000u /* CN5: log 0 has had no leader for so long */
 
 /* ---- the record ---- */
 
@@ -83,6 +84,8 @@ static enum leat_conflict conflict_find(const struct peer_table *peers,
         return LEAT_CONFLICT_BANNED;
     if (peers_is_retired(peers, node_id))
         return LEAT_CONFLICT_REMOVED;
+    if (recovery_disk_version(disk, node_id) > recovery_disk_version(&said->node, node_id))
+        return LEAT_CONFLICT_OUTDATED;
     if (disk && !leat_uuid_equal(disk, &said->node))
         return LEAT_CONFLICT_OTHER_DISK;
     if (recovery_has_survivor(recovery, node_id) && said->recovery != recovery_id(recovery))
@@ -122,19 +125,53 @@ static bool conflict_obeys(const struct peer_table *peers, const struct leat_pac
            conflict_lists(peers, node_id) && conflict_lists(peers, peers->env->config->node_id);
 }
 
+/* CN4: a client node takes the disk of a later forced recovery from any node of its cluster. Its
+ * own table is of the old history, and says nothing about the sender. CN5: one that the survivors
+ * do not list restarts, and then serves nothing (CN3). True: this node restarts. */
+static bool conflict_restarts(struct peer_table *peers, const struct leat_wire_view *view,
+                              enum leat_conflict finding)
+{
+    struct node_standing *standing = peers->standing;
+    uint32_t own_id = peers->env->config->node_id;
+    struct leat_uuid disk = {{0}};
+    if (finding == LEAT_CONFLICT_OUTDATED)
+        memcpy(&disk, view->payload, sizeof(disk));
+    bool is_later =
+        recovery_disk_version(&disk, own_id) > recovery_disk_version(&peers->env->node, own_id);
+    bool is_unlisted = finding == LEAT_CONFLICT_OTHER_PLAN && atomic_load(&standing->is_current) &&
+                       peers->env->now_ns - peers->led_ns >= CONFLICT_UNLED_NS;
+    if (!peers_may_be_client(peers) || !(is_later || is_unlisted))
+        return false;
+    if (!atomic_load(&standing->restarts))
+        logger_line(peers->env->out, LEAT_LOG_WARNING,
+                    "node %" PRIu32
+                    " has been through a forced recovery: this client node restarts %s",
+                    view->header->from_node,
+                    is_later ? "without its catalogue and its tail caches"
+                             : "and waits, because that node does not list it");
+    if (is_later)
+        standing->next_disk = disk;
+    atomic_store(&standing->restarts, true);
+    return true;
+}
+
 /* ---- messages ---- */
 
 static void conflict_send(struct peer_table *peers, const struct hello_logs *own, unsigned index,
                           struct leat_wire_conflict conflict)
 {
     struct leat_wire_header header;
+    const struct leat_uuid *disk = conflict.finding == LEAT_CONFLICT_OUTDATED
+                                       ? peers_known_disk(peers, peer_link_id(&peers->all[index]))
+                                       : NULL;
     conflict.node = peers->env->node;
     memcpy(conflict.genesis_crc, own->genesis_crc, sizeof(conflict.genesis_crc));
     conflict.recovery = recovery_id(peers->env->recovery);
     conflict.expelled = (uint8_t)peers_expulsion(peers);
     peers_header(peers, index, LEAT_WIRE_CONFLICT, &header);
     header.version = LEAT_WIRE_VERSION_RELAY; /* an older node counts and drops it */
-    peers_send_link(peers, index, 0, &header, &conflict, sizeof(conflict), NULL, 0);
+    peers_send_link(peers, index, 0, &header, &conflict, sizeof(conflict), disk,
+                    disk ? sizeof(*disk) : 0);
 }
 
 /* A removed node that knows it is no danger, so it is silent. The others may hold records that the
@@ -190,6 +227,16 @@ bool conflict_hear(struct peer_table *peers, const struct hello_logs *own,
         conflict_forget(peers, header->from_node);
         return true;
     }
+    if ((!peers->sealer || packet->was_sealed) && !peers_genesis_differs(own, said.genesis_crc) &&
+        conflict_restarts(peers, view, said.finding))
+        return true;
+    if (found == LEAT_CONFLICT_OTHER_DISK &&
+        recovery_disk_version(&said.node, header->from_node) != 0)
+        return true; /* CN4: this node's table has yet to get that disk */
+    if (found == LEAT_CONFLICT_NONE && is_hello && peers->env->recovery &&
+        !recovery_client_disk(peers->env->recovery, header->from_node) &&
+        peers_is_unlisted_client(peers, header->from_node, view->body))
+        found = LEAT_CONFLICT_OTHER_PLAN;
     if (found == LEAT_CONFLICT_NONE && said.finding == 0 && said.expelled == 0)
         return false;
     int index = conflict_link(peers, packet, header);
@@ -202,15 +249,16 @@ bool conflict_hear(struct peer_table *peers, const struct hello_logs *own,
         news.ipv4 = peers->all[index].heard_ipv4;
     if (conflict_obeys(peers, packet, header->from_node, found, &said))
         peers_expel(peers, said.finding);
-    if (peers_expulsion(peers) != LEAT_CONFLICT_REMOVED)
+    if (peers_expulsion(peers) != LEAT_CONFLICT_REMOVED && found != LEAT_CONFLICT_OUTDATED)
         conflict_record(peers, news);
     /* Only the cluster that lists a node can know that it was to join, so the other one asks. */
     struct leat_wire_conflict answer = {
         .finding = (uint8_t)found,
         .flags = is_hello && found == LEAT_CONFLICT_FOREIGN ? LEAT_CONFLICT_ASKS : 0,
         .to_incarnation = header->from_incarnation};
-    if (index >= 0 && (is_hello || (said.flags & LEAT_CONFLICT_ASKS) ||
-                       peers_expulsion(peers) == LEAT_CONFLICT_REMOVED))
+    if (index >= 0 &&
+        (is_hello || (said.flags & LEAT_CONFLICT_ASKS) || found == LEAT_CONFLICT_OUTDATED ||
+         peers_expulsion(peers) == LEAT_CONFLICT_REMOVED))
         conflict_send(peers, own, (unsigned)index, answer);
     return true;
 }

@@ -24,6 +24,9 @@ void peers_send_hello(struct peer_table *peers, const struct hello_logs *own, un
         .durable_high = {own->durable_high[0], own->durable_high[1]},
         .genesis_crc = {own->genesis_crc[0], own->genesis_crc[1]},
     };
+    const struct leat_node_row *row = peers_row(peers, peers->env->config->node_id);
+    if (leat_node_is_client(row) && leat_uuid_equal(&row->disk, &hello.node))
+        hello.flags |= NODE_HELLO_CLIENT;
     peers_header(peers, peer, LEAT_WIRE_HELLO, &header);
     header.version = hello.recovery != 0 ? LEAT_WIRE_VERSION_NAMES : LEAT_WIRE_VERSION;
     peers_send_link(peers, peer, other, &header, &hello, sizeof(hello), NULL, 0);
@@ -57,6 +60,14 @@ bool peers_genesis_differs(const struct hello_logs *own, const uint32_t genesis_
     return false;
 }
 
+bool peers_is_unlisted_client(const struct peer_table *peers, uint32_t node_id,
+                              const struct leat_wire_hello *hello)
+{
+    const struct leat_node_row *row = peers_row(peers, node_id);
+    return (hello->flags & NODE_HELLO_CLIENT) &&
+           (!leat_node_is_client(row) || leat_uuid_is_zero(&row->disk));
+}
+
 /* A disk of this cluster, and the one that is known under this id. */
 static bool peers_disk_is_known(struct peer_table *peers, const struct hello_logs *own,
                                 uint32_t node_id, struct node_link *link,
@@ -80,6 +91,11 @@ static bool peers_disk_is_known(struct peer_table *peers, const struct hello_log
         peers_refuse(peers, node_id, link, LEAT_WIRE_DROP_IDENTITY,
                      "it has not stored this node's recovery plan: run 'leat recover' there with "
                      "the same reports");
+        return false;
+    }
+    if (peers_is_unlisted_client(peers, node_id, hello) ||
+        recovery_disk_version(disk, node_id) != recovery_disk_version(&hello->node, node_id)) {
+        peers->env->drops[LEAT_WIRE_DROP_IDENTITY]++; /* until one of the two has caught up */
         return false;
     }
     if (disk && !leat_uuid_equal(disk, &hello->node)) {

@@ -32,6 +32,7 @@
 #include "replication/link.h"
 
 #define NODE_HELLO_ANSWER 1u /* a flag of HELLO: the receiver shall answer with its own */
+#define NODE_HELLO_CLIENT 2u /* the sender's node table pins its disk as that of a client node */
 
 /* This worker and one worker of a peer. Both speak in the name of their nodes' incarnations. */
 struct node_link {
@@ -105,6 +106,7 @@ struct node_peer {
     uint32_t outsider_id; /* who has borrowed the free place (outsiders.c); 0: nobody */
     uint64_t sent_count;  /* messages to it */
     uint8_t member;       /* its index in the logs' cores */
+    bool is_client;       /* by the node table */
     uint8_t worker_count; /* 0: not known yet */
     uint32_t budget_mib;  /* likewise; of its memory.budget */
     struct node_link links[LEAT_WORKERS_MAX]; /* by its worker */
@@ -134,6 +136,9 @@ struct node_peer {
 struct node_standing {
     _Atomic uint8_t expelled;               /* by worker 0, once: enum leat_conflict */
     atomic_bool is_empty[LEAT_WORKERS_MAX]; /* by each worker: a lone founder's, without records */
+    atomic_bool is_current; /* by the lifecycle thread: the catalogue has caught up (CN3) */
+    atomic_bool restarts;   /* by worker 0, once: this client node must start again (CN4, CN5), */
+    struct leat_uuid next_disk; /* and with this disk; zero: with its present one */
 };
 
 struct node_transport {
@@ -162,7 +167,8 @@ struct peer_table {
     struct leat_cluster_clock clock;
     uint64_t freed, added;          /* member indexes that the logs have yet to follow */
     uint64_t sent_high;             /* of messages to any former peer */
-    uint32_t cluster_size;          /* nodes that have joined, this one included */
+    uint32_t cluster_size;          /* nodes that have joined, without client nodes */
+    bool is_client;                 /* this node is one, by the node table */
     bool lacks_index;               /* for a node of the table */
     bool doubts_level;              /* peers_note_leader() */
     uint64_t led_ns;                /* when log 0 last had a leader here */
@@ -224,6 +230,8 @@ static inline enum leat_conflict peers_expulsion(const struct peer_table *peers)
 /* The node was removed or banned. */
 bool peers_is_retired(const struct peer_table *peers, uint32_t node_id);
 bool peers_is_founder(const struct peer_table *peers, uint32_t node_id);
+/* This node is a client node, or has not found its own row yet. */
+bool peers_may_be_client(const struct peer_table *peers);
 /* This node has founded its cluster alone, and has never added a node. */
 bool peers_is_alone(const struct peer_table *peers);
 /* Worker 0. Each worker then stops serving at its next probe or command. The first cause stays. */
@@ -298,6 +306,9 @@ void items_flush(struct peer_table *peers);
 void peers_send_hello(struct peer_table *peers, const struct hello_logs *own, unsigned peer,
                       unsigned other, bool ask);
 bool peers_genesis_differs(const struct hello_logs *own, const uint32_t genesis_crc[2]);
+/* CN5: the sender has joined as a client node, and this node's table does not say so. */
+bool peers_is_unlisted_client(const struct peer_table *peers, uint32_t node_id,
+                              const struct leat_wire_hello *hello);
 /* False, and counted: the hello is malformed, replayed, or from a disk that is refused. */
 bool peers_judge_hello(struct peer_table *peers, const struct hello_logs *own, unsigned index,
                        const struct leat_wire_view *view);

@@ -86,7 +86,9 @@ void peers_take_probe(struct peer_table *peers, unsigned index, const struct lea
         .step_sum_ns = probe->step_sum_ns,
         .confirmed = (probe->flags & LEAT_PROBE_CONFIRMED) != 0,
     };
-    leat_cluster_clock_hear(&peers->clock, index, probe->asked_ns, peers->env->now_ns, &reading);
+    if (!peer->is_client) /* CN2 */
+        leat_cluster_clock_hear(&peers->clock, index, probe->asked_ns, peers->env->now_ns,
+                                &reading);
     leat_presence_take(&peer->presence, probe->asked_ns, probe->client_first, probe->client_total,
                        (const uint32_t *)(const void *)view->payload,
                        view->payload_bytes / (uint32_t)sizeof(uint32_t));
@@ -145,7 +147,7 @@ static double clock_seconds(int64_t ns)
 
 static void clock_report_guess(struct peer_table *peers, enum leat_clock_reach reach)
 {
-    if (peers->env->number != 0 || peers->cluster_size == 1)
+    if (peers->env->number != 0 || peers->cluster_size == 1 || peers->is_client)
         return;
     if (reach == LEAT_CLOCK_MUTE)
         logger_line(peers->env->out, LEAT_LOG_INFO,
@@ -200,13 +202,17 @@ void peers_probe(struct peer_table *peers, uint64_t wall_ns)
             waited_ns < PROBE_INTERVAL_NS ? waited_ns : PROBE_INTERVAL_NS;
         if (other < 0)
             continue;
-        linked++;
-        mute += probe_is_ignored(&peers->all[i], &peers->all[i].links[other]);
+        linked += !peers->all[i].is_client;
+        mute += !peers->all[i].is_client &&
+                probe_is_ignored(&peers->all[i], &peers->all[i].links[other]);
         probe_send(peers, i, (unsigned)other, &request, NULL, 0);
     }
     enum leat_clock_state before = peers->clock.state;
     enum leat_clock_reach reach = probe_reach(peers, linked, mute);
-    int64_t step_ns = leat_cluster_clock_update(&peers->clock, peers->env->now_ns, wall_ns, reach);
+    int64_t step_ns =
+        peers->is_client
+            ? leat_cluster_clock_adopt(&peers->clock, peers->env->now_ns, wall_ns)
+            : leat_cluster_clock_update(&peers->clock, peers->env->now_ns, wall_ns, reach);
     if (before == LEAT_CLOCK_UNSET && peers->clock.state == LEAT_CLOCK_PROVISIONAL)
         clock_report_guess(peers, reach);
     clock_report(peers, step_ns, wall_ns);

@@ -48,6 +48,9 @@ const struct leat_uuid *peers_known_disk(const struct peer_table *peers, uint32_
 {
     const struct leat_node_row *row = peers_row(peers, node_id);
     const struct leat_peer_pin *pin = peers_pinned(peers, node_id);
+    const struct leat_uuid *ordered = recovery_client_disk(peers->env->recovery, node_id);
+    if (ordered) /* CN4: log 0 may not have the order yet */
+        return ordered;
     if (row && !leat_uuid_is_zero(&row->disk)) /* MB10 */
         return &row->disk;
     return pin ? &pin->node : NULL;
@@ -72,6 +75,12 @@ bool peers_is_founder(const struct peer_table *peers, uint32_t node_id)
 static bool roster_is_founder(const struct peer_table *peers)
 {
     return peers_is_founder(peers, peers->env->config->node_id);
+}
+
+bool peers_may_be_client(const struct peer_table *peers)
+{
+    return peers->is_client ||
+           (!peers_row(peers, peers->env->config->node_id) && !roster_is_founder(peers));
 }
 
 bool peers_is_alone(const struct peer_table *peers)
@@ -158,8 +167,12 @@ static void roster_count(struct peer_table *peers)
         if (peers->node_ids[i + (i >= peers->env->self)] != 0)
             peers->count = i + 1;
     }
+    for (unsigned i = 0; i < peers->count; i++)
+        peers->all[i].is_client = leat_node_is_client(peers_row(peers, peers->all[i].node_id));
+    peers->is_client = leat_node_is_client(peers_row(peers, peers->env->config->node_id));
     for (unsigned i = 0; i < LEAT_NODES_MAX; i++)
         size += peers->directory.nodes[i].state >= LEAT_NODE_ACTIVE &&
+                !leat_node_is_client(&peers->directory.nodes[i]) &&
                 !peers_is_retired(peers, peers->directory.nodes[i].node_id);
     if (size == 0 && peers->env->recovery)
         size = peers->env->recovery->survivor_count;

@@ -157,7 +157,7 @@ uint64_t transport_majority_trip_ns(const struct peer_table *peers)
     for (unsigned i = 0; i < peers->count; i++) {
         const struct node_peer *peer = &peers->all[i];
         const struct node_link *link = &peer->links[peers_worker_of(peer, peers->env->number)];
-        if (!link->known || !link->layer || !peers_is_live(peers, peer))
+        if (!link->known || !link->layer || peer->is_client || !peers_is_live(peers, peer))
             continue;
         unsigned at = count++;
         for (; at > 1 && sorted[at - 1] > link->layer->window.trip.least_ns; at--)

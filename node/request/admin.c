@@ -74,7 +74,7 @@ static void admin_least_budget(const struct request_table *requests,
     for (uint32_t i = 0; i < requests->logs->peers->count; i++) {
         const struct node_peer *peer = &requests->logs->peers->all[i];
         uint64_t bytes = (uint64_t)peer->budget_mib << 20;
-        if (bytes != 0 && bytes < limits->arena_budget_bytes) {
+        if (bytes != 0 && !peer->is_client && bytes < limits->arena_budget_bytes) {
             limits->arena_budget_bytes = bytes;
             limits->budget_node = peer->node_id;
         }
@@ -119,7 +119,7 @@ static bool admin_has_descriptors(struct request_table *requests,
                                   unsigned why_bytes)
 {
     static _Thread_local struct logger_rate rate;
-    if (change->operation != LEAT_CATALOGUE_CREATE ||
+    if (change->operation != LEAT_CATALOGUE_CREATE || requests->logs->peers->is_client ||
         catalogue_find_name(catalogue, change->row.name))
         return true;
     uint32_t count = 1;

@@ -152,7 +152,7 @@ static int raise_check(struct request_table *requests, uint32_t leaves, char *wh
 }
 
 /* Every release that can be in a node table reads level 3. An active node must have announced any
- * higher level. */
+ * higher level. A client node that is too old stops instead (CN2). */
 static int upgrade_check(const struct request_table *requests,
                          const struct node_catalogue *catalogue, uint32_t level, char *why,
                          unsigned why_bytes)
@@ -164,6 +164,7 @@ static int upgrade_check(const struct request_table *requests,
         bool is_unknown = !peer || peer->feature_level == 0;
         bool is_live = peer && peers_is_live(peers, peer);
         if (node_id == requests->env->config->node_id ||
+            leat_node_is_client(&catalogue->nodes[i]) ||
             (is_unknown ? level == LEAT_FEATURE_LEVEL_TRANSACTIONS ||
                               catalogue->nodes[i].state != LEAT_NODE_ACTIVE
                         : peer->feature_level >= level))

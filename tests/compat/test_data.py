@@ -11,7 +11,7 @@ from fixtures import (HERE, RELEASES, digest, leat, messages, read_log, record, 
                       unpack, unpack_backup, verify)
 import members
 import test_owners as owners
-from cluster import Node, check, run_tests
+from cluster import Cluster, Node, check, run_tests
 from objects import Keeper, Store
 from test_backup import records as restored_records
 from test_backup_cut import completions_restore
@@ -135,6 +135,14 @@ def format10_opens(cluster):
         check([row["data"] for row in read_log(first, log)] == expected, f"log {log} has other records")
     rest = leat(first, "tail", "--topic", "orders", "--consumer", "billing")
     check([(row["key"], row["data"], len(row["headers"])) for row in rest] == [("ann", "two\n", 1)], f"{rest}")
+
+
+def client_node_opens(cluster: Cluster) -> None:
+    unpack_nodes(cluster, "client_node")
+    _, client = start(cluster)
+    members.until(lambda: members.run(client, "log", "ls", code=None).returncode == 0, "the client node to serve")
+    check(client.says("to rejoin") and client.answer()["client"], "it has rejoined as a client node")
+    check([row["data"] for row in read_log(client, "default")] == ["kept\n"], "the record")
 
 
 def check_format11(node, manifest, owner_epoch=0):
@@ -278,5 +286,6 @@ sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
     ("an image with a purged tombstone restores", purged_restores, members.settings(1)),
     ("storage format 11 opens", format11_opens, members.settings(0)),
     ("storage format 11's tiered log opens", format11_tier_opens, members.settings(0)),
+    ("a client node of storage format 13 rejoins", client_node_opens, members.settings(0)),
     ("storage format 9 opens", format9_opens, members.settings(0, racks="abccc")),
     ("storage format 10 opens", format10_opens, members.settings(0))]))

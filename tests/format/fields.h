@@ -438,7 +438,7 @@ static const struct field leat_wire_hello_fields[] = {
     F(leat_wire_hello, durable_high,
       "the sender's highest D of logs 0 and 1 (rolled-back disks show)"),
     F(leat_wire_hello, genesis_crc, "of the genesis frames of logs 0 and 1"),
-    F(leat_wire_hello, flags, "1: a reply is requested"),
+    F(leat_wire_hello, flags, "1: a reply is requested; 2: the sender has joined as a client node"),
     F(leat_wire_hello, budget_mib, "the sender's memory.budget, in MiB"),
     F(leat_wire_hello, mark_held,
       "the receiver's newest rollback token on the sender's disk; 0: none"),

@@ -50,7 +50,7 @@
     N(LEAT_NODE_JOINING)                                                                           \
     N(LEAT_NODE_ACTIVE)                                                                            \
     N(LEAT_NODE_LEAVING)
-#define NODE_FLAGS(N) N(LEAT_NODE_DRAINED)
+#define NODE_FLAGS(N) N(LEAT_NODE_DRAINED) N(LEAT_NODE_CLIENT)
 #define CLUSTER_OPERATIONS(N)                                                                      \
     N(LEAT_CLUSTER_UPGRADE)                                                                        \
     N(LEAT_CLUSTER_ADD)                                                                            \
@@ -151,7 +151,8 @@
     N(LEAT_CONFLICT_REMOVED)                                                                       \
     N(LEAT_CONFLICT_BANNED)                                                                        \
     N(LEAT_CONFLICT_NOT_JOINED)                                                                    \
-    N(LEAT_CONFLICT_FOREIGN) N(LEAT_CONFLICT_OTHER_DISK) N(LEAT_CONFLICT_OTHER_PLAN)
+    N(LEAT_CONFLICT_FOREIGN)                                                                       \
+    N(LEAT_CONFLICT_OTHER_DISK) N(LEAT_CONFLICT_OTHER_PLAN) N(LEAT_CONFLICT_OUTDATED)
 #define REPLICA_FLAGS(N)                                                                           \
     N(LEAT_REPLICA_DAMAGED)                                                                        \
     N(LEAT_REPLICA_PROGRESS)                                                                       \

@@ -75,11 +75,31 @@ static void mb12_a_silent_peer_is_greeted(void **state)
     assert_int_equal(hellos, 1);
 }
 
+/* No release has client nodes below its highest level yet, so only this table shows the rule. */
+static void cn2_an_upgrade_does_not_wait_for_a_client_node(void **state)
+{
+    (void)state;
+    static struct node_catalogue catalogue;
+    const struct leat_cluster_request request = {.operation = LEAT_CLUSTER_UPGRADE,
+                                                 .version = LEAT_FEATURE_LEVEL_MAX};
+    char why[256] = "";
+    catalogue.feature_level = LEAT_FEATURE_LEVEL_MAX - 1;
+    catalogue.nodes[0] =
+        (struct leat_node_row){.node_id = 2, .state = LEAT_NODE_ACTIVE, .flags = LEAT_NODE_CLIENT};
+    catalogue.nodes[1] = (struct leat_node_row){.node_id = 3, .state = LEAT_NODE_ACTIVE};
+    worker.catalogue.tail = &catalogue;
+    assert_int_equal(cluster_write(&worker.requests, &(struct leat_uuid){{1}}, &request,
+                                   NODE_ADMIN_OPERATOR, why, sizeof(why)),
+                     LEAT_EINVAL);
+    assert_non_null(strstr(why, "node 3 is down"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(mb9_a_leader_follows_only_a_newer_placement),
         cmocka_unit_test(mb12_a_silent_peer_is_greeted),
+        cmocka_unit_test(cn2_an_upgrade_does_not_wait_for_a_client_node),
     };
     return cmocka_run_group_tests(tests, setup, NULL);
 }

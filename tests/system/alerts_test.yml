@@ -10,6 +10,7 @@ tests:
       - {series: 'up{job="other",instance="b"}', values: 0x20}
       - {series: 'leat_cluster_node_up{job="leat",node="1",state="active"}', values: 1x20}
       - {series: 'leat_cluster_node_up{job="leat",node="4",state="joining"}', values: 0x20}
+      - {series: 'leat_cluster_node_up{job="leat",node="5",state="client"}', values: 0x20}
       - {series: 'leat_log_is_leader{job="leat",instance="a",log="x"}', values: 1x20}
       - {series: 'leat_log_is_leader{job="leat",instance="b",log="x"}', values: 0x20}
       - {series: 'leat_cluster_under_replicated_logs{job="leat"}', values: 0x20}

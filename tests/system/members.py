@@ -163,6 +163,14 @@ def add(at, *options, **changes):
     return join(at, ask(at, "node", "add", next_address(at), *options), **changes)
 
 
+def add_client(at: Node, **changes: object) -> Node:
+    """Adds a client node to a cluster that was made with settings(), and returns when it serves."""
+    run(at, "node", "upgrade")
+    node: Node = add(at, "--client", **changes)
+    until(lambda: run(node, "log", "ls", code=None).returncode == 0, f"client node {node.id} to serve")
+    return node
+
+
 def forget(node):
     """A node that has left is stopped, and is no longer audited."""
     if node.process:

@@ -29,7 +29,7 @@ more_suites = {'write_path': ['quiet']} # a client that lacks CPU does not satur
 idle_of = {'failure': 'yield', 'packets': 'sleep', 'clock': 'sleep'}
 system_depends = [leatd, leat, leat_keeper, logbench, ledger, abuse, hostile, sequencer, tails, event_loop, libleat.get_shared_lib(),
   transact, waiter, bank, old_reader, topic_programs, async_client, owner]
-foreach name, bound : {'caches': 400, 'tiering': 900, 'sparse': 400,
+foreach name, bound : {'caches': 400, 'client_nodes': 600, 'tiering': 900, 'sparse': 400,
     'disk': 600, 'namespaces': 300, 'repair': 400, 'failure': 600, 'storage': 300, 'packets': 300,
     'readers': 400,
     'topics': 400, 'backup_history': 400, 'consumers': 400, 'json': 120, 'histories': 400, 'owners': 400, 'packing': 120, 'backup_verdicts': 400,

@@ -85,7 +85,8 @@ _leat() {
     'consumer rm') options='--topic --log' ;;
     txn) options='--if-offset --timeout --quiet' ;;
     'log move') options='--to --from --cancel --unpin --no-wait --timeout' logs=true ;;
-    'node add' | 'node replace') options='--rack --id' ;;
+    'node add') options='--client --rack --id' ;;
+    'node replace') options='--rack --id' ;;
     'node remove' | 'node rm') options='--no-wait --timeout' ;;
     'node upgrade') options='--level' ;;
     'node drain') options='--end --no-wait --timeout' ;;
@@ -97,7 +98,8 @@ _leat() {
     transfer) options=--to logs=true ;;
     amnesia | damage) place=$((place + 1)) logs=true ;;
     'cluster up') options='--dir --nodes --net --replicated --encrypt --sql --kv --kafka --sql-port --kv-port --kafka-port --no-start --timeout' common='--json --help' ;;
-    'cluster add' | 'cluster replace') options='--dir --rack --timeout' common='--json --help' ;;
+    'cluster add') options='--client --dir --rack --timeout' common='--json --help' ;;
+    'cluster replace') options='--dir --rack --timeout' common='--json --help' ;;
     'cluster start' | 'cluster remove') options='--dir --timeout' common='--json --help' ;;
     'cluster down') options='--dir --purge' common='--json --help' ;;
     cluster\ *) options=--dir common='--json --help' ;;

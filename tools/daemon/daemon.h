@@ -28,4 +28,9 @@ struct link_options {
  * `failure`, or there is only a message on stderr. */
 bool link_test(const struct leat_config *config, const struct link_options *options);
 
+/* restart.c */
+void restart_remember(char **arguments);
+/* Returns only after an error message. */
+void restart_now(void);
+
 #endif

@@ -165,6 +165,8 @@ static int run(const struct leat_config *config)
         _exit(EXIT_FENCED); /* threads may still be in the kernel: nothing more may happen here */
     notify_stop();
     leat_http_stop();
+    if (rc == LEAT_NODE_RESTART)
+        restart_now();
     return rc == LEAT_OK ? EXIT_DONE : EXIT_FAILED;
 }
 
@@ -178,6 +180,7 @@ int main(int argc, char **argv)
     int check = 0;
     int option;
     leat_descriptors_fill();
+    restart_remember(argv);
     opterr = 0; /* an error is one line, ours */
     while ((option = getopt_long(argc, argv, ":c:hV", options, NULL)) != -1) {
         switch (option) {

@@ -302,7 +302,7 @@ static void put_cluster(FILE *out, const cJSON *view)
     cJSON_ArrayForEach(item, member(view, "nodes"))
         put_sample(out, "leat_cluster_node_up",
                    LABELS("node", id_text(item, "id", id), "rack", text(item, "rack"), "state",
-                          text(item, "state")),
+                          number(item, "client") != 0 ? "client" : text(item, "state")),
                    number(item, "up"));
     int short_count = 0;
     int moving_count = 0;

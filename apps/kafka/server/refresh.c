@@ -57,14 +57,18 @@ static int view_read(void)
     if (rc != LEAT_OK)
         return rc;
     cJSON *view = cJSON_Parse(text);
-    const cJSON *nodes = cJSON_GetObjectItem(view, "nodes"), *log;
+    const cJSON *nodes = cJSON_GetObjectItem(view, "nodes"), *node, *log;
     const char *uuid = cJSON_GetStringValue(cJSON_GetObjectItem(view, "cluster"));
     free(text);
     if (!view)
         return LEAT_EPROTO;
     (void)snprintf(cluster.uuid, sizeof(cluster.uuid), "%s", uuid ? uuid : "");
     kafka.node = number_of(view, "node_id");
-    cluster.node_count = cJSON_GetArraySize(nodes);
+    cluster.node_count = 0;
+    cJSON_ArrayForEach(node, nodes)
+    {
+        cluster.node_count += !cJSON_IsTrue(cJSON_GetObjectItem(node, "client"));
+    }
     HASH_EACH (cluster.topics, topic)
         topic_extend(topic);
     HASH_EACH (cluster.partitions, partition)

@@ -23,6 +23,7 @@
 #define LEAT_FEATURE_LEVEL_TOPICS       4u
 #define LEAT_FEATURE_LEVEL_SERVICES     5u
 #define LEAT_FEATURE_LEVEL_PACKED       6u
+#define LEAT_FEATURE_LEVEL_CLIENT_NODES 6u
 #define LEAT_FEATURE_LEVEL_MAX          LEAT_FEATURE_LEVEL_PACKED
 
 /* A replica's name is the placement version that added it (MB6). A mirror is a copy for the clients
@@ -67,6 +68,7 @@ enum leat_node_state {
 
 enum leat_node_flag {
     LEAT_NODE_DRAINED = 1, /* it hands over the logs that it leads */
+    LEAT_NODE_CLIENT = 2,  /* it never holds a replica (CN1) */
 };
 
 struct leat_node_address {
@@ -92,6 +94,12 @@ struct leat_node_row {
     char rack[LEAT_RACK_BYTES]; /* zero-padded; empty: none */
 };
 _Static_assert(sizeof(struct leat_node_row) == 192, "no padding");
+
+/* `row` may be NULL. */
+static inline bool leat_node_is_client(const struct leat_node_row *row)
+{
+    return row && (row->flags & LEAT_NODE_CLIENT) != 0;
+}
 
 /* ---- placement ---- */
 
@@ -127,7 +135,7 @@ enum leat_cluster_operation {
     /* Of operators. Each raises the feature level to 2 first if that is necessary. */
     /* version: the level, or 0 for level 3 -> the level. Any user may ask if it is reached. */
     LEAT_CLUSTER_UPGRADE = 1,
-    /* node: address, rack, worker_count, replaces; node_id, or 0 for the next -> the node's id */
+    /* node: address, rack, worker_count, flags, replaces; node_id, or 0 for the next -> its id */
     LEAT_CLUSTER_ADD = 2,
     LEAT_CLUSTER_REMOVE = 3, /* node.node_id */
     LEAT_CLUSTER_CANCEL =

@@ -137,7 +137,7 @@ struct leat_wire_hello {
      * not host: UINT64_MAX */
     uint64_t durable_high[2];
     uint32_t genesis_crc[2]; /* of the genesis frames of logs 0 and 1; 0: not hosted */
-    uint32_t flags;          /* 1: please answer */
+    uint32_t flags;          /* 1: please answer; 2: the sender has joined as a client node */
     uint32_t budget_mib;     /* memory.budget */
     uint32_t mark_held;      /* the receiver's newest mark on the sender's disk; 0: none */
     uint32_t recovery;       /* the plan of the sender's newest forced recovery (MB13); 0: none */
@@ -442,7 +442,8 @@ enum leat_conflict {
     LEAT_CONFLICT_FOREIGN = 4,    /* its cluster has this UUID, but was founded differently */
     LEAT_CONFLICT_OTHER_DISK = 5, /* another data directory is known under its id */
     LEAT_CONFLICT_OTHER_PLAN = 6, /* it survived a forced recovery, and lacks the plan */
-    LEAT_CONFLICT_LAST = LEAT_CONFLICT_OTHER_PLAN,
+    LEAT_CONFLICT_OUTDATED = 7,   /* a client node from before one; the payload is its new disk */
+    LEAT_CONFLICT_LAST = LEAT_CONFLICT_OUTDATED,
 };
 
 #define LEAT_CONFLICT_ASKS 1u /* a flag: the receiver shall answer with its own */

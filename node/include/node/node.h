@@ -71,7 +71,9 @@ int leat_node_recover(const struct leat_config *config, const struct leat_recove
 
 /* Opens, recovers, serves until SIGTERM or SIGINT (or SIGHUP without a log file), hands leadership
  * over, drains, stops clean. Returns 0 after a clean stop; LEAT_EFENCED after a failed write; else
- * the error that kept it from starting, explained on the log. */
+ * the error that kept it from starting, explained on the log. LEAT_NODE_RESTART after a clean stop:
+ * the caller must run this client node again, in a new program. */
+#define LEAT_NODE_RESTART 1
 int leat_node_run(const struct leat_config *config);
 
 #endif

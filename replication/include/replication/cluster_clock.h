@@ -51,6 +51,7 @@ struct leat_clock_reading {
 struct leat_clock_sample {
     uint64_t received_ns; /* 0: none */
     uint64_t wall_offset_ns, time_offset_ns;
+    bool has_time;
     bool confirmed;
 };
 
@@ -83,6 +84,10 @@ void leat_cluster_clock_hear(struct leat_cluster_clock *clock, unsigned peer, ui
  * tolerance or was UNSET. */
 int64_t leat_cluster_clock_update(struct leat_cluster_clock *clock, uint64_t now_ns,
                                   uint64_t wall_ns, enum leat_clock_reach reach);
+
+/* The same for a client node, whose wall clock has no say. It takes the cluster time of a peer. */
+int64_t leat_cluster_clock_adopt(struct leat_cluster_clock *clock, uint64_t now_ns,
+                                 uint64_t wall_ns);
 
 /* A lower bound of the age of a timestamp at cluster time time_ns. A forward step ages nothing,
  * and neither does the downtime before an unconfirmed start. */

@@ -28,4 +28,10 @@ void leat_join_token_write(const struct leat_format_config *founding, uint32_t n
 int leat_join_token_read(const char *text, struct leat_format_config *ret_founding, char *error,
                          unsigned error_bytes);
 
+/* Formats a client node's directory again, as `disk` (CN4). Deletes the identity and the workers'
+ * directories first. After a crash it can be repeated. Refuses a directory that is in use, or holds
+ * another log than log 0. */
+int leat_join_again(const struct leat_format_config *config, const struct leat_uuid *disk,
+                    char *error, unsigned error_bytes);
+
 #endif

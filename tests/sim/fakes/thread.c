@@ -342,6 +342,15 @@ int __wrap_sigwait(const void *set, int *ret_signal)
     return 0;
 }
 
+/* A node that asks for its own restart stops, and the cluster starts it again as after any end. */
+int __wrap_pthread_kill(pthread_t which, int number);
+int __wrap_pthread_kill(pthread_t which, int number)
+{
+    (void)which, (void)number;
+    process_signal(sim_current->process);
+    return 0;
+}
+
 int __wrap_pthread_sigmask(int how, const void *set, void *before);
 int __wrap_pthread_sigmask(int how, const void *set, void *before)
 {

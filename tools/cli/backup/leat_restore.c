@@ -73,7 +73,7 @@ static int cluster_look(struct restore *restore)
     int exit_code = cli_view_refresh(backup->common);
     if (exit_code == CLI_OK)
         exit_code = cli_view(backup->common, &view);
-    restore->node_count = cli_view_ids(view, "active").count;
+    restore->node_count = cli_view_holder_count(view);
     restore->feature_level = cli_json_number(view, "feature_level");
     restore->target = (struct restore_target){
         .catalogue = backup_grow(NULL, sizeof(*restore->target.catalogue)),

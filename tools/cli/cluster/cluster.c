@@ -280,7 +280,8 @@ static int up_start(struct cluster_request *request)
         return exit_code;
     while (exit_code == CLI_OK &&
            (cluster->node_count < cluster->grow_to || cluster->change.joining != 0))
-        exit_code = cluster_join(request, cluster->change.replaces, NULL, &id);
+        exit_code =
+            cluster_join(request, cluster->change.replaces, cluster->change.is_client, NULL, &id);
     if (exit_code != CLI_OK)
         return exit_code;
     cluster->grow_to = 0;

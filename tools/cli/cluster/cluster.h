@@ -50,6 +50,7 @@ struct cluster_change {
     uint32_t joining;    /* the new node, which is in node_ids already; 0: no change */
     uint32_t replaces;   /* 0: none */
     uint32_t restarting; /* the node that is being restarted for it; 0: none */
+    bool is_client;      /* it was added with --client */
     char rack[LEAT_RACK_BYTES];
 };
 
@@ -119,8 +120,8 @@ int cluster_refuse_unmanaged(const struct cluster *cluster, uint64_t nodes);
 
 /* Adds a node, or resumes the recorded join, and returns when the node holds its replicas.
  * `replaces` may be 0 and `rack` NULL. */
-int cluster_join(struct cluster_request *request, uint32_t replaces, const char *rack,
-                 uint32_t *ret_id);
+int cluster_join(struct cluster_request *request, uint32_t replaces, bool is_client,
+                 const char *rack, uint32_t *ret_id);
 
 /* ---- cluster_config.c ---- */
 

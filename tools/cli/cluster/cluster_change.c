@@ -13,20 +13,23 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/catalogue.h"
 #include "cluster/cluster.h"
 #include "common/leat_view.h"
 
 #define RESUME_HELP "After an interruption, the same command resumes the change.\n"
 #define RACK_HELP   "  --rack NAME     the new node's rack\n"
+#define CLIENT_HELP                                                                                \
+    "  --client        a client node, which holds no replicas; raises the feature level to 6\n"
 #define TIMEOUT_HELP                                                                               \
     "  --timeout TIME  stop waiting for the data after TIME, with exit code 4 [no limit]\n"
 
 static const char add_help[] =
-    "usage: leat cluster add [--rack NAME] [--dir DIR] [--timeout TIME] [--json]\n"
+    "usage: leat cluster add [--client] [--rack NAME] [--dir DIR] [--timeout TIME] [--json]\n"
     "\n"
     "Adds a node to a running local cluster, and returns when it holds its replicas. With memif\n"
     "the other nodes are restarted one at a time, and the limit is 7 nodes. With udp it is "
-    "64.\n" RESUME_HELP "\n" RACK_HELP CLUSTER_DIR_HELP TIMEOUT_HELP "\n"
+    "64.\n" RESUME_HELP "\n" CLIENT_HELP RACK_HELP CLUSTER_DIR_HELP TIMEOUT_HELP "\n"
     "example:\n"
     "  leat cluster up --nodes 1 && leat cluster add && leat cluster add\n";
 
@@ -144,7 +147,7 @@ static int join_check_room(const struct cluster *cluster, uint32_t replaces)
 }
 
 static int join_record(struct cluster *cluster, const cJSON *view, uint32_t replaces,
-                       const char *rack)
+                       bool is_client, const char *rack)
 {
     struct cli_ids all = cli_view_ids(view, NULL);
     uint32_t last_id = (uint32_t)cli_json_number(view, "last_node_id");
@@ -156,8 +159,8 @@ static int join_record(struct cluster *cluster, const cJSON *view, uint32_t repl
     if (strlen(rack) >= LEAT_RACK_BYTES)
         return cli_fail(CLI_USAGE, LEAT_EINVAL, "%s: --rack has %zu bytes, expected at most %u",
                         cluster->command, strlen(rack), LEAT_RACK_BYTES - 1);
-    cluster->change =
-        (struct cluster_change){.joining = all.ids[all.count - 1] + 1, .replaces = replaces};
+    cluster->change = (struct cluster_change){
+        .joining = all.ids[all.count - 1] + 1, .replaces = replaces, .is_client = is_client};
     memcpy(cluster->change.rack, rack, strlen(rack));
     cluster->node_ids[cluster->node_count++] = cluster->change.joining;
     exit_code = cluster_check_names(cluster, cluster->node_count - 1);
@@ -176,11 +179,17 @@ static int join_register(struct cluster_request *request, const cJSON *view)
                                  .rack = change.rack,
                                  .node = change.joining,
                                  .replaces = change.replaces,
+                                 .flags = change.is_client ? LEAT_NEW_NODE_CLIENT : 0,
                                  .port = (uint16_t)cli_json_number(asked, "port")};
     if (cli_view_node(view, change.joining))
         return CLI_OK;
-    int rc =
-        leat_cluster_add(request->common.socket, &node, NULL, explanation, sizeof(explanation));
+    int rc = change.is_client
+                 ? client_raise_level(request->common.socket, LEAT_FEATURE_LEVEL_CLIENT_NODES, NULL,
+                                      explanation, sizeof(explanation))
+                 : LEAT_OK;
+    if (rc == LEAT_OK)
+        rc =
+            leat_cluster_add(request->common.socket, &node, NULL, explanation, sizeof(explanation));
     int exit_code = cli_changed(&request->common, rc, explanation);
     if (exit_code == CLI_FAILED)
         (void)node_forget(cluster, change.joining);
@@ -261,22 +270,24 @@ static int join_refuse_other(const struct cluster *cluster)
     return cli_fail(CLI_FAILED, LEAT_EINUSE,
                     "%s: node %" PRIu32 " is still joining: finish with leat cluster %s, or cancel "
                     "with leat cluster remove %" PRIu32,
-                    cluster->command, cluster->change.joining, command, cluster->change.joining);
+                    cluster->command, cluster->change.joining,
+                    cluster->change.is_client ? "add --client" : command, cluster->change.joining);
 }
 
-int cluster_join(struct cluster_request *request, uint32_t replaces, const char *rack,
-                 uint32_t *ret_id)
+int cluster_join(struct cluster_request *request, uint32_t replaces, bool is_client,
+                 const char *rack, uint32_t *ret_id)
 {
     struct cluster *cluster = &request->cluster;
     cJSON *view = NULL;
-    if (cluster->change.joining != 0 && cluster->change.replaces != replaces)
+    if (cluster->change.joining != 0 &&
+        (cluster->change.replaces != replaces || cluster->change.is_client != is_client))
         return join_refuse_other(cluster);
     int restarting = cluster_node_index(cluster, cluster->change.restarting);
     int exit_code = restarting >= 0 ? join_announce(request, (unsigned)restarting) : CLI_OK;
     if (exit_code == CLI_OK)
         exit_code = view_open(request, replaces, &view);
     if (exit_code == CLI_OK && cluster->change.joining == 0)
-        exit_code = join_record(cluster, view, replaces, rack);
+        exit_code = join_record(cluster, view, replaces, is_client, rack);
     uint32_t id = cluster->change.joining;
     if (exit_code == CLI_OK)
         exit_code = join_register(request, view);
@@ -312,13 +323,16 @@ static int change_tell(const struct cluster_request *request, uint32_t id, const
 static int join_command(struct cluster_request *request, bool replaces, int count, char **arguments)
 {
     const char *rack = NULL;
+    bool is_client = false;
     char text[96];
     unsigned index = 0;
     uint32_t id = 0;
     const struct cli_option options[] = {{"dir", CLI_TEXT, &request->dir, NULL},
                                          {"rack", CLI_TEXT, &rack, NULL},
-                                         {"timeout", CLI_SECONDS, &request->data_timeout_ns, NULL}};
-    int exit_code = cluster_request_read(request, options, 3, replaces, count, arguments);
+                                         {"timeout", CLI_SECONDS, &request->data_timeout_ns, NULL},
+                                         {"client", CLI_FLAG, &is_client, NULL}};
+    int exit_code =
+        cluster_request_read(request, options, replaces ? 3 : 4, replaces, count, arguments);
     if (request->common.done)
         return exit_code;
     exit_code =
@@ -329,7 +343,7 @@ static int join_command(struct cluster_request *request, bool replaces, int coun
     exit_code =
         cluster_refuse_unmanaged(&request->cluster, cluster_node_set(&request->cluster, old_id));
     if (exit_code == CLI_OK)
-        exit_code = cluster_join(request, old_id, rack, &id);
+        exit_code = cluster_join(request, old_id, is_client, rack, &id);
     if (exit_code == CLI_OK)
         exit_code = cluster_gateways_start(&request->cluster, request->timeout_ns);
     if (exit_code != CLI_OK)
@@ -337,7 +351,8 @@ static int join_command(struct cluster_request *request, bool replaces, int coun
     if (replaces)
         (void)snprintf(text, sizeof(text), "node %" PRIu32 " replaced node %" PRIu32, id, old_id);
     else
-        (void)snprintf(text, sizeof(text), "node %" PRIu32 " added", id);
+        (void)snprintf(text, sizeof(text), "%snode %" PRIu32 " added", is_client ? "client " : "",
+                       id);
     return change_tell(request, id, text);
 }
 

@@ -168,6 +168,7 @@ static bool change_parse(struct cluster *cluster, const cJSON *object)
         (struct cluster_change){.joining = (uint32_t)cli_json_number(object, "joining"),
                                 .replaces = (uint32_t)cli_json_number(object, "replaces"),
                                 .restarting = (uint32_t)cli_json_number(object, "restarting")};
+    change->is_client = cli_json_number(object, "client") != 0;
     (void)snprintf(change->rack, sizeof(change->rack), "%s", cli_json_string(object, "rack"));
     return change->joining == 0 || cluster_node_index(cluster, change->joining) >= 0;
 }
@@ -253,6 +254,7 @@ static char *state_print(const struct cluster *cluster)
     cli_add_number(change, "joining", cluster->change.joining);
     cli_add_number(change, "replaces", cluster->change.replaces);
     cli_add_number(change, "restarting", cluster->change.restarting);
+    cJSON_AddBoolToObject(change, "client", cluster->change.is_client);
     cJSON_AddStringToObject(change, "rack", cluster->change.rack);
     cluster_gateways_print(cluster, root);
     char *text = leat_json_print(root);

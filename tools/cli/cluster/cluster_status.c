@@ -254,6 +254,7 @@ static cJSON *status_row(const struct cluster *cluster, unsigned index, bool run
     const cJSON *member = cli_view_node(view, cluster->node_ids[index]);
     if (member) {
         cJSON_AddStringToObject(row, "membership", cli_json_string(member, "state"));
+        cJSON_AddBoolToObject(row, "client", cli_json_number(member, "client") != 0);
         cli_add_number(row, "replicas", cli_json_number(member, "replicas"));
     } else if (cli_view_has_left(view, cluster->node_ids[index])) {
         cJSON_AddStringToObject(row, "membership", "removed");
@@ -284,10 +285,11 @@ static void status_put_table(const cJSON *root)
         const char *role = cli_json_string(row, "role");
         const char *membership = cli_json_string(row, "membership");
         bool changes = membership[0] && strcmp(membership, "active") != 0;
-        printf("%-5" PRIu64 " %-12s %-8s %-13s %-11s %s%s%s\n", cli_json_number(row, "node"),
+        printf("%-5" PRIu64 " %-12s %-8s %-13s %-11s %s%s%s%s\n", cli_json_number(row, "node"),
                cli_json_string(row, "state"), row_number(row, "pid", pid), role[0] ? role : "-",
                row_number(row, "next_offset", offset), cli_json_string(row, "socket"),
-               changes ? "  " : "", changes ? membership : "");
+               cli_json_number(row, "client") ? "  client" : "", changes ? "  " : "",
+               changes ? membership : "");
     }
 }
 

@@ -132,6 +132,17 @@ struct cli_ids cli_view_ids(const cJSON *view, const char *state)
     return set;
 }
 
+unsigned cli_view_holder_count(const cJSON *view)
+{
+    unsigned count = 0;
+    const cJSON *node;
+    cJSON_ArrayForEach(node, cli_view_nodes(view))
+    {
+        count += cli_node_is(node, "active") && !cli_json_number(node, "client");
+    }
+    return count;
+}
+
 bool cli_view_has_left(const cJSON *view, uint32_t id)
 {
     return !cli_view_node(view, id) && id <= cli_json_number(view, "last_node_id");

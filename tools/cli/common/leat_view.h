@@ -53,6 +53,8 @@ const cJSON *cli_view_seek(const cJSON *view, uint64_t id, const cJSON **cursor)
 bool cli_node_is(const cJSON *node, const char *state);
 /* The ids of the nodes in this state, or of all nodes if `state` is NULL. */
 struct cli_ids cli_view_ids(const cJSON *view, const char *state);
+/* How many nodes can take replicas: the active ones that are not client nodes. */
+unsigned cli_view_holder_count(const cJSON *view);
 /* True if the id was given to a node that has left since. */
 bool cli_view_has_left(const cJSON *view, uint32_t id);
 /* True if the node that answered has left the cluster. Its view no longer changes. */

@@ -132,7 +132,7 @@ static enum verdict judge_removed(const cJSON *view, uint32_t id, struct progres
 static enum verdict judge_joined(const cJSON *view, uint32_t id, struct progress *progress)
 {
     struct backlog backlog = {.moving = 0};
-    unsigned active_count = cli_view_ids(view, "active").count;
+    unsigned active_count = cli_view_holder_count(view);
     const cJSON *node = cli_view_node(view, id);
     const cJSON *log;
     if (!node || cli_node_is(node, "leaving"))
@@ -144,6 +144,8 @@ static enum verdict judge_joined(const cJSON *view, uint32_t id, struct progress
     uint32_t replaces = (uint32_t)cli_json_number(node, "replaces");
     if (cli_node_is(cli_view_node(view, replaces), "leaving"))
         return judge_removed(view, replaces, progress);
+    if (cli_json_number(node, "client"))
+        return REACHED;
     cJSON_ArrayForEach(log, cli_view_logs(view))
     {
         if (log_uses(log, id) ? cli_json_number(log, "moving") : log_is_short(log, active_count))
@@ -157,12 +159,16 @@ static enum verdict judge_settled(const cJSON *view, struct progress *progress)
     struct backlog backlog = {.moving = 0};
     struct cli_ids joining = cli_view_ids(view, "joining");
     struct cli_ids leaving = cli_view_ids(view, "leaving");
-    unsigned active_count = cli_view_ids(view, "active").count;
+    unsigned active_count = cli_view_holder_count(view);
     const cJSON *log;
-    if (joining.count > 0)
-        return judge_joined(view, joining.ids[0], progress);
-    if (leaving.count > 0)
-        return judge_removed(view, leaving.ids[0], progress);
+    for (unsigned i = 0; i < joining.count; i++) {
+        if (!cli_json_number(cli_view_node(view, joining.ids[i]), "client"))
+            return judge_joined(view, joining.ids[i], progress);
+    }
+    for (unsigned i = 0; i < leaving.count; i++) {
+        if (!cli_json_number(cli_view_node(view, leaving.ids[i]), "client"))
+            return judge_removed(view, leaving.ids[i], progress);
+    }
     cJSON_ArrayForEach(log, cli_view_logs(view))
     {
         if (cli_json_number(log, "moving") || log_is_short(log, active_count))

@@ -205,7 +205,8 @@ void doctor_peers(struct doctor *doctor)
     {
         struct peer peer = {(uint32_t)cli_json_number(row, "id"), cli_json_string(row, "address"),
                             row};
-        if (peer.id == config->node_id || cli_node_is(row, "joining"))
+        if (peer.id == config->node_id || cli_node_is(row, "joining") ||
+            (cli_json_number(row, "client") && !cli_json_number(row, "up")))
             continue;
         check_heard(doctor, &peer);
         if (pings)

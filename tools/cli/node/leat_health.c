@@ -20,7 +20,7 @@ static const char help[] =
     "does not answer, and with 1 after listing these problems:\n"
     "\n"
     "  conflict          a banned or removed node runs, or a second cluster has this UUID\n"
-    "  down              a node is silent (one that has not joined yet is not counted)\n"
+    "  down              a node is silent (client nodes and joining nodes are not counted)\n"
     "  disk-full         a node has no space for the next segment of a log\n"
     "  disk-stuck        a write of a node has been in flight for seconds\n"
     "  unreported        a node has not reported its state since it started\n"
@@ -122,6 +122,7 @@ static const struct problem problems[] = {
 
 struct nodes {
     unsigned active_count;
+    uint64_t own_id;
     struct cli_ids down;
     struct cli_ids unwritable;
 };
@@ -154,7 +155,7 @@ static void node_check(cJSON *report, const cJSON *node, struct nodes *nodes)
 {
     static const char *const flags[] = {"disk_full", "disk_stuck", "unreported"};
     uint32_t id = (uint32_t)cli_json_number(node, "id");
-    if (cli_node_is(node, "joining"))
+    if (cli_node_is(node, "joining") || (cli_json_number(node, "client") && id != nodes->own_id))
         return;
     if (!cli_json_number(node, "up")) {
         cli_ids_add(&nodes->down, id);
@@ -228,7 +229,8 @@ static void log_check_replicas(cJSON *report, const cJSON *log, const struct nod
 
 static cJSON *report_make(const cJSON *view)
 {
-    struct nodes nodes = {.active_count = cli_view_ids(view, "active").count};
+    struct nodes nodes = {.active_count = cli_view_holder_count(view),
+                          .own_id = cli_json_number(view, "node_id")};
     cJSON *report = cJSON_CreateObject();
     const cJSON *item;
     for (size_t i = 0; i < COUNT(problems); i++)

@@ -22,15 +22,18 @@
     "  --id N       its id, above every id that the cluster has used [the next one]\n"
 
 static const char add_help[] =
-    "usage: leat node add ADDRESS[:PORT] [--rack NAME] [--id N] [--json]\n"
+    "usage: leat node add ADDRESS[:PORT] [--client] [--rack NAME] [--id N] [--json]\n"
     "                     [--socket PATH | --config FILE]\n"
     "\n"
     "Registers a new node, and prints its id, the token for leat format --join, and the next\n"
     "steps. Until the node has joined, the same command prints the same token again. PORT\n"
     "defaults to that of the node that is asked.\n"
-    "\n" JOIN_HELP "\n"
-    "example:\n"
-    "  leat node add 10.0.0.4 --rack b\n";
+    "\n" JOIN_HELP
+    "  --client     a client node: it serves the applications of its host, and holds no replicas\n"
+    "\n"
+    "examples:\n"
+    "  leat node add 10.0.0.4 --rack b\n"
+    "  leat node add 10.0.1.7 --client\n";
 
 static const char replace_help[] =
     "usage: leat node replace NODE [ADDRESS[:PORT]] [--rack NAME] [--id N] [--json]\n"
@@ -39,7 +42,7 @@ static const char replace_help[] =
     "Registers a new node that takes over the replicas of NODE, which may be down. NODE then\n"
     "leaves the cluster. Prints the new id, the token for leat format --join, and the next steps.\n"
     "Until the node has joined, the same command prints the same token again. The address, the\n"
-    "port and the rack default to those of NODE.\n"
+    "port and the rack default to those of NODE. The successor of a client node is one too.\n"
     "\n" JOIN_HELP "\n"
     "examples:\n"
     "  leat node replace 3\n"
@@ -66,13 +69,16 @@ static int address_split(struct join *join, const char *text)
     return CLI_OK;
 }
 
-static int join_read(struct join *join, int count, char **arguments)
+static int join_read(struct join *join, bool adds, int count, char **arguments)
 {
     const char *id = NULL;
+    bool is_client = false;
     const struct cli_option options[] = {{"rack", CLI_TEXT, &join->node.rack, NULL},
-                                         {"id", CLI_TEXT, &id, NULL}};
+                                         {"id", CLI_TEXT, &id, NULL},
+                                         {"client", CLI_FLAG, &is_client, NULL}};
     join->common.changes_catalogue = true;
-    int exit_code = cli_read(&join->common, options, 2, count, arguments);
+    int exit_code = cli_read(&join->common, options, adds ? 3 : 2, count, arguments);
+    join->node.flags = is_client ? LEAT_NEW_NODE_CLIENT : 0;
     if (!join->common.done && id)
         exit_code = cli_node_id(&join->common, "--id", id, &join->node.node);
     join->common.done |= exit_code != CLI_OK;
@@ -86,7 +92,8 @@ static void put_steps(const cJSON *node)
     uint64_t id = cli_json_number(node, "id");
     const char *address = cli_json_string(node, "address");
     const char *rack = cli_json_string(node, "rack");
-    printf("node %" PRIu64 " is registered at %s:%" PRIu64, id, address,
+    printf("%snode %" PRIu64 " is registered at %s:%" PRIu64,
+           cli_json_number(node, "client") ? "client " : "", id, address,
            cli_json_number(node, "port"));
     if (cli_json_number(node, "replaces") != 0)
         printf(" and replaces node %" PRIu64, cli_json_number(node, "replaces"));
@@ -134,6 +141,7 @@ static const cJSON *join_find(const cJSON *view, const struct leat_new_node *wis
     {
         if ((cli_node_is(node, "joining") || wish->replaces != 0) &&
             cli_json_number(node, "replaces") == wish->replaces &&
+            (wish->replaces != 0 || (cli_json_number(node, "client") != 0) == (wish->flags != 0)) &&
             strcasecmp(cli_json_string(node, "address"), wish->address) == 0 &&
             cli_json_number(node, "port") == wish->port &&
             (wish->node == 0 || cli_json_number(node, "id") == wish->node) &&
@@ -204,7 +212,7 @@ static int join_run(struct join *join)
 int cli_node_add(int count, char **arguments)
 {
     struct join join = {.common = {.name = "node add", .help = add_help}};
-    int exit_code = join_read(&join, count, arguments);
+    int exit_code = join_read(&join, true, count, arguments);
     if (join.common.done)
         return exit_code;
     if (join.common.operand_count == 0)
@@ -218,7 +226,7 @@ int cli_node_add(int count, char **arguments)
 int cli_node_replace(int count, char **arguments)
 {
     struct join join = {.common = {.name = "node replace", .help = replace_help}};
-    int exit_code = join_read(&join, count, arguments);
+    int exit_code = join_read(&join, false, count, arguments);
     if (join.common.done)
         return exit_code;
     if (join.common.operand_count == 0)

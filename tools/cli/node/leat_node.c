@@ -67,7 +67,7 @@ static const char wait_help[] =
     "usage: leat node wait [NODE] [--timeout TIME] " COMMON_USAGE "\n"
     "Waits until NODE has joined and holds its replicas, or until it has left. Without NODE, "
     "waits\n"
-    "until no node joins or leaves and no log moves. Shows the progress on stderr.\n"
+    "until no log moves, and only client nodes join or leave. Shows the progress on stderr.\n"
     "\n"
     "  --timeout TIME  stop waiting after TIME, with exit code 4 [no limit]\n"
     "\n"
@@ -78,6 +78,8 @@ static const char wait_help[] =
 
 static void ls_put_notes(const cJSON *view, const cJSON *node)
 {
+    if (cli_json_number(node, "client"))
+        printf("  client");
     if (cli_json_number(node, "drained"))
         printf("  drained");
     if (cli_json_number(node, "disk_full"))
@@ -143,6 +145,7 @@ struct subject {
     uint32_t id;
     bool has_left;
     bool is_leaving;
+    bool is_client;
 };
 
 /* An id that was never used is an error. So is one that has left, unless `may_have_left`. */
@@ -164,7 +167,8 @@ static int subject_read(const struct cli_common *common, bool may_have_left,
         return exit_code;
     const cJSON *node = cli_view_node(view, id);
     if (node || (may_have_left && cli_view_has_left(view, id)))
-        *ret_subject = (struct subject){id, !node, cli_node_is(node, "leaving")};
+        *ret_subject = (struct subject){id, !node, cli_node_is(node, "leaving"),
+                                        cli_json_number(node, "client") != 0};
     else
         exit_code = cli_fail_no_node(common, view, id);
     cJSON_Delete(view);
@@ -331,7 +335,11 @@ int cli_node_wait(int count, char **arguments)
         bool leaves = node.has_left || node.is_leaving;
         goal.kind = leaves ? CLI_GOAL_REMOVED : CLI_GOAL_JOINED;
         goal.node = node.id;
-        done = about_node(node.id, leaves ? "has left the cluster" : "holds its replicas", text);
+        done = about_node(node.id,
+                          leaves           ? "has left the cluster"
+                          : node.is_client ? "has joined"
+                                           : "holds its replicas",
+                          text);
     }
     return cli_wait_and_tell(&common, &goal, done, done);
 }

@@ -45,10 +45,11 @@ static const cJSON *member(const cJSON *object, const char *name)
 static void put_node(FILE *out, const cJSON *root)
 {
     char uptime[32];
-    fprintf(out, "node %" PRIu64 "  up %s  incarnation %" PRIu64 "  clients %" PRIu64 "%s%s\n",
+    fprintf(out, "node %" PRIu64 "  up %s  incarnation %" PRIu64 "  clients %" PRIu64 "%s%s%s\n",
             cli_json_number(root, "node"),
             cli_about_ns(cli_json_number(root, "uptime_ms") * 1000000, uptime),
             cli_json_number(root, "incarnation"), cli_json_number(root, "clients"),
+            cli_json_number(root, "client") ? "  client node" : "",
             cJSON_IsTrue(member(root, "encrypted")) ? "  encrypted" : "",
             cli_json_number(root, "draining") ? "  draining" : "");
 }
@@ -92,6 +93,8 @@ static void put_links(FILE *out, const cJSON *root)
         bool up = cli_json_number(peer, "link") != 0;
         fprintf(out, "link   node %" PRIu64 "  %s", cli_json_number(peer, "node"),
                 up ? "up" : "DOWN");
+        if (cli_json_number(peer, "client"))
+            fprintf(out, ", client node");
         if (cli_json_number(peer, "known"))
             fprintf(out, ", heard %s ago",
                     cli_about_ns(cli_json_number(peer, "heard_ms_ago") * 1000000, heard));

@@ -133,7 +133,7 @@ struct verify_log {
     uint32_t crc;
     bool differs;
     uint64_t placement_age; /* of `replicas`: orders the placements that the directories know */
-    char replicas[96];      /* node ids, each between commas; empty: every node */
+    char replicas[96];      /* node ids, each between commas; empty: the founders */
 };
 
 struct verify {
@@ -142,13 +142,14 @@ struct verify {
     uint64_t begin_pos, end_pos;
     struct verify_log *logs;
     size_t log_count;
-    const char *directory; /* the present one */
-    unsigned found;        /* logs in it */
-    bool digesting;        /* the second time over */
-    bool misnamed;         /* a directory is none of a node */
-    char cluster[48];      /* of the directory that was looked at last */
-    uint32_t *node_ids;    /* of each directory */
-    int place;             /* of the present directory */
+    const char *directory;    /* the present one */
+    unsigned found;           /* logs in it */
+    bool digesting;           /* the second time over */
+    bool misnamed;            /* a directory is none of a node */
+    char cluster[48];         /* of the directory that was looked at last */
+    uint32_t *node_ids;       /* of each directory */
+    uint32_t last_founder_id; /* every later node has a higher id */
+    int place;                /* of the present directory */
     int exit_code;
 };
 
@@ -204,7 +205,8 @@ static bool verify_is_replica(const struct verify *verify, const struct verify_l
 {
     char id[16];
     snprintf(id, sizeof(id), ",%" PRIu32 ",", verify->node_ids[place]);
-    return log->replicas[0] == 0 || strstr(log->replicas, id) != NULL;
+    return log->replicas[0] == 0 ? verify->node_ids[place] <= verify->last_founder_id
+                                 : strstr(log->replicas, id) != NULL;
 }
 
 static bool verify_wants(void *context, uint32_t log_id, struct leat_digest_range *ret_range)
@@ -342,6 +344,9 @@ static void verify_directories(struct verify *verify, char **directories, int co
         char error[512] = "";
         verify->directory = directories[i];
         verify->place = i;
+        struct leat_identity identity;
+        if (leat_inspect_identity(directories[i], &identity, error, sizeof(error)) == LEAT_OK)
+            verify->last_founder_id = identity.member_ids[identity.member_count - 1];
         verify->found = 0;
         int rc = leat_verify(directories[i], &verification, error, sizeof(error));
         if (rc != LEAT_OK && !verify->digesting) /* or it was said */

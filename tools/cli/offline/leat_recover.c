@@ -20,6 +20,7 @@ static const char recover_help[] =
     "Brings a cluster back when logs have lost a majority of their replicas for good. Each log\n"
     "continues from its newest surviving copy. Acknowledged records may be lost. The lost nodes\n"
     "must stay off, and can never return. If every log still has a quorum, use leat node remove.\n"
+    "Client nodes take no part: they rejoin by themselves, unless they are in --lost.\n"
     "\n"
     "  1. Stop every surviving node with SIGTERM.\n"
     "  2. If several nodes survive, make a report on each, and copy all reports to all of them.\n"
