@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Forms a new cluster from the hosts that have neither leat_joins nor leat_replaces.
+# Forms a new cluster from the hosts that have neither leat_joins nor leat_replaces, and are not in
+# the group leat_clients.
 - name: Form the cluster
   hosts: leat
   become: true

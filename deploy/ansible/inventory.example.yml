@@ -15,3 +15,7 @@ leat:
     # A later node, and one that takes over from node 3 (then delete db3's line):
     # db4: {leat_id: 4, leat_ip: 10.0.0.4, leat_rack: a, leat_joins: true}
     # db5: {leat_id: 5, leat_ip: 10.0.0.5, leat_rack: c, leat_replaces: 3}
+  children:
+    leat_clients:  # client nodes: hosts that run applications, and hold no replicas
+      hosts:
+        # app1: {leat_id: 6, leat_ip: 10.0.0.6}

@@ -15,3 +15,5 @@
           {{ groups.leat | map('extract', hostvars) | selectattr('leat_founder') | map(attribute='inventory_hostname') }}
     - name: Format
       ansible.builtin.import_tasks: format.yml
+    - name: Note that the cluster is new
+      ansible.builtin.set_fact: {leat_founded: true}

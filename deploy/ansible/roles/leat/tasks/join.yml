@@ -15,10 +15,17 @@
     - name: Configure
       ansible.builtin.import_tasks: configure.yml
       vars: {leat_listed: "{{ groups.leat }}"}
+    # An older cluster may have programs that cannot read the new level, so its operator decides.
+    - name: Raise a new cluster's feature level for its client nodes
+      ansible.builtin.command: leat node upgrade
+      delegate_to: "{{ leat_members | first | default(inventory_hostname) }}"
+      when: "'leat_clients' in group_names and hostvars[leat_members | first].leat_founded | default(false)"
+      changed_when: true
     - name: Register the node
       ansible.builtin.command:
         argv: >-
-          {{ ['leat', 'node'] + (['replace', leat_replaces | string] if leat_replaces | int > 0 else ['add']) +
+          {{ ['leat', 'node'] + (['replace', leat_replaces | string] if leat_replaces | int > 0 else
+                                 ['add', '--client'] if 'leat_clients' in group_names else ['add']) +
              [leat_ip, '--id', leat_id | string, '--json'] + (['--rack', leat_rack | string] if leat_rack else []) }}
       delegate_to: "{{ leat_members | first | default(inventory_hostname) }}"
       register: leat_registered

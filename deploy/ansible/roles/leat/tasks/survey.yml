@@ -8,6 +8,12 @@
     fail_msg: "set leat_cluster, and give each host a leat_ip and a leat_id of its own"
     quiet: true
 
+- name: Check the group of the client nodes
+  ansible.builtin.assert:
+    that: groups.leat_clients | default([]) | difference(groups.leat) | length == 0
+    fail_msg: "list the group leat_clients under the children of the group leat"
+    quiet: true
+
 - name: Read which node the data directory belongs to
   ansible.builtin.shell: |
     [ ! -e {{ (leat_data_dir + '/identity') | quote }} ] || sed -n 's/^node: *//p' /etc/leat/leat.yaml
@@ -45,4 +51,4 @@
     leat_takes_cleartext: >-
       {{ leat_present.stdout != '' and 'required' not in leat_links.stdout_lines and
          ('configured' not in leat_links.stdout_lines or 'migrates' in leat_links.stdout_lines) }}
-    leat_founder: "{{ not (leat_joins | bool or leat_replaces | int > 0) }}"
+    leat_founder: "{{ not (leat_joins | bool or leat_replaces | int > 0 or 'leat_clients' in group_names) }}"
