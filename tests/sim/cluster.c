@@ -206,6 +206,10 @@ void cluster_add(const struct leat_node_row *row)
         return;
     }
     world_at(world.now_ns + operator_delay_ns(), format_event, node_new(row->node_id - 1), 0);
+    struct sim_node *node = &cluster.nodes[row->node_id - 1];
+    node->is_client = leat_node_is_client(row);
+    if (node->is_client) /* CN2: they agree with each other */
+        node->host.realtime_offset_ns = 86400 * (int64_t)SIM_S;
     network_add_host();
 }
 

@@ -27,9 +27,10 @@ struct sim_node {
     bool stopping;            /* SIGTERM was sent */
     uint64_t absent_until_ns; /* does not start again before */
     bool victim;              /* of the minority whose disks may be hurt for good */
-    bool lost;    /* its disk was replaced or went back: it is to be refused by all, for ever */
-    bool removed; /* from the node table; it may run on for a while */
-    bool gone;    /* its host never runs again */
+    bool lost;      /* its disk was replaced or went back: it is to be refused by all, for ever */
+    bool removed;   /* from the node table; it may run on for a while */
+    bool gone;      /* its host never runs again */
+    bool is_client; /* it was added as a client node */
     uint32_t ipv4;
     bool away;          /* of the minority that the others have to do without; it does not start */
     bool stopped_clean; /* its last life ended so */

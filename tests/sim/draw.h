@@ -171,6 +171,7 @@
     X(epoch_bits, "a key seals 2 to the power of so many datagrams")                               \
     X(reissue_ms, "a node's certificate is replaced")                                              \
     X(stream_ms, "a program that uses topics is killed or paused; 0: there are none")              \
+    X(client_nodes, "added after the joiners, with wall clocks a day ahead; not drawn")            \
     X(full_mirrors, "1: placement.mirrors is full")                                                \
     X(segment_cache_kib, "memory.segment_cache")                                                   \
     X(tier_ms, "a keeper is killed or paused, or the store is down; 0: no log is tiered")          \
@@ -231,9 +232,9 @@ uint64_t draw_journal_bytes(void);
 
 static inline bool draw_reshapes(void)
 {
-    return draw.reshape_ms > 0 || draw.joiners > 0 || draw.idle_logs > 0 || draw.disaster ||
-           draw.txn_ppm > 0 || draw.owner_ppm > 0 || draw.stream_ms > 0 || draw.tier_ms > 0 ||
-           draw.upgrade_ms > 0;
+    return draw.reshape_ms > 0 || draw.joiners > 0 || draw.client_nodes > 0 || draw.idle_logs > 0 ||
+           draw.disaster || draw.txn_ppm > 0 || draw.owner_ppm > 0 || draw.stream_ms > 0 ||
+           draw.tier_ms > 0 || draw.upgrade_ms > 0;
 }
 
 /* How many nodes may be hurt or missing: a minority of every configuration. */

@@ -24,7 +24,7 @@ sim_sources = files(
   'checks/check.c', 'checks/check_base.c', 'checks/check_frames.c', 'checks/check_journal.c', 'checks/check_lives.c',
   'checks/check_names.c', 'checks/check_rules.c', 'checks/check_said.c', 'checks/check_txn.c', 'checks/check_words.c',
   'checks/configs.c', 'checks/converge.c', 'checks/copies.c', 'checks/digests.c', 'checks/expulsion.c',
-  'checks/footprint.c', 'checks/ledger.c', 'checks/overflows.c', 'checks/roster.c', 'checks/sealing.c',
+  'checks/client_nodes.c', 'checks/footprint.c', 'checks/ledger.c', 'checks/overflows.c', 'checks/roster.c', 'checks/sealing.c',
   'checks/check_transport.c', 'checks/traffic.c', 'actors/senders.c',
   'checks/spread.c', 'checks/check_tier.c', 'checks/check_cut.c', 'checks/check_holds.c', 'actors/backups.c',
   'actors/answers.c', 'actors/client.c', 'actors/guests.c', 'actors/operator.c', 'actors/owners.c', 'actors/passing.c',
@@ -110,6 +110,13 @@ foreach name, sets : {'the feature level waits for a node': ['late_topics=1'],
     args += ['--set', set]
   endforeach
   test('sim, ' + name, leat_sim, args: args, suite: ['sim', 'unsanitized'], timeout: 300)
+endforeach
+foreach name, args : {'changes': ['--profile', 'transactions'], 'forced recoveries': ['--scene', 'disaster']}
+  args += sim_args + ['--set', 'client_nodes=2']
+  test('sim client nodes, ' + name, leat_sim, args: args + ['--seed', '1', '--seeds', '1'],
+    suite: ['sim', 'unsanitized'], timeout: 300)
+  test('sim client nodes, fresh seeds of ' + name, leat_sim, args: args + ['--seeds', '20'],
+    suite: ['sim', 'unsanitized', 'slow'], timeout: 900)
 endforeach
 test('sim links', python, args: files('test_links.py'), depends: leat_sim, env: system_env, protocol: 'tap', timeout: 300,
   suite: ['sim', 'unsanitized'])

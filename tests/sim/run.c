@@ -211,7 +211,8 @@ static void run_start(void)
     cluster_begin();
     if (!run_until(all_listen, START_NS, &why))
         world_fail("L1", "a new cluster does not start: %s", why);
-    if (!run_until(reshape_has_grown, START_NS + draw.joiners * SIM_S, &why)) {
+    if (!run_until(reshape_has_grown, START_NS + (draw.joiners + draw.client_nodes) * SIM_S,
+                   &why)) {
         check_trace();
         world_fail("L1", "a new cluster does not grow: %s", why);
     }

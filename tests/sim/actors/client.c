@@ -418,6 +418,8 @@ void clients_begin(void)
     for (unsigned i = 0; i < all.count; i++) {
         struct sim_client *self = &all.clients[i];
         *self = (struct sim_client){.number = i, .node = i % cluster.count};
+        if (draw.client_nodes > 0) /* they are the last nodes */
+            self->node = cluster.count - 1 - self->node;
         self->left = draw.appends / all.count + (i < draw.appends % all.count);
         self->due_ns = world.now_ns;
         actor_start(self, 0);

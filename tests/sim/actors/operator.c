@@ -6,6 +6,7 @@
 
 #include "check.h"
 #include "client/catalogue.h"
+#include "client_nodes.h"
 #include "cluster.h"
 #include "draw.h"
 #include "faults.h"
@@ -87,6 +88,8 @@ static void ask_tail(const char *socket, uint32_t log)
     int rc = leat_tail(client, log, LEAT_ACK_DURABLE, &position, &offset);
     if (rc == LEAT_OK)
         check_txn_tail(log, asked_ns, offset);
+    if (rc == LEAT_ENOLOG)
+        client_nodes_check_no_log(sim_current->process->host->number, log, asked_ns);
     fault_counts.tail += rc == LEAT_OK;
     if (rc == LEAT_OK && (position < acked_pos || position > check_committed_end(log)))
         world_fail("C8",

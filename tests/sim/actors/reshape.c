@@ -107,6 +107,8 @@ static void add(unsigned replaced)
         node = (unsigned)any(cluster.count);
     struct leat_cluster_request request = {.operation = LEAT_CLUSTER_ADD};
     cluster_describe(node, &request.node);
+    if (replaced == NOBODY && node - (draw.nodes + draw.joiners) < draw.client_nodes)
+        request.node.flags = LEAT_NODE_CLIENT;
     if (replaced != NOBODY) {
         request.node.replaces = replaced + 1;
         all.may_leave[replaced] = true;
@@ -143,7 +145,8 @@ static void do_remove(void)
 {
     unsigned node = any_to_go(), staying = 0;
     for (unsigned i = 0; i < cluster.count; i++)
-        staying += i != node && roster_state(i) == LEAT_NODE_ACTIVE && !all.may_leave[i];
+        staying += i != node && roster_state(i) == LEAT_NODE_ACTIVE && !all.may_leave[i] &&
+                   !cluster.nodes[i].is_client;
     if (node == NOBODY || staying < draw.voters_least)
         return;
     all.may_leave[node] = true;
@@ -190,7 +193,9 @@ static void do_move(void)
                                            .log_id = (uint32_t)any(draw.logs + 1)};
     unsigned wanted = any_replica_count(), left = roster_count(LEAT_NODE_ACTIVE);
     for (unsigned i = 0; i < cluster.count; i++) {
-        if (roster_state(i) == LEAT_NODE_ACTIVE && any(left--) < wanted - request.count)
+        if (cluster.nodes[i].is_client
+                ? request.count < wanted && any(16) == 0 /* CN1: refused */
+                : roster_state(i) == LEAT_NODE_ACTIVE && any(left--) < wanted - request.count)
             request.node_ids[request.count++] = i + 1;
     }
     if (request.count == wanted)
@@ -259,7 +264,10 @@ void reshape_once(void)
 
 bool reshape_has_grown(const char **ret_why)
 {
-    bool is_short = cluster.count < draw.nodes + draw.joiners;
+    bool is_short = cluster.count < draw.nodes + draw.joiners + draw.client_nodes;
+    if (draw.client_nodes > 0 && roster.level < LEAT_FEATURE_LEVEL_CLIENT_NODES && all.busy == 0)
+        ask(&(struct leat_cluster_request){.operation = LEAT_CLUSTER_UPGRADE,
+                                           .version = LEAT_FEATURE_LEVEL_CLIENT_NODES});
     if (is_short && all.busy == 0)
         add(NOBODY);
     *ret_why = "a node is not added";
@@ -327,4 +335,9 @@ bool reshape_has_mended(const char **ret_why)
         cluster_destroy(&cluster.nodes[node]);
     add(node);
     return false;
+}
+
+bool reshape_may_leave(unsigned node)
+{
+    return all.may_leave[node];
 }

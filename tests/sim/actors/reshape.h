@@ -36,4 +36,7 @@ bool reshape_has_filled(const char **ret_why);
 /* After the faults: replaces the nodes that are dead, wiped or unable to start. */
 bool reshape_has_mended(const char **ret_why);
 
+/* Its removal or replacement was asked for. */
+bool reshape_may_leave(unsigned node);
+
 #endif

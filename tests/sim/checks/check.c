@@ -43,7 +43,8 @@ static void records_committed(uint32_t log_id, uint64_t begin, uint64_t end,
     struct leat_records records;
     struct leat_part record;
     bool is_packed = frame->type_flags & LEAT_FRAME_FLAG_PACKED;
-    if (is_packed && (draw.upgrade_ms == 0 || world.now_ns < draw.upgrade_ms * SIM_MS))
+    if (is_packed && draw.client_nodes == 0 && /* they are added after one */
+        (draw.upgrade_ms == 0 || world.now_ns < draw.upgrade_ms * SIM_MS))
         world_fail("PK1", "log %u has a packed frame before the upgrade", log_id);
     reached.packed += is_packed;
     leat_records_begin(&records, frame, frame + 1);

@@ -6,6 +6,7 @@
 
 #include "check_private.h"
 #include "notes.h"
+#include "client_nodes.h"
 #include "disaster.h"
 #include "expulsion.h"
 #include "sleep.h"
@@ -126,6 +127,7 @@ unsigned __wrap_node_pass(struct node_worker *worker)
         pins_look(node, worker);
     }
     logs_look(node, worker);
+    client_nodes_check(node, worker);
     disaster_check(node, worker);
     notes_check();
     check_overflows(worker);

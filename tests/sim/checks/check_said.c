@@ -21,6 +21,7 @@ static struct leat_message pre_votes[SIM_HOSTS_MAX][LEDGER_LOGS_MAX]; /* the las
 static uint64_t incarnations[SIM_HOSTS_MAX][LEAT_WORKERS_MAX];        /* highest that ran */
 static uint64_t spoken[SIM_HOSTS_MAX][LEAT_WORKERS_MAX]; /* it has sent something as that */
 static unsigned told[SIM_HOSTS_MAX][LEAT_WORKERS_MAX];   /* passes since a flush failed */
+static struct leat_uuid disks[SIM_HOSTS_MAX];            /* with which each has run last */
 /* By node, its worker, a peer and that one's worker. */
 static uint64_t known[SIM_HOSTS_MAX][LEAT_WORKERS_MAX][SIM_HOSTS_MAX][LEAT_WORKERS_MAX];
 
@@ -43,10 +44,23 @@ static void campaign_look(unsigned node, const struct node_log *log)
         world_fail("W4", "node %u asks for votes in log %u, which it installs", node + 1, log->id);
 }
 
+/* CN4: after a forced recovery, a client node counts from the start on its new disk. */
+static void disk_follow(unsigned node, const struct node_worker *worker)
+{
+    if (cluster.nodes[node].is_client && ledger.is_closed &&
+        !leat_uuid_equal(&disks[node], &worker->env.node)) {
+        check_said_forget(node);
+        for (unsigned i = 0; i < cluster.count * draw.workers; i++)
+            memset(known[i / draw.workers][i % draw.workers][node], 0, sizeof(known[0][0][0]));
+    }
+    disks[node] = worker->env.node;
+}
+
 /* W7: a new life is a new incarnation, a higher one. */
 void check_life(unsigned node, const struct node_worker *worker)
 {
     uint64_t *highest = &incarnations[node][worker->env.number];
+    disk_follow(node, worker);
     if (worker->env.incarnation <= *highest)
         world_fail("W7", "node %u worker %u starts as incarnation %lu and has been %lu", node + 1,
                    worker->env.number, (unsigned long)worker->env.incarnation,
@@ -86,6 +100,12 @@ static void life_look(unsigned node, const struct leat_wire_header *wire)
                    node + 1, (unsigned)wire->worker, (unsigned long)wire->from_incarnation);
 }
 
+static bool has_present_disk(const struct node_worker *worker, unsigned peer)
+{
+    const struct leat_peer_pin *pin = peers_pinned(&worker->peers, peer + 1);
+    return pin && leat_uuid_equal(&pin->node, &disks[peer]);
+}
+
 /* R15, W7: who was known in a newer life is not taken for an older one. */
 void check_links(unsigned node, const struct node_worker *worker)
 {
@@ -97,6 +117,8 @@ void check_links(unsigned node, const struct node_worker *worker)
             uint64_t now = worker->peers.all[i].links[other].incarnation;
             uint64_t *newest = &known[node][worker->env.number][peer][other];
             if (now == 0) /* a stranger is forgotten when silent */
+                continue;
+            if (cluster.nodes[peer].is_client && !has_present_disk(worker, peer))
                 continue;
             if (draw_reshapes() && now > incarnations[peer][other])
                 continue; /* a stray HELLO under the id of a joining node, whose disk is not pinned

@@ -37,7 +37,8 @@ unsigned roster_count(enum leat_node_state state)
 {
     unsigned count = 0;
     for (unsigned i = 0; i < LEAT_NODES_MAX; i++)
-        count += roster.nodes[i].state == state;
+        count += roster.nodes[i].state == state &&
+                 !(state == LEAT_NODE_ACTIVE && leat_node_is_client(&roster.nodes[i]));
     return roster.is_on ? count : state == LEAT_NODE_ACTIVE ? (unsigned)draw.nodes : 0;
 }
 
@@ -119,6 +120,9 @@ static void node_look(const struct leat_node_row *before, const struct leat_node
     if (row->node_id == before->node_id && !leat_uuid_is_zero(&before->disk) &&
         !leat_uuid_equal(&before->disk, &row->disk))
         world_fail("MB10", "the node table pins another disk for node %u", row->node_id);
+    if (row->replaces != 0 &&
+        leat_node_is_client(row) != cluster.nodes[row->replaces - 1].is_client)
+        world_fail("CN1", "node %u replaces a node of another kind", row->node_id);
 }
 
 static void node_free(unsigned index)
@@ -236,6 +240,13 @@ static void placement_commit(const struct leat_placement_row *placement)
     struct leat_placement_row *before = &roster.placements[placement->log_id];
     unsigned voters = (unsigned)__builtin_popcount(placement->target);
     placement_trace(placement);
+    for (unsigned i = 0; i < placement->holder_count; i++) {
+        if (cluster.nodes[roster_holder(placement, i)].is_client)
+            world_fail("CN1", "client node %u gets a replica of log %u",
+                       roster_holder(placement, i) + 1, placement->log_id);
+    }
+    if (before->holder_count == 0)
+        roster.created_ns[placement->log_id] = world.now_ns;
     if (before->holder_count > 0)
         change_look(before, placement);
     if (voters < draw.voters_least)
@@ -273,6 +284,8 @@ static void cluster_commit(const struct leat_cluster_payload *payload)
 {
     if (payload->effect == LEAT_EFFECT_PLACE)
         spread_commit(payload);
+    if (payload->effect == LEAT_EFFECT_LEVEL)
+        roster.level = payload->result;
     if (payload->effect == LEAT_EFFECT_NODE)
         node_commit(payload->index, &payload->node);
     else if (payload->effect == LEAT_EFFECT_LEVEL)

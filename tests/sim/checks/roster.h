@@ -12,10 +12,12 @@
 
 struct sim_roster {
     bool is_on; /* the feature level was raised */
+    uint32_t level;
     uint32_t last_node_id;
     uint32_t last_log_id;
     struct leat_node_row nodes[LEAT_NODES_MAX];
     struct leat_placement_row placements[ROSTER_LOGS_MAX]; /* by log id; no holders: no such log */
+    uint64_t created_ns[ROSTER_LOGS_MAX];
     uint32_t topics[ROSTER_LOGS_MAX];        /* the marker of each log's topic; 0: none */
     struct leat_uuid uuids[ROSTER_LOGS_MAX]; /* of the markers */
 };
@@ -29,6 +31,7 @@ void roster_commit(const struct leat_frame *frame);
 enum leat_node_state roster_state(unsigned node);
 /* NULL: the table has no such node. */
 const struct leat_node_row *roster_row(unsigned node);
+/* Client nodes do not count as active. */
 unsigned roster_count(enum leat_node_state state);
 
 /* The host of a placement's holder. */

@@ -27,7 +27,9 @@ static uint64_t active_rows(void)
 {
     uint64_t rows = 0;
     for (unsigned i = 0; i < LEAT_NODES_MAX; i++)
-        rows |= (uint64_t)(roster.nodes[i].state == LEAT_NODE_ACTIVE) << i;
+        rows |= (uint64_t)(roster.nodes[i].state == LEAT_NODE_ACTIVE &&
+                           !leat_node_is_client(&roster.nodes[i]))
+                << i;
     return rows;
 }
 

@@ -30,6 +30,8 @@ static struct {
     unsigned survivors[SIM_HOSTS_MAX];
     uint32_t lost[SIM_HOSTS_MAX];
     bool survives[SIM_HOSTS_MAX];
+    bool rejoins[SIM_HOSTS_MAX];               /* a client node that is neither lost nor asked */
+    struct leat_uuid old_disks[SIM_HOSTS_MAX]; /* of those */
     char paths[SIM_HOSTS_MAX][32];
     unsigned steps; /* the reports, then the orders */
     bool was_lost[SIM_HOSTS_MAX];
@@ -53,10 +55,22 @@ static struct sim_node *survivor(unsigned index)
 
 /* ---- the loss ---- */
 
-static bool may_survive(const struct sim_node *node)
+static bool is_sound(const struct sim_node *node)
 {
     return roster_state(node->host.number) == LEAT_NODE_ACTIVE && !node->away && !node->victim &&
            !cluster_is_out(node);
+}
+
+static bool may_survive(const struct sim_node *node)
+{
+    return is_sound(node) && !node->is_client;
+}
+
+/* The survivors may not know a client node that was added during the faults. */
+static bool may_rejoin(const struct sim_node *node)
+{
+    return is_sound(node) && node->is_client && !reshape_may_leave(node->host.number) &&
+           node->host.number < draw.nodes + draw.joiners + draw.client_nodes;
 }
 
 static void lose(struct sim_node *node)
@@ -89,8 +103,11 @@ bool disaster_has_struck(const char **ret_why)
     }
     for (unsigned i = 0; i < cluster.count; i++) {
         all.survives[i] = may_survive(&cluster.nodes[i]);
+        all.rejoins[i] = may_rejoin(&cluster.nodes[i]);
         if (all.survives[i])
             all.survivors[all.survivor_count++] = i;
+        else if (all.rejoins[i])
+            all.old_disks[i] = roster_row(i)->disk;
         else
             lose(&cluster.nodes[i]);
     }
@@ -140,7 +157,7 @@ bool disaster_has_stopped(const char **ret_why)
     for (unsigned i = 0; i < cluster.count; i++) {
         for (uint32_t id = 0; id <= draw.logs && all.survives[i]; id++)
             remains_note(&all.logs[id], &check_replicas[i][id]);
-        if (!all.survives[i]) {
+        if (!all.survives[i] && !all.rejoins[i]) {
             lose(&cluster.nodes[i]);
             all.lost[all.lost_count++] = i + 1;
         }
@@ -154,7 +171,7 @@ bool disaster_has_stopped(const char **ret_why)
 
 bool disaster_has_lost(unsigned node)
 {
-    return all.lost_count > 0 && !all.survives[node];
+    return all.lost_count > 0 && !all.survives[node] && !all.rejoins[node];
 }
 
 bool disaster_has_kept(unsigned log_id)
@@ -252,7 +269,7 @@ bool disaster_is_planned(const char **ret_why)
             world_fail("MB14", "a survivor holds log %u, and the plan does not list it", id);
     }
     for (unsigned i = 0; i < cluster.count; i++)
-        cluster.nodes[i].away = !all.survives[i] && any(2);
+        cluster.nodes[i].away = disaster_has_lost(i) && any(2);
     network.stray_ppm = STRAY_PPM; /* MB15: the lost nodes try to stop the survivors */
     all.started_ns = world.now_ns;
     reached.recoveries++;
@@ -296,15 +313,32 @@ static void log_look(unsigned node, const struct node_log *log)
         commit_look(node, log);
 }
 
+static bool has_rejoined(unsigned node, const struct node_worker *worker)
+{
+    return all.rejoins[node] && worker && !leat_uuid_equal(&worker->env.node, &all.old_disks[node]);
+}
+
+/* CN4: no survivor has a link to a client node that still holds the old history. */
+static void client_link_look(unsigned node, const struct node_worker *worker,
+                             const struct node_peer *peer)
+{
+    unsigned other = peer->node_id - 1;
+    if (other >= cluster.count || !all.rejoins[other] || !peer->links[worker->env.number].known)
+        return;
+    if (leat_uuid_equal(&peers_pinned(&worker->peers, peer->node_id)->node, &all.old_disks[other]))
+        world_fail("CN4", "node %u hears client node %u with its old disk", node + 1, other + 1);
+}
+
 void disaster_check(unsigned node, const struct node_worker *worker)
 {
-    if (all.started_ns == 0 || !all.survives[node])
+    if (all.started_ns == 0 || !(all.survives[node] || has_rejoined(node, worker)))
         return;
-    for (unsigned i = 0; i < worker->peers.count; i++) {
+    for (unsigned i = 0; i < worker->peers.count && all.survives[node]; i++) {
         const struct node_peer *peer = &worker->peers.all[i];
         if (peer->node_id - 1 < cluster.count && peer->links[0].known &&
-            !all.survives[peer->node_id - 1])
+            disaster_has_lost(peer->node_id - 1))
             world_fail("MB13", "node %u hears the lost node %u", node + 1, peer->node_id);
+        client_link_look(node, worker, peer);
     }
     for (uint32_t i = 0; i < worker->logs.count; i++) {
         const struct node_log *log = worker->logs.all[i];
@@ -332,11 +366,12 @@ static bool log_is_recovered(uint32_t id)
     return true;
 }
 
-/* MB14: it lists exactly the survivors, and gives no lost node's id out again. */
+/* MB14: it lists exactly the survivors and the client nodes, and gives no lost node's id out again.
+ */
 static bool table_is_recovered(const struct node_worker *worker)
 {
     for (unsigned i = 0; worker && i <= cluster.count; i++) {
-        if ((peers_row(&worker->peers, i + 1) != NULL) != all.survives[i])
+        if ((peers_row(&worker->peers, i + 1) != NULL) != (all.survives[i] || all.rejoins[i]))
             return false;
     }
     return worker && worker->peers.directory.last_node_id > cluster.count;
@@ -354,6 +389,8 @@ static void *append_main(void *context)
 bool disaster_is_over(const char **ret_why)
 {
     struct sim_node *node = survivor((unsigned)any(all.survivor_count));
+    for (unsigned i = 0; i < cluster.count; i++)
+        node = all.rejoins[i] && any(2) ? &cluster.nodes[i] : node;
     *ret_why = "survivors still crash";
     if (world.now_ns - all.started_ns < CRASHES_NS) {
         if (any(20) == 0)
@@ -363,6 +400,12 @@ bool disaster_is_over(const char **ret_why)
     *ret_why = "a node table does not list exactly the survivors, or forgets a lost id";
     for (unsigned i = 0; i < all.survivor_count; i++) {
         if (!table_is_recovered(check_workers[all.survivors[i]][0]))
+            return false;
+    }
+    *ret_why = "CN4: a client node does not rejoin";
+    for (unsigned i = 0; i < cluster.count; i++) {
+        const struct node_worker *worker = check_workers[i][0];
+        if (all.rejoins[i] && !(has_rejoined(i, worker) && worker->peers.standing->is_current))
             return false;
     }
     for (uint32_t id = 0; id <= draw.logs; id++) {
