@@ -13,7 +13,8 @@
 #include "tally.h"
 #include "topics.h"
 
-#define DEFAULT_REPLICAS 3u /* in a large cluster. A group has more if its topic has */
+#define DEFAULT_REPLICAS    3u          /* in a large cluster. A group has more if its topic has */
+#define SERVICE_ENTRY_BYTES (32u << 10) /* holds the frames of appends that are sealed apart */
 
 struct trial {
     const struct topic_judgement *given;
@@ -226,6 +227,11 @@ static int check_for_service(const struct trial *trial, uint32_t partitions)
         return refuse(trial, LEAT_EVERSION,
                       "services need feature level %u: an operator must run 'leat node upgrade'",
                       LEAT_FEATURE_LEVEL_PACKED);
+    if (trial->request->label.role != LEAT_LABEL_TOPIC ||
+        trial->request->operation == LEAT_TOPIC_CREATE) {
+        if (trial->head->row.entry_bytes_max < SERVICE_ENTRY_BYTES)
+            return refuse(trial, LEAT_EINVAL, "a service's topic needs entries of 32KiB at least");
+    }
     if (partitions != 1 ||
         (flag != LEAT_LABEL_OUTPUT && age_ns != 0 && age_ns != LEAT_ROW_RESTORING))
         return refuse(trial, LEAT_EINVAL,

@@ -5,6 +5,7 @@
  */
 #include "base/assert.h"
 #include "log_pack.h"
+#include "log_service.h"
 #include "logs.h"
 
 /* The worker's copy of the node table follows only with the probes, so this reads worker 0's. */
@@ -33,7 +34,9 @@ __attribute__((noinline)) static int log_append_scattered(struct node_log *log, 
         return rc;
     uint8_t *payload = log_at(log, log->chain.position) + LEAT_FRAME_HEADER_BYTES;
     node_arena_horizon(&log->arena, log->chain.position + leat_batch_frame_extent(bytes));
-    leat_scatter_copy(append->scatter, 0, payload, bytes);
+    leat_payload_copy(append->payload, append->scatter, 0, payload, bytes);
+    if (log_service_stamps(log, append))
+        log_service_stamp(log, session, payload, bytes, 1);
     log_seal(log, LEAT_FRAME_RECORD | flags, session, append->sequence, payload, bytes);
     log_count_appends(log, 1, bytes);
     log->durable_wanted = log->chain.position;
@@ -43,7 +46,7 @@ __attribute__((noinline)) static int log_append_scattered(struct node_log *log, 
 static int log_append_record(struct node_log *log, uint32_t flags, uint32_t session,
                              const struct node_append *append)
 {
-    if (append->scatter)
+    if (append->scatter || log_service_stamps(log, append))
         return log_append_scattered(log, flags, session, append);
     return log_append(log, LEAT_FRAME_RECORD | flags, session, append->sequence, append->payload,
                       append->payload_bytes);
@@ -84,6 +87,8 @@ static int log_append_several(struct node_log *log, uint32_t session,
     node_arena_horizon(&log->arena, log->chain.position + frame_bytes); /* before it is written */
     uint32_t laid = leat_records_lay(payload, append->parts, append->records);
     LEAT_ASSERT(laid == append->payload_bytes);
+    if (log_service_stamps(log, append))
+        log_service_stamp(log, session, payload, laid, append->records);
     log_seal(log, LEAT_FRAME_RECORD | append_flags(append) | LEAT_FRAME_MORE(append->records - 1),
              session, append->sequence, payload, append->payload_bytes);
     log_count_appends(log, append->records, leat_records_sum(payload, append->records));
@@ -144,6 +149,8 @@ int log_recorded_error(const struct node_log *log, const struct leat_session_row
     bool may_be_refused = append->conditional || append->kind == LEAT_RING_FENCE ||
                           append->kind == LEAT_RING_PART || leat_ring_kind_restores(append->kind) ||
                           append->writer_epoch < log->committed.fence_epoch;
+    may_be_refused |= log->service_flag != 0 &&
+                      (log->service_flag != LEAT_LABEL_COMMANDS || append->traits != 0); /* SV12 */
     return may_be_refused ? LEAT_ECLOSED : LEAT_EUNKNOWN;
 }
 
@@ -206,6 +213,9 @@ int log_append_client(struct node_log *log, uint32_t session, const struct node_
         return LEAT_EAGAIN;
     if (leat_ring_kind_restores(append->kind))
         return restore_append(log, session, append);
+    int rc = log->service_flag != 0 ? log_service_admit(log, session, append) : LOG_SERVICE_ADMITS;
+    if (rc != LOG_SERVICE_ADMITS)
+        return rc;
     struct leat_refused_payload refused = log_judge(log, session, append);
     LEAT_ASSERT(append->records <= 1 || refused.error == LEAT_OK); /* see client_join() */
     uint32_t flags =

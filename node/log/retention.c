@@ -95,12 +95,22 @@ static uint64_t retention_limit(const struct node_log *log)
     return end > log->shape.segment_bytes ? end - log->shape.segment_bytes : 0;
 }
 
+/* Does a committed record lie where no budget of bytes reaches? */
+static bool retention_has_new_record(const struct node_log *log)
+{
+    const struct leat_chain *base = &log->retention.newest_base;
+    return base->position >= retention_limit(log) && base->position < log->applied.position &&
+           base->next_offset < log->applied.next_offset;
+}
+
 /* The segment base below which bytes exceed the budget. */
 static uint64_t retention_by_bytes(const struct node_log *log)
 {
     uint64_t held = log->core.commit_d - log_first_pos(log);
     if (log->retention.bytes == 0 || held <= log->retention.bytes)
         return 0;
+    if (log->service_flag == LEAT_LABEL_CONTROL && !retention_has_new_record(log))
+        return 0; /* frames without records must not push out the last control record */
     uint64_t excess = held - log->retention.bytes;
     return leat_segment_base(&log->shape,
                              log_first_pos(log) + excess + log->shape.segment_bytes - 1);

@@ -163,12 +163,26 @@ static int operate_may_close(struct node_log *log, struct node_command *command)
     return rc;
 }
 
+/* SV12 */
+static int operate_may_trim(struct node_log *log, struct node_command *command)
+{
+    if (log->service_flag == 0)
+        return LEAT_OK;
+    snprintf(command->text, command->text_bytes,
+             "log %u belongs to a service, which trims it: see leat service configure", log->id);
+    if (!(command->position & TRIM_OWN))
+        return LEAT_EINVAL;
+    return log_judge_access(log, command->user, LEAT_ACCESS_ADMIN);
+}
+
 int operate_begin(struct request_table *requests, struct node_log *log,
                   struct node_command *command)
 {
     bool transfers = command->kind == NODE_COMMAND_TRANSFER;
     bool closes = command->kind == NODE_COMMAND_SESSION_CLOSE;
     int rc = closes ? operate_may_close(log, command) : LEAT_OK;
+    if (command->kind == NODE_COMMAND_TRIM)
+        rc = operate_may_trim(log, command);
     if (rc != LEAT_OK)
         return rc;
     if (requests->operation_request == 0) /* answers to a former life are none to this one */

@@ -239,7 +239,7 @@ static int session_fence(struct node_log *log, const struct leat_uuid *client, u
     int rc = log_judge_access(log, &user, LEAT_ACCESS_ADMIN);
     if (rc == LEAT_OK)
         rc = log_append_client(log, session, append);
-    if (rc == LEAT_OK)
+    if (rc == LEAT_OK && log->service_flag == 0)
         log_audit(log, uid, "writers below epoch %llu are fenced out",
                   (unsigned long long)append->writer_epoch);
     if (rc != LEAT_EACCESS)

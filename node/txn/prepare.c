@@ -98,6 +98,8 @@ static void part_judge(const struct node_log *log, const struct node_append *app
     head->detail = 0;
     if (parts->is_closed || own->log_id != log->id) {
         head->error = LEAT_ENOLOG; /* TX11 */
+    } else if (log->service_flag != 0) {
+        head->error = LEAT_EPERM; /* SV12 */
     } else if (append->writer_epoch < log->tail.fence_epoch) {
         head->error = LEAT_EFENCEDOUT;
         head->detail = log->tail.fence_epoch;

@@ -30,6 +30,14 @@ endif
 subdir('kafka')
 subdir('service')
 
+foreach name : ['guard']
+  foreach stage : slow_tests.contains('test_service_' + name + '.py: ') ? ['short', 'slow'] : ['short']
+    test('apps service_' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_service_' + name + '.py'),
+      depends: kafka_depends, env: apps_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap', timeout: 600, priority: 5,
+      suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
+  endforeach
+endforeach
+
 test('apps planted bugs', python, args: [files('../sim/planted'), '--scripts', '--no-rebuild', '--jobs', '1'],
   depends: [kafka_depends, leat_sql, tally_depends], env: apps_env, timeout: 900, suite: ['apps', 'unsanitized', 'slow'])
 test('apps in a local cluster', python, args: files('test_local.py'), depends: [apps_depends, leat_kv, leat_kafka, leat_sql],

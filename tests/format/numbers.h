@@ -74,7 +74,10 @@
     N(LEAT_LABEL_PARTITION)                                                                        \
     N(LEAT_LABEL_CONSUMER) N(LEAT_LABEL_GROUP) N(LEAT_LABEL_IMAGE) N(LEAT_LABEL_SERVICE)
 #define LABEL_FLAGS(N)                                                                             \
-    N(LEAT_LABEL_CONVERTED) N(LEAT_LABEL_UNPROVEN) N(LEAT_LABEL_COMPACTED) N(LEAT_LABEL_SHORTENED)
+    N(LEAT_LABEL_CONVERTED)                                                                        \
+    N(LEAT_LABEL_UNPROVEN)                                                                         \
+    N(LEAT_LABEL_COMPACTED) N(LEAT_LABEL_SHORTENED) N(LEAT_LABEL_COMMANDS) N(LEAT_LABEL_OUTPUT)    \
+        N(LEAT_LABEL_SNAPSHOTS) N(LEAT_LABEL_CONTROL)
 #define SETTING_KEYS(N)                                                                            \
     N(LEAT_SETTING_NONE)                                                                           \
     N(LEAT_SETTING_COMPACT_LAG_NS) N(LEAT_SETTING_TOMBSTONE_NS) N(LEAT_SETTING_EXPIRE_NS)

@@ -142,7 +142,7 @@ static enum kafka_error topic_alter(struct topic_change *change, const void *arg
     if (change->message ||
         (change->message = settings_apply(&change->settings, change->info.replicas, &change->info)))
         return KAFKA_INVALID_CONFIG;
-    if (change->info.flags != flags)
+    if ((change->info.flags ^ flags) & LEAT_TOPIC_COMPACTED)
         return topic_change_refuse(
             change, KAFKA_INVALID_CONFIG,
             "cleanup.policy cannot gain or lose 'compact' after the topic is created");

@@ -47,7 +47,8 @@ static enum kafka_error records_delete(struct request *request, const char *topi
     if (error)
         return error;
     bool is_compacted = partition->topic->info.flags & LEAT_TOPIC_COMPACTED;
-    if (is_compacted && !topic_deletes(&partition->topic->info))
+    if (partition_is_of_service(partition) ||
+        (is_compacted && !topic_deletes(&partition->topic->info)))
         return KAFKA_POLICY_VIOLATION;
     struct owner *owner = request_tail(request, partition, tail_ask(partition->owner));
     if (!owner)

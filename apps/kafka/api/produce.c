@@ -18,6 +18,7 @@ struct production {
     struct produced_partition *answer;
     size_t sent_bytes;
     enum kafka_error refusal; /* of the batch by itself */
+    bool is_later_part;       /* of a batch of commands, whose parts share the answer */
 };
 
 static bool is_retriable(enum kafka_error error)
@@ -31,6 +32,8 @@ static void production_end(struct production *production, enum kafka_error error
                            const struct batch_row *placed)
 {
     struct produced_partition *answer = production->answer;
+    if (answer->error || (!error && production->is_later_part))
+        return;
     answer->error = error;
     if (!error) {
         answer->offset = placed->offset;
@@ -76,12 +79,27 @@ static bool times_are_allowed(const struct batch *batch, const struct produce_se
                                        now_ms - batch->lowest_ms <= settings->before_ms);
 }
 
+/* SV12. Returns NULL, or why a service's topic refuses the batch. */
+static const char *service_objection(const struct partition *partition, const struct batch *batch)
+{
+    if (!partition_is_of_service(partition))
+        return NULL;
+    if (!(partition->topic->info.flags & LEAT_TOPIC_COMMANDS))
+        return "only the service writes to this topic: send commands to its topic NAME.in";
+    if (batch->is_transactional)
+        return "a service takes no transactions";
+    return batch->has_reserved_header ? "the header 'leat' is reserved in a service's topic" : NULL;
+}
+
 static enum kafka_error topic_admits(struct production *production)
 {
     const struct leat_topic_info *topic = &production->partition->topic->info;
     const struct produce_settings settings = settings_for_produce(topic);
     const struct batch *batch = &production->write.batch;
     production->write.uses_log_time = settings.uses_log_time;
+    const char *objection = service_objection(production->partition, batch);
+    if (objection)
+        return refuse(production, KAFKA_INVALID_RECORD, objection);
     if ((int64_t)production->sent_bytes > settings.batch_bytes)
         return refuse(production, KAFKA_MESSAGE_TOO_LARGE,
                       "the batch exceeds the topic's max.message.bytes");
@@ -180,6 +198,13 @@ static enum kafka_error production_judge(struct production *production,
     *duplicate = NULL;
     enum kafka_error error =
         earlier_write(owner, batch) ? KAFKA_OK : ledger_judge(owner->ledger, batch, duplicate);
+    /* A client can have more parts in flight than the ledger remembers. */
+    if (error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER &&
+        partition_is_of_service(production->partition) && ledger_has_passed(owner->ledger, batch)) {
+        static const struct batch_row unplaced = {.offset = NO_OFFSET, .append_ms = -1};
+        *duplicate = &unplaced;
+        return KAFKA_OK;
+    }
     return error || *duplicate || !batch->is_transactional ? error : txn_judge(production);
 }
 
@@ -219,6 +244,20 @@ static void production_start(struct production *production)
     writer_add(production->partition->owner, &production->write);
 }
 
+/* SV12: a service takes no provisional records, so a large batch becomes several. A retry is
+ * divided in the same way, and continues behind the parts that the log has. */
+static void commands_start(struct production *whole)
+{
+    while (whole->write.batch.count > 0 && !whole->answer->error) {
+        struct production *part = POOL_NEW(&whole->request->pool, struct production, 1);
+        *part = *whole;
+        part->write.batch = writer_divide(whole->partition, &whole->write.batch);
+        production_start(part);
+        whole->is_later_part = true;
+        whole->sent_bytes = 0;
+    }
+}
+
 /* All batches are checked before one is started, so that their partitions are claimed together. */
 void handle_produce(struct request *request, const struct produce_request *asked,
                     struct produce_response *answer)
@@ -245,7 +284,8 @@ void handle_produce(struct request *request, const struct produce_request *asked
     }
     for (size_t i = 0; i < count; i++) {
         if (!all[i].refusal)
-            production_start(&all[i]);
+            (partition_is_of_service(all[i].partition) ? commands_start
+                                                       : production_start)(&all[i]);
     }
     for (size_t i = 0; i < count; i++) {
         if (all[i].refusal)

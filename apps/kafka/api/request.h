@@ -104,6 +104,12 @@ struct listing request_list(struct request *request, const struct topic_indexes 
 /* Gives the error to the partitions that have none. */
 void listing_end(const struct listing *listing, enum kafka_error error);
 
+static inline bool partition_is_of_service(const struct partition *partition)
+{
+    return partition->topic->info.flags &
+           (LEAT_TOPIC_COMMANDS | LEAT_TOPIC_OUTPUT | LEAT_TOPIC_SNAPSHOTS | LEAT_TOPIC_CONTROL);
+}
+
 /* ---- dispatch.c ---- */
 
 void request_handle(struct request *request);

@@ -54,9 +54,15 @@ void handle_add_partitions_to_txn(struct request *request,
                                   struct add_partitions_to_txn_response *answer)
 {
     struct txn_command command = {asked->transaction, asked->producer, .epoch = asked->epoch};
-    const struct listing listing =
+    struct listing listing =
         request_list(request, asked->topics, asked->topics_count, LEAT_MAY_APPEND,
                      POOL_ARRAY(&request->pool, answer->topics, asked->topics_count));
+    for (const struct listed *item = listing.items; item < listing.items + listing.count; item++) {
+        if (!*item->error && partition_is_of_service(item->partition)) {
+            *item->error = KAFKA_TOPIC_AUTHORIZATION_FAILED; /* SV12 */
+            listing.has_errors = true;
+        }
+    }
     if (listing.has_errors) {
         listing_end(&listing, KAFKA_OPERATION_NOT_ATTEMPTED);
         return;

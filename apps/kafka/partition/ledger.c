@@ -101,6 +101,15 @@ enum kafka_error ledger_judge(const struct ledger *ledger, const struct batch *b
                : KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
 }
 
+bool ledger_has_passed(const struct ledger *ledger, const struct batch *batch)
+{
+    const struct producer *producer = producer_find(ledger, batch->producer);
+    if (!producer || producer->row.batches_count == 0 || batch->epoch != producer->row.epoch)
+        return false;
+    int32_t next = sequence_after(producer->batches->sequence, producer->batches->count);
+    return sequence_after(next, -sequence_after(batch->sequence, batch->count)) < INT32_MAX / 2;
+}
+
 /* ---- create times ---- */
 
 /* A full index gives up the mark whose neighbours are closest. */

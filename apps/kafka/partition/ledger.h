@@ -65,6 +65,8 @@ int32_t sequence_after(int32_t sequence, int32_t count);
 /* KF4. *duplicate is the batch's first copy, or NULL. */
 enum kafka_error ledger_judge(const struct ledger *ledger, const struct batch *batch,
                               const struct batch_row **duplicate);
+/* Does the whole batch precede its producer's next sequence? */
+bool ledger_has_passed(const struct ledger *ledger, const struct batch *batch);
 /* The high watermark (KF3), or the last stable offset (KF10). */
 int64_t ledger_limit(const struct ledger *ledger, bool is_committed);
 /* No record from `offset` to the result has a create time of `time_ms` or later. */

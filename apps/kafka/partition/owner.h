@@ -100,6 +100,8 @@ void tail_cancel(struct owner *owner);
 
 /* The owner must have its claim. */
 void writer_add(struct owner *owner, struct write *write);
+/* Takes a batch off `rest` that writer_add() does not split. */
+struct batch writer_divide(const struct partition *partition, struct batch *rest);
 void writer_add_marker(struct owner *owner, struct leat_stamp stamp);
 /* The producer's last write that has not ended, or NULL. */
 const struct write *writer_last_of(const struct owner *owner, int64_t producer);

@@ -24,6 +24,15 @@ void writer_add(struct owner *owner, struct write *write)
     kafka.has_worked = true;
 }
 
+struct batch writer_divide(const struct partition *partition, struct batch *rest)
+{
+    size_t bytes_max = MIN(PIECE_BYTES_MAX, partition->topic->info.settings.entry_bytes_max);
+    const struct batch part = batch_divide(rest, bytes_max, FRAME_BYTES);
+    if (rest->producer >= 0)
+        rest->sequence = sequence_after(part.sequence, part.count);
+    return part;
+}
+
 static void marker_done(struct write *write, enum kafka_error error, const struct batch_row *placed)
 {
     (void)placed;

@@ -37,6 +37,7 @@ struct batch {
     int32_t sequence, count;
     enum codec codec;
     bool is_transactional, lacks_key;
+    bool has_reserved_header; /* "leat", which marks the records of a service */
     int64_t base_ms, lowest_ms, highest_ms;
     size_t largest_bytes;  /* the largest envelope_bytes() */
     size_t stored_bytes;   /* their sum */
@@ -49,6 +50,9 @@ enum kafka_error batch_read(struct blob data, size_t plain_bytes_max, struct poo
                             struct batch *batch);
 /* The headers are valid until the next call. */
 void batch_next(struct batch *batch, struct leat_envelope *envelope);
+/* Takes the first records off `rest`: one at least, and else as many as fit `bytes_max` with
+ * `extra_bytes` for each, and one of Leat's batches. */
+struct batch batch_divide(struct batch *rest, size_t bytes_max, size_t extra_bytes);
 /* At least the bytes that Leat stores for it, with a stamp. */
 size_t envelope_bytes(const struct leat_envelope *envelope);
 uint32_t batch_checksum(const uint8_t *batch, size_t length);

@@ -3,6 +3,7 @@
  * Reads a producer's batch.
  */
 #include <isa-l/crc.h>
+#include <string.h>
 
 #include "leat/owner.h"
 #include "protocol/batch.h"
@@ -76,6 +77,26 @@ void batch_next(struct batch *batch, struct leat_envelope *envelope)
     (void)record_read(batch, envelope, &index);
 }
 
+struct batch batch_divide(struct batch *rest, size_t bytes_max, size_t extra_bytes)
+{
+    struct batch part = *rest;
+    part.count = 0;
+    part.stored_bytes = 0;
+    for (; rest->count > 0 && part.count < (int32_t)LEAT_BATCH_RECORDS; rest->count--) {
+        struct leat_envelope envelope;
+        const struct cursor before = rest->records;
+        batch_next(rest, &envelope);
+        size_t bytes = part.stored_bytes + envelope_bytes(&envelope);
+        if (part.count > 0 && bytes + (size_t)(part.count + 1) * extra_bytes > bytes_max) {
+            rest->records = before;
+            break;
+        }
+        part.stored_bytes = bytes;
+        part.count++;
+    }
+    return part;
+}
+
 static enum kafka_error records_check(struct batch *batch)
 {
     struct batch rest = *batch;
@@ -90,6 +111,9 @@ static enum kafka_error records_check(struct batch *batch)
         batch->stored_bytes += bytes;
         batch->largest_bytes = MAX(batch->largest_bytes, bytes);
         batch->lacks_key |= !envelope.key;
+        for (size_t k = 0; k < envelope.header_count; k++)
+            batch->has_reserved_header |= envelope.headers[k].name_length == 4 &&
+                                          memcmp(envelope.headers[k].name, "leat", 4) == 0;
         if (time_ms != -1) /* it has no timestamp */
             batch->lowest_ms = MIN(batch->lowest_ms, time_ms);
         batch->highest_ms = MAX(batch->highest_ms, time_ms);

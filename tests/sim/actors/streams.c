@@ -170,6 +170,7 @@ static const struct role {
     {stream_keeper_live, STREAM_TABLE, STREAMS_RUNNING, STREAMS_RUNNING},
     {stream_table_live, STREAM_TABLE, STREAMS_RUNNING, STREAMS_RUNNING},
     {stream_table_live, STREAM_TABLE, STREAMS_RUNNING, STREAMS_RUNNING},
+    {stream_service_live, NULL, STREAMS_RUNNING, STREAMS_RUNNING},
     {auditor_live, STREAM_WORK, STREAMS_FINISHING, STREAMS_FINISHING},
 };
 #define ROLES (sizeof(roles) / sizeof(roles[0]))

@@ -9,6 +9,7 @@
  *   streams_compact.c    keepers, and readers that build a table (CP, CR)
  *   streams_loop.c       the event loop of a non-blocking client, with bulk appends (NB)
  *   streams_feeds.c      its programs: a member and a reader
+ *   streams_service.c    users of a service's topics (SV7, SV10, SV12)
  */
 #ifndef LEAT_SIM_STREAMS_PRIVATE_H
 #define LEAT_SIM_STREAMS_PRIVATE_H
@@ -35,7 +36,8 @@ struct sim_streams {
     bool is_healed;
     bool lacks_level; /* the last refusal of a topic was for the feature level */
     uint64_t lag_ns, tombstone_ns, lease_ns;
-    const char *awaited; /* by the auditor */
+    const char *awaited;         /* by the auditor */
+    uint64_t service_offsets[2]; /* the next to check, of the commands and of the output */
 };
 extern struct sim_streams streams;
 
@@ -145,5 +147,9 @@ size_t stream_flat_put(void *to, struct leat_flat head, const void *value, const
 
 void stream_feed_member_live(struct stream_life *life);
 void stream_feed_reader_live(struct stream_life *life);
+
+/* ---- streams_service.c ---- */
+
+void stream_service_live(struct stream_life *life);
 
 #endif

@@ -9,6 +9,7 @@
 
 #include "common/leat_cli.h"
 #include "node/node.h"
+#include "service/commands.h"
 
 static const char transfer_help[] =
     "usage: leat transfer LOG [--to NODE] [--json] [--socket PATH | --config FILE]\n"
@@ -129,6 +130,9 @@ static int fence_told(const struct cli_common *common, uint64_t epoch,
                         "fence: the log's epoch is %" PRIu64
                         ": EPOCH must be higher, but is %" PRIu64,
                         result->detail, epoch);
+    const char *refusal = cli_service_refusal(common, result->log, result->error);
+    if (refusal)
+        return cli_fail(CLI_FAILED, result->error, "fence: %s", refusal);
     if (result->error == LEAT_EPERM)
         return cli_fail(CLI_FAILED, result->error,
                         "fence: the log belongs to another user: only its owner (see leat log ls), "

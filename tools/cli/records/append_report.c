@@ -8,6 +8,7 @@
 
 #include "dataplane/clock.h"
 #include "records/leat_append.h"
+#include "service/commands.h"
 
 _Static_assert(LEAT_BATCH_RECORDS == 1024, "as explain_too_big() says");
 
@@ -92,7 +93,10 @@ static void explain_error(struct append_run *run, const struct cli_common *commo
     char *text = run->explanation;
     size_t bytes = sizeof(run->explanation);
     const char *error = leat_error_text(run->error), *cause = cli_timeout_cause(common, run->error);
-    if (run->error == LEAT_ETOOBIG)
+    const char *refusal = cli_service_refusal(common, run->log, run->error);
+    if (refusal)
+        snprintf(text, bytes, "%s", refusal);
+    else if (run->error == LEAT_ETOOBIG)
         explain_too_big(run, text, bytes);
     else if (run->error == LEAT_ECONDITION)
         snprintf(text, bytes, "%s (it is %" PRIu64 ")", error, run->error_detail);

@@ -17,6 +17,7 @@
 
 #include "dataplane/clock.h"
 #include "topic/leat_topic.h"
+#include "service/commands.h"
 
 #define RECORDS_MAX    (LEAT_TXN_LOGS * LEAT_TXN_RECORDS)
 #define RECORD_ROOM    16u   /* in the ring, beside a record's bytes */
@@ -318,6 +319,9 @@ static int fail_commit(const struct txn_run *run, int error, const struct leat_r
         (void)snprintf(where + length, sizeof(where) - (size_t)length, "log '%s': ", entry->name);
         cli_about_log = entry->log;
     }
+    const char *refusal = cli_service_refusal(run->common, result->log, error);
+    if (refusal)
+        return refuse(CLI_FAILED, error, "%s%s", where, refusal);
     if (error == LEAT_ETOOBIG && entry)
         return refuse(CLI_FAILED, error,
                       "%sthe transaction's records for this log exceed its largest entry (%" PRIu32

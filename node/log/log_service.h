@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What the leader of a service's log enforces (docs/internals/services.md). It writes the appender
+ * into each tagged command (SV7, SV10), and refuses foreign appends (SV12). Worker's thread.
+ * Tests: tests/apps/test_service_guard.py, tests/sim/actors/streams_service.c.
+ */
+#ifndef LEAT_NODE_LOG_SERVICE_H
+#define LEAT_NODE_LOG_SERVICE_H
+
+#include "base/label.h"
+#include "log.h"
+
+#define LOG_SERVICE_ADMITS 1
+
+/* Returns LOG_SERVICE_ADMITS, or deals with the append itself and returns as log_append(). */
+int log_service_admit(struct node_log *log, uint32_t session, const struct node_append *append);
+
+/* A restore keeps the tags that it brings. */
+static inline bool log_service_stamps(const struct node_log *log, const struct node_append *append)
+{
+    return log->service_flag == LEAT_LABEL_COMMANDS && append->keyed &&
+           append->kind != LEAT_RING_RESTORED;
+}
+
+/* For the payload of an admitted frame of `count` keyed commands, in the arena. */
+void log_service_stamp(const struct node_log *log, uint32_t session, uint8_t *payload,
+                       uint32_t payload_bytes, uint32_t count);
+
+#endif
