@@ -100,6 +100,20 @@ static bool idle_counts(struct leat_idle *idle, uint64_t now_ns, unsigned work_c
     return true;
 }
 
+/* A steady trickle of appends gives a leader work in every pass. The threads that it has woken on
+ * its own core, such as a follower's, would otherwise wait for the end of its time slice. */
+static void idle_take_turns(struct leat_idle *idle, uint64_t now_ns, bool is_busy)
+{
+    if (!is_busy) {
+        idle->turn_ns = 0;
+    } else if (idle->turn_ns == 0) {
+        idle->turn_ns = now_ns;
+    } else if (now_ns - idle->turn_ns >= LEAT_IDLE_TURN_NS) {
+        idle->turn_ns = 0;
+        leat_idle_give_way(idle);
+    }
+}
+
 bool leat_idle_blocks(struct leat_idle *idle, uint64_t now_ns, unsigned work_count,
                       uint64_t expected_until_ns, bool may_spin)
 {
@@ -108,6 +122,7 @@ bool leat_idle_blocks(struct leat_idle *idle, uint64_t now_ns, unsigned work_cou
     idle->yielded_ns = 0;
     if (work_count > 0)
         idle->worked_ns = now_ns;
+    idle_take_turns(idle, now_ns, work_count > 0 && may_spin);
     if (!idle_counts(idle, now_ns, work_count, expected_until_ns))
         return false;
     if (!may_spin || !leat_spin_goes_on(&idle->spin, idle->worked_ns, now_ns))

@@ -164,6 +164,26 @@ static void a_blocking_worker_gives_way_unless_its_spin_is_paused(void **state)
     assert_int_equal(idle.yields, 1);
 }
 
+/* Eight turns of three passes. */
+static uint64_t yields_while_busy(uint64_t yield_ns, bool may_spin)
+{
+    struct leat_idle idle;
+    leat_idle_init(&idle, LEAT_IDLE_BLOCK, 1, 1);
+    for (uint64_t pass = 0; pass < 24; pass++) {
+        uint64_t now_ns = HOUR_NS + pass * LEAT_IDLE_TURN_NS / 2 + idle.yields * yield_ns;
+        assert_false(leat_idle_blocks(&idle, now_ns, 1, 0, may_spin));
+    }
+    return idle.yields;
+}
+
+static void a_busy_worker_takes_turns(void **state)
+{
+    (void)state;
+    assert_int_equal(yields_while_busy(0, true), 8);
+    assert_int_equal(yields_while_busy(3 * MS, true), 1); /* a CPU-bound task shares the core */
+    assert_int_equal(yields_while_busy(0, false), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -173,6 +193,7 @@ int main(void)
         cmocka_unit_test(slow_yields_pause_the_spin),
         cmocka_unit_test(quick_yields_excuse_one_slow_yield),
         cmocka_unit_test(a_blocking_worker_gives_way_unless_its_spin_is_paused),
+        cmocka_unit_test(a_busy_worker_takes_turns),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -27,6 +27,7 @@
  * twice the best (Karlin, Manasse, McGeoch, Owicki: Competitive randomized algorithms for
  * non-uniform problems, SODA 1990, section 2). */
 #define LEAT_IDLE_EXPECT_NS            20000u
+#define LEAT_IDLE_TURN_NS              50000u
 #define LEAT_IDLE_YIELD_NS             500000u
 #define LEAT_IDLE_YIELDS_BEFORE_SLEEP  10u
 #define LEAT_IDLE_SLEEPS_BEFORE_LONGER 16u
@@ -53,6 +54,7 @@ struct leat_idle {
     struct leat_spin spin;   /* BLOCK */
     uint64_t worked_ns;      /* BLOCK: the last pass that did work */
     uint64_t yielded_ns;     /* BLOCK: when the last step yielded; 0: it did not */
+    uint64_t turn_ns;        /* BLOCK: every pass since then did work; 0: no turn has begun */
 };
 
 /* `longest_ns`: at least `sleep_ns`, at most LEAT_IDLE_SLEEP_NS_MAX. */
@@ -68,7 +70,7 @@ void leat_idle_step(struct leat_idle *idle, uint64_t now_ns, unsigned work_count
                     uint64_t expected_until_ns);
 
 /* BLOCK's counterpart of leat_idle_step(). True: the caller has spun for long enough and sleeps.
- * Without `may_spin` that is at once. */
+ * Without `may_spin` that is at once. With it, LEAT_IDLE_TURN_NS of work end in a yield. */
 bool leat_idle_blocks(struct leat_idle *idle, uint64_t now_ns, unsigned work_count,
                       uint64_t expected_until_ns, bool may_spin);
 
