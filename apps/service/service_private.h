@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The parts of libleat-service, and its records (docs/internals/services.md).
+ * The parts of libleat-service, and its records (docs/internals/single-log-services.md).
  *
  *   host.c      the connection, the step, opening and closing
  *   inquiry.c   asking the node about a log

@@ -92,7 +92,8 @@ static int out_of_memory(struct machine *machine)
     return machine->error = LEAT_ENOMEM;
 }
 
-static int produce(struct machine *machine, struct tag tag, struct span key, struct span value)
+static int produce_output(struct machine *machine, struct tag tag, struct span key,
+                          struct span value)
 {
     const struct output output = {
         {tag, machine->command.offset, machine->progress.hash}, key, value};
@@ -110,7 +111,7 @@ static int produce(struct machine *machine, struct tag tag, struct span key, str
 static int tell_session(struct machine *machine, uint8_t kind, uint64_t session, int16_t error)
 {
     const struct tag tag = {.kind = kind, .error = error, .session = session};
-    return produce(machine, tag, (struct span){0}, (struct span){0});
+    return produce_output(machine, tag, (struct span){0}, (struct span){0});
 }
 
 static int answer(struct machine *machine, int16_t error, struct span value)
@@ -120,7 +121,7 @@ static int answer(struct machine *machine, int16_t error, struct span value)
         tag.session = machine->command.tag.session;
         tag.number = machine->command.tag.number;
     }
-    return produce(machine, tag, (struct span){0}, value);
+    return produce_output(machine, tag, (struct span){0}, value);
 }
 
 /* ---- inputs. Each function returns as machine_next ---- */
@@ -150,7 +151,7 @@ static int give_record(struct machine *machine, struct leat_input *input, uint32
     return 1;
 }
 
-static int take_command(struct machine *machine, struct leat_input *input,
+static int give_command(struct machine *machine, struct leat_input *input,
                         const struct session *session)
 {
     if (is_skipped(machine, 0, 0))
@@ -230,7 +231,7 @@ static int take_session_record(struct machine *machine, struct leat_input *input
     if (tag->kind == TAG_KEEPALIVE || tag->number > session->number + 1)
         return take_close(machine, input, session, LEAT_ESESSION);
     session->number = tag->number;
-    return take_command(machine, input, session);
+    return give_command(machine, input, session);
 }
 
 /* SV10. */
@@ -255,7 +256,7 @@ static int take_record(struct machine *machine, struct leat_input *input)
     const struct tag *tag = &machine->command.tag;
     switch (tag->kind) {
     case TAG_PLAIN:
-        return take_command(machine, input, NULL);
+        return give_command(machine, input, NULL);
     case TAG_CALL:
     case TAG_OPEN:
     case TAG_CLOSE:
@@ -385,8 +386,8 @@ int machine_act(struct machine *machine, const struct leat_action *action)
         if (value.length > LEAT_OUTPUT_BYTES ||
             action->key_length > LEAT_OUTPUT_BYTES - value.length)
             return LEAT_ETOOBIG;
-        return produce(machine, (struct tag){.kind = TAG_EVENT, .session = action->id},
-                       (struct span){action->key, action->key_length}, value);
+        return produce_output(machine, (struct tag){.kind = TAG_EVENT, .session = action->id},
+                              (struct span){action->key, action->key_length}, value);
     case LEAT_ACT_SCHEDULE: {
         /* A timer that sets itself into the past must not hold up the commands. */
         uint64_t earliest_ns = machine->phase == MACHINE_TIMERS ? machine->progress.time_ns + 1 : 0;

@@ -160,6 +160,8 @@ static int take_command(struct live *live)
     struct leat_record record;
     int rc = LEAT_OK;
     if (!live->commands) {
+        if (!leat_state(live->client, LEAT_STATE_ATTACHED))
+            return LEAT_OK;
         live->is_verified = progress->offset == 0;
         rc = leat_reader_open(live->client, live->command_log, LEAT_FROM_OFFSET,
                               progress->offset - !live->is_verified, LEAT_ACK_DURABLE,

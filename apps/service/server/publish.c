@@ -146,7 +146,7 @@ static bool has_surplus(const struct live *live)
            machine->progress.output_offset < live->orders.output_end;
 }
 
-static int compare(struct live *live)
+static int compare_output(struct live *live)
 {
     struct publisher *publisher = &live->publisher;
     struct machine *machine = &live->server.first;
@@ -213,7 +213,7 @@ int publisher_watch(struct live *live)
     struct publisher *publisher = &live->publisher;
     const struct machine *machine = &live->server.first;
     (void)leat_log_info(live->client, live->output_log, &publisher->log);
-    int rc = compare(live);
+    int rc = compare_output(live);
     if (should_yield(live)) {
         publisher->yield_ns = live->now_ns + YIELD_REST_NS;
         publisher_stop(publisher);

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Output appears once, whichever process publishes it."""
-from rig import TICK, Service, check, main, nodes, publisher_of, run, same, until, words
+from rig import TICK, Service, ask, check, main, nodes, publisher_of, run, same, until, words
 from links import cut, enter_namespace, mend
 from members import lead
 
@@ -44,7 +44,7 @@ def a_process_that_is_cut_off_reads_nothing_stale(cluster):
     service = Service(cluster)
     near, far = service.serve(cluster.nodes[0]), service.serve(cluster.nodes[2])
     caller = service.caller()
-    lead(cluster.nodes[2], f"{service.name}.out.0")
+    lead(cluster.nodes[2], ask(service.node, "log", "info", f"{service.name}.out.0")["log"])
     until(lambda: publisher_of([near, far], caller) is far, "the process beside the leader to publish")
     cut(cluster, (1, 3), (2, 3))
     same(caller("pipeline", 100, "add 1"), words(range(1, 101)), "the replies")
