@@ -73,7 +73,7 @@ install_data('bindings.md', 'go.md', 'java.md', 'python.md', 'rust.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('audit.md', 'concepts.md', 'deployment.md', 'hardware.md', 'limits.md', 'tiering.md', 'topics.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
-install_data('gateways.md', 'kafka.md', 'kv.md', 'security.md', 'services.md', 'sql.md',
+install_data('gateways.md', 'kafka.md', 'kv.md', 'security.md', 'services.md', 'single-log-services.md', 'sql.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('../examples/counter.c', '../examples/hello.c', '../examples/bank.c', '../examples/exactly_once.c',
   install_dir: get_option('datadir') / 'doc' / 'leat' / 'examples')

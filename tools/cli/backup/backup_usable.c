@@ -2,7 +2,7 @@
  *
  * Would a restored range of records be of use? A service needs its log from offset 0, or from a
  * complete snapshot on. A consumer needs its last commit. The search for a snapshot is that of
- * libleat-service, whose records docs/internals/services.md describes.
+ * libleat-service, whose records docs/internals/single-log-services.md describes.
  */
 #include <inttypes.h>
 #include <openssl/evp.h>

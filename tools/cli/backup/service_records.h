@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The records of libleat-service (docs/internals/services.md), as a backup reads them.
+ * The records of libleat-service (docs/internals/single-log-services.md), as a backup reads them.
  */
 #ifndef LEAT_TOOLS_SERVICE_RECORDS_H
 #define LEAT_TOOLS_SERVICE_RECORDS_H
