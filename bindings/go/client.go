@@ -7,7 +7,7 @@
 // [Options.Timeout], except in a reader that follows.
 package leat
 
-// #cgo LDFLAGS: -lleat
+// #cgo LDFLAGS: -lleat-service -lleat
 // #include "libleat.h"
 import "C"
 
@@ -32,6 +32,7 @@ type Options struct {
 
 // A Client is a connection to a node. It survives restarts of that node, and must be closed.
 type Client struct {
+	socket     string
 	timeout    time.Duration
 	linger     time.Duration
 	descriptor C.int
@@ -100,7 +101,7 @@ func Attach(ctx context.Context, options Options) (*Client, error) {
 func attach(options Options, timeout C.uint64_t) (*Client, *Error) {
 	c := &Client{timeout: cmp.Or(options.Timeout, 30*time.Second), results: make([]C.struct_leat_result, 256), out: new(outputs)}
 	given := C.struct_leat_options{in_flight_max: C.uint32_t(options.MaxInFlight), attach_timeout_ns: timeout, explanation_bytes: 256}
-	c.linger = max(options.Linger, 0)
+	c.socket, c.linger = options.Socket, max(options.Linger, 0)
 	given.linger_ns = C.uint64_t(c.linger)
 	given.explanation = (*C.char)(C.malloc(given.explanation_bytes))
 	defer C.free(unsafe.Pointer(given.explanation))

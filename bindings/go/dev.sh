@@ -4,11 +4,11 @@
 . ../common.sh
 
 # Go's cache does not see these two paths, so clones share it. It sees the headers only by this hash.
-export CPATH=$LEAT_INCLUDE LIBRARY_PATH=$LD_LIBRARY_PATH
-CGO_CPPFLAGS=-DLEAT_HEADERS=$(cat "$LEAT_INCLUDE"/leat/*.h | cksum | cut -d' ' -f1)
+export CPATH=$LEAT_INCLUDE:$LEAT_SERVICE_INCLUDE LIBRARY_PATH=$LD_LIBRARY_PATH
+CGO_CPPFLAGS=-DLEAT_HEADERS=$(cat {"$LEAT_INCLUDE","$LEAT_SERVICE_INCLUDE"}/leat/*.h | cksum | cut -d' ' -f1)
 export CGO_CPPFLAGS CGO_ENABLED=1 CC=gcc GOFLAGS='-trimpath -buildvcs=false' GOPROXY=off GOSUMDB=off
 
-step_build() { go build -o "$LEAT_OUT" ./examples/bank ./internal/driver && go test -vet=off -c -o "$LEAT_OUT/test" .; }
+step_build() { go build -o "$LEAT_OUT" ./examples/bank ./internal/... && go test -vet=off -c -o "$LEAT_OUT/test" .; }
 
 step_lint() {
   go vet ./...

@@ -32,6 +32,10 @@ const (
 	ErrRolledBack Code = C.LEAT_EROLLBACK  // the reader goes on before the lost records
 	ErrRevoked    Code = C.LEAT_EREVOKED   // the member's next read joins again
 	ErrStale      Code = C.LEAT_ESTALE     // a deletion may be missed: read the compacted topic again
+
+	ErrRejected     Code = C.LEAT_EREJECTED  // the service has rejected the command, or has failed at it
+	ErrSessionEnded Code = C.LEAT_ENOSESSION // open a new caller
+	ErrDiffers      Code = C.LEAT_EDIFFERS   // the same commands gave different output
 )
 
 func (c Code) Error() string { return C.GoString(C.leat_error_text(C.int(c))) }

@@ -2,9 +2,11 @@
  *
  * libleat's headers for cgo.
  */
-#if __has_include(<leat/bulk.h>)
+#if __has_include(<leat/server.h>)
 #include <leat/admin.h>
 #include <leat/bulk.h>
+#include <leat/caller.h>
+#include <leat/server.h>
 #else
 #error                                                                                             \
     "leat needs libleat 0.4 or later. Install Leat's Debian package libleat-dev, or run `sudo meson install -C build` in Leat's source. For another prefix, set CGO_CFLAGS and CGO_LDFLAGS."

@@ -4,10 +4,15 @@ use std::process::Command;
 
 fn main() {
     println!("cargo::rerun-if-env-changed=PKG_CONFIG_PATH");
-    match Command::new("pkg-config").args(["--variable=libdir", "leat > 0.3.99"]).output() {
+    link("leat-service");
+    link("leat");
+}
+
+fn link(library: &str) {
+    match Command::new("pkg-config").args(["--variable=libdir", &format!("{library} > 0.3.99")]).output() {
         Ok(found) if found.status.success() => {
             println!("cargo::rustc-link-search=native={}", String::from_utf8_lossy(&found.stdout).trim());
-            println!("cargo::rustc-link-lib=dylib=leat");
+            println!("cargo::rustc-link-lib=dylib={library}");
         }
         _ => println!(
             "cargo::error=leat needs pkg-config, and libleat 0.4 or later. Install Leat's Debian package libleat-dev, \

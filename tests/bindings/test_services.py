@@ -3,9 +3,11 @@
 """The scenarios of replicated services for one language (TAP). Usage: test_services.py LANGUAGE short|slow [WORD...]"""
 import contextlib
 import os
+import shutil
 import sys
+from pathlib import Path
 
-from binding import LANGUAGES, ROOT, check, lack, running_cluster, same, tap
+from binding import LANGUAGES, ROOT, check, dev, lack, run, running_cluster, same, tap
 
 sys.path.insert(0, str(ROOT / "tests/apps/service"))
 from rig import REPLY, WAIT_MS, Service, Tally, nodes, program, publisher_of, until, words  # noqa: E402
@@ -128,9 +130,23 @@ def languages_serve_together_until_one_reads_the_clock(cluster, language):
     check(f"offset {offset}" in service.replay(2, code=1), "the replay does not name the command")
 
 
+def the_scenarios_pass_with_an_installed_package(cluster, language):
+    folder = Path(cluster.dir, "installed")
+    folder.mkdir()
+    if language == "c":
+        sources = [shutil.copy(path, folder) for path in (ROOT / "tests/apps/service").glob("tally*.[ch]")]
+        run("cc", "-D_GNU_SOURCE", *(path for path in sources if path.endswith(".c")), "-o", folder / "example",
+            *run("pkg-config", "--cflags", "--libs", "leat-service").split())
+    else:
+        dev(language, "install", "package", folder, ROOT / "bindings" / language / SOURCES[language])
+    for scenario in SHORT:
+        scenario(cluster, folder / "example")
+
+
+SOURCES = {"go": "internal/tally/main.go", "python": "tests/tally.py", "rust": "tests/driver/tally.rs"}
 SHORT = [a_unit_test_needs_no_cluster, calls_events_and_snapshots]
 SLOW = [calls_go_on_through_kills, a_caller_hears_of_its_connection_and_its_end,
-        languages_serve_together_until_one_reads_the_clock]
+        languages_serve_together_until_one_reads_the_clock, the_scenarios_pass_with_an_installed_package]
 
 
 def main():

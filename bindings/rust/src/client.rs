@@ -59,7 +59,7 @@ impl Options {
             Err(Error::Failed { code, detail, .. }) => {
                 Err(Error::Failed { code, detail, explanation: name_of(&why).into() })
             }
-            other => Ok(Client(Arc::new(Owner(Arc::new(other?))))),
+            other => Ok(Client(Arc::new(Owner(Arc::new(other?))), socket.map(Arc::from))),
         }
     }
 }
@@ -130,7 +130,7 @@ pub struct Placement {
 
 /// A connection to a node. It survives restarts of that node. It closes when it and all its handles are dropped.
 #[derive(Clone, Debug)]
-pub struct Client(Arc<Owner>);
+pub struct Client(Arc<Owner>, Option<Arc<CStr>>);
 
 fn name_of(bytes: &[u8]) -> String {
     CStr::from_bytes_until_nul(bytes).unwrap_or_default().to_string_lossy().into()
@@ -149,6 +149,10 @@ fn admin(
 }
 
 impl Client {
+    pub(crate) fn socket(&self) -> Result<Option<&CStr>> {
+        self.0.0.lock()?.client().map(|_| self.1.as_deref())
+    }
+
     /// Waits for all earlier appends. The outcome is unknown if one is late, or has failed unnoticed.
     pub fn flush(&self) -> Op<'_, impl Step<()>> {
         let mut number = None;

@@ -44,6 +44,12 @@ impl Code {
     pub const REVOKED: Code = Code(sys::EREVOKED);
     /// The reader of a compacted topic may have missed a deletion. Read it again from the start.
     pub const STALE: Code = Code(sys::ESTALE);
+    /// The service has rejected the command, or has failed at it.
+    pub const REJECTED: Code = Code(sys::EREJECTED);
+    /// The caller's session has ended. Open a new caller.
+    pub const SESSION_ENDED: Code = Code(sys::ENOSESSION);
+    /// The same commands gave different output.
+    pub const DIFFERS: Code = Code(sys::EDIFFERS);
 }
 
 impl fmt::Debug for Code {

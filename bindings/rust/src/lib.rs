@@ -15,6 +15,7 @@ mod pipeline;
 mod reactor;
 mod reader;
 mod record;
+pub mod service;
 mod slots;
 mod stream;
 mod sys;

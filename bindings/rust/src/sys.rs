@@ -35,6 +35,7 @@ macro_rules! declare {
         }
     };
 }
+pub(crate) use declare;
 
 declare! {
     const RESOURCE_REPLICATED: u32 = 1;
@@ -76,6 +77,9 @@ declare! {
     const EREVOKED: i32 = -51;
     const EEND: i32 = -55;
     const ESTALE: i32 = -57;
+    const ENOSESSION: i32 = -8;
+    const EREJECTED: i32 = -59;
+    const EDIFFERS: i32 = -60;
     const ACK_DURABLE: u32 = 1;
     const ACK_REPLICATED: u32 = 2;
     const STATE_NODE_UP: u32 = 1;
@@ -209,8 +213,13 @@ unsafe extern "C" {
 
 #[test]
 fn the_declarations_match_the_headers() {
-    let source: String = claims().iter().map(|claim| format!("_Static_assert({claim}, \"{claim}\");")).collect();
-    let compile =
-        r#"echo "$0" | cc $(pkg-config --cflags leat) -include leat/admin.h -include leat/bulk.h -fsyntax-only -xc -"#;
+    check_claims(&claims());
+}
+
+#[cfg(test)]
+pub fn check_claims(claims: &[String]) {
+    let mut source = ["admin", "bulk", "caller", "server"].map(|name| format!("#include <leat/{name}.h>\n")).concat();
+    source.extend(claims.iter().map(|claim| format!("_Static_assert({claim}, \"{claim}\");")));
+    let compile = r#"echo "$0" | cc $(pkg-config --cflags leat-service) -fsyntax-only -xc -"#;
     assert!(std::process::Command::new("sh").args(["-c", compile, &source]).status().unwrap().success());
 }

@@ -14,7 +14,7 @@ foreach name : ['failover', 'faults', 'loss', 'machine', 'sessions', 'snapshots'
   endif
 endforeach
 
-foreach language : ['c', 'python']
+foreach language : ['c', 'go', 'python', 'rust']
   foreach stage : ['short', 'slow']
     test('service in ' + language + (stage == 'slow' ? ', slow' : ''), python,
       args: [files('../../bindings/test_services.py'), language, stage], depends: tally_depends, env: apps_env,

@@ -30,6 +30,8 @@ def nodes(count=3, **more):
 
 
 def program(language):
+    if isinstance(language, Path):
+        return language
     if language == "c":
         return Path(os.environ.get("LEAT_GATEWAYS", BUILD), "tests/apps/service/tally")
     return built(language) / "tally"

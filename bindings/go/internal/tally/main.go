@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Tally is the service of the shared scenarios, and their driver (bindings/README.md).
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"leat.local/leat"
+)
+
+type tally struct{ version, total, forgotten uint64 }
+
+func factory(version uint64) func() *tally { return func() *tally { return &tally{version: version} } }
+
+func emit(in *leat.Input, key string, value ...any) error {
+	in.Emit(leat.Event{Key: []byte(key), Value: fmt.Append(nil, value...)})
+	return nil
+}
+
+func pick(condition bool, yes, no string) string {
+	if condition {
+		return yes
+	}
+	return no
+}
+
+func (t *tally) Apply(in *leat.Input, command []byte) error {
+	reply := func(value any) { in.Reply(fmt.Append(nil, value)) }
+	switch verb, rest, _ := strings.Cut(string(command), " "); verb {
+	case "add":
+		t.total += number(rest) * in.Version
+		reply(t.total)
+		return emit(in, "total", t.total)
+	case "echo":
+		reply(rest)
+	case "timer":
+		timer, delay, _ := strings.Cut(rest, " ")
+		reply(pick(in.Schedule(number(timer), in.Time.Add(duration(delay))), "1", "0"))
+	case "cancel":
+		reply(pick(in.Cancel(number(rest)), "1", "0"))
+	case "tell":
+		in.Emit(leat.Event{Key: []byte("told"), Value: []byte(rest), Session: in.Session})
+	case "who":
+		reply(fmt.Sprint(in.Session, in.User, in.Offset, in.Time.UnixNano(), " ", cmp.Or(string(in.Key), "-")))
+	case "zeros":
+		reply(strings.Repeat("0", int(number(rest))))
+	case "clock":
+		reply(time.Now().UnixNano())
+	case "forget":
+		t.forgotten++
+		reply(t.forgotten)
+	case "crash":
+		return errors.New("on purpose")
+	default:
+		in.Reject("unknown verb")
+	}
+	return nil
+}
+
+func (t *tally) Version() uint64                                  { return t.version }
+func (t *tally) OnVersion(in *leat.Input) error                   { return emit(in, "version", in.Version) }
+func (t *tally) OnSessionOpen(in *leat.Input, label string) error { return emit(in, "open", label) }
+
+func (t *tally) OnSessionClose(in *leat.Input, expired bool) error {
+	return emit(in, pick(expired, "expired", "closed"), in.Session)
+}
+
+func (t *tally) OnTimer(in *leat.Input, timer uint64) error {
+	return emit(in, "timer", timer, "@", in.Deadline.UnixNano())
+}
+
+func (t *tally) Snapshot(w io.Writer) error {
+	_, err := fmt.Fprint(w, t.total)
+	return err
+}
+
+func (t *tally) Restore(r io.Reader) error {
+	_, err := fmt.Fscan(r, &t.total)
+	return err
+}
+
+var (
+	ctx        = context.Background()
+	answer     []byte
+	server     *leat.Server[*tally]
+	stop       context.CancelFunc
+	ended      = make(chan error)
+	role, link atomic.Value
+	caller     *leat.Caller
+	heard      = make(chan string, 1000)
+	unit       *leat.Harness[*tally]
+)
+
+func check(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+func must[T any](value T, err error) T   { check(err); return value }
+func number(word string) uint64          { return must(strconv.ParseUint(word, 10, 64)) }
+func duration(word string) time.Duration { return time.Duration(number(word)) * time.Millisecond }
+func joined(words []string) []byte       { return []byte(strings.Join(words, " ")) }
+func show(event leat.Event) string       { return fmt.Sprintf("%s=%s", event.Key, event.Value) }
+func say(word any)                       { answer = fmt.Append(answer, " ", word) }
+
+func serve(w []string) {
+	client := must(leat.Attach(ctx, leat.Options{Socket: w[0]}))
+	defer client.Close()
+	role.Store(leat.Loading)
+	link.Store("down")
+	server = must(leat.NewServer(client, w[1], factory(number(w[2])), leat.ServerOptions{
+		OnRole: func(now leat.Role) { role.Store(now) }, OnConnection: func(isUp bool) { link.Store(pick(isUp, "up", "down")) }}))
+	var serving context.Context
+	serving, stop = context.WithCancel(ctx)
+	go func() { ended <- server.Run(serving) }()
+}
+
+func read(w []string) {
+	limited, cancel := context.WithTimeout(ctx, duration(w[0]))
+	defer cancel()
+	check(server.Read(limited, func(t *tally) { say(t.total) }))
+}
+
+func open(w []string) {
+	client := must(leat.Attach(ctx, leat.Options{Socket: w[0]}))
+	defer client.Close()
+	caller = must(client.Service(ctx, w[1], leat.CallerOptions{
+		Label: w[2], Timeout: duration(w[3]), SessionTimeout: duration(w[4]), MaxInFlight: 256,
+		OnEvent: func(event leat.Event) { heard <- show(event) }, OnEnd: func(error) { heard <- "ended" },
+		OnConnection: func(isUp bool) { heard <- pick(isUp, "up", "down") }}))
+	say(caller.Session)
+}
+
+func pipeline(w []string) {
+	calls := make([]*leat.Call, number(w[0]))
+	for i := range calls {
+		calls[i] = must(caller.Start(ctx, joined(w[1:])))
+	}
+	for _, call := range calls {
+		say(string(must(call.Wait(ctx))))
+	}
+}
+
+func together(w []string) {
+	replies := make(chan []byte)
+	for range number(w[0]) {
+		go func() { replies <- must(caller.Call(ctx, joined(w[1:]))) }()
+	}
+	for range number(w[0]) {
+		say(string(<-replies))
+	}
+}
+
+var commands = map[string]func([]string){
+	"serve": serve, "read": read, "open": open, "pipeline": pipeline, "together": together,
+	"role":         func([]string) { say(role.Load()); say(link.Load()) },
+	"ended":        func([]string) { check(<-ended) },
+	"stop":         func([]string) { stop(); check(<-ended) },
+	"call":         func(w []string) { say(string(must(caller.Call(ctx, joined(w))))) },
+	"hear":         func([]string) { say(<-heard) },
+	"close":        func([]string) { check(caller.Close()) },
+	"test-call":    func(w []string) { say(string(must(unit.Call(number(w[0]), joined(w[1:]))))) },
+	"test-advance": func(w []string) { check(unit.Advance(duration(w[0]))) },
+	"test-open":    func(w []string) { say(must(unit.OpenSession(w[0], uint32(number(w[1]))))) },
+	"test-close":   func(w []string) { check(unit.CloseSession(number(w[0]), w[1] == "expired")) },
+	"test-upgrade": func(w []string) { check(unit.Upgrade(number(w[0]))) },
+	"test": func(w []string) {
+		unit = must(leat.NewHarness(factory(2)))
+		unit.Time = time.Unix(0, int64(number(w[0])))
+	},
+	"test-events": func([]string) {
+		for ; len(unit.Events) > 0; unit.Events = unit.Events[1:] {
+			say(show(unit.Events[0]))
+		}
+	},
+}
+
+func run(words []string) {
+	defer func() {
+		switch err := recover().(type) {
+		case nil:
+			fmt.Printf("ok%s\n", answer)
+		case *leat.Error:
+			fmt.Println("error", err.Code.Name(), "no 0", err)
+		case *leat.UnknownOutcomeError:
+			fmt.Println("error", err.Code.Name(), "unknown 0")
+		default:
+			panic(err)
+		}
+	}()
+	answer = nil
+	commands[words[0]](words[1:])
+}
+
+func main() {
+	if len(os.Args) == 3 {
+		serve([]string{"", os.Args[1], os.Args[2]})
+		check(<-ended)
+		return
+	}
+	lines := bufio.NewScanner(os.Stdin)
+	for lines.Buffer(nil, 1<<30); lines.Scan(); {
+		run(strings.Fields(lines.Text()))
+	}
+	check(lines.Err())
+}

@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package leat
+
+/*
+#include "libleat.h"
+
+// Go may not pass C a struct that points to Go's memory.
+static int act(struct leat_server *server, uint32_t kind, void *data, size_t length, void *key,
+               size_t key_length, uint64_t id, uint64_t deadline_ns)
+{
+    return leat_server_act(server, &(struct leat_action){kind, 0, data, length, key, key_length, id, deadline_ns});
+}
+*/
+import "C"
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"runtime/debug"
+	"time"
+	"unsafe"
+)
+
+// A Service is a deterministic state machine. Its methods run on one goroutine. An error or a panic
+// stops the process and names the offset: for a bad command, use [Input.Reject]. Embed
+// [BaseService] for the methods that you do not need.
+type Service interface {
+	// Apply handles a call, or a plain record of NAME.in. The service may keep the command.
+	Apply(in *Input, command []byte) error
+	Snapshot(w io.Writer) error
+	// Restore reads a snapshot into a new instance.
+	Restore(r io.Reader) error
+
+	// Version returns the newest logic that the type has. [Input.Version] is the one in force.
+	Version() uint64
+	OnTimer(in *Input, timer uint64) error
+	OnSessionOpen(in *Input, label string) error
+	OnSessionClose(in *Input, expired bool) error
+	OnVersion(in *Input) error
+}
+
+// BaseService has version 1, and ignores timers, sessions and versions.
+type BaseService struct{}
+
+func (BaseService) Version() uint64                    { return 1 }
+func (BaseService) OnTimer(*Input, uint64) error       { return nil }
+func (BaseService) OnSessionOpen(*Input, string) error { return nil }
+func (BaseService) OnSessionClose(*Input, bool) error  { return nil }
+func (BaseService) OnVersion(*Input) error             { return nil }
+
+// An Event is published exactly once. The caller of a Session other than 0 gets it too.
+type Event struct {
+	Key, Value []byte
+	Session    uint64
+}
+
+// An Input describes one step of a service, and acts for it until the method returns. An action
+// that is too large or not allowed panics.
+type Input struct {
+	Time     time.Time // the log time, in UTC: the service's only clock
+	Deadline time.Time // of the timer that fires
+	Offset   uint64
+	Version  uint64
+	Session  uint64 // 0 for a plain record or a timer
+	User     uint32 // the uid, if there is a session
+	Key      []byte // of a plain record
+
+	server *C.struct_leat_server
+}
+
+// Reply answers a command, at most once. Without it, the caller gets an empty reply.
+func (in *Input) Reply(value []byte) { in.act(C.LEAT_ACT_REPLY, value, nil, 0, 0) }
+
+// Reject gives the caller [ErrRejected]. Changes of the state, events and timers are not undone.
+func (in *Input) Reject(reason string) { in.act(C.LEAT_ACT_REJECT, []byte(reason), nil, 0, 0) }
+
+// Emit publishes an event.
+func (in *Input) Emit(e Event) { in.act(C.LEAT_ACT_EMIT, e.Value, e.Key, e.Session, 0) }
+
+// Schedule sets or moves a timer, and reports whether it existed.
+func (in *Input) Schedule(timer uint64, deadline time.Time) bool {
+	return in.act(C.LEAT_ACT_SCHEDULE, nil, nil, timer, logTime(deadline))
+}
+
+// Cancel reports whether the timer existed.
+func (in *Input) Cancel(timer uint64) bool { return in.act(C.LEAT_ACT_CANCEL, nil, nil, timer, 0) }
+
+func (in *Input) act(kind C.uint32_t, data, key []byte, id uint64, deadline C.uint64_t) bool {
+	if in.server == nil {
+		panic(invalid("an input is valid only until its method returns"))
+	}
+	rc := C.act(in.server, kind, address(data), C.size_t(len(data)), address(key), C.size_t(len(key)), C.uint64_t(id), deadline)
+	if rc == C.LEAT_EINVAL {
+		panic(invalid("only Apply can reply, and only once"))
+	} else if rc < 0 {
+		panic(errorOf(rc))
+	}
+	return rc == 1
+}
+
+func logTime(t time.Time) C.uint64_t { return C.uint64_t(max(t.Sub(time.Unix(0, 0)), 0)) }
+
+func copyOf(data unsafe.Pointer, length C.size_t) []byte {
+	if data == nil {
+		return nil
+	}
+	return C.GoBytes(data, C.int(length))
+}
+
+// cStrings owns the strings of one call into C. An empty string is NULL.
+type cStrings []*C.char
+
+const explanationBytes = 800
+
+func (s *cStrings) add(text string) *C.char {
+	if text == "" {
+		return nil
+	}
+	*s = append(*s, C.CString(text))
+	return (*s)[len(*s)-1]
+}
+
+func (s *cStrings) explanation() *C.char { return s.add(string(make([]byte, explanationBytes))) }
+
+func (s *cStrings) free() {
+	for _, text := range *s {
+		C.free(unsafe.Pointer(text))
+	}
+}
+
+// A machine is a native server, and the instances that its inputs go to.
+type machine[S Service] struct {
+	raw       *C.struct_leat_server
+	input     *C.struct_leat_input
+	factory   func() S
+	instances [2]S
+	failure   error // of the last input
+}
+
+func (m *machine[S]) open(socket, name string, flags C.uint32_t, factory func() S) error {
+	var texts cStrings
+	var raw *C.struct_leat_server
+	defer texts.free()
+	options := C.struct_leat_server_options{size: C.sizeof_struct_leat_server_options, flags: flags,
+		socket: texts.add(socket), name: texts.add(name), version: C.uint64_t(factory().Version()),
+		explanation: texts.explanation(), explanation_bytes: explanationBytes}
+	if rc := C.leat_server_open(&options, &raw); rc < 0 {
+		return &Error{Code: Code(rc), text: C.GoString(options.explanation)}
+	}
+	*m = machine[S]{raw: raw, input: new(C.struct_leat_input), factory: factory}
+	return nil
+}
+
+func (m *machine[S]) data() []byte { return copyOf(m.input.data, m.input.length) }
+
+// step takes the next input, and gives it to the service if it is the service's.
+func (m *machine[S]) step(timeout C.uint64_t) error {
+	if rc := C.leat_server_next(m.raw, timeout, m.input); rc < 0 {
+		return &Error{Code: Code(rc), text: string(m.data()), cause: m.failure}
+	}
+	if m.failure = m.dispatch(m.input); m.failure != nil {
+		if m.input.kind >= C.LEAT_INPUT_SNAPSHOT {
+			log.Print("leat: the snapshot or restore failed: ", m.failure)
+		}
+		reason := []byte(m.failure.Error())
+		C.act(m.raw, C.LEAT_ACT_FAIL, address(reason), C.size_t(len(reason)), nil, 0, 0, 0)
+	}
+	return nil
+}
+
+func (m *machine[S]) dispatch(raw *C.struct_leat_input) (err error) {
+	in := &Input{time.Unix(0, int64(raw.time_ns)).UTC(), time.Unix(0, int64(raw.deadline_ns)).UTC(), uint64(raw.offset),
+		uint64(raw.version), uint64(raw.session), uint32(raw.user), copyOf(raw.key, raw.key_length), m.raw}
+	defer func() {
+		in.server = nil
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("%v", cause)
+			log.Printf("leat: the service panicked: %v\n%s", cause, debug.Stack())
+		}
+	}()
+	switch service := m.instances[raw.instance]; raw.kind {
+	case C.LEAT_INPUT_COMMAND:
+		return service.Apply(in, m.data())
+	case C.LEAT_INPUT_TIMER:
+		return service.OnTimer(in, uint64(raw.id))
+	case C.LEAT_INPUT_SESSION_OPEN:
+		return service.OnSessionOpen(in, string(m.data()))
+	case C.LEAT_INPUT_SESSION_CLOSE:
+		return service.OnSessionClose(in, raw.code != C.LEAT_CLOSED_BY_CALLER)
+	case C.LEAT_INPUT_VERSION:
+		return service.OnVersion(in)
+	case C.LEAT_INPUT_SNAPSHOT:
+		return m.withFile(func(file *bufio.ReadWriter) error { return service.Snapshot(file.Writer) })
+	case C.LEAT_INPUT_RESTORE:
+		service = m.factory()
+		m.instances[raw.instance] = service
+		return m.withFile(func(file *bufio.ReadWriter) error { return service.Restore(file.Reader) })
+	}
+	return nil
+}
+
+func (m *machine[S]) withFile(use func(*bufio.ReadWriter) error) error {
+	if m.input.code < 0 {
+		return nil
+	}
+	file, err := os.OpenFile(string(m.data()), os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	buffered := bufio.NewReadWriter(bufio.NewReader(file), bufio.NewWriter(file))
+	if err := use(buffered); err != nil {
+		return err
+	}
+	return buffered.Flush()
+}

@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: Apache-2.0
+//! A session for one thread. It allocates nothing for a command or a reply.
+use super::sys::{self, c_text, failure, leat_reply, lent, reply_of};
+use crate::op::nanoseconds;
+use crate::sys::{EAGAIN, Handle};
+use crate::{Client, Code, Error, Result, Undelivered};
+use std::ffi::CStr;
+use std::time::Duration;
+
+/// How to open a session.
+#[derive(Clone, Copy, Debug)]
+pub struct CallerOptions<'a> {
+    /// For [`super::Service::on_session_open`].
+    pub label: &'a str,
+    /// Of the open and of each call; 30 s by default.
+    pub timeout: Duration,
+    /// The silence after which the session expires; 10 s by default.
+    pub session_timeout: Duration,
+    /// 4,096 calls by default.
+    pub in_flight_max: u32,
+    /// Whether it receives more than replies.
+    pub events: bool,
+}
+
+impl Default for CallerOptions<'_> {
+    fn default() -> Self {
+        let (timeout, session_timeout) = (Duration::from_secs(30), Duration::from_secs(10));
+        CallerOptions { label: "", timeout, session_timeout, in_flight_max: 4096, events: false }
+    }
+}
+
+/// What a session receives.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum Received<'a> {
+    /// A call's number, and its reply, [`Code::REJECTED`] or an unknown outcome. Calls end in their order.
+    Reply(u64, Result<&'a [u8]>),
+    /// The key and the value of an event for this session.
+    Event(&'a [u8], &'a [u8]),
+    /// Whether the node is up, and the commands have a leader.
+    Connection(bool),
+}
+
+/// One session with a service. Its calls are applied in their order, each at most once. Dropping it closes it.
+pub struct Caller {
+    pub(super) handle: Option<Handle>,
+    pub(super) timeout: Duration,
+    session: u64,
+    pending: usize,
+}
+
+impl Client {
+    /// Opens a session with a replicated service. It blocks the thread.
+    pub fn service(&self, name: &str, options: CallerOptions) -> Result<Caller> {
+        let (name, label, mut why) = (c_text(name)?, c_text(options.label)?, [0; 800]);
+        let (mut handle, mut session) = (crate::sys::NULL, 0);
+        let given = sys::leat_caller_options {
+            size: size_of::<sys::leat_caller_options>() as u32,
+            flags: u32::from(options.events) * sys::CALLER_EVENTS,
+            socket: self.socket()?.map_or(std::ptr::null(), CStr::as_ptr),
+            name: name.as_ptr(),
+            label: label.as_ptr(),
+            timeout_ns: nanoseconds(options.timeout).max(1),
+            session_timeout_ns: nanoseconds(options.session_timeout).max(1),
+            in_flight_max: options.in_flight_max,
+            explanation: why.as_mut_ptr(),
+            explanation_bytes: why.len(),
+            ..Default::default()
+        };
+        // SAFETY: the strings outlive the call.
+        match unsafe { sys::leat_caller_open(&given, &mut handle, &mut session) } {
+            0 => Ok(Caller { handle: Some(handle), timeout: options.timeout, session, pending: 0 }),
+            error => Err(failure(error, &why)),
+        }
+    }
+}
+
+#[inline]
+pub(super) fn number_of(result: i64) -> Result<Option<u64>> {
+    match result {
+        1.. => Ok(Some(result as u64)),
+        _ if result == i64::from(EAGAIN) => Ok(None),
+        _ => Err(Code(result as i32).into()),
+    }
+}
+
+/// Abandons a claim if its writer panics.
+struct Claim(Handle);
+
+impl Drop for Claim {
+    fn drop(&mut self) {
+        // SAFETY: the caller is open.
+        unsafe { sys::leat_caller_claim(self.0, 0, None) };
+    }
+}
+
+impl Caller {
+    /// As the service knows it.
+    pub fn session(&self) -> u64 {
+        self.session
+    }
+
+    /// Waits for the reply. The replies of earlier offers stay to be polled.
+    pub fn call(&mut self, value: impl AsRef<[u8]>) -> Result<&[u8]> {
+        let (handle, value, mut reply) = (self.handle.ok_or(Code::CLOSED)?, value.as_ref(), leat_reply::default());
+        // SAFETY: the caller is open, and the reply borrows it.
+        let data = unsafe {
+            sys::leat_caller_call(handle, value.as_ptr(), value.len(), &mut reply);
+            lent(reply.data, reply.length).unwrap_or_default()
+        };
+        if reply.number == 0 { Err(failure(reply.error, data)) } else { reply_of(reply.error, data) }
+    }
+
+    /// Starts a call without waiting, and returns its number. `None`: there is no room, so poll and try again.
+    pub fn offer(&mut self, value: impl AsRef<[u8]>) -> Result<Option<u64>> {
+        let (handle, value) = (self.handle.ok_or(Code::CLOSED)?, value.as_ref());
+        // SAFETY: the caller is open.
+        let number = number_of(unsafe { sys::leat_caller_offer(handle, value.as_ptr(), value.len()) })?;
+        self.pending += usize::from(number.is_some());
+        Ok(number)
+    }
+
+    /// As [`Caller::offer`], but `write` fills `length` bytes of shared memory in place. They hold old data.
+    pub fn claim(&mut self, length: usize, write: impl FnOnce(&mut [u8])) -> Result<Option<u64>> {
+        let (handle, mut room) = (self.handle.ok_or(Code::CLOSED)?, std::ptr::null_mut());
+        // SAFETY: the caller is open.
+        if let error @ ..0 = unsafe { sys::leat_caller_claim(handle, length, Some(&mut room)) } {
+            return number_of(error.into());
+        }
+        let claim = Claim(handle);
+        // SAFETY: the claim has that many bytes until the offer.
+        let offered = unsafe {
+            write(std::slice::from_raw_parts_mut(room, length));
+            std::mem::forget(claim);
+            sys::leat_caller_offer(handle, room, length)
+        };
+        self.pending += usize::from(offered > 0);
+        number_of(offered)
+    }
+
+    /// Takes what comes next, or `None` after the timeout. [`Code::SESSION_ENDED`] follows the last reply.
+    pub fn poll(&mut self, timeout: Duration) -> Result<Option<Received<'_>>> {
+        let (handle, mut reply) = (self.handle.ok_or(Code::CLOSED)?, leat_reply::default());
+        // SAFETY: the caller is open, and the result borrows it.
+        let (count, data, key) = unsafe {
+            let count = sys::leat_caller_poll(handle, &mut reply, 1, nanoseconds(timeout));
+            (count, lent(reply.data, reply.length).unwrap_or_default(), lent(reply.key, reply.key_length))
+        };
+        Ok(Some(match (count, reply.kind) {
+            (..0, _) => return Err(failure(count, data)),
+            (0, _) => return Ok(None),
+            (_, sys::REPLY_CALL) => {
+                self.pending = self.pending.saturating_sub(1);
+                Received::Reply(reply.number, reply_of(reply.error, data))
+            }
+            (_, sys::REPLY_EVENT) => Received::Event(key.unwrap_or_default(), data),
+            _ => Received::Connection(reply.error == 0),
+        }))
+    }
+
+    /// Waits for the pending calls, and closes the session. It reports those that have failed.
+    pub fn close(&mut self) -> std::result::Result<(), Undelivered> {
+        let mut report = Undelivered { count: 0, code: Code::CLOSED };
+        while self.pending > 0 {
+            match self.poll(Duration::MAX) {
+                Ok(Some(Received::Reply(_, Err(Error::OutcomeUnknown(code) | Error::Failed { code, .. })))) => {
+                    report = Undelivered { count: report.count + 1, code };
+                }
+                Ok(_) => {}
+                Err(_) => break,
+            }
+        }
+        // SAFETY: nothing else has the handle.
+        report.count += self.handle.take().map_or(0, |handle| unsafe { sys::leat_caller_close(handle) }) as usize;
+        if report.count == 0 { Ok(()) } else { Err(report) }
+    }
+}
+
+impl Drop for Caller {
+    fn drop(&mut self) {
+        if let Err(report) = self.close() {
+            eprintln!("leat: a caller was dropped, and {} of its calls have failed: {}", report.count, report.code);
+        }
+    }
+}

@@ -1,0 +1,240 @@
+// SPDX-License-Identifier: Apache-2.0
+//! The trait of a service, and the dispatch of libleat-service's inputs to it.
+use super::sys::{self, c_text, failure, leat_action, leat_input, lent};
+use crate::Result;
+use crate::error::check;
+use crate::sys::Handle;
+use std::ffi::CStr;
+use std::fs::File;
+use std::io::{BufRead, BufReader, BufWriter, Write};
+use std::os::fd::BorrowedFd;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::ptr::null;
+
+/// An error, like a panic, stops the process and names the offset. For a bad command use [`Context::reject`].
+pub type Outcome = std::result::Result<(), Box<dyn std::error::Error>>;
+
+/// A deterministic state machine.
+#[allow(unused_variables)]
+pub trait Service {
+    /// The newest logic that the type has. [`Context::version`] is the one in force.
+    const VERSION: u64 = 1;
+
+    /// Handles a call, or a plain record of `NAME.in`.
+    fn apply(&mut self, command: Command, context: &mut Context) -> Outcome;
+
+    /// Writes the state.
+    fn snapshot(&self, file: &mut dyn Write) -> Outcome;
+
+    /// Reads a snapshot into a new instance.
+    fn restore(&mut self, file: &mut dyn BufRead) -> Outcome;
+
+    /// The timer has fired, and no longer exists.
+    fn on_timer(&mut self, timer: u64, context: &mut Context) -> Outcome {
+        Ok(())
+    }
+
+    /// A caller has connected.
+    fn on_session_open(&mut self, session: u64, label: &str, context: &mut Context) -> Outcome {
+        Ok(())
+    }
+
+    /// A caller has closed its session, or was lost.
+    fn on_session_close(&mut self, session: u64, expired: bool, context: &mut Context) -> Outcome {
+        Ok(())
+    }
+
+    /// An operator has raised [`Context::version`].
+    fn on_version(&mut self, context: &mut Context) -> Outcome {
+        Ok(())
+    }
+}
+
+/// What [`Service::apply`] gets.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Command<'a> {
+    /// The caller's bytes.
+    pub value: &'a [u8],
+    /// Only a plain record can have one.
+    pub key: Option<&'a [u8]>,
+}
+
+/// Describes one input, and acts for it.
+pub struct Context<'a> {
+    server: Handle,
+    input: &'a leat_input,
+}
+
+impl Context<'_> {
+    /// The log time, since 1970. It is the service's only clock.
+    pub fn time_ns(&self) -> u64 {
+        self.input.time_ns
+    }
+
+    /// Of the record in `NAME.in`.
+    pub fn offset(&self) -> u64 {
+        self.input.offset
+    }
+
+    /// Of the logic that is in force.
+    pub fn version(&self) -> u64 {
+        self.input.version
+    }
+
+    /// `None` for a plain record or a timer.
+    pub fn session(&self) -> Option<u64> {
+        Some(self.input.session).filter(|session| *session != 0)
+    }
+
+    /// The session's uid.
+    pub fn user(&self) -> Option<u32> {
+        self.session().map(|_| self.input.user)
+    }
+
+    /// Of the timer that fires.
+    pub fn deadline_ns(&self) -> u64 {
+        self.input.deadline_ns
+    }
+
+    /// At most once for a command. Without it, the caller gets an empty reply.
+    pub fn reply(&mut self, value: impl AsRef<[u8]>) -> Outcome {
+        self.act(sys::ACT_REPLY, value.as_ref(), leat_action::default())
+            .map_err(|_| "only apply can reply, and only once")?;
+        Ok(())
+    }
+
+    /// The caller gets [`crate::Code::REJECTED`]. Changes of the state, events and timers are not undone.
+    pub fn reject(&mut self, reason: &str) -> Outcome {
+        self.act(sys::ACT_REJECT, reason.as_bytes(), leat_action::default()).map_err(|_| "only apply can reject")?;
+        Ok(())
+    }
+
+    /// Publishes an event exactly once. An empty key is none. With a session, its caller gets the event too.
+    pub fn emit(&mut self, session: Option<u64>, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> Outcome {
+        let (key, id) = (key.as_ref(), session.unwrap_or(0));
+        let pointer = if key.is_empty() { null() } else { key.as_ptr() };
+        self.act(
+            sys::ACT_EMIT,
+            value.as_ref(),
+            leat_action { key: pointer, key_length: key.len(), id, ..Default::default() },
+        )?;
+        Ok(())
+    }
+
+    /// Sets or moves a timer, in log time. Returns whether it existed.
+    pub fn schedule(&mut self, timer: u64, deadline_ns: u64) -> bool {
+        self.act(sys::ACT_SCHEDULE, &[], leat_action { id: timer, deadline_ns, ..Default::default() }) == Ok(1)
+    }
+
+    /// Returns whether the timer existed.
+    pub fn cancel(&mut self, timer: u64) -> bool {
+        self.act(sys::ACT_CANCEL, &[], leat_action { id: timer, ..Default::default() }) == Ok(1)
+    }
+
+    #[inline]
+    fn act(&mut self, kind: u32, data: &[u8], rest: leat_action) -> Result<i32> {
+        // SAFETY: the machine keeps the server open, and the bytes are copied.
+        check(unsafe {
+            sys::leat_server_act(self.server, &leat_action { kind, data: data.as_ptr(), length: data.len(), ..rest })
+        })
+    }
+}
+
+/// An input whose bytes last until the machine's next step.
+pub struct Given<'a, S> {
+    pub input: leat_input,
+    pub bytes: Command<'a>,
+    pub service: &'a S,
+}
+
+pub struct Machine<S> {
+    pub server: Handle,
+    pub instances: [S; 2],
+    factory: Box<dyn FnMut() -> S + Send>,
+}
+
+impl<S: Service> Machine<S> {
+    pub fn open(
+        socket: Option<&CStr>,
+        name: &str,
+        flags: u32,
+        mut factory: Box<dyn FnMut() -> S + Send>,
+    ) -> Result<Self> {
+        let (name, mut why, mut server) = (c_text(name)?, [0; 512], crate::sys::NULL);
+        let instances = [factory(), factory()];
+        let options = sys::leat_server_options {
+            size: size_of::<sys::leat_server_options>() as u32,
+            flags,
+            socket: socket.map_or(null(), CStr::as_ptr),
+            name: name.as_ptr(),
+            version: S::VERSION,
+            spin_ns: 0,
+            explanation: why.as_mut_ptr(),
+            explanation_bytes: why.len(),
+        };
+        // SAFETY: the strings outlive the call.
+        match unsafe { sys::leat_server_open(&options, &mut server) } {
+            0 => Ok(Machine { server, instances, factory }),
+            error => Err(failure(error, &why)),
+        }
+    }
+
+    /// Takes the next input, and gives it to the service if it is the service's.
+    pub fn step(&mut self, timeout_ns: u64) -> Result<Given<'_, S>> {
+        let mut input = leat_input::default();
+        // SAFETY: the server is open. The result borrows `self`, so its bytes end before the next call.
+        let (rc, value, key) = unsafe {
+            let rc = sys::leat_server_next(self.server, timeout_ns, &mut input);
+            (rc, lent(input.data, input.length).unwrap_or_default(), lent(input.key, input.key_length))
+        };
+        if rc < 0 {
+            return Err(failure(rc, value));
+        }
+        let (bytes, mut context) = (Command { value, key }, Context { server: self.server, input: &input });
+        let outcome = catch_unwind(AssertUnwindSafe(|| self.dispatch(bytes, &mut context))).unwrap_or_else(|panic| {
+            let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
+            Err(text.unwrap_or("a panic").into())
+        });
+        if let Err(reason) = outcome {
+            if input.kind >= sys::INPUT_SNAPSHOT {
+                eprintln!("leat: the snapshot or restore failed: {reason}");
+            }
+            context.act(sys::ACT_FAIL, reason.to_string().as_bytes(), leat_action::default())?;
+        }
+        Ok(Given { input, bytes, service: &self.instances[0] })
+    }
+
+    fn dispatch(&mut self, command: Command, context: &mut Context) -> Outcome {
+        let input = context.input;
+        let service = &mut self.instances[input.instance as usize];
+        // SAFETY: it is called only for an input that has an open descriptor.
+        let file = || unsafe { BorrowedFd::borrow_raw(input.code) }.try_clone_to_owned().map(File::from);
+        match input.kind {
+            sys::INPUT_COMMAND => service.apply(command, context),
+            sys::INPUT_TIMER => service.on_timer(input.id, context),
+            sys::INPUT_SESSION_OPEN => {
+                service.on_session_open(input.session, &String::from_utf8_lossy(command.value), context)
+            }
+            sys::INPUT_SESSION_CLOSE => service.on_session_close(input.session, input.code != 0, context),
+            sys::INPUT_VERSION => service.on_version(context),
+            sys::INPUT_SNAPSHOT => {
+                let mut sink = BufWriter::new(file()?);
+                service.snapshot(&mut sink)?;
+                Ok(sink.flush()?)
+            }
+            sys::INPUT_RESTORE => {
+                *service = (self.factory)();
+                if input.code < 0 { Ok(()) } else { service.restore(&mut BufReader::new(file()?)) }
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+impl<S> Drop for Machine<S> {
+    fn drop(&mut self) {
+        // SAFETY: a Server has taken the handle from its remotes before this.
+        unsafe { sys::leat_server_close(self.server) }
+    }
+}

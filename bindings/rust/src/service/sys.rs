@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+//! What the crate uses of leat/server.h and leat/caller.h.
+#![allow(non_camel_case_types)]
+use crate::sys::{Handle, declare};
+use crate::{Code, Error, Result};
+use std::ffi::{CString, c_char};
+
+declare! {
+    const SERVER_NO_SNAPSHOTS: u32 = 1;
+    const SERVER_TEST: u32 = 2;
+    const INPUT_COMMAND: u32 = 1;
+    const INPUT_TIMER: u32 = 2;
+    const INPUT_SESSION_OPEN: u32 = 3;
+    const INPUT_SESSION_CLOSE: u32 = 4;
+    const INPUT_VERSION: u32 = 5;
+    const INPUT_SNAPSHOT: u32 = 6;
+    const INPUT_RESTORE: u32 = 7;
+    const INPUT_ROLE: u32 = 8;
+    const INPUT_CONNECTION: u32 = 9;
+    const INPUT_READ: u32 = 10;
+    const INPUT_REPLY: u32 = 11;
+    const INPUT_EVENT: u32 = 12;
+    const SERVER_STANDBY: i32 = 1;
+    const SERVER_PUBLISHER: i32 = 2;
+    const SERVER_HALTED: i32 = 3;
+    const ACT_REPLY: u32 = 1;
+    const ACT_REJECT: u32 = 2;
+    const ACT_EMIT: u32 = 3;
+    const ACT_SCHEDULE: u32 = 4;
+    const ACT_CANCEL: u32 = 5;
+    const ACT_FAIL: u32 = 6;
+    const ASK_READ: u32 = 1;
+    const ASK_STOP: u32 = 2;
+    const CALLER_EVENTS: u32 = 1;
+    const REPLY_CALL: u32 = 1;
+    const REPLY_EVENT: u32 = 2;
+
+    struct leat_server_options {
+        size: u32, flags: u32, socket: *const c_char, name: *const c_char, version: u64, spin_ns: u64,
+        explanation: *mut u8, explanation_bytes: usize
+    }
+    struct leat_input {
+        kind: u32, code: i32, data: *const u8, length: usize, key: *const u8, key_length: usize, offset: u64,
+        time_ns: u64, version: u64, session: u64, id: u64, deadline_ns: u64, user: u32, instance: u32
+    }
+    struct leat_action {
+        kind: u32, reserved_word: u32, data: *const u8, length: usize, key: *const u8, key_length: usize, id: u64,
+        deadline_ns: u64
+    }
+    struct leat_caller_options {
+        size: u32, flags: u32, socket: *const c_char, name: *const c_char, label: *const c_char, timeout_ns: u64,
+        session_timeout_ns: u64, spin_ns: u64, in_flight_max: u32, reserved_word: u32, explanation: *mut u8,
+        explanation_bytes: usize
+    }
+    struct leat_reply {
+        kind: u32, error: i32, number: u64, offset: u64, data: *const u8, length: usize, key: *const u8,
+        key_length: usize
+    }
+}
+
+unsafe extern "C" {
+    pub fn leat_server_open(options: &leat_server_options, server: &mut Handle) -> i32;
+    pub fn leat_server_close(server: Handle);
+    pub fn leat_server_next(server: Handle, ns: u64, input: &mut leat_input) -> i32;
+    pub fn leat_server_act(server: Handle, action: &leat_action) -> i32;
+    pub fn leat_server_ask(server: Handle, what: u32, id: u64, ns: u64) -> i32;
+    pub fn leat_server_feed(server: Handle, input: &leat_input) -> i32;
+    pub fn leat_caller_open(options: &leat_caller_options, caller: &mut Handle, session: &mut u64) -> i32;
+    pub fn leat_caller_close(caller: Handle) -> u32;
+    pub fn leat_caller_offer(caller: Handle, data: *const u8, length: usize) -> i64;
+    pub fn leat_caller_claim(caller: Handle, length: usize, bytes: Option<&mut *mut u8>) -> i32;
+    pub fn leat_caller_poll(caller: Handle, replies: &mut leat_reply, max: u32, ns: u64) -> i32;
+    pub fn leat_caller_call(caller: Handle, data: *const u8, length: usize, reply: &mut leat_reply) -> i32;
+}
+
+/// # Safety
+/// `data` is null, or has `length` bytes that last for `'a`.
+#[inline]
+pub unsafe fn lent<'a>(data: *const u8, length: usize) -> Option<&'a [u8]> {
+    // SAFETY: see above.
+    (!data.is_null()).then(|| unsafe { std::slice::from_raw_parts(data, length) })
+}
+
+pub fn c_text(text: &str) -> Result<CString> {
+    CString::new(text).map_err(|_| Error::invalid("a name or label has a zero byte"))
+}
+
+/// For what has changed nothing, so that a deadline is a timeout.
+pub fn failure(error: i32, why: &[u8]) -> Error {
+    let code = if error == crate::sys::EDEADLINE { Code::TIMEOUT } else { Code(error) };
+    let why = why.split(|byte| *byte == 0).next().unwrap_or_default();
+    Error::Failed { code, detail: 0, explanation: String::from_utf8_lossy(why).into() }
+}
+
+#[inline]
+pub fn reply_of(error: i32, data: &[u8]) -> Result<&[u8]> {
+    match error {
+        0 => Ok(data),
+        crate::sys::EREJECTED => Err(failure(error, data)),
+        _ => Err(Error::OutcomeUnknown(Code(error))),
+    }
+}
+
+#[test]
+fn the_declarations_match_the_headers() {
+    crate::sys::check_claims(&claims());
+}

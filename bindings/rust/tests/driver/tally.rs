@@ -1,0 +1,249 @@
+// SPDX-License-Identifier: Apache-2.0
+//! The service of the shared scenarios, and their driver (bindings/README.md).
+use leat::service::{Caller, CallerOptions, Command, Context, Harness, News, Outcome, Received, Role, Service};
+use leat::{Client, Code, Error, Options, Result};
+use std::alloc::{GlobalAlloc, Layout, System};
+use std::cell::Cell;
+use std::io::{BufRead, Write};
+use std::pin::pin;
+use std::sync::{Arc, Mutex};
+use std::task::{Poll, Wake, Waker};
+use std::thread::{self, JoinHandle, Thread};
+use std::time::{Duration, UNIX_EPOCH};
+
+#[derive(Default)]
+struct Tally<const VERSION: u64> {
+    total: u64,
+    forgotten: u64,
+}
+
+fn text(bytes: &[u8]) -> &str {
+    std::str::from_utf8(bytes).unwrap()
+}
+
+impl<const VERSION: u64> Service for Tally<VERSION> {
+    const VERSION: u64 = VERSION;
+
+    fn apply(&mut self, command: Command, context: &mut Context) -> Outcome {
+        let (verb, rest) = text(command.value).split_once(' ').unwrap_or((text(command.value), ""));
+        let number = |index| rest.split(' ').nth(index).unwrap().parse::<u64>();
+        let reply = match verb {
+            "add" => {
+                self.total += number(0)? * context.version();
+                context.emit(None, "total", self.total.to_string())?;
+                self.total.to_string()
+            }
+            "echo" => return context.reply(rest),
+            "timer" => u8::from(context.schedule(number(0)?, context.time_ns() + number(1)? * 1_000_000)).to_string(),
+            "cancel" => u8::from(context.cancel(number(0)?)).to_string(),
+            "tell" => return context.emit(context.session(), "told", rest),
+            "who" => {
+                let (session, user) = (context.session().unwrap_or(0), context.user().unwrap_or(0));
+                format!("{session} {user} {} {} {}", context.offset(), context.time_ns(), command.key.map_or("-", text))
+            }
+            "zeros" => "0".repeat(rest.parse()?),
+            "clock" => UNIX_EPOCH.elapsed()?.as_nanos().to_string(),
+            "forget" => {
+                self.forgotten += 1;
+                self.forgotten.to_string()
+            }
+            "crash" => std::panic::resume_unwind(Box::new("on purpose")),
+            _ => return context.reject("unknown verb"),
+        };
+        context.reply(reply)
+    }
+
+    fn on_timer(&mut self, timer: u64, context: &mut Context) -> Outcome {
+        context.emit(None, "timer", format!("{timer}@{}", context.deadline_ns()))
+    }
+
+    fn on_session_open(&mut self, _: u64, label: &str, context: &mut Context) -> Outcome {
+        context.emit(None, "open", label)
+    }
+
+    fn on_session_close(&mut self, session: u64, expired: bool, context: &mut Context) -> Outcome {
+        context.emit(None, if expired { "expired" } else { "closed" }, session.to_string())
+    }
+
+    fn on_version(&mut self, context: &mut Context) -> Outcome {
+        context.emit(None, "version", context.version().to_string())
+    }
+
+    fn snapshot(&self, file: &mut dyn Write) -> Outcome {
+        Ok(write!(file, "{}", self.total)?)
+    }
+
+    fn restore(&mut self, file: &mut dyn BufRead) -> Outcome {
+        self.total = std::io::read_to_string(file)?.parse()?;
+        Ok(())
+    }
+}
+
+thread_local!(static ALLOCATIONS: Cell<u64> = const { Cell::new(0) });
+
+struct Counting;
+
+#[global_allocator]
+static ALLOCATOR: Counting = Counting;
+
+// SAFETY: it only counts the calls of the system's allocator.
+unsafe impl GlobalAlloc for Counting {
+    unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
+        ALLOCATIONS.set(ALLOCATIONS.get() + 1);
+        // SAFETY: as above.
+        unsafe { System.alloc(layout) }
+    }
+
+    unsafe fn dealloc(&self, memory: *mut u8, layout: Layout) {
+        // SAFETY: as above.
+        unsafe { System.dealloc(memory, layout) }
+    }
+}
+
+static HEARD: Mutex<(Role, bool)> = Mutex::new((Role::Loading, false));
+
+struct Serving {
+    read: Box<dyn Fn(Duration) -> Result<u64>>,
+    stop: Box<dyn Fn()>,
+    thread: JoinHandle<Result<()>>,
+}
+
+fn serve<const VERSION: u64>(client: Client, name: &str) -> Result<Serving> {
+    let server = client.server(name, Tally::<VERSION>::default)?;
+    let (reader, stopper) = (server.remote(), server.remote());
+    let listener = |news| match news {
+        News::Role(role) => HEARD.lock().unwrap().0 = role,
+        other => HEARD.lock().unwrap().1 = other == News::Connection(true),
+    };
+    Ok(Serving {
+        read: Box::new(move |timeout| reader.read(timeout, |tally| tally.total)),
+        stop: Box::new(move || stopper.stop()),
+        thread: thread::spawn(move || server.run_with(listener)),
+    })
+}
+
+fn serve_version(client: Client, name: &str, version: &str) -> Result<Serving> {
+    if version == "1" { serve::<1>(client, name) } else { serve::<2>(client, name) }
+}
+
+fn pipeline(caller: &mut Caller, count: usize, value: &str) -> Result<String> {
+    let (mut replies, mut sent, mut ended) = (String::with_capacity(24 * count), 0, 0);
+    let allocations = ALLOCATIONS.get();
+    while ended < count {
+        let fill = |room: &mut [u8]| room.copy_from_slice(value.as_bytes());
+        if sent < count
+            && (if sent % 2 == 0 { caller.offer(value) } else { caller.claim(value.len(), fill) })?.is_some()
+        {
+            sent += 1;
+        } else if let Some(Received::Reply(_, reply)) = caller.poll(Duration::from_millis(10))? {
+            replies.extend([text(reply?), " "]);
+            ended += 1;
+        }
+    }
+    assert_eq!(ALLOCATIONS.get(), allocations, "commands and replies must allocate nothing");
+    Ok(replies)
+}
+
+struct Unpark(Thread);
+
+impl Wake for Unpark {
+    fn wake(self: Arc<Self>) {
+        self.0.unpark();
+    }
+}
+
+fn together(client: &Client, name: &str, count: u64, value: &str) -> Result<String> {
+    let caller = client.service(name, CallerOptions { in_flight_max: 8, ..Default::default() })?.share(|_| ());
+    let mut calls: Vec<_> = (0..count).map(|_| caller.call(value)).collect();
+    let (mut replies, waker) = (calls.remove(0).wait()?, Waker::from(Arc::new(Unpark(thread::current()))));
+    let mut all = pin!(async {
+        for call in calls {
+            replies.push(b' ');
+            replies.extend(call.await?);
+        }
+        Ok(text(&replies).into())
+    });
+    loop {
+        match all.as_mut().poll(&mut std::task::Context::from_waker(&waker)) {
+            Poll::Ready(result) => return result,
+            Poll::Pending => thread::park(),
+        }
+    }
+}
+
+#[derive(Default)]
+struct Driver {
+    serving: Option<Serving>,
+    calling: Option<(Client, String, Caller)>,
+    harness: Option<Harness<Tally<2>>>,
+}
+
+impl Driver {
+    fn run(&mut self, words: &[&str]) -> Result<String> {
+        let number = |index: usize| words[index].parse::<u64>().unwrap();
+        let (time, rest) = (|index| Duration::from_millis(number(index)), |index: usize| words[index..].join(" "));
+        let attach = || Options { socket: Some(words[1].into()), ..Default::default() }.attach();
+        let link = |is_up| if is_up { "up" } else { "down" };
+        match (words[0], &mut self.calling, &mut self.harness) {
+            ("serve", ..) => self.serving = Some(serve_version(attach()?, words[2], words[3])?),
+            ("role", ..) => {
+                let (role, is_up) = *HEARD.lock().unwrap();
+                return Ok(format!("{role:?} {}", link(is_up)).to_lowercase());
+            }
+            ("read", ..) => return Ok((self.serving.as_ref().unwrap().read)(time(1))?.to_string()),
+            ("stop" | "ended", ..) => {
+                let serving = self.serving.take().ok_or(Code::CLOSED)?;
+                (words[0] == "stop").then(serving.stop);
+                serving.thread.join().unwrap()?;
+            }
+            ("open", ..) => {
+                let (client, label, timeout, session_timeout) = (attach()?, words[3], time(4), time(5));
+                let options = CallerOptions { label, timeout, session_timeout, in_flight_max: 256, events: true };
+                let caller = client.service(words[2], options)?;
+                return Ok(self.calling.insert((client, words[2].into(), caller)).2.session().to_string());
+            }
+            ("call", Some((.., caller)), _) => return Ok(text(caller.call(rest(1))?).into()),
+            ("pipeline", Some((.., caller)), _) => return pipeline(caller, number(1) as usize, &rest(2)),
+            ("together", Some((client, name, _)), _) => return together(client, name, number(1), &rest(2)),
+            ("hear", Some((.., caller)), _) => {
+                return Ok(match caller.poll(Duration::MAX) {
+                    Ok(Some(Received::Event(key, value))) => format!("{}={}", text(key), text(value)),
+                    Ok(Some(Received::Connection(is_up))) => link(is_up).into(),
+                    Err(error) if error.is(Code::SESSION_ENDED) => "ended".into(),
+                    other => panic!("{other:?}"),
+                });
+            }
+            ("close", Some((.., caller)), _) => caller.close()?,
+            ("test", ..) => self.harness.insert(Harness::new(Tally::default)?).time_ns = number(1),
+            ("test-call", _, Some(unit)) => return Ok(text(&unit.call(Some(number(1)), rest(2))?).into()),
+            ("test-advance", _, Some(unit)) => unit.advance(time(1))?,
+            ("test-open", _, Some(unit)) => return Ok(unit.open_session(words[1], number(2) as u32)?.to_string()),
+            ("test-close", _, Some(unit)) => unit.close_session(number(1), words[2] == "expired")?,
+            ("test-upgrade", _, Some(unit)) => unit.upgrade(number(1))?,
+            ("test-events", _, Some(unit)) => {
+                return Ok(unit
+                    .events
+                    .drain(..)
+                    .map(|event| [text(&event.key), "=", text(&event.value), " "].concat())
+                    .collect());
+            }
+            _ => panic!("{words:?}"),
+        }
+        Ok(String::new())
+    }
+}
+
+fn main() -> Result<()> {
+    if let [_, name, version] = &std::env::args().collect::<Vec<_>>()[..] {
+        return serve_version(leat::attach()?, name, version)?.thread.join().unwrap();
+    }
+    let mut driver = Driver::default();
+    for line in std::io::stdin().lines() {
+        match driver.run(&line.unwrap().split(' ').collect::<Vec<_>>()) {
+            Ok(words) => println!("ok {words}"),
+            Err(Error::Failed { code, explanation, .. }) => println!("error {code:?} no 0 {explanation}"),
+            Err(Error::OutcomeUnknown(code)) => println!("error {code:?} unknown 0"),
+        }
+    }
+    Ok(())
+}
