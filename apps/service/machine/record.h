@@ -110,7 +110,7 @@ struct output {
 
 static inline uint8_t *span_put(uint8_t *to, struct span span)
 {
-    if (span.length > 0)
+    if (span.data)
         memcpy(to, span.data, span.length);
     return to + span.length;
 }
@@ -179,7 +179,8 @@ static inline struct output output_decode(struct span stored)
     if (prefix.value_at != OUTPUT_OVERHEAD + prefix.key_bytes || prefix.value_at > stored.length)
         return output;
     memcpy(&output.head, bytes + prefix.value_at - sizeof(output.head), sizeof(output.head));
-    output.key = (struct span){prefix.has_key ? bytes + sizeof(prefix) : NULL, prefix.key_bytes};
+    output.key =
+        prefix.has_key ? (struct span){bytes + sizeof(prefix), prefix.key_bytes} : (struct span){0};
     output.value = (struct span){bytes + prefix.value_at, stored.length - prefix.value_at};
     return output;
 }

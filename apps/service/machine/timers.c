@@ -87,8 +87,9 @@ static bool timers_grow(struct timers *timers)
     }
     for (uint32_t i = 0; i < timers->count; i++)
         heap_put(&grown, i, timers->heap[i], slot_find(&grown, timers->heap[i].id));
-    timers_release(timers);
+    struct timers old = *timers;
     *timers = grown;
+    timers_release(&old);
     return true;
 }
 

@@ -180,7 +180,7 @@ int store_append(struct store *store, enum store_log log, uint64_t at, struct sp
     const struct leat_header header = {"leat", 4, tag.data, tag.length};
     const struct leat_message message = {NULL, 0, value.data, value.length, &header, 1};
     uint64_t deadline_ns = time_after(system_now_ns(), store->timeout_ns);
-    struct leat_result result;
+    struct leat_result result = {0};
     int rc;
     do
         rc = append_start(store, store->logs[log], at, &message);

@@ -80,7 +80,8 @@ class Session:
         except Error as error:
             with self.changed:
                 self.end = error
-            _tell(self.listeners.on_connection, "ended")
+            link: Link = "ended"
+            _tell(self.listeners.on_connection, link)
         finally:
             _native.service_close(self.handle)
             for future in list(self.futures.values()):

@@ -139,7 +139,7 @@ class Machine(Generic[S]):
                 self.apply(self.instances[given.instance], given)
         except Exception as error:
             self.cause = error
-            reason = "".join(traceback.format_exception_only(error)).strip()
+            reason = "".join(traceback.format_exception_only(type(error), error)).strip()
             _native.server_act(self.handle, _native.ACT_FAIL, reason.encode(errors="replace"), None, 0, 0)
         return given
 
