@@ -5,8 +5,6 @@ apps_crypto_dep = dependency('libcrypto')
 public_client_dep = declare_dependency(link_with: libleat.get_static_lib(), include_directories: inc_leat,
   dependencies: base_dep.partial_dependency(link_args: true, links: true))
 
-subdir('keeper')
-
 inc_service = include_directories('service/include')
 inc_service_private = include_directories('service')
 service_sources = files('service/append.c', 'service/barrier.c', 'service/host.c', 'service/inquiry.c',
@@ -18,7 +16,7 @@ service_sources = files('service/append.c', 'service/barrier.c', 'service/host.c
   'service/server/publish.c', 'service/server/reads.c', 'service/server/rehearsal.c', 'service/server/replay.c',
   'service/server/server.c', 'service/server/steward.c', 'service/server/take.c', 'service/server/tick.c',
   'service/store/register.c', 'service/store/snapshots.c', 'service/store/steps.c', 'service/store/store.c',
-  'service/store/system.c')
+  'service/store/survey.c', 'service/store/system.c')
 service_objects = static_library('service', service_sources, pic: true, gnu_symbol_visibility: 'hidden',
   include_directories: [inc_leat, inc_service, inc_service_private], dependencies: [apps_crypto_dep, threads_dep])
 libservice = shared_library('leat-service', objects: service_objects.extract_all_objects(recursive: false),
@@ -31,6 +29,8 @@ import('pkgconfig').generate(libservice, name: 'leat-service', filebase: 'leat-s
 service_dep = declare_dependency(include_directories: inc_service,
   link_with: service_objects,
   dependencies: [public_client_dep, apps_crypto_dep, threads_dep])
+
+subdir('keeper')
 
 inc_gateway = include_directories('gateway/include')
 # The parts without I/O. The fuzz targets link them without the event loop.

@@ -69,7 +69,7 @@ install_data('leat.example.yaml', 'leat.single.yaml', 'leat.rack.yaml', 'guide.m
   install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('backup.md', 'configuration.md', 'monitoring.md', 'troubleshooting.md', 'upgrades.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
-install_data('bindings.md', 'go.md', 'java.md', 'python.md', 'rust.md',
+install_data('service-operations.md', 'bindings.md', 'go.md', 'java.md', 'python.md', 'rust.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('audit.md', 'concepts.md', 'deployment.md', 'hardware.md', 'limits.md', 'tiering.md', 'topics.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')

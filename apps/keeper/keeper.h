@@ -6,6 +6,7 @@
  *   main.c     options, signals and the loop
  *   round.c    one pass over the compacted topics
  *   metrics.c  /metrics and /health, on a thread of their own
+ *   services.c  the metrics of services
  *
  * Tests: tests/system/test_compaction.py.
  */
@@ -16,6 +17,7 @@
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <stdio.h>
 
 #define KEEPER_NICENESS 10 /* workers and clients come first */
 
@@ -36,6 +38,7 @@ struct keeper {
     uint64_t memory_bytes, bytes_per_s;
     const atomic_int *stops;
     atomic_bool wants_sweep;
+    atomic_bool has_services;
     atomic_bool leads_others;   /* other tiered logs than at the last sweep */
     struct leat_client *client; /* NULL while it leads no compacted partition */
     struct kept_topic *topics;  /* the compacted ones */
@@ -55,6 +58,7 @@ uint64_t keeper_now_ms(void);
 void keeper_rest(const struct keeper *keeper, uint64_t rest_ms);
 
 /* `address` is HOST:PORT. False: it has said why not. */
-bool keeper_metrics_start(const char *address, struct keeper_counters *counters);
+bool keeper_metrics_start(const char *address, const struct keeper *keeper);
+void keeper_services_write(const struct keeper *keeper, FILE *out);
 
 #endif

@@ -169,7 +169,7 @@ int main(int count, char **arguments)
     sigaddset(&signals, SIGTERM);
     sigaddset(&signals, SIGINT);
     sigprocmask(SIG_BLOCK, &signals, NULL); /* for the other threads */
-    if (metrics && !keeper_metrics_start(metrics, &keeper.counters))
+    if (metrics && !keeper_metrics_start(metrics, &keeper))
         return EXIT_USAGE;
     sigaction(SIGPIPE, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);
     if (tiering.store.url && !tiering_start(&keeper, &tiering))

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * /metrics and /health of leat-keeper (keeper.h). The server's thread reads only the counters.
+ * /metrics and /health of leat-keeper (keeper.h). The server's thread.
  */
 #include <errno.h>
 #include <string.h>
@@ -11,7 +11,7 @@
 
 static bool metrics_write(const void *context, FILE *out)
 {
-    const struct keeper_counters *counters = context;
+    const struct keeper_counters *counters = &((const struct keeper *)context)->counters;
     const struct {
         const char *name, *help;
         uint64_t value;
@@ -49,12 +49,13 @@ static bool metrics_write(const void *context, FILE *out)
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
         leat_metric(out, "leat_keeper", rows[i].name, rows[i].help, rows[i].value);
+    keeper_services_write(context, out);
     return true;
 }
 
 static bool health_write(const void *context, FILE *out)
 {
-    const struct keeper_counters *counters = context;
+    const struct keeper_counters *counters = &((const struct keeper *)context)->counters;
     const char *problem = !counters->has_node            ? "the node does not answer"
                           : counters->failing_partitions ? "a partition cannot be compacted"
                           : counters->lost_segments      ? "the object store has lost segments"
@@ -64,11 +65,11 @@ static bool health_write(const void *context, FILE *out)
     return !problem;
 }
 
-bool keeper_metrics_start(const char *address, struct keeper_counters *counters)
+bool keeper_metrics_start(const char *address, const struct keeper *keeper)
 {
     struct leat_http http = {.metrics = metrics_write,
                              .health = health_write,
-                             .context = counters,
+                             .context = keeper,
                              .takes_any_method = true};
     if (!leat_parse_listen(address, LEAT_LISTEN_LAX, &http.address)) {
         keeper_say("--metrics is '%s', expected an address and a port such as 127.0.0.1:9465",

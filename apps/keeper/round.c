@@ -141,6 +141,8 @@ static int topics_refresh(struct keeper *keeper)
     infos->size = sizeof(*infos);
     rc = leat_topic_list(keeper->socket, infos, most, &count);
     while (rc == LEAT_OK && count-- > 0) {
+        if (infos[count].flags & (LEAT_TOPIC_COMMANDS | LEAT_TOPIC_CONTROL))
+            keeper->has_services = true;
         if ((infos[count].flags & LEAT_TOPIC_COMPACTED) &&
             topic_add(keeper, &infos[count]) != LEAT_OK)
             version = 0;

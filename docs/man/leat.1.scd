@@ -325,6 +325,59 @@ a topic: run it again.
 *group rm* _NAME_ [*--topic* _TOPIC_] [*--force*]
 	Deletes a group and its offsets. *--force* does so although it has members.
 
+# MANAGING SERVICES
+
+service-operations.md has the procedures.
+
+*service create* _NAME_ [_SETTING_]... [*--replicas* _N_] [*--segment* _SIZE_] [*--arena* _SIZE_] [*--allow* _GRANT_,...] [*--timeout* _TIME_]
+	Creates the topics _NAME_.in, _NAME_.out, _NAME_.snap and _NAME_.ctl, and raises the feature
+	level to 6. The commands and the output have segments of 16MiB, and arenas of four segments.
+
+*service configure* _NAME_ _SETTING_...
+	*--retention-bytes* and *--retention-age* limit the commands, as far as snapshots allow.
+	*--output-retention-bytes* and *--output-retention-age* limit the output. *--snapshot-bytes* is
+	the least size of the commands between two snapshots, by default 64MiB. Appends wait while the
+	commands or the snapshots exceed *--size-limit*. 0 removes a limit.
+
+*service allow* _NAME_ _GRANT_...
+	As *log allow*, with the rights *call*, *read* and *serve*.
+
+*service ls* [*--names*]
+	Lists the services. *--json* prints _services_, each with name, state, problems, process_count,
+	version, offset and lag_ns.
+
+*service info* _NAME_
+	Also shows the settings, the next offsets _commands_ and _outputs_, and the arrays _processes_,
+	_snapshots_, _skipped_ and _void_output_.
+
+*service call* _NAME_ [_COMMAND_] [*--raw*] [*--timeout* _TIME_]
+	Sends _COMMAND_, or each line of stdin, and prints each reply. With *--raw*, all of stdin is one
+	command. It exits with 1 after a rejection, and with 4 if a command may have been applied.
+	*--json* prints offset, and reply or reply_base64.
+
+*service snapshot* _NAME_ [*--timeout* _TIME_]
+	Waits until a snapshot includes every command so far.
+
+*service discard* _NAME_ _OFFSET_ [*--timeout* _TIME_]
+	Discards a snapshot. Every process loads its state again.
+
+*service skip* _NAME_ _OFFSET_ [*--timeout* _TIME_]
+	Skips the input that stops the processes, for good.
+
+*service upgrade* _NAME_ _VERSION_ [*--force*] [*--timeout* _TIME_]
+	Switches the logic. *--force* does so although no process runs, or one is too old.
+
+*service resume* _NAME_ [*--accept-loss*] [*--timeout* _TIME_]
+	Ends a halt. *--accept-loss* declares the output void that contradicts the commands.
+
+*service replay* _NAME_ [*--from-snapshot* _OFFSET_] [*--backup* _DIR_ [*--key-file* _FILE_]] -- _PROGRAM_ [_ARGUMENT_...]
+	Runs _PROGRAM_ on the stored commands. It exits with 1 if an output differs or the program ends
+	early. *--json* prints commands, first_offset, equal, trimmed and unpublished. A failure adds
+	offset and command, and a difference also output_offset, published and replayed.
+
+*service rm* _NAME_ [*--yes*]
+	Deletes a service and its history.
+
 # CHANGING THE NODES
 
 Any node accepts these commands. Changes need the node's user or root, and raise the feature level
@@ -372,6 +425,7 @@ resumes the wait.
 	arrays of node ids _down_, _disk_full_, _disk_stuck_ and _unreported_, and the arrays of logs
 	_leaderless_, _stalled_, _blocked_, _restoring_, _under_replicated_, _behind_, _damaged_,
 	_backlog_, _objects_lost_ and _crowded_.
+	The array _services_ has the problems of services, each with _name_, _problem_ and _text_.
 	The array _conflicts_ lists nodes of another history, each with _node_, _address_, _found_,
 	_said_, _stopped_ and _text_.
 
@@ -481,7 +535,7 @@ resumes the wait.
 	failed. Appends to a log wait while it is restored. If the command fails, existing logs keep their
 	settings.
 
-A _SELECTION_ is *--log* _LOG_, *--topic* _TOPIC_ or *--database* _NAME_, for a database of
+A _SELECTION_ is *--log* _LOG_, *--topic* _TOPIC_, *--service* _NAME_ or *--database* _NAME_, for a database of
 *leat-sql*(8). Each takes several names with commas. A log or a topic includes its consumers and
 groups.
 

@@ -30,10 +30,12 @@ endif
 subdir('kafka')
 subdir('service')
 
-foreach name : ['guard']
+service_adder = executable('service_adder', 'adder.c', dependencies: service_dep)
+foreach name : ['guard', 'cli', 'backup']
   foreach stage : slow_tests.contains('test_service_' + name + '.py: ') ? ['short', 'slow'] : ['short']
     test('apps service_' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_service_' + name + '.py'),
-      depends: kafka_depends, env: apps_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap', timeout: 600, priority: 5,
+      depends: [kafka_depends, service_adder], env: apps_env + {'LEAT_TEST_STAGE': stage},
+      protocol: 'tap', timeout: 600, priority: 5,
       suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
   endforeach
 endforeach

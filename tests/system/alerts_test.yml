@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # For promtool test rules: no alert fires for a sound node, and each fires for its fault.
-rule_files: [../../deploy/monitoring/alerts.yml]
+rule_files: [../../deploy/monitoring/alerts.yml, ../../deploy/monitoring/service-alerts.yml]
 evaluation_interval: 1m
 tests:
   - name: a sound node
@@ -81,3 +81,18 @@ tests:
           - {labels: '{alertname="LeatLogStalled"}', value: 1}
           - {labels: '{alertname="LeatReplicaBehind"}', value: 1}
           - {labels: '{alertname="LeatRackCrowded"}', value: 1}
+  - name: services
+    interval: 1m
+    input_series:
+      - {series: 'leat_service_problem{service="sound",problem="halted"}', values: 0x20}
+      - {series: 'leat_service_processes{service="sound"}', values: 2x20}
+      - {series: 'leat_service_problem{service="a",problem="halted"}', values: 1x20}
+      - {series: 'leat_service_problem{service="b",problem="lagging"}', values: 1x20}
+      - {series: 'leat_service_processes{service="c"}', values: 1x20}
+    promql_expr_test:
+      - expr: count by (alertname, service) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="LeatServiceStopped",service="a"}', value: 1}
+          - {labels: '{alertname="LeatServiceImpaired",service="b"}', value: 1}
+          - {labels: '{alertname="LeatServiceWithoutStandby",service="c"}', value: 1}

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # bash completion of leat: commands, options, and the logs of the node that --socket, --config or
 # $LEAT_SOCKET names.
-_leat_names() { # _leat_names log|topic WORD...: their names, from the node that the words name
+_leat_names() { # _leat_names log|topic|service WORD...: their names, from the node that the words name
   local kind=$1 node=() i
   shift
   for ((i = 1; i < $#; i++)); do
@@ -30,13 +30,13 @@ _leat() {
   done
   command=${COMP_WORDS[at]-} place=$((at + 1))
   if [ "$COMP_CWORD" -eq "$at" ]; then
-    mapfile -t COMPREPLY < <(compgen -W 'append tail tail-position fence lock txn log topic consumer group node health status session counters transfer
+    mapfile -t COMPREPLY < <(compgen -W 'append tail tail-position fence lock txn log topic consumer group service node health status session counters transfer
       amnesia damage backup restore cert config doctor format recover inspect verify replica cluster help version --help --version --socket --config --json' -- "$word")
     return
   fi
   if [ "$command" = log ] || [ "$command" = session ] || [ "$command" = replica ] || [ "$command" = cluster ] ||
     [ "$command" = node ] || [ "$command" = cert ] || [ "$command" = config ] || [ "$command" = topic ] || [ "$command" = consumer ] ||
-    [ "$command" = group ]; then
+    [ "$command" = group ] || [ "$command" = service ]; then
     if [ "$COMP_CWORD" -eq "$place" ]; then
       local words='ls close'
       [ "$command" = session ] || words='create ls info configure allow trim move new-history rm'
@@ -44,6 +44,7 @@ _leat() {
       [ "$command" != cluster ] || words='up status stop kill start add remove replace down'
       [ "$command" != topic ] || words='create ls info grow compact configure allow rm'
       [ "$command" != group ] || words='ls reset rm'
+      [ "$command" != service ] || words='create ls info call configure allow snapshot discard skip upgrade resume replay rm'
       [ "$command" != consumer ] || words='ls rm'
       [ "$command" != config ] || words=init
       [ "$command" != cert ] || words='init issue ls revoke'
@@ -83,6 +84,16 @@ _leat() {
     'topic rm') options=--yes topics=true ;;
     'consumer ls' | consumers) options='--topic --log --partitions' ;;
     'consumer rm') options='--topic --log' ;;
+    'service create') options='--replicas --segment --arena --allow --timeout
+      --retention-bytes --retention-age --snapshot-bytes --output-retention-bytes --output-retention-age --size-limit' ;;
+    'service configure') options='--retention-bytes --retention-age --snapshot-bytes --output-retention-bytes --output-retention-age --size-limit' ;;
+    'service ls' | services) options=--names ;;
+    'service call') options='--raw --timeout' ;;
+    'service snapshot' | 'service discard' | 'service skip') options=--timeout ;;
+    'service upgrade') options='--force --timeout' ;;
+    'service resume') options='--accept-loss --timeout' ;;
+    'service replay') options='--backup --key-file --from-snapshot' ;;
+    'service rm') options=--yes ;;
     txn) options='--if-offset --timeout --quiet' ;;
     'log move') options='--to --from --cancel --unpin --no-wait --timeout' logs=true ;;
     'node add') options='--client --rack --id' ;;
@@ -111,8 +122,8 @@ _leat() {
     'config init')
       options='--hosts --dir --net --interface --racks --mtu --cores --data-dir --metrics --no-encrypt' common='--json --help' ;;
     doctor) options='--config --link --seconds --timeout' common='--json --help' ;;
-    backup) options='--log --topic --database --verify --key-file --max-pause' ;;
-    restore) options='--log --topic --database --run --until --replicas --no-retention --key-file' ;;
+    backup) options='--log --topic --database --service --verify --key-file --max-pause' ;;
+    restore) options='--log --topic --database --service --run --until --replicas --no-retention --key-file' ;;
     recover) options='--config --lost --report --dry-run --yes' common='--json --help' ;;
     inspect) options='--identity --logs --votes --journal --segments --frames' common='--json --help' ;;
     'replica export') options='--from --length-prefix' common=--help ;;
@@ -122,6 +133,7 @@ _leat() {
   case $previous in
     --log) mapfile -t COMPREPLY < <(compgen -W "$(_leat_names log "${COMP_WORDS[@]}")" -- "$word"); return ;;
     --topic) mapfile -t COMPREPLY < <(compgen -W "$(_leat_names topic "${COMP_WORDS[@]}")" -- "$word"); return ;;
+    --service) mapfile -t COMPREPLY < <(compgen -W "$(_leat_names service "${COMP_WORDS[@]}")" -- "$word"); return ;;
     --consumer | --group | --null | --create-time | --key | --key-separator | --header | --if-offset) return ;;
     --ack | --level) mapfile -t COMPREPLY < <(compgen -W 'durable replicated' -- "$word"); return ;;
     --replicas) mapfile -t COMPREPLY < <(compgen -W '1 3 5 7' -- "$word"); return ;;
@@ -140,6 +152,8 @@ _leat() {
     mapfile -t COMPREPLY < <(compgen -W accept -- "$word")
   elif $logs && [ "$COMP_CWORD" -eq "$place" ]; then
     mapfile -t COMPREPLY < <(compgen -W "$(_leat_names log "${COMP_WORDS[@]}")" -- "$word")
+  elif [[ $command = service\ * ]] && [ "$COMP_CWORD" -eq "$place" ]; then
+    mapfile -t COMPREPLY < <(compgen -W "$(_leat_names service "${COMP_WORDS[@]}")" -- "$word")
   elif $topics && [ "$COMP_CWORD" -eq "$place" ]; then
     mapfile -t COMPREPLY < <(compgen -W "$(_leat_names topic "${COMP_WORDS[@]}")" -- "$word")
   elif [ "$command" = txn ] && [ "$COMP_CWORD" -eq "$place" ]; then

@@ -51,8 +51,19 @@ static const char usage[] =
     "  group reset    move a group's offsets\n"
     "  group rm       delete a group\n"
     "\n"
-    "  service create create a replicated service\n"
-    "  service rm     delete a service and its history\n"
+    "  service create     create a replicated service\n"
+    "  service ls         list the services\n"
+    "  service info       show a service's processes, snapshots and problems\n"
+    "  service call       send a command and print the reply\n"
+    "  service configure  set a service's retention\n"
+    "  service allow      set who may call or serve\n"
+    "  service snapshot   take a snapshot now\n"
+    "  service discard    discard a faulty snapshot\n"
+    "  service skip       skip a command that stops the processes\n"
+    "  service upgrade    switch to a new version of the service's logic\n"
+    "  service resume     end a halt\n"
+    "  service replay     compare a program's output with the service's history\n"
+    "  service rm         delete a service and its history\n"
     "\n"
     "  node ls        list the cluster's nodes\n"
     "  node add       register a new node and print its token\n"
@@ -141,6 +152,17 @@ static const struct command {
     {"consumer ls", cli_consumer_ls},
     {"consumer rm", cli_consumer_rm},
     {"service create", cli_service_create},
+    {"service ls", cli_service_ls},
+    {"service info", cli_service_info},
+    {"service call", cli_service_call},
+    {"service configure", cli_service_configure},
+    {"service allow", cli_service_allow},
+    {"service snapshot", cli_service_snapshot},
+    {"service discard", cli_service_discard},
+    {"service skip", cli_service_skip},
+    {"service upgrade", cli_service_upgrade},
+    {"service resume", cli_service_resume},
+    {"service replay", cli_service_replay},
     {"service rm", cli_service_rm},
     {"txn ls", cli_txn_ls},
     {"txn", cli_txn},
@@ -215,6 +237,9 @@ static const struct command aliases[] = {
     {"group list", cli_group_ls},
     {"groups", cli_group_ls},
     {"group delete", cli_group_rm},
+    {"service list", cli_service_ls},
+    {"services", cli_service_ls},
+    {"service delete", cli_service_rm},
     {"cert list", cli_cert_ls},
     {"node list", cli_node_ls},
     {"nodes", cli_node_ls},

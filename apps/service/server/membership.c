@@ -85,7 +85,8 @@ static int report(struct store *store, struct control *draft, void *context)
          is_current = draft->epoch == steward->epoch;
     struct member *slot = member_slot(draft, own->id, store->control_time_ns);
     if (slot) { /* a process without a slot works, but is not listed and takes no snapshots */
-        *slot = is_leaving ? (struct member){0} : *own;
+        /* A free slot still tells leat health how far the commands were applied. */
+        *slot = is_leaving ? (struct member){.offset = own->offset, .version = own->version} : *own;
         slot->role = is_current ? slot->role : LEAT_SERVER_LOADING;
     }
     if (draft->taker == own->id && (is_leaving || !steward->is_taking))

@@ -7,6 +7,7 @@
  *   backup_cipher.c    encryption of both
  *   backup_labels.c    the logs' labels, and the logs that belong together
  *   backup_images.c    a compacted partition and its image
+ *   backup_services.c  the four logs of a service
  *   backup_select.c    the logs that --log, --topic and --database mean
  *   backup_report.c    verifying and listing a backup's logs; progress
  *   backup_usable.c    whether a service or a consumer could use a range of records
@@ -58,7 +59,8 @@
 #define BACKUP_NAMES_HELP                                                                          \
     "  --log LOG        only this log and its consumers [all logs]\n"                              \
     "  --topic TOPIC    only this topic and its consumers\n"                                       \
-    "  --database NAME  only this database of leat-sql; these three options may be combined and\n" \
+    "  --service NAME   only this service; any of its topics stands for it too\n"                  \
+    "  --database NAME  only this database of leat-sql; these four options may be combined and\n"  \
     "                   repeated, or list several names with commas\n"
 
 #define BACKUP_OTHER_HISTORY                                                                       \
@@ -192,6 +194,8 @@ struct backup_log {
     size_t shift_count;
     uint64_t *aborts; /* stored offsets of COMMIT markers that are read as ABORT, in order */
     size_t abort_count;
+    void *last; /* is read instead of the last record; NULL: none */
+    size_t last_bytes;
 };
 
 /* A log of the cluster whose last copy failed. The backup has an older copy of it, or none. */
@@ -214,6 +218,7 @@ struct backup {
     struct backup_log *logs; /* in order of id */
     size_t log_count;
     bool has_other_history; /* the cluster contradicts the backup */
+    bool has_until;         /* a restore cuts the logs at a time */
     uint64_t moved_bytes;
     uint64_t progress_ns;
     struct leat_client *client; /* backup_client.c */
@@ -391,10 +396,30 @@ int backup_join_image(struct backup *backup, struct backup_log *partition, bool 
 /* Call it when both logs have their records, and the partition is still marked. */
 int restore_refill(const struct backup *backup, const struct backup_log *partition);
 
+/* ---- backup_services.c ---- */
+
+static inline unsigned backup_service_flag(const struct backup_log *log)
+{
+    return log->label.flags & LEAT_LABEL_OF_SERVICE;
+}
+
+/* A service's snapshots and control record. Only their newest records count. */
+static inline bool backup_holds_state(const struct backup_log *log)
+{
+    return log->label.flags & (LEAT_LABEL_SNAPSHOTS | LEAT_LABEL_CONTROL);
+}
+
+/* Names topic number `part` of the marker's service. False: there is none. */
+bool backup_service_topic(const struct backup_log *marker, unsigned part,
+                          char ret_name[LEAT_TITLE_BYTES]);
+/* If the log holds a service's commands: makes the four logs agree, or sets what they lack. */
+int backup_join_service(struct backup *backup, struct backup_log *commands, bool may_cut,
+                        const char **ret_lack);
+
 /* ---- backup_select.c ---- */
 
 struct backup_names {
-    struct cli_list logs, topics, databases;
+    struct cli_list logs, topics, databases, services;
 };
 
 enum backup_scope {

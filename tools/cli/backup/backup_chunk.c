@@ -328,6 +328,10 @@ int chunk_read(struct chunk_reader *reader, struct leat_record *ret_record)
                                        .time_ns = head.time_ns};
     reader->at += head_bytes(&head) + ret_record->length;
     reader->stored_offset = offset + 1;
+    if (reader->log->last && reader->offset == reader->log->end_offset) {
+        ret_record->data = reader->log->last;
+        ret_record->length = reader->log->last_bytes;
+    }
     return CLI_OK;
 }
 

@@ -141,7 +141,7 @@ static int copy_traits(struct copy *copy, struct leat_record *record)
     copy->traits.is_keyed = rc == 1;
     if (rc == 1 && (stamp_parse(record->data, record->length).flags & STAMP_PROVISIONAL))
         copy->log->has_verdicts = true;
-    if (rc == 0 && backup_is_service_record(record))
+    if (rc == 0 && !backup_service_flag(copy->log) && backup_is_service_record(record))
         copy->log->is_service = true;
     return rc < 0 ? rc : LEAT_OK;
 }
@@ -304,7 +304,7 @@ static int copy_range(struct copy *copy, struct leat_client *client)
     if (exit_code != CLI_OK || (is_stored && begin_pos == 0))
         return exit_code;
     int rc = log_oldest(client, log->entry.log, log->plan.cut, !is_stored, &copy->oldest_offset,
-                        &copy->end_offset, &copy->log->is_service);
+                        &copy->end_offset, backup_service_flag(log) ? NULL : &log->is_service);
     if (!is_stored || (rc != LEAT_EVERIFYING && rc != LEAT_ECORRUPT))
         return backup_read_result(copy->backup, log, rc);
     cli_warn(common,
@@ -416,11 +416,13 @@ static int copy_attempt(struct copy *copy, struct leat_client *client, uint64_t 
 }
 
 /* A later end could hold a part or a decision (KF16) whose other records the backup lacks. A
- * compaction hides parts. Any other log may leave its plan, which can be seconds old by now. */
+ * compaction hides parts. A service's logs must agree. Any other log may leave its plan, which can
+ * be seconds old by now. */
 static bool must_keep_to_plan(const struct backup_log *log)
 {
     return log->plan.cut || log->has_parts || backup_holds_decisions(log) ||
-           backup_is_compacted(log) || log->label.role == LEAT_LABEL_IMAGE;
+           backup_service_flag(log) || backup_is_compacted(log) ||
+           log->label.role == LEAT_LABEL_IMAGE;
 }
 
 int backup_copy(struct backup *backup, struct backup_log *log)

@@ -17,7 +17,8 @@
 #include "backup/backup.h"
 #include "base/crc.h"
 
-#define MANIFEST_FORMAT     5u
+#define MANIFEST_FORMAT     6u
+#define FORMAT_WITH_RUNS    5u
 #define FORMAT_WITH_LABELS  4u
 #define FORMAT_WITH_GAPS    3u
 #define FORMAT_WITHOUT_GAPS 2u /* which release 0.2.0 reads */
@@ -253,14 +254,16 @@ static bool manifest_write(const struct backup *backup, const char *rest, const 
 int backup_save(const struct backup *backup, const char *name)
 {
     cJSON *root = cJSON_CreateObject();
-    bool has_gaps = false, needs_labels = false, needs_runs = false;
+    bool has_gaps = false, needs_labels = false, needs_runs = false, has_services = false;
     for (size_t i = 0; i < backup->log_count; i++) {
         has_gaps |= log_has_gaps(&backup->logs[i]);
+        has_services |= backup_service_flag(&backup->logs[i]) != 0;
         needs_runs |= log_needs_runs(&backup->logs[i]);
         needs_labels |= backup_needs_labels(&backup->logs[i]);
     }
     cli_add_number(root, "format",
-                   needs_runs     ? MANIFEST_FORMAT
+                   has_services   ? MANIFEST_FORMAT
+                   : needs_runs   ? FORMAT_WITH_RUNS
                    : needs_labels ? FORMAT_WITH_LABELS
                    : has_gaps     ? FORMAT_WITH_GAPS
                                   : FORMAT_WITHOUT_GAPS);
@@ -549,6 +552,7 @@ void backup_free_logs(struct backup *backup)
         free(backup->logs[i].earlier);
         free(backup->logs[i].shifts);
         free(backup->logs[i].aborts);
+        free(backup->logs[i].last);
         free(backup->logs[i].markers.all);
         free(backup->logs[i].decisions.commits);
     }

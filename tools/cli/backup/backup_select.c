@@ -16,7 +16,9 @@ struct choice {
 
 bool backup_has_names(const struct backup_names *names)
 {
-    return names->logs.count + names->topics.count + names->databases.count > 0;
+    return names->logs.count + names->topics.count + names->databases.count +
+               names->services.count >
+           0;
 }
 
 static bool is_in_scope(const struct choice *choice, const struct backup_log *log)
@@ -185,6 +187,35 @@ static int database_select(const struct choice *choice, const char *name)
     return CLI_OK;
 }
 
+static int service_select(const struct choice *choice, const char *name)
+{
+    char topic[LEAT_TITLE_BYTES + sizeof(".in")];
+    (void)snprintf(topic, sizeof(topic), "%s.in", name);
+    const struct backup_log *marker = marker_named(choice, topic);
+    return marker && backup_service_flag(marker)
+               ? topic_choose(choice, topic)
+               : fail_missing(choice, "service", "service", "", name);
+}
+
+/* Any log of a service brings its four topics along. A marker's partition follows it. */
+static int services_complete(const struct choice *choice)
+{
+    const struct backup_log *marker = NULL;
+    char topic[LEAT_TITLE_BYTES];
+    int exit_code = CLI_OK;
+    for (size_t i = 0; i < choice->backup->log_count; i++) {
+        const struct backup_log *log = &choice->backup->logs[i];
+        if (!backup_service_flag(log))
+            continue;
+        marker = log->label.role == LEAT_LABEL_TOPIC ? log : marker;
+        for (unsigned part = 0; exit_code == CLI_OK && log->selected && marker &&
+                                backup_service_topic(marker, part, topic);
+             part++)
+            exit_code = topic_choose(choice, topic);
+    }
+    return exit_code;
+}
+
 /* A name that no log has may be a topic's or a database's. */
 static int word_select(const struct choice *choice, const char *word)
 {
@@ -230,6 +261,10 @@ int backup_select(struct backup *backup, const struct backup_names *names, enum 
         exit_code = list_select(&choice, &names->topics, topic_choose);
     if (exit_code == CLI_OK)
         exit_code = list_select(&choice, &names->databases, database_select);
+    if (exit_code == CLI_OK)
+        exit_code = list_select(&choice, &names->services, service_select);
+    if (exit_code == CLI_OK && backup_has_names(names))
+        exit_code = services_complete(&choice);
     if (scope != BACKUP_OF_ANY_TIME)
         backup_select_images(backup);
     for (size_t i = 0; i < backup->log_count && scope == BACKUP_OF_ANY_TIME; i++) {

@@ -104,7 +104,7 @@ static int service_recognize(struct backup *backup, struct backup_log *log)
 {
     struct chunk_reader reader = {.backup = backup, .log = log, .offset = log->oldest_offset};
     struct leat_record record;
-    if (log->is_service || log->oldest_offset == 0)
+    if (log->is_service || backup_service_flag(log) || log->oldest_offset == 0)
         return CLI_OK;
     if (log->oldest_offset == log->end_offset) {
         const char *name = log->entry.name;
@@ -131,6 +131,8 @@ int backup_require_usable(struct backup *backup)
             exit_code = backup_find_lack(backup, log, log->oldest_offset, log->end_offset, &lack);
         if (exit_code == CLI_OK && !lack)
             exit_code = backup_join_image(backup, log, false, &lack);
+        if (exit_code == CLI_OK && !lack)
+            exit_code = backup_join_service(backup, log, true, &lack);
         if (exit_code == CLI_OK && backup_lacks_label(log))
             lack = "the topic's description, which leat backup of release 0.2.0 does not copy";
         if (exit_code == CLI_OK && lack)

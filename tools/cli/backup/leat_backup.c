@@ -18,7 +18,7 @@
 
 static const char help[] =
     "usage: leat backup [--verify] DEST [--log LOG]... [--topic TOPIC]... [--database NAME]...\n"
-    "                   [--key-file FILE] [--max-pause TIME]\n"
+    "                   [--service NAME]... [--key-file FILE] [--max-pause TIME]\n"
     "\n"
     "Copies the durable records and the settings of logs from a running cluster to the directory\n"
     "DEST. A later run with the same DEST copies only the new records. leat restore reads DEST.\n"
@@ -47,7 +47,7 @@ static int log_copy(struct backup *backup, struct backup_log *log, bool is_last_
 }
 
 /* CP4: without a cut, a compaction between the copies of a partition and of its image needs another
- * pass. */
+ * pass. So does a service's trim. */
 static int images_join(struct backup *backup, bool is_last_pass)
 {
     int result = CLI_OK;
@@ -57,11 +57,14 @@ static int images_join(struct backup *backup, bool is_last_pass)
         if (!log->selected || log->plan.exit_code != CLI_OK)
             continue;
         log->plan.exit_code = backup_join_image(backup, log, true, &lack);
+        if (backup_service_flag(log))
+            log->plan.exit_code = backup_join_service(backup, log, false, &lack);
         if (lack && is_last_pass)
-            log->plan.exit_code = cli_fail(
-                CLI_FAILED, LEAT_ETRIMMED,
-                "backup: log '%s': the copy lacks %s: see leat topic compact --accept-loss",
-                log->entry.name, lack);
+            log->plan.exit_code =
+                cli_fail(CLI_FAILED, LEAT_ETRIMMED, "backup: log '%s': the copy lacks %s: %s",
+                         log->entry.name, lack,
+                         backup_service_flag(log) ? "run the backup as the node's user or root"
+                                                  : "see leat topic compact --accept-loss");
         else if (lack)
             result = BACKUP_AGAIN;
     }
@@ -103,8 +106,9 @@ static int logs_copy(struct backup *backup, bool is_last_pass)
 
 static void warn_of_gap(const struct backup *backup, const struct backup_log *log)
 {
-    if (log->missed_records > 0 && !log->is_service && !backup_holds_offsets(log) &&
-        !backup_is_compacted(log) && log->label.role != LEAT_LABEL_IMAGE)
+    if (log->missed_records > 0 && !log->is_service && !backup_holds_state(log) &&
+        !backup_holds_offsets(log) && !backup_is_compacted(log) &&
+        log->label.role != LEAT_LABEL_IMAGE)
         cli_warn(backup->common,
                  "log '%s': %" PRIu64 " records were trimmed before they were copied: the backup "
                  "continues at offset %" PRIu64,
@@ -280,11 +284,12 @@ int cli_backup(int count, char **arguments)
         {"log", CLI_LIST, &names.logs, NULL},
         {"topic", CLI_LIST, &names.topics, NULL},
         {"database", CLI_LIST, &names.databases, NULL},
+        {"service", CLI_LIST, &names.services, NULL},
         {"verify", CLI_FLAG, &verify, NULL},
         {"key-file", CLI_TEXT, &key_file, NULL},
         {"max-pause", CLI_SECONDS, &max_pause_ns, NULL},
     };
-    int exit_code = cli_read(&common, options, 6, count, arguments);
+    int exit_code = cli_read(&common, options, 7, count, arguments);
     if (common.done)
         return exit_code;
     if (common.operand_count == 0)

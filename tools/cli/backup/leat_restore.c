@@ -20,7 +20,7 @@
 static const char help[] =
     "usage: leat restore DEST [--log LOG]... [--topic TOPIC]... [--database NAME]...\n"
     "                         [--run N] [--until TIME] [--replicas N] [--no-retention]\n"
-    "                         [--key-file FILE]\n"
+    "                         [--service NAME]... [--key-file FILE]\n"
     "\n"
     "Restores a backup of leat backup into a running cluster that does not have its records.\n"
     "Offsets, timestamps, settings, owners, grants and fences are kept. Run the command again to\n"
@@ -109,8 +109,9 @@ static int log_shape(struct restore *restore, struct backup_log *log)
                  log->entry.name);
         log->entry.retention_ns = 0;
     }
-    return log->selected && restore->has_until ? restore_cut(backup, log, restore->until_ns)
-                                               : CLI_OK;
+    return log->selected && restore->has_until && !backup_holds_state(log)
+               ? restore_cut(backup, log, restore->until_ns)
+               : CLI_OK;
 }
 
 static int restore_prepare(struct restore *restore)
@@ -146,7 +147,8 @@ static int restore_prepare(struct restore *restore)
         struct leat_log_entry *entry = &backup->logs[i].entry;
         if (leat_title_setting(&backup->logs[i].title, LEAT_SETTING_EXPIRE_NS, 0) != 0)
             (void)leat_title_set(&backup->logs[i].title, LEAT_SETTING_EXPIRE_NS, 0);
-        if (!backup_holds_offsets(&backup->logs[i]))
+        if (!backup_holds_offsets(&backup->logs[i]) &&
+            backup_service_flag(&backup->logs[i]) != LEAT_LABEL_CONTROL)
             entry->retention_bytes = entry->retention_ns = 0;
     }
     return exit_code == CLI_OK ? restore_survey(backup, &restore->target) : exit_code;
@@ -179,7 +181,8 @@ static void partition_place(const struct client_catalogue *catalogue, const stru
     char stem[LEAT_LOG_NAME_BYTES];
     for (uint32_t i = 0; i < catalogue->count; i++) {
         const struct leat_label_row *topic = &catalogue->labels[i];
-        if (topic->role == LEAT_LABEL_TOPIC && !(topic->flags & LEAT_LABEL_COMPACTED) &&
+        if (topic->role == LEAT_LABEL_TOPIC &&
+            !(topic->flags & (LEAT_LABEL_COMPACTED | LEAT_LABEL_OF_SERVICE)) &&
             topic_of_marker(&catalogue->entries[i], stem) > label->index &&
             leat_partition_parse(log->entry.name, stem) == label->index &&
             catalogue->entries[i].owner_uid == log->entry.owner_uid)
@@ -291,7 +294,7 @@ static int log_warn_of_retention(struct backup *backup, const struct backup_log 
     bool is_old = first_ns < now_ns && now_ns - first_ns > entry->retention_ns;
     bool is_large = entry->retention_bytes != 0 && restored_bytes > entry->retention_bytes &&
                     restored_bytes - entry->retention_bytes >= entry->segment_bytes;
-    if (is_old || is_large)
+    if ((is_old || is_large) && !(backup_service_flag(log) & ~(unsigned)LEAT_LABEL_OUTPUT))
         cli_warn(
             backup->common,
             "the first records of log '%s' are past its retention and will be trimmed: to keep "
@@ -349,7 +352,9 @@ static int level_raise(struct restore *restore)
         if (!log->selected || log->keeps_settings)
             continue;
         has_labels |= log->has_label && log->restored_id == 0;
-        if (backup_needs_labels(log))
+        if (backup_service_flag(log))
+            needed = LEAT_FEATURE_LEVEL_PACKED;
+        else if (needed < LEAT_FEATURE_LEVEL_TOPICS && backup_needs_labels(log))
             needed = LEAT_FEATURE_LEVEL_TOPICS;
         else if (needed == 0 && (log->has_parts || log->label.role == LEAT_LABEL_TOPIC))
             needed = LEAT_FEATURE_LEVEL_TRANSACTIONS;
@@ -383,7 +388,8 @@ static void restore_undo(const struct backup *backup, bool removes_new)
         const struct backup_log *log = &backup->logs[i];
         const struct leat_log_entry *old = &log->found.entry;
         if (removes_new && log->restored_id != 0 && old->log == 0 && rc == LEAT_OK)
-            rc = leat_log_delete(socket, log->restored_id, NULL, 0);
+            rc = (backup_service_flag(log) ? leat_log_delete_forced
+                                           : leat_log_delete)(socket, log->restored_id, NULL, 0);
         if (!log->found.is_changed)
             continue;
         if (rc == LEAT_OK || rc == LEAT_ENOLOG)
@@ -443,13 +449,14 @@ int cli_restore(int count, char **arguments)
         {"log", CLI_LIST, &restore.names.logs, NULL},
         {"topic", CLI_LIST, &restore.names.topics, NULL},
         {"database", CLI_LIST, &restore.names.databases, NULL},
+        {"service", CLI_LIST, &restore.names.services, NULL},
         {"until", CLI_TEXT, &until, &restore.has_until},
         {"run", CLI_NUMBER, &restore.run, &restore.has_run},
         {"replicas", CLI_NUMBER, &restore.replicas, &has_replicas},
         {"no-retention", CLI_FLAG, &restore.no_retention, NULL},
         {"key-file", CLI_TEXT, &key_file, NULL},
     };
-    int exit_code = cli_read(&common, options, 8, count, arguments);
+    int exit_code = cli_read(&common, options, 9, count, arguments);
     if (common.done)
         return exit_code;
     if (common.operand_count == 0)
@@ -467,6 +474,7 @@ int cli_restore(int count, char **arguments)
             "--until: '%s' is not a time like '2026-11-24 15:50' (UTC), -10m, '1h ago' "
             "or 1795535400 (Unix time)%s",
             until, leat_parse_reason(parsed));
+    restore.backup.has_until = restore.has_until;
     restore.backup.path = common.operands[0];
     exit_code = backup_key_load(&restore.backup, key_file);
     if (exit_code == CLI_OK)

@@ -134,8 +134,8 @@ int restore_check(struct backup *backup, struct backup_log *log, bool wants_all,
     exit_code = backup_find_lack(backup, log, import.oldest_offset, log->end_offset, &lack);
     if (exit_code != CLI_OK)
         return exit_code;
-    bool trims_itself = log->is_service || backup_holds_offsets(log) || backup_is_compacted(log) ||
-                        log->label.role == LEAT_LABEL_IMAGE;
+    bool trims_itself = log->is_service || backup_holds_state(log) || backup_holds_offsets(log) ||
+                        backup_is_compacted(log) || log->label.role == LEAT_LABEL_IMAGE;
     bool has_retention = log->entry.retention_bytes != 0 || log->entry.retention_ns != 0;
     if (lack || (!trims_itself && (wants_all || !has_retention)))
         return cli_fail(CLI_FAILED, LEAT_ETRIMMED, "restore: " TRIMMED_TEXT, log->entry.name,

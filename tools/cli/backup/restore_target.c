@@ -142,6 +142,12 @@ static int log_find(struct backup *backup, const struct restore_target *target,
                         "restore: log '%s' is another topic's than that of the backup, and one of "
                         "the two is compacted: delete the topic first",
                         found.name);
+    if (((log->label.flags | target->catalogue->labels[row].flags) & LEAT_LABEL_OF_SERVICE) &&
+        !leat_uuid_equal(&log->found.uuid, &log->label.uuid))
+        return cli_fail(CLI_FAILED, LEAT_EEXISTS,
+                        "restore: log '%s' is another service's or topic's than that of the "
+                        "backup: delete that first",
+                        found.name);
     if (found.entry_bytes_max < log->entry.entry_bytes_max)
         return cli_fail(CLI_FAILED, LEAT_ETOOBIG,
                         "restore: log '%s' takes records of %" PRIu32

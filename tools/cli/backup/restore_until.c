@@ -161,6 +161,22 @@ static void added_partitions_select(struct backup *backup, const enum fit *fits)
     }
 }
 
+/* A restored service's other logs need not have a record from before the time. */
+static void service_fit(const struct backup *backup, enum fit *fits, size_t commands)
+{
+    const struct backup_log *marker = &backup->logs[commands - 1];
+    char topic[LEAT_TITLE_BYTES], stem[LEAT_NAME_BYTES];
+    unsigned part = 1;
+    for (size_t i = commands; i < backup->log_count && backup_service_topic(marker, part, topic);
+         i++) {
+        leat_name_stem(topic, stem);
+        if (leat_partition_parse(backup->logs[i].entry.name, stem) != 0)
+            continue;
+        fits[i] = fits[i] == FIT_LATER ? FIT_RESTORED : fits[i];
+        part++;
+    }
+}
+
 int restore_select_at(struct backup *backup, bool has_names, uint64_t until_ns)
 {
     enum fit *fits = backup_grow(NULL, backup->log_count * sizeof(*fits));
@@ -171,6 +187,12 @@ int restore_select_at(struct backup *backup, bool has_names, uint64_t until_ns)
         wishes[i] = has_names ? wish_for(backup, &backup->logs[i]) : WISH_IMPLIED;
         if (exit_code == CLI_OK && wishes[i] != WISH_NONE)
             exit_code = log_fit(backup, &backup->logs[i], until_ns, &fits[i]);
+    }
+    for (size_t i = 1; i < backup->log_count; i++) {
+        if (fits[i] >= FIT_RESTORED &&
+            backup_service_flag(&backup->logs[i]) == LEAT_LABEL_COMMANDS &&
+            backup->logs[i].label.role == LEAT_LABEL_PARTITION)
+            service_fit(backup, fits, i);
     }
     for (size_t i = 0; i < backup->log_count && exit_code == CLI_OK; i++) {
         struct backup_log *log = &backup->logs[i];

@@ -345,7 +345,9 @@ bool cli_cluster_socket(char path[256]);
  * after its line. */
 int cli_grants(const struct cli_common *common, const char *text, struct leat_grant *grants,
                unsigned *count);
-/* As above takes it. */
+/* The WHO of a grant, without rights. */
+bool cli_grantee(const char *text, struct leat_grant *ret_grant);
+/* As cli_grants() takes it. */
 const char *cli_grant_text(const struct leat_grant *grant, char buffer[96]);
 
 #endif

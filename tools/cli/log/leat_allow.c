@@ -68,15 +68,9 @@ static bool read_verbs(char *text, uint32_t *ret_may)
     return *ret_may != 0;
 }
 
-static bool read_grant(char *text, struct leat_grant *ret_grant)
+bool cli_grantee(const char *text, struct leat_grant *ret_grant)
 {
-    char *what = strrchr(text, ':');
-    if (!what)
-        return false;
-    *what++ = 0;
     *ret_grant = (struct leat_grant){.grantee = LEAT_GRANT_EVERYONE};
-    if (!read_verbs(what, &ret_grant->may))
-        return false;
     if (strcmp(text, "everyone") == 0)
         return true;
     bool of_group = strncmp(text, "group:", 6) == 0;
@@ -84,6 +78,15 @@ static bool read_grant(char *text, struct leat_grant *ret_grant)
         return false;
     ret_grant->grantee = of_group ? LEAT_GRANT_GROUP : LEAT_GRANT_USER;
     return read_id(of_group, strchr(text, ':') + 1, &ret_grant->id);
+}
+
+static bool read_grant(char *text, struct leat_grant *ret_grant)
+{
+    char *what = strrchr(text, ':');
+    if (!what)
+        return false;
+    *what++ = 0;
+    return cli_grantee(text, ret_grant) && read_verbs(what, &ret_grant->may);
 }
 
 int cli_grants(const struct cli_common *common, const char *text, struct leat_grant *grants,

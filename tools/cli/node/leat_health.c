@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "common/leat_view.h"
+#include "service/commands.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define LOOK_NS      100000000
@@ -34,6 +35,17 @@ static const char help[] =
     "  backlog           a log exceeds its --local-bytes, because its uploads fail or are slow\n"
     "  objects-lost      the object store lacks segments of a log\n"
     "  crowded           a log's replicas share a rack, although other racks have nodes\n"
+    "\n"
+    "and these of the services that the user may read:\n"
+    "\n"
+    "  halted            its outputs differ, or commands or output are lost\n"
+    "  failed            a process has stopped at a command, and none has got past it\n"
+    "  unserved          commands wait, and no process runs\n"
+    "  lagging           a process is more than 5 s behind the commands\n"
+    "  bad-snapshot      a snapshot could not be taken or loaded\n"
+    "  full              its commands or snapshots exceed --size-limit\n"
+    "  incomplete        one of its topics is missing\n"
+    "  unreadable        its state cannot be read\n"
     "\n"
     "examples:\n"
     "  leat health\n"
@@ -290,6 +302,8 @@ static void report_print(const struct cli_common *common, const cJSON *view, con
                cJSON_GetArraySize(cli_view_logs(view)));
     for (size_t i = 0; i < COUNT(problems) && !common->json; i++)
         problem_print(report, &problems[i]);
+    if (!common->json)
+        cli_service_health_print(report);
 }
 
 int cli_health(int count, char **arguments)
@@ -305,13 +319,15 @@ int cli_health(int count, char **arguments)
         if (exit_code != CLI_OK)
             break;
         cJSON *report = report_make(view);
-        bool healthy = cli_json_number(report, "healthy") != 0;
         bool is_final = looks == LOOKS_MAX || cli_interrupted || !report_may_be_outdated(report);
         if (is_final)
+            exit_code = cli_service_health(&common, view, report);
+        bool healthy = cli_json_number(report, "healthy") != 0;
+        if (is_final && exit_code == CLI_OK)
             report_print(&common, view, report);
         cJSON_Delete(report);
         cJSON_Delete(view);
-        if (is_final)
+        if (is_final && exit_code == CLI_OK)
             return healthy ? CLI_OK : CLI_FAILED;
         nanosleep(&(struct timespec){.tv_nsec = LOOK_NS}, NULL);
     }

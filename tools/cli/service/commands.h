@@ -11,6 +11,21 @@
 const char *cli_service_refusal(const struct cli_common *common, uint32_t log, int error);
 
 int cli_service_create(int count, char **arguments);
+int cli_service_ls(int count, char **arguments);
+int cli_service_info(int count, char **arguments);
+int cli_service_call(int count, char **arguments);
+int cli_service_configure(int count, char **arguments);
+int cli_service_allow(int count, char **arguments);
+int cli_service_snapshot(int count, char **arguments);
+int cli_service_discard(int count, char **arguments);
+int cli_service_skip(int count, char **arguments);
+int cli_service_upgrade(int count, char **arguments);
+int cli_service_resume(int count, char **arguments);
+int cli_service_replay(int count, char **arguments);
 int cli_service_rm(int count, char **arguments);
+
+/* Adds the array "services" to the report of leat health, and corrects "healthy". */
+int cli_service_health(const struct cli_common *common, const cJSON *view, cJSON *report);
+void cli_service_health_print(const cJSON *report);
 
 #endif

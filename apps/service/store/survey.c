@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See survey.h.
+ */
+#include "store/survey.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "store/system.h"
+
+#define NOTE(survey, problem, ...)                                                                 \
+    (void)snprintf((survey)->problems[problem], sizeof((survey)->problems[0]), __VA_ARGS__)
+
+const char *const survey_words[SURVEY_PROBLEMS] = {
+    "incomplete", "unreadable", "halted", "failed", "full", "unserved", "bad-snapshot", "lagging"};
+
+/* ---- listing ---- */
+
+/* Cuts the suffix off the topic's name. STORE_LOGS: it is no service's topic. */
+static enum store_log topic_part(struct leat_topic_info *topic)
+{
+    char *dot = strrchr(topic->name, '.');
+    for (enum store_log log = 0; dot && log < STORE_LOGS; log++) {
+        if (topic->flags == (uint32_t)LEAT_TOPIC_COMMANDS << log &&
+            strcmp(dot, store_suffixes[log]) == 0) {
+            *dot = 0;
+            return log;
+        }
+    }
+    return STORE_LOGS;
+}
+
+int survey_list(const char *socket, struct listed_service **ret_services, size_t *ret_count)
+{
+    size_t topic_count = 0, count = 0, most = leat_limits()->logs_max;
+    struct leat_topic_info *topics = malloc(most * sizeof(*topics));
+    if (!topics)
+        return LEAT_ENOMEM;
+    topics->size = sizeof(*topics);
+    int rc = leat_topic_list(socket, topics, most, &topic_count);
+    struct listed_service *services =
+        rc == LEAT_OK ? calloc(topic_count + 1, sizeof(*services)) : NULL;
+    for (size_t i = 0; services && i < topic_count; i++) {
+        enum store_log log = topic_part(&topics[i]);
+        size_t at = 0;
+        if (log == STORE_LOGS)
+            continue;
+        while (at < count && strcmp(services[at].name, topics[i].name) != 0)
+            at++;
+        count += at == count;
+        memcpy(services[at].name, topics[i].name, sizeof(services[at].name));
+        services[at].has_topic[log] = true;
+        if (topics[i].missing == 0)
+            services[at].logs[log] = topics[i].settings;
+    }
+    free(topics);
+    if (!services)
+        return rc == LEAT_OK ? LEAT_ENOMEM : rc;
+    *ret_services = services;
+    *ret_count = count;
+    return LEAT_OK;
+}
+
+/* ---- one service ---- */
+
+static void control_judge(struct survey *survey)
+{
+    const struct control *control = &survey->store.control;
+    const struct progress newest = control_newest(control).progress;
+    survey->now_ns = greater(survey->store.control_time_ns, system_clock_ns(CLOCK_REALTIME));
+    survey->offset = newest.offset;
+    survey->version = greater(newest.version, 1);
+    if (control->snapshot_count > 0)
+        survey->snapshot_age_ns = survey->now_ns - lesser(newest.time_ns, survey->now_ns);
+    for (unsigned i = 0; i < CONTROL_MEMBERS; i++) {
+        const struct member *member = &control->members[i];
+        survey->offset = greater(survey->offset, member->offset);
+        survey->version = greater(survey->version, member->version);
+        if (!member_is_alive(member, survey->now_ns))
+            continue;
+        survey->processes++;
+        if (member->lag_ns >= greater(survey->lag_ns, SURVEY_LAG_NS))
+            NOTE(survey, PROBLEM_LAGGING,
+                 "process %" PRIu32 " on %s is at offset %" PRIu64 ", and %llu s behind",
+                 member->pid, member->host, member->offset, member->lag_ns / SECOND);
+        survey->lag_ns = greater(survey->lag_ns, member->lag_ns);
+    }
+    NOTE(survey, PROBLEM_HALTED, "%s", control->halt.text);
+    NOTE(survey, PROBLEM_FAILED, "%s", control->failure.text);
+    NOTE(survey, PROBLEM_SNAPSHOT, "%s", control->trouble.text);
+}
+
+static int backlog_judge(struct survey *survey)
+{
+    uint64_t end;
+    int rc = store_end(&survey->store, STORE_IN, &end);
+    if (rc == LEAT_OK && end > survey->offset)
+        NOTE(survey, PROBLEM_UNSERVED, "no process runs, and commands wait from offset %" PRIu64,
+             survey->offset);
+    return rc;
+}
+
+/* A user who may only call cannot look at the snapshots. */
+static void limit_judge(struct survey *survey, enum store_log log, uint64_t limit_bytes)
+{
+    struct store *store = &survey->store;
+    struct leat_log_info info;
+    uint64_t end;
+    if (limit_bytes != 0 && store_end(store, log, &end) == LEAT_OK &&
+        leat_log_info(store->client, store->logs[log], &info) == LEAT_OK &&
+        info.commit_durable > time_after(info.begin_position, limit_bytes))
+        NOTE(survey, PROBLEM_FULL,
+             "%s%s exceeds --size-limit, which stops its appends: see leat service configure",
+             store->name, store_suffixes[log]);
+}
+
+int survey_take(struct survey *survey, const char *socket, const struct listed_service *service,
+                uint64_t timeout_ns)
+{
+    const struct leat_options options = {
+        .socket = socket, .ring_bytes = 64u << 10, .in_flight_max = 64};
+    memset(survey, 0, sizeof(*survey));
+    for (enum store_log log = 0; log < STORE_LOGS; log++) {
+        if (service->logs[log].log != 0)
+            continue;
+        NOTE(survey, PROBLEM_INCOMPLETE, "%s%s is missing: run leat service %s", service->name,
+             store_suffixes[log], service->has_topic[STORE_CTL] ? "rm" : "create or rm");
+        return store_explain(&survey->store, LEAT_ENOLOG, "%s",
+                             survey->problems[PROBLEM_INCOMPLETE]);
+    }
+    int rc = store_open(&survey->store, &options, service->name, timeout_ns);
+    if (rc == LEAT_OK)
+        rc = control_load(&survey->store);
+    if (rc == LEAT_OK) {
+        control_judge(survey);
+        limit_judge(survey, STORE_IN, service->logs[STORE_IN].retention_bytes);
+        limit_judge(survey, STORE_SNAP, service->logs[STORE_SNAP].retention_bytes);
+    }
+    /* Otherwise the commands stay untouched, so that this node needs no cache of them. */
+    if (rc == LEAT_OK && survey->processes == 0)
+        rc = backlog_judge(survey);
+    if (rc != LEAT_OK)
+        NOTE(survey, PROBLEM_UNREADABLE, "%s", store_why(&survey->store, rc));
+    return rc;
+}

@@ -1,0 +1,248 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * leat service replay: runs the user's program, and shows what libleat-service has written to the
+ * report (apps/service/server/report.h).
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "launch.h"
+#include "server/report.h"
+#include "service/service.h"
+
+#define SHOWN_BYTES 200u
+
+static const char help[] =
+    "usage: leat service replay NAME [OPTION...] -- PROGRAM [ARGUMENT...]\n"
+    "\n"
+    "Runs a service's program on the stored commands, and compares its output with the published\n"
+    "one. It writes nothing to the service. It exits with 1 at the first output that differs, or\n"
+    "if the program stops early. The program's stdout goes to stderr.\n"
+    "\n"
+    "  --from-snapshot OFFSET  start there [the oldest state whose commands are kept]\n"
+    "  --backup DIR            read this backup; needs no cluster, but room in $TMPDIR [/var/tmp]\n"
+    "  --key-file FILE         the secret of an encrypted backup\n"
+    "\n"
+    "example:\n"
+    "  leat service replay exchange --backup /mnt/backup/leat -- java -jar exchange.jar\n";
+
+static struct store store;
+
+/* ---- showing a record ---- */
+
+static const char *kind_word(const struct tag *tag)
+{
+    static const char *const words[] = {
+        [TAG_PLAIN] = "plain",     [TAG_CALL] = "call",           [TAG_OPEN] = "open",
+        [TAG_CLOSE] = "close",     [TAG_KEEPALIVE] = "keepalive", [TAG_TICK] = "tick",
+        [TAG_VERSION] = "version", [TAG_REPLY] = "reply",         [TAG_EVENT] = "event",
+        [TAG_OPENED] = "opened",   [TAG_CLOSED] = "closed",       [TAG_VOID] = "void"};
+    if (tag->kind == TAG_REPLY && tag->error == LEAT_EREJECTED)
+        return "rejection";
+    return tag->kind < COUNT(words) && words[tag->kind] ? words[tag->kind] : "unknown";
+}
+
+static void bytes_print(struct span span, size_t from)
+{
+    const uint8_t *bytes = span.data;
+    size_t end = lesser(span.length, from + SHOWN_BYTES);
+    putchar('"');
+    for (size_t i = from; i < end; i++)
+        printf(bytes[i] >= ' ' && bytes[i] <= '~' && !strchr("\"\\", bytes[i]) ? "%c" : "\\x%02x",
+               bytes[i]);
+    putchar('"');
+    if (from > 0 || end < span.length)
+        printf(" (from byte %zu of %zu)", from, span.length);
+}
+
+static void record_show(bool is_json, const char *name, const struct command *record, size_t from)
+{
+    printf(is_json ? ",\"%s\":{\"kind\":\"%s\",\"command_offset\":%" PRIu64 ",\"session\":%" PRIu64
+                     ","
+                   : "%-10s %s, command %" PRIu64 ", session %" PRIu64 ": ",
+           name, kind_word(&record->tag), record->offset, record->tag.session);
+    if (is_json) {
+        if (record->key.data) {
+            service_put_bytes("key", record->key);
+            putchar(',');
+        }
+        service_put_bytes("data", record->value);
+        putchar('}');
+        return;
+    }
+    bytes_print(record->value, from);
+    if (record->key.data) {
+        printf(" with the key ");
+        bytes_print(record->key, 0);
+    }
+    putchar('\n');
+}
+
+/* It may have been trimmed meanwhile, or lie behind the last one. */
+static void command_show(bool is_json, const struct replay_report *report, uint64_t offset)
+{
+    const struct leat_options options = {.socket = report->socket, .ring_bytes = 64u << 10};
+    struct leat_reader *reader = NULL;
+    struct leat_record record;
+    struct command command;
+    if (offset < report->end_offset &&
+        store_open(&store, &options, report->name, SERVICE_STEP_NS) == LEAT_OK &&
+        store_seek(&store, STORE_IN, LEAT_FROM_OFFSET, offset, &reader, &record) == LEAT_OK) {
+        command_read(reader, &record, &command);
+        record_show(is_json, "command", &command, 0);
+    }
+    leat_reader_close(reader);
+    store_close(&store);
+}
+
+static struct command output_of(const struct report_output *reported)
+{
+    const struct output output = output_decode(
+        (struct span){reported->stored, lesser(reported->length, sizeof(reported->stored))});
+    return (struct command){output.head.tag, output.key, output.value, output.head.command_offset,
+                            0};
+}
+
+/* Long values are shown from shortly before their first difference. */
+static void outputs_show(bool is_json, const struct replay_report *report)
+{
+    static const char *const names[] = {"published", "replayed"};
+    const struct command both[] = {output_of(&report->published), output_of(&report->replayed)};
+    const uint8_t *first = both[0].value.data, *second = both[1].value.data;
+    size_t same = 0;
+    while (same < both[0].value.length && same < both[1].value.length &&
+           first[same] == second[same])
+        same++;
+    printf(is_json ? ",\"output_offset\":%" PRIu64 : "output %" PRIu64 " differs:\n",
+           report->fault.output_offset);
+    for (size_t i = 0; i < COUNT(both); i++) {
+        if (both[i].tag.kind == TAG_PLAIN)
+            printf(is_json ? ",\"%s\":null" : "%-10s nothing\n", names[i]);
+        else
+            record_show(is_json, names[i], &both[i],
+                        same > SHOWN_BYTES / 2 ? same - SHOWN_BYTES / 2 : 0);
+    }
+}
+
+/* ---- the result ---- */
+
+static void counts_show(bool is_json, const struct replay_report *report)
+{
+    printf(is_json ? "{\"commands\":%" PRIu64 ",\"first_offset\":%" PRIu64 ",\"equal\":%" PRIu64
+                     ",\"trimmed\":%" PRIu64 ",\"unpublished\":%" PRIu64
+                   : "replayed %" PRIu64 " commands from offset %" PRIu64 ": %" PRIu64
+                     " outputs are equal"
+                     " (not compared: %" PRIu64 " trimmed, %" PRIu64 " not published yet)\n",
+           report->offset - report->begin_offset, report->begin_offset, report->equal,
+           report->trimmed, report->unpublished);
+}
+
+static int report_show(bool is_json, const struct replay_report *report, int status)
+{
+    char ending[64], text[CONTROL_TEXT_BYTES + 128];
+    (void)snprintf(ending, sizeof(ending),
+                   WIFSIGNALED(status) ? "was ended by signal %d" : "exited with code %d",
+                   WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
+    if (report->state == REPORT_UNOPENED)
+        return cli_fail(CLI_FAILED, LEAT_ENOTFOUND,
+                        "service replay: the program %s, and never opened the service '%s'", ending,
+                        report->name);
+    bool has_ended = report->state == REPORT_ENDED,
+         has_fault = has_ended && report->fault.kind != FAULT_NONE;
+    int error = has_ended ? report->error : LEAT_ECLOSED;
+    uint64_t offset = has_fault ? report->fault.offset : report->offset;
+    if (has_ended)
+        (void)snprintf(text, sizeof(text), "service replay: %.*s", (int)CONTROL_TEXT_BYTES,
+                       report->fault.text);
+    else
+        (void)snprintf(text, sizeof(text), "service replay: the program %s at offset %" PRIu64,
+                       ending, offset);
+    counts_show(is_json, report);
+    if (has_fault || !has_ended)
+        command_show(is_json, report, offset);
+    if (has_fault && error == LEAT_EDIFFERS)
+        outputs_show(is_json, report);
+    if (is_json && error != LEAT_OK) {
+        printf(",\"offset\":%" PRIu64 ",\"error\":\"%s\",", offset, leat_error_name(error));
+        service_put_bytes("text", (struct span){text, strlen(text)});
+    }
+    if (is_json)
+        puts("}");
+    (void)fflush(stdout);
+    if (error == LEAT_OK && status != 0)
+        cli_say(CLI_OK, "warning: service replay: after the replay, the program %s", ending);
+    return error == LEAT_OK ? CLI_OK : cli_say(CLI_FAILED, "%s", text);
+}
+
+/* ---- running ---- */
+
+static int program_run(const struct cli_common *common, const char *report_path, const char *socket)
+{
+    pid_t child = launch_fork(SIGKILL);
+    if (child != 0)
+        return scratch_wait(child);
+    char **words = calloc((size_t)common->operand_count, sizeof(*words));
+    if (words && setenv(REPORT_VARIABLE, report_path, 1) == 0 &&
+        setenv("LEAT_SOCKET", socket, 1) == 0 && dup2(STDERR_FILENO, STDOUT_FILENO) >= 0) {
+        memcpy(words, common->operands + 1, (size_t)(common->operand_count - 1) * sizeof(*words));
+        execvp(common->operands[1], words);
+    }
+    _exit(cli_say(127, "service replay: cannot run %s: %s", common->operands[1], strerror(errno)));
+}
+
+static int replay_run(const struct cli_common *common, const char *socket, uint64_t snapshot_offset)
+{
+    char path[] = "/dev/shm/leat-replay-XXXXXX";
+    struct replay_report *report = MAP_FAILED;
+    int file = mkstemp(path), exit_code;
+    if (file >= 0 && ftruncate(file, sizeof(*report)) == 0)
+        report = mmap(NULL, sizeof(*report), PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+    if (report == MAP_FAILED) {
+        exit_code = cli_fail(CLI_FAILED, LEAT_ESYSTEM, "service replay: cannot create %s: %s", path,
+                             strerror(errno));
+    } else {
+        report->format = REPORT_FORMAT;
+        report->snapshot_offset = snapshot_offset;
+        (void)snprintf(report->name, sizeof(report->name), "%s", common->operands[0]);
+        (void)snprintf(report->socket, sizeof(report->socket), "%s", socket);
+        int status = program_run(common, path, socket);
+        exit_code = report_show(common->json, report, status);
+        munmap(report, sizeof(*report));
+    }
+    if (file >= 0) {
+        close(file);
+        unlink(path);
+    }
+    return cli_interrupted && exit_code != CLI_OK ? CLI_INTERRUPTED : exit_code;
+}
+
+int cli_service_replay(int count, char **arguments)
+{
+    struct cli_common common = {.name = "service replay", .help = help};
+    struct scratch scratch = {0};
+    struct listed_service service;
+    const char *backup = NULL, *key_file = NULL;
+    uint64_t snapshot_offset = 0;
+    const struct cli_option options[] = {{"backup", CLI_TEXT, &backup, NULL},
+                                         {"key-file", CLI_TEXT, &key_file, NULL},
+                                         {"from-snapshot", CLI_NUMBER, &snapshot_offset, NULL}};
+    int exit_code = cli_read(&common, options, COUNT(options), count, arguments);
+    if (common.done)
+        return exit_code;
+    if (common.operand_count < 2)
+        return cli_usage(&common, "expected NAME, then -- and a PROGRAM");
+    if (key_file && !backup)
+        return cli_usage(&common, "--key-file needs --backup");
+    exit_code = backup ? scratch_restore(&scratch, common.operands[0], backup, key_file)
+                       : service_find(&common, &service);
+    if (exit_code == CLI_OK)
+        exit_code = replay_run(&common, backup ? scratch.socket : cli_socket_path(&common),
+                               snapshot_offset);
+    scratch_end(&scratch);
+    return exit_code;
+}
