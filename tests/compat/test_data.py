@@ -31,10 +31,10 @@ def check_records(node, log, expected, level):
     return end
 
 
-def unpack_nodes(cluster, fixture, ids=()):
+def unpack_nodes(cluster, fixture, ids=(), arenas=False):
     manifest = json.loads((HERE / fixture / "cluster.json").read_text(encoding="utf-8"))
     cluster.uuid, cluster.nodes = manifest["cluster"], [Node(cluster, i) for i in ids or manifest["nodes"]]
-    unpack(cluster, HERE / fixture / "cluster.tar.xz", arenas=False)
+    unpack(cluster, HERE / fixture / "cluster.tar.xz", arenas)
     return manifest
 
 
@@ -266,6 +266,18 @@ def backup5_restores(cluster):
     completions_restore(cluster.start(), cluster.dir + "/backup")
 
 
+def arena4_opens(cluster: Cluster) -> None:
+    manifest = unpack_nodes(cluster, "arena4", arenas=True)
+    set_boot_id(cluster, os.environ["LEAT_BOOT_ID_PRELOAD"])
+    node, = start(cluster)
+    members.healthy(node)
+    for log, recorded in manifest["digests"].items():
+        members.until(partial(node.says, f"log {log}: recovered from memory and disk"), "the arena is kept")
+        leat(node, "append", "--log", log, data=b"new\n")
+        *old, new = read_log(node, log)
+        check(digest(old) == recorded and new["data"] == "new\n", f"log {log} has other records")
+
+
 def case(release, name, arenas, title):
     manifest = json.loads((release / f"{name}.json").read_text(encoding="utf-8"))
     test = partial(opens, release / f"{name}.tar.xz", manifest, arenas)
@@ -284,6 +296,7 @@ sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
     ("backup format 4 restores", backup4_restores, members.settings(1)),
     ("backup format 5 restores", backup5_restores, members.settings(1)),
     ("an image with a purged tombstone restores", purged_restores, members.settings(1)),
+    ("arena version 4 opens", arena4_opens, members.settings(0)),
     ("storage format 11 opens", format11_opens, members.settings(0)),
     ("storage format 11's tiered log opens", format11_tier_opens, members.settings(0)),
     ("a client node of storage format 13 rejoins", client_node_opens, members.settings(0)),
