@@ -165,7 +165,8 @@ def arguments():
     parser.add_argument("--set", choices=[*paired_sets.SETS, *sets.SETS],
                         help="fixed rows instead. In pairs on RAM disks: paired (Aeron Cluster) or partitions. "
                         "In rounds: streams (Aeron Cluster, Kafka), loss (Aeron Cluster), brokers (leat-kafka, Kafka) or services (Galera, Redis, etcd's locks)")
-    parser.add_argument("--pairs", type=int, metavar="N", help="of windows, for each row of a paired set [16]")
+    parser.add_argument("--pairs", type=int, metavar="N",
+                        help="of windows, for each row of a paired set [16]; tripled for rates against Aeron")
     parser.add_argument("--rows", metavar="NAME,...", help="of a paired set; --list names them [all]")
     parser.add_argument("--jvm-warm", type=float, default=12, metavar="S", help="load before a JVM's first row; Kafka gets nearly six times as much [12]")
     parser.add_argument("--systems", metavar="NAME,...",

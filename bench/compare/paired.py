@@ -14,6 +14,7 @@ from ramdisk import ram_disks
 DISK_BYTES, NODES_BYTES = 1 << 30, 6 << 30
 WARM_S = .1
 LEAT_WARM_WINDOWS = 4  # at full load, until segments are reused
+RATE_PAIRS_FACTOR = 3  # two runs must agree within 10%, and one pair's ratio scatters by about 20%
 
 
 class DurableLeat(LeatOnRam):
@@ -53,7 +54,8 @@ def measure(options: argparse.Namespace) -> Iterator[pairs.Row]:
                   running(theirs(options, tmpfs, disks[3:])) as aeron):
                 leat.run(FULL, 0, LEAT_WARM_WINDOWS * options.seconds)
                 for name, point in points.items():
+                    count = options.pairs * (1 if point.rate else RATE_PAIRS_FACTOR)
                     windows = pairs.alternate({"Leat": functools.partial(leat.window, point),
-                                               "Aeron": functools.partial(aeron.window, point)}, options.pairs)
+                                               "Aeron": functools.partial(aeron.window, point)}, count)
                     figures = ("p50", "p99", "p99.9", "cpu") if point.rate else ("rate", "cpu")
                     yield {"level": level, "size": point.size, **pairs.row_of(name, windows, figures, point.rate)}

@@ -47,6 +47,7 @@ def a_run_has_figures_and_a_chart(folder: str) -> None:
     light, full = json.loads(Path(folder, "json").read_bytes())["rows"]
     assert all(0 < side["medians"]["p50"] <= side["medians"]["p99.9"] for side in light["sides"]), light
     assert full["ratios"]["rate"]["median"] > 0 and b"polyline" in Path(folder, "svg").read_bytes(), full
+    assert [len(row["sides"][0]["windows"]) for row in (light, full)] == [1, 3]
     assert sorted(os.listdir(folder)) == ["json", "svg"] and not users_of(folder)
 
 
