@@ -11,8 +11,10 @@ from typing import Any
 from test_service_guard import ADMIN, CALLER, USERS, create
 from brokers import equal, nodes
 from cluster import BUILD, PATIENCE, Cluster, Node, as_user, check, must_run, read_file, run_tests, skip_unless_root
+from fake_store import FakeStore
 from gateways import free_port
-from members import MIB, ask, refused, run, spawn, until
+from members import MIB, ask, placement, refused, run, spawn, until
+from objects import Keeper
 
 ADDER = os.path.join(BUILD, "tests", "apps", "service_adder")
 ALERTS = os.path.join(os.path.dirname(__file__), "..", "..", "deploy", "monitoring", "service-alerts.yml")
@@ -163,6 +165,17 @@ def a_stuck_process_and_a_loss(cluster: Cluster) -> None:
     equal(call(node, 1), "14\n")
 
 
+def tiered_commands_replay(cluster: Cluster) -> None:
+    node = cluster.start()
+    create(node)
+    Keeper(node, FakeStore(cluster))
+    run(node, "topic", "configure", "s.in", "--local-bytes", "8MiB")
+    run(node, "append", "--topic", "s.in", data=(b"1".ljust(MIB // 4) + b"\n") * 80)
+    until(lambda: node.now(placement(node, "s.in.0")["id"])["local_start"] >= 8 * MIB, "the node to drop segments")
+    serve(node)
+    equal((call(node, 1), replay(node)["first_offset"]), ("81\n", 0))
+
+
 def users_have_rights_and_quotas(cluster: Cluster) -> None:
     skip_unless_root()
     node, owner, guest = cluster.start(), as_user(ADMIN), as_user(CALLER)
@@ -195,4 +208,5 @@ def users_have_rights_and_quotas(cluster: Cluster) -> None:
 if __name__ == "__main__":
     sys.exit(run_tests([(test.__name__.replace("_", " "), test, nodes(1, more=USERS + "quotas: {disk: 100MiB}\n"))
                         for test in (a_service_lives, interrupted_changes_complete, faults_are_shown_and_mended,
-                                     a_stuck_process_and_a_loss, users_have_rights_and_quotas)]))
+                                     a_stuck_process_and_a_loss, tiered_commands_replay,
+                                     users_have_rights_and_quotas)]))

@@ -6,11 +6,11 @@ import struct
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "kafka"))
-from wire import Record, batch
-from brokers import Producer, equal, leat, nodes
-from cluster import Cluster, Node, as_user, check, run_tests, skip_unless_root
-from members import MIB, ask, lead, placement, refused, run, until
-from test_topics import records
+from wire import Record, batch  # noqa: E402
+from brokers import Producer, equal, leat, nodes  # noqa: E402
+from cluster import Cluster, Node, as_user, check, run_tests, skip_unless_root  # noqa: E402
+from members import MIB, ask, lead, placement, refused, run, until  # noqa: E402
+from test_topics import records  # noqa: E402
 
 CALLER, ADMIN = 65531, 65532
 USERS = f"clients: {{uids: [{CALLER}, {ADMIN}]}}\n"

@@ -9,6 +9,7 @@
 
 #include "client/catalogue.h"
 #include "guests.h"
+#include "leat/owner.h"
 #include "leat/txn.h"
 #include "streams_private.h"
 
@@ -123,6 +124,18 @@ static int transaction_try(const struct user *user, struct leat_result *result)
     return rc == LEAT_OK ? leat_txn_commit(user->client, STREAM_CALL_NS, result) : rc;
 }
 
+static int provisional_try(const struct user *user, struct leat_result *result)
+{
+    const struct leat_envelope envelope = {.size = sizeof(envelope)};
+    const struct leat_stamp stamp = {.size = sizeof(stamp), .flags = LEAT_STAMP_TXN};
+    if (leat_batch_begin(user->client, user->log, 1, 64) != LEAT_OK ||
+        leat_batch_add_stamped(user->client, &envelope, &stamp) != LEAT_OK ||
+        leat_batch_commit_owned(user->client, 0, STREAM_CALL_NS, 0) != LEAT_OK ||
+        leat_wait(user->client, result, 1, 2 * STREAM_CALL_NS) != 1)
+        return LEAT_EAGAIN;
+    return result->error;
+}
+
 static int foreign_try(const struct user *user, uint64_t which)
 {
     struct leat_result result;
@@ -140,6 +153,8 @@ static int foreign_try(const struct user *user, uint64_t which)
         return leat_topic_delete(user->socket, names[user->is_output], NULL, 0);
     case 5:
         return leat_log_delete(user->socket, user->log, NULL, 0);
+    case 6:
+        return provisional_try(user, &result);
     default:
         return leat_topic_configure(user->socket, names[0], 2u << 20, 0, NULL, 0);
     }
@@ -206,7 +221,7 @@ static void topic_define(const char *socket, bool is_output)
 
 static void user_act(const struct user *user)
 {
-    uint64_t which = stream_any(7);
+    uint64_t which = stream_any(8);
     for (uint64_t left = 1 + stream_any(4); left > 0; left--) {
         if (!burst_append(user))
             return;
