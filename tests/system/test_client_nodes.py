@@ -9,7 +9,7 @@ import time
 
 import links
 import test_encryption
-from cluster import LEAT, PATIENCE, Cluster, Node, as_user, check, run_tests, skip_unless_root
+from cluster import LEAT, PATIENCE, Cluster, Failure, Node, as_user, check, library, run_tests, skip_unless_root
 from members import (Load, add, add_client, ask, audit, by_id, conclude, create, healthy, next_address, refused,
                      remove, replace, run, settings, spawn, until, view)
 from test_caches import append, check_partition_reader, check_seeks, create_topic
@@ -27,8 +27,10 @@ def check_holds_nothing(node: Node) -> None:
 
 def names(node: Node) -> set[str] | None:
     """The names in the node's catalogue; None while it refuses to list them."""
-    done = run(node, "log", "ls", code=None)
-    return None if done.returncode else {line.split()[1] for line in done.stdout.decode().splitlines()[1:]}
+    try:
+        return {entry.name.decode() for entry in library().logs(node)}  # `leat log ls` would ask the leader first
+    except Failure:
+        return None
 
 
 def is_heard(at: Node, node: Node) -> bool:
@@ -182,7 +184,7 @@ def rejoins_after_two_recoveries(cluster: Cluster) -> None:
     client = add_client(one)
     for turn in range(2):
         lost = add(one)
-        until(lambda: names(client), "the client node to serve")
+        until(lambda: run(client, "tail-position", 0, code=None).returncode == 0, "the client node to follow")
         if turn == 1:
             client.stop()
         lose(cluster, lost.id)

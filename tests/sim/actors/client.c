@@ -415,11 +415,10 @@ void clients_begin(void)
     if (client_process() == 0) /* its page is this process', whoever of the simulated ones asks */
         world_fail("SIM", "no memory");
     all.count = (unsigned)draw.clients;
+    unsigned first = cluster.count - (unsigned)draw.client_nodes;
     for (unsigned i = 0; i < all.count; i++) {
         struct sim_client *self = &all.clients[i];
-        *self = (struct sim_client){.number = i, .node = i % cluster.count};
-        if (draw.client_nodes > 0) /* they are the last nodes */
-            self->node = cluster.count - 1 - self->node;
+        *self = (struct sim_client){.number = i, .node = (first + i) % cluster.count};
         self->left = draw.appends / all.count + (i < draw.appends % all.count);
         self->due_ns = world.now_ns;
         actor_start(self, 0);

@@ -193,11 +193,12 @@ static void do_move(void)
                                            .log_id = (uint32_t)any(draw.logs + 1)};
     unsigned wanted = any_replica_count(), left = roster_count(LEAT_NODE_ACTIVE);
     for (unsigned i = 0; i < cluster.count; i++) {
-        if (cluster.nodes[i].is_client
-                ? request.count < wanted && any(16) == 0 /* CN1: refused */
-                : roster_state(i) == LEAT_NODE_ACTIVE && any(left--) < wanted - request.count)
+        if (roster_state(i) == LEAT_NODE_ACTIVE && !cluster.nodes[i].is_client &&
+            any(left--) < wanted - request.count)
             request.node_ids[request.count++] = i + 1;
     }
+    if (draw.client_nodes > 0 && any(8) == 0) /* CN1: it must be refused */
+        request.node_ids[0] = (uint32_t)(draw.nodes + draw.joiners + 1);
     if (request.count == wanted)
         ask(&request);
 }
