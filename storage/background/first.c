@@ -22,6 +22,7 @@ struct group {
     struct leat_storage *storage;
     unsigned count;
     _Atomic unsigned next; /* to be flushed */
+    _Atomic bool has_fenced;
     struct log *logs[GROUP_LOGS];
     int errors[GROUP_LOGS];
 };
@@ -77,6 +78,11 @@ static void *first_flush(void *context)
         if (segment_flush(group->storage, group->logs[i], 0) != LEAT_OK ||
             leat_path_flush(directory) != LEAT_OK)
             group->errors[i] = errno;
+        int error = group->errors[i];
+        /* J7: it does not wait for the other flushes. EMFILE and ENFILE come from open(). */
+        if (error != 0 && error != EMFILE && error != ENFILE &&
+            !atomic_exchange(&group->has_fenced, true))
+            helper_fence(group->storage, "a flush", error);
     }
     return NULL;
 }
@@ -98,9 +104,6 @@ bool first_prepare(struct leat_storage *storage, struct log *log)
     for (unsigned i = 0; i < group.count; i++) {
         if (group.errors[i] == 0)
             helper_publish(storage, group.logs[i], 0);
-        else if (group.errors[i] != EMFILE &&
-                 group.errors[i] != ENFILE) /* those come from open() */
-            helper_fence(storage, "a flush", group.errors[i]);
     }
     return true;
 }
