@@ -41,6 +41,7 @@ struct leat_caller {
     uint64_t sent_ns; /* by the coarse clock */
 
     struct leat_reader *reader;
+    uint64_t reopen_ns, misses;
     uint64_t output_offset; /* everything below it was seen, and is not given again */
     uint64_t command_hash;  /* of the last output */
     /* The program holds pointers into `given`, so letters are added to `inbox`. */

@@ -11,6 +11,8 @@
 
 #define PUMP_RECORDS 4096u
 #define RESULTS      64u
+#define REOPEN_NS    (10 * MILLISECOND)
+#define MISSES_MAX   20u         /* of the output log in a row; they take about 2 s */
 #define INBOX_BYTES  (16u << 20) /* above it, the output waits in its log */
 
 static void post(struct leat_caller *caller, struct letter head, struct span key, struct span value)
@@ -93,6 +95,11 @@ static void reader_failed(struct leat_caller *caller, int error)
     } else if (error == LEAT_ENOLOG || error == LEAT_ECLOSED) { /* the replica may have moved */
         leat_reader_close(caller->reader);
         caller->reader = NULL;
+        caller->reopen_ns = system_now_ns() + caller->misses * REOPEN_NS;
+        if (error == LEAT_ENOLOG && ++caller->misses == MISSES_MAX)
+            caller_end(caller, error, "the service was removed");
+    } else if (error == LEAT_EAGAIN && caller->reader) {
+        caller->misses = 0;
     }
 }
 
@@ -101,6 +108,8 @@ static int read_output(struct leat_caller *caller)
 {
     struct leat_record record;
     int rc = LEAT_OK;
+    if (!caller->reader && (caller->error != LEAT_OK || system_now_ns() < caller->reopen_ns))
+        return LEAT_EAGAIN;
     if (!caller->reader)
         rc = leat_reader_open(caller->client, caller->store.logs[STORE_OUT], LEAT_FROM_OFFSET,
                               caller->output_offset, LEAT_ACK_REPLICATED, &caller->reader);

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 tally = executable('tally', 'tally.c', 'tally_driver.c', dependencies: service_dep)
-tally_depends = [leatd, leat, libservice, tally]
+tally_depends = [leatd, leat, libservice, tally, faultcalls]
 foreach name : ['failover', 'faults', 'loss', 'machine', 'sessions', 'snapshots']
   foreach stage : name == 'loss' ? ['slow'] : ['short', 'slow']
     test('service ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_service_' + name + '.py'),

@@ -1,8 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Output appears once, whichever process publishes it."""
+import re
+import subprocess
+import sys
+
 from rig import TICK, Service, ask, check, main, nodes, publisher_of, run, same, until, words
+from binding import ROOT, built, library_environment
 from links import cut, enter_namespace, mend
-from members import lead
+from members import by_id, lead, placement
 
 
 def sv3_a_paused_publisher_repeats_nothing(cluster):
@@ -70,17 +75,33 @@ def replicas_move_and_the_service_is_removed(cluster):
     service = Service(cluster, "--replicas", 1)
     process, caller = service.serve(), service.caller()
     for turn, node in enumerate((1, 2, 1, 3), 1):
+        caller.send("pipeline", 30000, "add 1")
         for suffix in "in", "out", "snap", "ctl":
             run(service.node, "log", "move", f"{service.name}.{suffix}.0", "--to", node)
-        same(caller("call", "add 1"), [str(turn)], "the reply")
+        same(caller.result()[-1], str(30000 * turn), "the last reply")
         service.snapshot()
-    service.do("rm", "--yes", "--force")
+    service.do("rm", "--yes")
     process.refuses("ENOLOG", "ended", saying="removed")
     same(caller.hears(), "ended", "the news")
+
+
+def the_manuals_counter_survives_its_leader(cluster):
+    source, unit = re.findall(r"```python\n(.*?)```", (ROOT / "docs/services.md").read_text(), re.S)
+    check(source in (ROOT / "README.md").read_text(), "the README has another example")
+    environment = library_environment() | {"PYTHONPATH": str(built("python"))}
+    subprocess.run([sys.executable, "-c", source.split("leat.attach")[0] + unit], env=environment, check=True)
+    run(cluster.start(), "service", "create", "counter")
+    cluster.helpers += [subprocess.Popen([sys.executable, "-c", source], env=environment | {"LEAT_SOCKET": node.socket})
+                        for node in cluster.nodes]
+    same(run(cluster.nodes[0], "service", "call", "counter", 5).stdout.split(), [b"5"], "the reply")
+    log = ask(cluster.nodes[0], "log", "info", "counter.in.0")["log"]
+    by_id(cluster, placement(cluster.nodes[0], log)["leader"]).kill()
+    same(run(cluster.running()[0], "service", "call", "counter", 2).stdout.split(), [b"7"], "the reply")
 
 
 if __name__ == "__main__":
     enter_namespace()
     main((sv3_a_paused_publisher_repeats_nothing, nodes(1)), (sv2_a_timer_fires_once_on_a_quiet_log, nodes(1)),
          (a_slow_process_holds_up_nobody, nodes(1)), (a_process_that_is_cut_off_reads_nothing_stale, nodes()),
-         (all_nodes_lose_power_under_calls, nodes()), (replicas_move_and_the_service_is_removed, nodes()))
+         (all_nodes_lose_power_under_calls, nodes()), (replicas_move_and_the_service_is_removed, nodes()),
+         (the_manuals_counter_survives_its_leader, nodes()))

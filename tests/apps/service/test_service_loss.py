@@ -1,18 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A forced recovery takes the end of one of a service's logs (SV9)."""
+"""A power cut or a forced recovery takes the end of one of a service's logs (SV8, SV9)."""
 import contextlib
+import sys
 
 from rig import VOID, Service, check, main, nodes, same, until, words
-from members import healthy, move, run
+from binding import ROOT
+from members import healthy, move, replicas, run
 from test_recover import lose, recover, reports
 from test_service_snapshots import fill
 
+sys.path.append(str(ROOT / "tests/chaos"))
+from faultcalls import FaultCalls  # noqa: E402
+
 
 def exposed(cluster, suffix, *options):
-    """That log is on the nodes 3 to 5, and the others are on node 1."""
+    """That log is on the last three of cluster.nodes, and no other has ever held it. The rest is on the first."""
     service = Service(cluster, "--replicas", 1, *options)
+    holders = replicas(service.node)[f"{service.name}.{suffix}.0"]
+    cluster.nodes.sort(key=lambda node: node.id in holders)
+    ids = [node.id for node in cluster.nodes]
     for log in "in", "out", "snap", "ctl":
-        move(service.node, f"{service.name}.{log}.0", [3, 4, 5] if log == suffix else [1])
+        move(service.node, f"{service.name}.{log}.0", sorted(ids[2:]) if log == suffix else ids[:1])
     process, caller = service.serve(), service.caller()
     caller("call", "add 1")
     service.has_totals([1])
@@ -25,12 +33,13 @@ def forgotten(cluster):
     """The exposed log loses what it gets within the block."""
     cluster.nodes[2].stop()
     yield
-    lose(cluster, 4, 5)
+    lost = [node.id for node in cluster.nodes[3:]]
+    lose(cluster, *lost)
     for node in cluster.running():
         node.stop()
     paths = reports(cluster.nodes)
     for node in cluster.nodes:
-        recover(node, "--lost", "4,5", *paths, "--yes")
+        recover(node, "--lost", ",".join(words(lost)), *paths, "--yes")
     for node in cluster.nodes:
         node.start()
     cluster.leader()
@@ -52,12 +61,13 @@ def sv9_equal_output_of_other_commands_halts(cluster):
     service.replay()
 
 
-def sv9_a_running_process_notices_lost_commands(cluster):
+def sv9_output_beyond_the_commands_halts(cluster):
     service, process, caller = exposed(cluster, "in")
     with forgotten(cluster):
         caller("call", "add 10")
         service.has_totals([1, 11])
-    process.becomes("halted")
+    process.fails("ERESTORED", "ended")
+    service.start().becomes("halted")
     service.do("resume", "--accept-loss")
     same(service.caller()("call", "add 1"), ["2"], "the reply")
 
@@ -81,14 +91,34 @@ def sv8_lost_output_is_produced_again(cluster):
     service, process, caller = exposed(cluster, "out")
     with forgotten(cluster):
         caller("pipeline", 9, "add 1")
-        caller("call", "tell once")
         service.snapshot()
         before = service.outputs()
+    check(len(service.outputs()) < len(before), "nothing was lost")
+    service.serve()
     until(lambda: service.outputs() == before, "the same output")
-    same(caller("call", "add 1"), ["11"], "the reply")
-    caller("call", "tell next")
-    same([caller.hears(), caller.hears()], ["told=once", "told=next"], "the caller's events")
+    same(service.caller()("call", "add 1"), ["11"], "the reply")
     healthy(service.node)
+
+
+def sv8_a_reply_needs_no_second_disk_write(cluster):
+    holder = cluster.nodes[2]
+    calls = FaultCalls(cluster.dir, holder)
+    holder.enter = calls.environment
+    service = Service(cluster, "--replicas", 1)
+    for log in "in", "out", "snap", "ctl":
+        move(service.node, f"{service.name}.{log}.0", [3 if log == "out" else 1])
+    process, caller = service.serve(), service.caller(holder)
+    service.events("open", 1)
+    calls.set(refuse_share=10 ** 6)
+    caller("call", "tell once")
+    with process.paused():
+        holder.power_cut()
+        calls.clear()
+        holder.start()
+        same(service.events("told"), [], "the events after the power cut")
+        same([caller("hear")[0] for _ in range(3)], ["told=once", "down", "up"], "the caller's news")
+    caller("call", "tell next")
+    same((caller.hears(), service.events("told", 2)), ("told=next", ["once", "next"]), "the events")
 
 
 def sv9_output_whose_commands_are_trimmed_halts(cluster):
@@ -98,7 +128,7 @@ def sv9_output_whose_commands_are_trimmed_halts(cluster):
         service.snapshot()
         service.snapshot()
         until(service.first_offset, "the trim")
-    process.becomes("halted")
+    service.start().becomes("halted")
     service.is_unhealthy("cannot be produced again")
     service.do("resume", "--accept-loss")
     same(service.caller()("pipeline", 2, "add 1"), words([2, 3]), "the replies")
@@ -106,7 +136,7 @@ def sv9_output_whose_commands_are_trimmed_halts(cluster):
 
 
 if __name__ == "__main__":
-    main(*((test, nodes(5)) for test in (
-        sv9_equal_output_of_other_commands_halts, sv9_a_running_process_notices_lost_commands,
+    main((sv8_a_reply_needs_no_second_disk_write, nodes()), *((test, nodes(5)) for test in (
+        sv9_equal_output_of_other_commands_halts, sv9_output_beyond_the_commands_halts,
         sv9_a_stale_snapshot_does_not_load, sv8_lost_output_is_produced_again,
         sv9_output_whose_commands_are_trimmed_halts)))

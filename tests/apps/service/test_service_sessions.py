@@ -23,7 +23,7 @@ def sv7_sv10_records_of_another_user_are_void(cluster):
     skip_unless_root()
     os.chmod(cluster.dir, 0o777)
     service = Service(cluster)
-    service.do("allow", "--user", USER)
+    service.do("allow", f"user:{USER}:call")
     service.serve(version=2)
     caller = service.caller()
 

@@ -1,7 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Who takes a snapshot, when it counts (SV5), and what may be trimmed (SV6)."""
-from rig import Service, check, main, nodes, publisher_of, run, same, until
+import sys
+
+from rig import CALL, Service, check, main, nodes, publisher_of, run, same, until
+from binding import ROOT
 from members import healthy, move, spawn
+
+sys.path.append(str(ROOT / "tests/compat"))
+from fixtures import HERE, unpack  # noqa: E402
+from make_service1 import SETTINGS  # noqa: E402
 
 
 def fill(caller, mebibytes):
@@ -87,7 +94,20 @@ def a_failed_snapshot_stops_nothing(cluster):
     run(service.node, "health")
 
 
+def format_1_opens(cluster):
+    unpack(cluster, HERE / "service1/cluster.tar.xz", arenas=False)
+    cluster.nodes[0].start()
+    cluster.leader()
+    service = Service(cluster, name="tally0")
+    service.serve(version=2)
+    service.append(b"add 100", kind=CALL, session=7, number=2)
+    same(service.caller()("call", "cancel 5"), ["1"], "whether the timer existed")
+    service.has_totals([2, 22, 222])
+    until(lambda: service.control()["loaded"], "the snapshot to count as loaded")
+    service.replay(2)
+
+
 if __name__ == "__main__":
     main((sv5_a_standby_takes_the_snapshot, nodes(1)), (sv5_a_snapshot_waits_for_its_output, nodes()),
          (sv6_commands_outlive_snapshots_that_do_not_load, nodes(1)), (a_faulty_snapshot_is_discarded, nodes(1)),
-         (a_failed_snapshot_stops_nothing, nodes(1)))
+         (a_failed_snapshot_stops_nothing, nodes(1)), (format_1_opens, SETTINGS))
