@@ -76,8 +76,9 @@
 #define LABEL_FLAGS(N)                                                                             \
     N(LEAT_LABEL_CONVERTED)                                                                        \
     N(LEAT_LABEL_UNPROVEN)                                                                         \
-    N(LEAT_LABEL_COMPACTED) N(LEAT_LABEL_SHORTENED) N(LEAT_LABEL_COMMANDS) N(LEAT_LABEL_OUTPUT)    \
-        N(LEAT_LABEL_SNAPSHOTS) N(LEAT_LABEL_CONTROL)
+    N(LEAT_LABEL_COMPACTED)                                                                        \
+    N(LEAT_LABEL_SHORTENED)                                                                        \
+    N(LEAT_LABEL_COMMANDS) N(LEAT_LABEL_OUTPUT) N(LEAT_LABEL_SNAPSHOTS) N(LEAT_LABEL_CONTROL)
 #define SETTING_KEYS(N)                                                                            \
     N(LEAT_SETTING_NONE)                                                                           \
     N(LEAT_SETTING_COMPACT_LAG_NS) N(LEAT_SETTING_TOMBSTONE_NS) N(LEAT_SETTING_EXPIRE_NS)

@@ -43,26 +43,76 @@
     X(service_stamps)                                                                              \
     X(service_refusals)                                                                            \
     X(owners)                                                                                      \
-    X(disowned) X(backup_cuts) X(backup_completions) X(holds_kept) X(holds_broken) X(tiers) X(     \
-        caches) X(objects_supplied) X(objects_deleted) X(pages_freed) X(folded_passes)             \
-        X(pages_refused) X(combined) X(combined_recoveries) X(combined_restores) X(fenced) X(      \
-            txn_published) X(txn_aborted) X(txn_barred) X(txn_conflicts) X(txn_serialized)         \
-            X(txn_reads) X(txn_relayed) X(txn_late_at_new_leader) X(link_repairs) X(link_holds) X( \
-                full_link) X(full_link_pool) X(full_bars) X(full_rows) X(full_memos)               \
-                X(full_note_queue) X(full_drains) X(full_sessions) X(full_intervals) X(full_tails) \
-                    X(full_operations) X(full_parking) X(full_catchups) X(full_reassembly)         \
-                        X(pieces_retained) X(pieces_copied) X(full_pieces) X(full_admin)           \
-                            X(full_handover) X(joint) X(moves) X(moves_voluntary)                  \
-                                X(moves_redirected) X(nodes_joined) X(nodes_removed) X(mirrors)    \
-                                    X(renames) X(replicas_deleted) X(recoveries) X(expelled)       \
-                                        X(floors) X(sealed) X(migrated) X(topics_grown)            \
-                                            X(topics_deleted) X(group_copies) X(members_evicted)   \
-                                                X(members_revoked) X(full_group) X(compactions)    \
-                                                    X(compacted_reads) X(stale_readers)            \
-                                                        X(leases_renewed) X(feed_records)          \
-                                                            X(bulk_appends) X(calls_stopped)       \
-                                                                X(keepers_fenced) X(full_keys)     \
-                                                                    X(digests)
+    X(disowned)                                                                                    \
+    X(backup_cuts)                                                                                 \
+    X(backup_completions)                                                                          \
+    X(holds_kept)                                                                                  \
+    X(holds_broken)                                                                                \
+    X(tiers)                                                                                       \
+    X(caches)                                                                                      \
+    X(objects_supplied)                                                                            \
+    X(objects_deleted)                                                                             \
+    X(pages_freed)                                                                                 \
+    X(folded_passes)                                                                               \
+    X(pages_refused)                                                                               \
+    X(combined)                                                                                    \
+    X(combined_recoveries)                                                                         \
+    X(combined_restores)                                                                           \
+    X(fenced)                                                                                      \
+    X(txn_published)                                                                               \
+    X(txn_aborted)                                                                                 \
+    X(txn_barred)                                                                                  \
+    X(txn_conflicts)                                                                               \
+    X(txn_serialized)                                                                              \
+    X(txn_reads)                                                                                   \
+    X(txn_relayed)                                                                                 \
+    X(txn_late_at_new_leader)                                                                      \
+    X(link_repairs)                                                                                \
+    X(link_holds)                                                                                  \
+    X(full_link)                                                                                   \
+    X(full_link_pool)                                                                              \
+    X(full_bars)                                                                                   \
+    X(full_rows)                                                                                   \
+    X(full_memos)                                                                                  \
+    X(full_note_queue)                                                                             \
+    X(full_drains)                                                                                 \
+    X(full_sessions)                                                                               \
+    X(full_intervals)                                                                              \
+    X(full_tails)                                                                                  \
+    X(full_operations)                                                                             \
+    X(full_parking)                                                                                \
+    X(full_catchups)                                                                               \
+    X(full_reassembly)                                                                             \
+    X(pieces_retained)                                                                             \
+    X(pieces_copied)                                                                               \
+    X(full_pieces)                                                                                 \
+    X(full_admin)                                                                                  \
+    X(full_handover)                                                                               \
+    X(joint)                                                                                       \
+    X(moves)                                                                                       \
+    X(moves_voluntary)                                                                             \
+    X(moves_redirected)                                                                            \
+    X(nodes_joined)                                                                                \
+    X(nodes_removed)                                                                               \
+    X(mirrors)                                                                                     \
+    X(renames)                                                                                     \
+    X(replicas_deleted)                                                                            \
+    X(recoveries)                                                                                  \
+    X(expelled)                                                                                    \
+    X(floors)                                                                                      \
+    X(sealed)                                                                                      \
+    X(migrated)                                                                                    \
+    X(topics_grown)                                                                                \
+    X(topics_deleted)                                                                              \
+    X(group_copies)                                                                                \
+    X(members_evicted)                                                                             \
+    X(members_revoked)                                                                             \
+    X(full_group)                                                                                  \
+    X(compactions)                                                                                 \
+    X(compacted_reads)                                                                             \
+    X(stale_readers)                                                                               \
+    X(leases_renewed)                                                                              \
+    X(feed_records) X(bulk_appends) X(calls_stopped) X(keepers_fenced) X(full_keys) X(digests)
 
 struct sim_reached {
 #define SIM_REACHED_FIELD(name) uint64_t name;
