@@ -196,6 +196,8 @@ int main(int argc, char **argv)
          &kafka.options.lease_ms, 300, 600000},
         {"rebalance-delay-ms", "MS  how long an empty group waits for more members (0)", NULL,
          &kafka.options.rebalance_delay_ms, 0, 600000},
+        {"transaction-max-timeout-ms", "MS  the longest timeout of a transaction (900000)", NULL,
+         &kafka.options.txn_timeout_ms, 1, INT32_MAX},
         {"request-bytes", "BYTES  the largest request, also when decompressed (100MiB)", NULL,
          &kafka.options.request_bytes, 64u << 10, 1u << 30},
         {"client-memory", "BYTES  the memory for all connections' buffers (1GiB)", NULL,
@@ -225,6 +227,7 @@ int main(int argc, char **argv)
                                            .partitions = 1,
                                            .user_partitions = 256,
                                            .lease_ms = 3000,
+                                           .txn_timeout_ms = 900000,
                                            .request_bytes = 100u << 20,
                                            .client_bytes = 1u << 30};
     return gateway_main(&program, argc, argv);

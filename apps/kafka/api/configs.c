@@ -27,6 +27,7 @@ static void broker_describe(struct pool *pool, struct described_resource *descri
         {"message.max.bytes", settings_get(&defaults, "max.message.bytes")},
         {"num.partitions", pool_print(pool, "%" PRIu64, kafka.options.partitions)},
         {"socket.request.max.bytes", pool_print(pool, "%" PRIu64, kafka.options.request_bytes)},
+        {"transaction.max.timeout.ms", pool_print(pool, "%" PRIu64, kafka.options.txn_timeout_ms)},
     };
     POOL_ARRAY(pool, described->settings, described->name[0] ? COUNT_OF(all) : 0);
     for (size_t i = 0; i < described->settings_count; i++)

@@ -4,8 +4,7 @@
  */
 #include "api/request.h"
 
-#define TXN_TIMEOUT_MS_MAX 900000
-#define MARKERS_MS         1000 /* that a request waits for a transaction's markers */
+#define MARKERS_MS 1000 /* that a request waits for a transaction's markers */
 
 static bool txn_has_markers(void *name)
 {
@@ -38,7 +37,8 @@ void handle_init_producer_id(struct request *request, const struct init_producer
     const struct txn_command command = {asked->transaction, asked->producer, asked->epoch,
                                         .timeout_ms = asked->timeout_ms};
     struct outcome outcome = {KAFKA_INVALID_REQUEST, -1, -1};
-    if (asked->transaction && (asked->timeout_ms <= 0 || asked->timeout_ms > TXN_TIMEOUT_MS_MAX))
+    if (asked->transaction &&
+        (asked->timeout_ms <= 0 || (uint64_t)asked->timeout_ms > kafka.options.txn_timeout_ms))
         outcome.error = KAFKA_INVALID_TRANSACTION_TIMEOUT;
     else if (!is_same(asked->transaction, "") && (asked->producer < 0) == (asked->epoch < 0))
         outcome = txn_run(request, COMMAND_TXN_INIT, &command, 4);

@@ -29,6 +29,7 @@
 struct kafka_options {
     const char *advertise, *auto_create;
     uint64_t partitions, user_partitions, lease_ms, rebalance_delay_ms, request_bytes, client_bytes;
+    uint64_t txn_timeout_ms;
 };
 
 struct kafka_counters {
