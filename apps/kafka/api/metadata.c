@@ -64,9 +64,9 @@ static void topics_describe_named(struct request *request, const struct metadata
     } *found = POOL_NEW(&request->pool, struct found, asked->topics_count);
     POOL_ARRAY(&request->pool, answer->topics, asked->topics_count);
     for (size_t i = 0; i < asked->topics_count; i++) {
-        answer->topics[i].name = asked->topics[i];
+        answer->topics[i].name = asked->topics[i].name;
         answer->topics[i].error =
-            topic_obtain(request, asked->topics[i], asked->may_create, &found[i].topic);
+            topic_obtain(request, asked->topics[i].name, asked->may_create, &found[i].topic);
     }
     /* After the last wait, so that every leader is among the brokers. */
     for (size_t i = 0; i < asked->topics_count && request_has_room(request); i++) {

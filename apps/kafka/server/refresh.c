@@ -32,6 +32,12 @@ static void placement_read(const cJSON *log, const cJSON *nodes, struct placemen
     placement->is_restoring = cJSON_IsTrue(cJSON_GetObjectItem(log, "restoring"));
     const cJSON *local_bytes = cJSON_GetObjectItem(log, "local_bytes");
     placement->local_bytes = local_bytes ? (uint64_t)local_bytes->valuedouble : 0;
+    cJSON_ArrayForEach(each, cJSON_GetObjectItem(log, "target"))
+    {
+        if (cJSON_IsTrue(cJSON_GetObjectItem(log, "moving")) &&
+            placement->target_count < LEAT_REPLICAS_MAX)
+            placement->targets[placement->target_count++] = each->valueint;
+    }
     cJSON_ArrayForEach(replica, cJSON_GetObjectItem(log, "replicas"))
     {
         if (placement->replica_count == LEAT_REPLICAS_MAX)

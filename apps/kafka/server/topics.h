@@ -15,6 +15,8 @@ struct placement {
     int32_t replicas[LEAT_REPLICAS_MAX];
     bool is_down[LEAT_REPLICAS_MAX], is_behind[LEAT_REPLICAS_MAX];
     size_t replica_count; /* 0: the log does not exist */
+    int32_t targets[LEAT_REPLICAS_MAX];
+    size_t target_count;  /* 0: it is not moving */
     uint64_t local_bytes; /* of a tiered log; else 0 */
     bool is_restoring;
 };

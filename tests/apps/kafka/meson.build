@@ -17,3 +17,9 @@ foreach name, suite : {'protocol': [], 'rules': [], 'format': [], 'cut': [],
 endforeach
 test('apps kafka scale', python, args: files('test_scale.py'), depends: kafka_depends, env: apps_env, protocol: 'tap',
   timeout: 900, suite: ['apps', 'unsanitized', 'slow'])
+foreach name, suite : {'admin': [], 'kills': ['slow']}
+  test('apps kafka ' + name, python, args: files('test_' + name + '.py'), depends: kafka_depends, env: apps_env,
+    protocol: 'tap', timeout: 1800, priority: 5, suite: ['apps', 'unsanitized'] + suite)
+endforeach
+test('apps kafka admin on Kafka', python, args: [files('test_admin.py'), '--kafka'], env: apps_env, protocol: 'tap',
+  timeout: 600, suite: ['apps', 'unsanitized', 'slow'])

@@ -110,6 +110,7 @@ class Dialect:
         if kind in NUMBERS:
             return struct.pack(NUMBERS[kind], value or 0)
         if kind[0] != "[" and item not in ("string", "text", "bytes"):
+            value = {"name": value} if isinstance(value, str) else value
             return b"".join(self.write(field.words[1], field, value.get(name, default)) for name, field, default
                             in self.fields(line if line.children else STRUCTS[item])) + bytes(self.is_flexible)
         is_null = value is None and kind[-1] == "?"
