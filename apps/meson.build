@@ -30,6 +30,9 @@ service_dep = declare_dependency(include_directories: inc_service,
   link_with: service_objects,
   dependencies: [public_client_dep, apps_crypto_dep, threads_dep])
 
+libjni = shared_library('leat-jni', '../bindings/java/native/jni.c', dependencies: dependency('dl'),
+  version: '0.1.0', soversion: '0', install: true)
+
 subdir('keeper')
 
 inc_gateway = include_directories('gateway/include')

@@ -125,7 +125,9 @@ build_all() {
 }
 
 if [ "${stages[*]}" = short ]; then tools/deps.sh --tests; else tools/deps.sh --all-tests; fi
-for language in go java rust; do tools/toolchain.sh "$language" >/dev/null || [ $? -eq 77 ]; done
+toolchains=(go java java17 rust)
+[ "${stages[*]}" = short ] || toolchains+=(java21 java25)
+for language in "${toolchains[@]}"; do tools/toolchain.sh "$language" >/dev/null || [ $? -eq 77 ]; done
 mkdir -p "$build_root"
 TIMEFORMAT='CPU: %0U s and %0S s in the kernel, building'
 time build_all

@@ -54,7 +54,8 @@ TESTS_BY_PREFIX = {
     "tools/demo.sh": ["system demo"],
     "tools/meson.build": ["*"],
     "tools/": ["gates", "test *", "lint itself"],
-    **{f"bindings/{name}/": [f"bindings {name}*", "bindings together*"] for name in BINDINGS},
+    **{f"bindings/{name}/": [f"bindings {name}*", "bindings together*", f"service in {name}*"]
+       for name in BINDINGS},
     "bench/": ["bench *", "gates"],
     "examples/": ["package", "apps service"],
     "deploy/": ["package", "system metrics"],

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Usage: tools/toolchain.sh go|java|rust|s3
+# Usage: tools/toolchain.sh go|java|java17|java21|java25|rust|s3
 #
 # Prints the prefix of a toolchain that is new enough for that language's binding. If there is none, it installs
 # Debian's, or else conda-forge's in ~/.cache/leat. Exit status 77: Debian has none, and there is no conda client.
+# java17 and the like are exactly that version.
 # s3 is SeaweedFS, the object store that the tests of tiered storage start.
 set -euo pipefail
 shopt -s nullglob
@@ -14,6 +15,10 @@ own=${XDG_CACHE_HOME:-$HOME/.cache}/leat/toolchain-$language
 case $language in
   go) program=go least=1.23 debian=(golang-1.24-go) conda=(go-nocgo=1.26) ;;
   java) program=javac least=22 debian=(openjdk-25-jdk-headless) conda=(openjdk=25) ;;
+  java17 | java21 | java25)
+    program=javac least=${language#java}
+    most=$least.999 debian=("openjdk-$least-jdk-headless") conda=("openjdk=$least")
+    ;;
   rust) program=cargo least=1.85 debian=('cargo-web rust-web-clippy rustfmt-web' 'cargo rust-clippy rustfmt') conda=(rust) ;;
   s3) program=weed least=3.97 debian=(seaweedfs) conda=(seaweedfs) ;;
   *) sed -n '3,/^set /s/^# \?//p' "$0" >&2; exit 2 ;;
@@ -23,7 +28,7 @@ version_at() {
   case $language in
     go) "$1/bin/go" version ;;
     s3) "$1/bin/weed" version | cut -d' ' -f3 ;;
-    java) grep ^JAVA_VERSION= "$1/release" ;;
+    java*) grep ^JAVA_VERSION= "$1/release" ;;
     rust) PATH=$1/bin:$PATH && cargo clippy --version >&2 && cargo fmt --version >&2 && cargo --version ;;
   esac 2>/dev/null | grep -oE '[0-9][0-9.]*' | head -1
 }
@@ -31,8 +36,10 @@ version_at() {
 exit_if_found() {
   local prefix on_path
   on_path=$(command -v "$program" || true)
-  for prefix in "${JAVA_HOME:-}" "${on_path%/bin/*}" /usr /usr/lib/jvm/* /usr/lib/go-* "$own" "$own/lib/jvm"; do
-    if [[ -n $prefix && -x $prefix/bin/$program ]] && printf '%s\n' "$least" "$(version_at "$prefix")" | sort -CV; then
+  for prefix in "${JAVA_HOME:-}" "${on_path%/bin/*}" /usr /usr/lib/jvm/* /usr/lib/go-* "$own" "$own/lib/jvm" \
+    "${own%[0-9][0-9]}/lib/jvm"; do
+    if [[ -n $prefix && -x $prefix/bin/$program ]] &&
+      printf '%s\n' "$least" "$(version_at "$prefix")" "${most:-999}" | sort -CV; then
       echo "$prefix"
       exit 0
     fi
@@ -53,5 +60,6 @@ for client in micromamba mamba conda; do
   echo "toolchain.sh: $client has installed no usable $program in $own" >&2
   exit 1
 done
-echo "needs a toolchain: install $program $least or later, or micromamba" >&2
+[ -n "${most:-}" ] || least+=' or later'
+echo "needs a toolchain: install $program $least, or micromamba" >&2
 exit 77

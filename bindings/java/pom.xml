@@ -11,13 +11,35 @@
   </licenses>
 
   <properties>
-    <maven.compiler.release>22</maven.compiler.release>
+    <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- The tests need a node, so dev.sh runs them. -->
     <maven.test.skip>true</maven.test.skip>
   </properties>
 
   <profiles>
+    <profile>
+      <id>foreign</id>
+      <activation><jdk>[22,)</jdk></activation>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>java22</id>
+                <goals><goal>compile</goal></goals>
+                <configuration>
+                  <release>22</release>
+                  <compileSourceRoots><root>${project.basedir}/src/main/java22</root></compileSourceRoots>
+                  <multiReleaseOutput>true</multiReleaseOutput>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
     <profile>
       <id>dev</id>
       <dependencies>
@@ -42,6 +64,18 @@
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
         <version>3.14.1</version>
+        <configuration>
+          <!-- The compiler only reads the declaration of MemorySegment. -->
+          <excludes><exclude>java/**</exclude></excludes>
+          <implicit>none</implicit>
+        </configuration>
+      </plugin>
+      <plugin>
+        <artifactId>maven-jar-plugin</artifactId>
+        <version>3.4.2</version>
+        <configuration>
+          <archive><manifestEntries><Multi-Release>true</Multi-Release></manifestEntries></archive>
+        </configuration>
       </plugin>
       <plugin>
         <artifactId>maven-dependency-plugin</artifactId>

@@ -18,6 +18,7 @@ from cluster import BUILD, CALM, PATIENCE, check, library, wait_for, watched  # 
 
 SOURCE = Path(os.environ.get("LEAT_SOURCE", ROOT))  # the checkout of that build
 LANGUAGES = sorted(path.parent.name for path in ROOT.glob("bindings/*/dev.sh"))
+RUNTIMES = ("java17", "java21", "java25")  # like languages, whose programs use one packaged jar
 # Most of a node's work for a short scenario is to clear the arenas, and to send heartbeats.
 SMALL = {"segment": "2MiB", "arena": "4MiB", "window": "1MiB", "scrub": 0, "election": "[1s, 2s], heartbeat: 200ms"}
 # The JVM's optimising compiler costs more than it saves, and its scratch memory would look like a leak.
@@ -62,6 +63,8 @@ def toolchain(language):
 
 
 def dev(language, *step, out=None, **variables):
+    if language in RUNTIMES:
+        return dev("java", *step, out=out, LEAT_RUNTIME=toolchain(language)["LEAT_TOOLCHAIN"], **variables)
     folder = SOURCE / "bindings" / language
     with tempfile.TemporaryDirectory() as scratch:
         return run(folder / "dev.sh", *step, cwd=folder, LEAT_OUT=str(out or built(language)), LEAT_SCRATCH=scratch,
@@ -71,6 +74,10 @@ def dev(language, *step, out=None, **variables):
 @functools.cache
 def built(language):
     """The folder of its programs. Its name stands for all their inputs."""
+    if language in RUNTIMES:
+        jar = cached("java-jar", [built("java").name], lambda out: dev("java", "jar", out=out))
+        return cached(f"binding-{language}", [jar.name, installed("javac", path=toolchain(language)["PATH"])],
+                      lambda out: dev(language, "programs", out=out, LEAT_JAR=str(jar / "leat.jar")))
     inputs = [SOURCE / "bindings" / language, SOURCE / "bindings/common.sh",
               installed(*TOOLS[language], path=toolchain(language).get("PATH"))]
     inputs += [SOURCE / "client/libleat.map"] * (language != "java")
@@ -85,6 +92,7 @@ def lack(language):
     """Why its tests are skipped, or None."""
     try:
         toolchain(language)
+        toolchain(language.rstrip("0123456789"))
     except tap.Skip as skip:
         return str(skip)
 

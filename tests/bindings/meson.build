@@ -1,10 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-binding_depends = [leatd, leat, libleat.get_shared_lib(), libservice]
+binding_depends = [leatd, leat, libleat.get_shared_lib(), libservice, libjni]
 foreach language : ['go', 'java', 'python', 'rust']
   test('bindings ' + language, python, args: [files('test_binding.py'), language, 'short'], depends: binding_depends,
     env: system_env, protocol: 'tap', timeout: 400, priority: 6, suite: ['system', 'unsanitized'])
   foreach part : ['slow', 'crossed']
     test('bindings ' + language + ', ' + part, python, args: [files('test_binding.py'), language, part],
+      depends: binding_depends, env: system_env, protocol: 'tap', timeout: 900, suite: ['system', 'unsanitized', 'slow'])
+  endforeach
+endforeach
+foreach runtime : ['java17', 'java21', 'java25']
+  foreach part : ['short', 'slow']
+    test('bindings ' + runtime + ', ' + part, python, args: [files('test_binding.py'), runtime, part],
       depends: binding_depends, env: system_env, protocol: 'tap', timeout: 900, suite: ['system', 'unsanitized', 'slow'])
   endforeach
 endforeach

@@ -11,8 +11,8 @@ import time
 from pathlib import Path
 
 import delivery
-from binding import (BRIEF, PATIENCE, ROOT, SAMPLES, SMALL, Driver, Record, built, cached, check, contents, dev,
-                     interface, library, library_environment, run, same, texts, wait_for)
+from binding import (BRIEF, PATIENCE, ROOT, RUNTIMES, SAMPLES, SMALL, Driver, Record, built, cached, check, contents,
+                     dev, interface, library, library_environment, run, same, texts, wait_for)
 from crossings import CROSSINGS
 from matching import the_matching_engine_fails_over
 
@@ -413,10 +413,11 @@ def ten_million_records_leak_nothing(stage):
 
 
 def page_example_runs(stage, source, *url):
-    page = (ROOT / "docs" / f"{stage.language}.md").read_text(encoding="utf-8")
+    language = stage.language.rstrip("0123456789")
+    page = (ROOT / "docs" / f"{language}.md").read_text(encoding="utf-8")
     with tempfile.TemporaryDirectory() as folder:
         example, target = Path(folder, "example.txt"), Path(folder, "installed")
-        example.write_text(re.search(f"```{stage.language}\n(.*?)```", page, re.S)[1], encoding="utf-8")
+        example.write_text(re.search(f"```{language}\n(.*?)```", page, re.S)[1], encoding="utf-8")
         target.mkdir()
         dev(stage.language, "install", source, target, example, *url)
         said = run(target / "example", cwd=target, LEAT_SOCKET=stage.cluster.nodes[0].socket)
@@ -449,6 +450,14 @@ def a_build_without_libleat_says_how_to_install_it(stage):
     check("meson install" in said, f"the build said: {said}")
 
 
+def buffers_allocate_nothing(stage):
+    run(built(stage.language) / "junit", "leat.BufferIT", LEAT_SOCKET=stage.cluster.nodes[0].socket)
+
+
+def buffers_allocate_nothing_on_java_17(stage):
+    dev("java17", "buffers", LEAT_SOCKET=stage.cluster.nodes[0].socket)
+
+
 SHORT = [its_linters_pass, its_released_interface_is_kept,
          logs_are_created_listed_and_deleted, records_of_every_shape_come_back_equal,
          a_pipeline_longer_than_the_window_keeps_its_order, conditions_and_fences_refuse_with_details,
@@ -464,6 +473,9 @@ SLOW = [audited_load_survives_a_kill_of_the_leader, audited_load_survives_a_rest
 SETTINGS = {nodes_that_poll_wake_it_too: {"idle": "yield", **SMALL}, **CROSSINGS, **dict.fromkeys(
     (a_wrong_socket_is_named, ten_million_records_leak_nothing, the_example_runs_from_a_built_package,
      the_example_runs_from_a_git_url, a_build_without_libleat_says_how_to_install_it), {"count": 1})}
+# The runtimes of Java leave these to "java".
+ONCE = [its_linters_pass, its_released_interface_is_kept, its_own_tests_pass, the_example_runs_from_a_git_url]
+OWN_SHORT = {"java": [buffers_allocate_nothing_on_java_17], **dict.fromkeys(RUNTIMES, [buffers_allocate_nothing])}
 # Slow scenarios of one language.
 OWN = {"go": [its_own_tests_have_no_data_race, a_build_without_libleat_says_how_to_install_it],
        "rust": [the_matching_engine_fails_over, a_build_without_libleat_says_how_to_install_it]}

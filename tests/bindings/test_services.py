@@ -7,7 +7,7 @@ import shutil
 import sys
 from pathlib import Path
 
-from binding import LANGUAGES, ROOT, check, dev, lack, run, running_cluster, same, tap
+from binding import LANGUAGES, ROOT, RUNTIMES, built, check, dev, lack, run, running_cluster, same, tap
 
 sys.path.insert(0, str(ROOT / "tests/apps/service"))
 from rig import REPLY, WAIT_MS, Service, Tally, nodes, program, publisher_of, until, words  # noqa: E402
@@ -143,7 +143,13 @@ def the_scenarios_pass_with_an_installed_package(cluster, language):
         scenario(cluster, folder / "example")
 
 
-SOURCES = {"go": "internal/tally/main.go", "python": "tests/tally.py", "rust": "tests/driver/tally.rs"}
+def its_own_tests_pass(cluster, language):
+    Service(cluster, name="echo").do("create", "--segment", "4MiB")
+    run(built(language) / "junit", "leat.ServiceIT", LEAT_SOCKET=cluster.nodes[0].socket)
+
+
+SOURCES = {"go": "internal/tally/main.go", "java": "src/test/java/Tally.java", "python": "tests/tally.py",
+           "rust": "tests/driver/tally.rs"}
 SHORT = [a_unit_test_needs_no_cluster, calls_events_and_snapshots]
 SLOW = [calls_go_on_through_kills, a_caller_hears_of_its_connection_and_its_end,
         languages_serve_together_until_one_reads_the_clock, the_scenarios_pass_with_an_installed_package]
@@ -153,8 +159,10 @@ def main():
     if len(sys.argv) < 3 or sys.argv[2] not in ("short", "slow"):
         sys.exit(__doc__)
     language, part, *chosen = sys.argv[1:]
+    short = SHORT + [its_own_tests_pass] * language.startswith("java")
+    slow = short + SLOW[:-1] if language in RUNTIMES else SLOW  # their programs use the package already
     tests = [(test.__name__.replace("_", " "), lambda cluster, test=test: test(cluster, language))
-             for test in (SHORT if part == "short" else SLOW)
+             for test in (short if part == "short" else slow)
              if not chosen or any(word in test.__name__ for word in chosen)]
     lacking = language != "c" and lack(language)
     if lacking or part == "slow":

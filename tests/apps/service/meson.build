@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 tally = executable('tally', 'tally.c', 'tally_driver.c', dependencies: service_dep)
-tally_depends = [leatd, leat, libservice, tally, faultcalls]
+tally_depends = [leatd, leat, libservice, libjni, tally, faultcalls]
 foreach name : ['failover', 'faults', 'loss', 'machine', 'sessions', 'snapshots']
   foreach stage : name == 'loss' ? ['slow'] : ['short', 'slow']
     test('service ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_service_' + name + '.py'),
@@ -14,8 +14,8 @@ foreach name : ['failover', 'faults', 'loss', 'machine', 'sessions', 'snapshots'
   endif
 endforeach
 
-foreach language : ['c', 'go', 'python', 'rust']
-  foreach stage : ['short', 'slow']
+foreach language : ['c', 'go', 'java', 'python', 'rust', 'java17', 'java21', 'java25']
+  foreach stage : language in ['java17', 'java21', 'java25'] ? ['slow'] : ['short', 'slow']
     test('service in ' + language + (stage == 'slow' ? ', slow' : ''), python,
       args: [files('../../bindings/test_services.py'), language, stage], depends: tally_depends, env: apps_env,
       protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))

@@ -52,6 +52,36 @@ final class Abi {
     static final int FROM_END = 2;
     static final int FROM_TIME = 3;
     static final int LONG_NAME_BYTES = 256;
+    static final int ENOSESSION = -8;
+    static final int EREJECTED = -59;
+    static final int EDIFFERS = -60;
+    static final int SERVER_TEST = 2;
+    static final int SERVER_HALTED = 3;
+    static final int CALLER_EVENTS = 1;
+    static final int CLOSED_BY_CALLER = 0;
+    static final int CLOSED_EXPIRED = 1;
+    static final int INPUT_COMMAND = 1;
+    static final int INPUT_TIMER = 2;
+    static final int INPUT_SESSION_OPEN = 3;
+    static final int INPUT_SESSION_CLOSE = 4;
+    static final int INPUT_VERSION = 5;
+    static final int INPUT_SNAPSHOT = 6;
+    static final int INPUT_RESTORE = 7;
+    static final int INPUT_ROLE = 8;
+    static final int INPUT_CONNECTION = 9;
+    static final int INPUT_READ = 10;
+    static final int INPUT_REPLY = 11;
+    static final int INPUT_EVENT = 12;
+    static final int ACT_REPLY = 1;
+    static final int ACT_REJECT = 2;
+    static final int ACT_EMIT = 3;
+    static final int ACT_SCHEDULE = 4;
+    static final int ACT_CANCEL = 5;
+    static final int ACT_FAIL = 6;
+    static final int ASK_READ = 1;
+    static final int ASK_STOP = 2;
+    static final int REPLY_CALL = 1;
+    static final int REPLY_EVENT = 2;
 
     private Abi() { }
 
@@ -137,5 +167,72 @@ final class Abi {
         int ERROR = 36;
         int DETAIL = 64;
         int SIZEOF = 104;
+    }
+
+    interface Action {
+        int KIND = 0;
+        int DATA = 8;
+        int LENGTH = 16;
+        int KEY = 24;
+        int KEY_LENGTH = 32;
+        int ID = 40;
+        int DEADLINE_NS = 48;
+        int SIZEOF = 56;
+    }
+
+    interface CallerOptions {
+        int SIZE = 0;
+        int FLAGS = 4;
+        int SOCKET = 8;
+        int NAME = 16;
+        int LABEL = 24;
+        int TIMEOUT_NS = 32;
+        int SESSION_TIMEOUT_NS = 40;
+        int SPIN_NS = 48;
+        int IN_FLIGHT_MAX = 56;
+        int EXPLANATION = 64;
+        int EXPLANATION_BYTES = 72;
+        int SIZEOF = 80;
+    }
+
+    interface Input {
+        int KIND = 0;
+        int CODE = 4;
+        int DATA = 8;
+        int LENGTH = 16;
+        int KEY = 24;
+        int KEY_LENGTH = 32;
+        int OFFSET = 40;
+        int TIME_NS = 48;
+        int VERSION = 56;
+        int SESSION = 64;
+        int ID = 72;
+        int DEADLINE_NS = 80;
+        int USER = 88;
+        int INSTANCE = 92;
+        int SIZEOF = 96;
+    }
+
+    interface Reply {
+        int KIND = 0;
+        int ERROR = 4;
+        int NUMBER = 8;
+        int DATA = 24;
+        int LENGTH = 32;
+        int KEY = 40;
+        int KEY_LENGTH = 48;
+        int SIZEOF = 56;
+    }
+
+    interface ServerOptions {
+        int SIZE = 0;
+        int FLAGS = 4;
+        int SOCKET = 8;
+        int NAME = 16;
+        int VERSION = 24;
+        int SPIN_NS = 32;
+        int EXPLANATION = 40;
+        int EXPLANATION_BYTES = 48;
+        int SIZEOF = 56;
     }
 }

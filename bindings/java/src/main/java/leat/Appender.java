@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
-
 import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
 import java.util.Objects;
 import java.util.function.LongSupplier;
 import java.util.stream.LongStream;
@@ -85,7 +83,16 @@ public final class Appender implements AutoCloseable {
         errors = new LeatException[mask + 1];
     }
 
-    /** Copies a value and starts its append. It waits only for room. If it throws, this record is not appended. */
+    /**
+     * Copies the remaining bytes and starts their append. The buffer's position stays. It waits only for room. If it
+     * throws, this record is not appended.
+     */
+    public void append(long token, ByteBuffer value) {
+        queue(token, value);
+        send();
+    }
+
+    /** The same for a part of a segment. It needs Java 22. */
     public void append(long token, MemorySegment buffer, long at, int length) {
         queue(token, buffer, at, length);
         send();
@@ -100,11 +107,19 @@ public final class Appender implements AutoCloseable {
     }
 
     /** A cheaper append for bursts. The record is sent by the next append, poll or flush, or when 16 KiB wait. */
+    public void queue(long token, ByteBuffer value) {
+        makeRoom();
+        long head = flats.add(to.log, 0, 0, value.remaining(), 0);
+        flats.memory.put(head + Abi.Flat.SIZEOF, value);
+        enter(token);
+    }
+
+    /** The same for a part of a segment. It needs Java 22. */
     public void queue(long token, MemorySegment buffer, long at, int length) {
         Objects.checkFromIndexSize(at, length, buffer.byteSize());
         makeRoom();
         long head = flats.add(to.log, 0, 0, length, 0);
-        MemorySegment.copy(buffer, at, flats.memory, head + Abi.Flat.SIZEOF, length);
+        MemorySegment.copy(buffer, at, flats.memory.segment(), head + Abi.Flat.SIZEOF, length);
         enter(token);
     }
 
@@ -171,7 +186,7 @@ public final class Appender implements AutoCloseable {
 
     private void checkThread() {
         if (Thread.currentThread() != owner) {
-            throw new WrongThreadException("the appender belongs to " + owner);
+            throw Threads.wrongThread("the appender belongs to " + owner);
         }
     }
 
@@ -235,11 +250,11 @@ public final class Appender implements AutoCloseable {
 
     /** Returns where the first record without room is. */
     private long sendFrom(long first, long timeoutNs) {
-        MemorySegment memory = flats.memory;
+        Memory memory = flats.memory;
         long user = connection.flights.user(receiver, 0);
-        for (long i = started, at = first; i < queued; i++, at += memory.get(JAVA_INT, at + Abi.Flat.BYTES)) {
-            memory.set(JAVA_LONG, at + Abi.Flat.USER, user | i & mask);
-            partitions[(int) i & mask] = to.topic == null ? 0 : memory.get(JAVA_INT, at + Abi.Flat.PARTITION);
+        for (long i = started, at = first; i < queued; i++, at += memory.getInt(at + Abi.Flat.BYTES)) {
+            memory.setLong(at + Abi.Flat.USER, user | i & mask);
+            partitions[(int) i & mask] = to.topic == null ? 0 : memory.getInt(at + Abi.Flat.PARTITION);
             offsets[(int) i & mask] = IN_FLIGHT;
         }
         long at = first;
@@ -247,10 +262,10 @@ public final class Appender implements AutoCloseable {
             rc = to.send(receiver, flats, at, timeoutNs);
             if (rc > 0) {
                 started += rc;
-                at += connection.out.get(JAVA_LONG, 0);
+                at += connection.out.getLong(0);
             } else if (rc != Abi.EAGAIN) {
                 receiver.end((int) started++ & mask, Position.UNKNOWN_OFFSET, new LeatException(rc, 0, ""));
-                at += memory.get(JAVA_INT, at + Abi.Flat.BYTES);
+                at += memory.getInt(at + Abi.Flat.BYTES);
             }
         }
         return at;

@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
-
-import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -18,7 +15,7 @@ final class Call {
     }
 
     /** A copy of struct leat_answer. */
-    record Answer(long value, long handle, List<MemorySegment> items) { }
+    record Answer(long value, long handle, List<ByteBuffer> items) { }
 
     private Call() { }
 
@@ -30,9 +27,9 @@ final class Call {
                 leftNs = connection.advanceWithin(leftNs);
             }
             LeatException.check(rc);
-            long call = connection.out.get(JAVA_LONG, 0);
-            try (Arena arena = Arena.ofConfined()) {
-                return copy(await(connection, effect, call, arena.allocate(Abi.Answer.SIZEOF, 8)));
+            long call = connection.out.getLong(0);
+            try (Scope arena = new Scope()) {
+                return copy(await(connection, effect, call, arena.allocate(Abi.Answer.SIZEOF)));
             } catch (LeatException error) {
                 connection.dispatchIfBusy();
                 throw connection.diagnose(error);
@@ -44,8 +41,8 @@ final class Call {
         });
     }
 
-    private static MemorySegment await(Connection connection, Effect effect, long call, MemorySegment answer) {
-        answer.set(JAVA_INT, Abi.Answer.SIZE, Abi.Answer.SIZEOF);
+    private static Memory await(Connection connection, Effect effect, long call, Memory answer) {
+        answer.setInt(Abi.Answer.SIZE, Abi.Answer.SIZEOF);
         connection.disarm();
         try {
             while (LeatException.check(Native.CALL_POLL.call(call, answer.address())) == 0) {
@@ -58,19 +55,19 @@ final class Call {
         }
     }
 
-    private static Answer copy(MemorySegment answer) {
-        long value = answer.get(JAVA_LONG, Abi.Answer.VALUE);
-        var error = LeatException.of(answer.get(JAVA_INT, Abi.Answer.OUTCOME), answer.get(JAVA_INT, Abi.Answer.ERROR),
-            value, Settings.rename(Native.string(answer.get(JAVA_LONG, Abi.Answer.EXPLANATION))));
+    private static Answer copy(Memory answer) {
+        long value = answer.getLong(Abi.Answer.VALUE);
+        var error = LeatException.of(answer.getInt(Abi.Answer.OUTCOME), answer.getInt(Abi.Answer.ERROR),
+            value, Settings.rename(Native.string(answer.getLong(Abi.Answer.EXPLANATION))));
         if (error != null) {
             throw error;
         }
-        var items = new ArrayList<MemorySegment>();
-        long bytes = answer.get(JAVA_INT, Abi.Answer.ITEM_BYTES);
-        for (int i = 0; i < answer.get(JAVA_INT, Abi.Answer.ITEM_COUNT); i++) {
-            MemorySegment item = Native.MEMORY.asSlice(answer.get(JAVA_LONG, Abi.Answer.ITEMS) + i * bytes, bytes);
-            items.add(MemorySegment.ofArray(item.toArray(JAVA_INT)));
+        var items = new ArrayList<ByteBuffer>();
+        long bytes = answer.getInt(Abi.Answer.ITEM_BYTES);
+        for (int i = 0; i < answer.getInt(Abi.Answer.ITEM_COUNT); i++) {
+            byte[] item = Memory.array(answer.getLong(Abi.Answer.ITEMS) + i * bytes, bytes);
+            items.add(ByteBuffer.wrap(item).order(ByteOrder.nativeOrder()));
         }
-        return new Answer(value, answer.get(JAVA_LONG, Abi.Answer.HANDLE), items);
+        return new Answer(value, answer.getLong(Abi.Answer.HANDLE), items);
     }
 }

@@ -1,24 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-
-import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
 
 /** A connection to the node on this host. It survives restarts of that node. Threads may share it. */
 public final class Client implements AutoCloseable {
     private final Connection connection;
+    private final Path socket;
 
-    private Client(Connection connection) {
+    private Client(Path socket, Connection connection) {
+        this.socket = socket;
         this.connection = connection;
     }
 
@@ -47,22 +45,8 @@ public final class Client implements AutoCloseable {
         long lingerNs = linger.isZero() ? 0 : Native.nanoseconds("linger", linger);
         int window = (int) Native.unsigned("inFlightMax", inFlightMax);
         long attachNs = Native.nanoseconds("timeout", timeout);
-        // leat_attach would pin a virtual thread's carrier, and ignore an interrupt.
-        var attached = CompletableFuture.supplyAsync(
-            () -> new Client(new Connection(socket, window, attachNs, lingerNs)),
-            Thread.ofPlatform().daemon().name("leat-attach")::start);
-        try {
-            return attached.get();
-        } catch (InterruptedException error) {
-            attached.thenAccept(Client::close);
-            Thread.currentThread().interrupt();
-            throw LeatException.interrupted();
-        } catch (ExecutionException error) {
-            if (error.getCause() instanceof Error cause) {
-                throw cause;
-            }
-            throw (RuntimeException) error.getCause().fillInStackTrace();
-        }
+        return Threads.open(() -> new Client(socket, new Connection(socket, window, attachNs, lingerNs)),
+            Client::close);
     }
 
     /** The release of libleat. */
@@ -72,24 +56,45 @@ public final class Client implements AutoCloseable {
 
     /** Sets the timeout of later operations. It is 30 s at first. */
     public void setTimeout(Duration timeout) {
-        if (!timeout.isPositive()) {
+        if (timeout.isNegative() || timeout.isZero()) {
             throw new IllegalArgumentException("timeout is " + timeout + ", expected more than 0");
         }
         connection.timeoutNs = Native.nanoseconds("timeout", timeout);
     }
 
     public Log log(String name) {
-        int log = look(Abi.ADMIN_LOG_OPEN, name).getFirst().get(JAVA_INT, Abi.Resource.LOG);
+        int log = look(Abi.ADMIN_LOG_OPEN, name).get(0).getInt(Abi.Resource.LOG);
         return new Log(connection, name, log, Level.DURABLE);
     }
 
     public Topic topic(String name) {
-        try (Arena arena = Arena.ofConfined()) {
-            long text = Native.name(arena, name).address();
+        try (Scope arena = new Scope()) {
+            long text = arena.name(name).address();
             long topic = Call.run(connection, Call.Effect.LOOKS,
                 (client, ns, call) -> Native.TOPIC_OPEN_START.call(client, text, ns, call)).handle();
             return new Topic(connection, name, new Child(connection, "topic", topic), Level.DURABLE);
         }
+    }
+
+    /** Opens a session with a replicated service. */
+    public Caller service(String name) {
+        return service(name, new CallerOptions());
+    }
+
+    public Caller service(String name, CallerOptions options) {
+        connection.client();
+        return Threads.open(() -> new Caller(socket, name, options, connection.timeoutNs), Caller::close);
+    }
+
+    /** Runs one process of a replicated service on this thread, as {@link Server#run} does. */
+    public void serve(String name, Supplier<? extends Service> factory) {
+        server(name, factory, new ServerOptions()).run();
+    }
+
+    /** Joins a replicated service. The factory makes a new instance for each restore. */
+    public <S extends Service> Server<S> server(String name, Supplier<S> factory, ServerOptions options) {
+        connection.client();
+        return Threads.open(() -> new Server<>(socket, name, factory, options), Server::close);
     }
 
     /** An empty transaction. Nothing is sent before its commit. */
@@ -120,14 +125,14 @@ public final class Client implements AutoCloseable {
 
     /** All names, also those of partitions and groups. */
     public List<String> logs() {
-        return look(Abi.ADMIN_LOG_LIST, "").stream().map(item -> item.getString(Abi.Resource.NAME)).toList();
+        return look(Abi.ADMIN_LOG_LIST, "").stream().map(item -> Memory.string(item, Abi.Resource.NAME)).toList();
     }
 
     /** The number of partitions of each topic. */
     public Map<String, Integer> topics() {
         var topics = new TreeMap<String, Integer>();
-        for (MemorySegment item : look(Abi.ADMIN_TOPIC_LIST, "")) {
-            topics.put(item.getString(Abi.Resource.NAME), item.get(JAVA_INT, Abi.Resource.PARTITIONS));
+        for (ByteBuffer item : look(Abi.ADMIN_TOPIC_LIST, "")) {
+            topics.put(Memory.string(item, Abi.Resource.NAME), item.getInt(Abi.Resource.PARTITIONS));
         }
         return topics;
     }
@@ -135,11 +140,11 @@ public final class Client implements AutoCloseable {
     /** The nodes of each log. */
     public Map<String, Placement> placements() {
         var placements = new TreeMap<String, Placement>();
-        for (MemorySegment item : look(Abi.ADMIN_PLACEMENTS, "")) {
-            var replicas = item.asSlice(Abi.Placement.REPLICAS, 4L * item.get(JAVA_INT, Abi.Placement.REPLICA_COUNT));
-            placements.put(item.getString(Abi.Placement.NAME), new Placement(
-                item.get(JAVA_INT, Abi.Placement.LEADER_NODE),
-                Arrays.stream(replicas.toArray(JAVA_INT)).boxed().toList()));
+        for (ByteBuffer item : look(Abi.ADMIN_PLACEMENTS, "")) {
+            var replicas = IntStream.range(0, item.getInt(Abi.Placement.REPLICA_COUNT));
+            placements.put(Memory.string(item, Abi.Placement.NAME), new Placement(
+                item.getInt(Abi.Placement.LEADER_NODE),
+                replicas.mapToObj(i -> item.getInt(Abi.Placement.REPLICAS + 4 * i)).toList()));
         }
         return placements;
     }
@@ -164,16 +169,16 @@ public final class Client implements AutoCloseable {
         connection.run(() -> connection.delivery.close(connection.timeoutNs));
     }
 
-    private List<MemorySegment> look(int operation, String name) {
+    private List<ByteBuffer> look(int operation, String name) {
         return admin(Call.Effect.LOOKS, operation, name, 0, new Settings());
     }
 
-    private List<MemorySegment> admin(Call.Effect effect, int operation, String name, int count, Settings settings) {
-        try (Arena arena = Arena.ofConfined()) {
-            MemorySegment resource = arena.allocate(Abi.Resource.SIZEOF, 8).copyFrom(settings.resource);
-            resource.set(JAVA_INT, Abi.Resource.SIZE, Abi.Resource.SIZEOF);
-            resource.set(JAVA_INT, Abi.Resource.PARTITIONS, (int) Native.unsigned("partitions", count));
-            resource.asSlice(Abi.Resource.NAME).copyFrom(Native.name(arena, name));
+    private List<ByteBuffer> admin(Call.Effect effect, int operation, String name, int count, Settings settings) {
+        try (Scope arena = new Scope()) {
+            Memory resource = arena.allocate(Abi.Resource.SIZEOF).put(0, settings.resource);
+            resource.setInt(Abi.Resource.SIZE, Abi.Resource.SIZEOF);
+            resource.setInt(Abi.Resource.PARTITIONS, (int) Native.unsigned("partitions", count));
+            resource.put(Abi.Resource.NAME, arena.name(name).bytes);
             return Call.run(connection, effect,
                 (client, ns, call) -> Native.ADMIN_START.call(client, operation, resource.address(), ns, call)).items();
         }

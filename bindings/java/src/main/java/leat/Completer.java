@@ -4,9 +4,6 @@ package leat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.Condition;
 
 /** The thread that drives a client while futures wait, and completes them outside the lock. */
@@ -17,87 +14,25 @@ final class Completer {
     private int inFlight;
     private volatile Thread thread;
 
-    /** A future, or a stage that depends on one, for which the completing thread cannot wait. */
-    private class Guarded<T> extends CompletableFuture<T> {
-        /** The program has asked for the outcome. */
-        void notice() { }
-
-        private void refuseDeadlock() {
-            notice();
-            if (Thread.currentThread() == thread && !isDone()) {
-                throw new IllegalStateException("a dependent action cannot wait for a future of its own client; "
-                        + "use thenCompose, or an Async method");
-            }
-        }
-
-        @Override
-        public T join() {
-            refuseDeadlock();
-            return super.join();
-        }
-
-        @Override
-        public T get() throws InterruptedException, ExecutionException {
-            refuseDeadlock();
-            return super.get();
-        }
-
-        @Override
-        public T get(long time, TimeUnit unit) throws InterruptedException, ExecutionException, TimeoutException {
-            notice();
-            return super.get(time, unit);
-        }
-
-        @Override
-        public T getNow(T absent) {
-            notice();
-            return super.getNow(absent);
-        }
-
-        @Override
-        public boolean isCompletedExceptionally() {
-            notice();
-            return super.isCompletedExceptionally();
-        }
-
-        @Override
-        public State state() {
-            notice();
-            return super.state();
-        }
-
-        @Override
-        public Throwable exceptionNow() {
-            notice();
-            return super.exceptionNow();
-        }
-
-        @Override
-        public <U> CompletableFuture<U> newIncompleteFuture() {
-            notice();
-            return new Guarded<>();
-        }
-    }
-
-    final class Promise extends Flight {
-        final CompletableFuture<Position> future = new Guarded<>() {
-            @Override
-            void notice() {
-                forgive();
-            }
-
-            @Override
-            public boolean cancel(boolean mayInterrupt) {
-                isGivenUp = true;
-                forgive();
-                completeExceptionally(new OutcomeUnknownException(Abi.EDEADLINE, "the wait was cancelled"));
-                return false;
-            }
-        };
+    final class Promise extends Flight implements Guarded.Source {
+        final CompletableFuture<Position> future = Native.BRIDGE.future(this);
         private boolean isNoticed;
         private boolean isCounted;
 
-        private synchronized void forgive() {
+        @Override
+        public Thread completer() {
+            return thread;
+        }
+
+        @Override
+        public boolean giveUp() {
+            isGivenUp = true;
+            notice();
+            return true;
+        }
+
+        @Override
+        public synchronized void notice() {
             if (!isNoticed && isCounted) {
                 connection.delivery.lost.decrementAndGet();
             }
@@ -133,7 +68,7 @@ final class Completer {
 
     Promise promise() {
         if (thread == null) {
-            thread = Thread.ofPlatform().daemon().name("leat").start(this::run);
+            thread = Threads.start("leat", this::run);
         }
         return new Promise();
     }

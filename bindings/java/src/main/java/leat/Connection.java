@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
-
-import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.concurrent.locks.Condition;
@@ -25,9 +20,9 @@ final class Connection {
     /** Guards all fields that are not volatile, and every call into libleat. */
     final ReentrantLock lock = new ReentrantLock();
     /** Room for two of libleat's ret_ arguments. */
-    final MemorySegment out = Arena.ofAuto().allocate(JAVA_LONG, 2);
+    final Memory out = Memory.allocate(2 * Long.BYTES);
     final Flats scratch = new Flats();
-    final ArrayDeque<MemorySegment> spareBuffers = new ArrayDeque<>();
+    final ArrayDeque<Memory> spareBuffers = new ArrayDeque<>();
     final Flights flights = new Flights();
     final Completer completer = new Completer(this);
     final Watcher watcher = new Watcher(this);
@@ -37,8 +32,8 @@ final class Connection {
     volatile long timeoutNs = 30_000_000_000L;
 
     private final Condition woken = lock.newCondition();
-    private final MemorySegment results = Arena.ofAuto().allocate(RESULTS_MAX * Abi.Result.SIZEOF, 8);
-    private final MemorySegment pollfd;
+    private final Memory results = Memory.allocate(RESULTS_MAX * Abi.Result.SIZEOF);
+    private final Memory pollfd = Memory.allocate(8);
     private final long client;
     private volatile boolean isClosed;
     /** Nothing was started since leat_poll found no results. */
@@ -49,28 +44,29 @@ final class Connection {
 
     Connection(Path socket, int inFlightMax, long attachNs, long lingerNs) {
         this.lingerNs = lingerNs;
-        try (Arena arena = Arena.ofConfined()) {
-            MemorySegment options = arena.allocate(Abi.Options.SIZEOF, 8);
+        try (Scope arena = new Scope()) {
+            Memory options = arena.allocate(Abi.Options.SIZEOF);
             if (socket != null) {
-                options.set(JAVA_LONG, Abi.Options.SOCKET, Native.name(arena, socket.toString()).address());
+                options.setLong(Abi.Options.SOCKET, arena.name(socket.toString()).address());
             }
-            options.set(JAVA_INT, Abi.Options.IN_FLIGHT_MAX, inFlightMax);
-            options.set(JAVA_LONG, Abi.Options.LINGER_NS, lingerNs);
-            MemorySegment why = arena.allocate(256);
-            options.set(JAVA_LONG, Abi.Options.ATTACH_TIMEOUT_NS, attachNs);
-            options.set(JAVA_LONG, Abi.Options.EXPLANATION, why.address());
-            options.set(JAVA_LONG, Abi.Options.EXPLANATION_BYTES, why.byteSize());
+            options.setInt(Abi.Options.IN_FLIGHT_MAX, inFlightMax);
+            options.setLong(Abi.Options.LINGER_NS, lingerNs);
+            Memory why = arena.allocate(256);
+            options.setLong(Abi.Options.ATTACH_TIMEOUT_NS, attachNs);
+            options.setLong(Abi.Options.EXPLANATION, why.address());
+            options.setLong(Abi.Options.EXPLANATION_BYTES, why.byteSize());
             int code = Native.ATTACH.call(options.address(), out.address());
             if (code < 0) {
-                throw new LeatException(code, 0, why.getString(0));
+                throw new LeatException(code, 0, Native.string(why.address()));
             }
         }
-        client = out.get(JAVA_LONG, 0);
+        client = out.getLong(0);
         int descriptor = Native.NONBLOCKING.call(client);
         if (descriptor < 0) {
             Native.DETACH.call(client);
         }
-        pollfd = Arena.ofAuto().allocateFrom(JAVA_INT, LeatException.check(descriptor), /* POLLIN */ 1);
+        pollfd.setInt(0, LeatException.check(descriptor));
+        pollfd.setInt(4, /* POLLIN */ 1);
     }
 
     boolean isOpen() {
@@ -159,7 +155,7 @@ final class Connection {
             count = Native.POLL.fast(client, results.address(), RESULTS_MAX, 0, 0, 0);
         }
         isArmed = count <= 0;
-        flights.finish(results.address(), count);
+        flights.finish(results, count);
     }
 
     /** One step of a wait. The caller holds the lock once, and checks its condition after each step. */
@@ -177,7 +173,7 @@ final class Connection {
             sleep(leftNs);
             return;
         }
-        boolean isShared = lock.hasQueuedThreads() || completer.isRunning() || Thread.currentThread().isVirtual();
+        boolean isShared = lock.hasQueuedThreads() || completer.isRunning() || Threads.isVirtual();
         pump(Math.min(leftNs, isShared ? SPIN_SHARED_NS : SPIN_ALONE_NS));
     }
 
@@ -193,9 +189,9 @@ final class Connection {
     }
 
     private void sleep(long leftNs) {
-        long milliseconds = Math.ceilDiv(Math.max(0, leftNs), 1_000_000);
+        long milliseconds = (Math.max(0, leftNs) + 999_999) / 1_000_000;
         boolean isLong = isQuiet && milliseconds > SLEEP_MAX_MS;
-        if (!hasSleeper && (milliseconds == 0 || !isLong && !Thread.currentThread().isVirtual())) {
+        if (!hasSleeper && (milliseconds == 0 || !isLong && !Threads.isVirtual())) {
             poll(Math.min(milliseconds, SLEEP_MAX_MS));
             return;
         }

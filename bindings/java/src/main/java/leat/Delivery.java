@@ -42,7 +42,7 @@ final class Delivery {
         }
     }
 
-    private static void changeHooks(Runnable change) {
+    static void changeHooks(Runnable change) {
         try {
             change.run();
         } catch (IllegalStateException exiting) {

@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
-
-import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -66,17 +61,17 @@ public abstract sealed class Destination permits Log, Topic {
     }
 
     long open(Start start, int flags, String group, long leaseNs) {
-        try (Arena arena = Arena.ofConfined()) {
-            MemorySegment options = arena.allocate(Abi.FeedOptions.SIZEOF, 8);
-            options.set(JAVA_INT, Abi.FeedOptions.SIZE, Abi.FeedOptions.SIZEOF);
-            options.set(JAVA_INT, Abi.FeedOptions.FLAGS, flags);
-            options.set(JAVA_LONG, Abi.FeedOptions.TOPIC, topic == null ? 0 : Native.name(arena, name).address());
-            options.set(JAVA_LONG, Abi.FeedOptions.GROUP, group == null ? 0 : Native.name(arena, group).address());
-            options.set(JAVA_INT, Abi.FeedOptions.LOG, log);
-            options.set(JAVA_INT, Abi.FeedOptions.FROM, start.from);
-            options.set(JAVA_LONG, Abi.FeedOptions.VALUE, start.value);
-            options.set(JAVA_INT, Abi.FeedOptions.LEVEL, group == null ? level.ack : Abi.ACK_DURABLE);
-            options.set(JAVA_LONG, Abi.FeedOptions.LEASE_NS, leaseNs);
+        try (Scope arena = new Scope()) {
+            Memory options = arena.allocate(Abi.FeedOptions.SIZEOF);
+            options.setInt(Abi.FeedOptions.SIZE, Abi.FeedOptions.SIZEOF);
+            options.setInt(Abi.FeedOptions.FLAGS, flags);
+            options.setLong(Abi.FeedOptions.TOPIC, topic == null ? 0 : arena.name(name).address());
+            options.setLong(Abi.FeedOptions.GROUP, group == null ? 0 : arena.name(group).address());
+            options.setInt(Abi.FeedOptions.LOG, log);
+            options.setInt(Abi.FeedOptions.FROM, start.from);
+            options.setLong(Abi.FeedOptions.VALUE, start.value);
+            options.setInt(Abi.FeedOptions.LEVEL, group == null ? level.ack : Abi.ACK_DURABLE);
+            options.setLong(Abi.FeedOptions.LEASE_NS, leaseNs);
             return Call.run(connection, Call.Effect.LOOKS,
                 (client, ns, call) -> Native.FEED_OPEN_START.call(client, options.address(), ns, call)).handle();
         }
@@ -123,7 +118,7 @@ public abstract sealed class Destination permits Log, Topic {
                 connection.scratch.add(log, (i == 0 ? flags : 0) | joined, offset, batch.get(i));
             }
             int partition = route(connection.scratch);
-            connection.scratch.memory.set(JAVA_LONG, Abi.Flat.USER, connection.flights.user(flight, 0));
+            connection.scratch.memory.setLong(Abi.Flat.USER, connection.flights.user(flight, 0));
             int rc = send(flight, connection.scratch, 0, leftNs);
             if (rc != Abi.EAGAIN) {
                 LeatException.check(rc);
@@ -152,6 +147,6 @@ public abstract sealed class Destination permits Log, Topic {
             return 0;
         }
         LeatException.check(Native.BULK_ROUTE.fast(topic.handle(), flats.memory.address(), flats.used, 0, 0, 0));
-        return flats.memory.get(JAVA_INT, Abi.Flat.PARTITION);
+        return flats.memory.getInt(Abi.Flat.PARTITION);
     }
 }

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
-
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
@@ -51,19 +48,19 @@ final class Flights {
         }
     }
 
-    void finish(long results, int count) {
+    void finish(Memory results, int count) {
         for (int i = 0; i < count; i++) {
-            long at = results + (long) i * Abi.Result.SIZEOF;
-            long user = Native.MEMORY.get(JAVA_LONG, at + Abi.Result.USER);
-            int code = Native.MEMORY.get(JAVA_INT, at + Abi.Result.ERROR);
+            long at = (long) i * Abi.Result.SIZEOF;
+            long user = results.getLong(at + Abi.Result.USER);
+            int code = results.getInt(at + Abi.Result.ERROR);
             Receiver receiver = receivers[(int) (user >>> 32)];
             if (--receiver.inFlight == 0) {
                 receivers[receiver.index] = null;
                 free[freeCount++] = receiver.index;
             }
             LeatException error = code == 0 ? null : LeatException.of(Native.OUTCOME.call(code), code,
-                Native.MEMORY.get(JAVA_LONG, at + Abi.Result.DETAIL), "");
-            receiver.end((int) user, Native.MEMORY.get(JAVA_LONG, at + Abi.Result.OFFSET), error);
+                results.getLong(at + Abi.Result.DETAIL), "");
+            receiver.end((int) user, results.getLong(at + Abi.Result.OFFSET), error);
         }
     }
 

@@ -15,6 +15,7 @@ public sealed class LeatException extends RuntimeException permits OutcomeUnknow
         INVALID(Abi.EINVAL),
         TOO_BIG(Abi.ETOOBIG),
         NO_LOG(Abi.ENOLOG),
+        /** Also a missing service. */
         NO_TOPIC(Abi.ENOTFOUND),
         EXISTS(Abi.EEXISTS),
         /** The detail is the log's next offset. */
@@ -30,7 +31,13 @@ public sealed class LeatException extends RuntimeException permits OutcomeUnknow
         /** The member's next read joins the group again. */
         REVOKED(Abi.EREVOKED),
         /** The reader of a compacted topic may have missed a deletion. Read it again from the start. */
-        STALE(Abi.ESTALE);
+        STALE(Abi.ESTALE),
+        /** The service has rejected the command, or an operator has skipped it. The message is the reason. */
+        REJECTED(Abi.EREJECTED),
+        /** The session has ended. Open a new caller. */
+        NO_SESSION(Abi.ENOSESSION),
+        /** The service is not deterministic. */
+        DIFFERS(Abi.EDIFFERS);
 
         private final int code;
 

@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-
-import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
-import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.IntStream;
 
 /** Reads its group's share of a topic. Read or renew twice in each lease. */
 public final class Member extends Reader {
@@ -65,11 +61,11 @@ public final class Member extends Reader {
     /** Those that the member reads now. */
     public List<Integer> partitions() {
         return connection.get(() -> {
-            try (Arena arena = Arena.ofConfined()) {
+            try (Scope arena = new Scope()) {
                 int count = Native.FEED_PARTITIONS.call(feed.handle(), 0, 0);
-                MemorySegment partitions = arena.allocate(JAVA_INT, count);
+                Memory partitions = arena.allocate(4L * count);
                 Native.FEED_PARTITIONS.call(feed.handle(), partitions.address(), count);
-                return Arrays.stream(partitions.toArray(JAVA_INT)).boxed().toList();
+                return IntStream.range(0, count).mapToObj(i -> partitions.getInt(4L * i)).toList();
             }
         });
     }

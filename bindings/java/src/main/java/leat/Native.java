@@ -1,71 +1,79 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
-import static java.lang.foreign.ValueLayout.JAVA_BYTE;
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
-import static java.nio.charset.StandardCharsets.UTF_8;
-
-import java.lang.foreign.Arena;
-import java.lang.foreign.FunctionDescriptor;
-import java.lang.foreign.Linker;
-import java.lang.foreign.MemoryLayout;
-import java.lang.foreign.MemorySegment;
-import java.lang.foreign.SymbolLookup;
 import java.lang.invoke.MethodHandle;
-import java.lang.invoke.MethodHandles;
 import java.time.Duration;
 import java.util.Arrays;
-import java.util.Collections;
 import java.util.concurrent.TimeUnit;
 
 /** libleat's functions. Leat runs on x86-64, which passes every integer and pointer as 64 bits. */
-@SuppressWarnings("restricted")
 final class Native {
-    private static final int ARGUMENTS_MAX = 7;
-    private static final SymbolLookup LIBRARY = load();
+    private static final String LIBC = "libc.so.6";
+    private static final String LIBRARY = "libleat.so.0";
 
-    static final MemorySegment MEMORY = MemorySegment.NULL.reinterpret(Long.MAX_VALUE);
-    static final Function SLEEP = find(Linker.nativeLinker().defaultLookup(), "poll", 3);
-    static final Function ADMIN_START = find(LIBRARY, "leat_admin_start", 5);
-    static final Function ATTACH = find(LIBRARY, "leat_attach", 2);
-    static final Function BULK_APPEND = find(LIBRARY, "leat_bulk_append", 6);
-    static final Function BULK_COMMIT_START = find(LIBRARY, "leat_bulk_commit_start", 7);
-    static final Function BULK_ROUTE = find(LIBRARY, "leat_bulk_route", 3);
-    static final Function CALL_CLOSE = find(LIBRARY, "leat_call_close", 1);
-    static final Function CALL_POLL = find(LIBRARY, "leat_call_poll", 2);
-    static final Function DETACH = find(LIBRARY, "leat_detach", 1);
-    static final Function ERROR_NAME = find(LIBRARY, "leat_error_name", 1);
-    static final Function ERROR_TEXT = find(LIBRARY, "leat_error_text", 1);
-    static final Function FEED_CLOSE = find(LIBRARY, "leat_feed_close", 1);
-    static final Function FEED_COMMIT_START = find(LIBRARY, "leat_feed_commit_start", 3);
-    static final Function FEED_RENEW_START = find(LIBRARY, "leat_feed_renew_start", 3);
-    static final Function FEED_OPEN_START = find(LIBRARY, "leat_feed_open_start", 4);
-    static final Function FEED_PARTITIONS = find(LIBRARY, "leat_feed_partitions", 3);
-    static final Function FEED_READ_INTO = find(LIBRARY, "leat_feed_read_into", 6);
-    static final Function FEED_REWIND = find(LIBRARY, "leat_feed_rewind", 1);
-    static final Function IN_FLIGHT = find(LIBRARY, "leat_in_flight", 1);
-    static final Function LOG_END_START = find(LIBRARY, "leat_log_end_start", 5);
-    static final Function NONBLOCKING = find(LIBRARY, "leat_nonblocking", 1);
-    static final Function OUTCOME = find(LIBRARY, "leat_outcome", 1);
-    static final Function POLL = find(LIBRARY, "leat_poll", 3);
-    static final Function STATE = find(LIBRARY, "leat_state", 2);
-    static final Function TOPIC_CLOSE = find(LIBRARY, "leat_topic_close", 1);
-    static final Function TOPIC_OPEN_START = find(LIBRARY, "leat_topic_open_start", 4);
-    static final Function TOPIC_REFRESH_START = find(LIBRARY, "leat_topic_refresh_start", 3);
-    static final Function VERSION = find(LIBRARY, "leat_version", 0);
-    static final Function WAIT = find(LIBRARY, "leat_wait", 4);
-    static final Function WAKE = find(LIBRARY, "leat_wake", 1);
+    static final Bridge BRIDGE = Bridge.choose();
+    static final Function CALLOC = find(LIBC, "calloc");
+    static final Function FREE = find(LIBC, "free");
+    static final Function SLEEP = find(LIBC, "poll");
+    static final Function ADMIN_START = find(LIBRARY, "leat_admin_start");
+    static final Function ATTACH = find(LIBRARY, "leat_attach");
+    static final Function BULK_APPEND = find(LIBRARY, "leat_bulk_append");
+    static final Function BULK_COMMIT_START = find(LIBRARY, "leat_bulk_commit_start");
+    static final Function BULK_ROUTE = find(LIBRARY, "leat_bulk_route");
+    static final Function CALL_CLOSE = find(LIBRARY, "leat_call_close");
+    static final Function CALL_POLL = find(LIBRARY, "leat_call_poll");
+    static final Function DETACH = find(LIBRARY, "leat_detach");
+    static final Function ERROR_NAME = find(LIBRARY, "leat_error_name");
+    static final Function ERROR_TEXT = find(LIBRARY, "leat_error_text");
+    static final Function FEED_CLOSE = find(LIBRARY, "leat_feed_close");
+    static final Function FEED_COMMIT_START = find(LIBRARY, "leat_feed_commit_start");
+    static final Function FEED_RENEW_START = find(LIBRARY, "leat_feed_renew_start");
+    static final Function FEED_OPEN_START = find(LIBRARY, "leat_feed_open_start");
+    static final Function FEED_PARTITIONS = find(LIBRARY, "leat_feed_partitions");
+    static final Function FEED_READ_INTO = find(LIBRARY, "leat_feed_read_into");
+    static final Function FEED_REWIND = find(LIBRARY, "leat_feed_rewind");
+    static final Function IN_FLIGHT = find(LIBRARY, "leat_in_flight");
+    static final Function LOG_END_START = find(LIBRARY, "leat_log_end_start");
+    static final Function NONBLOCKING = find(LIBRARY, "leat_nonblocking");
+    static final Function OUTCOME = find(LIBRARY, "leat_outcome");
+    static final Function POLL = find(LIBRARY, "leat_poll");
+    static final Function STATE = find(LIBRARY, "leat_state");
+    static final Function TOPIC_CLOSE = find(LIBRARY, "leat_topic_close");
+    static final Function TOPIC_OPEN_START = find(LIBRARY, "leat_topic_open_start");
+    static final Function TOPIC_REFRESH_START = find(LIBRARY, "leat_topic_refresh_start");
+    static final Function VERSION = find(LIBRARY, "leat_version");
+    static final Function WAIT = find(LIBRARY, "leat_wait");
+    static final Function WAKE = find(LIBRARY, "leat_wake");
 
     private Native() { }
 
-    /** The handle takes ARGUMENTS_MAX arguments, and drops those that the function lacks. */
+    /** Loaded at its first use. */
+    static final class Services {
+        static final String LIBRARY = "libleat-service.so.0";
+        static final int EXPLANATION_BYTES = 800;
+        static final Function SERVER_OPEN = find(LIBRARY, "leat_server_open");
+        static final Function SERVER_CLOSE = find(LIBRARY, "leat_server_close");
+        static final Function NEXT = find(LIBRARY, "leat_server_next");
+        static final Function ACT = find(LIBRARY, "leat_server_act");
+        static final Function ASK = find(LIBRARY, "leat_server_ask");
+        static final Function FEED = find(LIBRARY, "leat_server_feed");
+        static final Function CALLER_OPEN = find(LIBRARY, "leat_caller_open");
+        static final Function CALLER_CLOSE = find(LIBRARY, "leat_caller_close");
+        static final Function OFFER = find(LIBRARY, "leat_caller_offer");
+        static final Function CLAIM = find(LIBRARY, "leat_caller_claim");
+        static final Function POLL = find(LIBRARY, "leat_caller_poll");
+
+        private Services() { }
+    }
+
+    /** A function ignores surplus arguments. */
     record Function(MethodHandle handle) {
         int call(long... arguments) {
             return (int) pointer(arguments);
         }
 
         long pointer(long... arguments) {
-            long[] all = Arrays.copyOf(arguments, ARGUMENTS_MAX);
+            long[] all = Arrays.copyOf(arguments, Bridge.ARGUMENTS);
             return invoke(all[0], all[1], all[2], all[3], all[4], all[5], all[6]);
         }
 
@@ -74,7 +82,7 @@ final class Native {
             return (int) invoke(a, b, c, d, e, f, 0);
         }
 
-        private long invoke(long a, long b, long c, long d, long e, long f, long g) {
+        long invoke(long a, long b, long c, long d, long e, long f, long g) {
             try {
                 return (long) handle.invokeExact(a, b, c, d, e, f, g);
             } catch (RuntimeException | Error error) {
@@ -85,41 +93,22 @@ final class Native {
         }
     }
 
-    private static UnsatisfiedLinkError missing(String reason) {
+    static UnsatisfiedLinkError missing(String reason) {
         return new UnsatisfiedLinkError("leat needs libleat 0.4 or later (" + reason + "). Install Leat's Debian "
             + "package libleat0, or run `sudo meson install -C build` in Leat's source. For another prefix, set "
             + "LD_LIBRARY_PATH.");
     }
 
-    private static SymbolLookup load() {
-        try {
-            return SymbolLookup.libraryLookup("libleat.so.0", Arena.global());
-        } catch (IllegalArgumentException error) {
-            throw missing(error.getMessage());
+    static Function find(String library, String name) {
+        MethodHandle handle = BRIDGE.find(library, name);
+        if (handle == null) {
+            throw missing("found no " + library + " with " + name);
         }
-    }
-
-    private static Function find(SymbolLookup library, String name, int count) {
-        var type = FunctionDescriptor.of(JAVA_LONG, Collections.nCopies(count, JAVA_LONG).toArray(MemoryLayout[]::new));
-        var symbol = library.find(name).orElseThrow(() -> missing("it has no " + name));
-        return new Function(MethodHandles.dropArguments(Linker.nativeLinker().downcallHandle(symbol, type), count,
-            Collections.nCopies(ARGUMENTS_MAX - count, long.class)));
+        return new Function(handle);
     }
 
     static String string(long address) {
-        int length = 0;
-        while (MEMORY.get(JAVA_BYTE, address + length) != 0) {
-            length++;
-        }
-        return new String(MEMORY.asSlice(address, length).toArray(JAVA_BYTE), UTF_8);
-    }
-
-    static MemorySegment name(Arena arena, String name) {
-        MemorySegment text = arena.allocateFrom(name);
-        if (text.byteSize() > Abi.LONG_NAME_BYTES || name.indexOf(0) >= 0) {
-            throw new IllegalArgumentException("a name has at most 255 bytes, and no zero byte");
-        }
-        return text;
+        return Memory.string(Memory.window(address), Memory.index(address));
     }
 
     static long unsigned(String name, long number) {

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
-
-import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
 import java.time.Duration;
 import java.util.Iterator;
 import java.util.NoSuchElementException;
@@ -39,8 +35,8 @@ public sealed class Reader implements Iterable<LogRecord>, AutoCloseable permits
         this.connection = connection;
         this.feed = new Child(connection, "reader", feed);
         this.follows = follows;
-        MemorySegment spare = connection.get(connection.spareBuffers::poll);
-        view.buffer = spare != null ? spare : Arena.ofAuto().allocate(BUFFER_BYTES, 64).asReadOnly();
+        Memory spare = connection.get(connection.spareBuffers::poll);
+        view.use(spare != null ? spare : Memory.allocate(BUFFER_BYTES));
     }
 
     /**
@@ -182,17 +178,16 @@ public sealed class Reader implements Iterable<LogRecord>, AutoCloseable permits
     }
 
     private int take() {
-        MemorySegment out = connection.out;
+        Memory out = connection.out;
         int rc = Native.FEED_READ_INTO.fast(feed.handle(), readAhead(), view.buffer.address(), view.buffer.byteSize(),
             out.address(), out.address() + 8);
         if (rc <= 0) {
             return rc == Abi.EEND ? END : LeatException.check(counted(rc));
         }
-        long overflow = out.get(JAVA_LONG, 0);
-        long bytes = out.get(JAVA_LONG, 8);
+        long overflow = out.getLong(0);
+        long bytes = out.getLong(8);
         if (overflow != 0) {
-            MemorySegment larger = Arena.ofAuto().allocate(2 * bytes, 64);
-            view.buffer = larger.copyFrom(Native.MEMORY.asSlice(overflow, bytes)).asReadOnly();
+            view.use(Memory.allocate(2 * bytes).put(0, Memory.at(overflow, bytes).bytes));
         }
         next = 0;
         end = bytes;

@@ -1,24 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
-import static java.lang.foreign.ValueLayout.JAVA_BYTE;
-import static java.lang.foreign.ValueLayout.JAVA_INT_UNALIGNED;
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.time.Instant;
 import java.util.ArrayList;
 
 /** A record in its reader's buffer. It is valid until the handler returns. Only {@link #copy} allocates. */
 public final class RecordView {
-    MemorySegment buffer;
+    Memory buffer;
     long at;
+    private ByteBuffer valueView;
+    private ByteBuffer keyView;
 
     RecordView() { }
 
+    void use(Memory memory) {
+        buffer = memory.readOnly();
+        valueView = buffer.bytes.duplicate();
+        keyView = buffer.bytes.duplicate();
+    }
+
     int field(int offset) {
-        return buffer.get(JAVA_INT_UNALIGNED, at + offset);
+        return buffer.getInt(at + offset);
     }
 
     private boolean has(int flag) {
@@ -30,21 +37,35 @@ public final class RecordView {
     }
 
     public long offset() {
-        return buffer.get(JAVA_LONG, at + Abi.Flat.OFFSET);
+        return buffer.getLong(at + Abi.Flat.OFFSET);
     }
 
     /** The log time, since 1970. */
     public long timeNanos() {
-        return buffer.get(JAVA_LONG, at + Abi.Flat.TIME_NS);
+        return buffer.getLong(at + Abi.Flat.TIME_NS);
     }
 
     public boolean isTombstone() {
         return has(Abi.FLAT_NULL);
     }
 
-    /** The read-only memory that holds the value and the key. */
+    /** A read-only buffer that has the value between its position and its limit. */
+    public ByteBuffer value() {
+        return frame(valueView, valueAt(), valueLength());
+    }
+
+    /** The same for the key. Null if the record has none. */
+    public ByteBuffer key() {
+        return has(Abi.FLAT_KEY) ? frame(keyView, keyAt(), keyLength()) : null;
+    }
+
+    private static ByteBuffer frame(ByteBuffer view, long from, int length) {
+        return view.limit((int) from + length).position((int) from).order(ByteOrder.BIG_ENDIAN);
+    }
+
+    /** The read-only memory that holds the value and the key. It needs Java 22. */
     public MemorySegment buffer() {
-        return buffer;
+        return buffer.segment();
     }
 
     /** Where the value begins in the buffer. */
@@ -70,18 +91,18 @@ public final class RecordView {
         var headers = new ArrayList<Header>();
         long next = keyAt() + field(Abi.Flat.KEY_LENGTH);
         while (headers.size() < field(Abi.Flat.HEADER_COUNT)) {
-            byte[] name = bytes(next + 8, buffer.get(JAVA_INT_UNALIGNED, next));
-            byte[] value = bytes(next + 8 + name.length, buffer.get(JAVA_INT_UNALIGNED, next + 4));
+            byte[] name = bytes(next + 8, buffer.getInt(next));
+            byte[] value = bytes(next + 8 + name.length, buffer.getInt(next + 4));
             headers.add(new Header(new String(name, UTF_8), value));
             next += 8L + name.length + value.length;
         }
         var message = new Message(isTombstone() ? null : bytes(valueAt(), valueLength()),
             has(Abi.FLAT_KEY) ? bytes(keyAt(), keyLength()) : null, headers,
-            has(Abi.FLAT_TIMED) ? Instant.EPOCH.plusNanos(buffer.get(JAVA_LONG, at + Abi.Flat.CREATE_TIME_NS)) : null);
+            has(Abi.FLAT_TIMED) ? Instant.EPOCH.plusNanos(buffer.getLong(at + Abi.Flat.CREATE_TIME_NS)) : null);
         return new LogRecord(partition(), offset(), Instant.EPOCH.plusNanos(timeNanos()), has(Abi.FLAT_TXN), message);
     }
 
     private byte[] bytes(long from, int length) {
-        return buffer.asSlice(from, length).toArray(JAVA_BYTE);
+        return buffer.toArray(from, length);
     }
 }

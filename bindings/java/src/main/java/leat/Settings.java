@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
-
-import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.time.Duration;
 
 /** The settings of a new log or topic. Zero stands for the default. */
 public final class Settings {
-    final MemorySegment resource = MemorySegment.ofArray(new long[Abi.Resource.SIZEOF / 8]);
+    final ByteBuffer resource = ByteBuffer.allocate(Abi.Resource.SIZEOF).order(ByteOrder.nativeOrder());
 
     /** Begins with the defaults. */
     public Settings() { }
@@ -62,16 +60,16 @@ public final class Settings {
     }
 
     private Settings flag(int flag) {
-        return setInt(Abi.Resource.FLAGS, "flags", resource.get(JAVA_INT, Abi.Resource.FLAGS) | flag);
+        return setInt(Abi.Resource.FLAGS, "flags", resource.getInt(Abi.Resource.FLAGS) | flag);
     }
 
     private Settings setInt(int field, String name, int value) {
-        resource.set(JAVA_INT, field, (int) Native.unsigned(name, value));
+        resource.putInt(field, (int) Native.unsigned(name, value));
         return this;
     }
 
     private Settings setLong(int field, long value) {
-        resource.set(JAVA_LONG, field, value);
+        resource.putLong(field, value);
         return this;
     }
 }

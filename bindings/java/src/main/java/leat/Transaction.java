@@ -1,19 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
-
-import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 
 /** Appends to several logs and topics atomically. Closing it before its commit discards it. */
 public final class Transaction implements AutoCloseable {
     private final Connection connection;
     private final Member member;
-    private final List<long[]> records = new ArrayList<>();
+    private final List<byte[]> records = new ArrayList<>();
     private final long revocations;
     private boolean hasEnded;
 
@@ -46,15 +41,17 @@ public final class Transaction implements AutoCloseable {
         if (member == null && records.isEmpty()) {
             return;
         }
-        try (Arena arena = Arena.ofConfined()) {
-            long[] words = records.stream().flatMapToLong(Arrays::stream).toArray();
-            MemorySegment flats = arena.allocateFrom(JAVA_LONG, words);
+        try (Scope arena = new Scope()) {
+            long bytes = records.stream().mapToLong(record -> record.length).sum();
+            LeatException.check(bytes > Integer.MAX_VALUE - 8 ? Abi.ETOOBIG : 0);
+            Memory flats = arena.allocate(bytes);
+            records.forEach(flats.bytes::put);
             Call.run(connection, Call.Effect.CHANGES, (client, ns, call) -> {
                 long feed = member == null ? 0 : member.feed.handle();
                 if (member != null && member.revocations.get() != revocations) {
                     return Abi.EREVOKED;
                 }
-                return words.length == 0 ? Native.FEED_COMMIT_START.call(feed, ns, call)
+                return bytes == 0 ? Native.FEED_COMMIT_START.call(feed, ns, call)
                     : Native.BULK_COMMIT_START.call(client, flats.address(), flats.byteSize(), feed, 0, ns, call);
             });
         } catch (LeatException error) {
@@ -94,7 +91,7 @@ public final class Transaction implements AutoCloseable {
             flats.used = 0;
             flats.add(to.log, flags, offset, message);
             to.route(flats);
-            records.add(flats.memory.asSlice(0, flats.used).toArray(JAVA_LONG));
+            records.add(flats.memory.toArray(0, flats.used));
         });
         return this;
     }

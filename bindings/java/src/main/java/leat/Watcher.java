@@ -38,7 +38,7 @@ final class Watcher {
 
     void wake() {
         if (!isRunning && connection.isOpen()) {
-            Thread.ofPlatform().daemon().name("leat-watcher").start(() -> connection.run(this::run));
+            Threads.start("leat-watcher", () -> connection.run(this::run));
             isRunning = true;
         }
         wanted.signal();

@@ -38,8 +38,9 @@ public final class LibraryIT {
                 source.append(claim(form.formatted(type, field.getName()).toLowerCase(Locale.ROOT), field));
             }
         }
-        assertEquals("equal\n", output(new ProcessBuilder("sh", "-c", "echo \"$0\" | cc $(pkg-config --cflags leat) "
-            + "-include leat/admin.h -include leat/bulk.h -fsyntax-only -xc - && echo equal", source.toString())));
+        assertEquals("equal\n", output(new ProcessBuilder("sh", "-c", "echo \"$0\" | cc -include leat/admin.h "
+            + "-include leat/bulk.h -include leat/caller.h -include leat/server.h $(pkg-config --cflags leat-service) "
+            + "-fsyntax-only -xc - && echo equal", source.toString())));
     }
 
     @Test

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat.driver;
 
-import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.function.Consumer;
@@ -23,11 +23,11 @@ final class Bench {
     private Bench() { }
 
     static long append(Log log, int count, int bytes, int window) {
-        MemorySegment value = MemorySegment.ofArray(new byte[bytes]);
+        ByteBuffer value = ByteBuffer.wrap(new byte[bytes]);
         long began = System.nanoTime();
         try (Appender appender = log.appender(window, CHECK)) {
             for (int i = 0; i < count; i++) {
-                appender.queue(i, value, 0, bytes);
+                appender.queue(i, value);
             }
         }
         return System.nanoTime() - began;
@@ -47,7 +47,7 @@ final class Bench {
     }
 
     static long latency(Log log, int count) {
-        MemorySegment value = MemorySegment.ofArray(new byte[64]);
+        ByteBuffer value = ByteBuffer.wrap(new byte[64]);
         long[] times = new long[count];
         try (Appender appender = log.withLevel(Level.REPLICATED).appender(1, CHECK)) {
             for (int i = 0; i < count; i++) {
@@ -58,9 +58,9 @@ final class Bench {
         return times[count / 2];
     }
 
-    private static long single(Appender appender, MemorySegment value) {
+    private static long single(Appender appender, ByteBuffer value) {
         long began = System.nanoTime();
-        appender.append(0, value, 0, 64);
+        appender.append(0, value);
         appender.flush();
         return System.nanoTime() - began;
     }

@@ -105,10 +105,18 @@ public final class Driver {
         }
     }
 
+    private static void startVirtual(Runnable work) {
+        try {
+            Thread.class.getMethod("startVirtualThread", Runnable.class).invoke(null, work);
+        } catch (ReflectiveOperationException absent) {
+            new Thread(work).start();
+        }
+    }
+
     private static void threads(Log log, int threads, int count) {
         IntStream.range(0, threads).mapToObj(thread -> CompletableFuture.runAsync(
             () -> IntStream.range(0, count).forEach(i -> log.append((thread + "-" + i).getBytes(UTF_8))),
-            thread % 2 == 0 ? Thread.ofPlatform()::start : Thread.ofVirtual()::start))
+            thread % 2 == 0 ? work -> new Thread(work).start() : Driver::startVirtual))
             .toList().forEach(CompletableFuture::join);
     }
 

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+package leat;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.nio.ByteBuffer;
+
+/**
+ * Describes a service's present input, and acts for it. It works only within the service's method, on that thread.
+ * Actions copy the remaining bytes of a buffer, and leave its position. Only {@link #reject} allocates.
+ */
+public final class Context {
+    /** Null outside the service's methods. */
+    Thread thread;
+
+    private final long server;
+    private final Memory input;
+    private final Memory action = Memory.allocate(Abi.Action.SIZEOF);
+    private final Staging inputKey = new Staging();
+    private final Staging keys = new Staging();
+    private final Staging values = new Staging();
+
+    Context(long server, Memory input) {
+        this.server = server;
+        this.input = input;
+    }
+
+    /** The log time, since 1970: the service's only clock. */
+    public long timeNanos() {
+        return field(Abi.Input.TIME_NS);
+    }
+
+    /** Of the timer that fires. */
+    public long deadlineNanos() {
+        return field(Abi.Input.DEADLINE_NS);
+    }
+
+    /** Of the record in NAME.in. */
+    public long offset() {
+        return field(Abi.Input.OFFSET);
+    }
+
+    /** Of the logic that is in force. A new service has 1. */
+    public long version() {
+        return field(Abi.Input.VERSION);
+    }
+
+    /** 0 for a plain record or a timer. */
+    public long session() {
+        return field(Abi.Input.SESSION);
+    }
+
+    /** The caller's uid, or -1 without a session. */
+    public long user() {
+        return session() == 0 ? -1 : Integer.toUnsignedLong(input.getInt(Abi.Input.USER));
+    }
+
+    /** The key of a plain record, in a reused buffer. Null if it has none. */
+    public ByteBuffer key() {
+        return field(Abi.Input.KEY) == 0 ? null : inputKey.load(field(Abi.Input.KEY), field(Abi.Input.KEY_LENGTH));
+    }
+
+    /** Answers a command, at most once. Without it, the caller gets an empty reply. */
+    public void reply(ByteBuffer value) {
+        check();
+        act(Abi.ACT_REPLY, values.store(value), value.remaining(), 0, 0, 0);
+    }
+
+    public void reply(byte[] value) {
+        check();
+        act(Abi.ACT_REPLY, values.store(value), value.length, 0, 0, 0);
+    }
+
+    /** Gives the caller an error instead. Changes of the state, events and timers are not undone. */
+    public void reject(String reason) {
+        check();
+        explain(Abi.ACT_REJECT, reason);
+    }
+
+    /** Publishes an event exactly once. The key may be null. */
+    public void emit(ByteBuffer key, ByteBuffer value) {
+        emit(key, value, 0);
+    }
+
+    public void emit(byte[] key, byte[] value) {
+        emit(key, value, 0);
+    }
+
+    /** The caller of a session other than 0 gets the event too. */
+    public void emit(ByteBuffer key, ByteBuffer value, long session) {
+        check();
+        act(Abi.ACT_EMIT, values.store(value), value.remaining(), key == null ? 0 : keys.store(key),
+            key == null ? 0 : key.remaining(), session);
+    }
+
+    public void emit(byte[] key, byte[] value, long session) {
+        check();
+        act(Abi.ACT_EMIT, values.store(value), value.length, key == null ? 0 : keys.store(key),
+            key == null ? 0 : key.length, session);
+    }
+
+    /** Sets or moves a timer, in log time. Returns whether it existed. */
+    public boolean schedule(long timer, long deadlineNanos) {
+        check();
+        action.setLong(Abi.Action.DEADLINE_NS, Math.max(0, deadlineNanos));
+        return act(Abi.ACT_SCHEDULE, 0, 0, 0, 0, timer);
+    }
+
+    /** Returns whether the timer existed. */
+    public boolean cancel(long timer) {
+        check();
+        return act(Abi.ACT_CANCEL, 0, 0, 0, 0, timer);
+    }
+
+    void explain(int kind, String reason) {
+        byte[] text = reason.getBytes(UTF_8);
+        act(kind, values.store(text), text.length, 0, 0, 0);
+    }
+
+    private void check() {
+        if (thread != Thread.currentThread()) {
+            throw new IllegalStateException("a context works only within the service's method, on that thread");
+        }
+    }
+
+    private long field(int offset) {
+        check();
+        return input.getLong(offset);
+    }
+
+    private boolean act(int kind, long data, int length, long key, int keyLength, long id) {
+        action.setInt(Abi.Action.KIND, kind);
+        action.setLong(Abi.Action.DATA, data);
+        action.setLong(Abi.Action.LENGTH, length);
+        action.setLong(Abi.Action.KEY, key);
+        action.setLong(Abi.Action.KEY_LENGTH, keyLength);
+        action.setLong(Abi.Action.ID, id);
+        int rc = Native.Services.ACT.fast(server, action.address(), 0, 0, 0, 0);
+        if (rc == Abi.EINVAL && (kind == Abi.ACT_REPLY || kind == Abi.ACT_REJECT)) {
+            throw new IllegalStateException("only apply can reply, and only once");
+        }
+        return kind != Abi.ACT_FAIL && LeatException.check(rc) == 1;
+    }
+}

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+package leat;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.nio.ByteBuffer;
+
+/** What {@link Caller#poll} lends to its handler. The next reply overwrites it, and its buffers. */
+public final class Reply {
+    /** Kinds other than CALL need {@link CallerOptions#pollEvents}. */
+    public enum Kind { CALL, EVENT, CONNECTION }
+
+    Kind kind;
+    long number;
+    LeatException error;
+    ByteBuffer value;
+    ByteBuffer key;
+
+    Reply() { }
+
+    public Kind kind() {
+        return kind;
+    }
+
+    /** The number that the call's offer or claim has returned. */
+    public long number() {
+        return number;
+    }
+
+    /** Null for a call that was applied, and for a connection that is back. Otherwise as in {@link Caller#call}. */
+    public LeatException error() {
+        return error;
+    }
+
+    /** A read-only, big-endian buffer that has the reply or the event from 0 to its limit. */
+    public ByteBuffer value() {
+        return value;
+    }
+
+    /** The same for an event's key. Null if there is none. */
+    public ByteBuffer key() {
+        return key;
+    }
+
+    Reply copy() {
+        var copy = new Reply();
+        copy.kind = kind;
+        copy.number = number;
+        copy.error = error;
+        copy.value = ByteBuffer.wrap(array(value)).asReadOnlyBuffer();
+        copy.key = key == null ? null : ByteBuffer.wrap(array(key)).asReadOnlyBuffer();
+        return copy;
+    }
+
+    static byte[] array(ByteBuffer buffer) {
+        if (buffer == null) {
+            return null;
+        }
+        byte[] bytes = new byte[buffer.limit()];
+        buffer.get(0, bytes);
+        return bytes;
+    }
+
+    static LeatException errorOf(int code, byte[] data) {
+        String why = code == Abi.ETOOBIG ? "the command was applied, but its reply is too large"
+            : new String(data, UTF_8);
+        return code == Abi.EREJECTED ? new LeatException(code, 0, why) : new OutcomeUnknownException(code, why);
+    }
+}

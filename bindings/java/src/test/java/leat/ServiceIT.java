@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+package leat;
+
+import static org.junit.Assert.assertArrayEquals;
+import static org.junit.Assert.assertEquals;
+import static org.junit.Assert.assertThrows;
+import static org.junit.Assert.assertTrue;
+
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+import leat.LeatException.Reason;
+import org.junit.AfterClass;
+import org.junit.BeforeClass;
+import org.junit.Test;
+
+/** What the shared scenarios cannot ask about services. Needs the service "echo" at $LEAT_SOCKET. */
+public final class ServiceIT {
+    private static final Duration WAIT = Duration.ofMinutes(1);
+    private static final byte[] SAMPLE = {1, 2, 3};
+    private static Client client;
+    private static Server<Echo> server;
+
+    /** It keeps what it was lent. */
+    private static final class Echo implements Service {
+        private ByteBuffer command;
+        private Context context;
+
+        @Override
+        public void apply(ByteBuffer value, Context given) {
+            command = value;
+            context = given;
+            context.emit(value, value, context.session());
+            context.reply(value);
+            if (!value.hasRemaining()) {
+                context.reply(value);
+            }
+        }
+
+        @Override
+        public void snapshot(DataOutputStream out) { }
+
+        @Override
+        public void restore(DataInputStream in) { }
+    }
+
+    @BeforeClass
+    public static void serve() {
+        client = Client.attach();
+        server = client.server("echo", Echo::new, new ServerOptions());
+        Threads.start("echo", server::run);
+    }
+
+    @AfterClass
+    public static void close() {
+        server.close();
+        fails(Reason.CLOSED, () -> server.read(WAIT, echo -> echo));
+        client.close();
+    }
+
+    private static void fails(Reason reason, Runnable work) {
+        assertTrue(assertThrows(LeatException.class, work::run).is(reason));
+    }
+
+    @Test
+    public void aCommandItsEventAndItsReplyAllocateNothing() {
+        int count = 30_000;
+        long[] next = {1};
+        ByteBuffer command = ByteBuffer.allocate(8);
+        Consumer<Claim> writer = claim -> claim.putLong(0, command.getLong(0));
+        Consumer<Reply> check = reply -> {
+            if (reply.kind() != Reply.Kind.CONNECTION) {
+                assertEquals(next[0], reply.value().getLong());
+                assertTrue(reply.kind() == Reply.Kind.CALL ? reply.number() == next[0]++
+                    : reply.key().getLong() == next[0]);
+            }
+        };
+        long served = 0;
+        long called = 0;
+        try (Caller caller = client.service("echo", new CallerOptions().pollEvents())) {
+            for (long sent = 0, last = count; last <= 3 * count; last += count) { // the first rounds link
+                served = -server.read(WAIT, echo -> BufferIT.allocated());
+                called = -BufferIT.allocated();
+                while (next[0] <= last) {
+                    command.putLong(0, sent + 1);
+                    if (sent < last && (sent % 2 == 0 ? caller.offer(command) : caller.claim(8, writer)) > 0) {
+                        sent++;
+                    } else {
+                        caller.poll(sent < next[0] || last == count ? Duration.ZERO : WAIT, check);
+                    }
+                }
+                called += BufferIT.allocated();
+                served += server.read(WAIT, echo -> BufferIT.allocated());
+            }
+        }
+        assertTrue(served + " and " + called + " bytes", served < count && called < count);
+    }
+
+    @Test
+    public void whatACallerHasLentIsHarmlessAfterItsClose() {
+        var claims = new ArrayList<Claim>();
+        var replies = new ArrayList<Reply>();
+        Caller caller = client.service("echo");
+        assertThrows(IndexOutOfBoundsException.class, () -> caller.claim(7, claim -> claim.putLong(0, 0)));
+        assertThrows(IllegalStateException.class, () -> caller.claim(1, claim -> caller.close()));
+        assertEquals(1, caller.claim(3, claim -> claims.add(claim.put(0, SAMPLE))));
+        assertThrows(IllegalStateException.class, () -> caller.poll(WAIT, reply -> {
+            replies.add(reply);
+            caller.close();
+        }));
+        caller.close();
+        assertThrows(IllegalStateException.class, () -> claims.get(0).put(0, SAMPLE));
+        assertEquals(ByteBuffer.wrap(SAMPLE), replies.get(0).value());
+        fails(Reason.CLOSED, () -> caller.offer(ByteBuffer.wrap(SAMPLE)));
+        fails(Reason.CLOSED, () -> caller.poll(WAIT, replies::add));
+    }
+
+    @Test
+    public void whatAServerHasLentIsHarmlessAfterItsClose() {
+        var harness = new Harness<>(Echo::new);
+        harness.call(SAMPLE);
+        assertTrue(assertThrows(AssertionError.class, () -> harness.call(new byte[0])).getMessage().contains("once"));
+        harness.close();
+        assertEquals(ByteBuffer.wrap(SAMPLE), harness.service().command.limit(3));
+        assertThrows(IllegalStateException.class, () -> harness.service().context.reply(SAMPLE));
+        fails(Reason.CLOSED, () -> harness.call(SAMPLE));
+    }
+
+    @Test
+    public void allKindsOfCallsMixAndTheCloseReportsUnpolledOnes() {
+        Caller caller = client.service("echo", new CallerOptions().inFlightMax(4));
+        assertEquals(1, caller.offer(ByteBuffer.wrap(SAMPLE)));
+        assertArrayEquals(new byte[1], caller.call(new byte[1]));
+        assertEquals(1, caller.poll(WAIT, reply -> assertEquals(ByteBuffer.wrap(SAMPLE), reply.value())));
+        assertEquals(3, caller.offer(ByteBuffer.wrap(SAMPLE)));
+        var futures = IntStream.range(1, 30).mapToObj(length -> caller.callAsync(new byte[length])).toList();
+        assertEquals(1, assertThrows(UndeliveredException.class, caller::close).count());
+        IntStream.range(1, 30).forEach(length -> assertEquals(length, futures.get(length - 1).getNow(null).length));
+    }
+
+    @Test
+    public void anInterruptLeavesTheOutcomeUnknownAndAFailedReadLeavesTheServer() {
+        try (Caller caller = client.service("echo")) {
+            server.read(WAIT, echo -> { // no reply comes meanwhile
+                Thread.currentThread().interrupt();
+                assertThrows(OutcomeUnknownException.class, () -> caller.call(new byte[1]));
+                return Thread.interrupted();
+            });
+            assertThrows(IllegalStateException.class, () -> server.read(WAIT, echo -> server.read(WAIT, same -> 0)));
+            assertArrayEquals(SAMPLE, caller.call(SAMPLE));
+        }
+    }
+}
