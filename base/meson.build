@@ -4,7 +4,7 @@ base_sources = files(
   'access.c', 'assert.c', 'batch.c', 'crc.c', 'descriptors.c', 'error.c', 'frame.c', 'histogram.c', 'label.c', 'lineage.c',
   'log_names.c', 'membership.c', 'pages.c', 'parse.c', 'parse_instant.c', 'parse_option.c',
   'pack.c', 'records.c', 'rng.c', 'stack.c', 'suggest.c',
-  'scatter.c', 'segment_check.c', 'tier.c', 'topic_frame.c', 'txn.c', 'uuid.c')
+  'grants.c', 'scatter.c', 'segment_check.c', 'tier.c', 'topic_frame.c', 'txn.c', 'uuid.c')
 base_lib = static_library('leat_base', base_sources, c_args: whole_objects,
   include_directories: [inc_leat, inc_base], dependencies: isal_dep, pic: true)
 base_dep = declare_dependency(link_with: base_lib, include_directories: [inc_leat, inc_base],

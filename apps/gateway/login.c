@@ -54,6 +54,23 @@ uint32_t gateway_uid(const struct gateway_connection *connection)
     return connection->identity.is_user ? connection->identity.uid : geteuid();
 }
 
+const char *gateway_user_name(const struct gateway_connection *connection)
+{
+    return connection->identity.is_user && gateway_is_logged_in(connection)
+               ? users_at(connection->identity.slot)->record.name
+               : NULL;
+}
+
+const char *gateway_user_next(uint32_t uid, uint32_t *cursor)
+{
+    while (*cursor < USERS_MAX) {
+        const struct user *user = users_at((*cursor)++);
+        if (user->version != 0 && user->record.uid == uid)
+            return user->record.name;
+    }
+    return NULL;
+}
+
 void gateway_logout(struct gateway_connection *connection)
 {
     connection->identity = (struct identity){0};

@@ -17,7 +17,8 @@
 
 struct catalogue {
     struct leat_log_entry *entries;
-    size_t count;
+    struct leat_log_grants *grants; /* read only if an entry may lack some */
+    size_t count, grants_count;
     uint32_t node_uid;
     uint64_t version; /* 0: not known */
 };
@@ -34,6 +35,22 @@ static bool is_refreshing;
 static int refresh_error;
 static struct waiter *served, *queued; /* by the running refresh, and by the next */
 
+static int entries_read(struct catalogue *catalogue, size_t max)
+{
+    bool is_any_full = false;
+    int rc = leat_logs(gateway_socket(), catalogue->entries, max, &catalogue->count);
+    for (size_t i = 0; i < catalogue->count && i < max; i++)
+        is_any_full |= catalogue->entries[i].grants[LEAT_LOG_GRANTS - 1].grantee != 0;
+    catalogue->grants_count = 0;
+    if (rc != LEAT_OK || !is_any_full)
+        return rc;
+    if (!catalogue->grants)
+        catalogue->grants = calloc(max, sizeof(*catalogue->grants));
+    return catalogue->grants ? leat_logs_grants(gateway_socket(), catalogue->grants, max,
+                                                &catalogue->grants_count)
+                             : LEAT_ENOMEM;
+}
+
 static int catalogue_read(struct catalogue *catalogue)
 {
     struct stat status;
@@ -48,7 +65,7 @@ static int catalogue_read(struct catalogue *catalogue)
     uint64_t version = 0;
     int rc = leat_logs_version(gateway_socket(), &version, NULL);
     if (rc == LEAT_OK && (version == 0 || version != catalogue->version))
-        rc = leat_logs(gateway_socket(), catalogue->entries, max, &catalogue->count);
+        rc = entries_read(catalogue, max);
     catalogue->version = rc == LEAT_OK ? version : 0;
     if (catalogue->count > max)
         catalogue->count = max;
@@ -64,6 +81,8 @@ void logs_release(void)
 {
     free(current.entries);
     free(fresh.entries);
+    free(current.grants);
+    free(fresh.grants);
     current = fresh = (struct catalogue){0};
 }
 
@@ -143,6 +162,22 @@ static int log_compare(const void *log, const void *entry)
     return (left > right) - (left < right);
 }
 
+static int grants_compare(const void *log, const void *grants)
+{
+    uint32_t left = *(const uint32_t *)log, right = ((const struct leat_log_grants *)grants)->log;
+    return (left > right) - (left < right);
+}
+
+const struct leat_grant *gateway_grants(const struct leat_log_entry *entry, unsigned *ret_count)
+{
+    const struct leat_log_grants *all =
+        current.grants_count == 0 ? NULL
+                                  : bsearch(&entry->log, current.grants, current.grants_count,
+                                            sizeof(*all), grants_compare);
+    *ret_count = all ? all->count : LEAT_LOG_GRANTS;
+    return all ? all->grants : entry->grants;
+}
+
 static bool grant_is_for(const struct leat_grant *grant, const struct identity *identity)
 {
     for (int i = 0; grant->grantee == LEAT_GRANT_GROUP && i < identity->group_count; i++) {
@@ -165,9 +200,11 @@ bool gateway_may(const struct gateway_connection *connection, uint32_t log, enum
     if (!entry)
         return false;
     uint32_t rights = entry->owner_uid == identity->uid ? LEAT_MAY_ADMIN : 0;
-    for (unsigned i = 0; i < LEAT_LOG_GRANTS; i++) {
-        if (grant_is_for(&entry->grants[i], identity))
-            rights |= entry->grants[i].may;
+    unsigned count;
+    const struct leat_grant *grants = gateway_grants(entry, &count);
+    for (unsigned i = 0; i < count; i++) {
+        if (grant_is_for(&grants[i], identity))
+            rights |= grants[i].may;
     }
     if (rights & LEAT_MAY_APPEND)
         rights |= LEAT_MAY_READ;

@@ -10,6 +10,7 @@
 
 #include "admin/logs_private.h"
 #include "include/client/catalogue.h"
+#include "include/client/grants.h"
 
 #define LOGS_CHANGE_NS (12000 * CLIENT_MS) /* the node gives up after ten seconds */
 #define LOGS_SEGMENT   (16u << 20)
@@ -215,6 +216,8 @@ int leat_log_allow(const char *socket, uint32_t log, const struct leat_grant *gr
 {
     struct leat_catalogue_payload change = {.operation = LEAT_CATALOGUE_ALLOW,
                                             .row = {.log_id = log}};
+    if (count > LEAT_LOG_GRANTS)
+        return client_grants_set(socket, log, grants, count, explanation, explanation_bytes);
     int rc = client_access_fill(grants, count, &change.row.access);
     return rc != LEAT_OK
                ? rc

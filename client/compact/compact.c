@@ -16,7 +16,9 @@
 #define MEMORY_BYTES   (384 * TOPIC_MIB)
 #define DUE_SEGMENTS   4u
 #define OPEN_RUN_NS    (30 * SECOND_NS) /* without a record; then another may take over */
-#define DROP_SHARE     4u /* of the time that records stay, between two runs that only drop some */
+#define DROP_SHARE     4u  /* of the time that records stay, between two runs that only drop some */
+#define LATE_SHARE     16u /* of the longest lag, between two runs that it makes due */
+#define EXCESS_SHARE   4u  /* of an image, beyond its size limit, makes a run due */
 #define FENCE_ATTEMPTS 4u
 #define RECORDS_MOST   (UINT64_C(1) << 28) /* in one run, because each takes a bit of memory */
 
@@ -142,9 +144,26 @@ static uint64_t first_drop_ns(const struct compaction *compaction)
                : 0;
 }
 
+/* Of the previous image, beyond retention_bytes. Like any log, it may keep two segments. */
+static uint64_t excess_bytes(const struct compaction *compaction)
+{
+    const struct leat_log_entry *log = &compaction->settings.settings;
+    uint64_t image_bytes = compaction->view.manifest.chunk_bytes, least = 2 * log->segment_bytes;
+    uint64_t limit = log->retention_bytes > least ? log->retention_bytes : least;
+    return log->retention_bytes != 0 && image_bytes > limit ? image_bytes - limit : 0;
+}
+
+static bool is_late(const struct compaction *compaction, const struct place *first, uint64_t now_ns)
+{
+    uint64_t lag_ns = compaction->settings.compact_within_s * SECOND_NS;
+    return lag_ns != 0 && now_ns >= client_deadline(first->time_ns, lag_ns) &&
+           now_ns >= client_deadline(compaction->view.manifest.made_ns, lag_ns / LATE_SHARE);
+}
+
 static bool has_work(const struct compaction *compaction, uint64_t cut, uint64_t now_ns)
 {
-    return cut > compaction->view.manifest.cut || first_drop_ns(compaction) <= now_ns;
+    return cut > compaction->view.manifest.cut || first_drop_ns(compaction) <= now_ns ||
+           excess_bytes(compaction) > compaction->settings.settings.segment_bytes / 2;
 }
 
 /* The new bytes must exceed the image, so that work stays linear. */
@@ -169,6 +188,9 @@ static int is_due(const struct compaction *compaction, const struct place *first
     if (rc != LEAT_OK)
         return rc;
     if (cut.position - first->position > due_bytes(compaction))
+        return 1;
+    if (excess_bytes(compaction) > view->manifest.chunk_bytes / EXCESS_SHARE ||
+        (cut.offset > first->offset && is_late(compaction, first, now_ns)))
         return 1;
     if (log->retention_ns != 0 && log->retention_ns < stay_ns)
         stay_ns = log->retention_ns;
@@ -236,6 +258,7 @@ static int image_make(struct compaction *compaction, const struct place *first,
     struct image_manifest *manifest = &compaction->writer.manifest;
     compaction->cut =
         cut->offset - first->offset < RECORDS_MOST ? cut->offset : first->offset + RECORDS_MOST;
+    compaction->excess_bytes = excess_bytes(compaction);
     run->total_bytes = compaction->view.manifest.chunk_bytes +
                        16 * compaction->view.manifest.record_count +
                        2 * (cut->position - first->position);

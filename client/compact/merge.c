@@ -180,6 +180,15 @@ static bool is_overwritten(const struct compaction *compaction, uint64_t offset,
                                       : !(compaction->newest[bit / 64] >> bit % 64 & 1);
 }
 
+/* The entry is among the previous image's oldest, which exceed retention_bytes. */
+static bool excess_takes(struct compaction *compaction, const struct image_entry *entry)
+{
+    uint64_t bytes = entry->length + RECORD_BYTES;
+    bool takes = entry->offset < compaction->first && bytes <= compaction->excess_bytes;
+    compaction->excess_bytes = takes ? compaction->excess_bytes - bytes : 0;
+    return takes;
+}
+
 static int keep_newest(struct compaction *compaction, struct image_entry *entry)
 {
     struct image_manifest *manifest = &compaction->writer.manifest;
@@ -194,6 +203,7 @@ static int keep_newest(struct compaction *compaction, struct image_entry *entry)
     }
     uint64_t drop_ns = drop_time(compaction, entry);
     bool is_due = drop_ns <= manifest->made_ns && !is_new_tombstone;
+    is_due |= excess_takes(compaction, entry);
     bool is_newest = !has_key || !is_overwritten(compaction, entry->offset, key, prefix.key_bytes);
     if (is_due && is_newest && (entry->flags & IMAGE_ENTRY_TOMBSTONE) &&
         entry->offset >= manifest->purged_end) { /* CR2 */

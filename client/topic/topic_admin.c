@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "include/client/grants.h"
 #include "include/client/progress.h"
 #include "leat/owner.h"
 #include "topic/topic_private.h"
@@ -99,7 +100,7 @@ static int change_await(struct change *change, uint64_t deadline_ns)
     return rc;
 }
 
-/* A compacted topic's age limit is a setting, because its logs have no retention (CP1). */
+/* A compacted topic's limits are settings, because its logs have no retention (CP1). */
 static void change_settings(struct change *change, const struct leat_topic_info *info)
 {
     change->row.retention_bytes = info->settings.retention_bytes;
@@ -110,12 +111,17 @@ static void change_settings(struct change *change, const struct leat_topic_info 
     (void)leat_title_set(title, LEAT_SETTING_COMPACT_LAG_NS, info->compact_lag_ns);
     (void)leat_title_set(title, LEAT_SETTING_TOMBSTONE_NS, info->tombstone_ns);
     (void)leat_title_set(title, LEAT_SETTING_EXPIRE_NS, info->settings.retention_ns);
-    change->row.retention_ns = 0;
+    (void)leat_title_set(title, LEAT_SETTING_EXPIRE_BYTES, info->settings.retention_bytes);
+    (void)leat_title_set(title, LEAT_SETTING_COMPACT_WITHIN_S, info->compact_within_s);
+    change->row.retention_bytes = change->row.retention_ns = 0;
 }
 
 static int check_times(const struct leat_topic_info *info, const struct topic_why *why)
 {
     uint64_t age_ns = info->settings.retention_ns;
+    if ((info->flags & LEAT_TOPIC_COMPACTED) && info->compact_within_s != 0 &&
+        info->compact_within_s < info->compact_lag_ns / (1000 * CLIENT_MS))
+        return topic_explain(why, LEAT_EINVAL, "--compact-within is below --compact-lag");
     if (!(info->flags & LEAT_TOPIC_COMPACTED) || age_ns == 0 || age_ns >= info->compact_lag_ns)
         return LEAT_OK;
     return topic_explain(
@@ -348,6 +354,9 @@ int leat_topic_allow(const char *socket, const char *name, const struct leat_gra
 {
     struct change change = {.socket = socket, .why = {explanation, explanation_bytes}};
     int rc = change_begin(&change, name);
+    if (rc == LEAT_OK && count > LEAT_LOG_GRANTS)
+        return change_end(&change, client_grants_set(socket, change.row.log_id, grants, count,
+                                                     explanation, explanation_bytes));
     if (rc == LEAT_OK)
         rc = client_access_fill(grants, count, &change.row.access);
     if (rc == LEAT_OK)

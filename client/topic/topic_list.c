@@ -49,7 +49,8 @@ void topic_info_fill(const struct topic_catalogue *catalogue, struct leat_topic_
     info->flags = LEAT_TOPIC_COMPACTED;
     info->compact_lag_ns = leat_title_setting(title, LEAT_SETTING_COMPACT_LAG_NS, DEFAULT_LAG_NS);
     info->tombstone_ns = leat_title_setting(title, LEAT_SETTING_TOMBSTONE_NS, DEFAULT_TOMBSTONE_NS);
-    info->settings.retention_bytes = 0;
+    info->compact_within_s = (uint32_t)leat_title_setting(title, LEAT_SETTING_COMPACT_WITHIN_S, 0);
+    info->settings.retention_bytes = leat_title_setting(title, LEAT_SETTING_EXPIRE_BYTES, 0);
     info->settings.retention_ns = leat_title_setting(title, LEAT_SETTING_EXPIRE_NS, 0);
 }
 

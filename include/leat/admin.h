@@ -25,6 +25,21 @@ LEAT_API void leat_free(void *memory);
  * up. Only equality has a meaning. 0: the node is too old to tell. Errors: as leat_logs. */
 LEAT_API int leat_logs_version(const char *socket, uint64_t *ret_catalogue, uint64_t *ret_leaders);
 
+/* The most grants of leat_log_allow and leat_topic_allow. More than LEAT_LOG_GRANTS need feature
+ * level 6, and only that many may have LEAT_MAY_ADMIN. A leat_log_entry shows the first ones. */
+#define LEAT_ALLOW_GRANTS 32u
+
+struct leat_log_grants {
+    uint32_t log;
+    uint32_t count;
+    struct leat_grant grants[LEAT_ALLOW_GRANTS];
+};
+
+/* Up to `max` of the logs that have grants, in order of id; *ret_count: how many there are. A
+ * topic's grants are those of its partitions. Errors: as leat_logs. */
+LEAT_API int leat_logs_grants(const char *socket, struct leat_log_grants *logs, size_t max,
+                              size_t *ret_count);
+
 /* Whether a log with this retention_ns is being restored. */
 static inline int leat_is_restoring(uint64_t retention_ns)
 {

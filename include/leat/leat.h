@@ -432,7 +432,7 @@ LEAT_API int leat_log_delete(const char *socket, uint32_t log, char *explanation
 LEAT_API int leat_log_configure(const char *socket, uint32_t log, uint64_t retention_bytes,
                                 uint64_t retention_ns, char *explanation, size_t explanation_bytes);
 
-/* Sets what users may do who are not the log's owner: `count` grants (LEAT_LOG_GRANTS at most) in
+/* Sets what users may do who are not the log's owner: `count` grants (see LEAT_ALLOW_GRANTS) in
  * the place of all that there were. Each node goes by it as soon as it hears: who may not append
  * any more is refused at once, who may not read any more is given no further segment, but keeps
  * what is mapped. Waits, and its errors are, as of leat_log_delete, and EINVAL. */

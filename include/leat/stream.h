@@ -126,11 +126,11 @@ struct leat_topic_info {
     char name[LEAT_LONG_NAME_BYTES];
     char uuid[LEAT_UUID_BYTES]; /* output only */
     uint32_t partitions;
-    uint32_t missing;  /* output only: partitions and images that do not exist */
-    uint32_t replicas; /* input of leat_topic_define only */
-    uint32_t reserved_word;
-    /* As in leat_topic_entry. A compacted topic has no retention_bytes. Its retention_ns is the age
-     * at which a compaction drops a record even if it is its key's newest. */
+    uint32_t missing;          /* output only: partitions and images that do not exist */
+    uint32_t replicas;         /* input of leat_topic_define only */
+    uint32_t compact_within_s; /* a record of this age makes a compaction due; 0: none does */
+    /* As in leat_topic_entry. In a compacted topic, a compaction applies the retention. It then
+     * drops a record even if that is its key's newest. */
     struct leat_log_entry settings;
     uint64_t compact_lag_ns; /* records younger than this are not compacted */
     uint64_t tombstone_ns;   /* a null value stays for this long after its first compaction */
@@ -151,7 +151,7 @@ LEAT_API int leat_topic_describe(const char *socket, const char *name, struct le
 LEAT_API int leat_topic_list(const char *socket, struct leat_topic_info *infos, size_t max,
                              size_t *ret_count);
 
-/* Gives the topic `info->name` the retention, compact_lag_ns and tombstone_ns of `info`. Errors: as
+/* Gives the topic `info->name` the retention and the compaction times of `info`. Errors: as
  * leat_topic_configure. */
 LEAT_API int leat_topic_alter(const char *socket, const struct leat_topic_info *info,
                               char *explanation, size_t explanation_bytes);

@@ -12,11 +12,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/grants.h"
 #include "directory.h"
 
 struct node_access_row {
     uint32_t log_id;
-    struct leat_access access;
+    struct leat_grant_set access;
 };
 
 struct node_access_table {
@@ -35,7 +36,8 @@ enum access_look { ACCESS_SAME, ACCESS_NEW, ACCESS_BUSY };
 /* What the table has of a log, if it is another version than *version: NEW, and *ret_is_known says
  * whether there is such a log. BUSY: it is being written, look again. Any worker. */
 enum access_look access_read(const struct node_access_table *table, uint32_t log_id,
-                             uint64_t *version, struct leat_access *ret_access, bool *ret_is_known);
+                             uint64_t *version, struct leat_grant_set *ret_access,
+                             bool *ret_is_known);
 
 /* Any worker. Both are false while this node does not know. */
 static inline bool access_was_created(const struct node_access_table *table, uint32_t log_id)

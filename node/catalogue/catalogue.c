@@ -170,6 +170,17 @@ int catalogue_append(struct node_catalogue *catalogue, const struct leat_catalog
     return LEAT_OK;
 }
 
+static void further_grants_drop(struct node_catalogue *catalogue, uint32_t log_id)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < catalogue->title_count; i++) {
+        const struct leat_title_row *title = &catalogue->titles[i];
+        if ((title->log_id != log_id || title->name[0] != 0) && kept++ != i)
+            catalogue->titles[kept - 1] = *title;
+    }
+    catalogue->title_count = kept;
+}
+
 int catalogue_apply(struct node_catalogue *catalogue, const struct leat_catalogue_payload *payload)
 {
     const struct leat_catalogue_row *row = &payload->row;
@@ -191,6 +202,7 @@ int catalogue_apply(struct node_catalogue *catalogue, const struct leat_catalogu
         if (!leat_access_is_legal(&row->access))
             return LEAT_ECORRUPT;
         catalogue->rows[place].access = row->access;
+        further_grants_drop(catalogue, row->log_id);
         return LEAT_OK;
     default:
         return LEAT_ECORRUPT;

@@ -4,11 +4,64 @@
  */
 #include <string.h>
 
+#include "base/assert.h"
+#include "base/grants.h"
 #include "base/log_names.h"
 #include "tally.h"
 #include "topics.h"
 
 #define FILTER_FROM_LOGS 4u /* for fewer new logs, searches are faster */
+
+/* ---- grants beyond the row's ---- */
+
+/* For a partition or an image without a title. */
+static void further_grants_add(struct node_catalogue *catalogue, uint32_t index,
+                               struct leat_grant_set set)
+{
+    if (set.count == 1)
+        return;
+    for (uint32_t i = 1; i < set.count && catalogue->labels[index].role == LEAT_LABEL_IMAGE; i++)
+        set.parts[i] = leat_image_access(&set.parts[i]);
+    LEAT_ASSERT(catalogue->title_count < catalogue->count);
+    catalogue->titles[catalogue->title_count++] =
+        leat_grant_set_title(&set, catalogue->rows[index].log_id);
+}
+
+static bool holds_records(const struct node_catalogue *catalogue, size_t index)
+{
+    unsigned role = catalogue->labels[index].role;
+    return role == LEAT_LABEL_PARTITION || role == LEAT_LABEL_IMAGE;
+}
+
+static void further_grants_drop(struct node_catalogue *catalogue,
+                                const struct leat_label_row *topic)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < catalogue->title_count; i++) {
+        const struct leat_catalogue_row *row =
+            catalogue_find(catalogue, catalogue->titles[i].log_id);
+        uint32_t index = row ? (uint32_t)(row - catalogue->rows) : 0;
+        if (!(holds_records(catalogue, index) && catalogue_is_of_topic(catalogue, topic, index)) &&
+            kept++ != i)
+            catalogue->titles[kept - 1] = catalogue->titles[i];
+    }
+    catalogue->title_count = kept;
+}
+
+/* The last `count` logs get those of the topic's partition 0. */
+static void further_grants_inherit(struct node_catalogue *catalogue,
+                                   const struct leat_label_row *topic, uint32_t count)
+{
+    const struct leat_labelled_rows table = catalogue_labelled(catalogue);
+    uint32_t first = leat_labels_child(&table, &topic->uuid, LEAT_LABEL_PARTITION, 0);
+    if (first == LEAT_NO_ROW)
+        return;
+    const struct leat_catalogue_row *row = &catalogue->rows[first];
+    const struct leat_grant_set set =
+        leat_grant_set_of(&row->access, catalogue_title(catalogue, row->log_id));
+    for (uint32_t i = catalogue->count - count; i < catalogue->count; i++)
+        further_grants_add(catalogue, i, set);
+}
 
 /* ---- new logs ---- */
 
@@ -121,6 +174,7 @@ static int apply_grow(struct node_catalogue *catalogue, const struct leat_topic_
         return LEAT_ECORRUPT;
     memcpy(catalogue->rows[index].name, name, sizeof(name));
     catalogue->labels[index].index = payload->change.partitions;
+    further_grants_inherit(catalogue, &catalogue->labels[index], payload->founding_count);
     return LEAT_OK;
 }
 
@@ -170,10 +224,13 @@ static int apply_configure(struct node_catalogue *catalogue, const struct leat_l
 }
 
 static int apply_allow(struct node_catalogue *catalogue, const struct leat_label_row *topic,
-                       const struct leat_access *given)
+                       const struct leat_access *given, const struct leat_title_row *further)
 {
-    if (!leat_access_is_legal(given))
+    const struct leat_grant_set set = leat_grant_set_of(given, further);
+    if (!leat_grant_set_is_legal(&set))
         return LEAT_ECORRUPT;
+    if (catalogue->feature_level >= LEAT_FEATURE_LEVEL_GRANTS)
+        further_grants_drop(catalogue, topic);
     for (uint32_t i = 0; i < catalogue->count; i++) {
         unsigned role = catalogue->labels[i].role;
         struct leat_access *access = &catalogue->rows[i].access;
@@ -183,7 +240,28 @@ static int apply_allow(struct node_catalogue *catalogue, const struct leat_label
             continue;
         *access = role == LEAT_LABEL_IMAGE ? leat_image_access(given) : *given;
         access->owner_uid = owner_uid;
+        if (holds_records(catalogue, i))
+            further_grants_add(catalogue, i, set);
     }
+    return LEAT_OK;
+}
+
+static int apply_grant(struct node_catalogue *catalogue, const struct leat_label_row *topic,
+                       const struct leat_topic_payload *payload)
+{
+    if (catalogue->feature_level < LEAT_FEATURE_LEVEL_GRANTS)
+        return LEAT_ECORRUPT;
+    if (topic)
+        return apply_allow(catalogue, topic, &payload->row.access, &payload->change.title);
+    const struct leat_catalogue_row *row = catalogue_find(catalogue, payload->result);
+    const struct leat_title_row *known = catalogue_title(catalogue, payload->result);
+    struct leat_grant_set set = leat_grant_set_of(&payload->row.access, &payload->change.title);
+    if (!row || (known && known->name[0] != 0) || !leat_grant_set_is_legal(&set))
+        return LEAT_ECORRUPT;
+    const struct leat_title_row title = leat_grant_set_title(&set, row->log_id);
+    set.parts[0].owner_uid = row->access.owner_uid;
+    catalogue->rows[row - catalogue->rows].access = set.parts[0];
+    catalogue_put_title(catalogue, &title);
     return LEAT_OK;
 }
 
@@ -236,7 +314,9 @@ int catalogue_apply_topic(struct node_catalogue *catalogue,
     case LEAT_TOPIC_CONFIGURE:
         return topic ? apply_configure(catalogue, topic, payload) : LEAT_ECORRUPT;
     case LEAT_TOPIC_ALLOW:
-        return topic ? apply_allow(catalogue, topic, &payload->row.access) : LEAT_ECORRUPT;
+        return topic ? apply_allow(catalogue, topic, &payload->row.access, NULL) : LEAT_ECORRUPT;
+    case LEAT_TOPIC_GRANT:
+        return apply_grant(catalogue, topic, payload);
     case LEAT_TOPIC_RELINK:
         return apply_relink(catalogue, payload);
     case LEAT_TOPIC_PROTECT:

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/grants.h"
 #include "base/log_names.h"
 #include "tally.h"
 #include "topics.h"
@@ -418,6 +419,26 @@ static int judge_on_topic(const struct trial *trial)
     }
 }
 
+static int judge_grant(const struct trial *trial)
+{
+    const struct leat_label_row *label = catalogue_label(trial->catalogue, trial->head->result);
+    const struct leat_title_row *title = catalogue_title(trial->catalogue, trial->head->result);
+    const struct leat_grant_set set =
+        leat_grant_set_of(&trial->head->row.access, &trial->request->title);
+    bool is_topic = label && label->role == LEAT_LABEL_TOPIC;
+    if (trial->catalogue->feature_level < LEAT_FEATURE_LEVEL_GRANTS)
+        return refuse(trial, LEAT_EVERSION, "this needs feature level %u",
+                      LEAT_FEATURE_LEVEL_GRANTS);
+    if (!is_topic && title && title->name[0] != 0)
+        return refuse(trial, LEAT_EINVAL, "a group's log takes at most %u grants", LEAT_GRANTS_MAX);
+    int rc = is_topic ? find_topic(trial, &label) : LEAT_OK;
+    if (rc == LEAT_OK)
+        rc = judge_as_log(trial, LEAT_CATALOGUE_ALLOW, trial->head->result);
+    return rc != LEAT_OK || leat_grant_set_is_legal(&set)
+               ? rc
+               : refuse(trial, LEAT_EINVAL, "a grant is not valid");
+}
+
 static int judge_protect(const struct trial *trial, const struct leat_catalogue_row *row)
 {
     unsigned role = trial->catalogue->labels[row - trial->catalogue->rows].role;
@@ -473,6 +494,8 @@ int topic_judge(const struct topic_judgement *judgement, const struct leat_catal
     case LEAT_TOPIC_CONFIGURE:
     case LEAT_TOPIC_ALLOW:
         return judge_on_topic(&trial);
+    case LEAT_TOPIC_GRANT:
+        return judge_grant(&trial);
     case LEAT_TOPIC_RELINK:
     case LEAT_TOPIC_PROTECT:
     case LEAT_TOPIC_NEW_HISTORY:

@@ -15,6 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/grants.h"
 #include "base/json.h"
 #include "control_private.h"
 #include "leat/error.h"
@@ -226,10 +227,15 @@ static const char *action_of(const union leat_control_packet *request)
         [LEAT_CLUSTER_UNPIN] = "log unpin",
     };
     static const char *const of_topic[] = {
-        [LEAT_TOPIC_CREATE] = "topic create",    [LEAT_TOPIC_GROW] = "topic grow",
-        [LEAT_TOPIC_DELETE] = "topic rm",        [LEAT_TOPIC_CONFIGURE] = "topic configure",
-        [LEAT_TOPIC_ALLOW] = "topic allow",      [LEAT_TOPIC_CREATE_LOG] = "log create",
-        [LEAT_TOPIC_RELINK] = "consumer relink", [LEAT_TOPIC_NEW_HISTORY] = "log new-history",
+        [LEAT_TOPIC_CREATE] = "topic create",
+        [LEAT_TOPIC_GROW] = "topic grow",
+        [LEAT_TOPIC_DELETE] = "topic rm",
+        [LEAT_TOPIC_CONFIGURE] = "topic configure",
+        [LEAT_TOPIC_ALLOW] = "topic allow",
+        [LEAT_TOPIC_GRANT] = "allow",
+        [LEAT_TOPIC_CREATE_LOG] = "log create",
+        [LEAT_TOPIC_RELINK] = "consumer relink",
+        [LEAT_TOPIC_NEW_HISTORY] = "log new-history",
         [LEAT_TOPIC_PROTECT] = "log protect",
     };
     if (request->head.kind == LEAT_CONTROL_TOPIC)
@@ -262,11 +268,10 @@ static bool is_administrative(const struct control_connection *connection)
     }
 }
 
-static void add_grants(cJSON *line, const struct leat_access *access)
+static void add_grants(cJSON *grants, const struct leat_access *access)
 {
     static const char *const whos[] = {"nobody", "user", "group", "everyone"};
     static const char *const verbs[] = {"read", "append", "trim", "admin"};
-    cJSON *grants = cJSON_AddArrayToObject(line, "grants");
     for (unsigned i = 0; i < LEAT_GRANTS_MAX; i++) {
         char text[64];
         char joint = ':';
@@ -298,7 +303,7 @@ static void add_change(cJSON *line, const struct leat_catalogue_payload *change,
     if (change->row.flags & LEAT_ROW_TIERED)
         leat_json_add_integer(line, "local_bytes", leat_row_local_bytes(&change->row));
     if (change->operation == LEAT_CATALOGUE_ALLOW)
-        add_grants(line, &change->row.access);
+        add_grants(cJSON_AddArrayToObject(line, "grants"), &change->row.access);
     if (change->reserved & LEAT_CATALOGUE_FORCED)
         cJSON_AddTrueToObject(line, "forced");
 }
@@ -345,6 +350,12 @@ static void add_topic(cJSON *line, const struct leat_control_topic *request, uin
     struct leat_catalogue_payload change = request->head.change;
     change.operation = topic->operation < COUNT_OF(as_change) ? as_change[topic->operation] : 0;
     add_change(line, &change, result);
+    if (topic->operation == LEAT_TOPIC_GRANT) {
+        const struct leat_grant_set set = leat_grant_set_of(&change.row.access, &topic->title);
+        cJSON *grants = cJSON_AddArrayToObject(line, "grants");
+        for (uint32_t i = 0; i < set.count; i++)
+            add_grants(grants, &set.parts[i]);
+    }
     if (topic->operation == LEAT_TOPIC_CREATE) {
         cJSON_DeleteItemFromObjectCaseSensitive(line, "name");
         add_untrusted(line, "name", topic->title.name, sizeof(topic->title.name));

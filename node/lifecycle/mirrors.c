@@ -28,7 +28,7 @@ static bool mirrors_hear_leader(struct node_worker *worker, uint32_t log_id)
 static int mirrors_judge(struct node_worker *worker, struct node_command *command)
 {
     const struct node_user *user = command->user;
-    struct leat_access access;
+    struct leat_grant_set access;
     uint64_t version = 0;
     bool is_known;
     if (!user)
@@ -39,11 +39,11 @@ static int mirrors_judge(struct node_worker *worker, struct node_command *comman
     if (!is_known)
         return LEAT_ENOLOG;
     if (user->operates ||
-        leat_access_verbs(&access, user->uid, user->groups, user->group_count) != 0)
+        leat_grant_set_verbs(&access, user->uid, user->groups, user->group_count) != 0)
         return LEAT_OK;
     snprintf(command->text, command->text_bytes,
              "user %u may not use log %u, which belongs to user %u", user->uid, command->log_id,
-             access.owner_uid);
+             access.parts[0].owner_uid);
     return LEAT_EACCESS;
 }
 

@@ -26,6 +26,7 @@
 #include "base/assert.h"
 #include "base/base_frame.h"
 #include "base/frame.h"
+#include "base/grants.h"
 #include "base/records.h"
 #include "base/ring.h"
 #include "base/trace.h"
@@ -215,7 +216,7 @@ struct log_samples {
 /* The log's row of the access table (log_access.c). */
 struct log_access {
     bool is_known; /* as of this version */
-    struct leat_access rights;
+    struct leat_grant_set rights;
     uint64_t version;
     struct logger_rate audit_rate;
 };

@@ -19,7 +19,8 @@ int log_user_verbs(struct node_log *log, const struct node_user *user, unsigned 
                     &log->access.rights, &log->access.is_known) == ACCESS_BUSY ||
         !log->access.is_known)
         return LEAT_EAGAIN;
-    *ret_verbs = leat_access_verbs(&log->access.rights, user->uid, user->groups, user->group_count);
+    *ret_verbs =
+        leat_grant_set_verbs(&log->access.rights, user->uid, user->groups, user->group_count);
     return LEAT_OK;
 }
 
@@ -49,7 +50,7 @@ int command_judge_access(struct node_log *log, struct node_command *command)
     if (rc == LEAT_EACCESS)
         snprintf(command->text, command->text_bytes,
                  "user %u may not %s log %u, which belongs to user %u", command->user->uid,
-                 needs[command->kind].name, log->id, log->access.rights.owner_uid);
+                 needs[command->kind].name, log->id, log->access.rights.parts[0].owner_uid);
     return rc;
 }
 

@@ -42,7 +42,7 @@ static uint32_t uid_of(const struct node_log *log, uint32_t session)
 static bool administers(const struct node_log *log, uint32_t uid)
 {
     return uid == NODE_ADMIN_OPERATOR ||
-           (leat_access_verbs(&log->access.rights, uid, NULL, 0) & LEAT_ACCESS_ADMIN);
+           (leat_grant_set_verbs(&log->access.rights, uid, NULL, 0) & LEAT_ACCESS_ADMIN);
 }
 
 /* ---- SV7, SV10 ---- */

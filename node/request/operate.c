@@ -159,7 +159,7 @@ static int operate_may_close(struct node_log *log, struct node_command *command)
         snprintf(command->text, command->text_bytes,
                  "user %u may close only its own sessions in log %u; ask the log's owner (user %u) "
                  "or an operator",
-                 command->uid, log->id, log->access.rights.owner_uid);
+                 command->uid, log->id, log->access.rights.parts[0].owner_uid);
     return rc;
 }
 

@@ -245,7 +245,7 @@ static int session_fence(struct node_log *log, const struct leat_uuid *client, u
     if (rc != LEAT_EACCESS)
         return rc;
     struct leat_refused_payload refused = {.error = LEAT_EPERM,
-                                           .detail = log->access.rights.owner_uid};
+                                           .detail = log->access.rights.parts[0].owner_uid};
     return log_append(log, LEAT_FRAME_REFUSED, session, append->sequence, &refused,
                       sizeof(refused));
 }

@@ -73,6 +73,7 @@ int topics_append(struct request_table *requests, uint32_t uid)
         [LEAT_TOPIC_DELETE] = "is deleted with its topic",
         [LEAT_TOPIC_CONFIGURE] = "has its topic configured",
         [LEAT_TOPIC_ALLOW] = "has its topic given new grants",
+        [LEAT_TOPIC_GRANT] = "is given new grants",
         [LEAT_TOPIC_CREATE_LOG] = "is created",
         [LEAT_TOPIC_RELINK] = "is given to its restored source",
         [LEAT_TOPIC_NEW_HISTORY] = "is given a new history id",

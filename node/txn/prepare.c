@@ -76,14 +76,17 @@ static int part_judge_access(const struct node_log *log, const struct leat_part_
 {
     uint32_t uid = node_client_uid(&view->head.name.client);
     for (unsigned i = 0; uid != NODE_ADMIN_OPERATOR && i < view->head.count; i++) {
-        struct leat_access rights;
+        struct leat_grant_set rights;
+        unsigned verbs = 0;
         uint64_t version = 1; /* odd, so never the table's */
         bool is_known = false;
         if (access_read(log->table->catalogue->access, view->participants[i].log_id, &version,
                         &rights, &is_known) != ACCESS_NEW)
             return LEAT_EAGAIN;
-        if (is_known &&
-            !(leat_access_verbs(&rights, uid, rights.ids, LEAT_GRANTS_MAX) & LEAT_ACCESS_APPEND))
+        for (const struct leat_access *part = rights.parts; part < rights.parts + rights.count;
+             part++)
+            verbs |= leat_access_verbs(part, uid, part->ids, LEAT_GRANTS_MAX);
+        if (is_known && !(verbs & LEAT_ACCESS_APPEND))
             return LEAT_EACCESS;
     }
     return LEAT_OK;

@@ -67,7 +67,8 @@
     N(LEAT_TOPIC_DELETE)                                                                           \
     N(LEAT_TOPIC_CONFIGURE)                                                                        \
     N(LEAT_TOPIC_ALLOW)                                                                            \
-    N(LEAT_TOPIC_CREATE_LOG) N(LEAT_TOPIC_RELINK) N(LEAT_TOPIC_NEW_HISTORY) N(LEAT_TOPIC_PROTECT)
+    N(LEAT_TOPIC_CREATE_LOG)                                                                       \
+    N(LEAT_TOPIC_RELINK) N(LEAT_TOPIC_NEW_HISTORY) N(LEAT_TOPIC_PROTECT) N(LEAT_TOPIC_GRANT)
 #define LABEL_ROLES(N)                                                                             \
     N(LEAT_LABEL_PLAIN)                                                                            \
     N(LEAT_LABEL_TOPIC)                                                                            \
@@ -81,7 +82,9 @@
     N(LEAT_LABEL_COMMANDS) N(LEAT_LABEL_OUTPUT) N(LEAT_LABEL_SNAPSHOTS) N(LEAT_LABEL_CONTROL)
 #define SETTING_KEYS(N)                                                                            \
     N(LEAT_SETTING_NONE)                                                                           \
-    N(LEAT_SETTING_COMPACT_LAG_NS) N(LEAT_SETTING_TOMBSTONE_NS) N(LEAT_SETTING_EXPIRE_NS)
+    N(LEAT_SETTING_COMPACT_LAG_NS)                                                                 \
+    N(LEAT_SETTING_TOMBSTONE_NS) N(LEAT_SETTING_EXPIRE_NS) N(LEAT_SETTING_EXPIRE_BYTES)            \
+        N(LEAT_SETTING_COMPACT_WITHIN_S)
 #define ACCESS_VERBS(N)                                                                            \
     N(LEAT_ACCESS_READ) N(LEAT_ACCESS_APPEND) N(LEAT_ACCESS_TRIM) N(LEAT_ACCESS_ADMIN)
 #define ACCESS_WHO(N) N(LEAT_ACCESS_USER) N(LEAT_ACCESS_GROUP) N(LEAT_ACCESS_EVERYONE)

@@ -24,7 +24,7 @@ static void put(uint32_t count, uint32_t step)
 static void logs_are_found_by_id(void **state)
 {
     (void)state;
-    struct leat_access access;
+    struct leat_grant_set access;
     uint64_t version = 0;
     bool is_known = true;
     assert_int_equal(access_read(&table, 1, &version, &access, &is_known), ACCESS_SAME);
@@ -33,7 +33,7 @@ static void logs_are_found_by_id(void **state)
         version = 0;
         assert_int_equal(access_read(&table, 1 + 3 * i, &version, &access, &is_known), ACCESS_NEW);
         assert_true(is_known);
-        assert_int_equal(access.owner_uid, i);
+        assert_int_equal(access.parts[0].owner_uid, i);
         assert_int_equal(access_read(&table, 1 + 3 * i, &version, &access, &is_known), ACCESS_SAME);
         version = 0;
         assert_int_equal(access_read(&table, 2 + 3 * i, &version, &access, &is_known), ACCESS_NEW);
@@ -61,14 +61,14 @@ static void no_row_is_read_in_parts(void **state)
     uint64_t version = 0;
     assert_int_equal(pthread_create(&writer, NULL, write_rounds, NULL), 0);
     for (bool ended = false; !ended;) {
-        struct leat_access access = {0};
+        struct leat_grant_set access = {0};
         bool is_known = false;
         ended = atomic_load(&table.version) >= 2 * ROUNDS;
         if (access_read(&table, 3, &version, &access, &is_known) != ACCESS_NEW || !is_known)
             continue;
-        assert_true(access.owner_uid == 1 || access.owner_uid == 2);
+        assert_true(access.parts[0].owner_uid == 1 || access.parts[0].owner_uid == 2);
         for (unsigned i = 0; i < LEAT_GRANTS_MAX; i++)
-            assert_int_equal(access.ids[i], access.owner_uid);
+            assert_int_equal(access.parts[0].ids[i], access.parts[0].owner_uid);
         seen++;
     }
     pthread_join(writer, NULL);

@@ -71,7 +71,7 @@ _leat() {
     'log trim') options='--position --offset --keep-bytes --force' logs=true ;;
     'log rm' | 'log delete' | 'log remove') options='--yes --force' logs=true ;;
     'topic create') options='--partitions --replicas --local-bytes --segment --arena --largest-entry --replicated --retention-bytes
-      --retention-age --allow --timeout --compact --compact-lag --tombstone-age' ;;
+      --retention-age --allow --timeout --compact --compact-lag --compact-within --tombstone-age' ;;
     'topic grow') options='--partitions --timeout' topics=true ;;
     'topic compact') options='--accept-loss --memory --rate --timeout --quiet' topics=true ;;
     'group ls' | groups) options='--topic --partitions' ;;
@@ -80,7 +80,7 @@ _leat() {
     'log new-history') options=--all logs=true ;;
     'topic ls' | topics) options=--names ;;
     'topic info' | 'topic allow') topics=true ;;
-    'topic configure') options='--retention-bytes --retention-age --compact-lag --local-bytes --tombstone-age' topics=true ;;
+    'topic configure') options='--retention-bytes --retention-age --compact-lag --compact-within --local-bytes --tombstone-age' topics=true ;;
     'topic rm') options=--yes topics=true ;;
     'consumer ls' | consumers) options='--topic --log --partitions' ;;
     'consumer rm') options='--topic --log' ;;

@@ -181,6 +181,12 @@ void gateway_logout(struct gateway_connection *connection);
 bool gateway_is_logged_in(const struct gateway_connection *connection);
 /* The uid of the user. An anonymous connection has the gateway's own. */
 uint32_t gateway_uid(const struct gateway_connection *connection);
+/* The name of the user, or NULL. */
+const char *gateway_user_name(const struct gateway_connection *connection);
+/* The name of the next user with this uid, or NULL. *cursor begins at 0. */
+const char *gateway_user_next(uint32_t uid, uint32_t *cursor);
+/* All grants of a log, of which some may be empty. They last until the next turn of the loop. */
+const struct leat_grant *gateway_grants(const struct leat_log_entry *entry, unsigned *ret_count);
 /* Whether the connection is logged in and may do this to the log. Call it for every request. It
  * reads a copy of the catalogue that is refreshed four times a second. */
 bool gateway_may(const struct gateway_connection *connection, uint32_t log, enum leat_may may);

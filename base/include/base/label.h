@@ -63,6 +63,8 @@ enum leat_setting_key {
     LEAT_SETTING_COMPACT_LAG_NS = 1,
     LEAT_SETTING_TOMBSTONE_NS = 2,
     LEAT_SETTING_EXPIRE_NS = 3,
+    LEAT_SETTING_EXPIRE_BYTES = 4,
+    LEAT_SETTING_COMPACT_WITHIN_S = 5,
 };
 
 /* A topic without a title has the stem of its marker's name, and no settings. */
@@ -84,7 +86,8 @@ enum leat_topic_operation {
     LEAT_TOPIC_RELINK = 7,      /* row.log_id of a consumer; label.parent */
     LEAT_TOPIC_NEW_HISTORY = 8, /* row.log_id; 0: every log */
     LEAT_TOPIC_PROTECT = 9,     /* row.log_id of a plain log, which becomes a service's; level 5 */
-    LEAT_TOPIC_OPERATION_LAST = LEAT_TOPIC_PROTECT,
+    LEAT_TOPIC_GRANT = 10,      /* ALLOW for a topic or one log, with a title (grants.h); level 6 */
+    LEAT_TOPIC_OPERATION_LAST = LEAT_TOPIC_GRANT,
 };
 
 /* It goes with a struct leat_catalogue_payload whose operation is 0, and uses that one's row.

@@ -140,7 +140,7 @@ struct backup_log {
     struct leat_log_entry entry;
     bool has_label; /* the cluster stored it. A restore derives the others */
     struct leat_label_row label;
-    struct leat_title_row title; /* its name is empty: it has none */
+    struct leat_title_row title; /* without a name, it holds only further grants */
     uint32_t replication_factor;
     uint64_t local_bytes;
     uint32_t is_sparse;
@@ -183,6 +183,7 @@ struct backup_log {
     uint32_t restored_id;
     struct {
         struct leat_log_entry entry; /* before the restore; id 0: the cluster lacked the log */
+        struct leat_title_row title;
         struct leat_uuid uuid;
         uint64_t fence_epoch;
         bool is_changed; /* its settings may differ from `entry` now */

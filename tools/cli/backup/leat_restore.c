@@ -15,6 +15,7 @@
 #include "leat/admin.h"
 #include "log/leat_tier.h"
 #include "backup/backup.h"
+#include "client/grants.h"
 #include "common/leat_view.h"
 
 static const char help[] =
@@ -147,6 +148,8 @@ static int restore_prepare(struct restore *restore)
         struct leat_log_entry *entry = &backup->logs[i].entry;
         if (leat_title_setting(&backup->logs[i].title, LEAT_SETTING_EXPIRE_NS, 0) != 0)
             (void)leat_title_set(&backup->logs[i].title, LEAT_SETTING_EXPIRE_NS, 0);
+        if (leat_title_setting(&backup->logs[i].title, LEAT_SETTING_EXPIRE_BYTES, 0) != 0)
+            (void)leat_title_set(&backup->logs[i].title, LEAT_SETTING_EXPIRE_BYTES, 0);
         if (!backup_holds_offsets(&backup->logs[i]) &&
             backup_service_flag(&backup->logs[i]) != LEAT_LABEL_CONTROL)
             entry->retention_bytes = entry->retention_ns = 0;
@@ -254,6 +257,14 @@ static int log_fence(const struct cli_common *common, const struct backup_log *l
     return rc == LEAT_OK || rc == LEAT_EFENCEDOUT ? CLI_OK : cli_fail_append(common, rc);
 }
 
+static int log_allow(const char *socket, uint32_t log, const struct leat_log_entry *entry,
+                     const struct leat_title_row *title, char *why, size_t why_bytes)
+{
+    struct leat_grant grants[LEAT_ALLOW_GRANTS];
+    unsigned count = client_grants_of(entry, title, grants);
+    return leat_log_allow(socket, log, grants, count, why, why_bytes);
+}
+
 /* A log that keeps its settings still gets a fence that it has lost. */
 static int log_settle(struct restore *restore, struct backup_log *log)
 {
@@ -263,8 +274,7 @@ static int log_settle(struct restore *restore, struct backup_log *log)
     int exit_code = log->fence_epoch > log->found.fence_epoch ? log_fence(common, log) : CLI_OK;
     if (exit_code != CLI_OK || log->keeps_settings)
         return exit_code;
-    int rc = leat_log_allow(common->socket, log->restored_id, entry->grants, LEAT_LOG_GRANTS, why,
-                            sizeof(why));
+    int rc = log_allow(common->socket, log->restored_id, entry, &log->title, why, sizeof(why));
     if (rc == LEAT_OK) /* last, because it ends LEAT_RETENTION_RESTORING */
         rc = leat_log_configure(common->socket, log->restored_id, entry->retention_bytes,
                                 entry->retention_ns, why, sizeof(why));
@@ -393,7 +403,7 @@ static void restore_undo(const struct backup *backup, bool removes_new)
         if (!log->found.is_changed)
             continue;
         if (rc == LEAT_OK || rc == LEAT_ENOLOG)
-            rc = leat_log_allow(socket, old->log, old->grants, LEAT_LOG_GRANTS, NULL, 0);
+            rc = log_allow(socket, old->log, old, &log->found.title, NULL, 0);
         if (rc == LEAT_OK)
             rc = leat_log_configure(socket, old->log, old->retention_bytes, old->retention_ns, NULL,
                                     0);

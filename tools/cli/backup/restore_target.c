@@ -38,6 +38,14 @@ static const char *settings_differ(const struct leat_log_entry *entry,
     return same_grants ? "retention" : "retention and grants";
 }
 
+static bool further_grants_differ(const struct leat_title_row *one,
+                                  const struct leat_title_row *other)
+{
+    return one->name[0] == 0 && other->name[0] == 0 &&
+           (memcmp(one->keys, other->keys, sizeof(one->keys)) != 0 ||
+            memcmp(one->values, other->values, sizeof(one->values)) != 0);
+}
+
 /* Decides whether the restore changes a log that the cluster has. A new cluster's default log is
  * never created, so it takes the backup's settings even if there are no records. */
 static int log_judge(const struct cli_common *common, const struct restore_target *target,
@@ -45,6 +53,8 @@ static int log_judge(const struct cli_common *common, const struct restore_targe
 {
     const struct leat_log_entry *found = &log->found.entry;
     const char *difference = settings_differ(found, &log->entry);
+    if (!difference && further_grants_differ(&log->found.title, &log->title))
+        difference = "grants";
     bool is_default = found->log == LEAT_DEFAULT_LOG;
     bool is_unfinished = leat_is_restoring(found->retention_ns);
     bool is_untouched = next_offset == 0 || !settings_differ(found, &(struct leat_log_entry){0});
@@ -135,6 +145,8 @@ static int log_find(struct backup *backup, const struct restore_target *target,
     if (row == LEAT_NO_ROW)
         return CLI_OK;
     const struct leat_log_entry found = target->catalogue->entries[row];
+    const struct leat_title_row *title = client_catalogue_title(target->catalogue, found.log);
+    log->found.title = title ? *title : (struct leat_title_row){0};
     log->found.uuid = target->catalogue->labels[row].uuid;
     if (((log->label.flags | target->catalogue->labels[row].flags) & LEAT_LABEL_COMPACTED) &&
         !leat_uuid_equal(&log->found.uuid, &log->label.uuid))

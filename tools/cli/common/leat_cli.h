@@ -344,7 +344,10 @@ bool cli_cluster_socket(char path[256]);
 /* Adds the grants of a text, with commas between them, to `count` many. CLI_OK or an exit code
  * after its line. */
 int cli_grants(const struct cli_common *common, const char *text, struct leat_grant *grants,
-               unsigned *count);
+               unsigned most, unsigned *count);
+/* All grants of a log. It asks the node once in a command, and only if the entry may lack some. */
+const struct leat_grant *cli_log_grants(const struct cli_common *common,
+                                        const struct leat_log_entry *entry, unsigned *ret_count);
 /* The WHO of a grant, without rights. */
 bool cli_grantee(const char *text, struct leat_grant *ret_grant);
 /* As cli_grants() takes it. */

@@ -11,12 +11,13 @@
 #include <string.h>
 
 #include "common/leat_cli.h"
+#include "leat/admin.h"
 
 static const char allow_help[] =
     "usage: leat log allow LOG GRANT... [--json] [--socket PATH | --config FILE]\n"
     "\n"
     "Sets who may use a log besides its owner, the nodes' user and root. The grants, at most\n"
-    "four, replace all earlier ones. 'nobody' removes all grants.\n"
+    "32, replace all earlier ones. 'nobody' removes all grants.\n"
     "\n"
     "  GRANT  WHO:RIGHT[+RIGHT...]\n"
     "  WHO    user:NAME, group:NAME, or everyone (all users who may attach to a node)\n"
@@ -90,9 +91,9 @@ static bool read_grant(char *text, struct leat_grant *ret_grant)
 }
 
 int cli_grants(const struct cli_common *common, const char *text, struct leat_grant *grants,
-               unsigned *count)
+               unsigned most, unsigned *count)
 {
-    char copy[512], word_text[512], *rest;
+    char copy[2048], word_text[2048], *rest;
     if (strcmp(text, "nobody") == 0)
         return CLI_OK;
     if ((size_t)snprintf(copy, sizeof(copy), "%s", text) >= sizeof(copy))
@@ -100,10 +101,11 @@ int cli_grants(const struct cli_common *common, const char *text, struct leat_gr
                          sizeof(copy) - 1);
     for (char *word = strtok_r(copy, ",", &rest); word; word = strtok_r(NULL, ",", &rest)) {
         strcpy(word_text, word); /* a part of `copy` */
-        if (*count == LEAT_LOG_GRANTS)
-            return cli_usage(common,
-                             "too many grants, expected at most %u: put several users in a group",
-                             LEAT_LOG_GRANTS);
+        if (*count == most)
+            return cli_usage(common, "too many grants, expected at most %u: %s", most,
+                             most < LEAT_ALLOW_GRANTS
+                                 ? "leat log allow and leat topic allow take more"
+                                 : "put several users in a group");
         if (!read_grant(word, &grants[*count]))
             return cli_usage(common,
                              "'%s' is not a grant, expected user:NAME, group:NAME (a name on this "
@@ -112,6 +114,28 @@ int cli_grants(const struct cli_common *common, const char *text, struct leat_gr
         (*count)++;
     }
     return CLI_OK;
+}
+
+const struct leat_grant *cli_log_grants(const struct cli_common *common,
+                                        const struct leat_log_entry *entry, unsigned *ret_count)
+{
+    static struct leat_log_grants *logs;
+    static size_t count;
+    if (!logs && entry->grants[LEAT_LOG_GRANTS - 1].grantee != LEAT_GRANT_NOBODY) {
+        size_t most = leat_limits()->logs_max;
+        logs = calloc(most, sizeof(*logs));
+        int rc = logs ? leat_logs_grants(common->socket, logs, most, &count) : LEAT_ENOMEM;
+        if (rc != LEAT_OK)
+            cli_warn(common, "only the first four grants are shown: %s", leat_error_text(rc));
+    }
+    for (size_t i = 0; logs && i < count; i++) {
+        if (logs[i].log == entry->log) {
+            *ret_count = logs[i].count;
+            return logs[i].grants;
+        }
+    }
+    *ret_count = LEAT_LOG_GRANTS;
+    return entry->grants;
 }
 
 const char *cli_grant_text(const struct leat_grant *grant, char buffer[96])
@@ -140,7 +164,7 @@ int cli_log_allow(int count, char **arguments)
     struct cli_common common = {.name = "log allow", .help = allow_help, .changes_catalogue = true};
     const char *option = NULL;
     char explanation[512] = "";
-    struct leat_grant grants[LEAT_LOG_GRANTS];
+    struct leat_grant grants[LEAT_ALLOW_GRANTS];
     unsigned grant_count = 0;
     uint32_t log;
     const struct cli_option options[] = {{"log", CLI_TEXT, &option, NULL}};
@@ -154,7 +178,8 @@ int cli_log_allow(int count, char **arguments)
     for (int i = 0; i < common.operand_count && exit_code == CLI_OK; i++) {
         if (common.operand_count > 1 && strcmp(common.operands[i], "nobody") == 0)
             cli_warn(&common, "'nobody' has no effect together with other grants");
-        exit_code = cli_grants(&common, common.operands[i], grants, &grant_count);
+        exit_code =
+            cli_grants(&common, common.operands[i], grants, LEAT_ALLOW_GRANTS, &grant_count);
     }
     if (exit_code != CLI_OK)
         return exit_code;

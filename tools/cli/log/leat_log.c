@@ -90,18 +90,21 @@ static const char rm_help[] =
     "example:\n"
     "  leat log rm orders --yes\n";
 
-static void log_allowed_json(cJSON *object, const struct leat_log_entry *entry)
+static void log_allowed_json(const struct cli_common *common, cJSON *object,
+                             const struct leat_log_entry *entry)
 {
     char text[96];
     cJSON *allowed = cJSON_AddArrayToObject(object, "allowed");
-    for (unsigned i = 0; i < LEAT_LOG_GRANTS; i++) {
-        if (entry->grants[i].grantee != LEAT_GRANT_NOBODY)
-            cJSON_AddItemToArray(allowed,
-                                 cJSON_CreateString(cli_grant_text(&entry->grants[i], text)));
+    unsigned count;
+    const struct leat_grant *grants = cli_log_grants(common, entry, &count);
+    for (unsigned i = 0; i < count; i++) {
+        if (grants[i].grantee != LEAT_GRANT_NOBODY)
+            cJSON_AddItemToArray(allowed, cJSON_CreateString(cli_grant_text(&grants[i], text)));
     }
 }
 
-void cli_add_settings(cJSON *object, const struct leat_log_entry *entry)
+void cli_add_settings(const struct cli_common *common, cJSON *object,
+                      const struct leat_log_entry *entry)
 {
     cli_add_number(object, "segment", entry->segment_bytes);
     cli_add_number(object, "arena", entry->arena_bytes);
@@ -111,14 +114,15 @@ void cli_add_settings(cJSON *object, const struct leat_log_entry *entry)
     cli_add_number(object, "retention_ns", entry->retention_ns);
     cli_add_number(object, "created_ns", entry->created_ns);
     cli_add_number(object, "owner", entry->owner_uid);
-    log_allowed_json(object, entry);
+    log_allowed_json(common, object, entry);
 }
 
-static void log_json(cJSON *object, const struct leat_log_entry *entry, const cJSON *placement)
+static void log_json(const struct cli_common *common, cJSON *object,
+                     const struct leat_log_entry *entry, const cJSON *placement)
 {
     cli_add_number(object, "log", entry->log);
     cJSON_AddStringToObject(object, "name", entry->name);
-    cli_add_settings(object, entry);
+    cli_add_settings(common, object, entry);
     cli_placement_put(object, placement);
 }
 
@@ -185,7 +189,7 @@ static int create_run(const struct cli_common *common, const struct leat_log_ent
         return exit_code;
     cJSON *object = cJSON_CreateObject();
     cJSON *view = cli_view_try(common->socket);
-    log_json(object, &made, cli_view_log(view, log));
+    log_json(common, object, &made, cli_view_log(view, log));
     cJSON_Delete(view);
     cli_put_json(object);
     return CLI_OK;
@@ -239,7 +243,8 @@ int cli_log_create(int count, char **arguments)
         return cli_usage(&common, "--replicas is %" PRIu64 ", expected 1, 3, 5 or 7", replicas);
     exit_code = create_check(&common, entry_bytes);
     for (unsigned i = 0; i < allow.count && exit_code == CLI_OK; i++)
-        exit_code = cli_grants(&common, allow.items[i], settings.grants, &grant_count);
+        exit_code =
+            cli_grants(&common, allow.items[i], settings.grants, LEAT_LOG_GRANTS, &grant_count);
     if (exit_code == CLI_OK)
         exit_code = cli_tier_check(&common, local_bytes,
                                    settings.segment_bytes ? settings.segment_bytes : 16u << 20);
@@ -310,7 +315,7 @@ int cli_log_ls(int count, char **arguments)
         cJSON *logs = cJSON_AddArrayToObject(object, "logs");
         for (size_t i = 0; i < log_count; i++) {
             cJSON *one = cJSON_CreateObject();
-            log_json(one, &entries[i], cli_view_seek(view, entries[i].log, &at));
+            log_json(&common, one, &entries[i], cli_view_seek(view, entries[i].log, &at));
             cJSON_AddItemToArray(logs, one);
         }
         cli_put_json(object);
@@ -325,7 +330,7 @@ int cli_log_ls(int count, char **arguments)
     return CLI_OK;
 }
 
-void cli_settings_print(const struct leat_log_entry *entry)
+void cli_settings_print(const struct cli_common *common, const struct leat_log_entry *entry)
 {
     char text[96];
     if (entry->created_ns == 0)
@@ -338,20 +343,23 @@ void cli_settings_print(const struct leat_log_entry *entry)
     printf("largest entry  %s\n", leat_size_text(entry->entry_bytes_max, text));
     printf("replicated     %s\n", entry->accepts_replicated ? "yes" : "no");
     printf("retention      %s\n", cli_retention_text(entry, text));
-    for (unsigned i = 0; i < LEAT_LOG_GRANTS; i++) {
-        if (entry->grants[i].grantee != LEAT_GRANT_NOBODY)
-            printf("allowed        %s\n", cli_grant_text(&entry->grants[i], text));
+    unsigned count;
+    const struct leat_grant *grants = cli_log_grants(common, entry, &count);
+    for (unsigned i = 0; i < count; i++) {
+        if (grants[i].grantee != LEAT_GRANT_NOBODY)
+            printf("allowed        %s\n", cli_grant_text(&grants[i], text));
     }
 }
 
-static void info_print(const struct leat_log_entry *entry, const struct leat_log_label *label,
-                       const cJSON *state, const cJSON *placement)
+static void info_print(const struct cli_common *common, const struct leat_log_entry *entry,
+                       const struct leat_log_label *label, const cJSON *state,
+                       const cJSON *placement)
 {
     char text[96];
     uint64_t base_pos = cli_json_number(state, "base");
     uint64_t commit_d = cli_json_number(state, "commit_durable");
     printf("log            %" PRIu32 ", %s\n", entry->log, entry->name);
-    cli_settings_print(entry);
+    cli_settings_print(common, entry);
     if (cli_json_number(placement, "sparse"))
         printf("sparse         yes\n");
     cli_tier_print(placement, state);
@@ -377,18 +385,18 @@ static void info_print(const struct leat_log_entry *entry, const struct leat_log
 }
 
 /* `state` is NULL for a log without a copy on this node. */
-static void info_json(const struct leat_log_entry *entry, const struct leat_log_label *label,
-                      const cJSON *state, const cJSON *view)
+static void info_json(const struct cli_common *common, const struct leat_log_entry *entry,
+                      const struct leat_log_label *label, const cJSON *state, const cJSON *view)
 {
     const cJSON *placement = cli_view_log(view, entry->log);
     cJSON *object = state ? cJSON_Duplicate(state, true) : cJSON_CreateObject();
     if (state) {
         cJSON_DeleteItemFromObjectCaseSensitive(object, "session_rows");
         cli_add_number(object, "created_ns", entry->created_ns);
-        log_allowed_json(object, entry);
+        log_allowed_json(common, object, entry);
         cli_placement_put(object, placement);
     } else {
-        log_json(object, entry, placement);
+        log_json(common, object, entry, placement);
         cJSON_AddStringToObject(object, "role", "none");
         cli_add_number(object, "leader", cli_json_number(placement, "leader"));
     }
@@ -419,9 +427,9 @@ int cli_log_info(int count, char **arguments)
         return exit_code;
     cJSON *view = cli_view_try(common.socket);
     if (common.json)
-        info_json(&entry, &label, state, view);
+        info_json(&common, &entry, &label, state, view);
     else
-        info_print(&entry, &label, state, cli_view_log(view, log));
+        info_print(&common, &entry, &label, state, cli_view_log(view, log));
     cJSON_Delete(view);
     cJSON_Delete(state);
     return CLI_OK;

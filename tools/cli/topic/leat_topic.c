@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "client/progress.h"
+#include "leat/admin.h"
 #include "log/leat_tier.h"
 
 #define NAME_LENGTH_MAX     249u
@@ -24,6 +25,7 @@ static const char create_help[] =
     "  --partitions N          1 to 1024; leat topic grow adds more\n"
     "  --compact               eventually keep only the newest record of each key\n"
     "  --compact-lag TIME      records younger than this are not compacted [15m]\n"
+    "  --compact-within TIME   a record of this age starts a compaction; 0: none does [0]\n"
     "  --tombstone-age TIME    how long a compacted topic keeps a null value [1d]\n"
     "  --replicas N            of each partition: 1, 3, 5 or 7 [every node, up to 7; 3 in a\n"
     "                          cluster of more than 7 nodes]\n"
@@ -56,7 +58,8 @@ static const char grow_help[] =
 static const char configure_help[] =
     "usage: leat topic configure NAME [--retention-bytes SIZE] [--retention-age TIME]\n"
     "                            [--compact-lag TIME] [--tombstone-age TIME] [--json]\n"
-    "                            [--local-bytes SIZE] [--socket PATH | --config FILE]\n"
+    "                            [--compact-within TIME] [--local-bytes SIZE]\n"
+    "                            [--socket PATH | --config FILE]\n"
     "\n"
     "Sets the retention of every partition, and the times of a compacted topic. SIZE is per\n"
     "partition. A limit that is not given takes its value from partition 0. 0 removes a limit.\n"
@@ -122,6 +125,13 @@ static int topic_changed(const struct cli_common *common, int rc, const char *ex
     return exit_code;
 }
 
+/* Rounded up, so that only 0 gives 0. */
+static uint32_t seconds_of(uint64_t time_ns)
+{
+    uint64_t seconds = time_ns / CLI_SECOND_NS + (time_ns % CLI_SECOND_NS != 0);
+    return seconds < UINT32_MAX ? (uint32_t)seconds : UINT32_MAX;
+}
+
 static int partitions_check(const struct cli_common *common, bool is_given, uint64_t partitions)
 {
     if (!is_given)
@@ -153,7 +163,7 @@ static void progress_tell(uint32_t ready, uint32_t partitions)
 
 struct create_options {
     struct leat_topic_info info;
-    uint64_t partitions, replicas, entry_bytes, local_bytes, timeout_ns;
+    uint64_t partitions, replicas, entry_bytes, local_bytes, timeout_ns, within_ns;
     bool has_partitions, has_replicas, replicated, compact, has_lag, has_tombstone_age;
     struct cli_list allow;
 };
@@ -173,6 +183,8 @@ static int create_check(const struct cli_common *common, struct create_options *
         return exit_code;
     if (!create->compact && (create->has_lag || create->has_tombstone_age))
         return cli_usage(common, "--compact-lag and --tombstone-age need --compact");
+    if (!create->compact && create->within_ns != 0)
+        return cli_usage(common, "--compact-within needs --compact");
     if (create->compact && create->local_bytes != 0)
         return cli_usage(common, "--local-bytes does not apply to a compacted topic");
     if (create->has_replicas && (create->replicas % 2 == 0 || create->replicas > LEAT_REPLICAS_MAX))
@@ -183,10 +195,11 @@ static int create_check(const struct cli_common *common, struct create_options *
                          "--largest-entry is %" PRIu64 ", expected at most a quarter of --segment",
                          create->entry_bytes);
     for (unsigned i = 0; i < create->allow.count && exit_code == CLI_OK; i++)
-        exit_code =
-            cli_grants(common, create->allow.items[i], create->info.settings.grants, &grant_count);
+        exit_code = cli_grants(common, create->allow.items[i], create->info.settings.grants,
+                               LEAT_LOG_GRANTS, &grant_count);
     memcpy(create->info.name, name, strlen(name));
     create->info.flags = create->compact ? LEAT_TOPIC_COMPACTED : 0;
+    create->info.compact_within_s = seconds_of(create->within_ns);
     create->info.partitions = (uint32_t)create->partitions;
     create->info.replicas = (uint32_t)create->replicas;
     create->info.settings.entry_bytes_max = (uint32_t)create->entry_bytes;
@@ -217,6 +230,7 @@ int cli_topic_create(int count, char **arguments)
         {"timeout", CLI_SECONDS, &create.timeout_ns, NULL},
         {"compact", CLI_FLAG, &create.compact, NULL},
         {"compact-lag", CLI_TIME, &create.info.compact_lag_ns, &create.has_lag},
+        {"compact-within", CLI_TIME, &create.within_ns, NULL},
         {"tombstone-age", CLI_TIME, &create.info.tombstone_ns, &create.has_tombstone_age},
     };
     leat_topic_info_init(&create.info, sizeof(create.info));
@@ -295,8 +309,8 @@ int cli_topic_configure(int count, char **arguments)
     struct cli_common common = {
         .name = "topic configure", .help = configure_help, .changes_catalogue = true};
     char explanation[512] = "", retention[80];
-    uint64_t values[4] = {0}, partitions = 0, local_bytes = 0;
-    bool given[4] = {false}, has_local = false, has_partitions = false;
+    uint64_t values[5] = {0}, partitions = 0, local_bytes = 0;
+    bool given[5] = {false}, has_local = false, has_partitions = false;
     struct leat_topic_info topic;
     uint64_t *const settings[4] = {&topic.settings.retention_bytes, &topic.settings.retention_ns,
                                    &topic.compact_lag_ns, &topic.tombstone_ns};
@@ -305,22 +319,25 @@ int cli_topic_configure(int count, char **arguments)
         {"retention-age", CLI_TIME, &values[1], &given[1]},
         {"compact-lag", CLI_TIME, &values[2], &given[2]},
         {"tombstone-age", CLI_TIME, &values[3], &given[3]},
+        {"compact-within", CLI_TIME, &values[4], &given[4]},
         {"local-bytes", CLI_SIZE, &local_bytes, &has_local},
         {"partitions", CLI_NUMBER, &partitions, &has_partitions}, /* only to explain the refusal */
     };
-    int exit_code = cli_read(&common, options, 6, count, arguments);
+    int exit_code = cli_read(&common, options, 7, count, arguments);
     if (common.done)
         return exit_code;
     if (has_partitions)
         return cli_usage(&common, "--partitions cannot be changed here: see leat topic grow");
-    if (!given[0] && !given[1] && !given[2] && !given[3] && !has_local)
+    if (!given[0] && !given[1] && !given[2] && !given[3] && !given[4] && !has_local)
         return cli_usage(&common, "--local-bytes, --retention-bytes or --retention-age is missing");
     exit_code = cli_topic_operand(&common, &topic);
     if (exit_code != CLI_OK)
         return exit_code;
-    if ((given[2] || given[3]) && !(topic.flags & LEAT_TOPIC_COMPACTED))
-        return cli_usage(&common, "--compact-lag and --tombstone-age apply to a topic that was "
-                                  "created with --compact");
+    if ((given[2] || given[3] || given[4]) && !(topic.flags & LEAT_TOPIC_COMPACTED))
+        return cli_usage(
+            &common,
+            "--compact-within, --compact-lag and --tombstone-age apply to a topic that was "
+            "created with --compact");
     if (has_local)
         exit_code = cli_tier_check_retention(&common, &topic.settings, values[0]);
     if (has_local && exit_code == CLI_OK)
@@ -329,6 +346,7 @@ int cli_topic_configure(int count, char **arguments)
         return exit_code;
     for (unsigned i = 0; i < 4; i++)
         *settings[i] = given[i] ? values[i] : *settings[i];
+    topic.compact_within_s = given[4] ? seconds_of(values[4]) : topic.compact_within_s;
     int rc = leat_topic_alter(common.socket, &topic, explanation, sizeof(explanation));
     if (rc == LEAT_OK && !given[0] && !given[1])
         (void)snprintf(explanation, sizeof(explanation), "topic %s is configured", topic.name);
@@ -344,7 +362,7 @@ int cli_topic_allow(int count, char **arguments)
     struct cli_common common = {
         .name = "topic allow", .help = allow_help, .changes_catalogue = true};
     char explanation[512] = "";
-    struct leat_grant grants[LEAT_LOG_GRANTS];
+    struct leat_grant grants[LEAT_ALLOW_GRANTS];
     unsigned grant_count = 0;
     struct leat_topic_info topic;
     int exit_code = cli_read(&common, NULL, 0, count, arguments);
@@ -353,7 +371,8 @@ int cli_topic_allow(int count, char **arguments)
     if (common.operand_count < 2)
         return cli_usage(&common, "expected NAME, then a GRANT like user:ann:read, or 'nobody'");
     for (int i = 1; i < common.operand_count && exit_code == CLI_OK; i++)
-        exit_code = cli_grants(&common, common.operands[i], grants, &grant_count);
+        exit_code =
+            cli_grants(&common, common.operands[i], grants, LEAT_ALLOW_GRANTS, &grant_count);
     if (exit_code == CLI_OK)
         exit_code = cli_topic_describe(&common, common.operands[0], &topic, NULL);
     if (exit_code != CLI_OK)

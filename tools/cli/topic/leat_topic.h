@@ -106,9 +106,10 @@ const char *cli_level_advice(int error);
 
 const char *cli_retention_text(const struct leat_log_entry *entry, char buffer[80]);
 /* Adds a log's sizes, retention, owner and grants to a JSON object. */
-void cli_add_settings(cJSON *object, const struct leat_log_entry *entry);
+void cli_add_settings(const struct cli_common *common, cJSON *object,
+                      const struct leat_log_entry *entry);
 /* Prints the same as lines of leat log info. */
-void cli_settings_print(const struct leat_log_entry *entry);
+void cli_settings_print(const struct cli_common *common, const struct leat_log_entry *entry);
 /* Asks on a terminal before a "log" or "topic" is deleted. Elsewhere it refuses. */
 int cli_confirm_deletion(const struct cli_common *common, const char *name, const char *kind);
 

@@ -35,17 +35,18 @@ static bool is_compacted(const struct leat_topic_info *topic)
     return topic->flags & LEAT_TOPIC_COMPACTED;
 }
 
-static cJSON *topic_json(const struct leat_topic_info *topic)
+static cJSON *topic_json(const struct cli_common *common, const struct leat_topic_info *topic)
 {
     cJSON *object = cJSON_CreateObject();
     cJSON_AddStringToObject(object, "name", topic->name);
     cli_add_number(object, "partition_count", topic->partitions);
     cJSON_AddBoolToObject(object, "complete", topic->missing == 0);
-    cli_add_settings(object, &topic->settings);
+    cli_add_settings(common, object, &topic->settings);
     cJSON_AddStringToObject(object, "uuid", topic->uuid);
     cJSON_AddBoolToObject(object, "compact", is_compacted(topic));
     if (is_compacted(topic)) {
         cli_add_number(object, "compact_lag_ns", topic->compact_lag_ns);
+        cli_add_number(object, "compact_within_ns", topic->compact_within_s * CLI_SECOND_NS);
         cli_add_number(object, "tombstone_age_ns", topic->tombstone_ns);
     }
     return object;
@@ -87,7 +88,7 @@ int cli_topic_ls(int count, char **arguments)
         cJSON *object = cJSON_CreateObject();
         cJSON *array = cJSON_AddArrayToObject(object, "topics");
         for (size_t i = 0; i < topic_count; i++)
-            cJSON_AddItemToArray(array, topic_json(&topics[i]));
+            cJSON_AddItemToArray(array, topic_json(&common, &topics[i]));
         cli_put_json(object);
     } else if (names) {
         for (size_t i = 0; i < topic_count; i++)
@@ -130,7 +131,8 @@ static void put_cell(const cJSON *object, const char *name, int width, bool is_k
         printf("%*s  ", width, "-");
 }
 
-static void info_print(const struct leat_topic_info *topic, const cJSON *partitions)
+static void info_print(const struct cli_common *common, const struct leat_topic_info *topic,
+                       const cJSON *partitions)
 {
     char text[CLI_IDS_TEXT_BYTES], lag[LEAT_AMOUNT_BYTES], stay[LEAT_AMOUNT_BYTES];
     const cJSON *one;
@@ -138,12 +140,15 @@ static void info_print(const struct leat_topic_info *topic, const cJSON *partiti
     if (topic->missing > 0)
         printf(", of which %" PRIu32 " are missing", topic->missing);
     putchar('\n');
-    cli_settings_print(&topic->settings);
+    cli_settings_print(common, &topic->settings);
     cli_tier_print(cJSON_GetArrayItem(partitions, 0), NULL);
     if (is_compacted(topic))
         printf("compacted      after %s; tombstones stay for %s\n",
                leat_duration_text(topic->compact_lag_ns, lag),
                leat_duration_text(topic->tombstone_ns, stay));
+    if (topic->compact_within_s != 0)
+        printf("compact within %s\n",
+               leat_duration_text(topic->compact_within_s * CLI_SECOND_NS, lag));
     puts("\nPARTITION    LOG  LEADER  WORKER   NEXT OFFSET  REPLICAS");
     cJSON_ArrayForEach(one, partitions)
     {
@@ -168,7 +173,7 @@ int cli_topic_show(const struct cli_common *common)
     if (exit_code != CLI_OK)
         return exit_code;
     cJSON *view = cli_view_try(common->socket);
-    cJSON *object = topic_json(&topic);
+    cJSON *object = topic_json(common, &topic);
     cJSON *partitions = cJSON_AddArrayToObject(object, "partitions");
     for (uint32_t i = 0; i < topic.partitions; i++)
         cJSON_AddItemToArray(partitions, partition_json(i, logs[i], view, status));
@@ -178,7 +183,7 @@ int cli_topic_show(const struct cli_common *common)
         cli_put_json(object);
         return CLI_OK;
     }
-    info_print(&topic, partitions);
+    info_print(common, &topic, partitions);
     cJSON_Delete(object);
     return CLI_OK;
 }
