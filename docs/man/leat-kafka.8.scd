@@ -50,9 +50,9 @@ administration. /usr/share/doc/leat/kafka.md lists the guarantees and limits.
 *--rebalance-delay-ms* _MILLISECONDS_
 	How long an empty group waits for further members. The default is 0.
 
-*--transaction-max-timeout-ms* _MS_
+*--transaction-max-timeout-ms* _MILLISECONDS_
 	The longest _transaction.timeout.ms_ that a producer may ask for. Flink asks for 3600000.
-	Default: 900000.
+	The default is 900000.
 
 *--request-bytes* _BYTES_
 	The largest request, also when it is decompressed. The default is 100MiB.

@@ -293,7 +293,8 @@ a topic: run it again.
 *topic create* _NAME_ *--compact* [*--compact-lag* _TIME_] [*--tombstone-age* _TIME_]
 	Creates a topic that keeps the newest record of each key. Records that are younger than the lag
 	(15m) are not compacted. A null value stays for the age (1d) after its first compaction.
-	*topic configure* changes both times.
+	With *--compact-within* _TIME_, a record of that age starts a compaction.
+	*topic configure* changes these times.
 
 *topic grow* _NAME_ *--partitions* _N_
 	Adds partitions. Keys then map to other partitions. Consumers and groups keep their offsets.

@@ -16,6 +16,8 @@ void leat_free(void *memory);
 int leat_placements(const char *socket, struct leat_placement *placements, size_t max, size_t
         *ret_count);
 int leat_logs_version(const char *socket, uint64_t *ret_catalogue, uint64_t *ret_leaders);
+int leat_logs_grants(const char *socket, struct leat_log_grants *logs, size_t max, size_t
+        *ret_count);
 int leat_admin_start(struct leat_client *client, enum leat_admin_operation operation, const struct
         leat_resource *resource, uint64_t timeout_ns, struct leat_call **ret_call);
 ```
@@ -38,6 +40,9 @@ element.
 then read. _ret_catalogue_ changes with the settings, grants or replicas of any log or topic.
 _ret_leaders_ may be NULL. It changes with any log's leader or lagging replicas, and with the nodes
 that are up. Only equality has a meaning. A version of 0 means that the node is too old to tell.
+
+*leat_logs_grants* writes up to _max_ of the logs that have grants, in order of id. A log has at most
+LEAT_ALLOW_GRANTS, of which *struct leat_log_entry* shows the first four.
 
 *leat_is_restoring* says whether a log with a given _retention_ns_ is being restored.
 

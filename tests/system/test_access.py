@@ -84,7 +84,7 @@ def owned(cluster):
                "--allow", f"everyone:append,user:{STRANGER}:trim")
     check(made["allowed"] == ["everyone:append", f"user:{STRANGER}:trim"], str(made))
     run(leader, READER, "append", "--log", "open", data=b"x\n")
-    for wrong in ["everyone"], ["everyone:write"], ["user:no such user:read"], ["everyone:admin"], ["everyone:read"] * 5, []:
+    for wrong in ["everyone"], ["everyone:write"], ["user:no such user:read"], ["everyone:admin"], ["everyone:read"] * 33, []:
         check(run(leader, WRITER, "log", "allow", "open", *wrong, code=2)["error"] == "LEAT_EINVAL", f"{wrong}")
 
 

@@ -10,7 +10,7 @@ import sys
 import urllib.error
 import urllib.request
 
-from cluster import BUILD, LEAT, PATIENCE, check, library, run_tests
+from cluster import BUILD, LEAT, PATIENCE, Cluster, check, library, run_tests
 from members import MIB, ask, by_id, healthy, move, refused, run, settings, until
 from test_recover import lose, recover_all
 from test_topics import records, topic
@@ -110,6 +110,24 @@ def lag_and_tombstones(cluster):
     check(table.verify(node)[:2] == ["stays:2", "gone:-"], "the first image has the tombstone")
     table.compact(node)
     check("gone:-" not in table.verify(node), "the second image has it too")
+
+
+def limits_make_a_compaction_due(cluster: Cluster) -> None:
+    """Neither topic has enough new bytes for that."""
+    node = cluster.start()
+    late, sized = Table(node, "--compact-within", "1s", name="late"), Table(node, "--retention-bytes", "2MiB")
+    refused(node, "topic", "configure", "late", "--compact-lag", "1h", saying=["--compact-within"], code=2)
+    late.write(node, ["key", "key"], width=1)
+    sized.write(node, range(150), width=26000)
+    sized.compact(node)
+    keeper(node)
+    until(lambda: late.verify(node) == ["key:2"], "the overwritten value to go")
+
+    def keys() -> list[int]:
+        return [int(line.split(b":")[0]) for line in run(node, "tail", "--topic", "t", *KEYED).stdout.splitlines()]
+    until(lambda: len(keys()) < 150, "the oldest keys to go")
+    check(keys() == list(range(150 - 81, 150)), f"81 records are the fewest that fill 2 MiB: {keys()}")
+    check(sized.compact(node)["dropped_records"] == 0, "another run drops more")
 
 
 def the_keeper_works_by_itself(cluster):
@@ -259,6 +277,7 @@ TESTS = [
     ("each key's newest record stays as it was", newest_records_stay, settings(1)),
     ("young records and new tombstones stay", lag_and_tombstones, settings(1)),
     ("the keeper compacts, and reports a loss", the_keeper_works_by_itself, settings(1)),
+    ("a size limit and a longest lag make a compaction due", limits_make_a_compaction_due, settings(1)),
     ("backups hold the table", backups_hold_the_table, settings(1)),
     ("another partition's image is ignored", another_partitions_image, settings(1)),
     ("a partition that a recovery emptied goes on at the cut", a_recovery_empties_the_partition, settings()),
