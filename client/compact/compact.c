@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/now.h"
+#include "base/trim.h"
 #include "compact/compact_private.h"
 #include "include/client/stamp.h"
 #include "leat/admin.h"
@@ -153,11 +154,12 @@ static uint64_t excess_bytes(const struct compaction *compaction)
     return log->retention_bytes != 0 && image_bytes > limit ? image_bytes - limit : 0;
 }
 
-static bool is_late(const struct compaction *compaction, const struct place *first, uint64_t now_ns)
+/* A run up to `cut` would free the segment of a record that is older than compact_within_s. */
+static bool is_late(const struct compaction *compaction, const struct place *cut, uint64_t now_ns)
 {
-    uint64_t lag_ns = compaction->settings.compact_within_s * SECOND_NS;
-    return lag_ns != 0 && now_ns >= client_deadline(first->time_ns, lag_ns) &&
-           now_ns >= client_deadline(compaction->view.manifest.made_ns, lag_ns / LATE_SHARE);
+    uint64_t pause_ns = compaction->settings.compact_within_s * SECOND_NS / LATE_SHARE;
+    return compaction->late_end_position != 0 && cut->position >= compaction->late_end_position &&
+           now_ns >= client_deadline(compaction->view.manifest.made_ns, pause_ns);
 }
 
 static bool has_work(const struct compaction *compaction, uint64_t cut, uint64_t now_ns)
@@ -190,7 +192,7 @@ static int is_due(const struct compaction *compaction, const struct place *first
     if (cut.position - first->position > due_bytes(compaction))
         return 1;
     if (excess_bytes(compaction) > view->manifest.chunk_bytes / EXCESS_SHARE ||
-        (cut.offset > first->offset && is_late(compaction, first, now_ns)))
+        (cut.offset > first->offset && is_late(compaction, &cut, now_ns)))
         return 1;
     if (log->retention_ns != 0 && log->retention_ns < stay_ns)
         stay_ns = log->retention_ns;
@@ -213,20 +215,68 @@ static int fence(const struct compaction *compaction)
     return leat_outcome(rc) == LEAT_END_OK ? LEAT_OK : rc;
 }
 
-static int trim_below(const struct compaction *compaction, uint32_t log, uint64_t offset)
+static int trim_ask(const struct compaction *compaction, uint32_t log, uint64_t position)
 {
-    struct leat_log_info info;
-    uint64_t position = 0, deadline_ns = deadline_of(compaction);
-    int rc = position_of(compaction, log, offset, &position);
-    if (rc == LEAT_OK)
-        rc = leat_log_info(compaction->client, log, &info);
-    if (rc != LEAT_OK || position < info.begin_position + info.segment_bytes)
-        return rc == LEAT_ETRIMMED ? LEAT_OK : rc;
+    uint64_t deadline_ns = deadline_of(compaction);
+    int rc;
     do
         rc = leat_trim(compaction->client->path, log, position, NULL, 0);
     while ((rc == LEAT_ENOTLEADER || rc == LEAT_EDEADLINE || rc == LEAT_EAGAIN) &&
            topic_pause(deadline_ns));
     return rc == LEAT_ENOTLEADER ? LEAT_ENOLEADER : rc;
+}
+
+/* An older leader cannot, and a full disk must not keep a run from making room. */
+static int segment_close(const struct compaction *compaction, uint32_t log, uint64_t position)
+{
+    int rc = trim_ask(compaction, log, position | LEAT_TRIM_CLOSES);
+    return rc == LEAT_EINVAL || rc == LEAT_ENOSPACE ? LEAT_OK : rc;
+}
+
+/* Readers get an overwritten record until its segment is trimmed. So the segment of a record that
+ * is older than compact_within_s is closed, then compacted, and then trimmed whole. CP1: the view's
+ * image stands for all below `first`. */
+static int oldest_retire(struct compaction *compaction, const struct place *first,
+                         const struct place *end)
+{
+    uint64_t within_ns = compaction->settings.compact_within_s * SECOND_NS;
+    uint64_t segment_bytes = compaction->settings.settings.segment_bytes;
+    struct place oldest = *end;
+    int rc = within_ns != 0 ? place_find(compaction, LEAT_FROM_START, 0, end, &oldest) : LEAT_OK;
+    if (rc != LEAT_OK || leat_now_ns(CLOCK_REALTIME) < client_deadline(oldest.time_ns, within_ns))
+        return rc;
+    uint64_t end_position = (oldest.position / segment_bytes + 1) * segment_bytes;
+    if (end->position <= end_position)
+        return segment_close(compaction, compaction->log, oldest.position);
+    if (first->position >= end_position)
+        return trim_ask(compaction, compaction->log, end_position);
+    compaction->late_end_position = end_position;
+    return LEAT_OK;
+}
+
+/* With compact_within_s, the next image shares no segment with the values that it replaces. */
+static int image_segment_close(const struct compaction *compaction)
+{
+    uint64_t position = 0, offset = 0;
+    int rc = compaction->settings.compact_within_s == 0
+                 ? LEAT_OK
+                 : topic_log_end(compaction->client, compaction->writer.log,
+                                 deadline_of(compaction), &position, &offset);
+    return rc == LEAT_OK && offset > 0
+               ? segment_close(compaction, compaction->writer.log, position - 1)
+               : rc;
+}
+
+static int trim_below(const struct compaction *compaction, uint32_t log, uint64_t offset)
+{
+    struct leat_log_info info;
+    uint64_t position = 0;
+    int rc = position_of(compaction, log, offset, &position);
+    if (rc == LEAT_OK)
+        rc = leat_log_info(compaction->client, log, &info);
+    if (rc != LEAT_OK || position < info.begin_position + info.segment_bytes)
+        return rc == LEAT_ETRIMMED ? LEAT_OK : rc;
+    return trim_ask(compaction, log, position);
 }
 
 /* CP1: `manifest` is durable. */
@@ -295,6 +345,8 @@ static int compact_fenced(struct compaction *compaction)
     struct place first, end, cut;
     int rc = survey(compaction, &first, &end);
     if (rc == LEAT_OK)
+        rc = image_segment_close(compaction);
+    if (rc == LEAT_OK)
         rc = image_writer_begin(&compaction->writer, &compaction->view);
     uint64_t now_ns = compaction->writer.manifest.made_ns;
     if (rc == LEAT_OK)
@@ -325,6 +377,8 @@ static int compact(struct compaction *compaction)
 {
     struct place first, end;
     int rc = survey(compaction, &first, &end);
+    if (rc == LEAT_OK)
+        rc = oldest_retire(compaction, &first, &end);
     if (rc == LEAT_OK)
         rc = compaction->run->flags & LEAT_COMPACT_IF_DUE
                  ? is_due(compaction, &first, &end)

@@ -83,8 +83,9 @@ struct compaction {
     struct image_view view; /* without a manifest if its image is of no use */
     uint64_t first;         /* the first record that the previous image does not stand for */
     uint64_t cut;
-    uint64_t excess_bytes; /* that the oldest entries must still give up */
-    bool is_held;          /* the record at the cut has no verdict yet */
+    uint64_t excess_bytes;      /* that the oldest entries must still give up */
+    uint64_t late_end_position; /* of the oldest segment, if that must go; else 0 */
+    bool is_held;               /* the record at the cut has no verdict yet */
     struct key_table keys;
     uint64_t *newest; /* a bit for each new record: it is its key's newest */
     struct image_writer writer;

@@ -287,7 +287,8 @@ void retention_judge_age(struct node_log *log, const struct leat_chain *end)
 
 void retention_tick(struct node_log *log)
 {
-    if ((log->retention.bytes | log->retention.ns | log->retention.tier_flags) == 0 ||
+    if ((log->retention.bytes | log->retention.ns | log->retention.tier_flags |
+         log->retention.roll_to_pos) == 0 ||
         !leat_core_may_append(&log->core) || !log->tail_is_valid)
         return;
     if (log->retention.roll_to_pos != 0)

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/trim.h"
 #include "clients.h"
 #include "requests.h"
 
@@ -63,6 +64,21 @@ static int operate_transfer(struct node_log *log, uint64_t request, uint32_t to_
     return LEAT_EAGAIN;
 }
 
+static int operate_close_segment(struct node_log *log, uint64_t position)
+{
+    const struct leat_chain *base = &log->retention.newest_base;
+    uint64_t base_pos = leat_segment_base(&log->shape, position);
+    if (!log_rules(log))
+        return LEAT_EAGAIN;
+    if (base_pos != leat_segment_base(&log->shape, log->core.commit_d - 1) ||
+        (base->position == base_pos && base->next_offset == log->applied.next_offset))
+        return LEAT_OK;
+    if (leat_storage_is_full(log->env->storage))
+        return LEAT_ENOSPACE;
+    log->retention.roll_to_pos = base_pos + log->shape.segment_bytes;
+    return LEAT_EAGAIN;
+}
+
 static int operate_trim(struct node_log *log, const struct leat_wire_operate *asked,
                         uint64_t *ret_position, char *text, size_t text_bytes)
 {
@@ -70,6 +86,8 @@ static int operate_trim(struct node_log *log, const struct leat_wire_operate *as
     struct leat_trim_payload trim = {.trim_pos = leat_segment_base(&log->shape, position)};
     if (!leat_core_may_append(&log->core))
         return LEAT_EAGAIN;
+    if (position / LEAT_TRIM_CLOSES == 1 && position - LEAT_TRIM_CLOSES < log->chain.position)
+        return operate_close_segment(log, position - LEAT_TRIM_CLOSES);
     if (position > log->core.commit_d) {
         if (!log_rules(log))
             return LEAT_EAGAIN; /* a new leader does not know yet how far the log is committed */

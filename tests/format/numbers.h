@@ -83,8 +83,8 @@
 #define SETTING_KEYS(N)                                                                            \
     N(LEAT_SETTING_NONE)                                                                           \
     N(LEAT_SETTING_COMPACT_LAG_NS)                                                                 \
-    N(LEAT_SETTING_TOMBSTONE_NS) N(LEAT_SETTING_EXPIRE_NS) N(LEAT_SETTING_EXPIRE_BYTES)            \
-        N(LEAT_SETTING_COMPACT_WITHIN_S)
+    N(LEAT_SETTING_TOMBSTONE_NS)                                                                   \
+    N(LEAT_SETTING_EXPIRE_NS) N(LEAT_SETTING_EXPIRE_BYTES) N(LEAT_SETTING_COMPACT_WITHIN_S)
 #define ACCESS_VERBS(N)                                                                            \
     N(LEAT_ACCESS_READ) N(LEAT_ACCESS_APPEND) N(LEAT_ACCESS_TRIM) N(LEAT_ACCESS_ADMIN)
 #define ACCESS_WHO(N) N(LEAT_ACCESS_USER) N(LEAT_ACCESS_GROUP) N(LEAT_ACCESS_EVERYONE)

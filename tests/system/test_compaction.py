@@ -121,7 +121,16 @@ def limits_make_a_compaction_due(cluster: Cluster) -> None:
     sized.write(node, range(150), width=26000)
     sized.compact(node)
     keeper(node)
-    until(lambda: late.verify(node) == ["key:2"], "the overwritten value to go")
+    until(lambda: late.verify(node) == ["key:2"], "the overwritten value to go", 20)
+    late.verify(node, "--consumer", "c")
+    run(node, "backup", backup := cluster.dir + "/backup", "--topic", "late")
+    run(node, "topic", "rm", "late", "--yes")
+    run(node, "restore", backup)
+    check(late.verify(node) == ["key:2"], "a partition without a record of its own is restored")
+    late.write(node, ["key"], width=1)
+    until(lambda: late.verify(node) == ["key:3"] and ask(node, "log", "info", "late.image-0")["base"] > 0,
+          "the former image to go", 20)
+    check(late.verify(node, "--consumer", "c") == ["key:3"], "the consumer goes on")
 
     def keys() -> list[int]:
         return [int(line.split(b":")[0]) for line in run(node, "tail", "--topic", "t", *KEYED).stdout.splitlines()]
