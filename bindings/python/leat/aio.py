@@ -9,16 +9,17 @@ import weakref
 from collections.abc import Callable, Iterable
 from contextlib import AsyncExitStack
 from functools import partial
-from typing import Generic, Optional, Self, TypeVar, cast
+from typing import Any, Generic, Optional, Self, TypeVar, cast
 
-from . import _native
+from . import _native, _server
 from ._appends import Flight, finish, flush
 from ._caller import RETRY_SECONDS, CallerBase, Link, Listeners, Session
 from ._connection import DEFAULT_TIMEOUT, Operation, attach_slices, reconcile, time_left_ns, unknown_after
 from ._handles import READ_LIMIT, MemberBase, ReaderBase, StreamBase, TransactionBase, keyed
 from ._loop import LoopConnection
 from ._native import Record
-from ._service import Event
+from ._server import Role
+from ._service import Event, S
 from ._types import Batch, Bytes, Item, Level, Placement, Position, Settings, Start
 from .errors import Error, Undelivered
 
@@ -155,10 +156,30 @@ class Caller(CallerBase):
             await asyncio.to_thread(self._session.close)
 
 
+class Server(Generic[S]):
+    """The service runs on a thread of the loop's executor. Cancelling run() stops it."""
+
+    def __init__(self, server: _server.Server[S]) -> None:
+        self._server = server
+
+    async def run(self) -> None:
+        try:
+            await asyncio.to_thread(self._server.run)
+        finally:
+            self.stop()
+
+    def stop(self) -> None:
+        self._server.stop()
+
+    async def read(self, look: Callable[[S], R], *, timeout: float | None = None) -> R:
+        return await asyncio.to_thread(lambda: self._server.read(look, timeout=timeout))
+
+
 class Client:
     def __init__(self, connection: LoopConnection) -> None:
         self._connection = connection
         self._callers: weakref.WeakSet[Caller] = weakref.WeakSet()
+        self._servers: weakref.WeakSet[Server[Any]] = weakref.WeakSet()
 
     async def __aenter__(self) -> Self:
         return self
@@ -176,6 +197,8 @@ class Client:
     async def close(self, *, timeout: float | None = None) -> None:
         async with AsyncExitStack() as stack:
             stack.push_async_callback(self._connection.close, timeout)
+            for server in self._servers:
+                stack.callback(server.stop)
             for caller in self._callers:
                 stack.push_async_callback(caller.close)
 
@@ -191,6 +214,20 @@ class Client:
             session_timeout, in_flight_max, listeners)))
         self._callers.add(caller)
         return caller
+
+    async def server(self, name: str, factory: Callable[[], S], *, on_role: Callable[[Role], object] | None = None,
+                     on_connection: Callable[[bool], object] | None = None) -> Server[S]:
+        """The listeners run in this event loop."""
+        self._connection.check()
+        soon = asyncio.get_running_loop().call_soon_threadsafe
+        server = await asyncio.to_thread(lambda: Server(_server.Server(
+            self._connection.socket, name, factory, self._connection.timeout, on_role and partial(soon, on_role),
+            on_connection and partial(soon, on_connection))))
+        self._servers.add(server)
+        return server
+
+    async def serve(self, name: str, factory: Callable[[], S]) -> None:
+        await (await self.server(name, factory)).run()
 
     def is_node_up(self) -> bool:
         return self._connection.is_in(_native.STATE_NODE_UP)

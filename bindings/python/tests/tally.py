@@ -149,10 +149,15 @@ class Driver:
         return list(map(show, events))
 
 
+async def serve(name: str) -> None:
+    async with await leat.aio.attach() as client:
+        await client.serve(name, Tally)
+
+
 def main() -> None:
     if sys.argv[1:]:
         Tally.VERSION = int(sys.argv[2])
-        return leat.attach().serve(sys.argv[1], Tally)
+        return asyncio.run(serve(sys.argv[1]))
     driver = Driver()
     for command, *words in map(str.split, sys.stdin):
         try:
