@@ -48,6 +48,7 @@ man_pages = {
   'leat_tier.3': ['local_bytes_set', 'local_bytes', 'tier_open', 'tier_close', 'tier_upload', 'tier_supply', 'tier_sweep'],
   'leat_watch.3': ['events'],
   'leat-kafka.8': [],
+  'leat-kafka-compare.1': [],
   'leat-keeper.8': [],
   'leat-kv.8': [],
   'leat-sql.8': [],
@@ -73,7 +74,8 @@ install_data('service-operations.md', 'bindings.md', 'go.md', 'java.md', 'python
   install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('audit.md', 'concepts.md', 'deployment.md', 'hardware.md', 'limits.md', 'tiering.md', 'topics.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
-install_data('gateways.md', 'kafka.md', 'kv.md', 'security.md', 'services.md', 'single-log-services.md', 'sql.md',
+install_data('gateways.md', 'kafka.md', 'kafka-migration.md',
+  'kv.md', 'security.md', 'services.md', 'single-log-services.md', 'sql.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('../examples/counter.c', '../examples/hello.c', '../examples/bank.c', '../examples/exactly_once.c',
   install_dir: get_option('datadir') / 'doc' / 'leat' / 'examples')

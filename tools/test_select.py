@@ -98,7 +98,7 @@ TEST_INPUTS = {
     "apps planted bugs": (*NODES, "apps/", "tests/apps/", "tests/sim/"),
     "apps sql*": SQL,
     "apps kv*": KV,
-    "apps kafka*": (*GATEWAYS, "apps/kafka/", "tests/apps/kafka/", "docs/kafka.md"),
+    "apps kafka*": (*GATEWAYS, "apps/kafka/", "tests/apps/kafka/", "docs/kafka-migration.md", "apps/keeper/"),
     "system demo*": (*NODES, "tools/demo.sh"),
     "system *": (*NODES, "bench/logbench/", "bench/cpu.", "bench/meson.build", "deploy/", "examples/", "tests/chaos/"),
     "sanitized *": (*NODES, "apps/", "examples/", "tests/apps/"),

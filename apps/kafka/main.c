@@ -104,7 +104,8 @@ static int kafka_start(void)
     int rc = level_raise();
     if (rc != LEAT_OK || (rc = replica_open()) != LEAT_OK)
         return rc;
-    rc = leat_attach(&(struct leat_options){.socket = gateway_socket()}, &kafka.client);
+    rc = leat_attach(&(struct leat_options){.socket = gateway_socket(), .ring_bytes = RING_BYTES},
+                     &kafka.client);
     int descriptor = rc == LEAT_OK ? leat_nonblocking(kafka.client) : rc;
     if (descriptor < 0) {
         gateway_say("cannot attach to %s: %s", gateway_socket(), leat_error_text(descriptor));

@@ -14,15 +14,16 @@ kafka_core_dep = declare_dependency(include_directories: [inc_kafka, inc_leat], 
     'protocol/batch_read.c', 'protocol/batch_write.c', 'protocol/codec.c', 'protocol/compress.c',
     'protocol/decompress.c', 'protocol/pool.c',
     'state/apply.c', 'state/groups.c', 'state/leases.c', 'state/queries.c', 'state/tables.c', 'state/topics.c',
-    'state/transactions.c',
+    'state/eviction.c', 'state/grants.c', 'state/transactions.c',
     c_args: kafka_args, include_directories: inc_leat, pic: false, dependencies: kafka_core_deps))
 leat_kafka = executable('leat-kafka', 'main.c',
   'api/configs.c', 'api/delete_records.c', 'api/dispatch.c', 'api/fetch.c', 'api/group_admin.c', 'api/list_offsets.c',
   'api/membership.c', 'api/metadata.c', 'api/offsets.c', 'api/produce.c', 'api/request.c', 'api/sasl.c',
   'api/settings.c', 'api/topic_admin.c', 'api/transactions.c',
-  'group/groups.c', 'group/members.c', 'group/rebalance.c',
+  'api/acls.c', 'group/access.c', 'group/groups.c', 'group/members.c', 'group/rebalance.c',
   'api/absent.c', 'api/replicas.c', 'api/txn_admin.c',
   'partition/assign.c', 'partition/markers.c', 'partition/owner.c', 'partition/reading.c', 'partition/tail.c',
   'partition/awake.c', 'partition/start.c', 'partition/writer.c',
   'server/lease.c', 'server/refresh.c', 'server/replica.c', 'server/session.c', 'server/topics.c', 'server/waits.c',
   dependencies: [kafka_core_dep, gateway_dep, libcjson_dep], install: true)
+install_data('compare.py', rename: 'leat-kafka-compare', install_dir: get_option('bindir'), install_mode: 'rwxr-xr-x')

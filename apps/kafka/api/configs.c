@@ -42,7 +42,7 @@ static enum kafka_error topic_describe(struct request *request,
     if (!topic_name_is_legal(described->name))
         return KAFKA_INVALID_TOPIC;
     enum kafka_error error = request_barrier(request) && request_sync(request)
-                                 ? request_topic(request, described->name, LEAT_MAY_READ, &topic)
+                                 ? request_topic(request, described->name, MAY_DESCRIBE, &topic)
                                  : KAFKA_REQUEST_TIMED_OUT;
     if (error)
         return error;
@@ -92,27 +92,44 @@ struct alteration {
     bool replaces; /* the settings that it does not name get their defaults */
 };
 
-/* cleanup.policy is the only list. */
-static const char *policy_combine(const char *present, const char *given, bool appends)
+/* The items of `list` that `other` lacks, each behind a comma. */
+static const char *list_without(const char *list, const char *other, struct pool *pool)
 {
-    bool compacts = strstr(given, "compact") ? appends : strstr(present, "compact") != NULL;
-    bool deletes = strstr(given, "delete") ? appends : strstr(present, "delete") != NULL;
-    return compacts ? (deletes ? "compact,delete" : "compact") : deletes ? "delete" : "";
+    const char *others = pool_print(pool, ",%s,", other);
+    char *kept = pool_take(pool, strlen(list) + 2), *end = kept;
+    for (const char *at = list[0] ? pool_print(pool, ",%s,", list) : ","; at[1];) {
+        size_t length = 1 + strcspn(at + 1, ",");
+        if (!memmem(others, strlen(others), at, length + 1))
+            end = mempcpy(end, at, length);
+        at += length;
+    }
+    return kept;
+}
+
+static const char *list_combine(const char *present, const char *given, bool appends,
+                                struct pool *pool)
+{
+    const char *list = appends
+                           ? pool_print(pool, "%s%s", present, list_without(given, present, pool))
+                           : list_without(present, given, pool);
+    return list + (list[0] == ',');
 }
 
 static const char *setting_change(struct settings *settings, const struct setting_change *asked,
                                   struct pool *pool)
 {
     const char *present = settings_get(settings, asked->name),
-               *given = asked->value ? asked->value : "";
+               *given = asked->value ? asked->value : "null";
     const char *why = settings_set(settings, asked->name,
                                    asked->operation == OPERATION_DELETE ? NULL : given, pool);
     if (why || asked->operation == OPERATION_SET || asked->operation == OPERATION_DELETE)
         return why;
-    if ((uint8_t)asked->operation > OPERATION_SUBTRACT || !is_same(asked->name, "cleanup.policy"))
+    if ((uint8_t)asked->operation > OPERATION_SUBTRACT || !setting_is_list(asked->name))
         return pool_print(pool, "%s can only be set or deleted", asked->name);
     return settings_set(settings, asked->name,
-                        policy_combine(present, given, asked->operation == OPERATION_APPEND), pool);
+                        list_combine(present, settings_get(settings, asked->name),
+                                     asked->operation == OPERATION_APPEND, pool),
+                        pool);
 }
 
 static int alter_call(void *context)
@@ -141,6 +158,7 @@ static enum kafka_error topic_alter(struct topic_change *change, const void *arg
     for (size_t i = 0; i < asked->changes_count && !change->message; i++)
         change->message = setting_change(&change->settings, &asked->changes[i], pool);
     if (change->message ||
+        (change->message = settings_fit(&change->settings, &change->info, pool)) ||
         (change->message = settings_apply(&change->settings, change->info.replicas, &change->info)))
         return KAFKA_INVALID_CONFIG;
     if ((change->info.flags ^ flags) & LEAT_TOPIC_COMPACTED)

@@ -33,14 +33,6 @@ void handle_api_versions(struct request *request, const struct api_versions_requ
         answer->apis[i] = (struct api_range){apis[i].key, apis[i].highest};
 }
 
-void handle_describe_acls(struct request *request, const struct describe_acls_request *asked,
-                          struct describe_acls_response *answer)
-{
-    (void)request, (void)asked;
-    answer->error = KAFKA_SECURITY_DISABLED;
-    answer->message = "Leat's grants decide access: see leat topic allow";
-}
-
 static struct dialect dialect_of(const struct request *request)
 {
     return (struct dialect){request->head.version, request->head.version >= request->api->flexible};

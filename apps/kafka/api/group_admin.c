@@ -40,7 +40,7 @@ void handle_describe_groups(struct request *request, const struct describe_group
         struct described_group *described = &answer->groups[i];
         struct group *group;
         described->name = asked->groups[i];
-        described->error = group_open(request, described->name, &group);
+        described->error = group_open(request, described->name, ACL_DESCRIBE, &group);
         if (!described->error && group)
             group_describe(request, group, described);
         else if (!described->error)
@@ -55,7 +55,7 @@ static void group_list(struct request *request, const struct list_groups_request
     bool is_wanted = asked->states_count == 0;
     for (size_t i = 0; i < MIN(asked->states_count, 64); i++)
         is_wanted |= strcasecmp(asked->states[i], listed.state) == 0;
-    if (is_wanted && request_may_use(request, uid))
+    if (is_wanted && group_allows(request, listed.name, uid, ACL_DESCRIBE))
         answer->groups[answer->groups_count++] =
             *(struct listed_group *)codec_copy(&listed_group_layout, &listed, &request->pool);
 }
@@ -70,7 +70,7 @@ void handle_list_groups(struct request *request, const struct list_groups_reques
     POOL_ROOM(&request->pool, answer->groups,
               HASH_COUNT(groups) + table_count(&kafka.state, TABLE_GROUPS));
     HASH_EACH (groups, group)
-        group_list(request, asked, group->uid,
+        group_list(request, asked, group_owner(group->name),
                    (struct listed_group){group->name, group->type, phase_names[group->phase]});
     TABLE_EACH (&kafka.state, TABLE_GROUPS, group_row, row) {
         if (!group_find(row->key) && kafka_coordinates(row->key))
@@ -84,10 +84,10 @@ void handle_list_groups(struct request *request, const struct list_groups_reques
 static enum kafka_error group_delete(struct request *request, const char *name)
 {
     struct group *group;
-    enum kafka_error error = group_open(request, name, &group);
+    enum kafka_error error = group_open(request, name, ACL_DELETE, &group);
     if (error || (group && group->members))
         return error ? error : KAFKA_NON_EMPTY_GROUP;
-    error = request_command(request, COMMAND_DELETE_GROUP, &(struct name_command){name}).error;
+    error = group_command(request, name, COMMAND_DELETE_GROUP, &(struct name_command){name}).error;
     if (!error && (group = group_find(name)))
         group_drop(group, KAFKA_NOT_COORDINATOR);
     return error;

@@ -96,8 +96,8 @@ void handle_list_offsets(struct request *request, const struct list_offsets_requ
                                       .answer = &topic->partitions[k]};
             *search->answer =
                 (struct sought_partition){given->index, .time_ms = -1, .offset = NO_OFFSET};
-            search->answer->error = request_owned(request, topic->name, given->index, LEAT_MAY_READ,
-                                                  &search->partition);
+            search->answer->error =
+                request_owned(request, topic->name, given->index, MAY_DESCRIBE, &search->partition);
             if (search->partition)
                 search->ticket = tail_ask(search->partition->owner);
         }

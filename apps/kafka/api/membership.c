@@ -135,8 +135,8 @@ static enum kafka_error join(struct request *request, const struct join_group_re
                              struct join_group_response *answer)
 {
     struct group *group;
-    enum kafka_error error =
-        asked->group[0] ? group_open(request, asked->group, &group) : KAFKA_INVALID_GROUP_ID;
+    enum kafka_error error = asked->group[0] ? group_open(request, asked->group, ACL_READ, &group)
+                                             : KAFKA_INVALID_GROUP_ID;
     if (error)
         return error;
     if (asked->session_ms < SESSION_MS_MIN || asked->session_ms > SESSION_MS_MAX)
@@ -145,8 +145,8 @@ static enum kafka_error join(struct request *request, const struct join_group_re
         (!group && HASH_COUNT(groups) >= GROUPS_MAX))
         return KAFKA_POLICY_VIOLATION;
     if (!group)
-        group = group_add(&(struct group_row){
-            .key = asked->group, .uid = request_uid(request), .type = "", .protocol = ""});
+        group = group_add(
+            &(struct group_row){.key = asked->group, .uid = NO_OWNER, .type = "", .protocol = ""});
     struct member *member = member_of_instance(group, asked->instance);
     struct member *invited = asked->instance ? NULL : member_find(group->invited, asked->member);
     if (asked->member[0] && !invited)
@@ -162,6 +162,7 @@ static enum kafka_error join(struct request *request, const struct join_group_re
     }
     if (invited)
         member_free(&group->invited, invited, KAFKA_OK);
+    group_claim(request, group);
     text_replace(&group->type, asked->type);
     return join_enter(request, group, member, &row);
 }
@@ -180,8 +181,8 @@ void handle_join_group(struct request *request, const struct join_group_request 
 static enum kafka_error member_hear(struct request *request, const struct heartbeat_request *asked,
                                     struct group **group, struct member **member)
 {
-    enum kafka_error error =
-        asked->group[0] ? group_open(request, asked->group, group) : KAFKA_INVALID_GROUP_ID;
+    enum kafka_error error = asked->group[0] ? group_open(request, asked->group, ACL_READ, group)
+                                             : KAFKA_INVALID_GROUP_ID;
     if (error || (error = member_check(*group, asked->member, asked->instance, member)))
         return error;
     if (asked->generation != (*group)->generation)
@@ -274,7 +275,7 @@ void handle_leave_group(struct request *request, const struct leave_group_reques
                         struct leave_group_response *answer)
 {
     struct group *group;
-    if ((answer->error = group_open(request, asked->group, &group)))
+    if ((answer->error = group_open(request, asked->group, ACL_READ, &group)))
         return;
     if (!asked->members)
         answer->error = leave(group, asked->member, NULL);

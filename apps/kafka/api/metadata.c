@@ -44,7 +44,7 @@ static enum kafka_error topic_obtain(struct request *request, const char *name, 
                                      struct topic **ret_topic)
 {
     enum kafka_error error = topic_name_is_legal(name)
-                                 ? request_topic(request, name, LEAT_MAY_READ, ret_topic)
+                                 ? request_topic(request, name, MAY_DESCRIBE, ret_topic)
                                  : KAFKA_INVALID_TOPIC;
     if (error != KAFKA_UNKNOWN_TOPIC_OR_PARTITION || !may_create ||
         !is_same(kafka.options.auto_create, "yes"))
@@ -53,7 +53,7 @@ static enum kafka_error topic_obtain(struct request *request, const char *name, 
                                                 : KAFKA_REQUEST_TIMED_OUT;
     if (error == KAFKA_TOPIC_ALREADY_EXISTS || error == KAFKA_REQUEST_TIMED_OUT)
         return KAFKA_LEADER_NOT_AVAILABLE;
-    return error ? error : request_topic(request, name, LEAT_MAY_READ, ret_topic);
+    return error ? error : request_topic(request, name, MAY_DESCRIBE, ret_topic);
 }
 
 static void topics_describe_named(struct request *request, const struct metadata_request *asked,
@@ -80,7 +80,7 @@ static void topics_describe_all(struct request *request, struct metadata_respons
     (void)request_sync(request);
     POOL_ROOM(&request->pool, answer->topics, HASH_COUNT(cluster.topics));
     HASH_EACH (cluster.topics, topic) {
-        if (request_may(request, topic->info.settings.log, LEAT_MAY_READ))
+        if (request_may(request, topic->info.settings.log, MAY_DESCRIBE))
             topic_describe(&request->pool, topic, &answer->topics[answer->topics_count++]);
     }
 }

@@ -15,7 +15,7 @@ static enum kafka_error committer_check(struct request *request,
 {
     struct group *group;
     struct member *member;
-    enum kafka_error error = group_open(request, asked->group, &group);
+    enum kafka_error error = group_open(request, asked->group, ACL_READ, &group);
     if (error || (asked->generation < 0 && (!group || !group->members)))
         return error;
     if (!group)
@@ -67,8 +67,8 @@ static void commit(struct request *request, const struct offset_commit_request *
     }
     enum kafka_error error = committer_check(request, asked, command.transaction != NULL);
     if (!error && command.offsets_count > 0)
-        error = request_command(request, command.transaction ? COMMAND_TXN_OFFSETS : COMMAND_COMMIT,
-                                &command)
+        error = group_command(request, command.group,
+                              command.transaction ? COMMAND_TXN_OFFSETS : COMMAND_COMMIT, &command)
                     .error;
     listing_end(&listing, error);
 }
@@ -105,7 +105,7 @@ static void committed_list(struct request *request, struct offset_fetch_request 
     POOL_ROOM(&request->pool, asked->topics, count);
     for (size_t i = 0; i < count; i++) {
         const struct partition *partition = partition_find(row->offsets[i].partition);
-        if (!partition || !request_may(request, partition->log, LEAT_MAY_READ))
+        if (!partition || !request_may(request, partition->log, MAY_DESCRIBE))
             continue;
         if (!topic || !is_same(topic->name, partition->topic->info.name)) {
             topic = &asked->topics[asked->topics_count++];
@@ -122,7 +122,7 @@ static enum kafka_error committed_find(struct request *request,
 {
     struct partition *partition;
     enum kafka_error error =
-        request_partition(request, topic, found->index, LEAT_MAY_READ, &partition);
+        request_partition(request, topic, found->index, MAY_DESCRIBE, &partition);
     if (error)
         return error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION ? KAFKA_OK : error;
     if (asked->requires_stable &&
@@ -145,8 +145,9 @@ void handle_offset_fetch(struct request *request, const struct offset_fetch_requ
 {
     struct offset_fetch_request asked = *given;
     struct group *group;
-    answer->error = request_barrier(request) ? group_open(request, asked.group, &group)
-                                             : KAFKA_NOT_COORDINATOR; /* KF5 */
+    answer->error = request_barrier(request)
+                        ? group_open(request, asked.group, ACL_DESCRIBE, &group)
+                        : KAFKA_NOT_COORDINATOR; /* KF5 */
     if (!asked.topics && !answer->error)
         committed_list(request, &asked);
     POOL_ARRAY(&request->pool, answer->topics, asked.topics_count);
@@ -196,7 +197,7 @@ void handle_offset_delete(struct request *request, const struct offset_delete_re
     const struct listing listing =
         request_list(request, asked->topics, asked->topics_count, LEAT_MAY_READ,
                      POOL_ROOM(&request->pool, answer->topics, asked->topics_count));
-    if ((answer->error = group_open(request, asked->group, &group)))
+    if ((answer->error = group_open(request, asked->group, ACL_DELETE, &group)))
         return;
     if (!group || (group->members && !is_same(group->type, "consumer"))) {
         answer->error = group ? KAFKA_NON_EMPTY_GROUP : KAFKA_GROUP_ID_NOT_FOUND;
@@ -210,6 +211,6 @@ void handle_offset_delete(struct request *request, const struct offset_delete_re
         else if (partition)
             command.offsets[command.offsets_count++].partition = partition->key;
     }
-    answer->error = request_command(request, COMMAND_DELETE_OFFSETS, &command).error;
+    answer->error = group_command(request, command.group, COMMAND_DELETE_OFFSETS, &command).error;
     answer->topics_count = answer->error ? 0 : asked->topics_count;
 }

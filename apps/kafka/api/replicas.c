@@ -36,9 +36,8 @@ static int log_compare(const void *left, const void *right)
 static struct selection selection_of(struct request *request, const struct topic_indexes *topics,
                                      size_t count)
 {
-    const struct listing listing =
-        request_list(request, topics, count, LEAT_MAY_READ,
-                     POOL_NEW(&request->pool, struct topic_errors, count));
+    const struct listing listing = request_list(
+        request, topics, count, MAY_DESCRIBE, POOL_NEW(&request->pool, struct topic_errors, count));
     struct selection selection = {!topics, POOL_NEW(&request->pool, uint32_t, listing.count), 0};
     for (size_t i = 0; i < listing.count; i++) {
         if (listing.items[i].partition)
@@ -52,7 +51,7 @@ static bool is_selected(const struct request *request, const struct selection *s
                         const struct partition *partition)
 {
     if (selection->is_all)
-        return request_may(request, partition->log, LEAT_MAY_READ);
+        return request_may(request, partition->log, MAY_DESCRIBE);
     return bsearch(&partition->log, selection->logs, selection->count, sizeof(uint32_t),
                    log_compare);
 }

@@ -66,7 +66,16 @@ uint32_t request_uid(const struct request *request)
 
 bool request_may(const struct request *request, uint32_t log, enum leat_may may)
 {
-    return request->session->connection && gateway_may(request->session->connection, log, may);
+    const struct gateway_connection *connection = request->session->connection;
+    if (connection && may == MAY_DESCRIBE)
+        return gateway_may(connection, log, LEAT_MAY_READ) ||
+               gateway_may(connection, kafka.log, LEAT_MAY_READ);
+    return connection && gateway_may(connection, log, may);
+}
+
+bool request_is_monitor(const struct request *request)
+{
+    return request_may(request, kafka.log, LEAT_MAY_READ);
 }
 
 bool request_is_operator(const struct request *request)
@@ -83,14 +92,28 @@ bool request_may_use(const struct request *request, int64_t uid)
 
 struct outcome request_command(struct request *request, enum command_kind kind, const void *body)
 {
+    return request_run_command(request, request_command_head(request, kind), body);
+}
+
+struct command_head request_command_head(const struct request *request, enum command_kind kind)
+{
+    return (struct command_head){(int8_t)kind,
+                                 kafka.node,
+                                 request->session->incarnation,
+                                 request_uid(request),
+                                 request_is_operator(request),
+                                 false};
+}
+
+struct outcome request_run_command(struct request *request, struct command_head head,
+                                   const void *body)
+{
     const struct session *session = request->session;
     /* A producer that has given up may already be in its next transaction (KF15). */
-    bool is_of_txn = kind >= COMMAND_TXN_INIT && kind <= COMMAND_TXN_END;
+    bool is_of_txn = head.kind >= COMMAND_TXN_INIT && head.kind <= COMMAND_TXN_END;
     if (session->is_closing || (session->is_at_end && is_of_txn))
         return (struct outcome){KAFKA_NOT_COORDINATOR, -1, -1};
-    return command_run((struct command_head){(int8_t)kind, kafka.node, session->incarnation,
-                                             request_uid(request), request_is_operator(request)},
-                       body);
+    return command_run(head, body);
 }
 
 enum kafka_error request_coordinator(struct request *request, const char *key)

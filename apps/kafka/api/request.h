@@ -9,6 +9,9 @@
 
 #include "partition/owner.h"
 
+/* Knowing a topic's partitions, settings and offsets: its readers and monitors may. */
+#define MAY_DESCRIBE ((enum leat_may)0)
+
 enum sasl_step { SASL_NONE, SASL_PLAIN, SASL_SCRAM_FIRST, SASL_SCRAM_FINAL, SASL_DONE };
 
 struct sasl {
@@ -70,8 +73,13 @@ bool request_has_room(struct request *request);
 /* As tail_await(). Returns the partition's owner, or NULL. */
 struct owner *request_tail(struct request *request, struct partition *partition, uint64_t ticket);
 struct outcome request_command(struct request *request, enum command_kind kind, const void *body);
+/* Its two steps. */
+struct command_head request_command_head(const struct request *request, enum command_kind kind);
+struct outcome request_run_command(struct request *request, struct command_head head,
+                                   const void *body);
 uint32_t request_uid(const struct request *request);
 bool request_is_operator(const struct request *request);
+bool request_is_monitor(const struct request *request); /* operators are */
 bool request_may_use(const struct request *request, int64_t uid);
 bool request_may(const struct request *request, uint32_t log, enum leat_may may);
 /* KAFKA_NOT_COORDINATOR follows a barrier. */

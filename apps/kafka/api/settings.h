@@ -8,7 +8,7 @@
 
 #include "server/topics.h"
 
-#define SETTINGS_MAX      32u
+#define SETTINGS_MAX      48u
 #define CODEC_OF_PRODUCER (-1)
 
 enum setting_source { SOURCE_TOPIC = 1, SOURCE_OPTION = 4, SOURCE_DEFAULT = 5 };
@@ -30,9 +30,16 @@ int settings_codec(const struct leat_topic_info *topic);
 struct settings settings_of(const struct leat_topic_info *topic, struct pool *pool);
 const char *settings_get(const struct settings *settings,
                          const char *name); /* NULL: there is no such setting */
+bool setting_is_list(const char *name);
 
-/* The next two return why they refuse, or NULL. A NULL `value` restores the default. */
+/* The next four return why they refuse, or NULL. A NULL `value` restores the default. */
 const char *settings_set(struct settings *settings, const char *name, const char *value,
+                         struct pool *pool);
+/* Gives a new topic's logs the sizes that max.message.bytes needs. */
+const char *settings_size(const struct settings *settings, struct leat_log_entry *log,
+                          struct pool *pool);
+/* Whether an existing topic takes records of a changed max.message.bytes. */
+const char *settings_fit(const struct settings *settings, const struct leat_topic_info *topic,
                          struct pool *pool);
 /* Writes the flags, the retention and the times of `topic`. */
 const char *settings_apply(const struct settings *settings, size_t replicas,

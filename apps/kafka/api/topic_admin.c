@@ -6,11 +6,8 @@
 
 #include <inttypes.h>
 
-#define DEFAULT_REPLICAS    3
-#define LARGE_ENTRY_BYTES   (7u << 20) /* it fits the client's ring */
-#define LARGE_SEGMENT_BYTES (32u << 20)
-#define USUAL_BATCH_BYTES   (1100u << 10)
-#define NO_ASSIGNMENTS      "Leat places the replicas itself; move them with leat log move"
+#define DEFAULT_REPLICAS 3
+#define NO_ASSIGNMENTS   "Leat places the replicas itself; move them with leat log move"
 
 static bool is_idle = true;
 
@@ -123,44 +120,26 @@ static enum kafka_error partitions_check(struct topic_change *change, int64_t wa
 
 /* ---- creating ---- */
 
-static int topic_define(struct topic_change *change, const struct leat_topic_info *info)
-{
-    return leat_topic_define_for(gateway_socket(), info, 2 * kafka_timeout_ns(),
-                                 change->explanation, sizeof(change->explanation));
-}
-
-/* A topic for large messages gets the largest entries that it needs and raft.window allows. */
 static int define_call(void *context)
 {
     struct topic_change *change = context;
-    int64_t wanted = strtoll(settings_get(&change->settings, "max.message.bytes"), NULL, 10);
-    for (unsigned shift = 0;
-         wanted > USUAL_BATCH_BYTES && LARGE_ENTRY_BYTES >> shift > USUAL_BATCH_BYTES; shift++) {
-        struct leat_topic_info large = change->info;
-        large.settings.entry_bytes_max = LARGE_ENTRY_BYTES >> shift;
-        large.settings.segment_bytes = LARGE_SEGMENT_BYTES >> shift;
-        (void)settings_apply(&change->settings, large.replicas, &large);
-        int rc = wanted > large.settings.entry_bytes_max / 2 ? topic_define(change, &large)
-                                                             : LEAT_EINVAL;
-        if (rc != LEAT_EINVAL)
-            return rc;
-    }
-    return topic_define(change, &change->info);
+    return leat_topic_define_for(gateway_socket(), &change->info, 2 * kafka_timeout_ns(),
+                                 change->explanation, sizeof(change->explanation));
 }
 
-/* An even number rounds up. */
 static enum kafka_error replicas_check(struct topic_change *change, int wanted)
 {
     int most = (MIN(cluster.node_count, (int)LEAT_REPLICAS_MAX) - 1) | 1;
     most -= most > cluster.node_count ? 2 : 0;
     wanted = wanted == -1 ? MIN(DEFAULT_REPLICAS, most) : wanted;
-    change->info.replicas = (uint32_t)wanted | 1;
-    if (wanted >= 1 && wanted <= most)
+    change->info.replicas = (uint32_t)wanted;
+    if (wanted >= 1 && wanted <= most && wanted % 2 == 1)
         return KAFKA_OK;
-    return topic_change_refuse(change, KAFKA_INVALID_REPLICATION_FACTOR,
-                               pool_print(&change->request->pool,
-                                          "the replication factor is %d, expected 1 to %d", wanted,
-                                          most));
+    return topic_change_refuse(
+        change, KAFKA_INVALID_REPLICATION_FACTOR,
+        pool_print(&change->request->pool,
+                   "the replication factor is %d, expected -1 or an odd number up to %d", wanted,
+                   most));
 }
 
 /* Such as a plain log with the name that a partition needs. */
@@ -199,12 +178,18 @@ static enum kafka_error topic_create(struct topic_change *change, const void *ar
     for (size_t i = 0; i < asked->settings_count && !change->message; i++) {
         const struct setting *setting = &asked->settings[i];
         change->message = settings_set(&change->settings, setting->name,
-                                       setting->value ? setting->value : "", pool);
+                                       setting->value ? setting->value : "null", pool);
     }
     if (change->message ||
+        (change->message = settings_size(&change->settings, &change->info.settings, pool)) ||
         (change->message = settings_apply(&change->settings, change->info.replicas, &change->info)))
         return KAFKA_INVALID_CONFIG;
     error = topic_change_make(change, define_call, asked->settings_count > 0);
+    if (error == KAFKA_INVALID_REQUEST && change->info.settings.entry_bytes_max != 0)
+        return topic_change_refuse(
+            change, KAFKA_INVALID_CONFIG,
+            pool_print(pool, "the nodes cannot take records of max.message.bytes: %s",
+                       change->message));
     /* A missing topic alone proves nothing: another gateway's creation may not be committed yet. */
     return error == KAFKA_TOPIC_ALREADY_EXISTS && topics_sync(NULL) && !topic_find(asked->name) &&
                    log_is_named_after(asked->name)
@@ -212,11 +197,38 @@ static enum kafka_error topic_create(struct topic_change *change, const void *ar
                : error;
 }
 
+/* KF19. MirrorMaker only logs a failed creation, and then produces. This goes on when the client
+ * has left. */
+static void creation_note(struct request *request, const char *name, enum kafka_error error)
+{
+    bool is_refused = error && error != KAFKA_TOPIC_ALREADY_EXISTS;
+    struct command_head head = command_head(is_refused ? COMMAND_REFUSE : COMMAND_FORGET_REFUSAL);
+    head.uid = request_uid(request);
+    if (!topic_name_is_legal(name) ||
+        is_refused == (table_find(&kafka.state, TABLE_REFUSALS, name) != NULL))
+        return;
+    enum kafka_error failure = command_run(head, &(struct name_command){name}).error;
+    if (is_refused && failure && failure != KAFKA_UNSUPPORTED_VERSION) {
+        request->response = NULL; /* the client asks again */
+        request->session->is_closing = true;
+    }
+}
+
+static enum kafka_error topic_create_unasked(struct topic_change *change, const void *name)
+{
+    if (state_refuses(&kafka.state, name) && !topic_find(name))
+        return topic_change_refuse(
+            change, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+            table_find(&kafka.state, TABLE_REFUSALS, name)
+                ? "its CreateTopics was refused, so it is not created automatically"
+                : "too many CreateTopics were refused, so none is created automatically");
+    return topic_create(change, &(struct new_topic){name, -1, .replicas = -1});
+}
+
 enum kafka_error topic_create_default(struct request *request, const char *name)
 {
     struct topic_change change = {.request = request};
-    enum kafka_error error =
-        topic_change_run(&change, topic_create, &(struct new_topic){name, -1, .replicas = -1});
+    enum kafka_error error = topic_change_run(&change, topic_create_unasked, name);
     /* Metadata cannot tell the client the reason. */
     if (change.message && error != KAFKA_TOPIC_ALREADY_EXISTS && kafka_may_complain())
         gateway_say("cannot create the topic %s: %s", name, change.message);
@@ -231,6 +243,8 @@ void handle_create_topics(struct request *request, const struct create_topics_re
         struct topic_change change = {request, .only_validates = asked->only_validates};
         struct created_topic *created = &answer->topics[i];
         enum kafka_error error = topic_change_run(&change, topic_create, &asked->topics[i]);
+        if (!asked->only_validates)
+            creation_note(request, asked->topics[i].name, error);
         *created = (struct created_topic){asked->topics[i].name, error, change.message, -1,
                                           .replicas = -1};
         if (error)
@@ -266,6 +280,9 @@ static int delete_call(void *context)
 static enum kafka_error topic_delete(struct topic_change *change, const void *name)
 {
     enum kafka_error error = topic_change_select(change, name);
+    if (table_find(&kafka.state, TABLE_REFUSALS, name))
+        (void)request_command(change->request, COMMAND_FORGET_REFUSAL,
+                              &(struct name_command){name});
     return error ? error : topic_change_make(change, delete_call, false);
 }
 

@@ -31,6 +31,30 @@ static struct outcome txn_run(struct request *request, enum command_kind kind,
     return outcome;
 }
 
+/* KF20: the producer of a forgotten id may have been fenced, so it cannot resume. */
+static struct outcome producer_init(struct request *request, const struct txn_command *command)
+{
+    const int16_t fenced_version = 4;
+    if (command->transaction && command->producer >= 0) {
+        if (!request_barrier(request))
+            return (struct outcome){KAFKA_NOT_COORDINATOR, -1, -1};
+        if (!state_txn(&kafka.state, command->transaction))
+            return (struct outcome){request->head.version < fenced_version
+                                        ? KAFKA_INVALID_PRODUCER_EPOCH
+                                        : KAFKA_PRODUCER_FENCED,
+                                    -1, -1};
+    }
+    for (;;) {
+        struct outcome outcome = txn_run(request, COMMAND_TXN_INIT, command, fenced_version);
+        if (outcome.error != KAFKA_POLICY_VIOLATION)
+            return outcome;
+        struct outcome eviction =
+            request_command(request, COMMAND_TXN_EVICT, &(struct name_command){""});
+        if (eviction.error)
+            return eviction.error == KAFKA_UNSUPPORTED_VERSION ? outcome : eviction;
+    }
+}
+
 void handle_init_producer_id(struct request *request, const struct init_producer_id_request *asked,
                              struct init_producer_id_response *answer)
 {
@@ -41,7 +65,7 @@ void handle_init_producer_id(struct request *request, const struct init_producer
         (asked->timeout_ms <= 0 || (uint64_t)asked->timeout_ms > kafka.options.txn_timeout_ms))
         outcome.error = KAFKA_INVALID_TRANSACTION_TIMEOUT;
     else if (!is_same(asked->transaction, "") && (asked->producer < 0) == (asked->epoch < 0))
-        outcome = txn_run(request, COMMAND_TXN_INIT, &command, 4);
+        outcome = producer_init(request, &command);
     if (!asked->transaction && (outcome.error == KAFKA_NOT_COORDINATOR ||
                                 outcome.error == KAFKA_COORDINATOR_NOT_AVAILABLE))
         outcome.error =

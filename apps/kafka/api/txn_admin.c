@@ -10,7 +10,7 @@ static enum kafka_error producers_describe(struct request *request, const char *
 {
     struct partition *partition;
     enum kafka_error error =
-        request_owned(request, topic, described->index, LEAT_MAY_READ, &partition);
+        request_owned(request, topic, described->index, MAY_DESCRIBE, &partition);
     if (error)
         return error;
     const struct owner *owner = request_tail(request, partition, tail_ask(partition->owner));
@@ -99,7 +99,8 @@ void handle_list_transactions(struct request *request,
                              (asked->producers_count == 0 ||
                               bsearch(&txn->producer, asked->producers, asked->producers_count,
                                       sizeof(int64_t), id_compare));
-            if (is_wanted && kafka_coordinates(txn->key) && request_may_use(request, txn->uid) &&
+            if (is_wanted && kafka_coordinates(txn->key) &&
+                (request_may_use(request, txn->uid) || request_is_monitor(request)) &&
                 request_has_room(request))
                 answer->transactions[answer->transactions_count++] =
                     (struct listed_transaction){pool_string(&request->pool, txn->key),
@@ -117,7 +118,7 @@ static void txn_topics_describe(struct request *request, const struct txn_row *t
     POOL_ROOM(&request->pool, described->topics, txn->partitions_count);
     for (size_t i = 0; i < txn->partitions_count; i++) {
         const struct partition *partition = partition_find(txn->partitions[i]);
-        if (!partition || !request_may(request, partition->log, LEAT_MAY_READ))
+        if (!partition || !request_may(request, partition->log, MAY_DESCRIBE))
             continue;
         if (!topic || !is_same(topic->name, partition->topic->info.name)) {
             topic = &described->topics[described->topics_count++];
@@ -134,7 +135,7 @@ static enum kafka_error txn_describe(struct request *request,
     if (!request_barrier(request) || request_coordinator(request, described->name))
         return KAFKA_NOT_COORDINATOR;
     const struct txn_row *txn = state_txn(&kafka.state, described->name);
-    if (!txn || !request_may_use(request, txn->uid))
+    if (!txn || !(request_may_use(request, txn->uid) || request_is_monitor(request)))
         return txn ? KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED : KAFKA_TRANSACTIONAL_ID_NOT_FOUND;
     described->state = state_names[state_of(txn)];
     described->timeout_ms = txn->timeout_ms;

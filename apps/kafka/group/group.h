@@ -85,10 +85,22 @@ bool group_expire(struct group *group);
 extern struct group *groups;
 
 /* Checks the name, the coordinator and the right. *group is NULL if it does not exist. */
-enum kafka_error group_open(struct request *request, const char *name, struct group **group);
+enum kafka_error group_open(struct request *request, const char *name, enum acl_operation operation,
+                            struct group **group);
+int64_t group_owner(const char *name);      /* a uid, or NO_OWNER */
 struct group *group_find(const char *name); /* in memory */
 struct group *group_add(const struct group_row *row);
 void group_drop(struct group *group, enum kafka_error error);
 void groups_turn(bool is_tick);
+
+/* ---- access.c ---- */
+
+bool group_allows(const struct request *request, const char *name, int64_t owner,
+                  enum acl_operation operation);
+/* For a member that joins. A grantee does not become the owner, so its grant can be revoked. */
+void group_claim(const struct request *request, struct group *group);
+/* request_command() for a command about this group. */
+struct outcome group_command(struct request *request, const char *name, enum command_kind kind,
+                             const void *body);
 
 #endif

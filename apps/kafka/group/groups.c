@@ -43,18 +43,30 @@ void group_drop(struct group *group, enum kafka_error error)
     free(group);
 }
 
-enum kafka_error group_open(struct request *request, const char *name, struct group **group)
+int64_t group_owner(const char *name)
 {
-    enum kafka_error error = request_coordinator(request, name);
+    const struct group_row *row = table_find(&kafka.state, TABLE_GROUPS, name);
+    const struct group *group = group_find(name);
+    return row && row->uid != NO_OWNER ? row->uid : group ? group->uid : NO_OWNER;
+}
+
+/* Clients do not retry a refusal, so it follows a barrier and a look at the catalogue. */
+enum kafka_error group_open(struct request *request, const char *name, enum acl_operation operation,
+                            struct group **group)
+{
+    bool can_judge = group_allows(request, name, group_owner(name), operation) ||
+                     (request_barrier(request) && request_sync(request));
+    enum kafka_error error = can_judge ? request_coordinator(request, name) : KAFKA_NOT_COORDINATOR;
     *group = NULL;
     if (error)
         return error;
+    if (!group_allows(request, name, group_owner(name), operation))
+        return KAFKA_GROUP_AUTHORIZATION_FAILED;
     const struct group_row *row = table_find(&kafka.state, TABLE_GROUPS, name);
     *group = group_find(name);
     if (!*group && row)
         *group = group_add(row);
-    return *group && !request_may_use(request, (*group)->uid) ? KAFKA_GROUP_AUTHORIZATION_FAILED
-                                                              : KAFKA_OK;
+    return KAFKA_OK;
 }
 
 /* It changes whenever a lease begins or ends. */

@@ -17,9 +17,10 @@
 #include "leat/async.h"
 #include "state/state.h"
 
-#define NEVER    INT64_MAX
-#define TICK_MS  100
-#define START_MS 60000 /* that a step of the start waits for the node */
+#define NEVER      INT64_MAX
+#define TICK_MS    100
+#define START_MS   60000       /* that a step of the start waits for the node */
+#define RING_BYTES (16u << 20) /* of the client; it holds the largest record */
 
 /* The body may remove `item`, and must not wait. */
 #define HASH_EACH(head, item)                                                                      \
@@ -108,7 +109,8 @@ void submission_end(void *user, int error); /* a callback whose `user` is a subm
 struct command_head command_head(enum command_kind kind);
 /* `submission` may be NULL. */
 void command_start(struct command_head head, const void *body, struct submission *submission);
-/* KAFKA_COORDINATOR_NOT_AVAILABLE: it may still be applied. */
+/* KAFKA_COORDINATOR_NOT_AVAILABLE: it may still be applied. KAFKA_UNSUPPORTED_VERSION: another
+ * gateway could not read it. */
 struct outcome command_run(struct command_head head, const void *body);
 /* True when the state has every command that was applied anywhere before this call. */
 bool barrier_pass(void);

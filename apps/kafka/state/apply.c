@@ -11,20 +11,26 @@ static const struct layout *const bodies[] = {
 #undef X
 };
 
-void command_write(const struct command_head *head, const void *body, struct gateway_buffer *out)
+int16_t command_format(const struct command_head *head)
 {
-    codec_put_number(out, STATE_FORMAT, 1);
-    codec_write(&command_head_layout, STATE_DIALECT, head, out);
-    codec_write(bodies[head->kind], STATE_DIALECT, body, out);
+    return head->kind > COMMAND_MARKED || head->is_guest ? STATE_FORMAT_GRANTS : STATE_FORMAT_FIRST;
 }
 
-static enum kafka_error command_apply(struct change *change, struct cursor *in)
+void command_write(const struct command_head *head, const void *body, struct gateway_buffer *out)
 {
-    const struct command_head *head =
-        codec_read(&command_head_layout, STATE_DIALECT, in, &change->pool);
-    if (!head || (uint8_t)head->kind >= COUNT_OF(bodies))
+    const struct dialect dialect = {.version = command_format(head)};
+    codec_put_number(out, dialect.version, 1);
+    codec_write(&command_head_layout, dialect, head, out);
+    codec_write(bodies[head->kind], dialect, body, out);
+}
+
+static enum kafka_error command_apply(struct change *change, struct dialect dialect,
+                                      struct cursor *in)
+{
+    const struct command_head *head = codec_read(&command_head_layout, dialect, in, &change->pool);
+    if (!head || (uint8_t)head->kind >= COUNT_OF(bodies) || command_format(head) > dialect.version)
         return KAFKA_INVALID_REQUEST;
-    const void *command = codec_read(bodies[head->kind], STATE_DIALECT, in, &change->pool);
+    const void *command = codec_read(bodies[head->kind], dialect, in, &change->pool);
     if (!command)
         return KAFKA_INVALID_REQUEST;
     change->head = *head;
@@ -47,9 +53,11 @@ int state_apply(struct state *state, struct blob command, int64_t offset, int64_
     struct change change = {
         .state = state, .offset = offset, .time_ms = time_ms, .outcome = outcome};
     *outcome = (struct outcome){KAFKA_INVALID_REQUEST, -1, -1};
-    if (cursor_number(&in, 1) != STATE_FORMAT)
+    int16_t format = (int16_t)cursor_number(&in, 1);
+    if (format < STATE_FORMAT_FIRST || format > STATE_FORMAT)
         return LEAT_EVERSION;
-    outcome->error = command_apply(&change, &in);
+    state->format = MAX(state->format, format);
+    outcome->error = command_apply(&change, (struct dialect){.version = format}, &in);
     pool_release(&change.pool);
     tables_collect(state);
     return LEAT_OK;

@@ -49,6 +49,9 @@ void offsets_drop_topic(struct change *change, struct offsets_row *row, const ch
 void group_dismiss(struct change *change, const char *name);
 void groups_sweep(struct change *change);
 
+/* eviction.c */
+bool txns_have_room(const struct state *state);
+
 /* transactions.c */
 void txns_expire(struct change *change);
 void txns_sweep(struct change *change);

@@ -15,6 +15,8 @@ static enum kafka_error group_find(struct change *change, const char *name,
     *group = table_find(change->state, TABLE_GROUPS, name);
     if (!change_coordinates(change, name))
         return KAFKA_NOT_COORDINATOR;
+    if (change->head.is_guest || (*group && (*group)->uid == NO_OWNER))
+        return KAFKA_OK; /* the gateway has checked the grants */
     return *group && !change_may_use(change, (*group)->uid) ? KAFKA_GROUP_AUTHORIZATION_FAILED
                                                             : KAFKA_OK;
 }
@@ -35,7 +37,7 @@ enum kafka_error apply_group(struct change *change, const struct group_row *comm
         return KAFKA_NOT_COORDINATOR;
     if (!present && !groups_have_room(change->state))
         return KAFKA_POLICY_VIOLATION;
-    row.uid = present ? present->uid : row.uid;
+    row.uid = present && present->uid != NO_OWNER ? present->uid : row.uid;
     row.changed_ms = change->time_ms;
     table_put(change->state, TABLE_GROUPS, &row);
     return KAFKA_OK;
@@ -153,8 +155,14 @@ enum kafka_error commit_admit(struct change *change, const struct offsets_comman
     if (!commit_fits(change->state, command))
         return KAFKA_POLICY_VIOLATION;
     if (!group)
-        return apply_group(change,
-                           &(struct group_row){.key = command->group, .uid = change->head.uid});
+        return apply_group(change, &(struct group_row){
+                                       .key = command->group,
+                                       .uid = change->head.is_guest ? NO_OWNER : change->head.uid});
+    if (group->uid == NO_OWNER && !change->head.is_guest && !change->head.is_operator) {
+        struct group_row claimed = *group;
+        claimed.uid = change->head.uid;
+        table_put(change->state, TABLE_GROUPS, &claimed);
+    }
     if (command->generation >= 0) /* KF7 */
         return command->generation < group->generation ? KAFKA_ILLEGAL_GENERATION : KAFKA_OK;
     return group->members_count > 0 && !command->transaction ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_OK;

@@ -81,6 +81,21 @@ bool state_offset_is_pending(const struct state *state, const char *group, const
     return false;
 }
 
+int state_common_format(const struct state *state)
+{
+    int format = STATE_FORMAT;
+    TABLE_EACH (state, TABLE_GATEWAYS, gateway_row, gateway) {
+        int64_t newest = (gateway->process >> 32) - PROCESS_TAG;
+        format = newest > 0 && newest <= INT8_MAX ? MIN(format, (int)newest) : STATE_FORMAT_FIRST;
+    }
+    return MAX(format, state->format);
+}
+
+bool state_refuses(const struct state *state, const char *topic)
+{
+    return table_find(state, TABLE_REFUSALS, topic) || table_find(state, TABLE_REFUSALS, ANY_NAME);
+}
+
 bool change_is_leased(const struct change *change)
 {
     const struct gateway_row *gateway = state_gateway(change->state, change->head.node);

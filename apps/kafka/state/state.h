@@ -12,19 +12,28 @@
 #include "kafka_messages.h"
 #include "protocol/errors.h"
 
-#define STATE_FORMAT       1
-#define STATE_DIALECT      ((struct dialect){.version = STATE_FORMAT})
-#define STATE_BYTES_MAX    (256u << 20) /* beyond it, clients can add nothing */
-#define GROUPS_MAX         20000u
-#define TXN_IDS_MAX        100000u
-#define TXN_GROUPS_MAX     4u
-#define ROW_PARTITIONS_MAX 16384u               /* of a transaction, and of a group's offsets */
-#define IDLE_ROW_MS        (7 * 86400 * 1000ll) /* an unused group or transactional id stays this long */
+#define STATE_FORMAT_FIRST  1
+#define STATE_FORMAT_GRANTS 2
+#define STATE_FORMAT        2
+#define STATE_DIALECT       ((struct dialect){.version = STATE_FORMAT})
+#define STATE_BYTES_MAX     (256u << 20) /* beyond it, clients can add nothing */
+#define GROUPS_MAX          20000u
+#define TXN_IDS_MAX         100000u
+#define REFUSALS_MAX        10000u
+#define GROUP_GRANTS_MAX    10000u
+#define TXN_GROUPS_MAX      4u
+#define ROW_PARTITIONS_MAX  16384u               /* of a transaction, and of a group's offsets */
+#define IDLE_ROW_MS         (7 * 86400 * 1000ll) /* an unused group or transactional id stays this long */
+
+#define ANY_NAME "*"
+#define NO_OWNER (-1) /* a group's uid */
+/* The high half of a lease's `process` is this plus the newest format that its gateway reads. */
+#define PROCESS_TAG 0x4c4b6600
 
 _Static_assert((TXN_GROUPS_MAX + 1) * (ROW_PARTITIONS_MAX + 1) <= CODEC_ITEMS_MAX,
                "a snapshot's rows can be read");
 
-/* The values of the next three enums are stored. */
+/* The values of the next four enums are stored. */
 enum table {
     TABLE_CLUSTER,     /* one cluster_row */
     TABLE_GATEWAYS,    /* gateway_row of each lease */
@@ -34,12 +43,15 @@ enum table {
     TABLE_OFFSETS,     /* offsets_row */
     TABLE_ACTIVE_TXNS, /* txn_row that is open, or lacks markers */
     TABLE_IDLE_TXNS,   /* every other txn_row */
+    TABLE_REFUSALS,    /* refusal_row */
+    TABLE_GRANTS,      /* grants_row */
     TABLE_COUNT,
 };
 
 enum txn_status { TXN_NONE, TXN_OPEN, TXN_COMMITTED, TXN_ABORTED };
+enum acl_operation { ACL_ALL = 2, ACL_READ = 3, ACL_WRITE = 4, ACL_DELETE = 6, ACL_DESCRIBE = 8 };
 
-/* X(kind, the function that applies it, its body) */
+/* X(kind, the function that applies it, its body). Those after COMMAND_MARKED need format 2. */
 #define STATE_COMMANDS(X)                                                                          \
     X(COMMAND_LEASE, apply_lease, lease_command)                                                   \
     X(COMMAND_OWN, apply_own, own_command)                                                         \
@@ -57,7 +69,11 @@ enum txn_status { TXN_NONE, TXN_OPEN, TXN_COMMITTED, TXN_ABORTED };
     X(COMMAND_TXN_ADD, apply_txn_add, txn_command)                                                 \
     X(COMMAND_TXN_OFFSETS, apply_txn_offsets, offsets_command)                                     \
     X(COMMAND_TXN_END, apply_txn_end, txn_command)                                                 \
-    X(COMMAND_MARKED, apply_marked, marked_command)
+    X(COMMAND_MARKED, apply_marked, marked_command)                                                \
+    X(COMMAND_REFUSE, apply_refuse, name_command)                                                  \
+    X(COMMAND_FORGET_REFUSAL, apply_forget_refusal, name_command)                                  \
+    X(COMMAND_GRANT, apply_grant, grant_command)                                                   \
+    X(COMMAND_TXN_EVICT, apply_txn_evict, name_command)
 
 enum command_kind {
 #define X(kind, function, body) kind,
@@ -71,6 +87,7 @@ struct state {
     struct row *retired;            /* replaced rows live until their command has ended */
     uint64_t versions[TABLE_COUNT]; /* each change raises one; not replicated */
     size_t bytes;                   /* of a snapshot */
+    int format;                     /* the newest of any command so far */
 };
 
 struct outcome {
@@ -113,8 +130,22 @@ const struct stored_offset *offsets_find(const struct offsets_row *row,
 /* An open transaction has an offset for the group and partition (KF11). */
 bool state_offset_is_pending(const struct state *state, const char *group, const char *key);
 
+/* The newest format that every gateway with a lease reads. */
+int state_common_format(const struct state *state);
+bool state_refuses(const struct state *state, const char *topic); /* to auto-create it (KF19) */
+
+/* ---- grants.c ---- */
+
+bool grant_covers(const struct group_grant *grant, const char *group);
+/* `user` may be NULL. */
+bool state_grants(const struct state *state, const char *user, const char *group,
+                  enum acl_operation operation);
+/* A grant names the group for its consumers, so nobody else can become its owner. */
+bool state_reserves(const struct state *state, const char *group);
+
 /* ---- apply.c ---- */
 
+int16_t command_format(const struct command_head *head); /* the oldest that can express it */
 void command_write(const struct command_head *head, const void *body, struct gateway_buffer *out);
 /* A malformed command changes nothing. Errors: LEAT_EVERSION. */
 int state_apply(struct state *state, struct blob command, int64_t offset, int64_t time_ms,

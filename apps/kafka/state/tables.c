@@ -25,7 +25,8 @@ struct value {
 
 static const struct layout *const layouts[TABLE_COUNT] = {
     &cluster_row_layout, &gateway_row_layout, &topic_row_layout, &partition_row_layout,
-    &group_row_layout,   &offsets_row_layout, &txn_row_layout,   &txn_row_layout};
+    &group_row_layout,   &offsets_row_layout, &txn_row_layout,   &txn_row_layout,
+    &refusal_row_layout, &grants_row_layout};
 
 static struct row *row_find(const struct state *state, enum table table, const char *key)
 {
@@ -117,11 +118,12 @@ void state_release(struct state *state)
             table_remove(state, table, state->tables[table]->key);
     }
     tables_collect(state);
+    state->format = 0;
 }
 
 void state_save(const struct state *state, struct gateway_buffer *out)
 {
-    codec_put_number(out, STATE_FORMAT, 1);
+    codec_put_number(out, MAX(state->format, STATE_FORMAT_FIRST), 1);
     for (enum table table = 0; table < TABLE_COUNT; table++) {
         for (const struct row *row = state->tables[table]; row; row = row->hh.next)
             row_write(table, row->value->fields, out);
@@ -131,7 +133,8 @@ void state_save(const struct state *state, struct gateway_buffer *out)
 int state_load(struct state *state, struct blob snapshot)
 {
     struct cursor in = {snapshot.bytes, snapshot.length, false};
-    if (in.left > 0 && cursor_number(&in, 1) != STATE_FORMAT)
+    state->format = in.left > 0 ? (int)cursor_number(&in, 1) : STATE_FORMAT_FIRST;
+    if (state->format < STATE_FORMAT_FIRST || state->format > STATE_FORMAT)
         return LEAT_EVERSION;
     while (in.left > 0) {
         struct pool pool = {0};

@@ -88,3 +88,24 @@ enum kafka_error apply_forget_topic(struct change *change, const struct name_com
     txns_forget_topic(change, command->name);
     return apply_topics_changed(change, NULL);
 }
+
+/* KF19. No refusal expires, so one that does not fit ends all automatic creation. */
+enum kafka_error apply_refuse(struct change *change, const struct name_command *command)
+{
+    bool fits = table_count(change->state, TABLE_REFUSALS) < REFUSALS_MAX;
+    const struct refusal_row row = {fits ? command->name : ANY_NAME,
+                                    fits ? change->head.uid : NO_OWNER};
+    if (!table_find(change->state, TABLE_REFUSALS, command->name))
+        table_put(change->state, TABLE_REFUSALS, &row);
+    return KAFKA_OK;
+}
+
+enum kafka_error apply_forget_refusal(struct change *change, const struct name_command *command)
+{
+    TABLE_EACH (change->state, TABLE_REFUSALS, refusal_row, row) {
+        if ((is_same(command->name, row->key) || is_same(command->name, ANY_NAME)) &&
+            change_may_use(change, row->uid))
+            table_remove(change->state, TABLE_REFUSALS, row->key);
+    }
+    return KAFKA_OK;
+}

@@ -82,10 +82,9 @@ enum kafka_error apply_txn_init(struct change *change, const struct txn_command 
         const struct txn_row *present = state_txn(change->state, txn.key);
         if (!change_coordinates(change, txn.key))
             return KAFKA_NOT_COORDINATOR;
-        if (!present && (change->state->bytes >= STATE_BYTES_MAX ||
-                         table_count(change->state, TABLE_IDLE_TXNS) +
-                                 table_count(change->state, TABLE_ACTIVE_TXNS) >=
-                             TXN_IDS_MAX))
+        if (!present && command->producer >= 0 && change->state->format >= STATE_FORMAT_GRANTS)
+            return KAFKA_PRODUCER_FENCED; /* KF20, if the id went after the handler's check */
+        if (!present && !txns_have_room(change->state))
             return KAFKA_POLICY_VIOLATION;
         txn = present ? *present : txn;
         enum kafka_error error = present ? txn_reopen(change, command, &txn) : KAFKA_OK;

@@ -228,7 +228,7 @@ def leat(cluster, *options, lease_ms=int(20000 * PATIENCE)):
     return Brokers(cluster, [gateway.port for gateway in spawned], spawned)
 
 
-def kafka(cluster, partitions=1, rebalance_delay_ms=0):
+def kafka(cluster, partitions=1, rebalance_delay_ms=0, listener="", more=None):
     port, controller, path = free_port(), free_port(), os.path.join(cluster.dir, name())
     given = {"process.roles": "broker,controller", "node.id": 1, "controller.listener.names": "CONTROLLER",
              "controller.quorum.voters": f"1@127.0.0.1:{controller}", "log.dirs": path + ".data",
@@ -238,7 +238,8 @@ def kafka(cluster, partitions=1, rebalance_delay_ms=0):
              "transaction.state.log.min.isr": 1, "transaction.abort.timed.out.transaction.cleanup.interval.ms": 500,
              "group.initial.rebalance.delay.ms": rebalance_delay_ms, "group.min.session.timeout.ms": 1000,
              "log.initial.task.delay.ms": 3600000, "broker.session.timeout.ms": 60000}
-    write_properties(path, given)
+    given["listeners"] += listener and "," + listener
+    write_properties(path, given | (more or {}))
     run(*java(), "kafka.tools.StorageTool", "format", "--cluster-id", "A" * 10 + "leat" * 3, "--config", path)
     with open(path + ".log", "wb") as log:
         cluster.helpers.append(subprocess.Popen([*java(), "kafka.Kafka", path], stdout=log, stderr=log))

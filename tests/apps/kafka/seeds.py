@@ -25,14 +25,14 @@ def example(layout):
 
 
 def stored(name, **fields):
-    return Dialect(APIS["produce"], 1).write(name, STRUCTS[name], example(STRUCTS[name]) | fields)
+    return Dialect(APIS["produce"], 2).write(name, STRUCTS[name], example(STRUCTS[name]) | fields)
 
 
 def commands():
     """One of each kind, a millisecond apart. The producer's id is the one that COMMAND_TXN_INIT then gives."""
     producer = ((1 ^ 13) * 0x9e3779b97f4a7c15 % (1 << 64)) >> 41 << 40 ^ 12
     for kind, body in enumerate(re.findall(r"X\(COMMAND_\w+, \w+, (\w+)\)", (STATE / "state.h").read_text())):
-        command = b"\1" + stored("command_head", kind=kind) + stored(body, producer=producer, epoch=0, **{"from": 0})
+        command = b"\2" + stored("command_head", kind=kind) + stored(body, producer=producer, epoch=0, **{"from": 0})
         yield bytes([len(command), 0]) + command
 
 

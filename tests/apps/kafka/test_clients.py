@@ -90,20 +90,25 @@ def connect_copies_a_file(brokers):
         wait_for(lambda: sink.exists() and sink.read_text() == source.read_text(), "the copy", 120, every=0.5)
 
 
+def mirror_properties(old: str, new: str) -> dict[str, object]:
+    """Those that the manual gives."""
+    manual = Path(CLIENTS, "../../../../docs/kafka-migration.md").read_text(encoding="utf-8")
+    given = dict(re.findall(r"(.+) = (.+)", re.search(r"```properties(.*?)```", manual, re.S)[1]))
+    given |= {"old.bootstrap.servers": old, "leat.bootstrap.servers": new,
+              "plugin.discovery": "service_load", "emit.checkpoints.interval.seconds": 1,
+              "sync.group.offsets.interval.seconds": 1, "offset.flush.interval.ms": 1000}
+    given |= {f"{part}.replication.factor": -1 for part in (
+        "config.storage", "offset.storage", "status.storage", "checkpoints.topic", "offset-syncs.topic")}
+    return given
+
+
 def mirror_maker_copies_a_topic_and_a_group(brokers):
-    """With the properties that the manual gives."""
     old = kafka(brokers.cluster)
     equal(old.create("orders", 2, retention_ms=-1).error, "OK")
     records = [Record(b"%d" % i, b"key", ((b"h", None),), 1000 + i, i) for i in range(1000)]
     old.leader("orders").append(*records)
     equal(old.commit("billing", "orders", 1000), "OK")
-    manual = Path(CLIENTS, "../../../../docs/kafka.md").read_text(encoding="utf-8")
-    given = dict(re.findall(r"(.+) = (.+)", re.search(r"```properties(.*?)```", manual, re.S)[1]))
-    given |= {"old.bootstrap.servers": old.address, "leat.bootstrap.servers": brokers.address,
-              "plugin.discovery": "service_load", "emit.checkpoints.interval.seconds": 1,
-              "sync.group.offsets.interval.seconds": 1, "offset.flush.interval.ms": 1000}
-    given |= {f"{part}.replication.factor": -1 for part in (
-        "config.storage", "offset.storage", "status.storage", "checkpoints.topic", "offset-syncs.topic")}
+    given = mirror_properties(old.address, brokers.address)
     with running(brokers, "connect.mirror.MirrorMaker", given):
         wait_for(lambda: brokers.committed("billing", "orders").offset == 1000, "the group's offset", 180, every=0.5)
     equal((brokers.leader("orders").read(), brokers.leader("orders", 1).read()), (records, []))

@@ -130,9 +130,12 @@ def freed_buffers_go_back_to_the_system(cluster):
     until(lambda: private_kib() < before + 2048, "the memory to go back", 30)
 
 
+LARGE = {freed_buffers_go_back_to_the_system: {"window": "32MiB", "arena": "128MiB"}}
+
 if __name__ == "__main__":
     enter_namespace()
-    sys.exit(run_gateway_tests([(test.__name__.replace("_", " "), test, nodes(count)) for test, count in (
+    sys.exit(run_gateway_tests([(test.__name__.replace("_", " "), test, nodes(count) | LARGE.get(test, {}))
+                                for test, count in (
         (kf17_a_member_cannot_commit_the_offset_of_a_lost_record, 3),
         (kf18_a_gateway_without_the_catalogue_makes_way, 3), (a_topic_is_restored_alone_or_with_the_state, 1),
         (a_full_state_shows_in_the_health_until_a_trim, 1), (the_first_start_waits_for_a_slow_disk, 3),

@@ -92,8 +92,8 @@ def bad_requests_and_settings_are_refused(cluster):
         batch(bytes(2 << 20), attributes=1, pack=gzip.compress), batch(Record(b"", time=1 << 60)))],
         ["MESSAGE_TOO_LARGE", "INVALID_RECORD", "INVALID_RECORD", "MESSAGE_TOO_LARGE", "INVALID_TIMESTAMP"])
     equal((partition.produce(batch(b"v"), version=2).error, partition.seek().offset), ("UNSUPPORTED_VERSION", 0))
-    for key, value in {"unclean.leader.election.enable": "true", "min.insync.replicas": "2",
-                       "cleanup.policy": "compact", "max.compaction.lag.ms": "1000"}.items():
+    for key, value in {"remote.storage.enable": "true", "min.insync.replicas": "2",
+                       "cleanup.policy": "compact", "max.message.bytes": "2000000"}.items():
         equal(alter(brokers, partition.topic, key, value), "INVALID_CONFIG")
     equal(brokers("metadata", topics=["new"]).topics[0].error, "UNKNOWN_TOPIC_OR_PARTITION")
     equal(Member(brokers, "large", protocols=["p" * 30000] * 10).greeting.error, "GROUP_MAX_SIZE_REACHED")
