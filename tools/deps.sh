@@ -13,7 +13,8 @@ packages+=(liblz4-dev libsnappy-dev libzstd-dev zlib1g-dev uthash-dev) # for lea
 # --tests: what tools/test.sh needs. --all-tests: also what tools/test.sh --all needs.
 test_packages=(libcmocka-dev ccache git clang-format clang-tidy flake8 mypy shellcheck abigail-tools
   e2fsprogs xfsprogs nftables valgrind prometheus openssl redis-tools python3-redis
-  libhiredis-dev mariadb-client mariadb-server-core python3-pymysql python3-cryptography kcat)
+  libhiredis-dev mariadb-client mariadb-server-core python3-pymysql python3-cryptography kcat
+  python3-confluent-kafka)
 test_packages+=(python3-dev python3-venv maven) # for the bindings; toolchain.sh installs their compilers
 all_test_packages=(clang libclang-rt-dev libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium
   sysbench default-jdk-headless maven python3-pip golang-go ansible-core mmdebstrap debian-archive-keyring

@@ -66,4 +66,4 @@ administration. /usr/share/doc/leat/kafka.md lists the guarantees and limits.
 
 # SEE ALSO
 
-*leat*(1), *leatd*(8), *leat_owner*(3)
+*leat*(1), *leat-kafka-compare*(1), *leatd*(8), *leat_owner*(3)
