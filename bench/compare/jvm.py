@@ -15,6 +15,7 @@ from systems import Failed, NotUp, free_ports, listens
 from workload import Figures, call
 
 SOURCES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "jvm")
+BINDING = os.path.join(SOURCES, "../../../bindings/java")
 COPY_GOAL = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"
 JAVA = ["java", "-XX:+UseParallelGC", "-XX:-UsePerfData", "-Xms1g", "-Xmx1g",
         "--add-opens", "java.base/jdk.internal.misc=ALL-UNNAMED", "--add-opens", "java.base/java.util.zip=ALL-UNNAMED"]
@@ -26,12 +27,17 @@ def prepare(build: str) -> str:
     libraries, stamp = os.path.join(folder, "lib"), os.path.join(folder, "built")
     class_path = f"{folder}:{libraries}/*"
     sources = glob.glob(os.path.join(SOURCES, "*"))
-    if not os.path.exists(stamp) or os.path.getmtime(stamp) < max(map(os.path.getmtime, sources)):
+    inputs = sources + glob.glob(f"{BINDING}/src/main/**", recursive=True)
+    if not os.path.exists(stamp) or os.path.getmtime(stamp) < max(map(os.path.getmtime, inputs)):
         shutil.rmtree(folder, ignore_errors=True)
         os.makedirs(folder)
         shutil.copy(os.path.join(SOURCES, "pom.xml"), folder)
         call("mvn", "--batch-mode", "--quiet", "--strict-checksums", COPY_GOAL, f"-DoutputDirectory={libraries}",
              cwd=folder)
+        binding = shutil.copytree(BINDING, os.path.join(folder, "binding"))
+        home = os.path.realpath(shutil.which("javac") or "").removesuffix("/bin/javac")
+        call("mvn", "--batch-mode", "--quiet", "package", cwd=binding, env={**os.environ, "JAVA_HOME": home})
+        shutil.copy(glob.glob(f"{binding}/target/leat-*.jar")[0], libraries)
         call("javac", "-Xlint:all,-path", "-proc:none", "-Werror", "-cp", class_path, "-d", folder,
              *(source for source in sources if source.endswith(".java")))
         with open(stamp, "w", encoding="utf-8"):
@@ -55,10 +61,13 @@ class Jvm(Stream):
         return [*self.launcher, *JAVA, "-cp", prepare(self.build), *words]
 
     def start_driver(self, *words: str) -> None:
-        """Also runs the loads that warm the JIT of the client and the nodes."""
         with open(os.path.join(self.folder, "node0.log"), "ab") as log:
             self.driver = subprocess.Popen([*self.java(*words), self.pids()], stdin=subprocess.PIPE,
                                            stdout=subprocess.PIPE, stderr=log, text=True)
+        self.warm_up()
+
+    def warm_up(self) -> None:
+        """For the JIT of the client and the nodes."""
         for point, share in ((FULL, 1 / 3), (SINGLE, self.single_warming), (STEADY, 1 / 3)):
             self.run(point, 0, self.options.jvm_warm * share)
 
@@ -111,13 +120,17 @@ class Aeron(Jvm):
 
     def start(self) -> None:
         ports = free_ports(15, socket.SOCK_DGRAM)
+        self.ingress = ",".join(f"{i}=127.0.0.1:{ports[5 * i]}" for i in range(3))
         members = "|".join(",".join([str(i), *(f"127.0.0.1:{port}" for port in ports[5 * i:5 * i + 5])])
                            for i in range(3))
         for i in range(3):
             self.spawn(i + 1, *self.java(*self.properties(), "AeronNode", str(i), self.place(i + 1), self.memory(i),
                                          members))
         self.wait(self.leads, "a leader")
-        self.start_driver(*self.properties(), "AeronLoad", self.memory(0))
+        self.start_driver(*self.properties(), *self.caller())
+
+    def caller(self) -> list[str]:
+        return ["AeronLoad", self.memory(0)]
 
     def tell_nodes(self, name: str, value: int) -> None:
         for number in (1, 2, 3):

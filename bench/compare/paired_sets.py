@@ -10,6 +10,7 @@ import sys
 import time
 from typing import Any
 
+import echo
 import jvm
 import latency_chart
 import paired
@@ -17,7 +18,7 @@ import pairs
 import partitions
 from systems import Failed, NotUp
 
-SETS: dict[str, Any] = {"paired": paired, "partitions": partitions}
+SETS: dict[str, Any] = {"paired": paired, "partitions": partitions, "echo": echo}
 DEFAULTS = {"pairs": 16, "seconds": .5}
 WINDOW_S_MAX = 5  # all tries of a window must end within the timeouts of a stopped Aeron
 

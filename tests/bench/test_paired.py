@@ -13,6 +13,7 @@ from pathlib import Path
 
 COMPARE = Path(__file__).resolve().parents[2] / "bench/compare"
 sys.path[:0] = [str(Path(__file__).resolve().parents[1]), str(COMPARE)]
+import echo  # noqa: E402
 import paired  # noqa: E402
 import ramdisk  # noqa: E402
 import tap  # noqa: E402
@@ -51,6 +52,16 @@ def a_run_has_figures_and_a_chart(folder: str) -> None:
     assert sorted(os.listdir(folder)) == ["json", "svg"] and not users_of(folder)
 
 
+def the_echo_set_measures_each_target(folder: str) -> None:
+    if reason := ramdisk.obstacle(6 * echo.DISK_BYTES + echo.NODES_BYTES):
+        raise tap.Skip(reason)
+    subprocess.run(command(folder, "--set", "echo", "--pairs", "1", "--json", f"{folder}/json"), stdout=sys.stderr,
+                   check=True)
+    sides = {row["row"]: row["sides"] for row in json.loads(Path(folder, "json").read_bytes())["rows"]}
+    assert all(side["medians"][figure] > 0 for row, figure in echo.TARGETS for side in sides[row]), sides
+    assert os.listdir(folder) == ["json"] and not users_of(folder)
+
+
 def a_signal_leaves_no_process_or_device(folder: str) -> None:
     for number in (signal.SIGTERM, signal.SIGKILL):
         with subprocess.Popen(command(folder), stdout=sys.stderr) as run:
@@ -65,4 +76,5 @@ def a_signal_leaves_no_process_or_device(folder: str) -> None:
 
 if __name__ == "__main__":
     lacking = "needs root" if os.geteuid() else ramdisk.obstacle(6 * paired.DISK_BYTES + paired.NODES_BYTES)
-    sys.exit(tap.run_tests([a_run_has_figures_and_a_chart, a_signal_leaves_no_process_or_device], lacking=lacking))
+    sys.exit(tap.run_tests([a_run_has_figures_and_a_chart, the_echo_set_measures_each_target,
+                            a_signal_leaves_no_process_or_device], lacking=lacking))

@@ -16,14 +16,17 @@ import io.aeron.driver.MediaDriver;
 import io.aeron.logbuffer.Header;
 import java.io.File;
 import java.io.IOException;
+import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicLong;
 import org.agrona.DirectBuffer;
+import org.agrona.concurrent.UnsafeBuffer;
 
 /**
  * A member of an Aeron Cluster whose service answers each message with its first eight bytes.
- * Member 0 leads. The tuning comes from system properties (jvm.py).
+ * With the property "echo" it is the service of {@link Echo}. Member 0 leads, unless "leader" is -1.
+ * The tuning comes from system properties (jvm.py).
  *
  * <p>The file "retain" in its directory makes it purge the log's recording down to so many bytes. A
  * real service would take a snapshot first. The file "count" makes it print how many messages it has
@@ -32,11 +35,13 @@ import org.agrona.DirectBuffer;
  * <p>Arguments: ID DIRECTORY SHARED_MEMORY_DIRECTORY MEMBERS
  */
 public final class AeronNode implements ClusteredService {
+    private static final boolean IS_ECHO = Boolean.getBoolean("echo");
     private static final long LOG_RECORDING = 0;
     private static final long LOOK_MS = 100;
     private final AtomicLong applied = new AtomicLong();
     private final AtomicLong appliedPosition = new AtomicLong();
     private Cluster cluster;
+    private byte[] state = {};
 
     @Override
     public void onStart(Cluster started, Image snapshot) {
@@ -48,10 +53,14 @@ public final class AeronNode implements ClusteredService {
                                  int offset, int length, Header header) {
         appliedPosition.lazySet(header.position());
         applied.lazySet(applied.get() + 1);
-        long result = session.offer(buffer, offset, Long.BYTES);
+        if (IS_ECHO && length == Integer.BYTES) {
+            state = Echo.state(buffer.getInt(offset, ByteOrder.BIG_ENDIAN));
+        }
+        int replyBytes = IS_ECHO ? length : Long.BYTES;
+        long result = session.offer(buffer, offset, replyBytes);
         while (result == Publication.BACK_PRESSURED || result == Publication.ADMIN_ACTION) {
             cluster.idleStrategy().idle();
-            result = session.offer(buffer, offset, Long.BYTES);
+            result = session.offer(buffer, offset, replyBytes);
         }
     }
 
@@ -70,7 +79,17 @@ public final class AeronNode implements ClusteredService {
     public void onTimerEvent(long correlation, long timestamp) {}
 
     @Override
-    public void onTakeSnapshot(ExclusivePublication publication) {}
+    public void onTakeSnapshot(ExclusivePublication publication) {
+        UnsafeBuffer bytes = new UnsafeBuffer(state);
+        for (int at = 0; at < state.length;) {
+            int length = Math.min(publication.maxPayloadLength(), state.length - at);
+            if (publication.offer(bytes, at, length) > 0) {
+                at += length;
+            } else {
+                cluster.idleStrategy().idle();
+            }
+        }
+    }
 
     @Override
     public void onTerminate(Cluster ended) {}
@@ -123,7 +142,8 @@ public final class AeronNode implements ClusteredService {
                 .replicationChannel(anyPort).recordingEventsEnabled(false),
             new ConsensusModule.Context().aeronDirectoryName(aeronDirectory)
                 .clusterDir(clusterDirectory).clusterMemberId(id).clusterMembers(members)
-                .appointedLeaderId(0).ingressChannel("aeron:udp?term-length=64k")
+                .appointedLeaderId(Integer.getInteger("leader", 0))
+                .ingressChannel("aeron:udp?term-length=64k")
                 .isIpcIngressAllowed(true).replicationChannel(anyPort)
                 .archiveContext(archiveClient.clone()));
         AeronNode node = new AeronNode();

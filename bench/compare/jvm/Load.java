@@ -26,7 +26,7 @@ final class Load {
     private final String[] pids;
     private final long beganNs;
     private final long fromNs;
-    private final long toNs;
+    private long toNs;
     private final double[] cpu = new double[2];
     private int phase;
     private long started;
@@ -67,6 +67,15 @@ final class Load {
         cpu[0] = servers - cpu[0];
         cpu[1] = cpuSeconds("self") - cpu[1];
         phase++;
+    }
+
+    long warmMs() {
+        return (fromNs - beganNs) / 1_000_000;
+    }
+
+    /** Ends the measurement early. */
+    void finish() {
+        toNs = Math.min(toNs, System.nanoTime());
     }
 
     long dueNs() {

@@ -18,8 +18,8 @@ typedef int64_t any_function(int64_t, int64_t, int64_t, int64_t, int64_t, int64_
 
 /* On x86-64, Java's long is passed like a pointer, and a function ignores surplus arguments. */
 #define METHOD(type, name, ...)                                                                    \
-    __attribute__((visibility("default"))) type Java_leat_Jni_##name(const struct jni **, void *,  \
-                                                                     __VA_ARGS__);                 \
+    __attribute__((visibility("default")))                                                         \
+    type Java_leat_Jni_##name(const struct jni **, void *, __VA_ARGS__);                           \
     type Java_leat_Jni_##name(__attribute__((unused)) const struct jni **env,                      \
                               __attribute__((unused)) void *self, __VA_ARGS__)
 

@@ -9,6 +9,7 @@ import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.FileInputStream;
 import java.io.FileOutputStream;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -17,6 +18,8 @@ import java.util.function.Supplier;
 
 /** A server of libleat-service, and the instances that its inputs go to. One thread uses it at a time. */
 final class Machine<S extends Service> {
+    private static final int PIECE_BYTES = 64 << 10;
+
     final Memory input = Memory.allocate(Abi.Input.SIZEOF);
     final long server;
 
@@ -27,6 +30,31 @@ final class Machine<S extends Service> {
     private final Context context;
     /** Of the last input. */
     private Throwable failure;
+
+    /** The JDK's file streams would make a native copy of a whole array. */
+    private static final class Sink extends FileOutputStream {
+        Sink(String path) throws IOException {
+            super(path);
+        }
+
+        @Override
+        public void write(byte[] bytes, int at, int length) throws IOException {
+            for (int left = length; left > 0; left -= PIECE_BYTES) {
+                super.write(bytes, at + length - left, Math.min(left, PIECE_BYTES));
+            }
+        }
+    }
+
+    private static final class Source extends FileInputStream {
+        Source(String path) throws IOException {
+            super(path);
+        }
+
+        @Override
+        public int read(byte[] bytes, int at, int length) throws IOException {
+            return super.read(bytes, at, Math.min(length, PIECE_BYTES));
+        }
+    }
 
     Machine(Path socket, String name, int flags, long spinNs, Supplier<S> factory) {
         this.factory = factory;
@@ -112,7 +140,7 @@ final class Machine<S extends Service> {
     }
 
     private void snapshot(int which) throws Exception {
-        try (var out = new DataOutputStream(new BufferedOutputStream(new FileOutputStream(text())))) {
+        try (var out = new DataOutputStream(new BufferedOutputStream(new Sink(text())))) {
             instances.get(which).snapshot(out);
         }
     }
@@ -121,7 +149,7 @@ final class Machine<S extends Service> {
         instances.set(which, null); // the heap need not hold two states
         instances.set(which, factory.get());
         if (code() >= 0) {
-            try (var in = new DataInputStream(new BufferedInputStream(new FileInputStream(text())))) {
+            try (var in = new DataInputStream(new BufferedInputStream(new Source(text())))) {
                 instances.get(which).restore(in);
             }
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.Assert.assertArrayEquals;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertThrows;
@@ -8,6 +9,7 @@ import static org.junit.Assert.assertTrue;
 
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -22,6 +24,7 @@ import org.junit.Test;
 public final class ServiceIT {
     private static final Duration WAIT = Duration.ofMinutes(1);
     private static final byte[] SAMPLE = {1, 2, 3};
+    private static final byte[] STATE = "several pieces ".repeat(10_000).getBytes(UTF_8);
     private static Client client;
     private static Server<Echo> server;
 
@@ -42,10 +45,16 @@ public final class ServiceIT {
         }
 
         @Override
-        public void snapshot(DataOutputStream out) { }
+        public void snapshot(DataOutputStream out) throws IOException {
+            out.write(STATE);
+        }
 
         @Override
-        public void restore(DataInputStream in) { }
+        public void restore(DataInputStream in) throws IOException {
+            byte[] state = new byte[STATE.length];
+            in.readFully(state);
+            assertArrayEquals(STATE, state);
+        }
     }
 
     @BeforeClass
