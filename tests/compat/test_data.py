@@ -145,6 +145,14 @@ def client_node_opens(cluster: Cluster) -> None:
     check([row["data"] for row in read_log(client, "default")] == ["kept\n"], "the record")
 
 
+def further_grants_open(cluster: Cluster) -> None:
+    grants = unpack_nodes(cluster, "grants")["grants"]
+    node, = start(cluster)
+    members.healthy(node)
+    for log in "default", "t.0", "t.1":
+        check(members.ask(node, "log", "info", log)["allowed"] == grants, f"the grants of {log}")
+
+
 def check_format11(node, manifest, owner_epoch=0):
     owners.same(owners.values(node), "abc")
     owners.put(node, owners.record(owners.COMMIT), epoch=owner_epoch)
@@ -299,6 +307,7 @@ sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
     ("arena version 4 opens", arena4_opens, members.settings(0)),
     ("storage format 11 opens", format11_opens, members.settings(0)),
     ("storage format 11's tiered log opens", format11_tier_opens, members.settings(0)),
+    ("32 grants of storage format 13 stay", further_grants_open, members.settings(0)),
     ("a client node of storage format 13 rejoins", client_node_opens, members.settings(0)),
     ("storage format 9 opens", format9_opens, members.settings(0, racks="abccc")),
     ("storage format 10 opens", format10_opens, members.settings(0))]))

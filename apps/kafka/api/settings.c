@@ -51,7 +51,8 @@ enum setting_index {
     IN_SYNC,
     COMPRESSION,
     COMPACT_WITHIN,
-    TIME_DIFFERENCE
+    TIME_DIFFERENCE,
+    RECORD_BYTES
 };
 
 static const struct rule {
@@ -74,6 +75,7 @@ static const struct rule {
      ONE_OF("producer or uncompressed or gzip or snappy or lz4 or zstd")},
     {"max.compaction.lag.ms", UNLIMITED, AT_LEAST(1)},
     {"message.timestamp.difference.max.ms", UNLIMITED, AT_LEAST(0)},
+    {"max.decompressed.message.bytes", "2147483639", NUMBER(1, 2147483639)},
     /* These tune Kafka's own storage and replication: */
     {"compression.gzip.level", "-1", NUMBER(-1, 9)},
     {"compression.lz4.level", "9", NUMBER(1, 17)},
@@ -303,7 +305,7 @@ struct produce_settings settings_for_produce(const struct leat_topic_info *topic
 {
     const struct settings settings = settings_stored(topic);
     return (struct produce_settings){
-        number_at(&settings, BATCH_BYTES), time_limit(&settings, TIME_BEFORE),
+        number_at(&settings, BATCH_BYTES), number_at(&settings, RECORD_BYTES), time_limit(&settings, TIME_BEFORE),
         time_limit(&settings, TIME_AFTER), is_same(settings.values[TIME_TYPE], "LogAppendTime")};
 }
 

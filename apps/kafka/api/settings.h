@@ -19,7 +19,7 @@ struct settings {
 };
 
 struct produce_settings {
-    int64_t batch_bytes, before_ms, after_ms;
+    int64_t batch_bytes, record_bytes, before_ms, after_ms;
     bool uses_log_time;
 };
 

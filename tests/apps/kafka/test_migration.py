@@ -65,6 +65,7 @@ class Migration:
         self.cluster, port = cluster, free_port()
         self.old: Brokers = kafka(cluster, listener=f"SASL_PLAINTEXT://127.0.0.1:{port}", more={
             "sasl.enabled.mechanisms": "PLAIN", "log.retention.hours": -1,
+            "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
             "listener.name.sasl_plaintext.plain.sasl.jaas.config": JAAS + ' user_mirror="secret";'})
         self.new: Brokers = leat(cluster, "--auto-create", "no")
         self.new.gateways[0].user("add", "mirror", password="secret")
@@ -108,7 +109,8 @@ class Migration:
             try:
                 wait_for(lambda: TOPICS.keys() <= self.admin.list_topics().topics.keys(), "the topics", 240, every=1)
                 reader = self.consumer()
-                wait_for(lambda: reader.get_watermark_offsets(client.TopicPartition("t1", 0))[1], "records", 240, every=1)
+                wait_for(lambda: reader.get_watermark_offsets(client.TopicPartition("t1", 0))[1], "records",
+                         240, every=1)
                 for topic, key, value in CHANGES:
                     equal(alter(self.old, topic, key, value), "OK")
                     wait_for(lambda: self.setting(topic, key) == (value or "-1"), f"{key} of {topic}", 60, every=0.5)
@@ -144,8 +146,8 @@ class Migration:
         self.old.commit("billing", "t7", self.old.leader("t7").seek().offset - 3)
         self.old.commit("audit", "t9", 0)
         Producer(self.old).write(self.old.leader("t11"), b"open")
-        for words in ("configure", "t1", "--retention-age", "7d"), ("rm", "t18", "--yes"), ("grow", "t19", "--partitions", 3):
-            run(self.cluster.nodes[0], "topic", *words)
+        for words in "configure t1 --retention-age 7d", "rm t18 --yes", "grow t19 --partitions 3":
+            run(self.cluster.nodes[0], "topic", *words.split())
         return {**dict.fromkeys(("t2/0", "t3/1", "t4/0", "t14/0"), "the records differ"),
                 "t1": "retention.ms is -1 in Kafka and 604800000", "t7/0": "group billing would skip 3 records",
                 "t9/0": "group audit has no position in Leat", "t11/0": "an open transaction", "t18": "Leat lacks",

@@ -83,7 +83,7 @@ def bad_requests_and_settings_are_refused(cluster):
     brokers = leat(cluster, "--request-bytes", "4MiB", "--auto-create", "no")
     partition = brokers.topic()
     for data in b"GET / HTTP/1.1\r\n\r\n", bytes(4), struct.pack(">ihhih", 10, 999, 0, 0, -1), \
-            struct.pack(">ihhihi", 14, 3, 1, 0, -1, 1 << 30), Connection(partition.port).frame("metadata", 9):
+            struct.pack(">ihhihi", 14, 3, 1, 0, -1, 1 << 30), Connection(partition.port).frame("metadata", 99):
         connection = Connection(partition.port)
         connection.socket.sendall(data)
         equal(connection.reply_or_none(), None)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A topic's setting is honoured, or harmless, or refused. A refused topic is not created otherwise."""
+import gzip
 import os
 import sys
 
@@ -21,7 +22,7 @@ SETTINGS = dict(pair.split("=") for pair in """
     min.cleanable.dirty.ratio=0.01 min.compaction.lag.ms=0 min.insync.replicas=1 preallocate=TRUE
     remote.copy.lag.bytes=5 remote.copy.lag.ms=5 remote.log.copy.disable=true remote.log.delete.on.disable=true
     remote.storage.enable=false retention.bytes=100 retention.ms=0 segment.bytes=1024 segment.index.bytes=100
-    segment.jitter.ms=1 segment.ms=100 unclean.leader.election.enable=true""".split())
+    segment.jitter.ms=1 segment.ms=100 unclean.leader.election.enable=true max.decompressed.message.bytes=9""".split())
 
 
 def described(brokers: Brokers, topic: str) -> dict[str, str]:
@@ -42,12 +43,15 @@ def every_setting_reads_back(cluster: Cluster) -> None:
         equal(described(brokers, topic), defaults | {key: value})
         equal((alter(brokers, topic, key, None), described(brokers, topic)), ("OK", defaults))
     key = "leader.replication.throttled.replicas"
-    for operation, value, result in (2, "0:1, 10:1", "0:1,10:1"), (2, "0:1,2:2", "0:1,10:1,2:2"), (3, "0:1", "10:1,2:2"):
+    for operation, value, shown in (2, "0:1, 10:1", "0:1,10:1"), (2, "0:1,2:2", "0:1,10:1,2:2"), (3, "0:1", "10:1,2:2"):
         brokers("incremental_alter_configs", resources=[{"type": 2, "name": topic, "changes": [
             {"name": key, "operation": operation, "value": value}]}])
-        equal(setting(brokers, topic, key).value, result)
+        equal(setting(brokers, topic, key).value, shown)
     equal(brokers.topic(message_timestamp_difference_max_ms=1000).produce(batch(Record(b"v", time=5))).error,
           "INVALID_TIMESTAMP")
+    partition = brokers.topic(max_decompressed_message_bytes=1000)
+    equal([partition.produce(batch(bytes(size), attributes=1, pack=gzip.compress)).error for size in (990, 1001)],
+          ["OK", "INVALID_RECORD"])
 
 
 def compaction_has_its_limits(cluster: Cluster) -> None:

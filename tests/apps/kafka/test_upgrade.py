@@ -26,7 +26,7 @@ def format_2_waits_for_the_last_gateway(cluster: Cluster) -> None:
         restart(gateway, old).ready()
     equal((brokers.create("t").error, brokers.create("u", replicas=2).error), ("OK", "INVALID_REPLICATION_FACTOR"))
     root, = users(brokers, "root")
-    group = next(name for name in map(str, range(100)) if root("find_coordinator", 2, key=name).port == brokers.ports[0])
+    group = next(key for key in map(str, range(100)) if root("find_coordinator", 2, key=key).port == brokers.ports[0])
     filler = [{"name": "t", "partitions": [{"offset": 7, "metadata": "x" * 4000}] * 100}]
     until(lambda: only(root("offset_commit", group=group, topics=filler)).error == "OK" and
           ask(cluster.nodes[0], "log", "info", "kafka-state")["base"] > 0, "a snapshot and a trim")
@@ -43,4 +43,4 @@ def format_2_waits_for_the_last_gateway(cluster: Cluster) -> None:
 
 
 if __name__ == "__main__":
-    sys.exit(run_gateway_tests([("format 2 waits for the last gateway", format_2_waits_for_the_last_gateway, nodes(3))]))
+    sys.exit(run_gateway_tests([("format 2 waits for all gateways", format_2_waits_for_the_last_gateway, nodes(3))]))
