@@ -145,12 +145,15 @@ static uint64_t first_drop_ns(const struct compaction *compaction)
                : 0;
 }
 
-/* Of the previous image, beyond retention_bytes. Like any log, it may keep two segments. */
+/* Of the previous image, beyond retention_bytes. Like any log, it may keep two segments. The limit
+ * counts records as they were compressed. */
 static uint64_t excess_bytes(const struct compaction *compaction)
 {
     const struct leat_log_entry *log = &compaction->settings.settings;
     uint64_t image_bytes = compaction->view.manifest.chunk_bytes, least = 2 * log->segment_bytes;
     uint64_t limit = log->retention_bytes > least ? log->retention_bytes : least;
+    if (limit < image_bytes)
+        limit += limit / 100 * compaction->view.manifest.expansion_percent;
     return log->retention_bytes != 0 && image_bytes > limit ? image_bytes - limit : 0;
 }
 

@@ -85,7 +85,9 @@ struct compaction {
     uint64_t cut;
     uint64_t excess_bytes;      /* that the oldest entries must still give up */
     uint64_t late_end_position; /* of the oldest segment, if that must go; else 0 */
-    bool is_held;               /* the record at the cut has no verdict yet */
+    uint64_t new_bytes,
+        new_frame_bytes; /* of the new records, and of the payloads that hold them */
+    bool is_held;        /* the record at the cut has no verdict yet */
     struct key_table keys;
     uint64_t *newest; /* a bit for each new record: it is its key's newest */
     struct image_writer writer;

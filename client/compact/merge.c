@@ -126,6 +126,11 @@ static int records_visit(struct compaction *compaction, entry_visit *visit)
         reader_heed_verdicts(reader, 0);
     while (rc == LEAT_OK && (rc = record_next(compaction, reader, &record)) == LEAT_OK) {
         struct image_entry entry = entry_of(reader, &record);
+        if (!compaction->newest) {
+            compaction->new_bytes += entry.length;
+            compaction->new_frame_bytes +=
+                reader->records.given == 1 ? reader->records.payload_bytes : 0;
+        }
         rc = visit(compaction, &entry);
         if (rc == IMAGE_END)
             compaction->cut = record.offset;
@@ -245,10 +250,25 @@ static int previous_merge(struct compaction *compaction)
     return rc;
 }
 
+/* `old_bytes` of the kept records come from the previous image. */
+static uint32_t expansion_percent(const struct compaction *compaction, uint64_t old_bytes)
+{
+    double kept = (double)compaction->run->kept_bytes, fresh = kept - (double)old_bytes;
+    if (compaction->new_frame_bytes > 0 && compaction->new_frame_bytes < compaction->new_bytes)
+        fresh *= (double)compaction->new_frame_bytes / (double)compaction->new_bytes;
+    double packed =
+        fresh + (double)old_bytes / (1 + compaction->view.manifest.expansion_percent / 100.0);
+    return packed > 0 ? (uint32_t)(100 * kept / packed - 99.5) : 0;
+}
+
 int merge_write(struct compaction *compaction)
 {
     LEAT_ASSERT(compaction->newest && compaction->keys.put_count == compaction->keys.stored_count);
     int rc = compaction->view.manifest_offset == IMAGE_NO_MANIFEST ? LEAT_OK
                                                                    : previous_merge(compaction);
-    return rc == LEAT_OK ? records_visit(compaction, keep_newest) : rc;
+    uint64_t old_bytes = compaction->run->kept_bytes;
+    if (rc == LEAT_OK)
+        rc = records_visit(compaction, keep_newest);
+    compaction->writer.manifest.expansion_percent = expansion_percent(compaction, old_bytes);
+    return rc;
 }

@@ -87,7 +87,7 @@ static const struct field image_manifest_fields[] = {
     F(image_manifest, tombstone_ns, "likewise"),
     F(image_manifest, expire_ns, "likewise; 0: none"),
     F(image_manifest, crc, "of the entries"),
-    F(image_manifest, reserved, "zero"),
+    F(image_manifest, expansion_percent, "by which its records exceed their compressed batches"),
     F(image_manifest, whole_ns, "all records from the cut on are later"),
     F(image_manifest, purged_end, "1 + the offset of the newest purged tombstone; 0: none"),
     F(image_manifest, purged_ns, "its log time"),

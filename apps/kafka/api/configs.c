@@ -153,8 +153,9 @@ static enum kafka_error topic_alter(struct topic_change *change, const void *arg
     uint32_t flags = change->info.flags;
     if (leat_is_restoring(change->info.settings.retention_ns))
         return topic_change_refuse(change, KAFKA_POLICY_VIOLATION, "the topic is being restored");
+    const struct settings present = settings_of(&change->info, pool);
     if (!alteration->replaces)
-        change->settings = settings_of(&change->info, pool);
+        change->settings = present;
     for (size_t i = 0; i < asked->changes_count && !change->message; i++)
         change->message = setting_change(&change->settings, &asked->changes[i], pool);
     if (change->message ||
@@ -165,6 +166,8 @@ static enum kafka_error topic_alter(struct topic_change *change, const void *arg
         return topic_change_refuse(
             change, KAFKA_INVALID_CONFIG,
             "cleanup.policy cannot gain or lose 'compact' after the topic is created");
+    if (settings_are_same(&present, &change->settings))
+        return KAFKA_OK; /* MirrorMaker repeats the settings of all topics */
     return topic_change_make(change, alter_call, true);
 }
 

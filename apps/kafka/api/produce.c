@@ -109,8 +109,11 @@ static enum kafka_error topic_admits(struct production *production)
             pool_print(&production->request->pool,
                        "a record takes %zu bytes uncompressed, and the topic's largest entry is %u",
                        batch->largest_bytes, topic->settings.entry_bytes_max));
-    if (batch->codec != CODEC_NONE && batch->largest_bytes > (size_t)settings.record_bytes + envelope_bytes(&(struct leat_envelope){0}))
-        return refuse(production, KAFKA_INVALID_RECORD, "a record exceeds the topic's max.decompressed.message.bytes");
+    if (batch->codec != CODEC_NONE &&
+        batch->largest_bytes >
+            (size_t)settings.record_bytes + envelope_bytes(&(struct leat_envelope){0}))
+        return refuse(production, KAFKA_INVALID_RECORD,
+                      "a record exceeds the topic's max.decompressed.message.bytes");
     if (batch->lacks_key && (topic->flags & LEAT_TOPIC_COMPACTED))
         return refuse(production, KAFKA_INVALID_RECORD,
                       "a record of a compacted topic needs a key");

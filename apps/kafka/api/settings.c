@@ -305,8 +305,9 @@ struct produce_settings settings_for_produce(const struct leat_topic_info *topic
 {
     const struct settings settings = settings_stored(topic);
     return (struct produce_settings){
-        number_at(&settings, BATCH_BYTES), number_at(&settings, RECORD_BYTES), time_limit(&settings, TIME_BEFORE),
-        time_limit(&settings, TIME_AFTER), is_same(settings.values[TIME_TYPE], "LogAppendTime")};
+        number_at(&settings, BATCH_BYTES), number_at(&settings, RECORD_BYTES),
+        time_limit(&settings, TIME_BEFORE), time_limit(&settings, TIME_AFTER),
+        is_same(settings.values[TIME_TYPE], "LogAppendTime")};
 }
 
 int settings_codec(const struct leat_topic_info *topic)
@@ -354,6 +355,14 @@ struct settings settings_of(const struct leat_topic_info *topic, struct pool *po
     if (implied.tombstone_ns != topic->tombstone_ns)
         values[TOMBSTONE] = pool_print(pool, "%" PRIu64, topic->tombstone_ns / NS_PER_MS);
     return settings;
+}
+
+bool settings_are_same(const struct settings *one, const struct settings *other)
+{
+    bool are_same = true;
+    for (size_t i = 0; i < COUNT_OF(rules); i++)
+        are_same &= one->values[i] == other->values[i] || is_same(one->values[i], other->values[i]);
+    return are_same;
 }
 
 struct topic_row settings_row(const struct settings *settings, const char *uuid, struct pool *pool)

@@ -30,6 +30,7 @@ int settings_codec(const struct leat_topic_info *topic);
 struct settings settings_of(const struct leat_topic_info *topic, struct pool *pool);
 const char *settings_get(const struct settings *settings,
                          const char *name); /* NULL: there is no such setting */
+bool settings_are_same(const struct settings *one, const struct settings *other);
 bool setting_is_list(const char *name);
 
 /* The next four return why they refuse, or NULL. A NULL `value` restores the default. */

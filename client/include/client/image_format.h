@@ -40,8 +40,8 @@ struct image_manifest {
     uint64_t made_ns;       /* the log time of its BEGIN */
     uint64_t first_drop_ns; /* when a tombstone or an old record can go; UINT64_MAX: never */
     uint64_t compact_lag_ns, tombstone_ns, expire_ns;
-    uint32_t crc; /* of the chunks' entries */
-    uint32_t reserved;
+    uint32_t crc;               /* of the chunks' entries */
+    uint32_t expansion_percent; /* by which its records exceed the batches that they came in */
     /* CR2. Release 0.3.0 writes a manifest without these, and they count as zero. */
     uint64_t whole_ns;   /* the log time of the cut: all records from there on are later */
     uint64_t purged_end; /* after the newest tombstone that any run has dropped for its age */

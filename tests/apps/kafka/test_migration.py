@@ -108,11 +108,13 @@ class Migration:
             produced = pool.submit(load, self.address, stop)
             try:
                 wait_for(lambda: TOPICS.keys() <= self.admin.list_topics().topics.keys(), "the topics", 240, every=1)
+                equal(self.setting("t0", "retention.ms"), "-1")  # the broker's default
                 reader = self.consumer()
                 wait_for(lambda: reader.get_watermark_offsets(client.TopicPartition("t1", 0))[1], "records",
                          240, every=1)
                 for topic, key, value in CHANGES:
                     equal(alter(self.old, topic, key, value), "OK")
+                for topic, key, value in CHANGES:
                     wait_for(lambda: self.setting(topic, key) == (value or "-1"), f"{key} of {topic}", 60, every=0.5)
             finally:
                 stop.set()

@@ -42,6 +42,9 @@ def every_setting_reads_back(cluster: Cluster) -> None:
               (key, "INVALID_CONFIG", "OK"))
         equal(described(brokers, topic), defaults | {key: value})
         equal((alter(brokers, topic, key, None), described(brokers, topic)), ("OK", defaults))
+    version = ask(cluster.nodes[0], "log", "info", "0")["commit_durable"]
+    equal(alter(brokers, topic, "retention.ms", None), "OK")
+    equal(ask(cluster.nodes[0], "log", "info", "0")["commit_durable"], version)  # the catalogue has no new frame
     key = "leader.replication.throttled.replicas"
     for operation, value, shown in (2, "0:1, 10:1", "0:1,10:1"), (2, "0:1,2:2", "0:1,10:1,2:2"), (3, "0:1", "10:1,2:2"):
         brokers("incremental_alter_configs", resources=[{"type": 2, "name": topic, "changes": [

@@ -33,6 +33,7 @@ static bool define(const char *socket, const char *name, uint32_t partitions, ui
     info.flags = flags;
     info.replicas = draw.voters_least > 3 ? (uint32_t)draw.voters_least : 0;
     info.compact_lag_ns = streams.lag_ns;
+    info.compact_within_s = streams.tombstone_ns / SIM_MS % 3 == 0; /* in a third of the runs */
     info.tombstone_ns = streams.tombstone_ns;
     info.settings = (struct leat_log_entry){
         .segment_bytes = 1u << 20, .arena_bytes = 2u << 20, .entry_bytes_max = 41u << 10};
