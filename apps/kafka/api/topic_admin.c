@@ -214,13 +214,26 @@ static void creation_note(struct request *request, const char *name, enum kafka_
     }
 }
 
+/* KF19. The topics are created one at a time, and MirrorMaker produces without waiting for the
+ * reply. So each counts as refused until its turn. */
+static void creations_reserve(struct request *request, const struct create_topics_request *asked)
+{
+    if (asked->topics_count < 2 || asked->only_validates ||
+        !is_same(kafka.options.auto_create, "yes"))
+        return;
+    for (size_t i = 0; i < asked->topics_count && !request->session->is_closing; i++) {
+        if (!topic_find(asked->topics[i].name))
+            creation_note(request, asked->topics[i].name, KAFKA_REQUEST_TIMED_OUT);
+    }
+}
+
 static enum kafka_error topic_create_unasked(struct topic_change *change, const void *name)
 {
     if (state_refuses(&kafka.state, name) && !topic_find(name))
         return topic_change_refuse(
             change, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
             table_find(&kafka.state, TABLE_REFUSALS, name)
-                ? "its CreateTopics was refused, so it is not created automatically"
+                ? "its CreateTopics was refused, or is still running"
                 : "too many CreateTopics were refused, so none is created automatically");
     return topic_create(change, &(struct new_topic){name, -1, .replicas = -1});
 }
@@ -238,6 +251,7 @@ enum kafka_error topic_create_default(struct request *request, const char *name)
 void handle_create_topics(struct request *request, const struct create_topics_request *asked,
                           struct create_topics_response *answer)
 {
+    creations_reserve(request, asked);
     POOL_ARRAY(&request->pool, answer->topics, asked->topics_count);
     for (size_t i = 0; i < asked->topics_count; i++) {
         struct topic_change change = {request, .only_validates = asked->only_validates};

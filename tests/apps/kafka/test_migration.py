@@ -121,7 +121,8 @@ class Migration:
             print(f"# {produced.result()} records were produced during the copy")
 
     def copy(self) -> None:
-        given = mirror_properties(self.address, self.new.address) | {"sync.topic.configs.interval.seconds": 2}
+        given = mirror_properties(self.address, self.new.address)
+        given |= {f"{task}.interval.seconds": 3 for task in ("sync.topic.configs", "refresh.topics")}
         for side in "old", "leat":
             given |= {f"{side}.{key}": value for key, value in SASL.items()}
             given[f"{side}.sasl.jaas.config"] = JAAS + ' username="mirror" password="secret";'

@@ -104,6 +104,11 @@ def kf19_a_refused_topic_is_not_created_automatically(cluster: Cluster) -> None:
     equal(brokers.create("a").error, "OK")
     brokers("delete_topics", topics=["b"], timeout_ms=60000)
     equal([used(brokers.ports[1], topic) for topic in "abcd"], ["OK", "OK", "UNKNOWN_TOPIC_OR_PARTITION", "OK"])
+    creator = Connection(brokers.ports[0]).send("create_topics", timeout_ms=60000, topics=[
+        {"name": topic, "partitions": 1, "replicas": 1} for topic in "vwxyz"])
+    brokers.leader("v")
+    used(brokers.ports[1], "z")
+    equal({each.error for each in creator.receive().topics}, {"OK"})
 
 
 if __name__ == "__main__":
