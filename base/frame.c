@@ -164,7 +164,8 @@ static bool frame_may_hold_several(const struct leat_frame *frame, const void *p
             ? frame_may_continue(frame)
             : frame->session != 0 && frame->sequence != 0 &&
                   (frame->type_flags & (LEAT_FRAME_FLAGS_BUILT & ~LEAT_FRAME_FLAG_KEYED)) == 0;
-    return may && leat_records_are_sound(frame, payload);
+    return may && ((frame->type_flags & LEAT_FRAME_FLAG_COMPRESSED) ||
+                   leat_records_are_sound(frame, payload));
 }
 
 static bool frame_payload_is_sane(const struct leat_frame *frame, const void *payload)
@@ -228,6 +229,13 @@ static bool frame_is_known(const struct leat_frame *frame)
            (frame->type_flags & ~(type | rest)) == 0;
 }
 
+static bool frame_is_compressed(const struct leat_frame *frame)
+{
+    const uint32_t optional = LEAT_FRAME_FLAG_PROVISIONAL | LEAT_FRAME_FLAG_CONDITIONAL;
+    return (frame->type_flags & ~optional) ==
+           (LEAT_FRAME_RECORD | LEAT_FRAME_COMPRESSED(leat_frame_more(frame)));
+}
+
 int leat_frame_check(const struct leat_log_shape *shape, struct leat_chain *chain,
                      const void *bytes, uint64_t available_bytes, uint64_t *ret_extent_bytes)
 {
@@ -243,7 +251,7 @@ int leat_frame_check(const struct leat_log_shape *shape, struct leat_chain *chai
     const char *payload = (const char *)bytes + LEAT_FRAME_HEADER_BYTES;
     if (leat_frame_crc(shape, chain->position, &frame, payload) != frame.crc)
         return LEAT_ECHAIN;
-    if (!frame_is_known(&frame))
+    if (!frame_is_known(&frame) && !frame_is_compressed(&frame))
         return LEAT_EVERSION;
     uint64_t zeros_at = frame_body_is_hashed(&frame) ? frame.length_bytes : LEAT_FRAME_HEADER_BYTES;
     if (!bytes_are_zero((const char *)bytes + zeros_at, extent - zeros_at) ||

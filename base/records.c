@@ -110,7 +110,8 @@ bool leat_records_are_sound(const struct leat_frame *frame, const void *payload)
 void leat_records_begin(struct leat_records *records, const struct leat_frame *frame,
                         const void *payload)
 {
-    uint32_t count = 1 + leat_frame_more(frame);
+    uint32_t count =
+        frame->type_flags & LEAT_FRAME_FLAG_COMPRESSED ? 1 : 1 + leat_frame_more(frame);
     *records = (struct leat_records){
         .payload = payload,
         .payload_bytes = frame->length_bytes - LEAT_FRAME_HEADER_BYTES,

@@ -40,6 +40,7 @@
 #include "append/linger.h"
 #include "base/arena.h"
 #include "base/base_frame.h"
+#include "base/compressed.h"
 #include "base/control.h"
 #include "base/frame.h"
 #include "base/ring.h"
@@ -217,6 +218,7 @@ struct leat_client {
     uint32_t claim_log;  /* place */
     bool claim_is_batch;
     bool batch_is_keyed; /* as its first record */
+    bool batch_is_compressed;
     uint32_t batch_count;
     uint16_t batch_provisional; /* of its records, those that are provisional or markers */
     uint16_t batch_markers;
@@ -225,8 +227,9 @@ struct leat_client {
     uint64_t txn_count;          /* that were started */
     struct client_txn *txn;      /* NULL: none was begun yet */
     uint64_t level_attach_count; /* when the node was last known to have feature level 3 */
-    bool has_owners;             /* the cluster has feature level 4 */
-    bool has_chains;             /* every node can judge LEAT_CHAINED */
+    struct leat_decompressor decompressor;
+    bool has_owners; /* the cluster has feature level 4 */
+    bool has_chains; /* every node can judge LEAT_CHAINED */
 
     struct client_log *logs;
     uint32_t log_count;
@@ -554,6 +557,7 @@ void client_tail_close(struct leat_client *client, struct client_log *log);
 
 /* leat_batch_reserve. LEAT_EINVAL: the batch's earlier records differ in `keyed`. */
 int client_batch_reserve(struct leat_client *client, size_t length, bool keyed, void **ret_bytes);
+int client_batch_reserve_compressed(struct leat_client *client, size_t length, void **ret_bytes);
 
 /* ---- level.c and txn.c ---- */
 

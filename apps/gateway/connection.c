@@ -287,6 +287,18 @@ void gateway_write(struct gateway_connection *connection, const void *data, size
         connection_touch(connection);
 }
 
+void gateway_write_buffer(struct gateway_connection *connection, struct gateway_buffer *buffer)
+{
+    const struct gateway_buffer output = connection->output;
+    if (output.length == 0 && !output.has_failed && !connection->is_closing &&
+        !connection->is_deaf) {
+        connection->output = *buffer;
+        *buffer = output;
+    }
+    gateway_write(connection, buffer->bytes, buffer->length);
+    gateway_buffer_drop(buffer, buffer->length);
+}
+
 static void on_written(uv_write_t *write, int status)
 {
     struct gateway_connection *connection = write->handle->data;

@@ -3,16 +3,15 @@ inc_kafka = include_directories('.')
 kafka_messages = custom_target('kafka_messages', input: ['protocol/messages.txt', 'state/records.txt'],
   output: ['kafka_messages.h', 'kafka_messages.c'], command: [find_program('protocol/generate.py'), '@OUTPUT@', '@INPUT@'])
 # The codecs, the state and the ledger do no I/O. The fuzz targets link them alone.
-kafka_core_deps = [gateway_core_dep, isal_dep, dependency('zlib'), dependency('liblz4'), dependency('libzstd'),
-  cc.find_library('snappy')]
+kafka_core_deps = [gateway_core_dep, base_dep]
 # uthash marks its fall-throughs with comments, which only gcc reads.
 kafka_args = cc.get_id() == 'clang' ? ['-Wno-implicit-fallthrough'] : []
 kafka_core_dep = declare_dependency(include_directories: [inc_kafka, inc_leat], dependencies: kafka_core_deps,
   compile_args: kafka_args,
   sources: kafka_messages[0],
-  link_with: static_library('kafka_core', kafka_messages, 'partition/ledger.c',
+  link_with: static_library('kafka_core', kafka_messages, 'api/fetch_session.c', 'partition/ledger.c',
     'protocol/batch_read.c', 'protocol/batch_write.c', 'protocol/codec.c', 'protocol/compress.c',
-    'protocol/decompress.c', 'protocol/pool.c',
+    'protocol/pool.c',
     'state/apply.c', 'state/groups.c', 'state/leases.c', 'state/queries.c', 'state/tables.c', 'state/topics.c',
     'state/eviction.c', 'state/grants.c', 'state/transactions.c',
     c_args: kafka_args, include_directories: inc_leat, pic: false, dependencies: kafka_core_deps))

@@ -16,9 +16,10 @@ import latency_chart
 import paired
 import pairs
 import partitions
+import replay
 from systems import Failed, NotUp
 
-SETS: dict[str, Any] = {"paired": paired, "partitions": partitions, "echo": echo}
+SETS: dict[str, Any] = {"paired": paired, "partitions": partitions, "replay": replay, "echo": echo}
 DEFAULTS = {"pairs": 16, "seconds": .5}
 WINDOW_S_MAX = 5  # all tries of a window must end within the timeouts of a stopped Aeron
 

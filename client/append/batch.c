@@ -7,7 +7,8 @@
 
 #include "base/assert.h"
 #include "client_private.h"
-#include "leat/owner.h"
+#include "include/client/restore.h"
+#include "include/client/stamp.h"
 
 _Static_assert(LEAT_BATCH_RECORDS == LEAT_BATCH_RECORDS_MAX, "one limit, two headers");
 
@@ -40,6 +41,7 @@ int leat_batch_begin(struct leat_client *client, uint32_t log, uint32_t records_
     client->claim_bytes = 0;
     client->claim_is_batch = true;
     client->batch_count = 0;
+    client->batch_is_compressed = false;
     client->batch_provisional = client->batch_markers = 0;
     client->batch_frames_bytes = 0;
     return LEAT_OK;
@@ -51,6 +53,25 @@ static bool batch_is_plain(const struct leat_client *client)
 {
     return client->batch_count == 1 &&
            client->batch_frames_bytes == leat_batch_frame_extent(client->claim_bytes);
+}
+
+static void *batch_make_plain(struct leat_client *client, uint32_t length)
+{
+    client->claim_bytes = length;
+    client->batch_frames_bytes = leat_batch_frame_extent(length);
+    client->batch_count = 1;
+    return client_claimed(client);
+}
+
+int client_batch_reserve_compressed(struct leat_client *client, size_t length, void **ret_bytes)
+{
+    if (!client->claimed || !client->claim_is_batch || client->batch_count > 0)
+        return LEAT_EINVAL;
+    if (length > client->claim_room)
+        return LEAT_ETOOBIG;
+    client->batch_is_keyed = client->batch_is_compressed = true;
+    *ret_bytes = batch_make_plain(client, (uint32_t)length);
+    return LEAT_OK;
 }
 
 int client_batch_reserve(struct leat_client *client, size_t length, bool keyed, void **ret_bytes)
@@ -69,10 +90,7 @@ int client_batch_reserve(struct leat_client *client, size_t length, bool keyed, 
     uint64_t frames_bytes =
         client->batch_frames_bytes + leat_batch_frame_extent(item.payload_bytes);
     if (client->batch_count == 0 && bytes > client->claim_room) {
-        client->claim_bytes = item.payload_bytes;
-        client->batch_frames_bytes = frames_bytes;
-        client->batch_count = 1;
-        *ret_bytes = client_claimed(client);
+        *ret_bytes = batch_make_plain(client, item.payload_bytes);
         return LEAT_OK;
     }
     if (bytes > client->claim_room ||
@@ -111,9 +129,16 @@ static int batch_commit(struct leat_client *client, struct client_wish *wish,
         return LEAT_EFORK;
     if (!client->claimed || !client->claim_is_batch || client->batch_count == 0)
         return LEAT_EINVAL;
-    wish->kind = batch_is_plain(client) ? LEAT_RING_APPEND : LEAT_RING_BATCH;
+    if (wish->kind != LEAT_RING_RESTORED)
+        wish->kind = batch_is_plain(client) ? LEAT_RING_APPEND : LEAT_RING_BATCH;
+    else if (!batch_is_plain(client))
+        wish->kind = LEAT_RING_RESTORED_BATCH;
     wish->record_count = client->batch_count;
     wish->keyed = client->batch_is_keyed;
+    if (client->batch_is_compressed) {
+        wish->traits |= LEAT_RING_COMPRESSED;
+        wish->record_count = leat_compressed_count(client_claimed(client), client->claim_bytes);
+    }
     if (client->batch_provisional > 0)
         wish->traits |= LEAT_RING_PROVISIONAL;
     LEAT_ASSERT(client->claim_bytes <= client->claim_room);
@@ -151,6 +176,31 @@ int leat_batch_commit_owned(struct leat_client *client, uint64_t epoch, uint64_t
                                .user = user};
     int rc = client_require_owners(client);
     return rc == LEAT_OK ? batch_commit(client, &wish, NULL) : rc;
+}
+
+int client_batch_add_stored(struct leat_client *client, const struct leat_record *record,
+                            bool is_keyed, bool is_compressed)
+{
+    void *to;
+    bool is_provisional =
+        is_keyed && (stamp_parse(record->data, record->length).flags & STAMP_PROVISIONAL);
+    int rc = is_compressed ? client_batch_reserve_compressed(client, record->length, &to)
+                           : client_batch_reserve(client, record->length, is_keyed, &to);
+    if (rc != LEAT_OK)
+        return rc;
+    memcpy(to, record->data, record->length);
+    client->batch_provisional += is_provisional;
+    return LEAT_OK;
+}
+
+int client_batch_commit_restored(struct leat_client *client, uint64_t offset, uint64_t time_ns,
+                                 uint64_t timeout_ns, uint64_t user, uint64_t *ret_sequence)
+{
+    struct client_wish wish = wish_of_one(LEAT_ACK_DURABLE, timeout_ns, user);
+    wish.kind = LEAT_RING_RESTORED;
+    wish.condition = time_ns;
+    wish.offset = offset;
+    return batch_commit(client, &wish, ret_sequence);
 }
 
 void leat_batch_abort(struct leat_client *client)

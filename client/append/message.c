@@ -5,15 +5,8 @@
  */
 #include <string.h>
 
-#include "base/keyed.h"
-#include "include/client/stamp.h"
+#include "append/encode.h"
 #include "read/reader_private.h"
-
-_Static_assert((int)LEAT_KEYED_NULL == LEAT_ENVELOPE_NULL << 1 &&
-                   (int)LEAT_KEYED_TIMED == LEAT_ENVELOPE_TIMED << 1,
-               "one order of flags");
-
-#define SHARED_FLAGS (LEAT_ENVELOPE_NULL | LEAT_ENVELOPE_TIMED)
 
 /* ---- writing ---- */
 
@@ -45,10 +38,7 @@ static int message_admit(struct leat_client *client, const struct leat_envelope 
         return LEAT_ETOOBIG;
     if (message->header_count > 0 && !message->headers)
         return LEAT_EINVAL;
-    uint64_t bytes =
-        sizeof(struct leat_keyed_prefix) + message->header_count * sizeof(struct leat_keyed_header);
-    bytes += message->flags & LEAT_ENVELOPE_TIMED ? sizeof(message->create_time_ns) : 0;
-    bytes += message->flags & LEAT_ENVELOPE_NULL_HEADERS ? (message->header_count + 7) / 8 : 0;
+    uint64_t bytes = message_overhead(message);
     int rc = measure_field(message->key, message->key_length, &bytes);
     if (rc == LEAT_OK)
         rc = measure_field(message->value, message->value_length, &bytes);
@@ -63,54 +53,6 @@ static int message_admit(struct leat_client *client, const struct leat_envelope 
     if (rc == LEAT_OK)
         *ret_bytes = bytes;
     return rc;
-}
-
-static uint8_t *put(uint8_t *to, const void *bytes, size_t length)
-{
-    if (length > 0)
-        memcpy(to, bytes, length);
-    return to + length;
-}
-
-/* `stamp` may be NULL. */
-static void message_encode(const struct leat_envelope *message, const struct leat_stamp *stamp,
-                           size_t bytes, uint8_t *to)
-{
-    const struct leat_keyed_prefix prefix = {
-        .value_at = (uint32_t)(bytes - message->value_length),
-        .flags =
-            (uint16_t)((message->key ? LEAT_KEYED_HAS_KEY : 0) |
-                       (message->flags & SHARED_FLAGS) << 1 |
-                       (message->flags & LEAT_ENVELOPE_NULL_HEADERS ? LEAT_KEYED_NULL_HEADERS : 0) |
-                       (stamp ? stamp->flags << LEAT_KEYED_STAMP_SHIFT |
-                                    (uint32_t)stamp->codec << LEAT_KEYED_CODEC_SHIFT
-                              : 0)),
-        .header_count = (uint16_t)message->header_count,
-        .key_bytes = (uint32_t)message->key_length,
-    };
-    to = put(to, &prefix, sizeof(prefix));
-    to = put(to, message->key, message->key_length);
-    for (size_t i = 0; i < message->header_count; i++) {
-        const struct leat_header *header = &message->headers[i];
-        const struct leat_keyed_header lengths = {(uint32_t)header->name_length,
-                                                  (uint32_t)header->value_length};
-        to = put(to, &lengths, sizeof(lengths));
-        to = put(to, header->name, header->name_length);
-        to = put(to, header->value, header->value_length);
-    }
-    if (prefix.flags & LEAT_KEYED_NULL_HEADERS) {
-        memset(to, 0, leat_keyed_null_bytes(&prefix));
-        for (size_t i = 0; i < message->header_count; i++)
-            to[i / 8] |= (uint8_t)(!message->headers[i].value << i % 8);
-        to += leat_keyed_null_bytes(&prefix);
-    }
-    if (stamp) {
-        stamp_encode(stamp, to);
-        to += stamp_bytes(stamp->flags);
-    }
-    if (message->flags & LEAT_ENVELOPE_TIMED)
-        to = put(to, &message->create_time_ns, sizeof(message->create_time_ns));
-    put(to, message->value, message->value_length);
 }
 
 /* A client_starter whose `data` is a struct leat_envelope. */
@@ -175,16 +117,45 @@ int leat_batch_add_envelope(struct leat_client *client, const struct leat_envelo
     return rc;
 }
 
+static int compressed_add(struct leat_client *client, const struct leat_envelope *envelope,
+                          struct leat_stamp stamp)
+{
+    struct leat_compressed_head head;
+    size_t bytes;
+    void *to;
+    stamp.flags &= ~(uint32_t)LEAT_STAMP_COMPRESSED;
+    if ((stamp.flags & ~(uint32_t)STAMP_OF_COMPRESSED) || stamp.codec < LEAT_CODEC_GZIP ||
+        stamp.codec > LEAT_CODEC_ZSTD || !envelope->key || envelope->key_length != sizeof(head))
+        return LEAT_EINVAL;
+    memcpy(&head, envelope->key, sizeof(head));
+    int rc = head.encoding != 0 ? LEAT_EINVAL
+             : head.expanded_bytes > LEAT_COMPRESSED_BYTES
+                 ? LEAT_ETOOBIG
+                 : message_admit(client, envelope, &bytes);
+    if (rc != LEAT_OK)
+        return rc;
+    bytes += stamp_bytes(stamp.flags);
+    rc = client_batch_reserve_compressed(client, bytes, &to);
+    if (rc != LEAT_OK)
+        return rc;
+    message_encode(envelope, &stamp, bytes, to);
+    client->batch_provisional = (stamp.flags & LEAT_STAMP_TXN) != 0;
+    return LEAT_OK;
+}
+
 int leat_batch_add_stamped(struct leat_client *client, const struct leat_envelope *envelope,
                            const struct leat_stamp *stamp)
 {
     size_t bytes;
     void *to;
-    if (envelope->size < sizeof(*envelope) || stamp->size < sizeof(*stamp) ||
-        !stamp_flags_are_legal(stamp->flags) || stamp->codec > LEAT_KEYED_CODEC_MAX)
+    if (envelope->size < sizeof(*envelope) || stamp->size < sizeof(*stamp))
         return LEAT_EINVAL;
     if (stamp->flags == 0 && stamp->codec == 0)
         return leat_batch_add_envelope(client, envelope);
+    if (stamp->flags & LEAT_STAMP_COMPRESSED)
+        return compressed_add(client, envelope, *stamp);
+    if (!stamp_flags_are_legal(stamp->flags) || stamp->codec > LEAT_KEYED_CODEC_MAX)
+        return LEAT_EINVAL;
     int rc = client_require_owners(client);
     if (rc == LEAT_OK)
         rc = message_admit(client, envelope, &bytes);
@@ -343,6 +314,8 @@ int leat_reader_stamp(const struct leat_reader *reader, struct leat_stamp *stamp
                  ? stamp_parse(reader->stored.bytes, reader->stored.length_bytes)
                  : (struct leat_stamp){0};
     stamp->size = size;
+    if (reader->keeps_batch && !reader->is_in_image)
+        stamp->flags |= LEAT_STAMP_COMPRESSED;
     if (reader->is_keyed)
         stamp->codec = reader->prefix.flags >> LEAT_KEYED_CODEC_SHIFT & LEAT_KEYED_CODEC_MAX;
     return LEAT_OK;

@@ -12,6 +12,7 @@
 #include "compact/compact_private.h"
 #include "include/client/stamp.h"
 #include "leat/admin.h"
+#include "leat/owner.h"
 
 #define SECOND_NS      (1000 * CLIENT_MS)
 #define MEMORY_BYTES   (384 * TOPIC_MIB)
@@ -46,6 +47,7 @@ static int place_find(const struct compaction *compaction, enum leat_from from, 
                               &reader);
     if (rc != LEAT_OK)
         return rc;
+    leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
     do
         rc = leat_reader_next(reader, &record);
     while (rc == LEAT_ETRIMMED ||

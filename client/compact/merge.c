@@ -84,6 +84,8 @@ static int record_next(struct compaction *compaction, struct leat_reader *reader
         int rc = leat_reader_next(reader, ret_record);
         if (rc == LEAT_OK)
             return ret_record->offset < compaction->cut ? LEAT_OK : IMAGE_END;
+        if (rc == LEAT_EMALFORMED) /* no reader has had its records */
+            continue;
         if (!reader_is_for_later(rc))
             return rc;
         if (leat_reader_offset(reader) >= compaction->cut)
@@ -104,7 +106,7 @@ static int record_next(struct compaction *compaction, struct leat_reader *reader
 static struct image_entry entry_of(const struct leat_reader *reader,
                                    const struct leat_record *record)
 {
-    uint8_t *bytes = reader->buffer + ((const uint8_t *)reader->stored.bytes - reader->buffer);
+    uint8_t *bytes = (uint8_t *)reader->stored.bytes;
     size_t length = reader->stored.length_bytes;
     size_t stripped = reader->is_keyed && (reader->prefix.flags & LEAT_KEYED_STAMP_MASK)
                           ? stamp_strip(bytes, length)

@@ -366,6 +366,7 @@ void leat_detach(struct leat_client *client)
         client_tail_close(client, &client->logs[i]);
         free(client->logs[i].places);
     }
+    leat_decompressor_release(&client->decompressor);
     client_txn_free(client->txn);
     free(client->logs);
     free(client->log_places);

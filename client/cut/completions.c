@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "include/client/cut.h"
+#include "leat/owner.h"
 #include "read/reader_private.h"
 
 /* A row of the log's table at the cut. */
@@ -43,6 +44,7 @@ static int scan_run(const struct client_cut *cut, struct leat_client *client, st
     int rc = cut_reader_open(client, row->log_id, row->parts_pos, LEAT_FROM_START, 0, &reader);
     if (rc != LEAT_OK)
         return rc;
+    leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
     client_reader_observe(reader, observer, scan);
     while (scan->error == LEAT_OK && (reader->chain.position < row->end_pos ||
                                       scan->awaited_count + scan->wanted_records > 0)) {

@@ -424,6 +424,7 @@ void leat_reader_close(struct leat_reader *reader)
     if (*link)
         *link = reader->next_open;
     scout_close(reader->scout);
+    reader_leave_frame(reader);
     reader_unmap(reader);
     free(reader->piece);
     free(reader->buffer);
@@ -462,13 +463,16 @@ static int reader_ready(struct leat_reader *reader)
 static bool give_record(struct leat_reader *reader, struct leat_record *ret_record)
 {
     struct leat_part part;
-    while (leat_records_next(&reader->records, &part)) {
+    while (reader_next_part(reader, &part)) {
         *ret_record = reader->next;
         reader->next.offset++;
         if (ret_record->offset < reader->value)
             continue;
-        if (reader->records.given == reader->records.count)
+        if (reader->records.given == reader->records.count) {
             note_durable(reader);
+            if (reader->keeps_batch)
+                reader->next.offset = reader->chain.next_offset;
+        }
         if (ret_record->offset < reader->known.end_offset &&
             ret_record->time_ns <= reader->known.time_ns)
             continue;
@@ -534,6 +538,7 @@ static int reader_next(struct leat_reader *reader, struct leat_record *ret_recor
             return LEAT_OK;
         struct leat_chain begin = reader->chain;
         reader->searched_pos = 0;
+        reader_leave_frame(reader);
         rc = reader_step(reader, &frame);
         if (rc != LEAT_OK)
             break;
@@ -566,6 +571,8 @@ static int reader_next(struct leat_reader *reader, struct leat_record *ret_recor
         if (!ret_record && reader->value < frame.offset)
             reader->value = frame.offset; /* for leat_reader_offset */
         reader->is_keyed = frame.type_flags & LEAT_FRAME_FLAG_KEYED;
+        if (frame.type_flags & LEAT_FRAME_FLAG_COMPRESSED)
+            rc = reader_enter_compressed(reader, &frame);
     }
     if (rc == LEAT_EAGAIN && deleted)
         return LEAT_ENOLOG; /* all that it held was given */

@@ -15,6 +15,7 @@
 
 #include "base/keyed.h"
 #include "base/records.h"
+#include "include/client/expansion.h"
 #include "include/client/inspect.h"
 #include "client_private.h"
 
@@ -97,6 +98,9 @@ struct leat_reader {
     struct leat_record next;         /* so is the first of them; `data` and `length` are not set */
     struct leat_chain begin;         /* where that frame begins */
     bool is_keyed;                   /* that frame is */
+    bool keeps_batch;                /* it is compressed, and is given as one record */
+    struct expansion *expansion;     /* it is compressed, and its records are here; else NULL */
+    uint32_t keeps;                  /* of leat_reader_keep_compressed */
     struct leat_part stored;         /* the record that the last call gave; bytes NULL: none */
     struct leat_keyed_prefix prefix; /* of `stored`, if is_keyed */
     bool is_in_image; /* a topic reader gives compacted records in its place, from this offset: */
@@ -151,6 +155,30 @@ bool reader_is_in_store(const struct leat_reader *reader);
 
 /* Returns `run`'s result, or LEAT_EPENDING while it runs as the reader's task. */
 int reader_in_task(struct leat_reader *reader, int (*run)(void *reader));
+
+/* ---- reader_compressed.c ---- */
+
+/* Prepares `records` for the COMPRESSED frame in `buffer`. After LEAT_EMALFORMED the reader stands
+ * behind the frame, and after LEAT_ENOMEM before it. */
+int reader_enter_compressed(struct leat_reader *reader, const struct leat_frame *frame);
+
+static inline void reader_leave_frame(struct leat_reader *reader)
+{
+    reader->keeps_batch = false;
+    if (reader->expansion) {
+        expansion_close(reader->expansion);
+        reader->expansion = NULL;
+    }
+}
+
+static inline bool reader_next_part(struct leat_reader *reader, struct leat_part *ret_part)
+{
+    if (!reader->expansion || !reader_is_within_frame(reader))
+        return leat_records_next(&reader->records, ret_part);
+    reader->records.given++;
+    *ret_part = expansion_next(reader->expansion);
+    return true;
+}
 
 /* ---- scout.c ---- */
 

@@ -6,6 +6,7 @@
  * repeats records. Tests: tests/system/test_consumers.py, test_readers.py.
  */
 #include "include/client/adopt.h"
+#include "leat/owner.h"
 #include "read/reader_private.h"
 #include "topic/consumer_private.h"
 #include "topic/image_private.h"
@@ -45,6 +46,7 @@ static int look_once(const struct source *source, enum leat_from from, uint64_t 
                          source->store_until_ns, &reader);
     if (rc != LEAT_OK)
         return rc;
+    leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
     do
         rc = leat_reader_next(reader, &record);
     while (rc == LEAT_ETRIMMED && from != LEAT_FROM_OFFSET);

@@ -160,7 +160,7 @@ static int lane_step_log(struct topic_lane *lane, struct leat_record *ret_record
     struct leat_reader *reader = lane->reader;
     int rc = leat_reader_next(reader, ret_record);
     if (rc == LEAT_OK) {
-        reader->image_offset = ret_record->offset + 1;
+        reader->image_offset = reader->last_given.end_offset;
         lane->has_keys = true;
         lane->whole_ns = 0;
         return !reader->is_keyed || !(reader->prefix.flags & LEAT_KEYED_FILLER);

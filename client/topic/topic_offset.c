@@ -3,6 +3,7 @@
  * The offset that a start means in a partition. The client's thread.
  * Tests: tests/system/test_topics.py, test_compaction.py.
  */
+#include "leat/owner.h"
 #include "read/reader_private.h"
 #include "topic/topic_private.h"
 
@@ -14,6 +15,7 @@ static int offset_search(struct leat_client *client, uint32_t log, enum leat_fro
     int rc = leat_reader_open(client, log, from, value, LEAT_ACK_DURABLE, &reader);
     if (rc != LEAT_OK)
         return rc;
+    leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
     do
         rc = leat_reader_next(reader, &record);
     while (rc == LEAT_ETRIMMED);

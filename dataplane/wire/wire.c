@@ -167,7 +167,7 @@ static bool wire_forward_is_valid(const struct leat_wire_forward *forward, uint3
                                LEAT_FORWARD_KEYED | LEAT_FORWARD_MORE_MASK;
     const uint32_t kinds =
         LEAT_FORWARD_BATCH | LEAT_FORWARD_FENCE | LEAT_FORWARD_CLOSE | LEAT_FORWARD_PART | restores;
-    const uint32_t kind = forward->flags & kinds;
+    const uint32_t kind = leat_forward_plain_flags(forward->flags) & kinds;
     const uint32_t without_bytes =
         kind & ~(LEAT_FORWARD_BATCH | LEAT_FORWARD_RESTORED | LEAT_FORWARD_PART);
     const uint64_t epoch = leat_forward_epoch(forward);

@@ -20,6 +20,7 @@ int leat_batch_add_stamped(struct leat_client *client, const struct leat_envelop
 int leat_reader_stamp(const struct leat_reader *reader, struct leat_stamp *stamp);
 int leat_reader_nullable_headers(const struct leat_reader *reader, struct leat_header *headers,
         unsigned max);
+void leat_reader_keep_compressed(struct leat_reader *reader, uint32_t keeps);
 int leat_partition_reader_open(struct leat_topic *topic, uint32_t partition, uint64_t offset,
         uint32_t flags, struct leat_topic_reader **ret_reader);
 int leat_topic_define_for(const char *socket, const struct leat_topic_info *info,
@@ -46,8 +47,8 @@ In an envelope with LEAT_ENVELOPE_NULL_HEADERS, a header whose _value_ is NULL h
 ## Stamps
 
 *leat_batch_add_stamped* adds a record with a stamp. *leat_reader_stamp* gives the stamp of the record
-that was read last. Its _codec_, from 0 to 7, notes how the producer compressed the record. Leat does
-not interpret it, and a compaction keeps it. Its flags are:
+that was read last. Its _codec_, from 0 to 7, notes how the producer compressed the record. A
+compaction keeps it. Its flags are:
 
 LEAT_STAMP_FIRST
 	The record begins a producer's batch.
@@ -74,7 +75,21 @@ than the node's user or root owns the topic itself.
 With LEAT_PARTITION_RESUMES, the caller of *leat_partition_reader_open* has a compacted partition's
 table as of _offset_. It gets LEAT_ESTALE if a compaction has dropped a later deletion.
 
+## Compressed batches
+
+An envelope with LEAT_STAMP_COMPRESSED stands for several records, and must be alone in its batch. Its
+key is a *struct leat_compressed_head*, and its value the compressed records of a Kafka batch. The
+caller must have checked them. Only the node's user and root may append it. The append waits for
+feature level 6. A service's topics refuse it.
+
+Readers give its records one by one. *leat_reader_keep_compressed* makes a reader give the envelope
+itself, if _keeps_ has the bit 1 << _codec_. A batch that begins below the reader's offset also needs
+LEAT_KEEP_BEGUN.
+
 # ERRORS
+
+LEAT_EMALFORMED
+	From any reader: it could not expand a compressed batch. The next call continues behind it.
 
 LEAT_EDISOWNED
 	The log's owner epoch is _detail_. Nothing was appended.

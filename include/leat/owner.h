@@ -46,6 +46,7 @@ enum leat_stamp_flag {
     LEAT_STAMP_COMMIT = 16, /* has `producer`, `epoch` and `decision` */
     LEAT_STAMP_ABORT = 32,  /* likewise */
     LEAT_STAMP_VOID = 64,
+    LEAT_STAMP_COMPRESSED = 128, /* with FIRST and TXN at most: see below */
 };
 
 /* The log of the decisions. A backup holds a transaction only if it holds its decision. */
@@ -77,6 +78,32 @@ LEAT_API int leat_reader_stamp(const struct leat_reader *reader, struct leat_sta
 /* leat_reader_headers, but a header with a null value has the `value` NULL. */
 LEAT_API int leat_reader_nullable_headers(const struct leat_reader *reader,
                                           struct leat_header *headers, unsigned max);
+
+/* ---- compressed batches ----
+ *
+ * An envelope with LEAT_STAMP_COMPRESSED stands for several records, and takes an offset for each.
+ * Its key is this head. Its value is their compressed bytes, in the encoding of Kafka's record
+ * batches. Its time is their highest; without one they have the log's time. The stamp's codec is 1
+ * for gzip, 2 for snappy, 3 for lz4 or 4 for zstd. The caller must have checked the records.
+ *
+ * It must be alone in its batch. Only the node's user and root may append it, and the append waits
+ * for feature level 6. */
+
+struct leat_compressed_head {
+    uint16_t last_index; /* the number of records, less one */
+    uint16_t encoding;   /* 0 */
+    uint32_t expanded_bytes;
+    int64_t base_time_ms; /* to which each record adds its own delta */
+};
+
+#define LEAT_COMPRESSED_BYTES (16u << 20) /* the highest expanded_bytes */
+#define LEAT_KEEP_BEGUN       (1u << 8)
+#define LEAT_KEEP_ALL         UINT32_MAX
+
+/* The reader then gives such an envelope instead of its records, if `keeps` has the bit 1 << codec.
+ * A batch that begins below the reader's offset also needs LEAT_KEEP_BEGUN, and is given at that
+ * offset. leat_reader_offset then tells the batch's end. Not for a consumer's or group's reader. */
+LEAT_API void leat_reader_keep_compressed(struct leat_reader *reader, uint32_t keeps);
 
 /* ---- reading one partition ---- */
 

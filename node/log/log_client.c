@@ -4,6 +4,7 @@
  * thread. Tests: tests/system/, tests/sim/.
  */
 #include "base/assert.h"
+#include "base/compressed.h"
 #include "log_pack.h"
 #include "log_service.h"
 #include "logs.h"
@@ -37,8 +38,13 @@ __attribute__((noinline)) static int log_append_scattered(struct node_log *log, 
     leat_payload_copy(append->payload, append->scatter, 0, payload, bytes);
     if (log_service_stamps(log, append))
         log_service_stamp(log, session, payload, bytes, 1);
+    uint32_t more = 0;
+    if (append->traits & LEAT_RING_COMPRESSED) {
+        more = leat_compressed_count(payload, bytes) - 1; /* CB2 */
+        flags |= LEAT_FRAME_COMPRESSED(more);
+    }
     log_seal(log, LEAT_FRAME_RECORD | flags, session, append->sequence, payload, bytes);
-    log_count_appends(log, 1, bytes);
+    log_count_appends(log, 1 + more, bytes);
     log->durable_wanted = log->chain.position;
     return LEAT_OK;
 }
@@ -46,7 +52,8 @@ __attribute__((noinline)) static int log_append_scattered(struct node_log *log, 
 static int log_append_record(struct node_log *log, uint32_t flags, uint32_t session,
                              const struct node_append *append)
 {
-    if (append->scatter || log_service_stamps(log, append))
+    if (append->scatter || (append->traits & LEAT_RING_COMPRESSED) ||
+        log_service_stamps(log, append))
         return log_append_scattered(log, flags, session, append);
     return log_append(log, LEAT_FRAME_RECORD | flags, session, append->sequence, append->payload,
                       append->payload_bytes);
@@ -161,6 +168,10 @@ static struct leat_refused_payload restore_judge(const struct node_log *log,
                                                  const struct node_append *append)
 {
     uint64_t next_offset = log->chain.next_offset;
+    /* CB3. The commands of a batch would get the restorer's user. */
+    if (log->service_flag != 0 &&
+        (append->kind == LEAT_RING_RESTORED_BATCH || (append->traits & LEAT_RING_COMPRESSED)))
+        return (struct leat_refused_payload){.error = LEAT_EPERM};
     if (log->tail.fence_epoch != 0 && !log_is_being_restored(log))
         return (struct leat_refused_payload){.error = LEAT_EFENCEDOUT,
                                              .detail = log->tail.fence_epoch};
@@ -191,12 +202,14 @@ static int restore_append(struct node_log *log, uint32_t session, const struct n
     LEAT_ASSERT(append->records <= 1 || refused.error == LEAT_OK); /* see client_join() */
     /* A refusal must not move the log's time past the records that are still to be restored. */
     log->env->stamp_ns =
-        append->kind == LEAT_RING_RESTORED && refused.error == LEAT_OK ? append->condition : 0;
+        append->kind != LEAT_RING_ORIGIN && refused.error == LEAT_OK ? append->condition : 0;
     if (refused.error != LEAT_OK)
         rc = log_append(log, LEAT_FRAME_REFUSED, session, append->sequence, &refused,
                         sizeof(refused));
     else if (append->kind == LEAT_RING_ORIGIN)
         rc = restore_origin(log, session, append);
+    else if (append->kind == LEAT_RING_RESTORED_BATCH)
+        rc = log_append_batch(log, append_flags(append), session, append);
     else if (append->records > 1)
         rc = log_append_several(log, session, append);
     else
@@ -205,11 +218,17 @@ static int restore_append(struct node_log *log, uint32_t session, const struct n
     return rc;
 }
 
+static uint32_t traits_level(unsigned traits)
+{
+    return traits & LEAT_RING_COMPRESSED ? LEAT_FEATURE_LEVEL_PACKED /* CB1 */
+                                         : LEAT_FEATURE_LEVEL_TOPICS;
+}
+
 int log_append_client(struct node_log *log, uint32_t session, const struct node_append *append)
 {
     if (append->keyed && !log_has_level(log, LEAT_FEATURE_LEVEL_TRANSACTIONS))
         return LEAT_EAGAIN;
-    if (append->traits != 0 && !log_has_level(log, LEAT_FEATURE_LEVEL_TOPICS))
+    if (append->traits != 0 && !log_has_level(log, traits_level(append->traits)))
         return LEAT_EAGAIN;
     if (leat_ring_kind_restores(append->kind))
         return restore_append(log, session, append);

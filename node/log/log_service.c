@@ -107,7 +107,8 @@ static uint64_t foreign_of(const struct node_log *log, uint32_t uid,
                            const struct node_append *append)
 {
     uint64_t foreign = 0;
-    if (append->kind == LEAT_RING_FENCE || (append->traits & LEAT_RING_PROVISIONAL))
+    if (append->kind == LEAT_RING_FENCE ||
+        (append->traits & (LEAT_RING_PROVISIONAL | LEAT_RING_COMPRESSED)))
         return UINT64_MAX;
     if (log->service_flag == LEAT_LABEL_COMMANDS)
         return 0;

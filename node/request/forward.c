@@ -34,6 +34,7 @@ static uint32_t forward_flags(const struct node_append *append, bool oldest)
            (append->kind == LEAT_RING_CLOSE ? LEAT_FORWARD_CLOSE : 0u) |
            (append->kind == LEAT_RING_ORIGIN ? LEAT_FORWARD_ORIGIN : 0u) |
            (append->kind == LEAT_RING_RESTORED ? LEAT_FORWARD_RESTORED : 0u) |
+           (append->kind == LEAT_RING_RESTORED_BATCH ? LEAT_FORWARD_RESTORED_BATCH : 0u) |
            (append->kind == LEAT_RING_PART ? LEAT_FORWARD_PART : 0u) |
            (append->keyed ? LEAT_FORWARD_KEYED : 0u) | (append->again ? LEAT_FORWARD_AGAIN : 0u) |
            (append->conditional ? LEAT_FORWARD_CONDITION : 0u);
@@ -45,6 +46,7 @@ static uint32_t forward_add_traits(uint32_t flags, const struct node_append *app
     if (append->traits & LEAT_RING_MARKERS)
         flags &= ~(uint32_t)LEAT_FORWARD_KEYED;
     return flags | (append->kind == LEAT_RING_OWN ? LEAT_FORWARD_FENCE : 0u) |
+           (append->traits & LEAT_RING_COMPRESSED ? LEAT_FORWARD_COMPRESSED : 0u) |
            (append->traits & LEAT_RING_OWNED ? LEAT_FORWARD_OWNED : 0u) |
            (append->traits & LEAT_RING_PROVISIONAL ? LEAT_FORWARD_PROVISIONAL : 0u);
 }
@@ -52,13 +54,23 @@ static uint32_t forward_add_traits(uint32_t flags, const struct node_append *app
 static void forward_take_traits(uint32_t flags, struct node_append *append)
 {
     if (flags & LEAT_FORWARD_OWNED)
-        append->traits = LEAT_RING_OWNED;
+        append->traits |= LEAT_RING_OWNED;
     if (flags & LEAT_FORWARD_PROVISIONAL) {
         append->traits |= LEAT_RING_PROVISIONAL | (append->keyed ? 0 : LEAT_RING_MARKERS);
         append->keyed = true;
     }
     if (append->kind == LEAT_RING_FENCE)
         append->kind = LEAT_RING_OWN;
+}
+
+static void forward_take_pair(uint32_t flags, struct node_append *append)
+{
+    if ((flags & LEAT_FORWARD_COMPRESSED) == LEAT_FORWARD_COMPRESSED) {
+        append->traits = LEAT_RING_COMPRESSED;
+        append->kind = flags & LEAT_FORWARD_RESTORED ? LEAT_RING_RESTORED : LEAT_RING_APPEND;
+    } else if (flags & LEAT_FORWARD_BATCH) {
+        append->kind = LEAT_RING_RESTORED_BATCH;
+    }
 }
 
 static struct node_append forward_wants(const struct leat_wire_forward *forward,
@@ -84,6 +96,8 @@ static struct node_append forward_wants(const struct leat_wire_forward *forward,
         .payload_bytes = forward->total_bytes,
         .records = 1,
     };
+    if (forward->flags & (LEAT_FORWARD_CLOSE | LEAT_FORWARD_RESTORED))
+        forward_take_pair(forward->flags, &append);
     if (forward->flags & (LEAT_FORWARD_OWNED | LEAT_FORWARD_PROVISIONAL))
         forward_take_traits(forward->flags, &append);
     return append;

@@ -51,7 +51,7 @@ static bool record_keeps_protocol(const struct node_client *client,
     if (!leat_ring_traits_are_legal(kind, record->kind - kind, record->flags))
         return false;
     if (leat_ring_kind_restores(kind))
-        return !conditional && (kind == LEAT_RING_RESTORED ||
+        return !conditional && (kind != LEAT_RING_ORIGIN ||
                                 (record->payload_bytes == 0 && record->writer_epoch == 0));
     if (!conditional && record->condition != 0 && record->sequence != 1)
         return false;
@@ -90,11 +90,12 @@ static int kind_error(const struct node_client *client, const struct node_log *l
                       const struct client_slot *record)
 {
     unsigned kind = record->kind & LEAT_RING_KIND_MASK;
-    if (leat_ring_kind_restores(kind) && !client->rings->user.operates) {
+    bool is_compressed = record->kind & LEAT_RING_COMPRESSED; /* CB3 */
+    if ((leat_ring_kind_restores(kind) || is_compressed) && !client->rings->user.operates) {
         rings_note_denied(client->rings, log->id);
         return LEAT_EACCESS;
     }
-    if ((kind == LEAT_RING_BATCH && batch_error(client, log, record) != LEAT_OK) ||
+    if ((leat_ring_kind_is_batch(kind) && batch_error(client, log, record) != LEAT_OK) ||
         (kind == LEAT_RING_PART && part_error(client, log, record) != LEAT_OK))
         return LEAT_EPROTO;
     return LEAT_OK;

@@ -34,7 +34,7 @@ def compile_library(root, folder):
 
 def link(objects, version_script, library):
     subprocess.run(["gcc", "-shared", "-Wl,-soname,libleat.so.0", f"-Wl,--version-script,{version_script}",
-                    *objects.values(), "-lisal", "-o", library], check=True)
+                    *objects.values(), "-lisal", "-lz", "-lsnappy", "-llz4", "-lzstd", "-o", library], check=True)
     return library
 
 

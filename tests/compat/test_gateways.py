@@ -69,7 +69,17 @@ def format13_opens(cluster):
     expect([[row["offset"], row["data"]] for row in records(node, "--topic", "t")], manifest["records"])
 
 
+def compressed_opens(cluster):
+    node, _ = start(cluster, HERE / "compressed/cluster")
+    rows = [(str(i), f"{i:050}") for i in range(300)] * 4
+    expect([(row["key"], row["data"]) for row in records(node, "--topic", "t")], rows)
+    leat(node, "topic", "rm", "t", "--yes")
+    leat(node, "restore", unpack_backup(cluster, "compressed"))
+    expect([(row["key"], row["data"]) for row in records(node, "--topic", "t")], rows)
+
+
 sys.exit(run_gateway_tests([("storage format 13 opens", format13_opens, gateway_data.SETTINGS),
+                            ("compressed batches open and restore", compressed_opens, gateway_data.SETTINGS),
                             ("storage format 12 opens", format12_opens, gateway_data.SETTINGS),
                             ("a keyspace of version 2 opens", keyspace2_opens, gateway_data.SETTINGS)] + [
     test for release in RELEASES for test in (

@@ -104,8 +104,11 @@
     N(LEAT_RING_SKIP)                                                                              \
     N(LEAT_RING_BATCH)                                                                             \
     N(LEAT_RING_FENCE)                                                                             \
-    N(LEAT_RING_CLOSE) N(LEAT_RING_ORIGIN) N(LEAT_RING_RESTORED) N(LEAT_RING_PART) N(LEAT_RING_OWN)
-#define RING_TRAITS(N) N(LEAT_RING_OWNED) N(LEAT_RING_PROVISIONAL) N(LEAT_RING_MARKERS)
+    N(LEAT_RING_CLOSE)                                                                             \
+    N(LEAT_RING_ORIGIN)                                                                            \
+    N(LEAT_RING_RESTORED) N(LEAT_RING_PART) N(LEAT_RING_OWN) N(LEAT_RING_RESTORED_BATCH)
+#define RING_TRAITS(N)                                                                             \
+    N(LEAT_RING_OWNED) N(LEAT_RING_PROVISIONAL) N(LEAT_RING_MARKERS) N(LEAT_RING_COMPRESSED)
 #define RING_FLAGS(N)                                                                              \
     N(LEAT_RING_FLAG_CONDITION)                                                                    \
     N(LEAT_RING_FLAG_AGAIN) N(LEAT_RING_FLAG_KEYED) N(LEAT_RING_FLAG_WIDE)
@@ -179,7 +182,10 @@
     N(LEAT_FORWARD_ORIGIN)                                                                         \
     N(LEAT_FORWARD_RESTORED)                                                                       \
     N(LEAT_FORWARD_PART)                                                                           \
-    N(LEAT_FORWARD_KEYED) N(LEAT_FORWARD_WIDE) N(LEAT_FORWARD_OWNED) N(LEAT_FORWARD_PROVISIONAL)
+    N(LEAT_FORWARD_KEYED)                                                                          \
+    N(LEAT_FORWARD_WIDE)                                                                           \
+    N(LEAT_FORWARD_OWNED)                                                                          \
+    N(LEAT_FORWARD_PROVISIONAL) N(LEAT_FORWARD_COMPRESSED) N(LEAT_FORWARD_RESTORED_BATCH)
 #define MESSAGE_KINDS(N)                                                                           \
     N(LEAT_MESSAGE_VOTE_REQUEST)                                                                   \
     N(LEAT_MESSAGE_VOTE_REPLY)                                                                     \

@@ -4,11 +4,13 @@
  * checkpoint or a snapshot. What is accepted must be written and read again without a change.
  * tests/apps/kafka/seeds.py makes the seeds.
  */
+#include "api/fetch_session.h"
 #include "fuzz.h"
 #include "partition/ledger.h"
 #include "protocol/numbers.h"
 #include "state/state.h"
 
+#define FETCH_KEY       1
 #define PLAIN_BYTES_MAX (256u << 10)
 
 static struct pool pool;
@@ -33,10 +35,36 @@ static void message_check(const struct layout *layout, struct dialect dialect, s
     codec_write(layout, dialect, value, &second);
 }
 
+/* A series of Fetch bodies on one connection. An odd session id stands for the right one. */
+static void sessions_check(struct dialect dialect, struct cursor in)
+{
+    struct fetch_session *session = NULL;
+    struct fetch_response answer = {0};
+    struct fetch_request *given;
+    for (unsigned n = 0; n < 20 && (given = codec_read(&fetch_request_layout, dialect, &in, &pool));
+         n++) {
+        const struct fetch_request *asked = given;
+        given->session = given->session & 1 ? answer.session : 0;
+        if (fetch_session_enter(&session, &asked, &pool) || asked == given)
+            continue;
+        POOL_ARRAY(&pool, answer.topics, asked->topics_count);
+        for (size_t i = 0; i < answer.topics_count; i++) {
+            POOL_ARRAY(&pool, answer.topics[i].partitions, asked->topics[i].partitions_count);
+            for (size_t k = 0; k < answer.topics[i].partitions_count; k++)
+                answer.topics[i].partitions[k].index = asked->topics[i].partitions[k].index;
+        }
+        fetch_session_leave(session, &answer);
+        LEAT_ASSERT(given->topics_count > 0 || answer.topics_count == 0);
+    }
+    fetch_session_close(&session);
+}
+
 static void request_check(struct cursor in)
 {
     const struct request_head *head =
         codec_read(&request_head_layout, (struct dialect){0}, &in, &pool);
+    if (head && head->key == FETCH_KEY)
+        sessions_check((struct dialect){head->version, false}, in);
     switch (head ? head->key : -1) {
 #define X(name, key, highest, flexible)                                                            \
     case key:                                                                                      \

@@ -23,6 +23,7 @@ fuzz_targets = {
                          '../../node/catalogue/topic_apply.c', '../../node/catalogue/topic_judge.c')],
              'deps': base_dep, 'includes': [fuzz_node_private, include_directories('../node')]},
   'streams': {'deps': [base_dep, client_dep], 'includes': inc_client_private},
+  'compressed': {'deps': [base_dep, client_dep]},
   'kafka': {'deps': [base_dep, kafka_core_dep]},
   'resp': {'deps': [base_dep, kv_core_dep]},
   'lua': {'deps': [base_dep, kv_core_dep]},

@@ -114,7 +114,7 @@ static int read_payload(const struct node_log *log, const struct node_append *ap
         return LEAT_OK;
     }
     read_bytes(item, append->payload_bytes);
-    if (append->kind != LEAT_RING_BATCH)
+    if (!leat_ring_kind_is_batch(append->kind))
         return LEAT_OK;
     int rc = log_batch_parse(log, append, lengths, &count, &frames_bytes);
     for (uint32_t i = 0; rc == LEAT_OK && i < count; i++) {

@@ -24,11 +24,12 @@ from fake_store import FakeStore  # noqa: E402
 from gateways import Gateway  # noqa: E402
 from members import run, until, view  # noqa: E402
 from objects import Keeper  # noqa: E402
+from wire import batch, gzipped  # noqa: E402
 
 STAGE = os.path.join(BUILD, "tests", "operations", "stage")
 TOPICS = {"input": (), "table": ("--compact", "--compact-lag", 0), "archive": ("--local-bytes", "2MiB")}
 INPUTS = 6  # of a transaction, and the most partitions of a topic
-PRODUCERS = "first", "second"
+PRODUCERS = {"first": gzipped, "second": batch}
 NUMBERS = itertools.count(1)  # of transactions, on all clusters
 
 Input = tuple[int, int, str]  # partition, offset, value
@@ -69,7 +70,7 @@ class Source:
         pipeline, number = self.pipeline, next(NUMBERS)
         commits, count = number % 5 != 4, pipeline.partitions["input"]
         try:
-            self.producer = self.producer or Producer(pipeline.brokers, self.name)
+            self.producer = self.producer or Producer(pipeline.brokers, self.name, form=PRODUCERS[self.name])
             self.leaders += [pipeline.brokers.leader("input", index) for index in range(len(self.leaders), count)]
             for first, leader in enumerate(self.leaders):
                 self.producer.write(leader, *(f"{number}.{index}".encode() for index in range(first, INPUTS, count)))

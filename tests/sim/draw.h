@@ -99,6 +99,7 @@
     X(restore_ppm, "single appends that restore a record; even logs then get an origin")           \
     X(txn_ppm, "appends that are a transaction over up to four logs")                              \
     X(upgrade_ms, "until an operator raises the feature level to the highest")                     \
+    X(compress_early, "clients compress batches before that")                                      \
     X(owner_ppm, "appends that are owned batches")                                                 \
     X(txn_condition_ppm, "transactions with conditions")                                           \
     X(lost_parts_ms, "forwarded parts of transactions do not reach a log for a while")             \

@@ -29,7 +29,7 @@ sim_sources = files(
   'checks/spread.c', 'checks/check_tier.c', 'checks/check_cut.c', 'checks/check_holds.c', 'actors/backups.c',
   'actors/answers.c', 'actors/client.c', 'actors/guests.c', 'actors/operator.c', 'actors/owners.c', 'actors/passing.c',
   'actors/reader.c', 'actors/reshape.c', 'actors/restore.c', 'actors/streams.c', 'actors/streams_catalogue.c',
-  'actors/streams_feeds.c', 'actors/streams_loop.c', 'actors/streams_service.c',
+  'actors/compressed.c', 'actors/streams_feeds.c', 'actors/streams_loop.c', 'actors/streams_service.c',
   'actors/streams_compact.c', 'actors/streams_group.c', 'actors/tiers.c', 'actors/transact.c')
 sim_includes = [include_directories('.', 'fakes', 'faults', 'checks', 'actors'),
   inc_node, inc_node_private, include_directories('../../client')]
@@ -80,6 +80,8 @@ foreach name, run : {'seeds': [16, 48, []], 'beyond the atlas': [2, 8, ['--profi
     'transactions': [3, 9, ['--profile', 'transactions']], 'encryption': [2, 8, ['--profile', 'encryption']],
     'tiering': [2, 2, ['--profile', 'tiering', '--scene', 'moves-install']],
     'backups': [2, 20, ['--profile', 'transactions', '--set', 'backups=2', '--set', 'backup_ms=100']],
+    'compressed batches': [2, 20, ['--profile', 'membership', '--set', 'upgrade_ms=1', '--set', 'batch_ppm=500000',
+      '--set', 'restore_ppm=200000']],
     'holds': [1, 10, ['--profile', 'holds']],
     'service topics': [1, 10, ['--scene', 'topics', '--set', 'upgrade_ms=1', '--set', 'safety_ms=2000']],
     'topics': [2, 2, ['--scene', 'topics']]}
@@ -87,7 +89,8 @@ foreach name, run : {'seeds': [16, 48, []], 'beyond the atlas': [2, 8, ['--profi
   test('sim ' + name, leat_sim, args: args + [run[0].to_string(), '--seed', '1'], timeout: 600, priority: 3,
     suite: ['sim', 'unsanitized'])
   test('sim ' + name + ', further seeds', leat_sim, args: args + [run[1].to_string(), '--seed', (run[0] + 1).to_string()],
-    timeout: 600, suite: name in ['beyond the atlas', 'holds', 'service topics'] ? ['sim', 'unsanitized', 'slow'] : 'long')
+    timeout: 600, suite: name in ['beyond the atlas', 'holds', 'service topics', 'compressed batches'] ?
+      ['sim', 'unsanitized', 'slow'] : 'long')
 endforeach
 test('sim sparse arenas, fresh seeds', leat_sim,
   args: sim_args + ['--seeds', '40', '--profile', 'membership', '--set', 'idle_after_ms=30', '--set', 'logs=3',

@@ -6,6 +6,7 @@
  *   define UID               creates the topic, with PARTITION + 1 partitions
  *   own EPOCH [die]          prints the result: its error, offset and detail
  *   batch EPOCH RECORD...    likewise; a RECORD is FLAGS,PRODUCER,DECISION,PADDING,KEY:VALUE
+ *   compressed COUNT BYTES   likewise, of the gzip bytes on its input, which nothing checks
  *   read FLAGS OFFSET END    prints each record's offset and stamp, and where it first waits
  *   plain OFFSET END         the same with a plain reader
  *   feed                     prints the offsets that a bounded feed of the topic gives
@@ -96,6 +97,21 @@ static void record_add(char *text)
     REPEAT(leat_batch_add_stamped(client, &envelope, &stamp));
 }
 
+static void compressed_add(uint64_t count, uint64_t expanded_bytes)
+{
+    static char packed[1 << 16];
+    const struct leat_compressed_head head = {(uint16_t)(count - 1), 0, (uint32_t)expanded_bytes,
+                                              0};
+    const struct leat_stamp stamp = {
+        .size = sizeof(stamp), .flags = LEAT_STAMP_COMPRESSED, .codec = 1};
+    const struct leat_envelope envelope = {.size = sizeof(envelope),
+                                           .key = &head,
+                                           .key_length = sizeof(head),
+                                           .value = packed,
+                                           .value_length = fread(packed, 1, sizeof(packed), stdin)};
+    REPEAT(leat_batch_add_stamped(client, &envelope, &stamp));
+}
+
 static void records_print(struct leat_topic_reader *lanes, struct leat_reader *reader, uint64_t end)
 {
     struct leat_record record;
@@ -149,6 +165,11 @@ static void command_run(const char *name, const char *command, char **words)
         for (char **word = words + 1; *word; word++)
             record_add(*word);
         REPEAT(leat_batch_commit_owned(client, number(words[0]), LONG_NS, 1));
+        result_print();
+    } else if (strcmp(command, "compressed") == 0) {
+        REPEAT(leat_batch_begin(client, log, 0, 0));
+        compressed_add(number(words[0]), number(words[1]));
+        REPEAT(leat_batch_commit(client, LEAT_ACK_DURABLE, LONG_NS, 1, NULL));
         result_print();
     } else if (strcmp(command, "read") == 0) {
         REPEAT(leat_partition_reader_open(topic, partition, number(words[1]),

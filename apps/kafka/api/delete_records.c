@@ -20,8 +20,10 @@ static int segments_trim(void *context)
     struct leat_log_info info;
     int rc = leat_reader_open(kafka.client, trim->log, LEAT_FROM_OFFSET, trim->offset,
                               LEAT_ACK_DURABLE, &reader);
-    if (rc == LEAT_OK)
+    if (rc == LEAT_OK) {
+        leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
         rc = leat_reader_wait(reader, kafka_timeout_ns(), &record);
+    }
     leat_reader_close(reader);
     if (rc == LEAT_OK)
         rc = leat_log_info(kafka.client, trim->log, &info);

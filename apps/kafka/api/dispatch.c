@@ -115,7 +115,8 @@ void request_handle(struct request *request)
 void request_reply(const struct request *request)
 {
     static struct gateway_buffer out;
-    out.length = 0;
+    (void)buffer_room(&out, request->pool.adopted_bytes +
+                                request->pool.adopted_bytes / 8); /* so that records move once */
     codec_put_number(&out, 0, 4);
     if (request->api) {
         codec_put_number(&out, request->head.correlation, 4);
@@ -127,5 +128,5 @@ void request_reply(const struct request *request)
         buffer_put(&out, token->bytes, token->length);
     }
     number_write(out.bytes, (int64_t)out.length - 4, 4);
-    gateway_write(request->session->connection, out.bytes, out.length);
+    gateway_write_buffer(request->session->connection, &out);
 }

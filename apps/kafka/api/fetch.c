@@ -2,11 +2,13 @@
  *
  * Fetch. The condition that it waits for collects the records as they arrive.
  */
+#include "api/fetch_session.h"
 #include "api/request.h"
 #include "api/settings.h"
 
 #define FIRST_VERSION   4
 #define ZSTD_VERSION    10 /* earlier clients cannot read that codec */
+#define MARKER_VERSION  11 /* kafka-go, which asks for less, delivers markers as records */
 #define FETCH_BYTES_MAX (8 << 20)
 #define LOADING_MS      2000 /* beyond its own limit, for records that the node is reading (KF6) */
 #define LAGGARDS_MS     100  /* for those, when other partitions have records already */
@@ -19,6 +21,7 @@ struct part {
     struct batch_writer writer;
     int codec; /* the topic's: enum codec, or CODEC_OF_PRODUCER */
     int64_t offset;
+    struct scan_mode mode;
     uint64_t ticket; /* of a tail, if the offset is beyond the end */
     enum scan_end end;
 };
@@ -27,7 +30,7 @@ struct fetch {
     const struct fetch_request *asked;
     struct part *parts;
     size_t count, first;
-    size_t bytes, bytes_max; /* without compression, so that they bound the work too */
+    size_t bytes, bytes_max; /* as they are stored, so that they bound the work too */
     bool reads_zstd;
     bool is_urgent; /* a partition has an error, or more than fits */
     bool is_loading;
@@ -40,22 +43,28 @@ static void part_fail(struct part *part, enum kafka_error error)
     part->fetch->is_urgent = true;
 }
 
+/* In which the consumer gets what was produced in `codec`. */
+static enum codec part_codec(const struct part *part, enum codec codec)
+{
+    codec = part->codec == CODEC_OF_PRODUCER ? codec : (enum codec)part->codec;
+    return codec == CODEC_ZSTD && !part->fetch->reads_zstd ? CODEC_NONE : codec;
+}
+
 /* KF6: the reply's first record is taken whatever its size. */
 static bool part_take(void *context, int64_t offset, const struct leat_envelope *envelope,
-                      enum codec codec)
+                      const struct leat_stamp *stamp)
 {
     struct part *part = context;
     struct fetch *fetch = part->fetch;
-    codec = part->codec == CODEC_OF_PRODUCER ? codec : (enum codec)part->codec;
-    codec = codec == CODEC_ZSTD && !fetch->reads_zstd ? CODEC_NONE : codec;
     size_t before = part->writer.plain_bytes;
     size_t bytes_max = MIN((size_t)MAX(0, part->asked->max_bytes),
                            before + fetch->bytes_max - MIN(fetch->bytes, fetch->bytes_max));
-    if (!batch_add(&part->writer, offset, envelope, codec,
-                   fetch->bytes == 0 ? SIZE_MAX : bytes_max))
+    if (!(stamp->flags & LEAT_STAMP_COMPRESSED ? batch_add_compressed : batch_add)(
+            &part->writer, offset, envelope, part_codec(part, stamp->codec),
+            fetch->bytes == 0 ? SIZE_MAX : bytes_max))
         return false;
     fetch->bytes += part->writer.plain_bytes - before;
-    kafka.counters.fetched_records++;
+    kafka.counters.fetched_records += (uint64_t)(part->writer.end_offset - offset);
     return true;
 }
 
@@ -69,7 +78,7 @@ static void part_collect(struct part *part)
     }
     if (part->end != SCAN_AT_LIMIT && part->end != SCAN_LATER)
         return;
-    part->end = owner_scan(owner, fetch->asked->is_committed, &part->offset, part_take, part);
+    part->end = owner_scan(owner, part->mode, &part->offset, part_take, part);
     fetch->is_loading |= part->end == SCAN_LATER;
     fetch->is_urgent |= part->end != SCAN_AT_LIMIT && part->end != SCAN_LATER;
     /* A reply that only moves the consumer past markers counts as a byte. */
@@ -125,6 +134,9 @@ static void part_open(struct request *request, const char *topic, struct part *p
         return;
     }
     part->codec = settings_codec(&part->partition->topic->info);
+    part->mode.is_committed = part->fetch->asked->is_committed;
+    for (enum codec codec = CODEC_GZIP; codec <= CODEC_ZSTD; codec++)
+        part->mode.keeps |= (uint32_t)(part_codec(part, codec) == codec) << codec;
     if (part->offset < owner_start(part->partition->owner))
         part_fail(part, KAFKA_OFFSET_OUT_OF_RANGE);
     else if (part->offset > part->partition->owner->ledger->end)
@@ -139,20 +151,28 @@ static void part_check_end(struct request *request, struct part *part)
         part_fail(part, owner ? KAFKA_OFFSET_OUT_OF_RANGE : KAFKA_NOT_LEADER_OR_FOLLOWER);
 }
 
+/* KF6. Every client drops a record that lies below the offset for which it has asked. */
+static void part_cover_gap(const struct request *request, struct part *part)
+{
+    if (request->head.version >= MARKER_VERSION)
+        batch_add_gap(&part->writer, part->offset - 1, part->offset);
+    else if (part->writer.out.length == 0)
+        batch_add_gap(&part->writer, part->asked->offset - 1, part->offset);
+}
+
 static void part_close(struct request *request, struct part *part)
 {
     struct gateway_buffer *out = &part->writer.out;
     if (part->partition) {
         const struct owner *owner = part->partition->owner;
-        if (part->offset > part->writer.end_offset)
-            batch_add_gap(&part->writer, part->offset - 1); /* KF6 */
+        if (part->offset > part->writer.end_offset && part->end == SCAN_AT_LIMIT)
+            part_cover_gap(request, part);
         batch_end(&part->writer);
         part->answer->high_watermark = ledger_limit(owner->ledger, false);
         part->answer->start = owner_start(owner);
         part->answer->stable = MAX(part->answer->start, ledger_limit(owner->ledger, true));
-        part->answer->records =
-            (struct blob){pool_copy(&request->pool, out->bytes, out->length), out->length};
         kafka.counters.fetched_bytes += out->length;
+        part->answer->records = pool_adopt(&request->pool, out);
     }
     gateway_buffer_release(out);
 }
@@ -190,10 +210,10 @@ void handle_fetch(struct request *request, const struct fetch_request *asked,
                           .reads_zstd = request->head.version >= ZSTD_VERSION};
     const bool *canceled = &request->session->is_at_end;
     int64_t deadline_ms = kafka.now_ms + asked->wait_ms;
-    if (asked->session != 0 && asked->session_epoch > 0) {
-        answer->error = KAFKA_FETCH_SESSION_ID_NOT_FOUND;
+    struct fetch_session **session = &request->session->fetch_session;
+    answer->error = fetch_session_enter(session, &fetch.asked, &request->pool);
+    if (answer->error)
         return;
-    }
     fetch_open(request, &fetch, answer);
     (void)wait_for(fetch_has_enough, &fetch, deadline_ms, canceled);
     if (fetch.bytes == 0 && fetch.is_loading)
@@ -203,4 +223,6 @@ void handle_fetch(struct request *request, const struct fetch_request *asked,
                        canceled);
     for (size_t i = 0; i < fetch.count; i++)
         part_close(request, &fetch.parts[i]);
+    if (asked->session_epoch >= 0 && *session)
+        fetch_session_leave(*session, answer);
 }

@@ -1,31 +1,36 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * ListOffsets: a partition's start, its end, or the first record of a time (KF8).
+ * ListOffsets: a partition's start, its end, or the first record of a time or of the highest time
+ * (KF8).
  */
 #include "api/request.h"
 
-#define TIME_LATEST   (-1)
-#define TIME_EARLIEST (-2)
-#define SLICE_BYTES   (1u << 20) /* that a search reads in one pass */
+#define TIME_LATEST     (-1)
+#define TIME_EARLIEST   (-2)
+#define TIME_HIGHEST    (-3)
+#define HIGHEST_VERSION 7
+#define SLICE_BYTES     (1u << 20) /* that a search reads in one pass */
 
 struct search {
     struct partition *partition;
     uint64_t ticket;
     bool is_committed, has_ended;
+    bool wants_highest; /* each record that it finds raises `time_ms` */
     int64_t time_ms, offset;
     size_t slice_bytes;
     struct sought_partition *answer;
 };
 
 static bool search_passes(void *context, int64_t offset, const struct leat_envelope *envelope,
-                          enum codec codec)
+                          const struct leat_stamp *stamp)
 {
     struct search *search = context;
-    (void)codec;
+    (void)stamp;
     if (milliseconds_of(envelope->create_time_ns) >= search->time_ms) {
         search->answer->offset = offset;
         search->answer->time_ms = milliseconds_of(envelope->create_time_ns);
-        search->has_ended = true;
+        search->has_ended = !search->wants_highest;
+        search->time_ms = search->answer->time_ms + 1;
     }
     if (search->has_ended || search->slice_bytes >= SLICE_BYTES)
         return false;
@@ -42,8 +47,8 @@ static bool search_has_ended(void *argument)
     search->slice_bytes = 0;
     search->offset =
         ledger_seek(owner->ledger, MAX(search->offset, owner_start(owner)), search->time_ms);
-    enum scan_end end =
-        owner_scan(owner, search->is_committed, &search->offset, search_passes, search);
+    enum scan_end end = owner_scan(owner, (struct scan_mode){.is_committed = search->is_committed},
+                                   &search->offset, search_passes, search);
     if (end == SCAN_STALE)
         reading_forget_last(owner);
     if (scan_error(end))
@@ -51,6 +56,24 @@ static bool search_has_ended(void *argument)
     search->has_ended |= end == SCAN_AT_LIMIT || scan_error(end);
     kafka.has_worked |= end != SCAN_LATER;
     return search->has_ended;
+}
+
+static bool search_from_start(struct request *request, struct search *search, int64_t time_ms)
+{
+    search->time_ms = time_ms;
+    search->offset = 0;
+    search->has_ended = false;
+    return wait_for(search_has_ended, search, NEVER, &request->session->is_at_end) &&
+           search->has_ended;
+}
+
+/* The record with the ledger's highest time may be deleted or aborted. All are read then. */
+static bool search_highest(struct request *request, struct search *search, int64_t highest_ms)
+{
+    search->wants_highest = true;
+    return search_from_start(request, search, MAX(0, highest_ms)) &&
+           (search->answer->offset != NO_OFFSET || search->answer->error ||
+            search_from_start(request, search, 0));
 }
 
 static bool search_run(struct request *request, struct search *search)
@@ -66,10 +89,11 @@ static bool search_run(struct request *request, struct search *search)
         answer->offset = owner_start(owner);
     else if (search->time_ms == TIME_LATEST)
         answer->offset = MAX(owner_start(owner), ledger_limit(owner->ledger, search->is_committed));
+    else if (search->time_ms == TIME_HIGHEST && request->head.version >= HIGHEST_VERSION)
+        return search_highest(request, search, owner->ledger->highest_ms);
     else if (search->time_ms < 0)
         answer->error = KAFKA_UNSUPPORTED_VERSION;
-    else if (!wait_for(search_has_ended, search, NEVER, &request->session->is_at_end) ||
-             !search->has_ended)
+    else if (!search_from_start(request, search, search->time_ms))
         return false;
     answer->offsets = &answer->offset;
     answer->offsets_count = answer->offset != NO_OFFSET;

@@ -7,8 +7,10 @@
 
 #include "api/request.h"
 #include "api/settings.h"
+#include "base/compressed.h"
 
-#define FIRST_VERSION 3
+#define FIRST_VERSION    3
+#define COMPRESSED_LEVEL 6
 
 struct production {
     struct write write;
@@ -120,6 +122,34 @@ static enum kafka_error topic_admits(struct production *production)
     return times_are_allowed(batch, &settings) ? KAFKA_OK : KAFKA_INVALID_TIMESTAMP;
 }
 
+static void batch_compress(struct batch *batch, enum codec codec, struct pool *pool)
+{
+    struct gateway_buffer out = {0};
+    buffer_put(&out, batch->records.at, (size_t)(batch->records.end - batch->records.at));
+    batch->compressed = (struct blob){0};
+    batch->codec = codec;
+    if (compress_tail(codec, &out, 0))
+        batch->compressed = (struct blob){pool_copy(pool, out.bytes, out.length), out.length};
+    gateway_buffer_release(&out);
+}
+
+/* ADR 0127. It leaves `compressed` only to a batch that is to be stored as one frame. */
+static void production_choose_form(struct production *production)
+{
+    const struct leat_topic_info *topic = &production->partition->topic->info;
+    struct batch *batch = &production->write.batch;
+    int wanted = settings_codec(topic);
+    enum codec codec = wanted == CODEC_OF_PRODUCER ? batch->codec : (enum codec)wanted;
+    bool may = codec != CODEC_NONE && cluster.feature_level >= COMPRESSED_LEVEL &&
+               !partition_is_of_service(production->partition) && !batch->is_misnumbered &&
+               (uint32_t)batch->count <= LEAT_COMPRESSED_RECORDS &&
+               batch->records.end - batch->records.at <= LEAT_COMPRESSED_BYTES;
+    if (may && (codec != batch->codec || !batch->compressed.bytes))
+        batch_compress(batch, codec, &production->request->pool);
+    if (!may || compressed_bytes(batch) > topic->settings.entry_bytes_max)
+        batch->compressed = (struct blob){0};
+}
+
 static enum kafka_error production_check(struct production *production, const char *topic,
                                          const struct produce_partition *given)
 {
@@ -144,6 +174,7 @@ static enum kafka_error production_check(struct production *production, const ch
                                &production->partition)) ||
         (error = topic_admits(production)))
         return error;
+    production_choose_form(production);
     production->partition->owner->wants_claim |= !production->partition->owner->is_claimed;
     return KAFKA_OK;
 }

@@ -31,6 +31,7 @@ struct session {
     struct request *requests; /* without a reply */
     struct request *unhandled;
     unsigned request_count, fetch_count;
+    struct fetch_session *fetch_session;
     struct queue idle;
     bool is_closing; /* it handles no further request */
     bool is_at_end;  /* the peer sends no more */

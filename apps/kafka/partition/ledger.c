@@ -181,7 +181,7 @@ static void batch_complete(struct ledger *ledger, int64_t now_ms)
 bool ledger_add(struct ledger *ledger, const struct ledger_record *record)
 {
     const struct leat_stamp *stamp = &record->stamp;
-    ledger->end = record->offset + 1;
+    ledger->end = record->offset + record->more + 1;
     ledger->unsaved_bytes += record->bytes;
     if (stamp->flags & (LEAT_STAMP_COMMIT | LEAT_STAMP_ABORT | LEAT_STAMP_VOID)) {
         marker_add(ledger, record);

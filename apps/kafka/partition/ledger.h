@@ -44,6 +44,7 @@ struct ledger {
 
 struct ledger_record {
     int64_t offset, create_ms, append_ms;
+    int64_t more; /* the further offsets of a compressed batch */
     size_t bytes;
     struct leat_stamp stamp;
 };

@@ -56,6 +56,8 @@ static size_t record_follow(struct owner *owner, const struct leat_record *recor
                                   .bytes = RECORD_BYTES + stored_bytes,
                                   .stamp.size = sizeof(entry.stamp)};
     (void)leat_reader_stamp(owner->reader, &entry.stamp);
+    if (entry.stamp.flags & LEAT_STAMP_COMPRESSED)
+        entry.more = (int64_t)leat_reader_offset(owner->reader) - entry.offset - 1;
     if (ledger_add(owner->ledger, &entry) && owner->is_claimed)
         writer_read_back(owner);
     checkpoint_if_due(owner);
@@ -182,8 +184,11 @@ static int history_find(void *context)
 static int reader_open(void *context)
 {
     struct owner *owner = context;
-    return leat_reader_open(kafka.client, owner->partition->log, LEAT_FROM_OFFSET,
-                            (uint64_t)owner->ledger->end, LEAT_ACK_DURABLE, &owner->reader);
+    int rc = leat_reader_open(kafka.client, owner->partition->log, LEAT_FROM_OFFSET,
+                              (uint64_t)owner->ledger->end, LEAT_ACK_DURABLE, &owner->reader);
+    if (rc == LEAT_OK)
+        leat_reader_keep_compressed(owner->reader, LEAT_KEEP_ALL);
+    return rc;
 }
 
 static bool owner_open(struct owner *owner)

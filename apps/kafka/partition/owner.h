@@ -133,12 +133,16 @@ static inline enum kafka_error scan_error(enum scan_end end)
                                 : KAFKA_OK;
 }
 
-/* `codec` is the one that the record's producer used. */
 typedef bool record_taker(void *context, int64_t offset, const struct leat_envelope *envelope,
-                          enum codec codec);
+                          const struct leat_stamp *stamp);
+
+struct scan_mode {
+    bool is_committed;
+    uint32_t keeps; /* as for leat_reader_keep_compressed */
+};
 
 /* Gives the records that a consumer may see from *offset on, and moves *offset. */
-enum scan_end owner_scan(struct owner *owner, bool is_committed, int64_t *offset,
+enum scan_end owner_scan(struct owner *owner, struct scan_mode mode, int64_t *offset,
                          record_taker *take, void *context);
 /* Closes the reader of the last scan. */
 void reading_forget_last(struct owner *owner);

@@ -13,9 +13,9 @@ struct reading {
     struct reading *prev, *next;
     struct leat_topic_reader *reader; /* NULL: it was idle */
     bool has_table;                   /* its last record was not a compacted one */
-    bool is_committed;
-    int64_t offset;
-    int64_t held_offset; /* of a record that the reader gave and nobody took, or NO_OFFSET */
+    struct scan_mode mode;
+    int64_t gap_offset, offset; /* no record lies between the two */
+    int64_t held_offset;        /* of a record that the reader gave and nobody took, or NO_OFFSET */
     int64_t used_ms;
 };
 
@@ -47,22 +47,30 @@ void reading_forget_last(struct owner *owner)
     reading_close(owner, owner->readings);
 }
 
+static bool reading_serves(const struct reading *reading, struct scan_mode mode, int64_t offset)
+{
+    return reading->gap_offset <= offset && offset <= reading->offset &&
+           reading->mode.is_committed == mode.is_committed && reading->mode.keeps == mode.keeps;
+}
+
 /* Makes it the first one. */
-static int reading_select(struct owner *owner, bool is_committed, int64_t offset)
+static int reading_select(struct owner *owner, struct scan_mode mode, int64_t offset)
 {
     struct reading *reading = owner->readings;
     unsigned count = 0;
-    for (; reading && (reading->offset != offset || reading->is_committed != is_committed); count++)
+    for (; reading && !reading_serves(reading, mode, offset); count++)
         reading = reading->next;
+    offset = reading ? reading->offset : offset;
     struct leat_topic_reader *reader = reading ? reading->reader : NULL;
-    uint32_t flags =
-        (is_committed ? 0 : LEAT_PARTITION_UNCOMMITTED) | (reading ? LEAT_PARTITION_RESUMES : 0);
+    uint32_t flags = (mode.is_committed ? 0 : LEAT_PARTITION_UNCOMMITTED) |
+                     (reading ? LEAT_PARTITION_RESUMES : 0);
     int rc = reader ? LEAT_OK
                     : leat_partition_reader_open(owner->partition->topic->handle,
                                                  owner->partition->index, (uint64_t)offset, flags,
                                                  &reader);
     if (rc != LEAT_OK)
         return rc;
+    leat_reader_keep_compressed(leat_topic_reader_of(reader, owner->partition->index), mode.keeps);
     if (reading) {
         reading->reader = reader;
         DL_DELETE(owner->readings, reading);
@@ -71,7 +79,8 @@ static int reading_select(struct owner *owner, bool is_committed, int64_t offset
             reading_close(owner, owner->readings->prev);
         reading = memory_take(sizeof(*reading));
         *reading = (struct reading){.reader = reader,
-                                    .is_committed = is_committed,
+                                    .mode = mode,
+                                    .gap_offset = offset,
                                     .offset = offset,
                                     .held_offset = NO_OFFSET};
     }
@@ -85,13 +94,13 @@ static int reading_run(struct reading *reading, uint32_t partition, int64_t limi
                        record_taker *take, void *context)
 {
     static struct leat_header headers[LEAT_MESSAGE_HEADERS];
+    const struct leat_reader *reader = leat_topic_reader_of(reading->reader, partition);
     while (reading->offset < limit) {
         struct leat_envelope envelope = {.size = sizeof(envelope)};
         struct leat_record record = {.offset = (uint64_t)reading->held_offset};
         int rc = reading->held_offset == NO_OFFSET
                      ? leat_topic_reader_next(reading->reader, &record, NULL)
                      : LEAT_OK;
-        const struct leat_reader *reader = leat_topic_reader_of(reading->reader, partition);
         if (rc == LEAT_EAGAIN || rc == LEAT_ETRIMMED)
             reading->offset = MAX(reading->offset, MIN(limit, (int64_t)leat_reader_offset(reader)));
         if (rc != LEAT_OK)
@@ -103,14 +112,18 @@ static int reading_run(struct reading *reading, uint32_t partition, int64_t limi
         if (reading->offset == limit || (rc = leat_reader_envelope(reader, &envelope)) != LEAT_OK)
             return rc;
         envelope.headers = headers;
-        envelope.header_count =
-            (size_t)leat_reader_nullable_headers(reader, headers, LEAT_MESSAGE_HEADERS);
+        if (envelope.header_count > 0)
+            (void)leat_reader_nullable_headers(reader, headers, LEAT_MESSAGE_HEADERS);
         struct leat_stamp stamp = {.size = sizeof(stamp)};
         (void)leat_reader_stamp(reader, &stamp);
-        if (!take(context, reading->offset, &envelope, stamp.codec))
+        bool is_compressed = stamp.flags & LEAT_STAMP_COMPRESSED;
+        if (is_compressed && envelope.key_length != sizeof(struct leat_compressed_head))
+            return LEAT_EMALFORMED;
+        if (!take(context, reading->offset, &envelope, &stamp))
             break;
         reading->held_offset = NO_OFFSET;
-        reading->offset++;
+        reading->offset = is_compressed ? (int64_t)leat_reader_offset(reader) : reading->offset + 1;
+        reading->gap_offset = reading->offset;
     }
     return LEAT_OK;
 }
@@ -121,20 +134,21 @@ bool read_is_for_later(int error)
            error == LEAT_EVERIFYING;
 }
 
-enum scan_end owner_scan(struct owner *owner, bool is_committed, int64_t *offset,
+enum scan_end owner_scan(struct owner *owner, struct scan_mode mode, int64_t *offset,
                          record_taker *take, void *context)
 {
-    int64_t limit = ledger_limit(owner->ledger, is_committed);
+    int64_t limit = ledger_limit(owner->ledger, mode.is_committed);
     owner_wake(owner);
     if (*offset >= limit)
         return SCAN_AT_LIMIT;
-    int rc = reading_select(owner, is_committed, *offset);
+    int rc = reading_select(owner, mode, *offset);
     if (rc != LEAT_OK)
         return read_is_for_later(rc) ? SCAN_LATER : SCAN_FAILED;
     struct reading *reading = owner->readings;
     rc = reading_run(reading, owner->partition->index, limit, take, context);
     if (rc == LEAT_ETRIMMED) {
         owner->trimmed = MAX(owner->trimmed, reading->offset);
+        reading->gap_offset = reading->offset;
         return SCAN_TRIMMED;
     }
     if (rc == LEAT_ESTALE) { /* CR2 */
@@ -143,8 +157,8 @@ enum scan_end owner_scan(struct owner *owner, bool is_committed, int64_t *offset
     }
     if (rc != LEAT_OK && !read_is_for_later(rc)) {
         reading_close(owner, reading);
-        return rc == LEAT_ECORRUPT ? SCAN_CORRUPT : SCAN_FAILED;
+        return rc == LEAT_ECORRUPT || rc == LEAT_EMALFORMED ? SCAN_CORRUPT : SCAN_FAILED;
     }
     *offset = reading->offset;
-    return *offset == limit ? SCAN_AT_LIMIT : rc == LEAT_OK ? SCAN_REFUSED : SCAN_LATER;
+    return *offset >= limit ? SCAN_AT_LIMIT : rc == LEAT_OK ? SCAN_REFUSED : SCAN_LATER;
 }

@@ -13,8 +13,10 @@ void writer_add(struct owner *owner, struct write *write)
 {
     size_t bytes_max = MIN(PIECE_BYTES_MAX, owner->partition->topic->info.settings.entry_bytes_max);
     size_t count = (size_t)write->batch.count;
-    if (count > LEAT_BATCH_RECORDS ||
-        (count > 1 && write->batch.stored_bytes + count * FRAME_BYTES > bytes_max))
+    if (write->batch.compressed.bytes)
+        write->stamp.flags |= LEAT_STAMP_COMPRESSED;
+    else if (count > LEAT_BATCH_RECORDS ||
+             (count > 1 && write->batch.stored_bytes + count * FRAME_BYTES > bytes_max))
         write->stamp.flags |= LEAT_STAMP_SPLIT; /* KF3 */
     write->stamp.size = sizeof(write->stamp);
     write->deadline_ms = kafka_deadline();
@@ -61,6 +63,24 @@ const struct write *writer_last_of(const struct owner *owner, int64_t producer)
 
 /* ---- sending ---- */
 
+static int compressed_fill(struct write *write)
+{
+    const struct batch *batch = &write->batch;
+    const struct leat_compressed_head head = {
+        .last_index = (uint16_t)(batch->count - 1),
+        .expanded_bytes = (uint32_t)(batch->records.end - batch->records.at),
+        .base_time_ms = batch->base_ms};
+    const struct leat_envelope envelope = {.size = sizeof(envelope),
+                                           .flags = write->uses_log_time ? 0 : LEAT_ENVELOPE_TIMED,
+                                           .key = &head,
+                                           .key_length = sizeof(head),
+                                           .value = batch->compressed.bytes,
+                                           .value_length = batch->compressed.length,
+                                           .create_time_ns = batch->highest_ms * MILLISECOND_NS};
+    write->sent_records = batch->count;
+    return leat_batch_add_stamped(kafka.client, &envelope, &write->stamp);
+}
+
 /* Adds as many of the write's records as fit. */
 static int piece_fill(struct write *write)
 {
@@ -71,7 +91,7 @@ static int piece_fill(struct write *write)
         return leat_batch_add_stamped(kafka.client, &envelope, &stamp);
     for (int32_t first = write->sent_records; write->sent_records < write->batch.count;
          write->sent_records++) {
-        const struct cursor before = write->batch.records;
+        const struct leat_kafka_input before = write->batch.records;
         batch_next(&write->batch, &envelope);
         if (write->uses_log_time)
             envelope.flags &= ~(uint32_t)LEAT_ENVELOPE_TIMED;
@@ -92,12 +112,14 @@ static int piece_send(struct owner *owner, struct write *write)
 {
     const struct write before = *write;
     const struct batch *batch = &write->batch;
-    size_t bytes = MAX(MIN(batch->stored_bytes, PIECE_BYTES_MAX), batch->largest_bytes);
+    size_t bytes = batch->compressed.bytes
+                       ? compressed_bytes(batch)
+                       : MAX(MIN(batch->stored_bytes, PIECE_BYTES_MAX), batch->largest_bytes);
     int rc =
         leat_batch_begin(kafka.client, owner->partition->log,
                          MIN(LEAT_BATCH_RECORDS, (uint32_t)batch->count + 1), bytes + FRAME_BYTES);
     if (rc == LEAT_OK)
-        rc = piece_fill(write);
+        rc = batch->compressed.bytes ? compressed_fill(write) : piece_fill(write);
     if (rc == LEAT_OK)
         rc = leat_batch_commit_owned(kafka.client, owner->epoch, kafka_timeout_ns(), owner->tag);
     if (rc != LEAT_OK) {

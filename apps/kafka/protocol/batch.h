@@ -5,8 +5,9 @@
 #ifndef LEAT_KAFKA_BATCH_H
 #define LEAT_KAFKA_BATCH_H
 
+#include "base/kafka_record.h"
 #include "gateway/cursor.h"
-#include "leat/leat.h"
+#include "leat/owner.h"
 #include "protocol/errors.h"
 #include "protocol/pool.h"
 
@@ -39,9 +40,11 @@ struct batch {
     bool is_transactional, lacks_key;
     bool has_reserved_header; /* "leat", which marks the records of a service */
     int64_t base_ms, lowest_ms, highest_ms;
-    size_t largest_bytes;  /* the largest envelope_bytes() */
-    size_t stored_bytes;   /* their sum */
-    struct cursor records; /* decompressed; those that batch_next() has not given */
+    size_t largest_bytes;            /* the largest envelope_bytes() */
+    size_t stored_bytes;             /* their sum */
+    struct leat_kafka_input records; /* decompressed; those that batch_next() has not given */
+    bool is_misnumbered;             /* the records' offset deltas are not 0, 1, 2 and so on */
+    struct blob compressed; /* the records in `codec`, as every client reads them; or NULL */
 };
 
 /* Checks the one batch in `data` and each of its records. It decompresses `plain_bytes_max` at
@@ -55,12 +58,8 @@ void batch_next(struct batch *batch, struct leat_envelope *envelope);
 struct batch batch_divide(struct batch *rest, size_t bytes_max, size_t extra_bytes);
 /* At least the bytes that Leat stores for it, with a stamp. */
 size_t envelope_bytes(const struct leat_envelope *envelope);
+size_t compressed_bytes(const struct batch *batch); /* the same for its `compressed` */
 uint32_t batch_checksum(const uint8_t *batch, size_t length);
-
-/* ---- decompress.c ---- */
-
-enum kafka_error decompress(unsigned codec, struct blob packed, size_t bytes_max,
-                            struct gateway_buffer *out);
 
 /* ---- compress.c ---- */
 
@@ -73,7 +72,7 @@ bool compress_tail(enum codec codec, struct gateway_buffer *buffer, size_t from)
 /* All zeros is an empty one. Batches begin and end as the records require. */
 struct batch_writer {
     struct gateway_buffer out;
-    size_t plain_bytes; /* of `out`, without compression */
+    size_t plain_bytes; /* of `out`, before this writer's compression */
     size_t begin;       /* of the open batch */
     int32_t count;      /* of its records; 0: none is open */
     int16_t attributes;
@@ -84,8 +83,11 @@ struct batch_writer {
 /* False: plain_bytes would exceed `bytes_max`, and nothing was added. */
 bool batch_add(struct batch_writer *writer, int64_t offset, const struct leat_envelope *envelope,
                enum codec codec, size_t bytes_max);
-/* Adds a control batch, which moves every client past `offset` without giving it a record. */
-void batch_add_gap(struct batch_writer *writer, int64_t offset);
+/* The same for an envelope with LEAT_STAMP_COMPRESSED, which is copied. */
+bool batch_add_compressed(struct batch_writer *writer, int64_t offset,
+                          const struct leat_envelope *envelope, enum codec codec, size_t bytes_max);
+/* Adds a control batch with a marker at `offset`, which moves a client to `end_offset`. */
+void batch_add_gap(struct batch_writer *writer, int64_t offset, int64_t end_offset);
 void batch_end(struct batch_writer *writer);
 
 #endif

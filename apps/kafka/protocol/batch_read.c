@@ -3,15 +3,21 @@
  * Reads a producer's batch.
  */
 #include <isa-l/crc.h>
+#include <stdlib.h>
 #include <string.h>
 
-#include "leat/owner.h"
+#include "base/compressed.h"
 #include "protocol/batch.h"
 #include "protocol/numbers.h"
 
 #define PREFIX_BYTES 20u /* of a message with a time (leat/topic.h, leat/stream.h) */
 #define HEADER_BYTES 9u  /* two lengths, and the mark of a null value */
 #define MAGIC_AT     16u
+#define SCRATCH_BYTES                                                                              \
+    (4u << 20) /* a larger batch is decompressed again, into memory of its own                     \
+                */
+#define LZ4_FLAGS_AT    4u
+#define LZ4_INDEPENDENT 0x20u
 
 uint32_t batch_checksum(const uint8_t *batch, size_t length)
 {
@@ -27,54 +33,19 @@ size_t envelope_bytes(const struct leat_envelope *envelope)
     return bytes;
 }
 
-/* NULL: null, or malformed. */
-static inline const void *bytes_read(struct cursor *in, size_t *length)
+size_t compressed_bytes(const struct batch *batch)
 {
-    int64_t given = zigzag_read(in);
-    in->is_bad |= given < -1 || given > (int64_t)in->left;
-    *length = 0;
-    if (in->is_bad || given < 0)
-        return NULL;
-    *length = (size_t)given;
-    in->at += given;
-    in->left -= *length;
-    return in->at - given;
+    return PREFIX_BYTES + LEAT_STAMP_BYTES + sizeof(struct leat_compressed_head) +
+           batch->compressed.length;
 }
 
-static enum kafka_error record_read(struct batch *batch, struct leat_envelope *envelope,
-                                    int64_t *index)
-{
-    static struct leat_header headers[LEAT_MESSAGE_HEADERS];
-    size_t length;
-    int64_t time_ms;
-    const uint8_t *bytes = bytes_read(&batch->records, &length);
-    *envelope = (struct leat_envelope){
-        .size = sizeof(*envelope), .flags = LEAT_ENVELOPE_TIMED, .headers = headers};
-    if (!bytes || length == 0)
-        return KAFKA_INVALID_RECORD;
-    struct cursor in = {bytes + 1, length - 1, false}; /* a record's attributes are unused */
-    if (__builtin_add_overflow(batch->base_ms, zigzag_read(&in), &time_ms) ||
-        __builtin_mul_overflow(time_ms, MILLISECOND_NS, &envelope->create_time_ns))
-        return KAFKA_INVALID_TIMESTAMP;
-    *index = zigzag_read(&in);
-    envelope->key = bytes_read(&in, &envelope->key_length);
-    envelope->value = bytes_read(&in, &envelope->value_length);
-    envelope->flags |= envelope->value ? 0 : LEAT_ENVELOPE_NULL;
-    envelope->header_count = (size_t)zigzag_read(&in);
-    in.is_bad |= envelope->header_count > LEAT_MESSAGE_HEADERS;
-    for (size_t i = 0; i < envelope->header_count && !in.is_bad; i++) {
-        headers[i].name = bytes_read(&in, &headers[i].name_length);
-        headers[i].value = bytes_read(&in, &headers[i].value_length);
-        envelope->flags |= headers[i].value ? 0 : LEAT_ENVELOPE_NULL_HEADERS;
-        in.is_bad |= !headers[i].name;
-    }
-    return in.is_bad || in.left > 0 ? KAFKA_INVALID_RECORD : KAFKA_OK;
-}
+static struct leat_header headers[LEAT_MESSAGE_HEADERS];
 
 void batch_next(struct batch *batch, struct leat_envelope *envelope)
 {
-    int64_t index;
-    (void)record_read(batch, envelope, &index);
+    struct leat_kafka_record record;
+    (void)leat_kafka_record_read(&batch->records, batch->base_ms, headers, &record);
+    *envelope = record.envelope;
 }
 
 struct batch batch_divide(struct batch *rest, size_t bytes_max, size_t extra_bytes)
@@ -84,7 +55,7 @@ struct batch batch_divide(struct batch *rest, size_t bytes_max, size_t extra_byt
     part.stored_bytes = 0;
     for (; rest->count > 0 && part.count < (int32_t)LEAT_BATCH_RECORDS; rest->count--) {
         struct leat_envelope envelope;
-        const struct cursor before = rest->records;
+        const struct leat_kafka_input before = rest->records;
         batch_next(rest, &envelope);
         size_t bytes = part.stored_bytes + envelope_bytes(&envelope);
         if (part.count > 0 && bytes + (size_t)(part.count + 1) * extra_bytes > bytes_max) {
@@ -99,38 +70,59 @@ struct batch batch_divide(struct batch *rest, size_t bytes_max, size_t extra_byt
 
 static enum kafka_error records_check(struct batch *batch)
 {
-    struct batch rest = *batch;
+    struct leat_kafka_input rest = batch->records;
     for (int32_t i = 0; i < batch->count; i++) {
-        struct leat_envelope envelope;
-        int64_t index;
-        enum kafka_error error = record_read(&rest, &envelope, &index);
-        if (error || index != i)
-            return error ? error : KAFKA_INVALID_RECORD;
-        size_t bytes = envelope_bytes(&envelope);
-        int64_t time_ms = envelope.create_time_ns / MILLISECOND_NS;
+        struct leat_kafka_record record;
+        int rc = leat_kafka_record_read(&rest, batch->base_ms, headers, &record);
+        if (rc != LEAT_OK)
+            return rc == LEAT_ETOOBIG ? KAFKA_INVALID_TIMESTAMP : KAFKA_INVALID_RECORD;
+        size_t header_count = record.envelope.header_count;
+        size_t bytes =
+            PREFIX_BYTES + LEAT_STAMP_BYTES + header_count * HEADER_BYTES + record.field_bytes;
         batch->stored_bytes += bytes;
         batch->largest_bytes = MAX(batch->largest_bytes, bytes);
-        batch->lacks_key |= !envelope.key;
-        for (size_t k = 0; k < envelope.header_count; k++)
-            batch->has_reserved_header |= envelope.headers[k].name_length == 4 &&
-                                          memcmp(envelope.headers[k].name, "leat", 4) == 0;
-        if (time_ms != -1) /* it has no timestamp */
-            batch->lowest_ms = MIN(batch->lowest_ms, time_ms);
-        batch->highest_ms = MAX(batch->highest_ms, time_ms);
+        batch->lacks_key |= !record.envelope.key;
+        batch->is_misnumbered |= record.index != i;
+        for (size_t k = 0; k < header_count; k++)
+            batch->has_reserved_header |=
+                headers[k].name_length == 4 && memcmp(headers[k].name, "leat", 4) == 0;
+        if (record.time_ms != -1) /* it has no timestamp */
+            batch->lowest_ms = MIN(batch->lowest_ms, record.time_ms);
+        batch->highest_ms = MAX(batch->highest_ms, record.time_ms);
     }
-    return rest.records.left > 0 ? KAFKA_INVALID_RECORD : KAFKA_OK;
+    /* Kafka renumbers the records of a compressed batch. */
+    return rest.at != rest.end || (batch->is_misnumbered && batch->codec == CODEC_NONE)
+               ? KAFKA_INVALID_RECORD
+               : KAFKA_OK;
 }
 
-static enum kafka_error records_decompress(struct cursor *records, unsigned codec, size_t bytes_max,
-                                           struct pool *pool)
+static enum kafka_error records_decompress(struct batch *batch, size_t bytes_max, struct pool *pool)
 {
-    struct gateway_buffer plain = {0};
-    enum kafka_error error =
-        decompress(codec, (struct blob){records->at, records->left}, bytes_max, &plain);
-    if (!error)
-        *records = (struct cursor){pool_copy(pool, plain.bytes, plain.length), plain.length, false};
-    gateway_buffer_release(&plain);
-    return error;
+    static struct leat_decompressor decompressor;
+    static uint8_t scratch[SCRATCH_BYTES];
+    const struct blob given = {batch->records.at, (size_t)(batch->records.end - batch->records.at)};
+    uint8_t *large = NULL;
+    size_t length = MIN(bytes_max, sizeof(scratch));
+    if (batch->codec > CODEC_ZSTD)
+        return KAFKA_UNSUPPORTED_COMPRESSION_TYPE;
+    int rc =
+        leat_decompress(&decompressor, batch->codec, given.bytes, given.length, scratch, &length);
+    if (rc == LEAT_ETOOBIG && bytes_max > sizeof(scratch) && (large = malloc(bytes_max))) {
+        length = bytes_max;
+        rc =
+            leat_decompress(&decompressor, batch->codec, given.bytes, given.length, large, &length);
+    }
+    if (rc == LEAT_OK) {
+        const uint8_t *plain = pool_copy(pool, large ? large : scratch, length);
+        batch->records = (struct leat_kafka_input){plain, plain + length};
+        /* Java's client reads only independent blocks. */
+        if (batch->codec != CODEC_LZ4 || (given.bytes[LZ4_FLAGS_AT] & LZ4_INDEPENDENT))
+            batch->compressed = given;
+    }
+    free(large);
+    return rc == LEAT_OK           ? KAFKA_OK
+           : rc == LEAT_EMALFORMED ? KAFKA_INVALID_RECORD
+                                   : KAFKA_MESSAGE_TOO_LARGE;
 }
 
 enum kafka_error batch_read(struct blob data, size_t plain_bytes_max, struct pool *pool,
@@ -157,13 +149,11 @@ enum kafka_error batch_read(struct blob data, size_t plain_bytes_max, struct poo
     batch->count = (int32_t)number_read(&in, 4);
     batch->is_transactional = attributes & BATCH_TRANSACTIONAL;
     batch->codec = attributes & BATCH_CODEC;
-    batch->records = in;
+    batch->records = (struct leat_kafka_input){in.at, in.at + in.left};
     if (batch->count < 1 || last_index != batch->count - 1 || (attributes & BATCH_CONTROL) ||
         (batch->producer < 0 ? batch->is_transactional : batch->sequence < 0 || batch->epoch < 0))
         return KAFKA_INVALID_RECORD;
     enum kafka_error error =
-        batch->codec != CODEC_NONE
-            ? records_decompress(&batch->records, batch->codec, plain_bytes_max, pool)
-            : KAFKA_OK;
+        batch->codec != CODEC_NONE ? records_decompress(batch, plain_bytes_max, pool) : KAFKA_OK;
     return error ? error : records_check(batch);
 }

@@ -10,13 +10,8 @@
 
 #define LENGTH_END 12u /* a batch's length counts from here */
 
-void batch_end(struct batch_writer *writer)
+static void head_write(struct batch_writer *writer, int16_t attributes)
 {
-    if (writer->count == 0)
-        return;
-    int16_t attributes = writer->attributes;
-    if (!compress_tail(attributes & BATCH_CODEC, &writer->out, writer->begin + BATCH_HEAD_BYTES))
-        attributes &= ~BATCH_CODEC;
     uint8_t *head = writer->out.bytes + writer->begin;
     size_t length = writer->out.length - writer->begin;
     uint8_t *to = number_write(head, writer->base_offset, 8);
@@ -32,6 +27,45 @@ void batch_end(struct batch_writer *writer)
     number_write(to, writer->count, 4);
     number_write(checksum, batch_checksum(head, length), 4);
     writer->count = 0;
+}
+
+void batch_end(struct batch_writer *writer)
+{
+    if (writer->count == 0)
+        return;
+    int16_t attributes = writer->attributes;
+    if (!compress_tail(attributes & BATCH_CODEC, &writer->out, writer->begin + BATCH_HEAD_BYTES))
+        attributes &= ~BATCH_CODEC;
+    head_write(writer, attributes);
+}
+
+static int16_t attributes_of(const struct leat_envelope *envelope, enum codec codec)
+{
+    return (int16_t)(codec | (envelope->flags & LEAT_ENVELOPE_TIMED ? 0 : BATCH_APPEND_TIME));
+}
+
+bool batch_add_compressed(struct batch_writer *writer, int64_t offset,
+                          const struct leat_envelope *envelope, enum codec codec, size_t bytes_max)
+{
+    struct leat_compressed_head head;
+    size_t extent = BATCH_HEAD_BYTES + envelope->value_length;
+    if (writer->plain_bytes + extent > bytes_max)
+        return false;
+    batch_end(writer);
+    memcpy(&head, envelope->key, sizeof(head));
+    memcpy(buffer_room(&writer->out, extent) + BATCH_HEAD_BYTES, envelope->value,
+           envelope->value_length);
+    writer->begin = writer->out.length;
+    writer->out.length += extent;
+    writer->plain_bytes += extent;
+    writer->count = head.last_index + 1;
+    writer->base_offset = offset;
+    writer->end_offset = offset + writer->count;
+    writer->highest_ms = milliseconds_of(envelope->create_time_ns);
+    writer->base_ms =
+        envelope->flags & LEAT_ENVELOPE_TIMED ? head.base_time_ms : writer->highest_ms;
+    head_write(writer, attributes_of(envelope, codec));
+    return true;
 }
 
 static size_t bytes_extent(size_t length)
@@ -93,12 +127,11 @@ static bool record_add(struct batch_writer *writer, int64_t offset,
 bool batch_add(struct batch_writer *writer, int64_t offset, const struct leat_envelope *envelope,
                enum codec codec, size_t bytes_max)
 {
-    unsigned attributes = codec | (envelope->flags & LEAT_ENVELOPE_TIMED ? 0 : BATCH_APPEND_TIME);
-    return record_add(writer, offset, envelope, (int16_t)attributes, bytes_max);
+    return record_add(writer, offset, envelope, attributes_of(envelope, codec), bytes_max);
 }
 
 /* An empty batch would do for most clients, but kafkajs fetches it again and again. */
-void batch_add_gap(struct batch_writer *writer, int64_t offset)
+void batch_add_gap(struct batch_writer *writer, int64_t offset, int64_t end_offset)
 {
     static const uint8_t commit[4] = {0, 0, 0, 1}, coordinator_epoch[6];
     const struct leat_envelope marker = {.key = commit,
@@ -106,4 +139,5 @@ void batch_add_gap(struct batch_writer *writer, int64_t offset)
                                          .value = coordinator_epoch,
                                          .value_length = sizeof(coordinator_epoch)};
     (void)record_add(writer, offset, &marker, BATCH_TRANSACTIONAL | BATCH_CONTROL, SIZE_MAX);
+    writer->end_offset = MIN(end_offset, offset + INT32_MAX);
 }

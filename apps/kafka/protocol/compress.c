@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Compresses a consumer's batch. Each codec runs at its fastest level, because every Fetch
- * compresses again and the gateway has one thread.
+ * Compresses a batch. Each codec runs at its fastest level, because the gateway has one thread.
  */
 #include <isa-l/igzip_lib.h>
 #include <lz4frame.h>

@@ -17,6 +17,11 @@ struct pool_block {
     uint64_t bytes[];
 };
 
+struct pool_adoptee {
+    struct pool_adoptee *next;
+    void *memory;
+};
+
 static void *checked(void *memory)
 {
     if (memory)
@@ -89,8 +94,22 @@ char *pool_print(struct pool *pool, const char *format, ...)
     return copy;
 }
 
+struct blob pool_adopt(struct pool *pool, struct gateway_buffer *buffer)
+{
+    const struct blob blob = {buffer->bytes, buffer->length};
+    struct pool_adoptee *adoptee = POOL_NEW(pool, struct pool_adoptee, 1);
+    *adoptee = (struct pool_adoptee){pool->adoptees, buffer->bytes};
+    pool->adoptees = adoptee;
+    pool->held_bytes += blob.length;
+    pool->adopted_bytes += blob.length;
+    *buffer = (struct gateway_buffer){0};
+    return blob;
+}
+
 void pool_release(struct pool *pool)
 {
+    for (const struct pool_adoptee *adoptee = pool->adoptees; adoptee; adoptee = adoptee->next)
+        free(adoptee->memory);
     for (struct pool_block *block; (block = pool->blocks);) {
         pool->blocks = block->next;
         free(block);

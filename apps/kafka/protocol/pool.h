@@ -24,7 +24,8 @@ struct blob {
 struct pool {
     struct pool_block *blocks;
     uint8_t *next;
-    size_t left, held_bytes;
+    struct pool_adoptee *adoptees;
+    size_t left, held_bytes, adopted_bytes;
 };
 
 void *pool_take(struct pool *pool, size_t bytes) __attribute__((returns_nonnull)); /* zeroed */
@@ -32,6 +33,8 @@ void *pool_copy(struct pool *pool, const void *data, size_t length)
     __attribute__((returns_nonnull));                   /* a zero follows */
 char *pool_string(struct pool *pool, const char *text); /* NULL gives NULL */
 char *pool_print(struct pool *pool, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Takes over the memory of a buffer, which becomes empty. */
+struct blob pool_adopt(struct pool *pool, struct gateway_buffer *buffer);
 void pool_release(struct pool *pool);
 
 #define POOL_NEW(pool, type, count) ((type *)pool_take(pool, (count) * sizeof(type)))

@@ -70,6 +70,7 @@ static int view_read(void)
         return LEAT_EPROTO;
     (void)snprintf(cluster.uuid, sizeof(cluster.uuid), "%s", uuid ? uuid : "");
     kafka.node = number_of(view, "node_id");
+    cluster.feature_level = number_of(view, "feature_level");
     cluster.node_count = 0;
     cJSON_ArrayForEach(node, nodes)
     {

@@ -5,6 +5,7 @@
  */
 #include "server/session.h"
 
+#include "api/fetch_session.h"
 #include "api/request.h"
 #include "protocol/numbers.h"
 
@@ -98,6 +99,7 @@ static void session_main(void *argument)
         replies_send(session);
     }
     DL_DELETE(sessions, session);
+    fetch_session_close(&session->fetch_session);
     pool_release(&session->sasl.pool);
     free(session);
 }

@@ -46,7 +46,7 @@ struct topic {
 
 struct cluster {
     char uuid[LEAT_UUID_BYTES];
-    int node_count;
+    int node_count, feature_level;
     int64_t history;                             /* of the state's log */
     uint64_t version;                            /* each refresh raises it */
     uint64_t catalogue_version, leaders_version; /* the node's; 0: the next refresh reads */

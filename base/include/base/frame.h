@@ -76,7 +76,7 @@ enum leat_frame_flag {
     LEAT_FRAME_FLAG_KEYED = 1 << 20,       /* RECORD: each record begins with a key and headers */
     LEAT_FRAME_FLAG_PROVISIONAL = 1 << 21, /* RECORD: may need a verdict, or be one (KF14) */
     LEAT_FRAME_FLAG_PACKED = 1 << 22, /* RECORD: several of one batch, with one sequence (PK2) */
-    LEAT_FRAME_FLAG_COMPRESSED = 1 << 23, /* reserved (ADR 0123) */
+    LEAT_FRAME_FLAG_COMPRESSED = 1 << 23, /* with PACKED and KEYED: base/compressed.h */
     LEAT_FRAME_FLAGS_BUILT = LEAT_FRAME_FLAG_CONTINUES | LEAT_FRAME_FLAG_CONDITIONAL |
                              LEAT_FRAME_FLAG_TRANSACTION | LEAT_FRAME_FLAG_KEYED |
                              LEAT_FRAME_FLAG_PROVISIONAL | LEAT_FRAME_FLAG_PACKED, /* RECORD */
@@ -86,6 +86,10 @@ enum leat_frame_flag {
 #define LEAT_FRAME_TYPE(type_flags) ((type_flags)&0xffu)
 /* Of type_flags, in a RECORD: `more` records behind its first. */
 #define LEAT_FRAME_MORE(more) ((uint32_t)(more) << 8)
+/* The same with the flags of a compressed batch, whose count continues in the highest byte. */
+#define LEAT_FRAME_COMPRESSED(more)                                                                \
+    (LEAT_FRAME_FLAG_COMPRESSED | LEAT_FRAME_FLAG_PACKED | LEAT_FRAME_FLAG_KEYED |                 \
+     LEAT_FRAME_MORE((more)&0xffu) | (uint32_t)(more) >> 8 << 24)
 
 struct leat_frame {
     uint32_t length_bytes; /* header and payload, unpadded */
@@ -182,13 +186,16 @@ static inline unsigned leat_frame_type(const struct leat_frame *frame)
 /* How many records are in it behind its first; 0 of any other type. */
 static inline uint32_t leat_frame_more(const struct leat_frame *frame)
 {
-    return frame->type_flags >> 8 & 0xffu;
+    uint32_t more = frame->type_flags >> 8 & 0xffu;
+    if (__builtin_expect(frame->type_flags & LEAT_FRAME_FLAG_COMPRESSED, 0))
+        more |= frame->type_flags >> 24 << 8;
+    return more;
 }
 
 /* How many sequences it takes behind its first. */
 static inline uint32_t leat_frame_more_appends(const struct leat_frame *frame)
 {
-    return frame->type_flags & LEAT_FRAME_FLAG_PACKED ? 0 : leat_frame_more(frame);
+    return frame->type_flags & LEAT_FRAME_FLAG_PACKED ? 0 : frame->type_flags >> 8 & 0xffu;
 }
 
 /* A granted claim of an owner epoch is a REFUSED frame without an error, whose detail is the epoch.

@@ -45,7 +45,7 @@ uint32_t leat_records_sum(const void *payload, uint32_t count);
 /* Is the payload of a RECORD frame laid out as its header says? (Of one record any is.) */
 bool leat_records_are_sound(const struct leat_frame *frame, const void *payload);
 
-/* Goes over the records of a frame that is known to be good. */
+/* Goes over the records of a frame that is known to be good. A compressed batch counts as one. */
 struct leat_records {
     const uint8_t *payload;
     uint32_t payload_bytes;

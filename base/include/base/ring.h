@@ -116,6 +116,7 @@ enum leat_ring_kind {
     LEAT_RING_RESTORED = 7,
     LEAT_RING_PART = 8,
     LEAT_RING_OWN = 9,
+    LEAT_RING_RESTORED_BATCH = 10, /* RESTORED, with the payload of a BATCH; feature level 6 */
 };
 
 #define LEAT_RING_KIND_MASK 15u
@@ -124,11 +125,18 @@ enum leat_ring_trait {
     LEAT_RING_OWNED = 16,       /* `writer_epoch` is an owner epoch */
     LEAT_RING_PROVISIONAL = 32, /* becomes LEAT_FRAME_FLAG_PROVISIONAL; needs the flag KEYED */
     LEAT_RING_MARKERS = 64,     /* with both others: it passes a fence */
+    LEAT_RING_COMPRESSED = 128, /* a keyed APPEND or RESTORED: base/compressed.h */
 };
 
 static inline bool leat_ring_kind_restores(unsigned kind)
 {
-    return kind == LEAT_RING_ORIGIN || kind == LEAT_RING_RESTORED;
+    return kind == LEAT_RING_ORIGIN || kind == LEAT_RING_RESTORED ||
+           kind == LEAT_RING_RESTORED_BATCH;
+}
+
+static inline bool leat_ring_kind_is_batch(unsigned kind)
+{
+    return kind == LEAT_RING_BATCH || kind == LEAT_RING_RESTORED_BATCH;
 }
 
 enum leat_ring_flag {
@@ -149,11 +157,15 @@ static inline bool leat_ring_traits_are_legal(unsigned kind, unsigned traits, un
     if (((traits & LEAT_RING_PROVISIONAL) && !(flags & LEAT_RING_FLAG_KEYED)) ||
         ((traits & LEAT_RING_OWNED) && (flags & LEAT_RING_FLAG_CONDITION)))
         return false;
+    if ((kind == LEAT_RING_APPEND || kind == LEAT_RING_RESTORED) &&
+        (flags & LEAT_RING_FLAG_KEYED) && !(traits & LEAT_RING_MARKERS))
+        traits &= ~(unsigned)LEAT_RING_COMPRESSED;
     if (kind == LEAT_RING_APPEND || kind == LEAT_RING_BATCH)
         return (traits & ~both) == 0 || traits == (both | LEAT_RING_MARKERS);
     if (kind == LEAT_RING_OWN)
         return traits == LEAT_RING_OWNED;
-    return traits == 0 || (kind == LEAT_RING_RESTORED && traits == LEAT_RING_PROVISIONAL);
+    return traits == 0 || (leat_ring_kind_restores(kind) && kind != LEAT_RING_ORIGIN &&
+                           traits == LEAT_RING_PROVISIONAL);
 }
 
 enum leat_level {

@@ -192,7 +192,20 @@ enum leat_wire_forward_flag {
     LEAT_FORWARD_WIDE = 2048,     /* LEAT_RING_FLAG_WIDE; the epoch's top is in the highest flags */
     LEAT_FORWARD_OWNED = 1 << 18, /* LEAT_RING_OWNED; with FENCE: LEAT_RING_OWN */
     LEAT_FORWARD_PROVISIONAL = 1 << 19, /* LEAT_RING_PROVISIONAL; without KEYED: also MARKERS */
+    /* No bit is left, so feature level 6 uses pairs that were invalid. */
+    LEAT_FORWARD_COMPRESSED = LEAT_FORWARD_FENCE | LEAT_FORWARD_CLOSE,
+    LEAT_FORWARD_RESTORED_BATCH = LEAT_FORWARD_RESTORED | LEAT_FORWARD_BATCH,
 };
+
+/* The flags without LEAT_FORWARD_COMPRESSED, and with RESTORED for a RESTORED_BATCH. */
+static inline uint32_t leat_forward_plain_flags(uint32_t flags)
+{
+    const uint32_t compressed = LEAT_FORWARD_COMPRESSED | LEAT_FORWARD_KEYED;
+    if ((flags & (compressed | LEAT_FORWARD_BATCH | LEAT_FORWARD_PART | LEAT_FORWARD_ORIGIN)) ==
+        compressed)
+        return flags & ~(uint32_t)LEAT_FORWARD_COMPRESSED;
+    return flags & LEAT_FORWARD_RESTORED ? flags & ~(uint32_t)LEAT_FORWARD_BATCH : flags;
+}
 
 /* A client's append on its way from a follower's host to the leader. Without any of its bytes: what
  * became of it? */

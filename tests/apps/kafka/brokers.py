@@ -123,7 +123,8 @@ class FollowedPartition(Partition):
 class Producer:
     """A transactional producer."""
 
-    def __init__(self, brokers, transaction=None, timeout_ms=600000):
+    def __init__(self, brokers, transaction=None, timeout_ms=600000, form=batch):
+        self.form = form
         self.brokers, self.name, self.sequences = brokers, transaction or name(), {}
         self.connection = brokers.coordinator(self.name, 1)
         given = settled(lambda: self.connection("init_producer_id", transaction=self.name, timeout_ms=timeout_ms))
@@ -135,8 +136,8 @@ class Producer:
         return settled(lambda: only(self.connection("add_partitions_to_txn", **self.who, topics=topics))).error
 
     def batch(self, partition, *records):
-        return batch(*records, producer=self.who["producer"], epoch=self.who["epoch"], attributes=TRANSACTIONAL,
-                     sequence=self.sequences.setdefault((partition.topic, partition.index), 0))
+        return self.form(*records, producer=self.who["producer"], epoch=self.who["epoch"], attributes=TRANSACTIONAL,
+                         sequence=self.sequences.setdefault((partition.topic, partition.index), 0))
 
     def produce(self, partition, *records):
         error = partition.produce(self.batch(partition, *records), transaction=self.name).error

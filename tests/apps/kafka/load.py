@@ -8,7 +8,7 @@ import threading
 import time
 import traceback
 
-from wire import TRANSACTIONAL, Connection, batch, unbatch
+from wire import TRANSACTIONAL, Connection, batch, gzipped, unbatch
 from brokers import NOT_YET, check, equal, one, only, wait_for
 
 PARTITIONS = range(3)
@@ -55,7 +55,8 @@ class Client:
 
 
 class Load:
-    """A value is "WRITER TURN INDEX". A transaction writes to every partition, and stores its turn as an offset."""
+    """A value is "WRITER TURN INDEX". A transaction writes to every partition, and stores its turn as an offset.
+    Every second batch is compressed."""
 
     def __init__(self, brokers):
         self.brokers, self.topic = brokers, brokers.topic(len(PARTITIONS)).topic
@@ -83,9 +84,9 @@ class Load:
             self.failures.append(f"{name}: {traceback.format_exc()}")
 
     def write(self, client, index, name, turn, transaction=None, **who):
-        values = [f"{name} {turn} {i}".encode() for i in range(SPLIT_RECORDS if turn % 100 == 7 else 3)]
+        values = [f"{name} {turn} {i}".encode() for i in range(SPLIT_RECORDS if turn % 100 in (7, 58) else 3)]
         reply = client(index, "produce", acks=-1, transaction=transaction,
-                       topics=one(self.topic, index, records=batch(*values, **who)))
+                       topics=one(self.topic, index, records=(batch if turn % 2 else gzipped)(*values, **who)))
         return dict(enumerate(values, reply.offset))
 
     def produce(self, index):

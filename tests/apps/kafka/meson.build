@@ -28,3 +28,9 @@ foreach name, suite : {'settings': [], 'logins': [], 'format2': [],
   test('apps kafka ' + name, python, args: files('test_' + name + '.py'), depends: [kafka_depends, leat_keeper],
     env: apps_env, protocol: 'tap', timeout: 1800, priority: 5, suite: ['apps', 'unsanitized'] + suite)
 endforeach
+foreach name, row : {'compressed': [[files('test_compressed.py'), 'cb5', 'cb3', 'kf6'], []],
+    'compressed, operations': [[files('test_compressed.py'), 'limits', 'tiered', 'cb6', 'cb1'], ['slow']],
+    'counts': [files('test_counts.py'), ['slow']]}
+  test('apps kafka ' + name, python, args: row[0], depends: [kafka_depends, leat_keeper], env: apps_env,
+    protocol: 'tap', timeout: 900, priority: 5, suite: ['apps', 'unsanitized'] + row[1])
+endforeach

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Writes the seeds of tests/fuzz/kafka.c from the gateway's two tables."""
+"""Writes the seeds of tests/fuzz/compressed.c, and those of kafka.c from the gateway's two tables."""
 import gzip
 import re
 import struct
@@ -36,12 +36,27 @@ def commands():
         yield bytes([len(command), 0]) + command
 
 
+def fetches():
+    fields = example(APIS["fetch"].children[0])
+    for epoch, more in enumerate(({"forgotten": []}, {"topics": []}, {})):
+        yield Dialect(APIS["fetch"], 11).request(0, fields | more | {"session_epoch": epoch})[14 * (epoch > 0):]
+
+
+def payload(codec):
+    """Of a COMPRESSED frame, with the stamps FIRST and TXN."""
+    plain = batch(Record(b"v", b"k", [(b"h", None)], 1), Record(None, time=3))[61:]
+    return struct.pack("<IHHIHHIq18xq", 54, 0x35 | codec << 12, 0, 16, 1, 0, len(plain), 1, 3) + PACKERS[codec](plain)
+
+
 SEEDS = {**{name: b"\0" + Dialect(api, None).request(0, example(api.children[0])) for name, api in APIS.items()},
          **{f"codec{codec}": b"\1" + batch(Record(b"v", b"k", [(b"h", None)], 1), attributes=codec, pack=pack)
             for codec, pack in enumerate(PACKERS)},
+         "sessions": b"\0" + b"".join(fetches()),
          "commands": b"\2" + b"".join(commands()), "checkpoint": b"\3" + stored("checkpoint"),
          "snapshot": b"\3\1\4" + stored("group_row") + b"\6" + stored("txn_row")}
 
 if __name__ == "__main__":
     for seed, content in SEEDS.items():
         Path(ROOT, "tests/fuzz/corpus/kafka", f"seed-{seed}").write_bytes(content)
+    for number in range(1, len(PACKERS)):
+        Path(ROOT, "tests/fuzz/corpus/compressed", f"seed-codec{number}").write_bytes(payload(number))

@@ -4,7 +4,7 @@ import gzip
 import random
 import sys
 
-from wire import APIS, CODEC, CONTROL, Connection, Record, batch, unbatch
+from wire import APIS, CODEC, CONTROL, Connection, Record, batch, gzipped, unbatch
 from brokers import EARLIEST, Producer, check, equal, name, one, only, run_cases, wait_for
 
 CASES = []
@@ -55,13 +55,47 @@ def a_topic_chooses_its_consumers_codec(brokers):
 
 
 @case
+def misnumbered_records_are_renumbered_if_compressed(brokers):
+    partition, twice = brokers.topic(), batch(b"a")[61:] * 2
+    partition.append(b"", b"", attributes=1, pack=lambda _: gzip.compress(twice))
+    equal([(each.offset, each.value) for each in partition.read()], [(0, b"a"), (1, b"a")])
+
+
+@case
+def the_highest_timestamp_is_found(brokers):
+    partition = brokers.topic()
+    equal(partition.seek(-3).offset, -1)
+    for form, times, found in (batch, (5, 9, 9), (1, 9)), (gzipped, (7, 12, 3), (4, 12)), (batch, (11,), (4, 12)):
+        equal(partition.produce(form(*(Record(b"v", time=each) for each in times))).error, "OK")
+        equal((partition.seek(-3).offset, partition.seek(-3).time_ms), found)
+
+
+@case
+def a_fetch_session_names_only_what_has_changed(brokers):
+    partition = brokers.topic()
+
+    def fetch(epoch, session, offset=None, **fields):
+        topics = [] if offset is None else one(partition.topic, offset=offset, max_bytes=9999)
+        return partition.connection("fetch", session=session, session_epoch=epoch, topics=topics, max_bytes=9999,
+                                    **fields)
+    session = (first := fetch(0, 0, 0)).session
+    equal((session != 0, only(first).high_watermark, fetch(1, session).topics), (True, 0, []))
+    partition.append(b"a")
+    equal([unbatch(only(fetch(epoch, session)), 0)[1] for epoch in (2, 3)], [1, 1])
+    equal((fetch(4, session, 1).topics, fetch(4, session).error), ([], "INVALID_FETCH_SESSION_EPOCH"))
+    equal([only(each).error for each in (fetch(5, session, 9), fetch(6, session))], ["OFFSET_OUT_OF_RANGE"] * 2)
+    equal(fetch(7, session, forgotten=[{"name": partition.topic, "partitions": [0]}]).topics, [])
+    equal((fetch(-1, session, 1).session, fetch(8, session).error), (0, "FETCH_SESSION_ID_NOT_FOUND"))
+
+
+@case
 def every_version_has_the_same_meaning(brokers):
     partition, group = brokers.topic(), name()
     topic, coordinator = partition.topic, brokers.coordinator(group)
     for api, lowest, ask, expected in (
             ("produce", 3, lambda v: partition.produce(batch(b"x"), version=v).offset - v, -3),
-            ("fetch", 4, lambda v: len(unbatch(partition.fetch(1, version=v), 1)[0]), 5),
-            ("list_offsets", 1, lambda v: partition.seek(version=v).offset, 6),
+            ("fetch", 4, lambda v: len(unbatch(partition.fetch(1, version=v), 1)[0]), 6),
+            ("list_offsets", 1, lambda v: partition.seek(version=v).offset, 7),
             ("metadata", 0, lambda v: only(brokers("metadata", v, topics=[topic])).error, "OK"),
             ("offset_commit", 2, lambda v: brokers.commit(group, topic, 4, version=v), "OK"),
             ("offset_fetch", 1, lambda v: brokers.committed(group, topic, version=v).offset, 4),

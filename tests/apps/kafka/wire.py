@@ -121,10 +121,6 @@ class Dialect:
 
     def read(self, kind, line, data):
         item = kind.strip("[]?")
-        if line.words[0] == "-aborted_transactions":  # the gateway sends these two arrays empty
-            return [(data.number(">q"), data.number(">q")) for _ in range(data.number(">i"))]
-        if line.words[0] == "-record_errors":
-            return [(data.number(">i"), data.take(max(0, data.number(">h")))) for _ in range(data.number(">i"))]
         if kind in NUMBERS:
             number = data.number(NUMBERS[kind])
             return ERRORS.get(number, number) if line.words[0] == "error" else number
@@ -201,9 +197,13 @@ def batch(*records, producer=-1, epoch=-1, sequence=-1, attributes=0, pack=bytes
     return struct.pack(">qiibI", 0, len(checked) + 9, -1, 2, crc32c(checked)) + checked
 
 
+def gzipped(*records, attributes=0, **fields):
+    return batch(*records, attributes=attributes | 1, pack=lambda plain: gzip.compress(plain, 1, mtime=0), **fields)
+
+
 def unbatch(fetched, offset):
     """What a consumer takes from a partition's reply: the records from `offset` on, and its next offset."""
-    data, records, aborted = Input(fetched.records or b""), [], list(fetched.aborted_transactions)
+    data, records, aborted = Input(fetched.records or b""), [], list(fetched.aborted_transactions or ())
     while data.left() >= 12:
         base, length = data.number(">q"), data.number(">i")
         if length > data.left():
@@ -213,7 +213,7 @@ def unbatch(fetched, offset):
         attributes, last, base_ms, highest_ms, producer, _, _, count = BATCH_HEAD.unpack(body.take(BATCH_HEAD.size))
         if attributes & CODEC == 1:
             body = Input(gzip.decompress(body.take(body.left())))
-        abort = next((each for each in aborted if each[0] == producer and each[1] <= base), None)
+        abort = next((each for each in aborted if each.producer == producer and each.offset <= base), None)
         if abort and attributes & CONTROL:
             aborted.remove(abort)
         for _ in range(0 if abort or attributes & CONTROL else count):

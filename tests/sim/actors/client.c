@@ -6,8 +6,10 @@
 #include "aim.h"
 #include "answers.h"
 #include "check.h"
+#include "client/restore.h"
 #include "client_private.h"
 #include "cluster.h"
+#include "compressed.h"
 #include "dishonest.h"
 #include "draw.h"
 #include "faults.h"
@@ -115,19 +117,15 @@ static uint64_t actor_began(const struct sim_client *self, const struct wish *wi
 static int start_batch(struct sim_client *self, const struct wish *wish, uint64_t number,
                        const uint32_t *bytes, unsigned *count, uint64_t *ret_sequence)
 {
-    uint8_t payload[PAYLOAD_MAX];
-    unsigned added = 0;
     int rc = leat_batch_begin(self->client, wish->log, *count, 0);
-    while (rc == LEAT_OK && added < *count) {
-        ledger_payload(number + added, payload, bytes[added]);
-        if (leat_batch_add(self->client, payload, bytes[added]) != LEAT_OK)
-            break;
-        added++;
-    }
     if (rc != LEAT_OK)
         return rc;
+    unsigned added = batch_fill(self, number, bytes, *count);
     *count = added;
-    rc = added == 0       ? LEAT_EAGAIN
+    rc = added == 0 ? LEAT_EAGAIN
+         : wish->restores
+             ? client_batch_commit_restored(self->client, wish->condition, restore_time(number),
+                                            wish->timeout_ns, number, ret_sequence)
          : wish->is_owned ? owners_commit(self, wish->log, wish->timeout_ns, number, ret_sequence)
          : wish->condition != LEDGER_NOWHERE
              ? leat_batch_commit_at(self->client, wish->condition, wish->ack, wish->timeout_ns,
@@ -182,7 +180,7 @@ static void wish_restore(struct sim_client *self, struct wish *wish, unsigned co
         ledger_fence_started(wish->log, actor_identity(self), sequence);
     if (restore_awaits_origin(wish->log))
         wish->log = 1;
-    wish->restores = count == 1 && restore_is_drawn();
+    wish->restores = (count == 1 || operator_has_upgraded()) && restore_is_drawn();
     if (!wish->restores)
         return;
     wish->ack = LEAT_ACK_DURABLE;

@@ -145,13 +145,22 @@ void operator_wish(enum operator_wish kind, unsigned node, uint32_t log, uint64_
     process_start(&cluster.nodes[node].host, operator_main, wish);
 }
 
+static bool has_upgraded;
+
+bool operator_has_upgraded(void)
+{
+    return has_upgraded;
+}
+
 static void *upgrade_main(void *context)
 {
     (void)context;
     thread_sleep(draw.upgrade_ms * SIM_MS);
     for (unsigned tries = 0; tries < UPGRADE_TRIES; tries++) {
         const char *socket = cluster_socket(0);
-        if (socket && client_raise_level(socket, LEAT_FEATURE_LEVEL_MAX, NULL, NULL, 0) == LEAT_OK)
+        has_upgraded =
+            socket && client_raise_level(socket, LEAT_FEATURE_LEVEL_MAX, NULL, NULL, 0) == LEAT_OK;
+        if (has_upgraded)
             break;
         thread_sleep(AWAY_NS);
     }
@@ -161,6 +170,7 @@ static void *upgrade_main(void *context)
 void operators_begin(void)
 {
     creating = 0;
+    has_upgraded = false;
     if (draw.upgrade_ms > 0)
         process_start(&cluster.nodes[0].host, upgrade_main, NULL);
 }

@@ -7,6 +7,7 @@
 #include "draw.h"
 #include "ledger.h"
 #include "map.h"
+#include "compressed.h"
 #include "roster.h"
 
 #define ORIGIN_MOST 3000u
@@ -39,14 +40,19 @@ uint64_t restore_origin(struct leat_client *client, uint32_t log)
     return result.sequence;
 }
 
+uint64_t restore_time(uint64_t number)
+{
+    return map_put(&times, (struct sim_map_key){.position = number},
+                   world_realtime_ns() / TICK_NS * TICK_NS);
+}
+
 int restore_start(struct leat_client *client, uint32_t log, uint64_t number, uint64_t offset,
                   const void *payload, uint32_t bytes, uint64_t timeout_ns, uint64_t *ret_sequence)
 {
     struct client_wish wish = wish_of_one(LEAT_ACK_DURABLE, timeout_ns, number);
     wish.kind = LEAT_RING_RESTORED;
     wish.offset = offset;
-    wish.condition = map_put(&times, (struct sim_map_key){.position = number},
-                             world_realtime_ns() / TICK_NS * TICK_NS);
+    wish.condition = restore_time(number);
     return client_start(client, log, payload, bytes, &wish, ret_sequence);
 }
 
@@ -54,26 +60,28 @@ static bool time_of(const struct leat_part *record, uint64_t *ret_time_ns)
 {
     struct sim_map_key key = {.position =
                                   ledger_record_number(record->bytes, record->length_bytes)};
+    if (key.position != LEDGER_NOWHERE && !ledger.appends[key.position].of_txn)
+        key.position -= ledger.appends[key.position].record;
     return draw.restore_ppm != 0 && map_get(&times, key, ret_time_ns);
 }
 
 bool restore_made(const struct leat_frame *frame)
 {
-    struct leat_records records;
+    struct frame_values records;
     struct leat_part record;
     uint64_t time_ns;
-    leat_records_begin(&records, frame, frame + 1);
-    return leat_records_next(&records, &record) && time_of(&record, &time_ns);
+    frame_values_begin(&records, frame);
+    return frame_values_next(&records, &record) && time_of(&record, &time_ns);
 }
 
 static void records_look(uint32_t log, const struct leat_chain *before,
                          const struct leat_frame *frame)
 {
-    struct leat_records records;
+    struct frame_values records;
     struct leat_part record;
     uint64_t time_ns;
-    leat_records_begin(&records, frame, frame + 1);
-    while (leat_records_next(&records, &record)) {
+    frame_values_begin(&records, frame);
+    while (frame_values_next(&records, &record)) {
         if (!time_of(&record, &time_ns))
             continue;
         reached.restored++;

@@ -16,6 +16,8 @@ struct leat_client;
 
 /* Is the next single append a restored one? */
 bool restore_is_drawn(void);
+/* Chooses the timestamp of a restored append, or of a batch that begins with it. */
+uint64_t restore_time(uint64_t number);
 /* The log takes no records until its origin is committed. */
 bool restore_awaits_origin(uint32_t log);
 /* Asks for an origin, now and then also of a log that has records. Returns its sequence, or 0. */

@@ -11,6 +11,7 @@
 #include "map.h"
 #include "restore.h"
 #include "tiers.h"
+#include "compressed.h"
 #include "transact.h"
 
 struct replica check_replicas[SIM_HOSTS_MAX][LEDGER_LOGS_MAX];
@@ -40,17 +41,21 @@ static uint64_t place_value(const struct leat_chain *chain)
 static void records_committed(uint32_t log_id, uint64_t begin, uint64_t end,
                               const struct leat_frame *frame)
 {
-    struct leat_records records;
+    struct frame_values records;
     struct leat_part record;
     bool is_packed = frame->type_flags & LEAT_FRAME_FLAG_PACKED;
     if (is_packed && draw.client_nodes == 0 && /* they are added after one */
         (draw.upgrade_ms == 0 || world.now_ns < draw.upgrade_ms * SIM_MS))
         world_fail("PK1", "log %u has a packed frame before the upgrade", log_id);
     reached.packed += is_packed;
-    leat_records_begin(&records, frame, frame + 1);
-    for (uint32_t i = 0; leat_records_next(&records, &record); i++)
+    frame_values_begin(&records, frame);
+    for (uint32_t i = 0; frame_values_next(&records, &record); i++)
         ledger_committed(log_id, begin, end, frame->offset + i,
                          frame->sequence + (is_packed ? 0 : i), record.bytes, record.length_bytes);
+    reached.compressed += (frame->type_flags & LEAT_FRAME_FLAG_COMPRESSED) != 0;
+    if (ledger.logs[log_id].record_count != frame->offset + leat_frame_records(frame))
+        world_fail("CB2", "the frame at %lu of log %u does not take an offset for each record",
+                   (unsigned long)begin, log_id);
     reached.joined += leat_frame_more_appends(frame) > 0;
 }
 

@@ -35,6 +35,7 @@
     X(ring_rounds)                                                                                 \
     X(rolled_back)                                                                                 \
     X(batches)                                                                                     \
+    X(compressed)                                                                                  \
     X(packed)                                                                                      \
     X(joined)                                                                                      \
     X(restored)                                                                                    \

@@ -38,6 +38,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/compressed.h"
 #include "base/uuid.h"
 #include "client/cut.h"
 #include "client/stamp.h"
@@ -81,7 +82,8 @@ struct backup_chunk {
 
 static inline bool backup_chunk_is_sane(const struct backup_chunk *chunk)
 {
-    return chunk->count > 0 && chunk->count <= chunk->bytes && chunk->bytes <= UINT32_MAX &&
+    return chunk->count > 0 && chunk->bytes > 0 &&
+           chunk->count / LEAT_COMPRESSED_RECORDS <= chunk->bytes && chunk->bytes <= UINT32_MAX &&
            chunk->first_offset <= UINT64_MAX - chunk->count;
 }
 
@@ -94,6 +96,7 @@ struct backup_part {
 /* What a chunk holds of a record beside its timestamp and its stored bytes. */
 struct backup_traits {
     bool is_keyed;
+    bool is_compressed;      /* it stands for a whole batch (CB6) */
     struct backup_part part; /* that begins with this record; record_count 0: none does */
 };
 
@@ -159,6 +162,8 @@ struct backup_log {
     bool is_service;       /* libleat-service wrote some record */
     uint64_t snapshot_offset;    /* of a complete snapshot below end_offset; 0: none is known */
     bool has_verdicts;           /* some chunk has a provisional record or a marker */
+    bool was_packed;             /* the log had a PACKED frame */
+    bool has_compressed;         /* some chunk has a compressed batch */
     uint64_t settled_offset;     /* its end before the run fixed the end of any log */
     struct backup_chunk *chunks; /* in order of offset */
     size_t chunk_count;
@@ -348,7 +353,8 @@ struct chunk_reader {
     uint8_t marker[64];
 };
 
-/* A chunk or the log's markers must hold reader->offset. Offsets follow the log's shifts. */
+/* A chunk or the log's markers must hold reader->offset. Offsets follow the log's shifts. A
+ * compressed batch is given whole and with its first offset, also from within it. */
 int chunk_read(struct chunk_reader *reader, struct leat_record *ret_record);
 void chunk_reader_end(struct chunk_reader *reader);
 /* Reports the log's first chunk that is missing or has another size. Reads none. */
@@ -602,6 +608,6 @@ int restore_check(struct backup *backup, struct backup_log *log, bool wants_all,
                   uint64_t *ret_next_offset);
 /* Makes the cluster's log `restored_id` hold the records from oldest_offset to end_offset. Records
  * that it has already must equal the backup's. */
-int restore_records(struct backup *backup, struct backup_log *log);
+int restore_records(struct backup *backup, struct backup_log *log, uint64_t feature_level);
 
 #endif

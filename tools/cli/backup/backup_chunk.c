@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A chunk holds consecutive records of one log. Each is a timestamp (8 bytes), a length (4 bytes)
- * and the stored bytes, little-endian and without padding. The length's two high bits are flags.
+ * and the stored bytes, little-endian and without padding. The length's three high bits are flags.
  * The manifest has the file's size and checksum.
  */
 #include <errno.h>
@@ -21,9 +21,10 @@
 #define BUFFER_BYTES (1u << 20)
 #define WRONG_SIZE   "is corrupt: its size is not the recorded one"
 
-#define LENGTH_KEYED (1u << 31) /* the bytes begin with a key and headers */
-#define LENGTH_PART  (1u << 30) /* a struct backup_part precedes the bytes */
-#define LENGTH_BYTES (LENGTH_PART - 1)
+#define LENGTH_KEYED      (1u << 31) /* the bytes begin with a key and headers */
+#define LENGTH_PART       (1u << 30) /* a struct backup_part precedes the bytes */
+#define LENGTH_COMPRESSED (1u << 29) /* the bytes are a compressed batch */
+#define LENGTH_BYTES      (LENGTH_COMPRESSED - 1)
 
 _Static_assert(LEAT_SEGMENT_BYTES_MAX / 4 <= LENGTH_BYTES, "format 1 never set the flags");
 _Static_assert(sizeof(struct backup_part) == 28, "no padding");
@@ -32,6 +33,13 @@ struct __attribute__((packed)) record_head {
     uint64_t time_ns;
     uint32_t length;
 };
+
+static uint32_t offsets_of(const struct record_head *head, const void *data)
+{
+    return head->length & LENGTH_COMPRESSED
+               ? leat_compressed_count(data, head->length & LENGTH_BYTES)
+               : 1;
+}
 
 const char *chunk_name(uint32_t log, const struct backup_chunk *chunk, char name[BACKUP_NAME_BYTES])
 {
@@ -107,11 +115,12 @@ int chunk_write(struct chunk_writer *writer, const struct leat_record *record,
 {
     struct record_head head = {record->time_ns,
                                (uint32_t)record->length | (traits->is_keyed ? LENGTH_KEYED : 0) |
+                                   (traits->is_compressed ? LENGTH_COMPRESSED : 0) |
                                    (traits->part.record_count > 0 ? LENGTH_PART : 0)};
     int exit_code = writer->descriptor < 0 ? writer_open(writer, record->offset) : CLI_OK;
     if (exit_code != CLI_OK)
         return exit_code;
-    writer->chunk.count++;
+    writer->chunk.count += offsets_of(&head, record->data);
     exit_code = writer_put(writer, &head, sizeof(head));
     if (exit_code == CLI_OK && (head.length & LENGTH_PART))
         exit_code = writer_put(writer, &traits->part, sizeof(traits->part));
@@ -164,15 +173,20 @@ static uint64_t head_bytes(const struct record_head *head)
     return sizeof(*head) + (head->length & LENGTH_PART ? sizeof(struct backup_part) : 0);
 }
 
-/* Where `count` records end that begin at `at`. Above the size if they do not fit. */
-static uint64_t reader_skip(const struct chunk_reader *reader, uint64_t at, uint64_t count)
+/* Passes the records that end at or below `offset`, as far as they fit the chunk. */
+static void reader_skip(struct chunk_reader *reader, uint64_t offset)
 {
     struct record_head head;
-    for (; count > 0 && at + sizeof(head) <= reader->size; count--) {
-        memcpy(&head, reader->bytes + at, sizeof(head));
-        at += head_bytes(&head) + (head.length & LENGTH_BYTES);
+    while (reader->stored_offset < offset && reader->at + sizeof(head) <= reader->size) {
+        memcpy(&head, reader->bytes + reader->at, sizeof(head));
+        uint64_t data_at = reader->at + head_bytes(&head),
+                 end = data_at + (head.length & LENGTH_BYTES);
+        uint64_t count = end <= reader->size ? offsets_of(&head, reader->bytes + data_at) : 0;
+        if (count == 0 || count > offset - reader->stored_offset)
+            return;
+        reader->at = end;
+        reader->stored_offset += count;
     }
-    return count == 0 ? at : UINT64_MAX;
 }
 
 static uint64_t file_bytes(const struct backup *backup, const struct backup_chunk *chunk)
@@ -233,7 +247,9 @@ static int reader_fill(struct chunk_reader *reader, int descriptor, const char *
         reader->size = chunk->bytes;
         crc = leat_crc32c(0, reader->bytes, reader->size);
     }
-    if (crc != chunk->crc || reader_skip(reader, 0, chunk->count) != chunk->bytes)
+    reader->at = reader->stored_offset = 0;
+    reader_skip(reader, chunk->count);
+    if (crc != chunk->crc || reader->at != chunk->bytes || reader->stored_offset != chunk->count)
         return reader_corrupt(reader, name, "is corrupt: its checksum is wrong");
     reader->at = 0;
     reader->stored_offset = chunk->first_offset;
@@ -313,10 +329,13 @@ int chunk_read(struct chunk_reader *reader, struct leat_record *ret_record)
     int exit_code = reader_holds(reader, offset) ? CLI_OK : reader_load(reader, offset);
     if (exit_code != CLI_OK)
         return exit_code;
-    reader->at = reader_skip(reader, reader->at, offset - reader->stored_offset);
+    reader_skip(reader, offset);
+    reader->offset -= offset - reader->stored_offset;
     uint8_t *bytes = reader->bytes + reader->at;
     memcpy(&head, bytes, sizeof(head));
-    reader->traits = (struct backup_traits){.is_keyed = (head.length & LENGTH_KEYED) != 0};
+    reader->traits =
+        (struct backup_traits){.is_keyed = (head.length & LENGTH_KEYED) != 0,
+                               .is_compressed = (head.length & LENGTH_COMPRESSED) != 0};
     if (head.length & LENGTH_PART)
         memcpy(&reader->traits.part, bytes + sizeof(head), sizeof(reader->traits.part));
     if (reader->log->abort_count > 0 &&
@@ -324,10 +343,12 @@ int chunk_read(struct chunk_reader *reader, struct leat_record *ret_record)
         stamp_abort(bytes + head_bytes(&head));
     *ret_record = (struct leat_record){.data = bytes + head_bytes(&head),
                                        .length = head.length & LENGTH_BYTES,
-                                       .offset = reader->offset++,
+                                       .offset = reader->offset,
                                        .time_ns = head.time_ns};
     reader->at += head_bytes(&head) + ret_record->length;
-    reader->stored_offset = offset + 1;
+    uint32_t count = offsets_of(&head, ret_record->data);
+    reader->offset += count;
+    reader->stored_offset += count;
     if (reader->log->last && reader->offset == reader->log->end_offset) {
         ret_record->data = reader->log->last;
         ret_record->length = reader->log->last_bytes;

@@ -10,6 +10,7 @@
 
 #include "backup/backup.h"
 #include "base/crc.h"
+#include "client/inspect.h"
 #include "common/leat_view.h"
 #include "leat/admin.h"
 
@@ -29,8 +30,11 @@ int backup_read_result(const struct backup *backup, struct backup_log *log, int 
 static int reader_open(struct leat_client *client, uint32_t log, const struct cut_log *cut,
                        enum leat_from from, uint64_t value, struct leat_reader **ret_reader)
 {
-    return cut ? cut_reader_open(client, log, cut->row.start_pos, from, value, ret_reader)
-               : leat_reader_open(client, log, from, value, LEAT_ACK_DURABLE, ret_reader);
+    int rc = cut ? cut_reader_open(client, log, cut->row.start_pos, from, value, ret_reader)
+                 : leat_reader_open(client, log, from, value, LEAT_ACK_DURABLE, ret_reader);
+    if (rc == LEAT_OK)
+        leat_reader_keep_compressed(*ret_reader, LEAT_KEEP_ALL);
+    return rc;
 }
 
 static int log_end(const struct cli_common *common, struct leat_client *client, uint32_t log,
@@ -139,7 +143,12 @@ static int copy_traits(struct copy *copy, struct leat_record *record)
     if (rc >= 0)
         rc = leat_reader_stored(copy->reader, &record->data, &record->length);
     copy->traits.is_keyed = rc == 1;
-    if (rc == 1 && (stamp_parse(record->data, record->length).flags & STAMP_PROVISIONAL))
+    struct leat_stamp stamp = {.size = sizeof(stamp)};
+    if (rc == 1)
+        (void)leat_reader_stamp(copy->reader, &stamp);
+    copy->traits.is_compressed = stamp.flags & LEAT_STAMP_COMPRESSED;
+    copy->log->has_compressed |= copy->traits.is_compressed;
+    if (stamp.flags & STAMP_PROVISIONAL)
         copy->log->has_verdicts = true;
     if (rc == 0 && !backup_service_flag(copy->log) && backup_is_service_record(record))
         copy->log->is_service = true;
@@ -197,6 +206,14 @@ static int copy_chunk_end(struct copy *copy, struct chunk_writer *writer,
                                                      : CLI_OK;
 }
 
+static void frame_note(void *context, uint64_t position, const struct leat_frame *frame,
+                       const void *payload)
+{
+    struct backup_log *log = context;
+    (void)position, (void)payload;
+    log->was_packed |= (frame->type_flags & LEAT_FRAME_FLAG_PACKED) != 0;
+}
+
 static int copy_records(struct copy *copy)
 {
     struct chunk_writer writer = {
@@ -204,19 +221,21 @@ static int copy_records(struct copy *copy)
     struct leat_record record;
     uint64_t look_pos = 0;
     int exit_code = CLI_OK;
-    for (uint64_t offset = copy->log->next_offset; offset < copy->end_offset && exit_code == CLI_OK;
-         offset++) {
+    client_reader_observe(copy->reader, frame_note, copy->log);
+    for (uint64_t offset = copy->log->next_offset;
+         offset < copy->end_offset && exit_code == CLI_OK;) {
         exit_code = cli_interrupted ? CLI_INTERRUPTED : copy_next(copy, &record);
         if (exit_code == CLI_OK)
             exit_code = chunk_write(&writer, &record, &copy->traits);
+        offset = writer.chunk.first_offset + writer.chunk.count;
         if (exit_code == CLI_OK &&
-            (writer.chunk.bytes >= BACKUP_CHUNK_BYTES || offset + 1 == copy->end_offset))
+            (writer.chunk.bytes >= BACKUP_CHUNK_BYTES || offset >= copy->end_offset))
             exit_code = copy_chunk_end(copy, &writer, &record);
         if (exit_code == CLI_OK && record.position >= look_pos) {
             look_pos = record.position + HOLD_LOOK_BYTES;
             backup_hold(copy->backup, copy->log, record.position);
         }
-        if (offset % PROGRESS_RECORDS == 0)
+        if (offset % PROGRESS_RECORDS == 1 || copy->traits.is_compressed)
             backup_progress(copy->backup, "copying", copy->log, offset, copy->end_offset);
     }
     chunk_writer_end(&writer);

@@ -22,6 +22,17 @@ static int record_at(struct chunk_reader *reader, uint64_t offset, struct leat_r
     return chunk_read(reader, ret_record);
 }
 
+/* A cut can lie within a compressed batch, which is restored whole. */
+static int partition_begin_at(struct backup *backup, struct backup_log *partition, uint64_t cut)
+{
+    struct chunk_reader reader = {.backup = backup, .log = partition, .offset = cut};
+    struct leat_record record = {.offset = cut};
+    int exit_code = partition->has_compressed ? chunk_read(&reader, &record) : CLI_OK;
+    chunk_reader_end(&reader);
+    partition->oldest_offset = record.offset;
+    return exit_code;
+}
+
 /* The newest image that ends below the log's end_offset. */
 static int image_find(struct backup *backup, const struct backup_log *log,
                       struct found_image *ret_image)
@@ -62,10 +73,10 @@ int backup_join_image(struct backup *backup, struct backup_log *partition, bool 
         return CLI_OK;
     }
     if (partition->oldest_offset > found.cut)
-        partition->oldest_offset = found.cut;
+        exit_code = partition_begin_at(backup, partition, found.cut);
     if (image && found.cut != 0 && image->oldest_offset > found.begin)
         image->oldest_offset = found.begin;
-    return CLI_OK;
+    return exit_code;
 }
 
 int restore_refill(const struct backup *backup, const struct backup_log *partition)

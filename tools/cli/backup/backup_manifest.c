@@ -178,6 +178,10 @@ static void log_put(cJSON *object, const struct backup_log *log, bool is_of_run)
     cJSON_AddBoolToObject(object, "accepts_replicated", log->entry.accepts_replicated != 0);
     cJSON_AddBoolToObject(object, "transactions", log->has_parts);
     cJSON_AddBoolToObject(object, "verdicts", log->has_verdicts);
+    if (log->was_packed)
+        cJSON_AddTrueToObject(object, "packed");
+    if (log->has_compressed)
+        cJSON_AddTrueToObject(object, "compressed");
     cJSON_AddBoolToObject(object, "open_end", log->has_open_end);
     cJSON_AddBoolToObject(object, "service", log->is_service);
 #define PUT(name, field) cli_add_number(object, name, log->field);
@@ -254,15 +258,16 @@ static bool manifest_write(const struct backup *backup, const char *rest, const 
 int backup_save(const struct backup *backup, const char *name)
 {
     cJSON *root = cJSON_CreateObject();
-    bool has_gaps = false, needs_labels = false, needs_runs = false, has_services = false;
+    bool has_gaps = false, needs_labels = false, needs_runs = false, needs_newest = false;
     for (size_t i = 0; i < backup->log_count; i++) {
         has_gaps |= log_has_gaps(&backup->logs[i]);
-        has_services |= backup_service_flag(&backup->logs[i]) != 0;
+        needs_newest |=
+            backup_service_flag(&backup->logs[i]) != 0 || backup->logs[i].has_compressed;
         needs_runs |= log_needs_runs(&backup->logs[i]);
         needs_labels |= backup_needs_labels(&backup->logs[i]);
     }
     cli_add_number(root, "format",
-                   has_services   ? MANIFEST_FORMAT
+                   needs_newest   ? MANIFEST_FORMAT
                    : needs_runs   ? FORMAT_WITH_RUNS
                    : needs_labels ? FORMAT_WITH_LABELS
                    : has_gaps     ? FORMAT_WITH_GAPS
@@ -349,6 +354,8 @@ static bool log_take(struct backup_log *log, const cJSON *object, const struct b
     log->entry.accepts_replicated = cli_json_number(object, "accepts_replicated") != 0;
     log->has_parts = cli_json_number(object, "transactions") != 0;
     log->has_verdicts = cli_json_number(object, "verdicts") != 0;
+    log->was_packed = cli_json_number(object, "packed") != 0;
+    log->has_compressed = cli_json_number(object, "compressed") != 0;
     log->has_open_end = cli_json_number(object, "open_end") != 0;
     log->is_service = cli_json_number(object, "service") != 0;
 #define TAKE(name, field) log->field = (__typeof__(log->field))cli_json_number(object, name);

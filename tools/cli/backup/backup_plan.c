@@ -81,6 +81,8 @@ static int log_scan(struct plan *plan, size_t index, struct leat_client *client,
     uint64_t part_end = 0;
     int rc = leat_reader_open(client, plan->backup->logs[index].entry.log, LEAT_FROM_OFFSET,
                               plan->tails[index], LEAT_ACK_DURABLE, &reader);
+    if (rc == LEAT_OK)
+        leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
     while (rc >= 0 && leat_reader_offset(reader) < end && !cli_interrupted) {
         rc = backup_reader_next(reader, &record);
         if (rc == LEAT_OK && record.offset >= part_end && record.offset < end)

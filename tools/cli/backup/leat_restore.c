@@ -330,7 +330,7 @@ static int log_fill(struct restore *restore, struct backup_log *log)
     uint64_t before_bytes = backup->moved_bytes;
     if (log->keeps_settings)
         return CLI_OK;
-    int exit_code = restore_records(backup, log);
+    int exit_code = restore_records(backup, log, restore->feature_level);
     return exit_code == CLI_OK
                ? log_warn_of_retention(backup, log, backup->moved_bytes - before_bytes)
                : exit_code;
@@ -356,19 +356,23 @@ static int level_raise(struct restore *restore)
     const char *socket = backup->common->socket;
     char why[256] = "";
     uint32_t needed = 0, level = (uint32_t)restore->feature_level;
-    bool has_labels = false;
+    bool has_labels = false, was_packed = false;
     for (size_t i = 0; i < backup->log_count; i++) {
         const struct backup_log *log = &backup->logs[i];
         if (!log->selected || log->keeps_settings)
             continue;
+        was_packed |= log->was_packed;
         has_labels |= log->has_label && log->restored_id == 0;
-        if (backup_service_flag(log))
+        if (backup_service_flag(log) || log->has_compressed)
             needed = LEAT_FEATURE_LEVEL_PACKED;
         else if (needed < LEAT_FEATURE_LEVEL_TOPICS && backup_needs_labels(log))
             needed = LEAT_FEATURE_LEVEL_TOPICS;
         else if (needed == 0 && (log->has_parts || log->label.role == LEAT_LABEL_TOPIC))
             needed = LEAT_FEATURE_LEVEL_TRANSACTIONS;
     }
+    if (was_packed && level < LEAT_FEATURE_LEVEL_PACKED && needed < LEAT_FEATURE_LEVEL_PACKED &&
+        client_raise_level(socket, LEAT_FEATURE_LEVEL_PACKED, &level, why, sizeof(why)) != LEAT_OK)
+        cli_warn(backup->common, "the logs can become larger than they were: %s", why);
     if (has_labels && level < LEAT_FEATURE_LEVEL_TOPICS &&
         client_raise_level(socket, LEAT_FEATURE_LEVEL_TOPICS, &level, why, sizeof(why)) !=
             LEAT_OK &&

@@ -10,10 +10,13 @@
 
 #include "backup/backup.h"
 #include "base/ring.h"
+#include "client/restore.h"
 #include "leat/admin.h"
 
 #define RING_BYTES       (16u << 20)
 #define IN_FLIGHT_MAX    32768u
+#define BATCH_RECORDS    64u /* with the next: one PACKED frame */
+#define BATCH_BYTES      (15u << 10)
 #define RESULTS_MAX      256u
 #define PROGRESS_RECORDS 1024u
 #define FRUITLESS_MAX    3u                  /* rounds in a row that add no record */
@@ -35,6 +38,11 @@ struct import {
     bool may_differ; /* other records are IMPORT_DIFFERS, and no error */
     bool is_probing; /* a round appends one record */
     int error;       /* of the first append that failed in this round */
+    bool packs;      /* CB6 */
+    struct {
+        bool is_open;
+        uint64_t offset, time_ns;
+    } batch;
 };
 
 static int import_attach(struct import *import)
@@ -70,6 +78,8 @@ static int import_compare(struct import *import, uint64_t from)
     int exit_code = CLI_OK;
     int rc = leat_reader_open(import->client, import->log->restored_id, LEAT_FROM_OFFSET, from,
                               LEAT_ACK_DURABLE, &reader);
+    if (rc == LEAT_OK)
+        leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
     while (rc == LEAT_OK && exit_code == CLI_OK && chunks.offset < import->next_offset) {
         if (chunks.offset % PROGRESS_RECORDS == 0)
             backup_progress(import->backup, "comparing", import->log, chunks.offset,
@@ -148,7 +158,7 @@ int restore_check(struct backup *backup, struct backup_log *log, bool wants_all,
 
 /* ---- appending ---- */
 
-/* Results come in order, so the acknowledged prefix grows one by one. */
+/* Results come in order, so the acknowledged prefix grows with each. */
 static void import_collect(struct import *import)
 {
     struct leat_result results[RESULTS_MAX];
@@ -160,18 +170,56 @@ static void import_collect(struct import *import)
             if (import->error == LEAT_OK)
                 import->error = results[i].error;
             if (results[i].error == LEAT_OK && results[i].user == import->equal_offset)
-                import->equal_offset++;
+                import->equal_offset += results[i].record_count;
         }
     }
     if (count < 0 && count != LEAT_EDEADLINE && import->error == LEAT_OK)
         import->error = count;
 }
 
-static void import_start(struct import *import, const struct leat_record *record, bool is_keyed)
+static int batch_end(struct import *import)
+{
+    if (!import->batch.is_open)
+        return LEAT_OK;
+    import->batch.is_open = false;
+    int rc =
+        client_batch_commit_restored(import->client, import->batch.offset, import->batch.time_ns,
+                                     BACKUP_PATIENCE_NS, import->batch.offset, NULL);
+    if (rc != LEAT_OK)
+        leat_batch_abort(import->client);
+    return rc == LEAT_EAGAIN ? LEAT_ECLOSED : rc; /* the next round repeats its records */
+}
+
+static int batch_add(struct import *import, const struct leat_record *record,
+                     const struct backup_traits *traits)
+{
+    struct leat_client *client = import->client;
+    if (import->batch.is_open && record->time_ns == import->batch.time_ns &&
+        record->offset - import->batch.offset < BATCH_RECORDS &&
+        client_batch_add_stored(client, record, traits->is_keyed, traits->is_compressed) == LEAT_OK)
+        return LEAT_OK;
+    int rc = batch_end(import);
+    if (rc == LEAT_OK)
+        rc = leat_batch_begin(client, import->log->restored_id, BATCH_RECORDS,
+                              record->length > BATCH_BYTES ? record->length : BATCH_BYTES);
+    if (rc == LEAT_OK)
+        rc = client_batch_add_stored(client, record, traits->is_keyed, traits->is_compressed);
+    if (rc != LEAT_OK)
+        leat_batch_abort(client);
+    import->batch.is_open = rc == LEAT_OK;
+    import->batch.offset = record->offset;
+    import->batch.time_ns = record->time_ns;
+    return rc;
+}
+
+static void import_start(struct import *import, const struct leat_record *record,
+                         const struct backup_traits *traits)
 {
     for (;;) {
-        int rc = leat_restore_append_stored(import->client, import->log->restored_id, record,
-                                            is_keyed, BACKUP_PATIENCE_NS);
+        int rc = import->packs || traits->is_compressed
+                     ? batch_add(import, record, traits)
+                     : leat_restore_append_stored(import->client, import->log->restored_id, record,
+                                                  traits->is_keyed, BACKUP_PATIENCE_NS);
         if (rc != LEAT_EAGAIN) {
             import->error = rc;
             return;
@@ -191,16 +239,18 @@ static int import_append(struct import *import)
     struct leat_record record;
     int exit_code = CLI_OK;
     while (chunks.offset < log->end_offset && import->error == LEAT_OK && !cli_interrupted) {
-        if (chunks.offset % PROGRESS_RECORDS == 0)
+        if (chunks.offset % PROGRESS_RECORDS == 0 || chunks.traits.is_compressed)
             backup_progress(import->backup, "restoring", log, chunks.offset, log->end_offset);
         exit_code = chunk_read(&chunks, &record);
         if (exit_code != CLI_OK)
             break;
-        import_start(import, &record, chunks.traits.is_keyed);
+        import_start(import, &record, &chunks.traits);
         import->backup->moved_bytes += record.length;
         if (import->is_probing)
             break;
     }
+    if (import->error == LEAT_OK)
+        import->error = batch_end(import);
     chunk_reader_end(&chunks);
     do
         import_collect(import);
@@ -282,9 +332,12 @@ static int import_pass_fence(struct import *import, uint64_t *ret_began_offset)
                                                            : exit_code;
 }
 
-int restore_records(struct backup *backup, struct backup_log *log)
+int restore_records(struct backup *backup, struct backup_log *log, uint64_t feature_level)
 {
-    struct import import = {.backup = backup, .log = log};
+    struct import import = {.backup = backup,
+                            .log = log,
+                            .packs = feature_level >= LEAT_FEATURE_LEVEL_PACKED &&
+                                     !backup_service_flag(log)};
     uint64_t first_offset = 0;
     uint64_t began_offset = 0;
     unsigned fruitless = 0;

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "leat/owner.h"
 #include "topic/leat_topic.h"
 
 #define TRIM_LOOKS 5u /* of two seconds, while the node reads the segment through */
@@ -48,6 +49,7 @@ static int trim_by_offset(struct cli_common *common, uint32_t log, uint64_t offs
         return exit_code;
     int rc = leat_reader_open(client, log, LEAT_FROM_OFFSET, offset, LEAT_ACK_DURABLE, &reader);
     if (rc == LEAT_OK) {
+        leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
         for (unsigned i = 0; i < TRIM_LOOKS && !cli_interrupted; i++) {
             rc = leat_reader_next(reader, &record);
             if (rc != LEAT_EVERIFYING)

@@ -9,6 +9,7 @@
 
 #include "base/keyed.h"
 #include "base/records.h"
+#include "client/expansion.h"
 #include "common/leat_cli.h"
 #include "storage/inspect.h"
 
@@ -95,19 +96,36 @@ static int replica_operands(const struct cli_common *common, uint32_t *ret_log)
 struct export_options {
     uint64_t from_offset;
     bool length_prefix;
+    struct leat_decompressor decompressor;
+    int error; /* of the last compressed batch that could not be expanded */
+    uint64_t error_offset;
 };
 
 static void export_frame(void *context, uint64_t position, const struct leat_frame *frame,
                          const void *payload)
 {
-    const struct export_options *options = context;
+    struct export_options *options = context;
+    struct expansion *expansion = NULL;
     struct leat_records records;
     struct leat_part part;
+    uint64_t end_offset = frame->offset + leat_frame_records(frame);
     (void)position;
-    if (leat_frame_type(frame) != LEAT_FRAME_RECORD)
+    if (leat_frame_type(frame) != LEAT_FRAME_RECORD || end_offset <= options->from_offset)
         return;
+    int rc = frame->type_flags & LEAT_FRAME_FLAG_COMPRESSED
+                 ? expansion_open(&options->decompressor, frame, payload, UINT32_MAX, &expansion)
+                 : LEAT_OK;
+    if (rc != LEAT_OK) {
+        options->error = rc;
+        options->error_offset = frame->offset;
+        return;
+    }
     leat_records_begin(&records, frame, payload);
-    for (uint64_t offset = frame->offset; leat_records_next(&records, &part); offset++) {
+    for (uint64_t offset = frame->offset; offset < end_offset; offset++) {
+        if (expansion)
+            part = expansion_next(expansion);
+        else
+            (void)leat_records_next(&records, &part);
         if (offset < options->from_offset)
             continue;
         if (frame->type_flags & LEAT_FRAME_FLAG_KEYED) {
@@ -119,6 +137,7 @@ static void export_frame(void *context, uint64_t position, const struct leat_fra
             fwrite(&part.length_bytes, sizeof(part.length_bytes), 1, stdout);
         fwrite(part.bytes, 1, part.length_bytes, stdout);
     }
+    expansion_close(expansion);
 }
 
 int cli_replica_export(int count, char **arguments)
@@ -141,6 +160,11 @@ int cli_replica_export(int count, char **arguments)
         return exit_code;
     int rc =
         leat_replica_walk(common.operands[1], log, export_frame, &chosen, error, sizeof(error));
+    leat_decompressor_release(&chosen.decompressor);
+    if (rc == LEAT_OK && chosen.error != LEAT_OK)
+        return cli_fail(CLI_DAMAGE, chosen.error,
+                        "replica export: left out the batch at offset %" PRIu64 ": %s",
+                        chosen.error_offset, leat_error_text(chosen.error));
     return rc == LEAT_OK ? CLI_OK : replica_fail(&common, rc, error);
 }
 

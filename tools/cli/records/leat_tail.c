@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/now.h"
+#include "leat/owner.h"
 #include "records/verdicts.h"
 #include "topic/leat_topic.h"
 
@@ -95,7 +96,7 @@ static void tail_moved(struct tail_run *run, const struct leat_reader *reader, i
     bool skipped = rc == LEAT_ETRIMMED && run->start.kind != CLI_START_OLDEST && !counts;
     if (rc == LEAT_ETRIMMED && counts && run->printed == 0)
         return;
-    if (rc == LEAT_EVERIFYING || (run->printed == 0 && !skipped)) {
+    if (rc == LEAT_EVERIFYING || (run->printed == 0 && !skipped && rc != LEAT_EMALFORMED)) {
         cli_say(CLI_OK, "%s", text);
         return;
     }
@@ -113,6 +114,7 @@ static int tail_edge(const struct cli_common *common, struct tail_run *run, enum
     int rc = leat_reader_open(run->client, run->log, from, 0, run->level, &reader);
     if (rc != LEAT_OK)
         return cli_fail_look(common, rc);
+    leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
     do {
         rc = leat_reader_wait(reader, rc == LEAT_ENONODE ? 100000000 : 0, &record);
         if (rc == LEAT_ENONODE)
@@ -176,7 +178,8 @@ static int tail_error(const struct cli_common *common, struct tail_run *run,
         *ret_end = !run->follow;
         return CLI_OK;
     }
-    if (rc == LEAT_ETRIMMED || rc == LEAT_EROLLBACK || rc == LEAT_EVERIFYING) {
+    if (rc == LEAT_ETRIMMED || rc == LEAT_EROLLBACK || rc == LEAT_EVERIFYING ||
+        rc == LEAT_EMALFORMED) {
         tail_moved(run, reader, rc);
         return CLI_OK;
     }

@@ -337,7 +337,7 @@ static int read_one(struct tail *tail, bool *ret_is_done)
         tail->printed++;
         return commit_if_due(tail);
     }
-    if (rc == LEAT_ETRIMMED || rc == LEAT_EROLLBACK)
+    if (rc == LEAT_ETRIMMED || rc == LEAT_EROLLBACK || rc == LEAT_EMALFORMED)
         note_move(tail, partition, rc);
     else if (rc == LEAT_EAGAIN || rc == LEAT_EDEADLINE)
         *ret_is_done = !waits_for_more(tail);

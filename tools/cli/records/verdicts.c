@@ -23,8 +23,8 @@ static bool records_count(struct leat_client *client, uint32_t log, uint64_t beg
     if (rc != LEAT_OK)
         return false;
     reader_heed_verdicts(reader, 0);
-    while ((rc == LEAT_OK || rc == LEAT_ETRIMMED) && tally->offset < end && tally->count < most &&
-           !cli_interrupted) {
+    while ((rc == LEAT_OK || rc == LEAT_ETRIMMED || rc == LEAT_EMALFORMED) && tally->offset < end &&
+           tally->count < most && !cli_interrupted) {
         rc = leat_reader_next(reader, &record);
         tally->is_trimmed |= rc == LEAT_ETRIMMED;
         tally->count += rc == LEAT_OK && record.offset < end;

@@ -15,6 +15,7 @@
 #include "client/inspect.h"
 #include "dataplane/clock.h"
 #include "common/leat_cli.h"
+#include "leat/owner.h"
 #include "txn/txn_decisions.h"
 
 #define POLL_NS 1000000u
@@ -91,6 +92,7 @@ static int log_read(struct check *check, struct checked_log *log)
                               &reader);
     if (rc != LEAT_OK)
         return rc;
+    leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
     client_reader_observe(reader, frame_take, log);
     uint64_t seen_pos = 0, moved_ns = leat_clock_monotonic_ns();
     while (rc == LEAT_OK && log->read_pos < log->end_pos && !cli_interrupted) {

@@ -24,7 +24,8 @@ common = {"bootstrap.servers": brokers, "socket.timeout.ms": 5000, "reconnect.ba
           "topic.metadata.refresh.interval.ms": 1000, "log_level": 2}
 turns, left = itertools.count(1), int(count[0]) if count else float("inf")
 while left > 0:
-    producer = Producer({**common, "transactional.id": target, "transaction.timeout.ms": 20000})
+    producer = Producer({**common, "transactional.id": target, "transaction.timeout.ms": 20000,
+                         "compression.type": "gzip"})
     consumer = Consumer({**common, "group.id": target, "group.instance.id": "copier", "enable.auto.commit": False,
                          "auto.offset.reset": "earliest", "fetch.wait.max.ms": 100})
     try:

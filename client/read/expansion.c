@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See client/expansion.h. Any thread.
+ */
+#include "include/client/expansion.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "append/encode.h"
+#include "base/assert.h"
+#include "base/kafka_record.h"
+
+_Static_assert(sizeof(struct leat_compressed_head) == 16 &&
+                   offsetof(struct leat_compressed_head, last_index) == 0,
+               "a stored format");
+
+struct place {
+    struct leat_kafka_input rest;
+    struct leat_stamp stamp; /* of the next record */
+    int64_t base_time_ms;
+    bool is_timed;
+};
+
+struct expansion {
+    struct place place;
+    struct leat_header *headers; /* `record` lies in the same block */
+    uint8_t *record;
+    uint8_t plain[];
+};
+
+/* Returns its length as a keyed record, or SIZE_MAX if it is malformed. */
+static size_t record_read(struct place *place, struct leat_header *headers,
+                          struct leat_kafka_record *record)
+{
+    if (leat_kafka_record_read(&place->rest, place->base_time_ms, headers, record) != LEAT_OK)
+        return SIZE_MAX;
+    if (!place->is_timed)
+        record->envelope.flags &= ~(uint32_t)LEAT_ENVELOPE_TIMED;
+    return message_overhead(&record->envelope) + record->field_bytes +
+           stamp_bytes(place->stamp.flags);
+}
+
+/* CB4. It also makes room for the largest record. */
+static int records_check(struct expansion *expansion, uint32_t count, uint32_t record_bytes_max)
+{
+    struct place place = expansion->place;
+    size_t most_bytes = sizeof(struct leat_keyed_prefix), most_headers = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        struct leat_kafka_record record;
+        size_t bytes = record_read(&place, NULL, &record);
+        if (bytes > record_bytes_max || record.index != i)
+            return LEAT_EMALFORMED;
+        most_bytes = MAX(most_bytes, bytes);
+        most_headers = MAX(most_headers, record.envelope.header_count);
+        place.stamp.flags &= LEAT_STAMP_TXN;
+    }
+    if (place.rest.at != place.rest.end)
+        return LEAT_EMALFORMED;
+    expansion->headers = malloc(most_headers * sizeof(struct leat_header) + most_bytes);
+    if (!expansion->headers)
+        return LEAT_ENOMEM;
+    expansion->record = (uint8_t *)(expansion->headers + most_headers);
+    return LEAT_OK;
+}
+
+int expansion_open(struct leat_decompressor *decompressor, const struct leat_frame *frame,
+                   const void *payload, uint32_t record_bytes_max, struct expansion **ret_expansion)
+{
+    const uint8_t *bytes = payload;
+    size_t length = frame->length_bytes - LEAT_FRAME_HEADER_BYTES;
+    const struct leat_keyed_prefix prefix = leat_keyed_parse(bytes, length);
+    struct leat_stamp stamp = stamp_parse(bytes, length);
+    struct leat_compressed_head head;
+    if (prefix.key_bytes != sizeof(head) || (stamp.flags & ~(uint32_t)STAMP_OF_COMPRESSED))
+        return LEAT_EMALFORMED;
+    memcpy(&head, bytes + sizeof(prefix), sizeof(head));
+    if (head.encoding != 0 || head.expanded_bytes > LEAT_COMPRESSED_BYTES)
+        return LEAT_EMALFORMED;
+    size_t plain_bytes = head.expanded_bytes;
+    struct expansion *expansion = malloc(sizeof(*expansion) + plain_bytes);
+    if (!expansion)
+        return LEAT_ENOMEM;
+    stamp.codec = prefix.flags >> LEAT_KEYED_CODEC_SHIFT & LEAT_KEYED_CODEC_MAX;
+    expansion->place = (struct place){{expansion->plain, expansion->plain + plain_bytes},
+                                      stamp,
+                                      head.base_time_ms,
+                                      prefix.flags & LEAT_KEYED_TIMED};
+    int rc = leat_decompress(decompressor, stamp.codec, bytes + prefix.value_at,
+                             length - prefix.value_at, expansion->plain, &plain_bytes);
+    if (rc == LEAT_ETOOBIG || (rc == LEAT_OK && plain_bytes != head.expanded_bytes))
+        rc = LEAT_EMALFORMED;
+    if (rc == LEAT_OK)
+        rc = records_check(expansion, leat_frame_records(frame), record_bytes_max);
+    if (rc == LEAT_OK)
+        *ret_expansion = expansion;
+    else
+        free(expansion);
+    return rc;
+}
+
+struct leat_part expansion_next(struct expansion *expansion)
+{
+    struct leat_kafka_record record;
+    size_t bytes = record_read(&expansion->place, expansion->headers, &record);
+    LEAT_ASSERT(bytes != SIZE_MAX);
+    message_encode(&record.envelope, &expansion->place.stamp, bytes, expansion->record);
+    expansion->place.stamp.flags &= LEAT_STAMP_TXN;
+    return (struct leat_part){expansion->record, (uint32_t)bytes};
+}
+
+void expansion_close(struct expansion *expansion)
+{
+    if (expansion)
+        free(expansion->headers);
+    free(expansion);
+}
