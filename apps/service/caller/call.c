@@ -7,6 +7,9 @@
 
 #include "caller/caller_private.h"
 
+#define BURST_CALLS   32u /* without a pump; further ones go in batches */
+#define BATCH_CALLS   256u
+#define BATCH_BYTES   (32u << 10)
 #define COARSE_LAG_NS (10 * MILLISECOND) /* so that no call ends early */
 
 /* False: the lock is held by a thread that fork() has not copied. */
@@ -19,7 +22,7 @@ static bool caller_lock(struct leat_caller *caller)
 static int claim_begin(struct leat_caller *caller, size_t length)
 {
     void *bytes;
-    if (caller->claim)
+    if (caller->claim || !caller_flush(caller))
         return LEAT_EAGAIN;
     if (length > UINT32_MAX)
         return LEAT_ETOOBIG;
@@ -83,11 +86,36 @@ static int call_claim(struct leat_caller *caller, size_t length)
     return refusal_of(caller, claim_begin(caller, length));
 }
 
-static int64_t call_offer(struct leat_caller *caller, const void *data, size_t length)
+/* A batch costs the client and the node one append. The next pump sends it at the latest. */
+static bool call_join_batch(struct leat_caller *caller, struct span value)
+{
+    const struct tagged head = tagged_of(
+        (struct tag){.kind = TAG_CALL, .session = caller->session, .number = caller->sent + 1});
+    void *room;
+    if (caller->sent - caller->pumped < BURST_CALLS || value.length > BATCH_BYTES / 8 ||
+        caller->claim || caller->error != LEAT_OK ||
+        caller->sent - caller->taken >= caller->in_flight_max)
+        return false;
+    if (caller->batched == 0) {
+        if (leat_batch_begin(caller->client, caller->store.logs[STORE_IN], BATCH_CALLS,
+                             BATCH_BYTES) != LEAT_OK)
+            return false;
+        caller->sent_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE);
+    }
+    if (leat_batch_reserve(caller->client, sizeof(head) + value.length, &room) != LEAT_OK) {
+        if (caller->batched == 0)
+            leat_batch_abort(caller->client);
+        return false;
+    }
+    span_put(span_put(room, (struct span){&head, sizeof(head)}), value);
+    if (++caller->batched >= BATCH_CALLS)
+        (void)caller_flush(caller);
+    return true;
+}
+
+static int call_send(struct leat_caller *caller, const void *data, size_t length)
 {
     int rc;
-    if (length > 0 && !data)
-        return LEAT_EINVAL;
     if (!caller->claim || data != caller->claim + sizeof(struct tagged)) {
         if ((rc = call_claim(caller, length)) != LEAT_OK)
             return rc;
@@ -96,8 +124,17 @@ static int64_t call_offer(struct leat_caller *caller, const void *data, size_t l
         claim_abort(caller);
         return caller->error != LEAT_OK ? LEAT_ENOSESSION : LEAT_EINVAL;
     }
-    if ((rc = claim_publish(caller, TAG_CALL, caller->sent + 1)) != LEAT_OK)
-        return refusal_of(caller, rc);
+    return refusal_of(caller, claim_publish(caller, TAG_CALL, caller->sent + 1));
+}
+
+static int64_t call_offer(struct leat_caller *caller, const void *data, size_t length)
+{
+    if (length > 0 && !data)
+        return LEAT_EINVAL;
+    int rc = call_join_batch(caller, (struct span){data, length}) ? LEAT_OK
+                                                                  : call_send(caller, data, length);
+    if (rc != LEAT_OK)
+        return rc;
     caller->sent++;
     caller_note(caller, CALLER_SENT);
     assert(caller->sent - caller->ended <= caller->deadline_mask + 1ull);
@@ -120,9 +157,9 @@ int leat_caller_claim(struct leat_caller *caller, size_t length, void **ret_byte
     int rc = LEAT_OK;
     if (!caller_lock(caller))
         return LEAT_EFORK;
-    if (!ret_bytes)
+    if (!ret_bytes && caller->claim)
         claim_abort(caller);
-    else if ((rc = call_claim(caller, length)) == LEAT_OK)
+    else if (ret_bytes && (rc = call_claim(caller, length)) == LEAT_OK)
         *ret_bytes = caller->claim + sizeof(struct tagged);
     pthread_mutex_unlock(&caller->lock);
     return rc;

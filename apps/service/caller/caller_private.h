@@ -38,6 +38,8 @@ struct leat_caller {
     uint64_t *deadlines_ns;      /* by number */
     uint8_t *claim;              /* its tag */
     size_t claim_length;
+    uint64_t pumped;  /* `sent` at the last pump */
+    uint32_t batched; /* calls in the client's open batch */
     uint64_t sent_ns; /* by the coarse clock */
 
     struct leat_reader *reader;
@@ -72,6 +74,15 @@ static inline void caller_note(struct leat_caller *caller, enum caller_activity 
 static inline bool caller_has_ended(const struct leat_caller *caller)
 {
     return caller->error != LEAT_OK;
+}
+
+/* Hands the open batch to the node. False: it stays open for a later attempt. */
+static inline bool caller_flush(struct leat_caller *caller)
+{
+    if (caller->batched > 0 && leat_batch_commit(caller->client, LEAT_ACK_DURABLE | LEAT_STORED,
+                                                 UINT64_MAX, 0, NULL) == LEAT_OK)
+        caller->batched = 0;
+    return caller->batched == 0;
 }
 
 /* ---- inbox.c ---- */

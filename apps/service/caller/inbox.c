@@ -44,6 +44,9 @@ void caller_end(struct leat_caller *caller, int error, const char *why)
     if (caller->error != LEAT_OK)
         return;
     caller->error = error;
+    if (caller->batched > 0)
+        leat_batch_abort(caller->client);
+    caller->batched = 0;
     snprintf(caller->why, sizeof(caller->why), "the session has ended: %.280s", why);
     while (caller->ended < caller->sent)
         end_call(caller, LEAT_ENOSESSION, UINT64_MAX,
@@ -178,7 +181,11 @@ bool caller_pump(struct leat_caller *caller)
     uint64_t now_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE), inbox_pos = caller->inbox.tail_pos;
     uint64_t ended = caller->ended;
     bool was_open = caller->is_open;
+    bool is_flushed = caller_flush(caller);
     take_results(caller);
+    if (!is_flushed) /* the client may have attached again */
+        (void)caller_flush(caller);
+    caller->pumped = caller->sent;
     int rc = read_output(caller);
     /* A reply that this caller was too slow to read is not late. */
     while (rc != LEAT_OK && rc != LEAT_EBUSY && next_deadline_ns(caller) < now_ns)

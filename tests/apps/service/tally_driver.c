@@ -180,7 +180,7 @@ static int collect(uint64_t count, uint64_t unsent)
     struct leat_reply replies[64];
     int error = LEAT_OK;
     while (count > 0) {
-        while (unsent > 0 && offer(unsent % 2) > 0)
+        while (unsent > 0 && offer(unsent % 100 < 3) > 0)
             unsent--;
         int got = leat_caller_poll(caller, replies, 64, 10 * MS);
         if (got < 0)
