@@ -6,6 +6,7 @@ It changes nothing. Exit status: 0 without a difference, 1 with one, 2 if it cou
 """
 import argparse
 import bisect
+import ctypes
 import hashlib
 import re
 import sys
@@ -58,8 +59,11 @@ class Records:
 
 
 def digest_of(message: Any) -> int:
-    value = message.value()
-    head = repr((message.key(), message.headers() or [], message.timestamp()[1], value is None))
+    value, headers = message.value(), message.headers() or []
+    for _, content in headers:
+        if content is None:  # Debian 12's client does not count this reference, and Python would abort
+            ctypes.pythonapi.Py_IncRef(ctypes.py_object(None))
+    head = repr((message.key(), headers, message.timestamp()[1], value is None))
     return int.from_bytes(hashlib.blake2b(head.encode() + (value or b""), digest_size=8).digest(), "big")
 
 
