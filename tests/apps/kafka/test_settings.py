@@ -76,6 +76,20 @@ def compaction_has_its_limits(cluster: Cluster) -> None:
           (0, 2, [b"new", b"more"]))
 
 
+def a_compacted_topics_size_counts_compressed_bytes(cluster: Cluster) -> None:
+    brokers, node = leat(cluster), cluster.nodes[0]
+    run(node, "topic", "create", "t", "--partitions", 1, "--compact", "--compact-lag", 0, "--segment", "1MiB",
+        "--retention-bytes", "2MiB")
+    partition, kept = brokers.leader("t"), []
+    for turn in range(2):  # each has 8 MB, and 1.6 MB compressed
+        for part in range(4):
+            partition.append(*[Record(os.urandom(4000) + bytes(16000), bytes([turn, part, key])) for key in range(100)],
+                             attributes=1, pack=gzip.compress)
+        runs = [ask(node, "topic", "compact", "t") for _ in range(2)]
+        kept.append(400 * (turn + 1) - sum(each["dropped_records"] for each in runs))
+    check(kept[0] == 400 and 495 <= kept[1] <= 525, f"2 MiB are about 510 records: {kept}")
+
+
 def an_accepted_message_size_is_true(cluster: Cluster) -> None:
     brokers = leat(cluster)
     for limit in 1048588, 1100000, 2 * MIB, 10 * MIB:
@@ -114,5 +128,6 @@ def kf19_a_refused_topic_is_not_created_automatically(cluster: Cluster) -> None:
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([(test.__name__.replace("_", " "), test, arguments) for test, arguments in (
         (every_setting_reads_back, nodes(1)), (compaction_has_its_limits, nodes(1)),
+        (a_compacted_topics_size_counts_compressed_bytes, nodes(1)),
         (an_accepted_message_size_is_true, nodes(1) | {"window": "32MiB", "arena": "128MiB"}),
         (kf19_a_refused_topic_is_not_created_automatically, nodes(3)))]))
