@@ -82,8 +82,8 @@ def a_compacted_topics_size_counts_compressed_bytes(cluster: Cluster) -> None:
         "--retention-bytes", "2MiB")
     partition, kept = brokers.leader("t"), []
     for turn in range(2):  # each has 8 MB, and 1.6 MB compressed
-        for part in range(4):
-            partition.append(*[Record(os.urandom(4000) + bytes(16000), bytes([turn, part, key])) for key in range(100)],
+        for part in range(20):
+            partition.append(*[Record(os.urandom(4000) + bytes(16000), bytes([turn, part, key])) for key in range(20)],
                              attributes=1, pack=gzip.compress)
         runs = [ask(node, "topic", "compact", "t") for _ in range(2)]
         kept.append(400 * (turn + 1) - sum(each["dropped_records"] for each in runs))
