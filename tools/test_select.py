@@ -52,6 +52,7 @@ TESTS_BY_PREFIX = {
     "tools/daemon/": ["layers", "system metrics", "system environment", "system bad_input"],
     "tools/launch/": ["system cluster", "bench*", "guide"],
     "tools/demo.sh": ["system demo"],
+    "tools/exchange.sh": ["service exchange"],
     "tools/meson.build": ["*"],
     "tools/": ["gates", "test *", "lint itself"],
     **{f"bindings/{name}/": [f"bindings {name}*", "bindings together*", f"service in {name}*"]

@@ -28,7 +28,7 @@ TARGETS = {("rate", "rate"): 2.0, ("single", "p50"): .5, ("100k", "p99"): .5, ("
 
 def snapshot(cluster: Echo) -> Figures:
     with cluster.awake():
-        seen = cluster.load("snapshot", BACKGROUND, cluster.options.warm, SNAPSHOT_S_MAX)
+        seen = cluster.request("snapshot", BACKGROUND, cluster.options.warm, SNAPSHOT_S_MAX)
     return {**figures_of(seen), "seconds": seen["seconds"]}
 
 

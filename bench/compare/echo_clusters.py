@@ -20,13 +20,13 @@ WARM_WINDOW_S = .5
 
 
 class Echo(OnRam, Jvm):
-    def load(self, verb: str, point: Point, warm: float, seconds: float) -> Figures:
+    def request(self, verb: str, point: Point, warm: float, seconds: float) -> Figures:
         seen = self.ask(f"{verb} {point.size}:{point.inflight}:{point.rate}:{warm}:{seconds}")
         self.acknowledged += seen["acknowledged"]
         return seen
 
     def run(self, point: Point, warm: float, seconds: float) -> Figures:
-        return self.load("load", point, warm, seconds)
+        return self.request("load", point, warm, seconds)
 
     def await_room(self) -> None:
         def has_room() -> bool:
@@ -60,8 +60,9 @@ class Failover(Echo):
     def warm_up(self) -> None:
         self.run(SINGLE, 0, 2 * WARM_WINDOW_S)
 
-    def awake(self) -> contextlib.AbstractContextManager[None]:
-        return contextlib.nullcontext()
+    @contextlib.contextmanager
+    def awake(self) -> Iterator[None]:
+        yield
 
     def check_stored(self) -> None:
         """Aeron's caller sends its last command again, so the count is not known."""

@@ -14,7 +14,6 @@ import delivery
 from binding import (BRIEF, PATIENCE, ROOT, RUNTIMES, SAMPLES, SMALL, Driver, Record, built, cached, check, contents,
                      dev, interface, library, library_environment, run, same, texts, wait_for)
 from crossings import CROSSINGS
-from matching import the_matching_engine_fails_over
 
 
 class Stage:
@@ -478,4 +477,4 @@ ONCE = [its_linters_pass, its_released_interface_is_kept, its_own_tests_pass, th
 OWN_SHORT = {"java": [buffers_allocate_nothing_on_java_17], **dict.fromkeys(RUNTIMES, [buffers_allocate_nothing])}
 # Slow scenarios of one language.
 OWN = {"go": [its_own_tests_have_no_data_race, a_build_without_libleat_says_how_to_install_it],
-       "rust": [the_matching_engine_fails_over, a_build_without_libleat_says_how_to_install_it]}
+       "rust": [a_build_without_libleat_says_how_to_install_it]}

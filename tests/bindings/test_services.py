@@ -145,7 +145,7 @@ def the_scenarios_pass_with_an_installed_package(cluster, language):
 
 def its_own_tests_pass(cluster, language):
     Service(cluster, name="echo").do("create", "--segment", "4MiB")
-    run(built(language) / "junit", "leat.ServiceIT", LEAT_SOCKET=cluster.nodes[0].socket)
+    run(built(language) / "junit", "leat.ServiceIT", "ExchangeTest", LEAT_SOCKET=cluster.nodes[0].socket)
 
 
 SOURCES = {"go": "internal/tally/main.go", "java": "src/test/java/Tally.java", "python": "tests/tally.py",

@@ -21,3 +21,5 @@ foreach language : ['c', 'go', 'java', 'python', 'rust', 'java17', 'java21', 'ja
       protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
   endforeach
 endforeach
+test('service exchange', python, args: files('test_exchange.py'), depends: tally_depends + [leat_kafka, leat_keeper],
+  env: apps_env, protocol: 'tap', timeout: 1200, is_parallel: false, suite: ['apps', 'unsanitized', 'slow'])
