@@ -16,13 +16,13 @@ static void print_number(const char *name, long long value) { printf("%s %lld\n"
 """
 
 
-def compile_sources(root, sources, folder, include=None):
+def compile_sources(root, sources, folder, include=None, more=()):
     """Returns the objects by source. `include` replaces the public headers."""
     objects = {}
     for source in sources:
         objects[source] = Path(folder, source.replace("/", "-") + ".o")
         subprocess.run([*GCC, *FLAGS, f"-fdebug-prefix-map={root}=.", "-I", include or "include", "-Ibase/include",
-                        "-Iclient", "-c", source, "-o", objects[source]], cwd=root, check=True)
+                        *more, "-Iclient", "-c", source, "-o", objects[source]], cwd=root, check=True)
     return objects
 
 
@@ -41,10 +41,12 @@ def link(objects, version_script, library):
 def build_service(root, folder, libleat, include=None):
     """libleat-service. `include` replaces its header."""
     library = Path(folder, "libleat-service.so")
-    subprocess.run(["gcc", *FLAGS, f"-fdebug-prefix-map={root}=.", "-Iinclude", "-I", include or "apps/service/include",
-                    "-shared", "-Wl,-soname,libleat-service.so.0",
-                    *sorted(str(path.relative_to(root)) for path in root.glob("apps/service/*.c")), libleat, "-lcrypto",
-                    "-o", library], cwd=root, check=True)
+    sources = sorted(str(path.relative_to(root)) for path in root.glob("apps/service/**/*.c"))
+    headers = Path(include or "apps/service/include")
+    headers = headers.relative_to(root) if headers.is_relative_to(root) else headers
+    objects = compile_sources(root, sources, folder, more=[f"-I{headers}", "-Iapps/service"])
+    subprocess.run(["gcc", "-shared", "-Wl,-soname,libleat-service.so.0", *objects.values(), libleat, "-lcrypto",
+                    "-o", library], check=True)
     return library
 
 
