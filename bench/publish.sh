@@ -34,6 +34,7 @@ measure paired bench/compare.sh --set paired --json "$out/paired.json" --chart "
 measure paired-again bench/compare.sh --set paired --json "$out/paired-again.json"
 measure agreement bench/compare/agree.py "$out/paired.json" "$out/paired-again.json"
 measure partitions bench/compare.sh --set partitions --json "$out/partitions.json"
+measure echo bench/compare.sh --set echo --json "$out/echo.json"
 measure streams bench/compare.sh --set streams "${rounds[@]}" \
   --systems leat-durable,leat-paced,leat-udp,leat-encrypted,aeron-durable,kafka,leat-replicated,leat-memory-paced,aeron-memory
 measure loss bench/compare.sh --set loss "${rounds[@]}"
