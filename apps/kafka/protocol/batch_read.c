@@ -5,6 +5,7 @@
 #include <isa-l/crc.h>
 #include <stdlib.h>
 #include <string.h>
+#include <zstd.h>
 
 #include "base/compressed.h"
 #include "protocol/batch.h"
@@ -16,8 +17,14 @@
 #define SCRATCH_BYTES                                                                              \
     (4u << 20) /* a larger batch is decompressed again, into memory of its own                     \
                 */
+#define LZ4_MAGIC       0x184D2204u
+#define LZ4_HEAD_BYTES  7u /* without its optional fields */
 #define LZ4_FLAGS_AT    4u
 #define LZ4_INDEPENDENT 0x20u
+#define LZ4_BLOCK_SUMS  0x10u
+#define LZ4_HAS_SIZE    0x08u
+#define LZ4_HAS_SUM     0x04u
+#define LZ4_DICTIONARY  0x01u
 
 uint32_t batch_checksum(const uint8_t *batch, size_t length)
 {
@@ -96,6 +103,37 @@ static enum kafka_error records_check(struct batch *batch)
                : KAFKA_OK;
 }
 
+/* Little-endian; 0 beyond the end. */
+static uint32_t word_at(struct blob data, size_t at)
+{
+    uint32_t word = 0;
+    if (at < data.length && data.length - at >= sizeof(word))
+        memcpy(&word, data.bytes + at, sizeof(word));
+    return word;
+}
+
+/* Java's client reads only independent blocks. */
+static bool lz4_suits_consumers(struct blob data)
+{
+    uint32_t flags = word_at(data, LZ4_FLAGS_AT);
+    if (word_at(data, 0) != LZ4_MAGIC || !(flags & LZ4_INDEPENDENT) || (flags & LZ4_DICTIONARY))
+        return false;
+    size_t at = LZ4_HEAD_BYTES + (flags & LZ4_HAS_SIZE ? 8 : 0);
+    while (word_at(data, at) != 0)
+        at += (word_at(data, at) & INT32_MAX) + (flags & LZ4_BLOCK_SUMS ? 8 : 4);
+    return at + (flags & LZ4_HAS_SUM ? 8 : 4) == data.length;
+}
+
+/* Some clients read only a codec's first frame, and then skip the other records or stop. */
+static bool suits_consumers(enum codec codec, struct blob data, size_t plain_bytes)
+{
+    if (codec == CODEC_GZIP) /* each frame ends with its own expanded size */
+        return word_at(data, data.length - 4) == plain_bytes;
+    if (codec == CODEC_ZSTD)
+        return ZSTD_findFrameCompressedSize(data.bytes, data.length) == data.length;
+    return codec != CODEC_LZ4 || lz4_suits_consumers(data);
+}
+
 static enum kafka_error records_decompress(struct batch *batch, size_t bytes_max, struct pool *pool)
 {
     static struct leat_decompressor decompressor;
@@ -115,8 +153,7 @@ static enum kafka_error records_decompress(struct batch *batch, size_t bytes_max
     if (rc == LEAT_OK) {
         const uint8_t *plain = pool_copy(pool, large ? large : scratch, length);
         batch->records = (struct leat_kafka_input){plain, plain + length};
-        /* Java's client reads only independent blocks. */
-        if (batch->codec != CODEC_LZ4 || (given.bytes[LZ4_FLAGS_AT] & LZ4_INDEPENDENT))
+        if (suits_consumers(batch->codec, given, length))
             batch->compressed = given;
     }
     free(large);

@@ -102,6 +102,26 @@ def codecs_and_limits(cluster: Cluster) -> None:
         equal(partition.values(offset + len(values) - 2), values[-2:])
 
 
+def stored_frame(codec: int, plain: bytes) -> bytes:
+    """A frame of gzip, LZ4 or zstd that holds up to 255 bytes as they are."""
+    return {1: gzip.compress(plain, 0, mtime=0),
+            3: bytes.fromhex("04224d18604082") + bytes([len(plain), 0, 0, 0x80]) + plain + bytes(4),
+            4: bytes([*bytes.fromhex("28b52ffd20"), len(plain), *(len(plain) * 8 + 1).to_bytes(3, "little")]) + plain,
+            }[codec]
+
+
+def several_frames_become_one(cluster: Cluster) -> None:
+    partition, sent = (brokers := leat(cluster)).topic(), [Record(b"a" * 50, time=1)] * 4
+    plain, skippable = batch(*sent)[61:], bytes.fromhex("502a4d1820000000") + bytes(32)
+    for codec in 1, 3, 4:
+        single, half = stored_frame(codec, plain), len(plain) // 2
+        double = stored_frame(codec, plain[:half]) + stored_frame(codec, plain[half:])
+        for data in [single, double] + [skippable + single] * (codec != 1):
+            offset = put(partition, batch(*sent, attributes=codec, pack=lambda _, packed=data: packed))
+            equal((codec, data in partition.fetch(offset).records), (codec, data == single))
+    equal(brokers.kcat("-C", "-e", "-t", partition.topic).split(), ["a" * 50] * 32)
+
+
 def unchecked(node: Node, topic: str, count: int, length: int, data: bytes, uid: int = 0) -> str:
     return subprocess.run([*as_user(uid), *command(node, "compressed", count, length, name=topic)], input=data,
                           stdout=subprocess.PIPE, timeout=90, check=False).stdout.decode().split()[0]
@@ -206,6 +226,7 @@ if __name__ == "__main__":
         ("cb3 cb4 malformed and forbidden batches", malformed_and_forbidden_batches,
          nodes(1, more=f"clients: {{uids: [{STRANGER}]}}\n")),
         ("kf6 a compacted topic gives only produced records", compaction_and_gaps, nodes(1)),
+        ("kf6 several frames of a codec become one", several_frames_become_one, nodes(1)),
         ("tiered batches are read", tiered_batches_are_read, nodes(1)),
         ("cb6 a restored topic is no larger", backups_keep_the_size, nodes(1)),
         ("cb1 the gateway waits for feature level 6", below_level_6, nodes(1))]))
