@@ -49,6 +49,7 @@ class Records:
     offsets: "array[int]" = field(default_factory=lambda: array("q"))
     digests: "array[int]" = field(default_factory=lambda: array("Q"))
     tombstones: set[int] = field(default_factory=set)
+    keys: dict[bytes, int] = field(default_factory=dict)  # of a compacted partition, with their newest offsets
 
     def keep(self, indexes: list[int]) -> None:
         self.offsets = array("q", (self.offsets[index] for index in indexes))
@@ -145,6 +146,7 @@ class Cluster:
                 if message.value() is None:
                     records.tombstones.add(records.digests[-1])
         if is_compacted:
+            records.keys = {key: records.offsets[index] for key, index in newest.items() if isinstance(key, bytes)}
             records.keep(sorted(newest.values()))
         return records
 
@@ -164,13 +166,19 @@ def settings_differences(old: dict[str, Any], new: dict[str, Any]) -> Iterator[s
             yield f"{name} is {entry.value} in Kafka and {value} in Leat"
 
 
-def records_difference(old: Records, new: Records) -> str | None:
+def may_be_deleted(old: Records, new: Records, count: int) -> bool:
+    """Whether Kafka may have deleted Leat's first records. A second copy or a missed deletion is no such record."""
+    return (0 < count <= old.start and set(new.digests[:count]).isdisjoint(old.digests) and
+            set(new.offsets[:count]).isdisjoint(new.keys.get(key) for key in old.keys))
+
+
+def records_difference(old: Records, new: Records, deletes: bool) -> str | None:
     """Each side drops tombstones at its own time. Leat may still hold the records that Kafka has deleted."""
     if lone := old.tombstones ^ new.tombstones:
         for side in old, new:
             side.keep([index for index, digest in enumerate(side.digests) if digest not in lone])
     extra = len(new.digests) - len(old.digests)
-    older = extra if 0 <= extra <= old.start else 0
+    older = extra if deletes and may_be_deleted(old, new, extra) else 0
     if new.digests[older:] == old.digests:
         return None
     pairs = enumerate(zip(old.digests, new.digests[older:], strict=False))
@@ -207,16 +215,19 @@ class Comparison:
         self.positions = {group: (found, new.positions(group, places)) for group in sorted(old.groups())
                           if groups.fullmatch(group) and (found := old.positions(group, places))}
 
-    def partition_differences(self, place: Place, is_compacted: bool) -> Iterator[str]:
-        old, new = self.old.read(place, is_compacted), self.new.read(place, is_compacted)
+    def partition_differences(self, place: Place, policy: str) -> Iterator[str]:
+        old, new = self.old.read(place, "compact" in policy), self.new.read(place, "compact" in policy)
         self.ends[place] = old.end
         self.record_count += len(old.digests)
         for name, side in ("Kafka", old), ("Leat", new):
             if side.stable_end < side.end:
                 yield f"an open transaction hides the records from offset {side.stable_end} in {name}"
-        if difference := records_difference(old, new):
+        if difference := records_difference(old, new, policy != "compact"):
             yield difference
             return
+        if older := len(new.digests) - len(old.digests):
+            print(f"leat-kafka-compare: {place[0]}/{place[1]}: Leat's first {older} records were not compared, "
+                  f"because Kafka starts at offset {old.start}", file=sys.stderr)
         for group, (was, now) in self.positions.items():
             if difference := position_difference(old, new, was.get(place), now.get(place)):
                 yield f"group {group} {difference}"
@@ -231,7 +242,7 @@ class Comparison:
             if len(places) != count:
                 yield f"{topic}: Kafka has {len(places)} partitions and Leat {count}"
             for place in places[:count]:
-                for line in self.partition_differences(place, "compact" in settings["cleanup.policy"].value):
+                for line in self.partition_differences(place, settings["cleanup.policy"].value):
                     yield f"{topic}/{place[1]}: {line}"
         for place, end in self.ends.items():
             if self.old.bounds(place)[1] != end:

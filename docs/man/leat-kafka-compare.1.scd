@@ -29,8 +29,11 @@ It compares only the topics and groups that its login sees in Kafka, so check th
 
 *Records*
 	The committed records must have the same order, keys, values, headers and timestamps. Offsets may
-	differ. Leat may still hold older records that Kafka has deleted. Of a compacted topic, only each
-	key's newest record counts.
+	differ. Of a compacted topic, only each key's newest record counts.
+
+	Leat may still hold older records that Kafka has deleted. The command counts them on standard
+	error. They are a difference if one equals a record in Kafka, if Kafka has a tombstone for one, or
+	if _cleanup.policy_ is only _compact_.
 
 *Groups*
 	A group must have the same records left to read in each partition.
