@@ -47,7 +47,8 @@ void caller_end(struct leat_caller *caller, int error, const char *why)
     if (caller->batched > 0)
         leat_batch_abort(caller->client);
     caller->batched = 0;
-    snprintf(caller->why, sizeof(caller->why), "the session has ended: %.280s", why);
+    snprintf(caller->why, sizeof(caller->why), "the session %s: %.280s",
+             caller->is_open ? "has ended" : "was not opened", why);
     while (caller->ended < caller->sent)
         end_call(caller, LEAT_ENOSESSION, UINT64_MAX,
                  (struct span){caller->why, strlen(caller->why)});

@@ -91,11 +91,11 @@ static bool is_answered(const struct leat_caller *caller)
 static int explain_silence(struct store *own)
 {
     struct store *store = malloc(sizeof(*store));
-    const struct leat_options attach = {.socket = own->socket, .attach_timeout_ns = SECOND / 4};
-    const char *cause = "is one running? See 'leat service info'";
+    const struct leat_options attach = {.socket = own->socket, .attach_timeout_ns = SECOND};
+    const char *cause = "see 'leat service info'";
     if (!store)
         return LEAT_EDEADLINE;
-    if (store_open(store, &attach, own->name, SECOND / 4) == LEAT_OK &&
+    if (store_open(store, &attach, own->name, SECOND) == LEAT_OK &&
         control_load(store) == LEAT_OK) {
         const struct control *control = &store->control;
         const struct fault *fault =

@@ -7,6 +7,7 @@
 
 #include "server/steward.h"
 
+#define HOLD_NS       (10 * SECOND)      /* so that a stuck process does not prolong a halt */
 #define REPORT_GAP_NS (20 * MILLISECOND) /* between two reports of a change */
 
 void steward_exchange(struct steward *steward)
@@ -31,8 +32,9 @@ void steward_exchange(struct steward *steward)
 
 void steward_unload(struct steward *steward)
 {
-    steward->orders =
-        (struct orders){.generation = steward->orders.generation + 1, .halt = steward->orders.halt};
+    steward->orders = (struct orders){.generation = steward->orders.generation + 1,
+                                      .is_held = steward->orders.is_held,
+                                      .halt = steward->orders.halt};
     steward->standing = (struct standing){0};
     steward->is_fault_taken = steward->is_taking = false;
     steward->lag_offset = 0;
@@ -149,11 +151,29 @@ static uint32_t successor_node(const struct store *store)
     return 0;
 }
 
+static void review_hold(struct steward *steward)
+{
+    const struct store *store = &steward->store;
+    bool is_disputed = false;
+    for (unsigned i = 0; i < CONTROL_MEMBERS; i++) {
+        const struct member *other = &store->control.members[i];
+        is_disputed |= other->id != steward->member.id &&
+                       member_is_alive(other, store->control_time_ns) &&
+                       (other->role == LEAT_SERVER_LOADING || other->role == LEAT_SERVER_HALTED);
+    }
+    if (store->control.halt.kind != FAULT_NONE)
+        steward->held_until_ns = system_now_ns() + HOLD_NS;
+    else if (!is_disputed)
+        steward->held_until_ns = 0;
+    steward->orders.is_held = system_now_ns() < steward->held_until_ns;
+}
+
 int steward_attend(struct steward *steward)
 {
     steward_exchange(steward);
     int rc = report_is_due(steward) ? steward_report(steward) : control_follow(&steward->store);
     steward->orders.halt = steward->store.control.halt;
+    review_hold(steward);
     steward->orders.successor_node = successor_node(&steward->store);
     steward_exchange(steward);
     return rc;

@@ -224,7 +224,8 @@ int publisher_watch(struct live *live)
     if (rc != LEAT_OK || !live->is_running || !outbox_first(machine))
         return rc;
     uint64_t due_ns = takeover_ns(live);
-    if (publisher->is_at_end && publisher->in_flight == 0 && live->is_verified) {
+    if (publisher->is_at_end && publisher->in_flight == 0 && live->is_verified &&
+        !live->orders.is_held) {
         if (live->now_ns < due_ns) {
             live_wake_at(live, due_ns);
         } else {

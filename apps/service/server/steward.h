@@ -27,6 +27,7 @@ struct orders {
     bool has_base;                    /* steward.base_file and steward.amendments are ready */
     uint64_t output_end, command_end; /* asked for in this order */
     uint64_t snapshots;
+    bool is_held;            /* after a halt, until the others have compared the output again */
     uint32_t successor_node; /* a standby there is ready to publish */
     int error;               /* stop */
     struct fault halt;       /* also explains `error` */
@@ -63,6 +64,7 @@ struct steward {
     struct snapshot base;
     uint64_t unusable[CONTROL_SNAPSHOTS], unusable_count; /* ids, a ring */
     uint64_t report_ns, survey_ns, trim_ns, snapshot_ns;  /* when each is due */
+    uint64_t held_until_ns;
     uint64_t lag_offset, lag_since_ns;
     bool is_taking;
     struct store store;

@@ -9,7 +9,8 @@
 #include "store/store.h"
 #include "store/system.h"
 
-#define LOOK_NS (10 * MILLISECOND)
+#define APPEND_NS (20 * SECOND)
+#define LOOK_NS   (10 * MILLISECOND)
 
 struct census {
     unsigned alive, ready, takers;
@@ -73,8 +74,15 @@ static int await(struct store *store, int (*is_done)(struct store *, uint64_t), 
 
 static int append_tag(struct store *store, struct tag tag, uint64_t *ret_offset)
 {
-    return store_append(store, STORE_IN, STORE_ANYWHERE, (struct span){&tag, sizeof(tag)},
-                        (struct span){0}, ret_offset);
+    uint64_t timeout_ns = store->timeout_ns;
+    store->timeout_ns = lesser(timeout_ns, APPEND_NS);
+    int rc = store_append(store, STORE_IN, STORE_ANYWHERE, (struct span){&tag, sizeof(tag)},
+                          (struct span){0}, ret_offset);
+    store->timeout_ns = timeout_ns;
+    if (rc == LEAT_EDEADLINE)
+        store_explain(store, rc, "%s.in has not taken the record yet: see 'leat health'",
+                      store->name);
+    return rc;
 }
 
 static void reload_all(struct control *draft)

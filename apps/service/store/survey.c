@@ -81,6 +81,7 @@ static void control_judge(struct survey *survey)
         if (!member_is_alive(member, survey->now_ns))
             continue;
         survey->processes++;
+        survey->loading += member->role == LEAT_SERVER_LOADING;
         if (member->lag_ns >= greater(survey->lag_ns, SURVEY_LAG_NS))
             NOTE(survey, PROBLEM_LAGGING,
                  "process %" PRIu32 " on %s is at offset %" PRIu64 ", and %llu s behind",
@@ -92,14 +93,41 @@ static void control_judge(struct survey *survey)
     NOTE(survey, PROBLEM_SNAPSHOT, "%s", control->trouble.text);
 }
 
+/* A process that crashes reports nothing, but its output shows how far it has come. */
+static void offset_follow_output(struct survey *survey)
+{
+    struct leat_reader *reader = NULL;
+    struct leat_record record;
+    uint64_t end;
+    if (store_end(&survey->store, STORE_OUT, &end) == LEAT_OK && end > 0 &&
+        store_seek(&survey->store, STORE_OUT, LEAT_FROM_OFFSET, end - 1, &reader, &record) ==
+            LEAT_OK) {
+        const struct output_tag last = output_decode(stored_message(reader)).head;
+        survey->offset =
+            greater(survey->offset, last.command_offset + (last.tag.kind == TAG_REPLY ||
+                                                           last.tag.kind == TAG_OPENED));
+    }
+    leat_reader_close(reader);
+}
+
 static int backlog_judge(struct survey *survey)
 {
+    struct leat_reader *reader = NULL;
+    struct leat_record record;
     uint64_t end;
+    offset_follow_output(survey);
     int rc = store_end(&survey->store, STORE_IN, &end);
-    if (rc == LEAT_OK && end > survey->offset)
-        NOTE(survey, PROBLEM_UNSERVED, "no process runs, and commands wait from offset %" PRIu64,
-             survey->offset);
-    return rc;
+    if (rc != LEAT_OK || end <= survey->offset)
+        return rc;
+    if (survey->processes == 0 || (store_seek(&survey->store, STORE_IN, LEAT_FROM_OFFSET,
+                                              survey->offset, &reader, &record) == LEAT_OK &&
+                                   record.time_ns + SURVEY_LAG_NS < survey->now_ns))
+        NOTE(survey, PROBLEM_UNSERVED,
+             "no process %s, and commands wait from offset %" PRIu64
+             ". If one of them crashes the program, leat service replay names it",
+             survey->processes == 0 ? "runs" : "has caught up", survey->offset);
+    leat_reader_close(reader);
+    return LEAT_OK;
 }
 
 /* A user who may only call cannot look at the snapshots. */
@@ -112,7 +140,8 @@ static void limit_judge(struct survey *survey, enum store_log log, uint64_t limi
         leat_log_info(store->client, store->logs[log], &info) == LEAT_OK &&
         info.commit_durable > time_after(info.begin_position, limit_bytes))
         NOTE(survey, PROBLEM_FULL,
-             "%s%s exceeds --size-limit, which stops its appends: see leat service configure",
+             "%s%s exceeds --size-limit, which stops its appends: raise it with leat service "
+             "configure",
              store->name, store_suffixes[log]);
 }
 
@@ -139,7 +168,7 @@ int survey_take(struct survey *survey, const char *socket, const struct listed_s
         limit_judge(survey, STORE_SNAP, service->logs[STORE_SNAP].retention_bytes);
     }
     /* Otherwise the commands stay untouched, so that this node needs no cache of them. */
-    if (rc == LEAT_OK && survey->processes == 0)
+    if (rc == LEAT_OK && survey->processes == survey->loading)
         rc = backlog_judge(survey);
     if (rc != LEAT_OK)
         NOTE(survey, PROBLEM_UNREADABLE, "%s", store_why(&survey->store, rc));

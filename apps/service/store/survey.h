@@ -34,7 +34,7 @@ extern const char *const survey_words[SURVEY_PROBLEMS];
 struct survey {
     struct store store;
     uint64_t now_ns;
-    uint64_t processes, version;
+    uint64_t processes, loading, version;
     uint64_t offset; /* the highest that any process has reported */
     uint64_t lag_ns; /* of the slowest running process */
     uint64_t snapshot_age_ns;

@@ -37,7 +37,7 @@ class Server(Generic[S]):
 
     def __del__(self) -> None:
         if hasattr(self, "_machine"):
-            self.stop()
+            _native.service_close(self._machine.handle)
 
     def run(self) -> None:
         """Returns after stop(), and at the end of `leat service replay`. An exception of the service is the cause

@@ -69,6 +69,8 @@ static void apply(struct leat_server *server, struct tally *tally, const struct 
         say(server, LEAT_ACT_REPLY, NULL, "%ld%09ld", now.tv_sec, now.tv_nsec);
     } else if (strcmp(verb, "forget") == 0) {
         say(server, LEAT_ACT_REPLY, NULL, "%ld", ++tally->forgotten);
+    } else if (strcmp(verb, "die") == 0) {
+        _exit(9);
     } else if (strcmp(verb, "crash") == 0) {
         say(server, LEAT_ACT_EMIT, "crash", "%s", "");
         say(server, LEAT_ACT_FAIL, NULL, "on purpose");

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Programs that differ, fail or are too old, and the operator's steps for them."""
-from rig import REPLY, VOID, WAIT_MS, Service, Tally, check, main, nodes, same, until
+from rig import REPLY, VOID, WAIT_MS, Service, Tally, check, main, nodes, run, same, until
+from members import spawn
 
 
 def sv4_the_wall_clock_halts_every_process(cluster):
@@ -67,7 +68,44 @@ def a_skipped_timer_spares_its_record(cluster):
     same(service.serve(fault="timer")("read", WAIT_MS), ["1"], "the total")
 
 
+def a_failed_resume_publishes_nothing(cluster):
+    """Only a process that loads the snapshot differs."""
+    service = Service(cluster)
+    right = service.serve(fault="restore")
+    service.append(b"forget")
+    service.snapshot()
+    service.append(b"forget")
+    until(lambda: len(service.outputs()) == 2, "the replies")
+    wrong = service.start().becomes("halted")
+    right.becomes("halted")
+    service.append(b"add 1")
+    service.beats(2)
+    with wrong.paused():
+        resume = spawn(service.node, "service", "resume", service.name)
+        right.becomes("standby", "publisher")
+        service.beats(1)
+    same((resume.wait(), service.events("total")), (1, []), "the exit code and the events")
+
+
+def a_crash_loop_is_unhealthy(cluster):
+    service = Service(cluster)
+    first = service.serve()
+    service.append(b"echo")
+    until(service.outputs, "the reply")
+    first.kill()
+    offset = service.append(b"die")
+
+    def is_reported():
+        process = Tally(cluster)
+        process.send("serve", service.node.socket, service.name, 1)
+        same(process.process.wait(WAIT_MS / 1000), 9, "the exit code")
+        return f"caught up, and commands wait from offset {offset}" in str(run(service.node, "health", code=None))
+    until(is_reported, "leat health to report the waiting command")
+    check(f"offset {offset}" in service.replay(code=1), "the replay does not name the command")
+
+
 if __name__ == "__main__":
     main(*((test, nodes(1)) for test in (
         sv4_the_wall_clock_halts_every_process, sv10_a_version_holds_from_one_offset,
-        sv11_a_failed_command_is_named_and_skipped, a_skipped_timer_spares_its_record)))
+        sv11_a_failed_command_is_named_and_skipped, a_skipped_timer_spares_its_record,
+        a_failed_resume_publishes_nothing, a_crash_loop_is_unhealthy)))

@@ -40,7 +40,7 @@ static const char help[] =
     "\n"
     "  halted            its outputs differ, or commands or output are lost\n"
     "  failed            a process has stopped at a command, and none has got past it\n"
-    "  unserved          commands wait, and no process runs\n"
+    "  unserved          commands wait, and no process has caught up\n"
     "  lagging           a process is more than 5 s behind the commands\n"
     "  bad-snapshot      a snapshot could not be taken or loaded\n"
     "  full              its commands or snapshots exceed --size-limit\n"
