@@ -234,7 +234,8 @@ static void make_note(struct datagram *datagram)
 
 static void make_conflict(struct datagram *datagram)
 {
-    begin(datagram, LEAT_WIRE_CONFLICT, sizeof(struct leat_wire_conflict), 0);
+    begin(datagram, LEAT_WIRE_CONFLICT, sizeof(struct leat_wire_conflict),
+          sizeof(struct leat_uuid));
     *(struct leat_wire_conflict *)body_of(datagram) =
         (struct leat_wire_conflict){.finding = LEAT_CONFLICT_LAST, .flags = LEAT_CONFLICT_ASKS};
 }
@@ -488,6 +489,7 @@ static void each_body_field_is_checked(void **state)
     BODY(make_conflict, leat_wire_conflict, body->finding = LEAT_CONFLICT_LAST + 1);
     BODY(make_conflict, leat_wire_conflict, body->expelled = LEAT_CONFLICT_FOREIGN);
     BODY(make_conflict, leat_wire_conflict, body->flags = 2);
+    BODY(make_conflict, leat_wire_conflict, body->finding--); /* it has no payload */
     BODY(make_append, leat_message, body->kind = 0);
     BODY(make_append, leat_message, body->kind = LEAT_MESSAGE_KIND_LAST + 1);
     BODY(make_append, leat_message, body->run_count = 1);
@@ -496,7 +498,7 @@ static void each_body_field_is_checked(void **state)
     BODY(make_append, leat_message, body->kind = LEAT_MESSAGE_NAK); /* carries no bytes */
     BODY(make_reply, leat_message, body->run_count = 2);
     BODY(make_reply, leat_message, body->run_count = LEAT_RUNS_MAX + 1);
-    BODY(make_hello, leat_wire_hello, body->flags = 2);
+    BODY(make_hello, leat_wire_hello, body->flags = 4);
     BODY(make_heartbeat, leat_wire_heartbeat, body->flags = 32 | LEAT_HEARTBEAT_FULL);
     BODY(make_heartbeat, leat_wire_heartbeat, body->flags = 0);
     BODY(make_heartbeat, leat_wire_heartbeat, body->led_count = 6);

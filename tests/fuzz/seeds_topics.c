@@ -23,7 +23,7 @@ static void seeds_requests(void)
     named.name[0] = 'n';
     for (uint32_t operation = LEAT_TOPIC_GROW; operation <= LEAT_TOPIC_OPERATION_LAST;
          operation++) {
-        const char name[] = {(char)('0' + operation), 0};
+        const char name[] = {"0123456789abcdef"[operation], 0};
         seed_step(&small, (struct leat_topic_request){.operation = LEAT_TOPIC_CREATE,
                                                       .partitions = 2,
                                                       .label.flags =
