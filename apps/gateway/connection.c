@@ -14,8 +14,9 @@
 
 #include "gateway_private.h"
 
-#define READ_BYTES   (64u << 10) /* also the input limit while paused, and before a login */
-#define TURN_BYTES   (1u << 20)  /* of a connection's input in one turn */
+#define READ_BYTES   (64u << 10)  /* also the input limit while paused, and before a login */
+#define TURN_BYTES   (1u << 20)   /* of a connection's input in one turn */
+#define DIRECT_BYTES (64u << 10)  /* of output that is worth a write of its own */
 #define CLOSE_MS     5000u
 #define REFUSALS_MAX 64u /* refused connections that linger */
 #define KEEPALIVE_S  60u
@@ -287,16 +288,26 @@ void gateway_write(struct gateway_connection *connection, const void *data, size
         connection_touch(connection);
 }
 
-void gateway_write_buffer(struct gateway_connection *connection, struct gateway_buffer *buffer)
+void gateway_write_pieces(struct gateway_connection *connection, const uv_buf_t *pieces,
+                          unsigned count)
 {
-    const struct gateway_buffer output = connection->output;
-    if (output.length == 0 && !output.has_failed && !connection->is_closing &&
-        !connection->is_deaf) {
-        connection->output = *buffer;
-        *buffer = output;
+    size_t bytes = 0, sent = 0;
+    if (connection->is_closing || connection->is_deaf)
+        return;
+    for (unsigned i = 0; i < count; i++)
+        bytes += pieces[i].len;
+    if (bytes >= DIRECT_BYTES && !connection->tls && !connection->wants_tls &&
+        !connection->output.has_failed && gateway_unsent_bytes(connection) == 0) {
+        int rc = uv_try_write((uv_stream_t *)&connection->tcp, pieces, count);
+        sent = rc > 0 ? (size_t)rc : 0; /* output_send meets an error again */
+        gateway_counters.sent_bytes += sent;
     }
-    gateway_write(connection, buffer->bytes, buffer->length);
-    gateway_buffer_drop(buffer, buffer->length);
+    (void)gateway_buffer_reserve(&connection->output, bytes - sent);
+    for (unsigned i = 0; i < count; i++) {
+        size_t skipped = sent < pieces[i].len ? sent : pieces[i].len;
+        gateway_write(connection, pieces[i].base + skipped, pieces[i].len - skipped);
+        sent -= skipped;
+    }
 }
 
 static void on_written(uv_write_t *write, int status)

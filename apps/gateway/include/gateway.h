@@ -130,9 +130,10 @@ struct gateway_address gateway_local_address(const struct gateway_connection *co
 
 /* Copies bytes to the output, which is sent before the loop sleeps. */
 void gateway_write(struct gateway_connection *connection, const void *data, size_t length);
-/* The same, but it empties the buffer and may take its memory. */
-struct gateway_buffer;
-void gateway_write_buffer(struct gateway_connection *connection, struct gateway_buffer *buffer);
+/* The same for several pieces. It sends large output at once if it can, and copies only the rest.
+ */
+void gateway_write_pieces(struct gateway_connection *connection, const uv_buf_t *pieces,
+                          unsigned count);
 /* A congested connection gets no input. A producer of long output should wait for `drained`. */
 bool gateway_is_congested(const struct gateway_connection *connection);
 size_t gateway_unsent_bytes(const struct gateway_connection *connection);

@@ -112,21 +112,39 @@ void request_handle(struct request *request)
     }
 }
 
+static void reply_send(struct gateway_connection *connection, const struct gateway_buffer *out,
+                       const struct codec_holes *holes)
+{
+    static uv_buf_t pieces[2 * CODEC_HOLES_MAX + 1];
+    unsigned count = 0;
+    size_t at = 0;
+    for (size_t i = 0; i < holes->count; i++) {
+        const struct codec_hole *hole = &holes->each[i];
+        pieces[count++] = (uv_buf_t){.base = (char *)out->bytes + at, .len = hole->at - at};
+        pieces[count++] = (uv_buf_t){.base = (char *)hole->blob.bytes, .len = hole->blob.length};
+        at = hole->at;
+    }
+    pieces[count++] = (uv_buf_t){.base = (char *)out->bytes + at, .len = out->length - at};
+    gateway_write_pieces(connection, pieces, count);
+}
+
 void request_reply(const struct request *request)
 {
     static struct gateway_buffer out;
-    (void)buffer_room(&out, request->pool.adopted_bytes +
-                                request->pool.adopted_bytes / 8); /* so that records move once */
+    static struct codec_holes holes;
+    holes.count = holes.bytes = 0;
     codec_put_number(&out, 0, 4);
     if (request->api) {
         codec_put_number(&out, request->head.correlation, 4);
         if (dialect_of(request).is_flexible && request->head.key != API_api_versions)
             codec_put_number(&out, 0, 1);
-        codec_write(request->api->response, dialect_of(request), request->response, &out);
+        codec_write_sparse(request->api->response, dialect_of(request), request->response, &out,
+                           &holes);
     } else {
         const struct blob *token = request->response;
         buffer_put(&out, token->bytes, token->length);
     }
-    number_write(out.bytes, (int64_t)out.length - 4, 4);
-    gateway_write_buffer(request->session->connection, &out);
+    number_write(out.bytes, (int64_t)(out.length + holes.bytes) - 4, 4);
+    reply_send(request->session->connection, &out, &holes);
+    gateway_buffer_drop(&out, out.length);
 }

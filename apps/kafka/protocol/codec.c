@@ -8,6 +8,8 @@
 
 #include "protocol/numbers.h"
 
+#define HOLE_BYTES_MIN 4096u
+
 struct array {
     uint8_t *items;
     size_t count;
@@ -170,10 +172,10 @@ static void length_write(struct dialect dialect, int64_t length, unsigned bytes,
 }
 
 static void item_write(const struct field *field, struct dialect dialect, const void *from,
-                       struct gateway_buffer *out)
+                       struct gateway_buffer *out, struct codec_holes *holes)
 {
     if (field->type == FIELD_STRUCT) {
-        codec_write(field->item, dialect, from, out);
+        codec_write_sparse(field->item, dialect, from, out, holes);
         return;
     }
     union member member = member_load(from, item_bytes(field));
@@ -186,11 +188,22 @@ static void item_write(const struct field *field, struct dialect dialect, const 
     bool is_null = !member.blob.bytes && item_is_nullable(field);
     length_write(dialect, is_null ? -1 : (int64_t)member.blob.length,
                  field->type == FIELD_BYTES ? 4 : 2, out);
-    buffer_put(out, member.blob.bytes, member.blob.length);
+    if (holes && holes->count < CODEC_HOLES_MAX && member.blob.length >= HOLE_BYTES_MIN) {
+        holes->each[holes->count++] = (struct codec_hole){out->length, member.blob};
+        holes->bytes += member.blob.length;
+    } else {
+        buffer_put(out, member.blob.bytes, member.blob.length);
+    }
 }
 
 void codec_write(const struct layout *layout, struct dialect dialect, const void *value,
                  struct gateway_buffer *out)
+{
+    codec_write_sparse(layout, dialect, value, out, NULL);
+}
+
+void codec_write_sparse(const struct layout *layout, struct dialect dialect, const void *value,
+                        struct gateway_buffer *out, struct codec_holes *holes)
 {
     for (size_t i = 0; i < layout->field_count; i++) {
         const struct field *field = &layout->fields[i];
@@ -201,14 +214,14 @@ void codec_write(const struct layout *layout, struct dialect dialect, const void
                 ? field_default(field)
                 : member_load((const uint8_t *)value + field->at, member_bytes(field));
         if (!field->is_array) {
-            item_write(field, dialect, &member, out);
+            item_write(field, dialect, &member, out, holes);
             continue;
         }
         const struct array array = member.array;
         length_write(dialect, !array.items && field->is_nullable ? -1 : (int64_t)array.count, 4,
                      out);
         for (size_t k = 0; array.items && k < array.count; k++)
-            item_write(field, dialect, array.items + k * item_bytes(field), out);
+            item_write(field, dialect, array.items + k * item_bytes(field), out, holes);
     }
     if (dialect.is_flexible)
         codec_put_number(out, 0, 1);

@@ -10,6 +10,7 @@
 #include "protocol/pool.h"
 
 #define CODEC_ITEMS_MAX 100000u /* in all arrays of one message */
+#define CODEC_HOLES_MAX 256u
 #define FIELD_UNUSED    UINT16_MAX
 
 enum field_type {
@@ -44,6 +45,15 @@ struct dialect {
     bool is_flexible;
 };
 
+/* Large blobs that a message lacks, and where in its buffer they belong. */
+struct codec_holes {
+    size_t count, bytes;
+    struct codec_hole {
+        size_t at;
+        struct blob blob;
+    } each[CODEC_HOLES_MAX];
+};
+
 /* NULL: the input is malformed. Blobs point into the input, and all else into the pool. Only what
  * is nullable can be NULL. */
 void *codec_read(const struct layout *layout, struct dialect dialect, struct cursor *in,
@@ -51,6 +61,9 @@ void *codec_read(const struct layout *layout, struct dialect dialect, struct cur
 /* NULL is written as empty where the field is not nullable. */
 void codec_write(const struct layout *layout, struct dialect dialect, const void *value,
                  struct gateway_buffer *out);
+/* The same, but it adds large blobs to `holes` instead, unless that is NULL or full. */
+void codec_write_sparse(const struct layout *layout, struct dialect dialect, const void *value,
+                        struct gateway_buffer *out, struct codec_holes *holes);
 /* A deep copy. NULL becomes empty where a string is not nullable. */
 void *codec_copy(const struct layout *layout, const void *value, struct pool *pool)
     __attribute__((returns_nonnull));

@@ -101,7 +101,6 @@ struct blob pool_adopt(struct pool *pool, struct gateway_buffer *buffer)
     *adoptee = (struct pool_adoptee){pool->adoptees, buffer->bytes};
     pool->adoptees = adoptee;
     pool->held_bytes += blob.length;
-    pool->adopted_bytes += blob.length;
     *buffer = (struct gateway_buffer){0};
     return blob;
 }

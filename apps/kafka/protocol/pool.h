@@ -25,7 +25,7 @@ struct pool {
     struct pool_block *blocks;
     uint8_t *next;
     struct pool_adoptee *adoptees;
-    size_t left, held_bytes, adopted_bytes;
+    size_t left, held_bytes;
 };
 
 void *pool_take(struct pool *pool, size_t bytes) __attribute__((returns_nonnull)); /* zeroed */

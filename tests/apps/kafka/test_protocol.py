@@ -3,6 +3,7 @@
 import gzip
 import random
 import sys
+from typing import Any
 
 from wire import APIS, CODEC, CONTROL, Connection, Record, batch, gzipped, unbatch
 from brokers import EARLIEST, Producer, check, equal, name, one, only, run_cases, wait_for
@@ -133,6 +134,19 @@ def pipelined_batches_keep_their_order_also_without_acks(brokers):
     partition.connection.socket.sendall(b"".join(partition.frame(batch(b"%d" % i), acks=-(i % 2)) for i in range(200)))
     equal([only(partition.connection.receive()).offset for _ in range(100)], list(range(1, 200, 2)))
     equal(partition.values(), [b"%d" % i for i in range(200)])
+
+
+@case
+def replies_that_overfill_the_socket_stay_whole_and_in_order(brokers: Any) -> None:
+    partition, values = brokers.topic(), [random.randbytes(size) for size in (900000, 5000, 10)]
+    equal([partition.append(value) for value in values], [0, 1, 2])
+    expected = [partition.fetch(offset).records for offset in range(3)]
+    slow = brokers.leader(partition.topic)
+    for i in range(36):
+        slow.fetching(i % 3)
+    equal(partition.values(), values)
+    for i in range(36):
+        check(only(slow.connection.receive()).records == expected[i % 3], f"reply {i} differs")
 
 
 @case
