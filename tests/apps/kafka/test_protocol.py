@@ -55,8 +55,8 @@ def a_topic_chooses_its_consumers_codec(brokers):
         equal((partition.fetch(0).records[22] & CODEC, partition.values()), (codec, values))
 
 
-@case
 def misnumbered_records_are_renumbered_if_compressed(brokers):
+    """Only for Leat: Kafka 4.4 answers UNKNOWN_SERVER_ERROR."""
     partition, twice = brokers.topic(), batch(b"a")[61:] * 2
     partition.append(b"", b"", attributes=1, pack=lambda _: gzip.compress(twice))
     equal([(each.offset, each.value) for each in partition.read()], [(0, b"a"), (1, b"a")])
@@ -371,4 +371,4 @@ def topics_are_created_grown_and_configured(brokers):
 
 
 if __name__ == "__main__":
-    sys.exit(run_cases(CASES))
+    sys.exit(run_cases(CASES + [misnumbered_records_are_renumbered_if_compressed] * ("--kafka" not in sys.argv)))

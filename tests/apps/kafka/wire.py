@@ -46,6 +46,13 @@ def crc32c(data):
     return ~ISAL.crc32_iscsi(data, len(data), -1) & 0xffffffff
 
 
+def unzstd(data):
+    room, size = ctypes.create_string_buffer(1 << 20), ctypes.c_size_t
+    length = ctypes.CDLL("libzstd.so.1").ZSTD_decompress(room, size(len(room)), data, size(len(data)))
+    check(length >= 0, "a zstd batch is damaged, or above 1 MiB")
+    return room[:length]
+
+
 def varint(number):
     return bytes([number]) if number < 128 else bytes([number & 127 | 128]) + varint(number >> 7)
 
@@ -211,8 +218,8 @@ def unbatch(fetched, offset):
         body = Input(data.take(length))
         check(body.take(9)[5:] == struct.pack(">I", crc32c(body.data[9:])), "a batch has a wrong checksum")
         attributes, last, base_ms, highest_ms, producer, _, _, count = BATCH_HEAD.unpack(body.take(BATCH_HEAD.size))
-        if attributes & CODEC == 1:
-            body = Input(gzip.decompress(body.take(body.left())))
+        if expand := {1: gzip.decompress, 4: unzstd}.get(attributes & CODEC):
+            body = Input(expand(body.take(body.left())))
         abort = next((each for each in aborted if each.producer == producer and each.offset <= base), None)
         if abort and attributes & CONTROL:
             aborted.remove(abort)
