@@ -67,7 +67,7 @@ def kafka_python(brokers):
     with open(folder + "test/service.py", "w", encoding="ascii") as file:
         file.write("from unittest.mock import Mock\nExternalService = SpawnedService = Mock()\n")
     open(folder + "test/__init__.py", "ab").close()
-    excluded = *KAFKA_PYTHON_EXCLUDED, *["version_infer"] * (not brokers.gateways)  # a real broker is newer than 2.4
+    excluded = *KAFKA_PYTHON_EXCLUDED, "version_infer"  # both brokers are newer than the 2.4 that the others assume
     words = [PYTHON, "-m", "pytest", "-v", "--tb=line", "--show-capture=no",
              *(f"test/integration/test_{part}_integration.py" for part in ("admin", "consumer", "producer")),
              "-k", " and ".join(f"not {test}" for test in excluded)]
