@@ -260,22 +260,18 @@ static struct settings settings_stored(const struct leat_topic_info *topic)
     return settings;
 }
 
-const char *settings_size(const struct settings *settings, struct leat_log_entry *log,
-                          struct pool *pool)
+void settings_size(const struct settings *settings, int64_t most_bytes, struct leat_log_entry *log)
 {
-    int64_t bytes = number_at(settings, BATCH_BYTES);
+    int64_t bytes = MIN(number_at(settings, BATCH_BYTES), MIN(most_bytes, ENTRY_BYTES_MAX));
+    log->segment_bytes = log->arena_bytes = log->entry_bytes_max = 0;
     if (bytes <= ENTRY_BYTES + BATCH_SPARE_BYTES)
-        return NULL;
-    if (bytes > ENTRY_BYTES_MAX)
-        return pool_print(pool, "max.message.bytes is %" PRId64 ", expected at most %u", bytes,
-                          ENTRY_BYTES_MAX);
+        return;
     log->entry_bytes_max = (uint32_t)bytes;
     log->segment_bytes = SEGMENT_BYTES;
     while (log->segment_bytes < 4 * (uint64_t)bytes)
         log->segment_bytes *= 2;
     bool is_tight = log->segment_bytes / 2 < 2 * (uint64_t)bytes + WINDOW_SPARE_BYTES;
     log->arena_bytes = log->segment_bytes * (is_tight ? 4 : 2);
-    return NULL;
 }
 
 const char *settings_fit(const struct settings *settings, const struct leat_topic_info *topic,

@@ -33,12 +33,9 @@ const char *settings_get(const struct settings *settings,
 bool settings_are_same(const struct settings *one, const struct settings *other);
 bool setting_is_list(const char *name);
 
-/* The next four return why they refuse, or NULL. A NULL `value` restores the default. */
+/* The next three return why they refuse, or NULL. A NULL `value` restores the default. */
 const char *settings_set(struct settings *settings, const char *name, const char *value,
                          struct pool *pool);
-/* Gives a new topic's logs the sizes that max.message.bytes needs. */
-const char *settings_size(const struct settings *settings, struct leat_log_entry *log,
-                          struct pool *pool);
 /* Whether an existing topic takes records of a changed max.message.bytes. */
 const char *settings_fit(const struct settings *settings, const struct leat_topic_info *topic,
                          struct pool *pool);
@@ -46,6 +43,8 @@ const char *settings_fit(const struct settings *settings, const struct leat_topi
 const char *settings_apply(const struct settings *settings, size_t replicas,
                            struct leat_topic_info *topic);
 
+/* Gives a new topic's logs the sizes that max.message.bytes needs, up to `most_bytes`. */
+void settings_size(const struct settings *settings, int64_t most_bytes, struct leat_log_entry *log);
 struct topic_row settings_row(const struct settings *settings, const char *uuid, struct pool *pool);
 struct described_setting *settings_describe(const struct settings *settings, struct pool *pool,
                                             size_t *ret_count);

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #define DEFAULT_REPLICAS 3
+#define FALLBACK_BYTES   (7 << 20)
 #define NO_ASSIGNMENTS   "Leat places the replicas itself; move them with leat log move"
 
 static bool is_idle = true;
@@ -120,11 +121,19 @@ static enum kafka_error partitions_check(struct topic_change *change, int64_t wa
 
 /* ---- creating ---- */
 
+/* A topic for large messages gets the largest entries that it needs and raft.window allows. */
 static int define_call(void *context)
 {
     struct topic_change *change = context;
-    return leat_topic_define_for(gateway_socket(), &change->info, 2 * kafka_timeout_ns(),
-                                 change->explanation, sizeof(change->explanation));
+    struct leat_topic_info *info = &change->info;
+    for (int64_t most_bytes = FALLBACK_BYTES;; most_bytes /= 2) {
+        int rc = leat_topic_define_for(gateway_socket(), info, 2 * kafka_timeout_ns(),
+                                       change->explanation, sizeof(change->explanation));
+        if (rc != LEAT_EINVAL || info->settings.entry_bytes_max == 0)
+            return rc;
+        settings_size(&change->settings, most_bytes, &info->settings);
+        (void)settings_apply(&change->settings, info->replicas, info);
+    }
 }
 
 static enum kafka_error replicas_check(struct topic_change *change, int wanted)
@@ -180,16 +189,11 @@ static enum kafka_error topic_create(struct topic_change *change, const void *ar
         change->message = settings_set(&change->settings, setting->name,
                                        setting->value ? setting->value : "null", pool);
     }
+    settings_size(&change->settings, INT64_MAX, &change->info.settings);
     if (change->message ||
-        (change->message = settings_size(&change->settings, &change->info.settings, pool)) ||
         (change->message = settings_apply(&change->settings, change->info.replicas, &change->info)))
         return KAFKA_INVALID_CONFIG;
     error = topic_change_make(change, define_call, asked->settings_count > 0);
-    if (error == KAFKA_INVALID_REQUEST && change->info.settings.entry_bytes_max != 0)
-        return topic_change_refuse(
-            change, KAFKA_INVALID_CONFIG,
-            pool_print(pool, "the nodes cannot take records of max.message.bytes: %s",
-                       change->message));
     /* A missing topic alone proves nothing: another gateway's creation may not be committed yet. */
     return error == KAFKA_TOPIC_ALREADY_EXISTS && topics_sync(NULL) && !topic_find(asked->name) &&
                    log_is_named_after(asked->name)

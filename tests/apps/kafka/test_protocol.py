@@ -30,7 +30,7 @@ def records_keep_keys_headers_times_and_nulls(brokers):
 
 @case
 def a_topic_can_take_larger_records(brokers):
-    partition, value = brokers.topic(max_message_bytes=1600000), random.randbytes(1500000)
+    partition, value = brokers.topic(max_message_bytes=20 << 20), random.randbytes(1500000)
     equal((partition.append(value), partition.values()), (0, [value]))
 
 

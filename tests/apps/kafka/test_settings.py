@@ -100,7 +100,6 @@ def an_accepted_message_size_is_true(cluster: Cluster) -> None:
                alter(brokers, partition.topic, "max.message.bytes", str(limit + 100))),
               ("MESSAGE_TOO_LARGE", "INVALID_CONFIG"))
         brokers("delete_topics", topics=[partition.topic], timeout_ms=60000)
-    equal(brokers.create("t", max_message_bytes=16 * MIB).error, "INVALID_CONFIG")
 
 
 def kf19_a_refused_topic_is_not_created_automatically(cluster: Cluster) -> None:
@@ -108,10 +107,10 @@ def kf19_a_refused_topic_is_not_created_automatically(cluster: Cluster) -> None:
         return str(Connection(port)("metadata", topics=[topic], may_create=True).topics[0].error)
     brokers = leat(cluster)
     refusals = (brokers.create("a", remote_storage_enable="true"), brokers.create("b", replicas=2),
-                brokers.create("c", max_message_bytes=3 * MIB), brokers.create("d", 0, only_validates=True))
+                brokers.create("c", max_message_bytes=-5), brokers.create("d", 0, only_validates=True))
     equal([each.error for each in refusals],
           ["INVALID_CONFIG", "INVALID_REPLICATION_FACTOR", "INVALID_CONFIG", "INVALID_PARTITIONS"])
-    check("raft.window" in refusals[2].message, refusals[2].message)
+    check("max.message.bytes" in refusals[2].message, refusals[2].message)
     brokers.gateways[0].kill()
     brokers.gateways[0].spawn().ready()
     equal({used(port, topic) for port in brokers.ports for topic in "abc"}, {"UNKNOWN_TOPIC_OR_PARTITION"})
