@@ -277,12 +277,12 @@ class Member:
 
     def joined(self):
         reply = self.connection.receive()
-        self.who.update(member=reply.member, generation=reply.generation)
+        self.who.update(member=reply.member, generation=reply.generation, protocol=reply.protocol)
         return reply
 
     def sync(self, *members):
         """The leader gives each member its index."""
-        return self.connection("sync_group", **self.who, assignments=[
+        return self.connection("sync_group", **self.who, type="test", assignments=[
             {"name": member.who["member"], "data": b"%d" % i} for i, member in enumerate(members)]).assignment
 
     def beat(self):
