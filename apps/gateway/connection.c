@@ -14,9 +14,9 @@
 
 #include "gateway_private.h"
 
-#define READ_BYTES   (64u << 10)  /* also the input limit while paused, and before a login */
-#define TURN_BYTES   (1u << 20)   /* of a connection's input in one turn */
-#define DIRECT_BYTES (64u << 10)  /* of output that is worth a write of its own */
+#define READ_BYTES   (64u << 10) /* also the input limit while paused, and before a login */
+#define TURN_BYTES   (1u << 20)  /* of a connection's input in one turn */
+#define DIRECT_BYTES (64u << 10) /* of output that is worth a write of its own */
 #define CLOSE_MS     5000u
 #define REFUSALS_MAX 64u /* refused connections that linger */
 #define KEEPALIVE_S  60u
