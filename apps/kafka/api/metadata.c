@@ -108,15 +108,30 @@ void handle_metadata(struct request *request, const struct metadata_request *ask
     qsort(answer->brokers, answer->brokers_count, sizeof(*answer->brokers), broker_compare);
 }
 
+static struct found_coordinator coordinator_find(struct request *request, bool is_current,
+                                                 int8_t type, const char *key)
+{
+    const struct gateway_row *gateway =
+        is_current && request_has_room(request) ? state_coordinator(&kafka.state, key) : NULL;
+    if (!gateway || (uint8_t)type >= KEY_TYPES)
+        return (struct found_coordinator){
+            key, -1, "", -1, gateway ? KAFKA_INVALID_REQUEST : KAFKA_COORDINATOR_NOT_AVAILABLE};
+    return (struct found_coordinator){
+        key, gateway->node, pool_string(&request->pool, gateway->host), gateway->port, KAFKA_OK};
+}
+
 void handle_find_coordinator(struct request *request, const struct find_coordinator_request *asked,
                              struct find_coordinator_response *answer)
 {
-    const struct gateway_row *gateway =
-        request_barrier(request) ? state_coordinator(&kafka.state, asked->key) : NULL;
-    if (!gateway || (uint8_t)asked->type >= KEY_TYPES)
-        *answer = (struct find_coordinator_response){
-            gateway ? KAFKA_INVALID_REQUEST : KAFKA_COORDINATOR_NOT_AVAILABLE, -1, "", -1};
-    else
-        *answer = (struct find_coordinator_response){
-            KAFKA_OK, gateway->node, pool_string(&request->pool, gateway->host), gateway->port};
+    bool is_current = request_barrier(request);
+    if (!asked->keys) {
+        struct found_coordinator one =
+            coordinator_find(request, is_current, asked->type, asked->key);
+        *answer =
+            (struct find_coordinator_response){one.error, one.node, one.host, .port = one.port};
+    }
+    POOL_ARRAY(&request->pool, answer->coordinators, asked->keys_count);
+    for (size_t i = 0; i < asked->keys_count; i++)
+        answer->coordinators[i] =
+            coordinator_find(request, is_current, asked->type, asked->keys[i]);
 }

@@ -140,14 +140,14 @@ static enum kafka_error committed_find(struct request *request,
     return KAFKA_OK;
 }
 
-void handle_offset_fetch(struct request *request, const struct offset_fetch_request *given,
-                         struct offset_fetch_response *answer)
+static void group_fetch(struct request *request, bool is_current, struct offset_fetch_request asked,
+                        struct committed_group *answer)
 {
-    struct offset_fetch_request asked = *given;
     struct group *group;
-    answer->error = request_barrier(request)
+    answer->group = asked.group;
+    answer->error = is_current && request_has_room(request)
                         ? group_open(request, asked.group, ACL_DESCRIBE, &group)
-                        : KAFKA_NOT_COORDINATOR; /* KF5 */
+                        : KAFKA_NOT_COORDINATOR;
     if (!asked.topics && !answer->error)
         committed_list(request, &asked);
     POOL_ARRAY(&request->pool, answer->topics, asked.topics_count);
@@ -164,6 +164,25 @@ void handle_offset_fetch(struct request *request, const struct offset_fetch_requ
             if (found->error == KAFKA_LEADER_NOT_AVAILABLE)
                 found->error = answer->error = KAFKA_NOT_COORDINATOR;
         }
+    }
+}
+
+void handle_offset_fetch(struct request *request, const struct offset_fetch_request *asked,
+                         struct offset_fetch_response *answer)
+{
+    bool is_current = request_barrier(request); /* KF5 */
+    if (!asked->groups) {
+        struct committed_group one = {0};
+        group_fetch(request, is_current, *asked, &one);
+        *answer = (struct offset_fetch_response){one.topics, one.topics_count, .error = one.error};
+    }
+    POOL_ARRAY(&request->pool, answer->groups, asked->groups_count);
+    for (size_t i = 0; i < asked->groups_count; i++) {
+        const struct wanted_offsets *wanted = &asked->groups[i];
+        const struct offset_fetch_request one = {wanted->group, wanted->topics,
+                                                 wanted->topics_count,
+                                                 .requires_stable = asked->requires_stable};
+        group_fetch(request, is_current, one, &answer->groups[i]);
     }
 }
 

@@ -307,11 +307,17 @@ static enum kafka_error topic_delete(struct topic_change *change, const void *na
 void handle_delete_topics(struct request *request, const struct delete_topics_request *asked,
                           struct delete_topics_response *answer)
 {
-    POOL_ARRAY(&request->pool, answer->topics, asked->topics_count);
-    for (size_t i = 0; i < asked->topics_count; i++) {
+    POOL_ARRAY(&request->pool, answer->topics, asked->topics_count + asked->identities_count);
+    for (size_t i = 0; i < answer->topics_count; i++) {
         struct topic_change change = {.request = request};
-        answer->topics[i] = (struct name_error){
-            asked->topics[i], topic_change_run(&change, topic_delete, asked->topics[i])};
+        const struct topic_identity topic = asked->identities_count > 0
+                                                ? asked->identities[i]
+                                                : (struct topic_identity){.name = asked->topics[i]};
+        bool has_id = topic.id_high || topic.id_low; /* no topic has one */
+        enum kafka_error error = has_id == (topic.name != NULL) ? KAFKA_INVALID_REQUEST
+                                 : has_id                       ? KAFKA_UNKNOWN_TOPIC_ID
+                                          : topic_change_run(&change, topic_delete, topic.name);
+        answer->topics[i] = (struct deleted_topic){topic.name, topic.id_high, topic.id_low, error};
     }
 }
 

@@ -5,7 +5,7 @@ import random
 import sys
 from typing import Any
 
-from wire import APIS, CODEC, CONTROL, Connection, Record, batch, gzipped, unbatch
+from wire import APIS, CODEC, CONTROL, Connection, Dialect, Record, batch, gzipped, unbatch
 from brokers import EARLIEST, Producer, check, equal, name, one, only, run_cases, wait_for
 
 CASES = []
@@ -107,11 +107,25 @@ def every_version_has_the_same_meaning(brokers):
             ("join_group", 0, lambda v: coordinator("join_group", v, group=group).error, "INVALID_SESSION_TIMEOUT"),
             ("api_versions", 0, lambda v: brokers("api_versions", v, software_name="a", software_version="1").error,
              "OK")):
-        for version in range(lowest, int(APIS[api].words[3]) + 1):
+        for version in range(lowest, Dialect(APIS[api], None).version + 1):
             equal((api, version, ask(version)), (api, version, expected))
     connection = Connection(brokers.ports[0]).send("api_versions", 99)
     connection.sent[0].version, connection.sent[0].is_flexible = 0, False
     equal(connection.receive().error, "UNSUPPORTED_VERSION")
+
+
+@case
+def one_request_names_several_groups_or_topics(brokers):
+    topic, group, other = brokers.topic().topic, name(), name()
+    equal(brokers.commit(group, topic, 4), "OK")
+    equal([(each.key, each.port) for each in brokers("find_coordinator", 4, keys=[group, other]).coordinators],
+          [(key, brokers("find_coordinator", key=key).port) for key in (group, other)])
+    reply = brokers.coordinator(group)("offset_fetch", 8, groups=[{"group": other}, {"group": group}])
+    found = {each.group: each for each in reply.groups}
+    equal((found[other].topics, only(found[group]).offset), ([], 4))
+    equal([brokers("delete_topics", 6, identities=[each], timeout_ms=60000).topics[0].error
+           for each in ({"id_low": 77}, {"name": topic, "id_low": 77}, {}, {"name": topic})],
+          ["UNKNOWN_TOPIC_ID", "INVALID_REQUEST", "INVALID_REQUEST", "OK"])
 
 
 @case

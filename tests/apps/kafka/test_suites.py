@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Selections of the test suites of franz-go, librdkafka and kafka-python. With --kafka, a real broker takes them."""
+import importlib
 import os
 import re
 import subprocess
@@ -59,6 +60,16 @@ def librdkafka(brokers):
                      LD_LIBRARY_PATH="../src:../src-cpp", **only) >= len(part), f"too few of {part} ran")
 
 
+def kafka_python_may_pin_any_release(brokers):
+    """With an `api_version` up to the release that it infers, it sends that release's highest versions."""
+    sys.path.insert(0, python_libraries())
+    tables = importlib.import_module("kafka.protocol.broker_version_data")
+    offered = brokers("api_versions", 0).apis
+    release = tables.infer_broker_version_from_api_versions({api.key: (0, api.max) for api in offered})
+    lacking = [api.key for api in offered if tables.BROKER_API_VERSIONS[release].get(api.key, (0, 0))[1] > api.max]
+    check(not lacking, f"it takes the broker for {release}, which has higher versions of the requests {lacking}")
+
+
 def kafka_python(brokers):
     """It expects one broker. Its source archive lacks the module that starts one."""
     while len(brokers.gateways) > 1:
@@ -77,5 +88,5 @@ def kafka_python(brokers):
 
 
 if __name__ == "__main__":
-    sys.exit(run_cases([franz_go, librdkafka, kafka_python], partitions=4, rebalance_delay_ms=REBALANCE_DELAY_MS,
-                       window="16MiB", arena="64MiB"))
+    sys.exit(run_cases([franz_go, librdkafka, kafka_python_may_pin_any_release, kafka_python], partitions=4,
+                       rebalance_delay_ms=REBALANCE_DELAY_MS, window="16MiB", arena="64MiB"))

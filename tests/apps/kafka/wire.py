@@ -30,6 +30,7 @@ with open(ROOT + "/apps/kafka/protocol/messages.txt", encoding="ascii") as table
 with open(ROOT + "/apps/kafka/protocol/errors.h", encoding="ascii") as table:
     ERRORS = {int(row[2][:-1]): row[0][6:] for row in map(str.split, table) if row[1:2] == ["="]}
 APIS = {line.words[2]: line for line in LINES if line.words[0] == "api"}
+USUAL = {"find_coordinator": 3, "offset_fetch": 7, "delete_topics": 5}  # later versions have other fields
 
 
 def definitions(lines):
@@ -100,7 +101,7 @@ class Input:
 
 class Dialect:
     def __init__(self, api, version):
-        self.api, self.version = api, int(api.words[3]) if version is None else version
+        self.api, self.version = api, USUAL.get(api.words[2], int(api.words[3])) if version is None else version
         self.is_flexible = len(api.words) > 4 and self.version >= int(api.words[5])
 
     def fields(self, layout):
