@@ -187,13 +187,13 @@ static int cluster_catalogue(struct request_table *requests, uint32_t leaves,
                              unsigned why_bytes)
 {
     const struct node_catalogue *tail = requests->logs->catalogue->tail;
-    struct node_catalogue *raised = &requests->admin->raised;
     *ret_catalogue = tail;
     if (catalogue_has_nodes(tail))
         return LEAT_OK;
     int rc = raise_check(requests, leaves, why, why_bytes);
     if (rc != LEAT_OK)
         return rc;
+    struct node_catalogue *raised = &requests->admin->raised;
     catalogue_copy(raised, tail);
     while (rc == LEAT_OK && !catalogue_has_nodes(raised)) {
         struct leat_cluster_payload payload = raise_step(requests, raised);
