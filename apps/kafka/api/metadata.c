@@ -129,6 +129,7 @@ void handle_find_coordinator(struct request *request, const struct find_coordina
             coordinator_find(request, is_current, asked->type, asked->key);
         *answer =
             (struct find_coordinator_response){one.error, one.node, one.host, .port = one.port};
+        return;
     }
     POOL_ARRAY(&request->pool, answer->coordinators, asked->keys_count);
     for (size_t i = 0; i < asked->keys_count; i++)

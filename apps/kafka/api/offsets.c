@@ -175,6 +175,7 @@ void handle_offset_fetch(struct request *request, const struct offset_fetch_requ
         struct committed_group one = {0};
         group_fetch(request, is_current, *asked, &one);
         *answer = (struct offset_fetch_response){one.topics, one.topics_count, .error = one.error};
+        return;
     }
     POOL_ARRAY(&request->pool, answer->groups, asked->groups_count);
     for (size_t i = 0; i < asked->groups_count; i++) {
