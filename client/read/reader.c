@@ -608,7 +608,7 @@ int reader_advance(struct leat_reader *reader, struct leat_record *ret_record)
 
 uint64_t leat_reader_offset(const struct leat_reader *reader)
 {
-    if (reader->is_in_image)
+    if (reader->is_in_image || (reader->has_image && reader->pending == LEAT_ETRIMMED))
         return reader->image_offset;
     if (reader->task) /* it may have met a trim, which is not told yet */
         return reader->task_offset;

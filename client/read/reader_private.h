@@ -103,6 +103,7 @@ struct leat_reader {
     uint32_t keeps;                  /* of leat_reader_keep_compressed */
     struct leat_part stored;         /* the record that the last call gave; bytes NULL: none */
     struct leat_keyed_prefix prefix; /* of `stored`, if is_keyed */
+    bool has_image;                  /* a topic reader will fill a trim from it */
     bool is_in_image; /* a topic reader gives compacted records in its place, from this offset: */
     uint64_t image_offset;
 

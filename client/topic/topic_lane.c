@@ -24,6 +24,7 @@ int topic_lane_open(struct topic_lane *lane, const struct leat_topic *topic, uin
     if (rc != LEAT_OK)
         return rc;
     reader->image_offset = from == LEAT_FROM_OFFSET ? value : leat_reader_offset(reader);
+    reader->has_image = topic->images[partition] != 0;
     reader->store_until_ns = READER_STORE_PATIENT;
     reader_heed_verdicts(reader, 0);
     topic_lane_close(lane);

@@ -175,6 +175,9 @@ void stream_table_live(struct stream_life *life)
     if (leat_topic_reader_open(life->topic, LEAT_FROM_START, 0, LEAT_ACK_DURABLE, &reader) !=
         LEAT_OK)
         return;
+    if (leat_reader_offset(leat_topic_reader_of(reader, 0)) != 0)
+        world_fail("CP4",
+                   "a new reader reports an offset beyond the image that it has yet to read");
     for (uint64_t left = stream_any(200); left > 0 && streams.phase == STREAMS_RUNNING; left--) {
         int rc = table_read(reader, tables);
         if (rc != LEAT_OK && !stream_may_repeat(rc))
