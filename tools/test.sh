@@ -125,7 +125,7 @@ build_all() {
 }
 
 if [ "${stages[*]}" = short ]; then tools/deps.sh --tests; else tools/deps.sh --all-tests; fi
-toolchains=(go java java17 rust)
+toolchains=(go java java17 rust mysql)
 [ "${stages[*]}" = short ] || toolchains+=(java21 java25)
 for language in "${toolchains[@]}"; do tools/toolchain.sh "$language" >/dev/null || [ $? -eq 77 ]; done
 mkdir -p "$build_root"

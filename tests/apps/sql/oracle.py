@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A real MariaDB server, and a client that gives the same values for the text and the prepared protocol."""
+"""Real MySQL and MariaDB servers, and a client that gives the same values for the text and the prepared protocol."""
 import decimal
 import getpass
 import os
+import shutil
 import struct
 import subprocess
 from typing import NamedTuple
@@ -10,7 +11,9 @@ from typing import NamedTuple
 import pymysql
 from pymysql.constants import COMMAND, FIELD_TYPE, FLAG
 
+from clients import HERE, cached, run
 from gateways import check, wait_for
+from tap import Skip
 
 # MySQL rounds fractions of a second. MariaDB does so only in this mode.
 SQL_MODE = "STRICT_ALL_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_ZERO_DATE,NO_ZERO_IN_DATE,TIME_ROUND_FRACTIONAL"
@@ -27,6 +30,51 @@ class Field(NamedTuple):
     type: int
     flags: int
     scale: int
+
+
+class MySQL:
+    """MySQL 8.4 with named time zones. It listens only on a socket in the cluster's directory, and ends with it.
+
+    `options` go to mysqld. The user root has no password.
+    """
+
+    def __init__(self, cluster, *options):
+        found = subprocess.run([f"{HERE}/../../../tools/toolchain.sh", "mysql"], capture_output=True, text=True)
+        if found.returncode == 77:
+            raise Skip(found.stderr.splitlines()[-1])
+        check(found.returncode == 0, found.stderr)
+        self.programs = found.stdout.strip() + "/bin"
+        version = run(f"{self.programs}/mysqld", "--version").split(" Ver ")[1].split()[0]
+        data = shutil.copytree(cached(f"mysql {version}", self.initialize) + "/data", f"{cluster.dir}/mysql")
+        self.socket = os.path.join(data, "socket")
+        with open(data + ".log", "wb") as log:
+            self.process = subprocess.Popen([*self.command(data), f"--socket={self.socket}", *options],
+                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        cluster.helpers.append(self.process)
+        wait_for(self.is_ready, "MySQL to start", 90)
+
+    def command(self, data):
+        return [f"{self.programs}/mysqld", "--no-defaults", f"--user={getpass.getuser()}", f"--datadir={data}",
+                "--skip-networking", "--loose-mysqlx=0", "--skip-log-bin", "--performance-schema=0", "--tls-version=",
+                "--default-time-zone=+00:00", "--innodb-buffer-pool-size=64M", "--innodb-redo-log-capacity=16M",
+                "--innodb-log-buffer-size=4M", "--innodb-flush-log-at-trx-commit=0", "--innodb-flush-method=nosync",
+                "--innodb-doublewrite=0", "--innodb-file-per-table=0", "--innodb-stats-persistent=0",
+                "--innodb-use-native-aio=0", "--innodb-log-writer-threads=0", "--secure-file-priv=NULL"]
+
+    def initialize(self, folder):
+        with open(f"{folder}/zones.sql", "w", encoding="utf-8") as script:
+            script.write("USE mysql;\n" + run(f"{self.programs}/mysql_tzinfo_to_sql", "/usr/share/zoneinfo"))
+        run(*self.command(f"{folder}/data"), "--initialize-insecure", f"--init-file={script.name}")
+
+    def is_ready(self):
+        check(self.process.poll() is None, f"the server ended with {self.process.poll()}")
+        try:
+            return self.connect(None).close() is None
+        except pymysql.OperationalError:
+            return False
+
+    def connect(self, database="db", **options):
+        return pymysql.connect(unix_socket=self.socket, user="root", database=database, autocommit=True, **options)
 
 
 class MariaDB:
