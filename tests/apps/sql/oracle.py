@@ -59,7 +59,8 @@ class MySQL:
                 "--default-time-zone=+00:00", "--innodb-buffer-pool-size=64M", "--innodb-redo-log-capacity=16M",
                 "--innodb-log-buffer-size=4M", "--innodb-flush-log-at-trx-commit=0", "--innodb-flush-method=nosync",
                 "--innodb-doublewrite=0", "--innodb-file-per-table=0", "--innodb-stats-persistent=0",
-                "--innodb-use-native-aio=0", "--innodb-log-writer-threads=0", "--secure-file-priv=NULL"]
+                "--innodb-use-native-aio=0", "--innodb-log-writer-threads=0", "--secure-file-priv=NULL",
+                "--character-set-server=utf8mb4", "--collation-server=utf8mb4_general_ci"]
 
     def initialize(self, folder):
         with open(f"{folder}/zones.sql", "w", encoding="utf-8") as script:
