@@ -142,6 +142,11 @@ void fiber_cancel(struct fiber *fiber)
         wake(fiber, WAKE_CANCELED);
 }
 
+void fiber_hurry(struct fiber *fiber)
+{
+    fiber->deadline_ns = 0;
+}
+
 bool fiber_is_canceled(void)
 {
     return loop.running->is_canceled;

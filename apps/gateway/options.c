@@ -304,3 +304,8 @@ bool gateway_requires_tls(void)
 {
     return !gateway_settings.is_loopback && !gateway_settings.allows_insecure;
 }
+
+uint64_t gateway_connections_max(void)
+{
+    return gateway_settings.connections_max;
+}

@@ -123,6 +123,7 @@ struct gateway_address {
     uint16_t port;
 };
 
+uint64_t gateway_connections_max(void);
 /* Reads HOST:PORT, where the host is a name or an address. */
 bool gateway_address_parse(const char *text, struct gateway_address *ret_address);
 /* The gateway's end of a connection. With NULL, where it listens. */

@@ -53,12 +53,14 @@
     X(ER_UNKNOWN_TABLE, 1146, "42S02")                                                             \
     X(ER_LOCAL_FILES, 1148, "42000")                                                               \
     X(ER_PACKET_SIZE, 1153, "08S01")                                                               \
+    X(ER_UNKNOWN_KEY, 1176, "42000")                                                               \
     X(ER_UNKNOWN_VARIABLE, 1193, "HY000")                                                          \
     X(ER_LOCK_WAIT, 1205, "HY000")                                                                 \
     X(ER_ARGUMENTS, 1210, "HY000")                                                                 \
     X(ER_CONFLICT, 1213, "40001")                                                                  \
     X(ER_FOREIGN_KEY, 1215, "HY000")                                                               \
     X(ER_VARIABLE_VALUE, 1231, "42000")                                                            \
+    X(ER_VARIABLE_TYPE, 1232, "42000")                                                             \
     X(ER_UNSUPPORTED, 1235, "42000")                                                               \
     X(ER_OPERAND_COLUMNS, 1241, "21000")                                                           \
     X(ER_SUBQUERY_ROWS, 1242, "21000")                                                             \
@@ -84,12 +86,16 @@
     X(ER_OVERFLOW, 1690, "22003")                                                                  \
     X(ER_TRUNCATE_PARENT, 1701, "42000")                                                           \
     X(ER_READ_ONLY, 1792, "25006")                                                                 \
+    X(ER_UNKNOWN_ALGORITHM, 1800, "HY000")                                                         \
+    X(ER_UNKNOWN_LOCK, 1801, "HY000")                                                              \
     X(ER_NO_PARENT_TABLE, 1824, "HY000")                                                           \
     X(ER_DROP_REFERENCED, 1829, "HY000")                                                           \
     X(ER_MALFORMED, 1835, "HY000")                                                                 \
+    X(ER_ALGORITHM, 1846, "0A000")                                                                 \
     X(ER_TIMEOUT, 3024, "HY000")                                                                   \
     X(ER_JSON, 3141, "22032")                                                                      \
     X(ER_NEEDS_TLS, 3159, "HY000")                                                                 \
+    X(ER_LOCKED_NAME, 3568, "HY000")                                                               \
     X(ER_NOWAIT, 3572, "HY000")                                                                    \
     X(ER_DROP_PARENT, 3730, "HY000")                                                               \
     X(ER_CHECK, 3819, "HY000")

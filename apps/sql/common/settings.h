@@ -16,7 +16,8 @@ struct settings {
 };
 
 struct counters {
-    uint64_t statements, errors;
+    uint64_t start_ns;
+    uint64_t connections, statements, errors;
     uint64_t commits, records, conflicts, reruns;
 };
 

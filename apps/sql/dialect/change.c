@@ -144,6 +144,7 @@ static void update_or_delete(struct translator *translator, struct scope *scope)
 {
     struct parser *parser = translator->parser;
     struct change change = {0};
+    scope->hints = hints_after(parser, parser->token);
     translator->is_delete = token_is(parser->token++, "DELETE");
     take(parser, "LOW_PRIORITY");
     translator->ignores = take(parser, "IGNORE");
@@ -169,8 +170,8 @@ static void update_or_delete(struct translator *translator, struct scope *scope)
         change_by_rows(translator, &change);
         return;
     }
-    const char *name =
-        format(parser, "%q AS %q", translator->target->name, scope->sources[0].alias);
+    const char *name = format(parser, "%q AS %q%s", translator->target->name,
+                              scope->sources[0].alias, scope->sources[0].indexing);
     const char *sql = translator->is_delete
                           ? format(parser, "DELETE FROM %s%s%s", name, change.where, change.limit)
                           : format(parser, "UPDATE %s SET %s%s%s", name, store_print(translator, 0),

@@ -124,9 +124,9 @@ static const char *table_factor(struct translator *translator)
     }
     if (take(parser, "AS") || token_is_name(parser->token) || !source.alias)
         source.alias = expect_name(parser);
-    select_skip_hints(parser);
+    hints_parse(translator, &source);
     scope_add(translator, source);
-    return format(parser, "%s AS %q", sql, source.alias);
+    return format(parser, "%s AS %q%s", sql, source.alias, source.indexing);
 }
 
 const char *translate_tables(struct translator *translator)
@@ -136,12 +136,15 @@ const char *translate_tables(struct translator *translator)
     unsigned first = translator->scope->visible_count, left = first;
     string_add(parser, &sql, "%s", table_factor(translator));
     for (;;) {
+        /* SQLite keeps the order of a CROSS JOIN. */
+        bool is_ordered = translator->scope->joins_in_order || peek(parser, "STRAIGHT_JOIN");
         bool is_natural = take(parser, "NATURAL");
         const char *side = take_any(parser, "|LEFT|RIGHT|");
         unsigned right = translator->scope->visible_count;
         if (!side && !is_natural && take(parser, ",")) {
             left = right;
-            string_add(parser, &sql, ", %s", table_factor(translator));
+            string_add(parser, &sql, is_ordered ? " CROSS JOIN %s" : ", %s",
+                       table_factor(translator));
             continue;
         }
         if ((side ? take(parser, "OUTER") : take_any(parser, "|INNER|CROSS|") != NULL) || side ||
@@ -149,7 +152,8 @@ const char *translate_tables(struct translator *translator)
             expect(parser, "JOIN");
         else if (!take_any(parser, "|JOIN|STRAIGHT_JOIN|"))
             return sql.text;
-        string_add(parser, &sql, " %s JOIN %s", side, table_factor(translator));
+        string_add(parser, &sql, " %s JOIN %s", is_ordered && !side ? "CROSS" : side,
+                   table_factor(translator));
         translator->scope->has_outer_join |= side != NULL;
         bool is_right_join = side && word_in(side, "|RIGHT|");
         /* In MySQL a comma binds less tightly than JOIN, and in SQLite equally. */
@@ -231,12 +235,18 @@ static void plain_select(struct translator *translator, struct select *select)
 {
     struct parser *parser = translator->parser;
     struct string tail = {0};
+    const struct token *keyword = parser->token;
     expect(parser, "SELECT");
+    select->scope.hints = hints_after(parser, keyword);
+    select->scope.joins_in_order =
+        select->scope.hints && has_words(select->scope.hints, "JOIN_FIXED_ORDER ( )");
     select->compares_rows = !take(parser, "ALL") && take_any(parser, "|DISTINCT|DISTINCTROW|");
     select->head = select->compares_rows ? "SELECT DISTINCT " : "SELECT ";
     while (take_any(parser, "|SQL_NO_CACHE|SQL_CACHE|STRAIGHT_JOIN|HIGH_PRIORITY|SQL_BIG_RESULT|"
                             "SQL_SMALL_RESULT|SQL_BUFFER_RESULT|"))
         continue;
+    while (++keyword < parser->token)
+        select->scope.joins_in_order |= token_is(keyword, "STRAIGHT_JOIN");
     const struct token *list = parser->token, *from = select_find_from(list), *after = NULL;
     if (from) {
         parser->token = from + 1;
@@ -388,7 +398,7 @@ static const char *query(struct translator *translator, struct table *result, co
     string_add(parser, &sql, "%s", translate_order(translator));
     select_check_groups(parser, select);
     string_add(parser, &sql, "%s", translate_limit(translator));
-    select_skip_locks(parser);
+    select_parse_locks(parser, translator->scope);
     *result = select->result;
     translator->scope = outer;
     translator->common_count = common_count;

@@ -63,9 +63,13 @@ struct expression expression_column(struct translator *translator, const struct 
                                     const struct column *column)
 {
     const char *alias = source->sql_alias ? source->sql_alias : source->alias;
-    const char *sql = translator->is_check
-                          ? format(translator->parser, "%q", column->name)
-                          : format(translator->parser, "%q.%q", alias, column->name);
+    const char *sql =
+        translator->is_check
+            ? format(translator->parser, "%q", column->name)
+            : format(translator->parser,
+                     source->hidden && source->hidden[column - source->table->columns] ? "(+%q.%q)"
+                                                                                       : "%q.%q",
+                     alias, column->name);
     struct expression result = {sql, column->type, .column = column, .source = source};
     result.type.strength = STRENGTH_COLUMN;
     return result;

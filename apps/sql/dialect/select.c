@@ -72,7 +72,8 @@ bool select_star(struct translator *translator, struct select *select)
         return false;
     }
     for (unsigned i = before; i < select->result.column_count; i++)
-        string_add(parser, &columns, i > before ? ", %s" : "%s", select->items[i].sql);
+        string_add(parser, &columns, i > before ? ", %q.%q" : "%q.%q",
+                   select->items[i].source->alias, select->items[i].column->name);
     *PARSER_APPEND(parser, translator->stars, translator->star_count) =
         (struct star){first, parser->token, columns.text};
     return true;
@@ -251,25 +252,23 @@ const struct token *select_find_from(const struct token *token)
     return NULL;
 }
 
-void select_skip_hints(struct parser *parser)
+static void parse_locked_table(struct parser *parser, const struct scope *scope)
 {
-    while (take_any(parser, "|USE|FORCE|IGNORE|")) {
-        if (!take(parser, "INDEX (") && !take(parser, "KEY ("))
-            parser_syntax(parser);
-        while (!take(parser, ")")) {
-            expect_label(parser);
-            take(parser, ",");
-        }
-    }
+    const char *database, *name = expect_qualified(parser, &database);
+    for (unsigned i = 0; i < scope->source_count; i++)
+        if (strcasecmp(scope->sources[i].alias, name) == 0 ||
+            strcmp(scope->sources[i].alias, "leat_query") == 0)
+            return;
+    parser_fail(parser, ER_LOCKED_NAME, "Unresolved table name `%s` in locking clause.", name);
 }
 
-void select_skip_locks(struct parser *parser)
+void select_parse_locks(struct parser *parser, const struct scope *scope)
 {
     if (!take(parser, "FOR UPDATE") && !take(parser, "FOR SHARE") &&
         !take(parser, "LOCK IN SHARE MODE"))
         return;
     for (bool more = take(parser, "OF"); more; more = take(parser, ","))
-        expect_name(parser);
+        parse_locked_table(parser, scope);
     if (!take(parser, "SKIP LOCKED"))
         take(parser, "NOWAIT");
 }

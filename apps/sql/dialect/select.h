@@ -47,8 +47,7 @@ void select_check_groups(struct parser *parser, const struct select *select);
 
 /* The FROM of the SELECT whose list begins at the token, or NULL. */
 const struct token *select_find_from(const struct token *token);
-void select_skip_hints(struct parser *parser);
 /* The caller makes a transaction that locks rows the writer. */
-void select_skip_locks(struct parser *parser);
+void select_parse_locks(struct parser *parser, const struct scope *scope);
 
 #endif

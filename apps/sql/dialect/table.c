@@ -443,6 +443,10 @@ bool table_parse_option(struct parser *parser, struct table *table, bool *has_co
     take(parser, "=");
     if (word_in(option, "|AUTO_INCREMENT|"))
         table->next_auto = expect_number(parser, INT64_MAX);
+    else if (word_in(option, "|ALGORITHM|"))
+        table->algorithm = expect_label(parser);
+    else if (word_in(option, "|LOCK|"))
+        table->lock = expect_label(parser);
     else if (word_in(option, "|COMMENT|"))
         table->comment = expect_label(parser);
     else if (parser->token->kind == TOKEN_NUMBER && !word_in(option, "|ENGINE|"))

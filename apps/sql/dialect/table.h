@@ -58,7 +58,8 @@ struct table {
     unsigned key_count;
     const char *query; /* of a view, as MySQL text */
     const char *comment;
-    uint64_t next_auto; /* the option AUTO_INCREMENT; not stored here */
+    uint64_t next_auto;           /* the option AUTO_INCREMENT; not stored here */
+    const char *algorithm, *lock; /* the options of a change; NULL: not given */
     const char *definition;
     enum collation collation; /* the default of its text columns */
     bool is_used;             /* of a WITH clause: a query has named it */

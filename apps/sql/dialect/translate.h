@@ -45,6 +45,8 @@ struct source {
     const char *alias;
     const char *sql_alias; /* if SQLite knows it by another name */
     const struct table *table;
+    const char *indexing; /* SQLite's clause for its index hints, or NULL */
+    const bool *hidden;   /* for each column: no index may be used for it; NULL: none */
 };
 
 /* A column that `*` or a name without a table can mean. */
@@ -63,6 +65,8 @@ struct scope {
     const struct expression *items;
     struct expression *groups; /* the terms of GROUP BY */
     unsigned group_count;
+    const struct token *hints; /* of the comment after its keyword, or NULL */
+    bool joins_in_order;
     bool has_outer_join;
     bool prefers_aliases;
     bool is_grouped;                /* by GROUP BY, or by an aggregate */
@@ -275,6 +279,15 @@ struct expression expression_time_difference(struct translator *translator, stru
 /* Returns false if the function is none of this file's. */
 bool expression_time_call(struct translator *translator, const struct arguments *call,
                           struct expression *ret_expression);
+
+/* ---- hints.c ---- */
+
+/* The tokens of the optimizer hints that follow a keyword, or NULL. */
+const struct token *hints_after(struct parser *parser, const struct token *keyword);
+/* Their limit in milliseconds, or 0. Fails if they set a variable that would change the result. */
+uint32_t hints_time_limit(struct parser *parser, const struct token *keyword);
+/* Parses the index hints of a table of the present scope. */
+void hints_parse(struct translator *translator, struct source *source);
 
 /* ---- scope.c ---- */
 

@@ -61,7 +61,8 @@ static bool may_continue(struct engine *engine, uint64_t now_ns)
     if (!engine->is_ending && (fiber_is_canceled() || engine->is_killed))
         fault_set(&engine->fault, ER_INTERRUPTED, "Query execution was interrupted");
     else if (now_ns > engine->deadline_ns)
-        fault_set(&engine->fault, ER_TIMEOUT, "The statement ran longer than --statement-ms (%llu)",
+        fault_set(&engine->fault, ER_TIMEOUT,
+                  "The statement ran longer than --statement-ms (%llu) or its max_execution_time",
                   (unsigned long long)settings.statement_ms);
     else
         return !engine->view.is_lost;

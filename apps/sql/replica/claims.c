@@ -4,6 +4,7 @@
  */
 #include "replica/claims.h"
 
+#include <assert.h>
 #include <string.h>
 
 #define TURN_NS        (10 * NS_PER_MS) /* after which a busy gateway lets a waiting one write */
@@ -41,13 +42,20 @@ static void give_turn(struct claims *claims, uint64_t gateway)
                 (--claims->waiting_count - i) * sizeof(gateway));
     claims->holder = gateway;
     claims->is_closing = false;
+    claims->busy_ns = claims->writer = 0;
     claims->began_ns = claims->passed_ns = claims->announced_ns = 0;
     if (gateway == claims->me)
         claims->asked_ns = 0;
 }
 
-static void apply_want(struct claims *claims, uint64_t gateway)
+static void apply_want(struct claims *claims, const struct claim *claim)
 {
+    uint64_t gateway = claim->subject, now_ns = clock_ns();
+    if (now_ns - claims->wanted_ns > claims->timeout_ns)
+        claims_hear(claims); /* the holder may have stopped answering */
+    claims->wanted_ns = now_ns;
+    if (gateway != claims->me && !claim->is_modest)
+        claims->insisted_ns = now_ns;
     if (gateway == claims->me) {
         claims->is_asking = false;
         claims->silent_rounds++;
@@ -61,6 +69,15 @@ static void apply_want(struct claims *claims, uint64_t gateway)
         if (gateway == claims->me)
             claims_hear(claims); /* the holder had no reason to speak before */
     }
+}
+
+static void apply_pass(struct claims *claims, const struct claim *claim)
+{
+    give_turn(claims, claim->subject);
+    if (claim->subject != claim->object)
+        return;
+    claims->busy_ns = claims->heard_ns;
+    claims->writer = (uint32_t)claim->writer;
 }
 
 static void apply_lock(struct claims *claims, const struct claim *claim, uint64_t now_ns)
@@ -82,11 +99,11 @@ void claims_apply(struct claims *claims, const struct claim *claim,
                   const struct leat_command *command)
 {
     if (claim->kind == CLAIM_WANT)
-        apply_want(claims, claim->subject);
+        apply_want(claims, claim);
     else if (claim->kind != CLAIM_PASS)
         apply_lock(claims, claim, command->time_ns);
     else if (claim->object == claims->holder)
-        give_turn(claims, claim->subject);
+        apply_pass(claims, claim);
     if (command->user)
         queue_wake(&claims->lockers, (uintptr_t)command->user, WAKE_OK);
 }
@@ -117,8 +134,10 @@ static int end_turn(struct claims *claims, struct leat_service *service, struct 
     /* Passing the turn to itself shows that the gateway is alive. */
     if (!claims->announced_ns)
         claims->announced_ns = now_ns;
-    if (now_ns - claims->announced_ns < silence_ns(claims) / 5)
+    if (now_ns - claims->announced_ns < silence_ns(claims) / 5 ||
+        now_ns > claims->wanted_ns + 2 * claims->timeout_ns) /* the others have given up */
         return 0;
+    pass.writer = demand.writer;
     claims->announced_ns = now_ns;
     return send_claim(claims, service, pass);
 }
@@ -144,7 +163,9 @@ int claims_flush(struct claims *claims, struct leat_service *service, struct dem
         return 0;
     claims->asked_ns = now_ns;
     claims->is_asking = true;
-    return send_claim(claims, service, (struct claim){.kind = CLAIM_WANT, .subject = claims->me});
+    return send_claim(
+        claims, service,
+        (struct claim){.kind = CLAIM_WANT, .subject = claims->me, .is_modest = !demand.insists});
 }
 
 bool claims_admit_writer(const struct claims *claims)
@@ -160,7 +181,7 @@ void claims_save(const struct claims *claims, struct gateway_buffer *out)
     buffer_add(out, &claim, claims->holder ? sizeof(claim) : 0);
     for (const struct named_lock *lock = claims->locks; lock < claims->locks + claims->lock_count;
          lock++) {
-        claim = (struct claim){CLAIM_MAGIC, CLAIM_LOCK, lock->owner, lock->name, lock->end_ns};
+        claim = (struct claim){CLAIM_MAGIC, CLAIM_LOCK, lock->owner, lock->name, {lock->end_ns}};
         buffer_add(out, &claim, sizeof(claim));
     }
 }
@@ -197,18 +218,24 @@ uint64_t claims_lock_end(const struct claims *claims, uint64_t name)
 
 uint64_t claims_owner_of(const struct claims *claims, uint32_t connection)
 {
-    return hash_bytes(claims->me, &connection, sizeof(connection)) | 1;
+    assert(connection <= INT32_MAX);
+    return (claims->me | 1) << 32 | connection << 1;
 }
 
-bool claims_lock_out(const struct claims *claims, uint32_t connection, uint64_t first,
-                     uint64_t last)
+uint32_t claims_connection_of(uint64_t owner)
+{
+    return owner & 1 ? 0 : (uint32_t)owner >> 1;
+}
+
+uint64_t claims_lock_out(const struct claims *claims, uint32_t connection, uint64_t first,
+                         uint64_t last)
 {
     for (const struct named_lock *lock = claims->locks; lock < claims->locks + claims->lock_count;
          lock++)
         if (lock->name >= first && lock->name <= last &&
             lock->owner != claims_owner_of(claims, connection))
-            return true;
-    return false;
+            return lock->owner;
+    return 0;
 }
 
 uint32_t claims_send_lock(struct claims *claims, struct leat_service *service, enum claim_kind kind,

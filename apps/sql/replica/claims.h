@@ -46,6 +46,10 @@ struct claims {
     uint64_t heard_ns;                          /* of the holder */
     unsigned silent_rounds; /* requests of this gateway that were applied since then */
     bool is_asking;         /* its last request has not been applied */
+    uint64_t wanted_ns;     /* when any request was last applied */
+    uint64_t insisted_ns;   /* and one of another gateway that was not modest */
+    uint64_t busy_ns;       /* when the holder last kept the turn against a request; 0: not yet */
+    uint32_t writer;        /* the connection that it named then; 0: none */
     uint32_t tickets;
     struct queue lockers; /* wait for their tickets */
     struct queue blocked; /* wait for any change of the locks */
@@ -55,6 +59,8 @@ struct claims {
 struct demand {
     bool has_waiters;
     bool is_writing; /* there is a writer, or commits that are not appended yet */
+    bool insists;    /* a waiter is not modest */
+    uint32_t writer; /* its connection; 0: none */
 };
 
 void claims_apply(struct claims *claims, const struct claim *claim,
@@ -77,9 +83,11 @@ uint64_t claims_lock_owner(const struct claims *claims, uint64_t name);
 uint64_t claims_lock_end(const struct claims *claims, uint64_t name);
 /* The owner that stands for one of this gateway's connections. */
 uint64_t claims_owner_of(const struct claims *claims, uint32_t connection);
-/* Whether another connection has a lock with a name from `first` to `last`. */
-bool claims_lock_out(const struct claims *claims, uint32_t connection, uint64_t first,
-                     uint64_t last);
+/* The connection that an owner stands for. 0: it is one of release 0.3, which does not tell. */
+uint32_t claims_connection_of(uint64_t owner);
+/* The owner of another connection's lock with a name from `first` to `last`, or 0. */
+uint64_t claims_lock_out(const struct claims *claims, uint32_t connection, uint64_t first,
+                         uint64_t last);
 /* Appends CLAIM_LOCK or CLAIM_UNLOCK. Returns the ticket to wait for in `lockers`, or 0. */
 uint32_t claims_send_lock(struct claims *claims, struct leat_service *service, enum claim_kind kind,
                           uint64_t name, uint64_t owner);

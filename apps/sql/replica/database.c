@@ -21,8 +21,10 @@
 #define GROUPS_IN_FLIGHT 2u /* later commits wait, and share the next record */
 #define FENCE_NS         (2000 * NS_PER_MS)
 #define OLD_IMAGES_MAX   (1u << 20) /* 4 GiB of disk that only old views need */
+#define COMMITS_OFFSET   24u
 #define COOKIE_OFFSET    40u
 #define FORMAT_OFFSET    60u
+#define SURVEYS_OFFSET   68u /* SQLite's application_id */
 
 /* ---- views ---- */
 
@@ -148,6 +150,28 @@ uint32_t database_cookie(struct database *database, uint64_t version)
 uint32_t database_format(struct database *database, uint64_t version)
 {
     return header_field(database, version, FORMAT_OFFSET);
+}
+
+uint32_t database_surveys(struct database *database, uint64_t version)
+{
+    return header_field(database, version, SURVEYS_OFFSET);
+}
+
+static uint32_t growth(struct database *database, uint64_t from, uint64_t to, unsigned offset)
+{
+    return header_field(database, to, offset) - header_field(database, from, offset);
+}
+
+/* DB6: a commit of statistics raises each of the three fields by one. */
+enum difference database_difference(struct database *database, uint64_t from, uint64_t to)
+{
+    if (from == to)
+        return DIFFERS_NOT;
+    uint32_t surveys = growth(database, from, to, SURVEYS_OFFSET);
+    if (growth(database, from, to, COOKIE_OFFSET) != surveys)
+        return DIFFERS_IN_SCHEMA;
+    return surveys && growth(database, from, to, COMMITS_OFFSET) == surveys ? DIFFERS_NOT
+                                                                            : DIFFERS_IN_ROWS;
 }
 
 /* Discards everything above the applied state. */
@@ -315,7 +339,9 @@ void database_flush(struct database *database, uint64_t now_ns)
         append_fence(database, now_ns);
     struct demand demand = {database->writers.first || database->is_writer_woken,
                             database->writer || database->sending ||
-                                (!database->is_staged && database->sealed != database->store.top)};
+                                (!database->is_staged && database->sealed != database->store.top),
+                            database->insisting_count > 0,
+                            database->writer ? database->writer->connection : 0};
     int error = database->is_restoring
                     ? 0
                     : claims_flush(&database->claims, database->service, demand, now_ns);
@@ -555,5 +581,6 @@ void database_free(struct database *database)
     store_free(&database->store);
     gateway_buffer_release(&database->record);
     gateway_buffer_release(&database->snapshot_claims);
+    gateway_buffer_release(&database->upkeep.tallies);
     free(database);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * One replicated database: its pages, the views that transactions have of them, and the replay of
- * its log. docs/internals/sql.md explains the protocol and the rules DB1 to DB5.
+ * its log. docs/internals/sql.md explains the protocol and the rules DB1 to DB6.
  *
  * The store's layers are, from the bottom: applied ones; then either another gateway's unfinished
  * transaction, or this gateway's unconfirmed commits and above them the writer's changes.
@@ -20,8 +20,18 @@ struct view {
     uint64_t version;
     uint64_t base;       /* the last committed version that it includes */
     uint32_t page_count; /* of a reader */
+    uint32_t connection; /* that uses it; 0: the gateway itself */
     bool is_writer;
     bool is_lost; /* its pages are gone; it can only be closed */
+};
+
+/* When this gateway next surveys the tables (statistics.c). */
+struct upkeep {
+    struct gateway_buffer tallies;
+    bool is_used;    /* by a statement, since the gateway started */
+    bool is_current; /* nothing has called for a survey since the last one began */
+    bool has_counted;
+    uint64_t next_ns;
 };
 
 struct database {
@@ -46,9 +56,11 @@ struct database {
     uint64_t progress_ns; /* when a record was last applied or a fence sent */
     bool has_new_records; /* the log has records that release 0.2.0 cannot read */
     struct claims claims;
+    struct upkeep upkeep;
 
     struct view *views, *writer;
     bool is_writer_woken;
+    unsigned insisting_count; /* waiting writers for which an idle one is rolled back */
     struct queue writers, commits, barriers;
     uint64_t barriers_begun, barriers_ended;
 
@@ -101,6 +113,11 @@ uint32_t view_page_count(const struct view *view);
 uint32_t database_cookie(struct database *database, uint64_t version);
 /* SQLite's user_version. */
 uint32_t database_format(struct database *database, uint64_t version);
+/* The number of commits that have changed only statistics (DB6). */
+uint32_t database_surveys(struct database *database, uint64_t version);
+enum difference { DIFFERS_NOT, DIFFERS_IN_ROWS, DIFFERS_IN_SCHEMA };
+/* What may have changed between two versions, apart from statistics. */
+enum difference database_difference(struct database *database, uint64_t from, uint64_t to);
 /* Whether other gateways' records must be applied without delay. */
 bool database_is_contended(const struct database *database);
 

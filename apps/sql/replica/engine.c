@@ -205,8 +205,10 @@ static int authorize(void *context, int action, const char *first, const char *s
     (void)schema;
     (void)trigger;
     if (action == SQLITE_PRAGMA)
-        return word_in(first, "|INTEGRITY_CHECK|FOREIGN_KEY_CHECK|USER_VERSION|WRITABLE_SCHEMA|"
-                              "IGNORE_CHECK_CONSTRAINTS|")
+        return word_in(
+                   first,
+                   "|INTEGRITY_CHECK|FOREIGN_KEY_CHECK|USER_VERSION|WRITABLE_SCHEMA|"
+                   "IGNORE_CHECK_CONSTRAINTS|INDEX_LIST|INDEX_XINFO|APPLICATION_ID|SCHEMA_VERSION|")
                    ? SQLITE_OK
                    : SQLITE_DENY;
     if (action == SQLITE_FUNCTION)
@@ -262,8 +264,12 @@ static int add_table(void *context, const struct value *row, unsigned count, str
         return fault->code;
     }
     if (row[0].length == 0) { /* the database's own row */
-        engine->schema.collation =
-            collation_find(arena, parser_copy(arena, row[1].bytes, row[1].length));
+        char *options = parser_copy(arena, row[1].bytes, row[1].length);
+        char *mark = strchrnul(options, ' ');
+        engine->honours_isolation = strcmp(mark, ISOLATION_MARK) == 0;
+        if (engine->honours_isolation)
+            *mark = 0;
+        engine->schema.collation = collation_find(arena, options);
         return 0;
     }
     struct table table = table_load(arena, parser_copy(arena, row[0].bytes, row[0].length),
@@ -278,6 +284,7 @@ int engine_load_schema(struct engine *engine, struct fault *fault)
     parser_free(&engine->schema_arena);
     parser_init(&engine->schema_arena, SCHEMA_BYTES_MAX);
     engine->schema = (struct schema){0};
+    engine->honours_isolation = false;
     struct request request = {"SELECT name, definition FROM " SCHEMA_TABLE " ORDER BY name",
                               .on_row = add_table, .context = engine};
     return engine->cookie == 0 ? 0 : engine_run(engine, &request, fault);

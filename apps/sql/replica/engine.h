@@ -15,6 +15,9 @@
 #define ATTEMPTS_MAX   16u
 #define FORMAT_VERSION 2u /* SQLite's user_version; release 0.2.0 left it 0 */
 
+/* It can follow the collation in the database's row of SCHEMA_TABLE. */
+#define ISOLATION_MARK " LEAT_ISOLATION=requested"
+
 struct sqlite3_value;
 
 /* What the last statement did to the rows of its own table. */
@@ -56,6 +59,7 @@ struct engine {
     struct schema schema;
     struct parser schema_arena;
     uint32_t cookie, format;
+    bool honours_isolation;      /* the database has ISOLATION_MARK */
     const struct table *altered; /* leat_store's table beyond the schema's last */
     struct plan {
         char *sql;

@@ -46,7 +46,11 @@ struct claim {
     uint32_t magic;
     uint32_t kind;
     uint64_t subject, object;
-    uint64_t duration_ns; /* of a lock; in a snapshot, the log time at which it ends */
+    union {                   /* release 0.3 knows only the first, and sends 0 for the others */
+        uint64_t duration_ns; /* of a lock; in a snapshot, the log time at which it ends */
+        uint64_t is_modest;   /* of WANT: no idle writer is to be rolled back for it */
+        uint64_t writer;      /* of a PASS to the holder itself: the writer's connection, or 0 */
+    };
 };
 
 _Static_assert(sizeof(struct claim) == 32, "a claim has no padding");

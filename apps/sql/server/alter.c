@@ -56,7 +56,9 @@ void alter_store(struct session *session, const struct table *table)
 
 void alter_set_collation(struct session *session, enum collation collation)
 {
-    remember(session, "", collations[collation].name);
+    remember(session, "",
+             format(parser_of(session), "%s%s", collations[collation].name,
+                    session->statement.engine->honours_isolation ? ISOLATION_MARK : ""));
     alter_announce(session);
 }
 
@@ -208,6 +210,14 @@ static void check_new_keys(struct session *session, const struct table *old,
 
 /* ---- SQLite's tables ---- */
 
+static bool has_index(const struct index *indexes, unsigned count, const struct index *index)
+{
+    for (unsigned i = 0; i < count; i++)
+        if (strcmp(indexes[i].sql, index->sql) == 0)
+            return true;
+    return false;
+}
+
 /* Drops or creates the table's indexes that `except`, which may be NULL, does not have. */
 static void change_indexes(struct session *session, const struct table *owner,
                            const struct table *except, bool drops)
@@ -217,10 +227,7 @@ static void change_indexes(struct session *session, const struct table *owner,
     const struct index *indexes = table_indexes(parser, owner, &count);
     const struct index *others = except ? table_indexes(parser, except, &other_count) : NULL;
     for (unsigned i = 0; i < count; i++) {
-        unsigned same = 0;
-        while (same < other_count && strcmp(others[same].sql, indexes[i].sql) != 0)
-            same++;
-        if (same == other_count)
+        if (!has_index(others, other_count, &indexes[i]))
             statement_execute(session, drops ? format(parser, "DROP INDEX %q", indexes[i].name)
                                              : indexes[i].sql);
     }
@@ -459,6 +466,23 @@ static void update_children(struct session *session, const struct table *old,
     }
 }
 
+/* Of a change that copies no rows. */
+static enum effort effort_of(struct session *session, const struct table *old,
+                             const struct table *table)
+{
+    unsigned count, old_count;
+    const struct index *indexes = table_indexes(parser_of(session), table, &count);
+    const struct index *old_indexes = table_indexes(parser_of(session), old, &old_count);
+    for (unsigned i = 0; i < count; i++)
+        if (!has_index(old_indexes, old_count, &indexes[i]))
+            return EFFORT_READ;
+    for (const struct key *key = table->keys; key && key < table->keys + table->key_count; key++)
+        if ((key->kind == KEY_CHECK || (key->parent && session->checks_references)) &&
+            !has_key(old, key))
+            return EFFORT_READ;
+    return EFFORT_NONE;
+}
+
 void alter_replace(struct session *session, const struct table *old, struct table *table)
 {
     struct parser *parser = parser_of(session);
@@ -467,6 +491,7 @@ void alter_replace(struct session *session, const struct table *old, struct tabl
         alter_check_name(session, table->name);
     follow_parent(parser, table, old, table);
     bool is_copied = !keeps_rows(session, old, table);
+    algorithm_check(session, old, table, is_copied ? EFFORT_COPY : effort_of(session, old, table));
     if (!is_renamed && !is_copied && !table->next_auto &&
         strcmp(table_print(parser, table, true), old->definition) == 0)
         return;

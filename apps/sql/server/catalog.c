@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "leat/admin.h"
+#include "replica/statistics.h"
 #include "server/session.h"
 
 #define CHANGE_TIMEOUT_NS (12000ull * NS_PER_MS)
@@ -112,6 +113,8 @@ void catalog_flush(bool scans)
     bool is_contended = false;
     for (struct database *database = databases; database; database = database->next) {
         database_flush(database, now_ns);
+        if (scans)
+            statistics_poll(database, now_ns);
         is_contended |= database_is_contended(database);
     }
     gateway_follow(is_contended - follows);

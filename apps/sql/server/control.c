@@ -8,24 +8,39 @@
 
 #define SAVEPOINTS_MAX 65536u
 
+static void read_nothing(struct session *session)
+{
+    (void)session;
+}
+
+static void take_snapshot(struct session *session)
+{
+    transaction_run(session, ACCESS_READ, read_nothing);
+    session->transaction.is_guess = true;
+}
+
 static void begin(struct session *session)
 {
     struct parser *parser = &session->statement.parser;
-    bool is_read_only = session->is_read_only;
+    bool is_read_only = session->is_read_only, wants_snapshot = false;
     if (!take(parser, "BEGIN WORK") && !take(parser, "BEGIN")) {
         expect(parser, "START TRANSACTION");
         do {
             if (take(parser, "READ ONLY") || take(parser, "READ WRITE"))
                 is_read_only = token_is(parser->token - 1, "ONLY");
             else
-                take(parser, "WITH CONSISTENT SNAPSHOT");
+                wants_snapshot |= take(parser, "WITH CONSISTENT SNAPSHOT");
         } while (take(parser, ","));
     }
     expect_end(parser);
     transaction_commit(session);
     table_locks_release(session);
-    session->transaction.is_open = true;
+    transaction_begin(session);
     session->transaction.is_read_only = is_read_only;
+    if (!wants_snapshot || !session->statement.database || statement_try(session, take_snapshot))
+        return;
+    transaction_rollback(session);
+    parser_throw(parser);
 }
 
 /* Runs statement.work. As in InnoDB, a rollback does not take back AUTO_INCREMENT values. */

@@ -107,14 +107,21 @@ static const char *describe(struct parser *parser, const struct system_table *ki
     return items.text;
 }
 
+static const struct system_table *find_kind(const struct system_table *kind, const char *name)
+{
+    while (kind->name && strcasecmp(kind->name, name) != 0)
+        kind++;
+    return kind;
+}
+
 const char *information_table(void *context, const char *name, struct table *ret_table)
 {
     struct session *session = context;
     struct statement *statement = &session->statement;
     struct parser *parser = &statement->parser;
-    struct listing listing = {session, parser, .kind = system_tables};
-    while (listing.kind->name && strcasecmp(listing.kind->name, name) != 0)
-        listing.kind++;
+    struct listing listing = {session, parser, .kind = find_kind(system_tables, name)};
+    if (!listing.kind->name)
+        listing.kind = find_kind(status_tables, name);
     if (!listing.kind->name)
         parser_fail(parser, ER_UNKNOWN_TARGET, "Unknown table '%s' in information_schema", name);
     if (!listing.kind->list || statement->only_describes) {

@@ -10,9 +10,7 @@
 #define CATALOG   "def"
 #define NO_NUMBER (-1)
 
-/* Each letter of `kinds` takes an argument. s: a string, or NULL; i: an int64_t, or NO_NUMBER. A
- * dash is NULL, and d the database. Columns after the last letter are NULL. */
-static void add_row(struct listing *listing, const char *kinds, ...)
+void add_row(struct listing *listing, const char *kinds, ...)
 {
     struct parser *parser = listing->parser;
     struct string *json = &listing->json;
@@ -53,19 +51,6 @@ static void list_databases(struct listing *listing, const struct table *none)
 {
     (void)none;
     add_row(listing, "d");
-}
-
-static void list_variables(struct listing *listing, const struct table *none)
-{
-    const char *name;
-    char text[SCALAR_TEXT_BYTES];
-    (void)none;
-    for (size_t i = 0; (name = variables_name(i)); i++) {
-        struct value value = variables_get(listing->session, name, true);
-        value = value.type == VALUE_NULL ? value_text("")
-                                         : type_format(&(struct type){0}, &value, text);
-        add_row(listing, "ss", name, parser_copy(listing->parser, value.bytes, value.length));
-    }
 }
 
 static void list_collations(struct listing *listing, const struct table *none)
@@ -381,7 +366,6 @@ const struct system_table system_tables[] = {
      "CATALOG_NAME,=SCHEMA_NAME,DEFAULT_CHARACTER_SET_NAME,DEFAULT_COLLATION_NAME,SQL_PATH,DEFAULT_"
      "ENCRYPTION",
      PER_DATABASE, list_schema},
-    {"SESSION_VARIABLES", "VARIABLE_NAME,VARIABLE_VALUE", PER_SERVER, list_variables},
     {"STATISTICS",
      OF_TABLE
      "#NON_UNIQUE,=INDEX_SCHEMA,INDEX_NAME,#SEQ_IN_INDEX,COLUMN_NAME,COLLATION,#CARDINALITY,#SUB_"
@@ -412,7 +396,6 @@ const struct system_table system_tables[] = {
     {.name = "ROUTINES",
      "SPECIFIC_NAME,ROUTINE_CATALOG,=ROUTINE_SCHEMA,ROUTINE_NAME,ROUTINE_TYPE," OF_TYPE
      "ROUTINE_DEFINITION,ROUTINE_COMMENT,DEFINER"},
-    {.name = "SESSION_STATUS", "VARIABLE_NAME,VARIABLE_VALUE"},
     {.name = "TRIGGERS",
      "TRIGGER_CATALOG,=TRIGGER_SCHEMA,TRIGGER_NAME,EVENT_MANIPULATION,=EVENT_OBJECT_SCHEMA,EVENT_"
      "OBJECT_TABLE,#ACTION_ORDER,ACTION_STATEMENT,ACTION_TIMING"},

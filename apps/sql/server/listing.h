@@ -24,7 +24,11 @@ struct system_table {
     void (*list)(struct listing *listing, const struct table *table);
 };
 
-/* Ends with an entry without a name. */
-extern const struct system_table system_tables[];
+/* Each letter of `kinds` takes an argument. s: a string, or NULL; i: an int64_t, or -1 for NULL. A
+ * dash is NULL, and d the database. Columns after the last letter are NULL. */
+void add_row(struct listing *listing, const char *kinds, ...);
+
+/* Each ends with an entry without a name. */
+extern const struct system_table system_tables[], status_tables[];
 
 #endif

@@ -62,13 +62,24 @@ static struct value unavailable(struct fault *fault)
     return value_text(NULL);
 }
 
+/* Returns false if the connection has closed. */
+static bool pause_for(struct session *session, const struct held_lock *lock)
+{
+    struct wait *wait = &session->statement.wait;
+    struct queue nobody = {0};
+    wait->blocker = claims_connection_of(owner_of(lock));
+    wait->awaited = AWAITS_NAME;
+    enum wake reason = queue_wait(&nobody, 0, clock_ns() + RETRY_NS);
+    wait->awaited = AWAITS_NOTHING;
+    return reason != WAKE_CANCELED;
+}
+
 static struct value acquire(struct session *session, struct held_lock *lock, double seconds,
                             struct fault *fault)
 {
     uint64_t deadline_ns =
         clock_ns() +
         (uint64_t)((seconds < 0 || seconds > WAIT_SECONDS_MAX ? WAIT_SECONDS_MAX : seconds) * 1e9);
-    struct queue nobody = {0};
     for (;;) {
         lock->renewed_ns = lock->confirmed_ns = clock_ns();
         if (!claim(lock, CLAIM_LOCK)) {
@@ -81,8 +92,12 @@ static struct value acquire(struct session *session, struct held_lock *lock, dou
         uint64_t again_ns =
             lock->renewed_ns + lock->database->claims.timeout_ns / RENEWALS_PER_TIMEOUT;
         do {
+            if (clock_ns() >= waits_limit(session, FIBER_FOREVER)) {
+                fault_set(fault, ER_TIMEOUT, "GET_LOCK waited beyond the max_execution_time");
+                return value_text(NULL);
+            }
             if (clock_ns() >= deadline_ns || session->statement.is_killed ||
-                queue_wait(&nobody, 0, clock_ns() + RETRY_NS) == WAKE_CANCELED)
+                !pause_for(session, lock))
                 return value_integer(0);
         } while (owner_of(lock) && clock_ns() < again_ns);
     }

@@ -17,8 +17,8 @@ static const struct gateway_option options[] = {
      &settings.statement_ms, 10, 86400000},
     {"statement-memory", "BYTES  the memory of a statement (256MiB)", NULL,
      &settings.statement_bytes, 8u << 20, 64ull << 30},
-    {"idle-write-ms", "MS  the longest that a writing transaction waits for its client (10000)",
-     NULL, &settings.idle_write_ms, 10, 86400000},
+    {"idle-write-ms", "MS  the longest that an idle writer keeps another waiting (10000)", NULL,
+     &settings.idle_write_ms, 10, 86400000},
     {"cache", "BYTES  the memory for the pages of all databases (128MiB)", NULL,
      &settings.cache_bytes, 1u << 20, 1ull << 40},
     {0},
@@ -61,6 +61,7 @@ static void tick(uv_timer_t *handle)
 {
     static unsigned ticks;
     (void)handle;
+    waits_watch(clock_ns());
     fibers_expire(clock_ns());
     locks_renew(clock_ns());
     if (ticks++ % TICKS_PER_SCAN == 0)
@@ -69,6 +70,7 @@ static void tick(uv_timer_t *handle)
 
 static int start(void)
 {
+    counters.start_ns = clock_ns();
     store_cache_init(settings.cache_bytes);
     fibers_init(on_ready);
     if (!engines_init(gateway_dir()) || catalog_start() != 0) {

@@ -123,10 +123,8 @@ static void alter(struct session *session, enum alteration alteration)
     } else {
         table_alter(parser, &table);
     }
-    while (index && take_any(parser, "|ALGORITHM|LOCK|")) {
-        take(parser, "=");
-        expect_label(parser);
-    }
+    while (index && peek_any(parser, "|ALGORITHM|LOCK|"))
+        table_parse_option(parser, &table, &(bool){false});
     if (alteration != ALTER_RENAME)
         expect_end(parser);
     table_finish(parser, &table);

@@ -119,6 +119,7 @@ void *session_opened(struct gateway_connection *connection)
         free(session);
         return NULL;
     }
+    counters.connections++;
     session->next = sessions;
     session->link = &sessions;
     if (sessions)

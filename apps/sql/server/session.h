@@ -30,6 +30,9 @@ struct transaction {
     bool is_open;
     bool is_read_only;
     bool is_doomed; /* it was rolled back, and the client does not know yet */
+    bool was_idle;  /* which is why it is doomed */
+    bool is_guess;  /* it has a snapshot of the default database, and has not used it */
+    bool asks_read_committed;
     bool has_written;
     struct gateway_buffer reads; /* to repeat if it becomes the writer */
     bool has_unlisted_reads;
@@ -48,6 +51,28 @@ struct hooks {
     struct value (*on_lock)(void *session, enum lock_action action, const struct value *name,
                             double seconds, struct fault *fault);
     void (*upgrade)(struct session *session);
+};
+
+/* The session's variables that limit a time. set.c has their names. */
+enum timeout {
+    TIMEOUT_ROW,
+    TIMEOUT_TABLE,
+    TIMEOUT_EXECUTION,
+    TIMEOUT_IDLE,
+    TIMEOUT_FILE,
+    TIMEOUT_SEND,
+    TIMEOUT_COUNT
+};
+
+/* How a statement waits for other connections. */
+struct wait {
+    bool locks_rows, locks_tables;
+    enum { PATIENCE_FULL, PATIENCE_SKIP_LOCKED, PATIENCE_NOWAIT } patience;
+    uint64_t query_end_ns; /* by max_execution_time; 0: none */
+    enum { AWAITS_NOTHING, AWAITS_WRITER, AWAITS_TABLE, AWAITS_NAME } awaited;
+    uint32_t blocker;              /* a connection of any gateway; 0: unknown */
+    uint64_t begin_ns, blocked_ns; /* since when it waits for any writer, and for this one */
+    bool gives_up;
 };
 
 /* The statement being executed. */
@@ -74,6 +99,7 @@ struct statement {
     bool has_new_snapshot; /* no earlier statement has read it */
     bool shares_locks;     /* it does not wait for the READ locks of others */
     uint64_t met_lock;     /* the name of another's lock, after which it runs again; 0: none */
+    struct wait wait;
     const struct hooks *hooks;
     void *work; /* for `body` */
     /* Of SHOW: information_schema lists only the statement's database, or only this table. */
@@ -118,6 +144,9 @@ struct session {
     struct gateway_buffer locked_tables; /* by LOCK TABLES */
     struct held_lock *locks;
     bool has_lost_lock;
+    bool reads_committed, next_reads_committed; /* asked for all transactions, and for the next */
+    uint64_t timeouts_ms[TIMEOUT_COUNT];        /* 0: not set */
+    time_t changed_at;                          /* when its last command began or ended */
     int64_t last_insert_id, row_count;
 
     struct transaction transaction;
@@ -213,7 +242,30 @@ void result_begin_names(struct session *session, const char *names);
 int result_row(void *context, const struct value *row, unsigned count, struct fault *fault);
 void result_add(struct session *session, const struct value *row);
 
+/* waits.c. `database` is the statement's. */
+/* Finds the statement's locking clauses and its time limit. */
+void waits_read_clauses(struct session *session);
+/* Now plus --statement-ms. */
+uint64_t waits_statement_end(void);
+/* The deadline, or the end of the query's max_execution_time if that is earlier. */
+uint64_t waits_limit(const struct session *session, uint64_t deadline_ns);
+/* Reports that the database is unavailable. `error` is a leat error, or 0. */
+_Noreturn void waits_fail(struct session *session, const struct database *database, int error);
+bool waits_is_ready(const struct database *database, uint64_t *ret_offset);
+void waits_for_barrier(struct session *session, struct database *database);
+enum wake waits_for_version(struct database *database, uint64_t version);
+/* Until no other session has a lock with a name from `first` to `last`. */
+void waits_for_unlock(struct session *session, uint64_t first, uint64_t last, uint64_t begin_ns);
+/* Until the session may become the writer. */
+void waits_for_turn(struct session *session, struct database *database);
+/* Until the writers before it have ended, and their commits are applied. */
+void waits_for_writers(struct session *session, struct database *database);
+/* Ends the waits that KILL, NOWAIT or SKIP LOCKED cut short. It runs at each tick. */
+void waits_watch(uint64_t now_ns);
+const char *waits_blocker(struct parser *parser, const struct wait *wait);
+
 /* transaction.c */
+void transaction_begin(struct session *session);
 /* Runs `body` with an engine for statement.database. It may run more than once. */
 void transaction_run(struct session *session, enum access access,
                      void (*body)(struct session *session));
@@ -265,6 +317,15 @@ void alter_copy(struct session *session, const struct table *old, const struct t
 void alter_store(struct session *session, const struct table *table);
 /* Makes every engine read the definitions again. */
 void alter_announce(struct session *session);
+
+/* algorithm.c: fails if the change's ALGORITHM or LOCK forbids what it does with the rows */
+enum effort { EFFORT_NONE, EFFORT_READ, EFFORT_COPY };
+void algorithm_check(struct session *session, const struct table *old, const struct table *table,
+                     enum effort effort);
+
+/* tuning.c: these statements, after their first words */
+void tuning_analyze(struct session *session);
+void tuning_alter_database(struct session *session);
 
 /* upgrade.c: converts a database of release 0.2.0 */
 void upgrade_database(struct session *session);

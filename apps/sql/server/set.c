@@ -3,9 +3,14 @@
  * The statement SET. A system variable takes only values that leat-sql honours, or that cannot
  * change the meaning of a statement.
  */
+#include <ctype.h>
+#include <math.h>
 #include <string.h>
 
 #include "server/session.h"
+
+#define TIMEOUT_SECONDS_MAX 31536000
+#define WEAK_ISOLATIONS     "|READ-COMMITTED|READ-UNCOMMITTED|"
 
 static void check_value(struct parser *parser, const struct system_variable *variable,
                         const char *text)
@@ -32,6 +37,48 @@ static void use_modes(struct session *session, const char *modes)
     session->checks_groups = strcasestr(modes, "ONLY_FULL_GROUP_BY") != NULL;
 }
 
+/* Returns false if the variable is no timeout. As in MySQL, a value is moved into its range. */
+static bool set_timeout(struct session *session, const char *name, struct value value)
+{
+    static const struct {
+        const char *name;
+        int64_t unit_ms, least, most;
+    } timeouts[TIMEOUT_COUNT] = {
+        [TIMEOUT_ROW] = {"innodb_lock_wait_timeout", 1000, 1, 1 << 30},
+        [TIMEOUT_TABLE] = {"lock_wait_timeout", 1000, 1, TIMEOUT_SECONDS_MAX},
+        [TIMEOUT_EXECUTION] = {"max_execution_time", 1, 0, UINT32_MAX},
+        [TIMEOUT_IDLE] = {"wait_timeout", 1000, 1, TIMEOUT_SECONDS_MAX},
+        [TIMEOUT_FILE] = {"net_read_timeout", 1000, 1, TIMEOUT_SECONDS_MAX},
+        [TIMEOUT_SEND] = {"net_write_timeout", 1000, 1, TIMEOUT_SECONDS_MAX},
+    };
+    size_t i = 0;
+    while (strcmp(timeouts[i].name, name) != 0)
+        if (++i == TIMEOUT_COUNT)
+            return false;
+    double asked = value.type == VALUE_NULL ? 0 : real_of(&value);
+    if (value.type != VALUE_INTEGER && !(asked >= 1))
+        parser_fail(&session->statement.parser, ER_VARIABLE_TYPE,
+                    "Incorrect argument type to variable '%s'", name);
+    int64_t number =
+        (int64_t)fmin(fmax(asked, (double)timeouts[i].least), (double)timeouts[i].most);
+    variables_store(session, name, true, value_integer(number));
+    session->timeouts_ms[i] = (uint64_t)(number * timeouts[i].unit_ms);
+    return true;
+}
+
+static bool set_isolation(struct session *session, const char *name, const char *level)
+{
+    if (!word_in(name, "|TRANSACTION_ISOLATION|TX_ISOLATION|"))
+        return false;
+    char *upper = parser_copy(&session->statement.parser, level, strlen(level));
+    for (char *letter = upper; *letter; letter++)
+        *letter = (char)toupper(*letter);
+    variables_store(session, "transaction_isolation", true, value_text(upper));
+    variables_store(session, "tx_isolation", true, value_text(upper));
+    session->reads_committed = session->next_reads_committed = word_in(level, WEAK_ISOLATIONS);
+    return true;
+}
+
 static void set_system(struct session *session, const char *name, struct value value)
 {
     struct parser *parser = &session->statement.parser;
@@ -46,6 +93,8 @@ static void set_system(struct session *session, const char *name, struct value v
     }
     check_value(parser, variable, text);
     name = variable->name;
+    if (set_timeout(session, name, value) || set_isolation(session, name, text))
+        return;
     if (strcmp(name, "autocommit") == 0 && value.integer && !session->autocommits)
         transaction_commit(session);
     if (strcmp(name, "collation_connection") == 0)
@@ -93,14 +142,15 @@ static void set_transaction(struct session *session, struct pending *list, bool 
 {
     struct parser *parser = &session->statement.parser;
     do {
-        if (take(parser,
-                 "ISOLATION LEVEL")) { /* every level gets serializability, which includes it */
+        if (take(parser, "ISOLATION LEVEL")) {
             const char *level = expect_label(parser);
             if (!word_in(level, "|SERIALIZABLE|"))
                 level = format(parser, "%s-%s", level, expect_label(parser));
             check_value(parser, variables_find_system(parser, "transaction_isolation"), level);
             if (is_for_session)
                 add(parser, list, "transaction_isolation", true, value_text(level));
+            else
+                session->next_reads_committed = word_in(level, WEAK_ISOLATIONS);
         } else if (is_for_session && (take(parser, "READ ONLY") || take(parser, "READ WRITE"))) {
             add(parser, list, "transaction_read_only", true,
                 value_integer(token_is(parser->token - 1, "ONLY")));

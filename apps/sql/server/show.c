@@ -14,7 +14,8 @@ struct view_of_listing {
     const char *others;
 };
 
-#define SHORT_COLUMNS "IS_NULLABLE `Null`, COLUMN_KEY `Key`, COLUMN_DEFAULT `Default`, EXTRA Extra"
+#define SHORT_COLUMNS   "IS_NULLABLE `Null`, COLUMN_KEY `Key`, COLUMN_DEFAULT `Default`, EXTRA Extra"
+#define PROCESS_COLUMNS ", USER User, HOST Host, DB db, COMMAND Command, TIME Time, STATE State, "
 #define INDEX_COLUMNS                                                                              \
     ", NON_UNIQUE Non_unique, INDEX_NAME Key_name, SEQ_IN_INDEX Seq_in_index, COLUMN_NAME "        \
     "Column_name, COLLATION Collation, CARDINALITY Cardinality, SUB_PART Sub_part, PACKED "        \
@@ -41,6 +42,10 @@ static const struct view_of_listing views[] = {
     {"DATABASES", OF_SERVER, "LEAT_DATABASES", "NAME", "Database", ""},
     {"VARIABLES", OF_SERVER, "SESSION_VARIABLES", "VARIABLE_NAME", "Variable_name",
      ", VARIABLE_VALUE Value"},
+    {"GLOBAL VARIABLES", OF_SERVER, "GLOBAL_VARIABLES", "VARIABLE_NAME", "Variable_name",
+     ", VARIABLE_VALUE Value"},
+    {"PROCESSLIST", OF_SERVER, "PROCESSLIST", "ID", "Id", PROCESS_COLUMNS "LEFT(INFO, 100) Info"},
+    {"FULL PROCESSLIST", OF_SERVER, "PROCESSLIST", "ID", "Id", PROCESS_COLUMNS "INFO Info"},
     {"STATUS", OF_SERVER, "SESSION_STATUS", "VARIABLE_NAME", "Variable_name",
      ", VARIABLE_VALUE Value"},
     {"COLLATION", OF_SERVER, "COLLATIONS", "COLLATION_NAME", "Collation",
@@ -67,7 +72,8 @@ static const struct view_of_listing *parse_view(struct parser *parser)
         {"FIELDS", "COLUMNS"}, {"FULL FIELDS", "FULL COLUMNS"}, {"INDEXES", "INDEX"},
         {"KEYS", "INDEX"},     {"SCHEMAS", "DATABASES"},        {"CHARSET", "CHARACTER SET"}};
     const char *words = "";
-    take_any(parser, "|SESSION|GLOBAL|");
+    if (!peek(parser, "GLOBAL VARIABLES"))
+        take_any(parser, "|SESSION|GLOBAL|");
     for (size_t i = 0; i < COUNT_OF(synonyms) && !words[0]; i++)
         if (take(parser, synonyms[i][0]))
             words = synonyms[i][1];
@@ -130,6 +136,8 @@ static void show_create_database(struct session *session)
         &statement->parser, "CREATE DATABASE %s%q /*!40100 DEFAULT CHARACTER SET %s COLLATE %s */",
         has_words(statement->first, "IF NOT EXISTS") ? "/*!32312 IF NOT EXISTS*/ " : "",
         statement->database, collation_charset(collation)->name, collations[collation].name);
+    if (statement->engine->honours_isolation)
+        text = format(&statement->parser, "%s /* LEAT_ISOLATION = 'requested' */", text);
     result_add(session, (struct value[]){value_text(statement->database), value_text(text)});
 }
 
@@ -203,6 +211,11 @@ void show_statement(struct session *session)
         statement->database = expect_name(parser);
         expect_end(parser);
         run(session, show_create_database);
+    } else if (take(parser, "SHOW REPLICA STATUS") || take(parser, "SHOW SLAVE STATUS")) {
+        expect_end(parser); /* no gateway follows a binary log */
+        result_begin_names(session, token_is(statement->first, "SHOW SLAVE")
+                                        ? "Slave_IO_State,Master_Host,#Seconds_Behind_Master"
+                                        : "Replica_IO_State,Source_Host,#Seconds_Behind_Source");
     } else if (take(parser, "SHOW WARNINGS")) {
         expect_end(parser);
         result_begin_names(session,

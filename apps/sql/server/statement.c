@@ -69,24 +69,6 @@ static void use(struct session *session)
     use_name(session, name);
 }
 
-static void select_statement(struct session *session)
-{
-    struct statement *statement = &session->statement;
-    const struct token *first = statement->first;
-    bool locks = has_words(first, "FOR UPDATE") || has_words(first, "FOR SHARE") ||
-                 has_words(first, "LOCK IN");
-    if (locks && statement->database && !statement->only_describes && has_words(first, "NOWAIT") &&
-        !transaction_is_writer(session) &&
-        catalog_find(session, statement->database, LEAT_MAY_APPEND)->writer)
-        parser_fail(&statement->parser, ER_NOWAIT,
-                    "Another transaction is the writer, and NOWAIT is set");
-    transaction_run(session,
-                    statement->only_describes ? ACCESS_PEEK
-                    : locks                   ? ACCESS_LOCK
-                                              : ACCESS_READ,
-                    execute_query);
-}
-
 static void other_statement(struct session *session)
 {
     struct parser *parser = &session->statement.parser;
@@ -101,6 +83,8 @@ static void other_statement(struct session *session)
         expect_end(parser);
     } else if (take(parser, "LOAD DATA")) {
         load_statement(session);
+    } else if (take(parser, "ALTER DATABASE") || take(parser, "ALTER SCHEMA")) {
+        tuning_alter_database(session);
     } else if (peek_any(parser, "|CREATE|DROP|ALTER|RENAME|TRUNCATE|")) {
         schema_statement(session);
     } else if (!control_statement(session)) {
@@ -121,11 +105,15 @@ static void dispatch(struct session *session)
     struct parser *parser = &statement->parser;
     bool has_table;
     parser->token = statement->first;
+    waits_read_clauses(session);
     statement->database = find_database(statement, &has_table);
     if (!has_table && (peek_query(parser) || peek_any(parser, "|SET|DO|")))
         statement->database = NULL;
     if (peek_query(parser))
-        select_statement(session);
+        transaction_run(session, statement->only_describes ? ACCESS_PEEK : ACCESS_READ,
+                        execute_query);
+    else if (take(parser, "ANALYZE"))
+        tuning_analyze(session);
     else if (peek_any(parser, "|INSERT|UPDATE|DELETE|REPLACE|"))
         transaction_run(session, statement->only_describes ? ACCESS_PEEK : ACCESS_WRITE,
                         execute_change);

@@ -65,6 +65,7 @@ static void lock_tables(struct session *session)
 static void lock_as_writer(struct session *session)
 {
     session->transaction.is_open = true;
+    session->statement.wait.locks_tables = true;
     transaction_run(session, ACCESS_LOCK, lock_tables);
 }
 

@@ -9,61 +9,35 @@
  */
 #include <string.h>
 
+#include "replica/statistics.h"
 #include "server/session.h"
 
 #define READS_BYTES_MAX (1u << 20)
 #define EAGER_COUNT     16u
-#define LOCK_POLL_NS    (50 * NS_PER_MS) /* a wait for a lock notices KILL so late */
+
+/* Whether each statement takes a new snapshot, and no read is checked later. */
+static bool reads_committed(const struct transaction *transaction)
+{
+    return transaction->asks_read_committed && transaction->engine &&
+           transaction->engine->honours_isolation;
+}
 
 static _Noreturn void conflict(struct session *session)
 {
+    bool was_idle = session->transaction.was_idle;
+    bool is_eager = !was_idle && !reads_committed(&session->transaction);
     counters.conflicts++;
     transaction_rollback(session);
-    session->transaction.eager_count = EAGER_COUNT;
+    session->transaction.eager_count = is_eager ? EAGER_COUNT : 0;
+    if (was_idle)
+        parser_fail(
+            &session->statement.parser, ER_CONFLICT,
+            "The transaction was rolled back, because it was idle for --idle-write-ms (%llu) "
+            "and another connection waited to write; try restarting transaction",
+            (unsigned long long)settings.idle_write_ms);
     parser_fail(&session->statement.parser, ER_CONFLICT,
                 "The transaction conflicted with another one or was rolled back; try restarting "
                 "transaction");
-}
-
-static _Noreturn void unavailable(struct session *session, const struct database *database,
-                                  int error)
-{
-    struct statement *statement = &session->statement;
-    if (database->error == LEAT_ENOLOG) {
-        statement->met_dropped_database = true;
-        parser_fail(&statement->parser, ER_UNKNOWN_DATABASE, "Unknown database '%s'",
-                    database->name);
-    }
-    parser_fail(&statement->parser, ER_UNAVAILABLE,
-                "Database '%s' is unavailable, and nothing was changed: %s", database->name,
-                database->error || error
-                    ? leat_error_text(database->error ? database->error : error)
-                    : "this node has no majority or is catching up");
-}
-
-static uint64_t deadline(void)
-{
-    return clock_ns() + settings.statement_ms * NS_PER_MS;
-}
-
-static bool is_ready(const struct database *database, uint64_t *ret_offset)
-{
-    struct leat_service_info info = {.is_ready = true};
-    if (database->service)
-        leat_service_info(database->service, &info);
-    *ret_offset = info.offset;
-    return info.is_ready;
-}
-
-/* Waits beyond the barrier's own timeout while the replay makes progress. */
-static void barrier(struct session *session, struct database *database)
-{
-    uint64_t deadline_ns = deadline(), before, after;
-    for (is_ready(database, &before); database_barrier(database) != WAKE_OK; before = after) {
-        is_ready(database, &after);
-        if (database->error || after == before || fiber_is_canceled() || clock_ns() > deadline_ns)
-            unavailable(session, database, 0);
-    }
 }
 
 static void start_engine(struct session *session, struct engine *engine)
@@ -72,89 +46,14 @@ static void start_engine(struct session *session, struct engine *engine)
         parser_throw(&session->statement.parser);
 }
 
-static _Noreturn void waited_too_long(struct session *session)
-{
-    parser_fail(&session->statement.parser, ER_LOCK_WAIT,
-                "Lock wait timeout exceeded; try restarting transaction");
-}
-
-/* Waits until no other session has a lock with a name from `first` to `last`. */
-static void await_unlock(struct session *session, struct database *database, uint64_t first,
-                         uint64_t last, uint64_t deadline_ns)
-{
-    struct claims *claims = &database->claims;
-    for (uint64_t asked_ns = 0; claims_lock_out(claims, session->id, first, last);) {
-        uint64_t now_ns = clock_ns();
-        if (now_ns > deadline_ns)
-            waited_too_long(session);
-        if (now_ns - asked_ns > claims->timeout_ns / RENEWALS_PER_TIMEOUT) {
-            /* Only a claim finds out that the owner's time has ended. No lock has the name 0. */
-            claims_send_lock(claims, database->service, CLAIM_UNLOCK, 0, 0);
-            asked_ns = now_ns;
-        }
-        if (queue_wait(&claims->blocked, 0, now_ns + LOCK_POLL_NS) == WAKE_CANCELED ||
-            session->statement.is_killed)
-            parser_fail(&session->statement.parser, ER_INTERRUPTED,
-                        "Query execution was interrupted");
-        if (database->error)
-            unavailable(session, database, 0);
-    }
-}
-
-static void await_place(struct session *session, struct database *database, uint64_t deadline_ns)
-{
-    uint64_t step_ns = gateway_service_options(database->log).timeout_ns;
-    enum wake reason;
-    do {
-        uint64_t step_end_ns = clock_ns() + step_ns;
-        reason =
-            database_await_turn(database, step_end_ns < deadline_ns ? step_end_ns : deadline_ns);
-        if (reason == WAKE_TIMEOUT && !database->writer)
-            barrier(session, database); /* the log holds it up; fail if there is no majority */
-    } while (reason == WAKE_TIMEOUT && clock_ns() < deadline_ns);
-    if (reason == WAKE_TIMEOUT && database->is_unsettled)
-        parser_fail(&session->statement.parser, ER_UNAVAILABLE,
-                    "The log of database '%s' takes no writes, and nothing was changed: see "
-                    "`leat health`",
-                    database->name);
-    if (reason == WAKE_TIMEOUT)
-        waited_too_long(session);
-    if (reason != WAKE_OK)
-        unavailable(session, database, reason == WAKE_FAILED ? database->append_error : 0);
-}
-
-/* Waits until the session may become the writer. */
-static void await_turn(struct session *session, struct database *database)
-{
-    uint64_t deadline_ns = deadline(),
-             last = session->statement.shares_locks ? WRITE_LOCK_LAST : READ_LOCK_LAST;
-    do {
-        await_unlock(session, database, 0, last, deadline_ns);
-        await_place(session, database, deadline_ns);
-    } while (claims_lock_out(&database->claims, session->id, 0, last));
-}
-
-/* Waits for --timeout-ms, and a second more for each 4 MiB that is still unconfirmed. */
-static enum wake await_version(struct database *database, uint64_t version)
-{
-    if (version <= database->applied->version)
-        return WAKE_OK;
-    uint64_t pages = 0;
-    for (const struct layer *layer = database->applied->above; layer; layer = layer->above)
-        pages += layer->image_count;
-    return database_await(database, version,
-                          clock_ns() + gateway_service_options(database->log).timeout_ns +
-                              pages * NS_PER_MS);
-}
-
 /* Returns false if the commit was lost for certain. */
 static bool await_commit(struct session *session, struct database *database, uint64_t version)
 {
-    enum wake reason = await_version(database, version);
+    enum wake reason = waits_for_version(database, version);
     if (reason == WAKE_OK || reason == WAKE_LOST)
         return reason == WAKE_OK;
     if (reason == WAKE_FAILED)
-        unavailable(session, database, database->append_error);
+        waits_fail(session, database, database->append_error);
     session->must_close = session->outcome_is_unknown = true;
     parser_fail(&session->statement.parser, ER_UNAVAILABLE, "The outcome of the commit is unknown");
 }
@@ -178,6 +77,7 @@ static void run_body(struct session *session)
 {
     struct statement *statement = &session->statement;
     struct engine *engine = statement->engine;
+    engine->view.connection = session->id;
     if (!engine->has_begun)
         start_engine(session, engine);
     if (engine->format < FORMAT_VERSION && statement->access != ACCESS_DEFINITIONS &&
@@ -187,7 +87,9 @@ static void run_body(struct session *session)
     }
     if (statement->is_killed)
         parser_fail(&statement->parser, ER_INTERRUPTED, "Query execution was interrupted");
-    engine->deadline_ns = deadline();
+    engine->deadline_ns = statement->access == ACCESS_SCHEMA
+                              ? FIBER_FOREVER
+                              : waits_limit(session, waits_statement_end());
     engine->is_killed = false;
     engine->effects = (struct effects){0};
     engine->attempted = NULL;
@@ -216,6 +118,11 @@ static void run_body(struct session *session)
                                                 .use_table = statement->hooks->use_table,
                                                 .context = session};
     statement->body(session);
+    engine->database->upkeep.is_used |= statement->access <= ACCESS_PEEK;
+    if (statement->access == ACCESS_SCHEMA)
+        engine->database->upkeep.is_current = false;
+    else if (statement->access == ACCESS_WRITE && statement->translator.target)
+        statistics_note(engine->database, statement->translator.target->name, statement->affected);
 }
 
 /* ---- statements outside a transaction ---- */
@@ -248,7 +155,7 @@ static bool try_write(struct session *session, bool has_barrier)
         base = counters_version;
         has_barrier = true;
     }
-    if (is_lost || !has_barrier || await_version(database, base) != WAKE_OK)
+    if (is_lost || !has_barrier || waits_for_version(database, base) != WAKE_OK)
         return false;
     if (fault->code)
         parser_throw(&statement->parser);
@@ -259,16 +166,17 @@ static void write_alone(struct session *session)
 {
     struct statement *statement = &session->statement;
     struct database *database = statement->replica;
-    uint64_t deadline_ns = deadline(), offset;
-    for (bool has_barrier = !is_ready(database, &offset);; has_barrier = true) {
+    uint64_t deadline_ns = 0, offset;
+    for (bool has_barrier = !waits_is_ready(database, &offset);; has_barrier = true) {
         if (has_barrier)
-            barrier(session, database);
-        await_turn(session, database);
+            waits_for_barrier(session, database);
+        waits_for_turn(session, database);
         statement->engine = engine_borrow(database);
         view_open_writer(&statement->engine->view, database);
         if (try_write(session, has_barrier))
             return;
         counters.reruns++;
+        deadline_ns = deadline_ns ? deadline_ns : waits_statement_end();
         if (clock_ns() > deadline_ns)
             conflict(session);
     }
@@ -344,7 +252,7 @@ void transaction_note_read(struct session *session, const struct request *reques
         statement->is_applied_result = is_applied_result(session, request);
         return;
     }
-    if (transaction->has_unlisted_reads)
+    if (transaction->has_unlisted_reads || reads_committed(transaction))
         return;
     struct value head[] = {{VALUE_TEXT, .bytes = request->sql, .length = strlen(request->sql) + 1},
                            value_integer((int64_t)statement->row_hash),
@@ -377,15 +285,16 @@ static bool reads_are_unchanged(struct session *session)
 static void become_writer(struct session *session)
 {
     struct engine *engine = session->transaction.engine;
-    await_turn(session, engine->database);
+    waits_for_turn(session, engine->database);
     if (engine->view.is_lost)
         conflict(session);
     uint64_t snapshot = engine->view.version;
-    uint32_t cookie = engine->cookie; /* the reads were translated for this schema */
     view_close(&engine->view);
     view_open_writer(&engine->view, engine->database);
-    if (engine_begin(engine, &session->statement.parser.fault) || engine->cookie != cookie ||
-        (engine->view.base != snapshot && !reads_are_unchanged(session)))
+    /* The reads were translated for the snapshot's schema. */
+    enum difference difference = database_difference(engine->database, snapshot, engine->view.base);
+    if (difference == DIFFERS_IN_SCHEMA || engine_begin(engine, &session->statement.parser.fault) ||
+        (difference == DIFFERS_IN_ROWS && !reads_are_unchanged(session)))
         conflict(session);
 }
 
@@ -395,12 +304,18 @@ static void await_current_turn(struct session *session, struct database *databas
 {
     uint64_t last_appended = database->next_id;
     if (database->writers.first != database->writers.last) {
-        await_turn(session, database);
+        waits_for_turn(session, database);
         if (database->last_own_id > last_appended)
             return;
     }
-    barrier(session, database);
-    await_turn(session, database);
+    waits_for_barrier(session, database);
+    waits_for_turn(session, database);
+}
+
+static void drop_snapshot(struct transaction *transaction)
+{
+    engine_return(transaction->engine);
+    transaction->engine = NULL;
 }
 
 static void join_transaction(struct session *session)
@@ -409,6 +324,8 @@ static void join_transaction(struct session *session)
     struct statement *statement = &session->statement;
     struct database *database = statement->replica;
     bool writes = statement->access == ACCESS_WRITE || statement->access == ACCESS_LOCK;
+    if (reads_committed(transaction) && !transaction_is_writer(session))
+        drop_snapshot(transaction);
     if (transaction->engine) {
         if (writes && !transaction_is_writer(session))
             become_writer(session);
@@ -420,7 +337,7 @@ static void join_transaction(struct session *session)
     if (writes)
         await_current_turn(session, database);
     else
-        barrier(session, database);
+        waits_for_barrier(session, database);
     transaction->engine = engine_borrow(database);
     transaction->applied_at_start = database->applied->version;
     statement->has_new_snapshot = !writes;
@@ -432,7 +349,7 @@ int transaction_confirm(struct session *session, struct fault *fault)
     struct engine *engine = session->statement.engine;
     if (!engine)
         return 0;
-    if (engine->view.is_lost || await_version(engine->database, engine->view.base) != WAKE_OK ||
+    if (engine->view.is_lost || waits_for_version(engine->database, engine->view.base) != WAKE_OK ||
         engine->view.is_lost)
         return fault_set(fault, ER_CONFLICT,
                          "The transaction was rolled back; try restarting transaction");
@@ -458,9 +375,8 @@ static void run_inside(struct session *session)
     if (is_done)
         return;
     if (statement->met_old_format ||
-        statement->met_lock) { /* it is the transaction's first statement */
-        engine_return(engine);
-        transaction->engine = NULL;
+        statement->met_lock) { /* no other statement has read the snapshot */
+        drop_snapshot(transaction);
         parser_throw(&statement->parser);
     }
     transaction->has_unlisted_reads = true;
@@ -476,7 +392,9 @@ static void run_alone(struct session *session)
         write_alone(session);
         return;
     }
-    barrier(session, statement->replica);
+    if (statement->access == ACCESS_LOCK && statement->database)
+        waits_for_writers(session, statement->replica);
+    waits_for_barrier(session, statement->replica);
     statement->engine = engine_borrow(statement->replica);
     view_open_reader(&statement->engine->view, statement->replica);
     statement->has_new_snapshot = true;
@@ -502,7 +420,23 @@ static bool try_body(struct session *session, enum access access,
 static void await_table(struct session *session)
 {
     struct statement *statement = &session->statement;
-    await_unlock(session, statement->replica, statement->met_lock, statement->met_lock, deadline());
+    waits_for_unlock(session, statement->met_lock, statement->met_lock, clock_ns());
+}
+
+void transaction_begin(struct session *session)
+{
+    session->transaction.is_open = true;
+    session->transaction.is_read_only = session->is_read_only;
+    session->transaction.asks_read_committed = session->next_reads_committed;
+    session->next_reads_committed = session->reads_committed;
+}
+
+/* START TRANSACTION can only guess the database of which it takes a snapshot. */
+static void settle_guess(struct transaction *transaction, const char *database)
+{
+    if (transaction->engine && strcmp(transaction->engine->database->name, database) != 0)
+        drop_snapshot(transaction);
+    transaction->is_guess = false;
 }
 
 void transaction_run(struct session *session, enum access access,
@@ -511,6 +445,10 @@ void transaction_run(struct session *session, enum access access,
     struct transaction *transaction = &session->transaction;
     struct statement *statement = &session->statement;
     struct parser *parser = &statement->parser;
+    if (access == ACCESS_READ && statement->wait.locks_rows)
+        access = ACCESS_LOCK;
+    if (transaction->is_guess && statement->database && access < ACCESS_SCHEMA)
+        settle_guess(transaction, statement->database);
     bool writes = access == ACCESS_WRITE || access == ACCESS_SCHEMA;
     enum leat_may may = writes || access == ACCESS_LOCK ? LEAT_MAY_APPEND : LEAT_MAY_READ;
     if (writes && !statement->database)
@@ -531,10 +469,10 @@ void transaction_run(struct session *session, enum access access,
             parser_refuse(parser, "a transaction in more than one database; commit first");
         database = catalog_find(session, statement->database, may);
     }
-    if (is_inside && !transaction->is_open) {
-        transaction->is_open = true;
-        transaction->is_read_only = session->is_read_only;
-    }
+    if (is_inside && !transaction->is_open)
+        transaction_begin(session);
+    else if (!is_inside && statement->database && access <= ACCESS_SCHEMA)
+        session->next_reads_committed = session->reads_committed;
     statement->replica = database;
     statement->body_token = parser->token;
     database->references++;

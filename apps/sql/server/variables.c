@@ -40,13 +40,18 @@ static const struct system_variable system_variables[] = {
     {"foreign_key_checks", "1", SWITCH},
     {"group_concat_max_len", "4294967295", ANY},
     {"init_connect", "", NULL},
+    {"innodb_lock_wait_timeout", "0", ANY},
     {"innodb_strict_mode", "1", SWITCH},
     {"interactive_timeout", "31536000", ANY},
     {"last_insert_id", "0", NULL},
     {"license", "Apache-2.0", NULL},
     {"local_infile", "1", NULL},
+    {"lock_wait_timeout", "0", ANY},
+    {"log_bin", "0", NULL},
     {"lower_case_table_names", "2", NULL},
     {"max_allowed_packet", "0", NULL},
+    {"max_connections", "0", NULL},
+    {"max_execution_time", "0", ANY},
     {"net_buffer_length", "16384", NULL},
     {"net_read_timeout", "30", ANY},
     {"net_write_timeout", "60", ANY},
@@ -56,6 +61,7 @@ static const struct system_variable system_variables[] = {
     {"query_cache_size", "0", NULL},
     {"query_cache_type", "OFF", NULL},
     {"read_only", "0", NULL},
+    {"server_id", "1", NULL},
     {"sql_auto_is_null", "0", "|0|"},
     {"sql_log_bin", "1", SWITCH},
     {"sql_mode",
@@ -94,6 +100,10 @@ const struct system_variable *variables_find_system(struct parser *parser, const
 
 struct value variables_initial_value(const struct system_variable *variable)
 {
+    if (word_in(variable->name, "|INNODB_LOCK_WAIT_TIMEOUT|LOCK_WAIT_TIMEOUT|"))
+        return value_integer((int64_t)(settings.statement_ms + 999) / 1000);
+    if (strcmp(variable->name, "max_connections") == 0)
+        return value_integer((int64_t)gateway_connections_max());
     const char *text = variable->initial;
     return text[0] && !text[strspn(text, "0123456789")] ? value_integer(strtoll(text, NULL, 10))
                                                         : value_text(text);
@@ -120,6 +130,8 @@ struct value variables_get(void *context, const char *name, bool is_system)
         if (strcmp(name, "leat_row_count") == 0)
             return value_integer(session->row_count);
         const struct system_variable *system = variables_find_system(parser, name);
+        if (system->allowed && strncasecmp(name, "global.", 7) == 0)
+            return variables_initial_value(system);
         name = system->name;
         value = strcmp(name, "last_insert_id") == 0 ? value_integer(session->last_insert_id)
                 : strcmp(name, "max_allowed_packet") == 0
@@ -189,4 +201,6 @@ void variables_reset(struct session *session)
     session->is_latin1 = session->output.is_latin1 = false;
     session->collation = COLLATION_GENERAL;
     session->last_insert_id = 0;
+    session->reads_committed = session->next_reads_committed = false;
+    memset(session->timeouts_ms, 0, sizeof(session->timeouts_ms));
 }

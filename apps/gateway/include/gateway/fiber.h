@@ -44,6 +44,8 @@ void fibers_expire(uint64_t now_ns);
 struct fiber *fiber_start(void (*main)(void *argument), void *argument);
 /* The fiber's present and later waits end with WAKE_CANCELED. */
 void fiber_cancel(struct fiber *fiber);
+/* The fiber's present wait, if any, times out at the next fibers_expire. */
+void fiber_hurry(struct fiber *fiber);
 /* The next four run on a fiber. */
 bool fiber_is_canceled(void);
 void fiber_yield(void);
