@@ -6,21 +6,30 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <poll.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "gateway_private.h"
 
-#define USERS_LIMIT_BYTES   (16u << 20)
-#define USERS_SEGMENT_BYTES (1u << 20)
-#define USERS_OPEN_TRIES    6
-#define WAITING             1
+#define USERS_LIMIT_BYTES (16u << 20)
+#define USERS_SEGMENT_BYTES                                                                        \
+    (2u << 20) /* releases before 0.4 chose 1 MiB, which tells their logs apart */
+#define USERS_OPEN_TRIES 6
+#define WAITING          1
+
+struct change {
+    void (*done)(void *user, int error);
+    void *user;
+};
 
 static struct user users[USERS_MAX];
 static unsigned count;
 static bool is_required;
 static uint8_t secret[GATEWAY_SIGNATURE_BYTES]; /* a digest of all records, with their salts */
 static struct leat_service *service;
+static uint32_t log_id;
+static enum gateway_peers peers;
 
 unsigned users_count(void)
 {
@@ -87,35 +96,52 @@ static int change_apply(const struct user_record *record, uint64_t version)
     return LEAT_OK;
 }
 
+static int change_begin(const struct user_record *record, struct change given)
+{
+    struct change *change = malloc(sizeof(*change));
+    if (!change)
+        return LEAT_ENOMEM;
+    *change = given;
+    int rc = leat_service_append(service, record, sizeof(*record), change);
+    if (rc != LEAT_OK)
+        free(change);
+    return rc;
+}
+
+static void change_end(void *context, void *user, int error)
+{
+    struct change *change = user;
+    (void)context;
+    if (change)
+        change->done(change->user, error);
+    free(change);
+}
+
 static int users_apply(void *context, const struct leat_command *command)
 {
     struct user_record record;
     uint8_t digest[sizeof(secret)];
-    (void)context;
     if (command->length != sizeof(record))
         return LEAT_EVERSION;
     memcpy(&record, command->data, sizeof(record));
+    if (record.kind == USER_ANNOUNCE) {
+        peers = PEERS_ANNOUNCED;
+        change_end(context, command->user, LEAT_OK);
+        return LEAT_OK;
+    }
     if (record.kind != USER_SET && record.kind != USER_REMOVE)
         return LEAT_EVERSION;
     if (!gateway_sign(&record, sizeof(record), digest))
         return LEAT_ESYSTEM;
     memcpy(secret, digest, sizeof(secret));
     record.name[GATEWAY_NAME_BYTES - 1] = 0;
-    int rc = change_apply(&record, command->offset + 1);
-    if (command->user)
-        *(int *)command->user = rc;
+    change_end(context, command->user, change_apply(&record, command->offset + 1));
     return LEAT_OK;
 }
 
 static void outcome_set(void *user, int error)
 {
     *(int *)user = error;
-}
-
-static void users_failed(void *context, void *user, int error)
-{
-    (void)context;
-    outcome_set(user, error);
 }
 
 /* An empty table would admit anyone, so a log that was trimmed stops the gateway. */
@@ -153,18 +179,33 @@ int gateway_users_read(void (*done)(void *user, int error), void *user)
     return leat_service_read(service, done, user);
 }
 
+enum gateway_peers gateway_peers(void)
+{
+    return peers;
+}
+
+int gateway_announce(void (*done)(void *user, int error), void *user)
+{
+    return change_begin(&(struct user_record){.kind = USER_ANNOUNCE}, (struct change){done, user});
+}
+
+bool gateway_may_announce(const struct gateway_connection *connection)
+{
+    return gateway_may(connection, log_id, LEAT_MAY_ADMIN);
+}
+
 int users_change(struct leat_host *host, const struct user_record *record)
 {
     static int outcome;
     outcome = WAITING;
-    int rc = leat_service_append(service, record, sizeof(*record), &outcome);
+    int rc = change_begin(record, (struct change){outcome_set, &outcome});
     return rc != LEAT_OK ? rc : outcome_await(host, &outcome);
 }
 
 int users_open(struct leat_host *host)
 {
     static const struct leat_machine machine = {.apply = users_apply,
-                                                .failed = users_failed,
+                                                .failed = change_end,
                                                 .restore_begin = users_refuse_restore,
                                                 .restore_write = users_refuse_bytes,
                                                 .restore_end = users_refuse_restore,
@@ -182,6 +223,9 @@ int users_open(struct leat_host *host)
                     log.owner_uid);
         return LEAT_EPERM;
     }
+    log_id = log.log;
+    bool may_append = log.owner_uid == geteuid() || logs_is_operator(geteuid());
+    peers = may_append && log.segment_bytes == USERS_SEGMENT_BYTES ? PEERS_NEW : PEERS_ANY;
     rc = gateway_service_open(host, log.name,
                               &(struct leat_service_options){.log = log.log, .machine = &machine},
                               &service);

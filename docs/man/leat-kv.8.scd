@@ -20,8 +20,8 @@ leat-kv - replicated cache and lock service with the Redis protocol
 *leat-kv* serves the keys and locks in one log of the local node. Run one beside each node, as the
 node's user. Commands are linearizable, and a write is answered when it is durable on a majority.
 
-It supports Redis's commands for strings, counters, hashes, expiry, SCAN, transactions, Lua scripts,
-and publish and subscribe. It has no lists, sets, sorted sets or streams. Every gateway answers
+It supports Redis's commands for strings, counters, hashes, sets, sorted sets, expiry, SCAN,
+transactions, Lua scripts, and publish and subscribe. It has no lists or streams. Every gateway answers
 Sentinel's commands, so that clients find a healthy one. /usr/share/doc/leat/kv.md lists the
 commands and limits.
 
@@ -99,9 +99,10 @@ After the last user is removed, nobody can log in until *user add* or *user allo
 *LEAT.REVISION*
 	Returns the present revision.
 
-*LEAT.UPGRADE*
-	Raises a keyspace of release 0.2.0 to the present version, and returns that. Upgrade all its
-	gateways first.
+*LEAT.UPGRADE* [_version_]
+	Raises the keyspace to version 2, the default, or to 3, and returns its version. Version 2 stops
+	its gateways of release 0.2.0. Version 3 has sets, and stops every gateway of the cluster that
+	is older than 0.4, of any kind.
 
 # EXIT STATUS
 

@@ -6,7 +6,7 @@ example_counter = executable('example_counter', '../../examples/counter.c', incl
 
 foreach name, suite : {'service': [], 'service_limit': [], 'gateway': [], 'kv': [], 'kv_backup': [], 'kv_features': [],
     'kv_clock': ['slow'], 'kv_failover': ['slow'], 'kv_history': ['slow'], 'kv_libraries': ['slow'],
-    'kv_limits': ['slow'], 'kv_oracle': ['slow']}
+    'kv_limits': ['slow'], 'kv_oracle': ['slow'], 'kv_sets': []}
   foreach stage : slow_tests.contains('test_' + name + '.py: ') ? ['short', 'slow'] : ['short']
     test('apps ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
       depends: [apps_depends, leat_kv, example_counter] + {'kv_failover': [leat_sql], 'service_limit': [leat_sql, leat_kafka]}.get(name, []),
@@ -16,7 +16,7 @@ foreach name, suite : {'service': [], 'service_limit': [], 'gateway': [], 'kv': 
 endforeach
 # Sanitized gateways beside the nodes of $LEAT_BUILD, as in tests/system.
 if get_option('b_sanitize') != 'none'
-  foreach name : ['service', 'gateway', 'kv', 'kv_features']
+  foreach name : ['service', 'gateway', 'kv', 'kv_features', 'kv_sets']
     test('sanitized gateways, ' + name, python, args: files('test_' + name + '.py'), depends: [leat_kv, example_counter],
       env: {'LEAT_GATEWAYS': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}, protocol: 'tap', timeout: 600,
       suite: ['nodes', 'unsanitized'])

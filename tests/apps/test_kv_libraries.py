@@ -76,9 +76,16 @@ def caches(cluster):
     run(*python("caches.py"), *(str(gateway.port) for gateway in start_gateways(cluster, "kv")))
 
 
+def laravel(cluster):
+    program = os.path.join(os.path.dirname(os.path.abspath(__file__)), "kv_clients/tags.php")
+    run("php", "-l", program)
+    run("php", program, *(str(gateway.port) for gateway in start_gateways(cluster, "kv")))
+
+
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([
         ("django-redis and limits", caches, {}),
+        ("Laravel's cache tags", laravel, {}),
         *((f"{library.__name__}: holders never overlap while nodes and a gateway die", partial(contend, library), {})
           for library in (redis_py, redsync, redlock, redisson)),
     ]))

@@ -15,13 +15,14 @@ from gateways import check, free_port, run_gateway_tests, start_gateways, wait_f
 from resp import Client, Error, encode, expect
 
 SEED = int(os.environ.get("LEAT_SEED", "1"))
-ROUNDS = 1500
+ROUNDS = 2500
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
 SCRIPTS = [
     "return redis.call(unpack(ARGV))", "return redis.pcall(unpack(ARGV))",
     "return {pcall(redis.call, 'incr', 'a') or 7}",
     "redis.setresp(3) return redis.call('hgetall', 'h')",
     "redis.setresp(3) return {true, false, redis.call('get', 'z')}",
+    "redis.setresp(3) return {redis.call('smembers', 's').set.a or 0, redis.call('zrange', 'y', 0, 1, 'withscores')}",
     "redis.call('select', 1) return redis.call('incrby', 'a', 2^40)", "return redis.call('set', 'b', 0.1)",
     "return {1.9, -1.9, 'x', true, false, {ok = 'fine'}, {{}}, nil, 5}", "return {err = 'MINE text'}", "error('x')",
     "return redis.error_reply('MINE text')", "return redis.error_reply('word')", "return redis.status_reply('x')",
@@ -66,6 +67,16 @@ class Commands:
     HMGET key field..; HEXISTS key field; HSTRLEN key field; HLEN key; HGETALL key; HKEYS key; HVALS key;
     HINCRBY key field number; HINCRBYFLOAT key field fraction; HSCAN key 0 [match]; PING [value]; ECHO value; TIME;
     SELECT database; PUBLISH key value"""
+    SETS = """SADD set member..; SADD set member..; SREM set member..; SPOP set 0|99|-1; SCARD set; SMEMBERS set;
+    SISMEMBER set member; SMISMEMBER set member..; SUNION set..; SINTER set..; SDIFF set..;
+    SSCAN set 0 COUNT 1000 [match]; ZADD zset scored..; ZADD zset scored..; ZINCRBY zset scored; ZREM zset member..;
+    ZADD zset [NX|XX] [GT|LT] [CH|INCR|XX] scored..; ZADD zset odd member; ZCARD zset; ZSCORE zset member;
+    ZMSCORE zset member..; ZRANK zset member; ZREVRANK zset member; ZCOUNT zset bound bound; ZPOPMIN zset [index];
+    ZPOPMAX zset [index]; ZRANGE zset index index [REV] [WITHSCORES|limit]; ZREVRANGE zset index index [WITHSCORES];
+    ZRANGE zset bound bound BYSCORE [REV] [limit] [WITHSCORES]; ZRANGEBYSCORE zset bound bound [WITHSCORES] [limit];
+    ZREVRANGEBYSCORE zset bound bound [limit] [WITHSCORES|REV]; ZREMRANGEBYRANK zset index index;
+    ZREMRANGEBYSCORE zset bound bound; ZSCAN zset 0 [match]"""
+    FORMS += ";" + SETS
     RARE = "FLUSHDB [ASYNC|SYNC|NOW]; FLUSHALL [ASYNC]; SCRIPT FLUSH [SYNC]; EXEC; DISCARD; UNWATCH"
     OUTSIDE = """CLIENT SETNAME key; CLIENT GETNAME; CONFIG GET MAXMEMORY-p*; CONFIG SET MAXMEMORY-POLICY policy;
     PUBSUB CHANNELS; PUBSUB NUMSUB key; PUBSUB NUMPAT; SCRIPT KILL; HELLO 4; INFO CLUSTER|NOTHING; ROLE"""
@@ -75,6 +86,14 @@ class Commands:
         pick = self.pick = lambda *choices: self.random.choice(choices)
         self.words = {
             "key": lambda: [pick("a", "b", "c", "h", "g", "", "k\0\xff")],
+            "set": lambda: [pick(*"sssttta")],
+            "zset": lambda: [pick(*"yyyyyyb")],
+            "member": lambda: [pick(*"abcdefghijklm", "ab", "", "\xff", "a\0", 7)],
+            "scored": lambda: [pick(0, 1, 1, 2, -3, 0.1, 2.5, "1e20", 1767225600123, "inf", "-inf"),
+                               *self.expand("member")],
+            "odd": lambda: [pick("", " 1", "1 ", "nan", "1e999", "1e-999", "5e-324", "0x10", "+.5", "(1")],
+            "bound": lambda: [pick("", "(") + pick("-inf", "+inf", *"012", "0.1", "1e20", *self.expand("odd"))],
+            "limit": lambda: self.expand("LIMIT index index"),
             "field": lambda: [pick(*"fgijklmnopq", "")],
             "value": lambda: [pick("", "x", "0", "17", "-3", "007", "1.5", " 1", "a\r\nb", str(2**63 - 1))],
             "number": lambda: [pick(1, -5, 2**63 - 1, 2**63, "x", "1.0", 0)],
@@ -90,7 +109,7 @@ class Commands:
             "field_pair": lambda: self.expand("field value"),
             "glob": lambda: [pick("*", "?", "[a-c]", "[^a]", "k*", "\\a", "[fg]*")],
             "match": lambda: self.expand("MATCH glob"),
-            "kind": lambda: ["TYPE", pick("string", "hash", "list")],
+            "kind": lambda: ["TYPE", pick("string", "hash", "set", "zset", "list")],
             "database": lambda: [pick(0, 0, 0, 1, 15, 16, "x")],
             "policy": lambda: [pick("noeviction", "allkeys-lru", "volatile-ttl", "none")],
         }
@@ -110,7 +129,7 @@ class Commands:
 
     def plain(self):
         words = self.of(self.RARE if self.random.random() < 0.01 else self.FORMS)
-        return words[:-1] if len(words) > 1 and self.random.random() < 0.02 else words
+        return words[:-1] if len(words) > 1 and words[0] != "SPOP" and self.random.random() < 0.02 else words
 
     def script(self):
         def joined(items, most):
@@ -146,6 +165,7 @@ def date(time, unit=1):
 INEXACT = {"KEYS": sorted, "SCAN": lambda reply: [reply[0], sorted(reply[1])], "TIME": len, "TTL": coarse(10**5),
            "PTTL": coarse(10**8), "EXPIRETIME": date, "PEXPIRETIME": lambda time: date(time, 1000),
            "ROLE": lambda reply: reply[::2]}
+INEXACT |= dict.fromkeys(("SMEMBERS", "SUNION", "SINTER", "SDIFF", "SPOP"), sorted) | {"SSCAN": INEXACT["SCAN"]}
 
 
 def normal(name, reply):

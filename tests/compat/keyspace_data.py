@@ -1,10 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What make_keyspace2.py and test_gateways.py read from a keyspace of version 2."""
+"""What make_keyspace.py and test_gateways.py read from a keyspace of version 2 or 3."""
 import hashlib
 
-from fixtures import HERE
-
-FOLDER = HERE / "keyspace2"
+READERS = {"string": ["GET"], "hash": ["HGETALL"], "set": ["SMEMBERS"], "zset": ["ZRANGE", 0, -1, "WITHSCORES"]}
 SCRIPT = "return redis.call('hincrby', KEYS[1], ARGV[1], 1)"
 SCRIPT_NAME = hashlib.sha1(SCRIPT.encode()).hexdigest()
 
@@ -17,7 +15,8 @@ def contents(client):
     for db in 0, 15:
         client("SELECT", db)
         for key in client("SCAN", 0, "COUNT", 100000)[1]:
-            value = client("HGETALL" if client("TYPE", key) == "hash" else "GET", key)
+            name, *options = READERS[client("TYPE", key)]
+            value = client(name, key, *options)
             found["keys"].append(f"{db} {key} {client('PEXPIRETIME', key)} "
                                  f"{value if len(value) < 100 else hashlib.sha1(value.encode()).hexdigest()}")
     return found

@@ -51,8 +51,8 @@ def restores(release, cluster):
     gateway_data.check_and_continue(node, *gateway_data.gateways(node), counter(release))
 
 
-def keyspace2_opens(cluster):
-    node, manifest = start(cluster, keyspace_data.FOLDER / "cluster")
+def keyspace_opens(version, cluster):
+    node, manifest = start(cluster, HERE / f"keyspace{version}/cluster")
     client = Client(Gateway(node, "kv").start().port)
     expect(keyspace_data.contents(client), manifest["contents"])
     expect([client("EVALSHA", keyspace_data.SCRIPT_NAME, 1, "hash", "n"), client.info("leat_restores")], [3, 1])
@@ -81,7 +81,8 @@ def compressed_opens(cluster):
 sys.exit(run_gateway_tests([("storage format 13 opens", format13_opens, gateway_data.SETTINGS),
                             ("compressed batches open and restore", compressed_opens, gateway_data.SETTINGS),
                             ("storage format 12 opens", format12_opens, gateway_data.SETTINGS),
-                            ("a keyspace of version 2 opens", keyspace2_opens, gateway_data.SETTINGS)] + [
+                            *((f"a keyspace of version {version} opens", partial(keyspace_opens, version),
+                               gateway_data.SETTINGS) for version in (2, 3))] + [
     test for release in RELEASES for test in (
         (f"the gateways' data of {release.name} opens", partial(opens, release), gateway_data.SETTINGS),
         (f"its backup by {release.name} restores", partial(restores, release), gateway_data.SETTINGS))]))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""leat-kv's gateways of 0.2.0 are upgraded one at a time. Both versions take seeded commands, and stay equal."""
+"""leat-kv's released gateways are upgraded one at a time. Both versions take seeded commands, and stay equal."""
 import sys
 
 from fixtures import HERE, leat
@@ -14,13 +14,14 @@ NEW_COMMANDS = [("EVAL", "return 1", 0), ("HSET", "hash", "f", 1), ("SELECT", 1)
                 ("SCRIPT", "LOAD", "return 1"), ("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")]
 
 
-def old_gateway(node, *options):
+def old_gateway(node, *options, release="5ebc2217"):
     gateway = Gateway(node, "kv", *options)
-    gateway.program = str(release_build("5ebc2217", ["apps/kv/leat-kv"]) / "apps/kv/leat-kv")
+    gateway.program = str(release_build(release, ["apps/kv/leat-kv"]) / "apps/kv/leat-kv")
     return gateway
 
 
 def state_of(client):
+    client("SELECT", 0)
     keys = sorted(client("KEYS", "*"))
     return [keys, *client.pipeline([("LEAT.REVISION",), ("LEAT.HOLDER", "none"),
                                     *((name, key) for key in keys for name in ("GET", "PEXPIRETIME"))]),
@@ -78,6 +79,29 @@ def test_one_at_a_time(cluster):
     has_stopped(late.spawn())
 
 
+def test_version_3(cluster):
+    """A script may catch the error of a missing command, so both releases must give it the same one."""
+    leat(cluster.start(), "log", "create", "kv", "--segment", "1MiB")
+    gateways = [old_gateway(node, "--max-memory", "64KiB", release="2d2b54e3").start() for node in cluster.nodes]
+    late, generator = old_gateway(cluster.nodes[0], release="2d2b54e3").start(), Commands(2)
+    for gateway in gateways:
+        trim_at_snapshot_of(late)
+        restart(gateway, to=program("kv"))
+        client = Client(gateway.port)
+        check("LEAT.UPGRADE 3" in client("SADD", "set", 1), "a set was made beside an old gateway")
+        load(generator, [*gateways, late])
+        client("FLUSHALL")
+        client("EVAL", "redis.call('set', 'caught', redis.pcall('zadd', 'z', 1, 1).err)", 0)
+        expect(*(Client(each.port)("STRLEN", "caught") or each for each in (gateway, late)))
+    fresh = Client(Gateway(cluster.nodes[0], "kv", "--log", "fresh").start().port)
+    expect([fresh("INCR", "n"), fresh.info("leat_keyspace_version"), client("LEAT.UPGRADE")], [1, 2, 2])
+    before = state_of(Client(late.port))
+    expect([client("LEAT.UPGRADE", 3), state_of(client), Client(gateways[0].port)("SADD", "set", 1)], [3, before, 1])
+    has_stopped(late)
+    has_stopped(late.spawn())
+    load(generator, gateways)
+
+
 def has_stopped(gateway):
     expect(gateway.process.wait(60 * PATIENCE), 1)
     check("cannot follow the log" in gateway.said(), gateway.said())
@@ -98,5 +122,6 @@ def test_unwritten(cluster):
 
 sys.exit(run_gateway_tests([
     ("gateways of 0.2.0 are upgraded one at a time, and then the keyspace", test_one_at_a_time, {}),
+    ("gateways of 2d2b54e3 are upgraded one at a time, and then the keyspace", test_version_3, {}),
     ("a keyspace that was never written", test_unwritten, {"count": 1}),
 ]))

@@ -37,6 +37,17 @@ static inline void record_apply(struct store *store, struct text bytes, struct r
     LEAT_ASSERT(store->error == LEAT_OK);
 }
 
+static inline void sets_compare(struct set left, struct set right, enum set_order order)
+{
+    LEAT_ASSERT(left.cost == right.cost && set_count(&left) == set_count(&right));
+    for (uint32_t rank = 0; rank < set_count(&left); rank++) {
+        const struct set_key key = element_key(set_at(&left, order, rank));
+        const struct element *other = set_at(&right, order, rank);
+        LEAT_ASSERT(set_find(&right, key) == other && other->score == key.score &&
+                    set_rank(&left, order, key) == rank);
+    }
+}
+
 static inline void stores_compare(const struct store *left, const struct store *right)
 {
     const struct entry *one = left->oldest, *other = right->oldest;
@@ -48,12 +59,12 @@ static inline void stores_compare(const struct store *left, const struct store *
         LEAT_ASSERT(one->revision == other->revision && one->expiry_ms == other->expiry_ms &&
                     one->use == other->use && one->flags == other->flags &&
                     one->key_bytes == other->key_bytes && one->value_bytes == other->value_bytes);
-        LEAT_ASSERT(memcmp(one->bytes, other->bytes, (size_t)one->key_bytes + one->value_bytes) ==
-                    0);
+        size_t value_bytes = one->flags & ENTRY_SETS ? 0 : one->value_bytes;
+        LEAT_ASSERT(memcmp(one->bytes, other->bytes, one->key_bytes + value_bytes) == 0);
+        sets_compare(entry_set(one), entry_set(other),
+                     one->flags & ENTRY_SORTED ? BY_SCORE : BY_HASH);
         LEAT_ASSERT(store_find(left, entry_key(one), one->flags & ENTRY_SPACE) == one);
-        used_bytes += one->flags & (ENTRY_SCRIPT | ENTRY_PART)
-                          ? 0
-                          : entry_cost(one->key_bytes, one->value_bytes);
+        used_bytes += one->flags & (ENTRY_SCRIPT | ENTRY_PART) ? 0 : entry_whole_cost(one);
     }
     LEAT_ASSERT(!one && !other && count == left->entry_count && used_bytes == left->used_bytes);
 }

@@ -27,7 +27,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length)
 {
     struct text rest = length > 0 ? (struct text){bytes, length} : text_of("");
     struct text first = text_cut(&rest), second = text_cut(&rest);
-    const struct text upgrade[] = {text_of("2"), text_of("a secret of 16 B")};
+    const struct text upgrade[] = {text_of("3"), text_of("a secret of 16 B")};
     const struct text keys[] = {text_of("a"), text_of("1"), text_of("b"), text_of("two")};
     const struct text script[] = {first, text_of("0"), second, rest};
     const struct text parsed[] = {text_of(parsers), text_of("0"), first, second, rest};

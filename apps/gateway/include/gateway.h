@@ -197,6 +197,13 @@ const struct leat_grant *gateway_grants(const struct leat_log_entry *entry, unsi
 bool gateway_may(const struct gateway_connection *connection, uint32_t log, enum leat_may may);
 /* A barrier on the users' log, as leat_service_read. */
 int gateway_users_read(void (*done)(void *user, int error), void *user);
+/* Whether the cluster can have gateways older than 0.4. PEERS_NEW: its first gateway was none of
+ * them. PEERS_ANNOUNCED: the users' log has a record at which they stop. */
+enum gateway_peers { PEERS_ANY, PEERS_NEW, PEERS_ANNOUNCED };
+enum gateway_peers gateway_peers(void);
+/* Appends that record, and calls `done` unless it returns an error. */
+int gateway_announce(void (*done)(void *user, int error), void *user);
+bool gateway_may_announce(const struct gateway_connection *connection);
 /* Writes GATEWAY_SIGNATURE_BYTES that only the cluster's gateways can compute, once a user was
  * added. The key changes with every change of a user. */
 bool gateway_sign(const void *data, size_t length, uint8_t *ret_signature);

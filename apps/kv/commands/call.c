@@ -39,7 +39,7 @@ void call_use(struct call *call, const struct entry *entry)
 bool call_value(struct call *call, uint32_t type, struct entry **ret_entry)
 {
     struct entry *entry = call_find(call, call->arguments[0], 0);
-    if (entry && (entry->flags & ENTRY_HASH) != type) {
+    if (entry && (entry->flags & ENTRY_TYPE) != type) {
         reply_error(call->reply,
                     "WRONGTYPE Operation against a key holding the wrong kind of value");
         return false;
@@ -199,7 +199,7 @@ bool call_put(struct call *call, struct text key, struct text value, uint64_t ex
               uint32_t flags)
 {
     struct store *store = call->store;
-    uint64_t cost = entry_cost(key.length, value.length);
+    uint64_t cost = entry_cost(key.length, value.length) + value_set(value, flags).cost;
     bool is_lock = flags & ENTRY_LOCK;
     bool has_passed = !is_lock && expiry_ms != 0 && expiry_ms <= call->time.keys_ms;
     bool is_tight = !store_has_room(store, cost, flags, NULL, call->excess_bytes);

@@ -61,7 +61,7 @@ static bool event_matches(const struct call *call, const struct event *event)
 
 static void event_reply(struct reply *reply, const struct event *event)
 {
-    static const char *const names[] = {"set", "del", "expired", "evicted", "hset"};
+    static const char *const names[] = {"set", "del", "expired", "evicted", "hset", "sadd", "zadd"};
     reply_array(reply, 4);
     reply_integer(reply, (int64_t)event->revision);
     reply_string(reply, names[event->change]);

@@ -84,7 +84,8 @@ bool command_decode(struct text *rest, struct call *call, struct text *arguments
         (call->store->head.version < 2 && head[0] > CODE_UPGRADE))
         return false;
     unsigned code = head[0] & ((1u << CODE_BITS) - 1);
-    if (code >= CODE_COUNT || head[1] < commands[code].fewest || head[1] > commands[code].most)
+    if (code >= CODE_COUNT || code_version(code) > call->store->head.version ||
+        head[1] < commands[code].fewest || head[1] > commands[code].most)
         return false;
     call->code = code;
     call->db = head[0] >> CODE_BITS;

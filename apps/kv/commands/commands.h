@@ -118,7 +118,37 @@ enum command_flag {
     X(HGETALL, run_hlist, "hgetall", 1, 1, READS)                                                  \
     X(HKEYS, run_hlist, "hkeys", 1, 1, READS)                                                      \
     X(HVALS, run_hlist, "hvals", 1, 1, READS)                                                      \
-    X(HSCAN, run_hscan, "hscan", 2, ANY, READS)
+    X(HSCAN, run_hscan, "hscan", 2, ANY, READS)                                                    \
+    /* The rest needs version 3. */                                                                \
+    X(SADD, run_sadd, "sadd", 2, ANY, WRITES | GROWS)                                              \
+    X(SREM, run_sadd, "srem", 2, ANY, WRITES)                                                      \
+    X(SPOP, run_spop, "spop", 1, 2, WRITES)                                                        \
+    X(SCARD, run_scard, "scard", 1, 1, READS)                                                      \
+    X(SISMEMBER, run_sismember, "sismember", 2, 2, READS)                                          \
+    X(SMISMEMBER, run_sismember, "smismember", 2, ANY, READS)                                      \
+    X(SMEMBERS, run_smembers, "smembers", 1, 1, READS)                                             \
+    X(SUNION, run_smembers, "sunion", 1, ANY, READS)                                               \
+    X(SINTER, run_smembers, "sinter", 1, ANY, READS)                                               \
+    X(SDIFF, run_smembers, "sdiff", 1, ANY, READS)                                                 \
+    X(SSCAN, run_sscan, "sscan", 2, ANY, READS)                                                    \
+    X(ZADD, run_zadd, "zadd", 3, ANY, WRITES | GROWS)                                              \
+    X(ZINCRBY, run_zadd, "zincrby", 3, 3, WRITES | GROWS)                                          \
+    X(ZREM, run_sadd, "zrem", 2, ANY, WRITES)                                                      \
+    X(ZREMRANGEBYRANK, run_zcount, "zremrangebyrank", 3, 3, WRITES)                                \
+    X(ZREMRANGEBYSCORE, run_zcount, "zremrangebyscore", 3, 3, WRITES)                              \
+    X(ZPOPMIN, run_zpop, "zpopmin", 1, 2, WRITES)                                                  \
+    X(ZPOPMAX, run_zpop, "zpopmax", 1, 2, WRITES)                                                  \
+    X(ZCARD, run_scard, "zcard", 1, 1, READS)                                                      \
+    X(ZSCORE, run_sismember, "zscore", 2, 2, READS)                                                \
+    X(ZMSCORE, run_sismember, "zmscore", 2, ANY, READS)                                            \
+    X(ZRANK, run_zrank, "zrank", 2, 2, READS)                                                      \
+    X(ZREVRANK, run_zrank, "zrevrank", 2, 2, READS)                                                \
+    X(ZCOUNT, run_zcount, "zcount", 3, 3, READS)                                                   \
+    X(ZRANGE, run_zrange, "zrange", 3, ANY, READS)                                                 \
+    X(ZREVRANGE, run_zrange, "zrevrange", 3, ANY, READS)                                           \
+    X(ZRANGEBYSCORE, run_zrange, "zrangebyscore", 3, ANY, READS)                                   \
+    X(ZREVRANGEBYSCORE, run_zrange, "zrevrangebyscore", 3, ANY, READS)                             \
+    X(ZSCAN, run_sscan, "zscan", 2, ANY, READS)
 
 /* CODE_ is pasted at once, because system headers define some of the names. */
 enum code {
@@ -127,6 +157,12 @@ enum code {
 #undef COMMAND_CODE
         CODE_COUNT
 };
+
+/* The first version of a keyspace that has the command. */
+static inline unsigned code_version(unsigned code)
+{
+    return code >= CODE_SADD ? 3 : code > CODE_UPGRADE ? 2 : 1;
+}
 
 /* What commands do to the gateway that runs them. The state must not depend on it. */
 struct call_hooks {
@@ -231,7 +267,7 @@ void call_notice(struct call *call, const struct entry *entry); /* updates `met_
 /* `space` is ENTRY_LOCK, or 0 for a key of the call's database. */
 struct entry *call_find(struct call *call, struct text key, uint32_t space);
 void call_use(struct call *call, const struct entry *entry); /* for eviction; NULL is fine */
-/* Finds and uses the key in the first argument, which may be absent. `type` is ENTRY_HASH or 0. */
+/* Finds and uses the key in the first argument, which may be absent. `type` is of ENTRY_TYPE. */
 bool call_value(struct call *call, uint32_t type, struct entry **ret_entry);
 bool call_integer(struct call *call, struct text text, int64_t *ret_number);
 /* The expiry that `text` gives in units of `unit_ms`, as a duration or a date; at least 1. */

@@ -59,8 +59,11 @@ void run_upgrade(struct call *call)
         return;
     }
     memcpy(secret, call->arguments[1].bytes, sizeof(secret));
-    if (version == 2 && call->store->head.version == 1)
-        store_upgrade(call->store, secret);
+    if (version > (int64_t)call->store->head.version) {
+        if (call->store->head.version == 1)
+            store_upgrade(call->store, secret);
+        call->store->head.version = (uint64_t)version; /* record.c has refused a later one */
+    }
     reply_integer(call->reply, (int64_t)call->store->head.version);
 }
 

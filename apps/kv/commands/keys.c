@@ -33,13 +33,13 @@ void run_exists(struct call *call)
 void run_type(struct call *call)
 {
     const struct entry *entry = call_find(call, call->arguments[0], 0);
-    reply_status(call->reply, !entry ? "none" : entry->flags & ENTRY_HASH ? "hash" : "string");
+    reply_status(call->reply, entry ? entry_type(entry) : "none");
 }
 
-/* With a policy of Redis, a rename needs no room for its copy. */
+/* With a policy of Redis, or of a set, a rename needs no room for its copy. */
 static bool key_copy(struct call *call, const struct entry *from, struct text to)
 {
-    if (call->store->more.policy == POLICY_OLDEST)
+    if (call->store->more.policy == POLICY_OLDEST && !(from->flags & ENTRY_SETS))
         return call_put(call, to, entry_value(from), from->expiry_ms, from->flags);
     return call_sizes(call, to.length, 0) &&
            store_put(call->store, to, entry_value(from), from->expiry_ms, from->flags);
@@ -131,7 +131,7 @@ void run_persist(struct call *call)
     const struct entry *entry = call_find(call, call->arguments[0], 0);
     if (!entry || entry->expiry_ms == 0)
         reply_integer(call->reply, 0);
-    else if (call_put(call, call->arguments[0], entry_value(entry), 0, entry->flags & ENTRY_HASH))
+    else if (call_put(call, call->arguments[0], entry_value(entry), 0, entry->flags & ENTRY_TYPE))
         reply_integer(call->reply, 1);
 }
 

@@ -24,8 +24,7 @@ static bool key_list(struct call *call, const struct entry *entry,
 {
     store_spend(call->store, VISIT_STEPS);
     if ((entry->flags & ENTRY_SPACE) != call_space(call) ||
-        (options->type.bytes &&
-         !text_is(options->type, entry->flags & ENTRY_HASH ? "hash" : "string")) ||
+        (options->type.bytes && !text_is(options->type, entry_type(entry))) ||
         !call_matches(call, options->pattern, entry_key(entry)))
         return false;
     call_notice(call, entry);

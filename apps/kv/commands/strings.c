@@ -34,7 +34,7 @@ void run_mget(struct call *call)
     for (unsigned i = 0; i < call->count; i++) {
         const struct entry *entry = call_find(call, call->arguments[i], 0);
         call_use(call, entry);
-        reply_entry(call->reply, entry && !(entry->flags & ENTRY_HASH) ? entry : NULL);
+        reply_entry(call->reply, entry && !(entry->flags & ENTRY_TYPE) ? entry : NULL);
     }
 }
 

@@ -25,22 +25,31 @@ static void text_skip(struct text *text, size_t length)
     *text = (struct text){text->bytes + length, text->length - length};
 }
 
-static void aggregate_push(lua_State *lua, struct text *reply, bool is_map, int count)
+/* Replaces the value on the stack by a table with it. */
+static void tag_wrap(lua_State *lua, const char *tag)
 {
-    lua_createtable(lua, is_map ? 0 : count, is_map ? count : 0);
+    lua_createtable(lua, 0, 1);
+    lua_insert(lua, -2);
+    lua_setfield(lua, -2, tag);
+}
+
+static void aggregate_push(lua_State *lua, struct text *reply, uint8_t type, int count)
+{
+    bool is_set = type == '~', has_keys = is_set || type == '%';
+    lua_createtable(lua, has_keys ? 0 : count, has_keys ? count : 0);
     for (int i = 1; i <= count; i++) {
-        if (is_map)
+        if (has_keys)
             convert_reply(lua, reply);
         else
             lua_pushinteger(lua, i);
-        convert_reply(lua, reply);
+        if (is_set)
+            lua_pushboolean(lua, true);
+        else
+            convert_reply(lua, reply);
         lua_rawset(lua, -3);
     }
-    if (is_map) {
-        lua_createtable(lua, 0, 1);
-        lua_insert(lua, -2);
-        lua_setfield(lua, -2, "map");
-    }
+    if (has_keys)
+        tag_wrap(lua, is_set ? "set" : "map");
 }
 
 void convert_reply(lua_State *lua, struct text *reply)
@@ -54,6 +63,9 @@ void convert_reply(lua_State *lua, struct text *reply)
     sandbox_spend(VALUE_STEPS);
     if (type == '+' || type == '-') {
         convert_tagged(lua, type == '+' ? "ok" : "err", line);
+    } else if (type == ',') {
+        lua_pushnumber(lua, strtod((const char *)line.bytes, NULL));
+        tag_wrap(lua, "double");
     } else if (!text_to_integer(line, &number)) {
         lua_pushnil(lua);
     } else if (type == ':') {
@@ -64,7 +76,7 @@ void convert_reply(lua_State *lua, struct text *reply)
         lua_pushlstring(lua, (const char *)reply->bytes, (size_t)number);
         text_skip(reply, (size_t)number + 2);
     } else {
-        aggregate_push(lua, reply, type == '%', (int)number);
+        aggregate_push(lua, reply, type, (int)number);
     }
 }
 

@@ -80,7 +80,8 @@ static const char *order_take(lua_State *lua, struct order *order)
             return "ERR Lua redis lib command arguments must be strings or integers";
         sandbox_spend(1 + words[i].length / STORE_STEP_BYTES);
     }
-    if (!command_find(words, count, order))
+    if (!command_find(words, count, order) ||
+        code_version(order->code) > running->call->store->head.version)
         return "ERR Unknown Redis command called from script";
     const struct command *command = &commands[order->code];
     if (order->count < command->fewest || order->count > command->most)

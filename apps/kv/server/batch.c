@@ -94,10 +94,10 @@ void batch_add_silent(const struct order *order)
     (void)member_add(NULL, MEMBER_SILENT, order);
 }
 
-void batch_upgrade(struct session *session, enum member_kind kind)
+void batch_upgrade(struct session *session, enum member_kind kind, bool has_sets)
 {
     uint8_t secret[sizeof(kv.store->more.secret)];
-    const struct text arguments[] = {text_of("2"), {secret, sizeof(secret)}};
+    const struct text arguments[] = {text_of(has_sets ? "3" : "2"), {secret, sizeof(secret)}};
     if (getrandom(secret, sizeof(secret), 0) == sizeof(secret))
         (void)member_add(session, kind, &(struct order){CODE_UPGRADE, 0, arguments, 2});
     else
@@ -109,7 +109,7 @@ void batch_upgrade(struct session *session, enum member_kind kind)
 /* When the buffer is full, recency only gets less exact. */
 void batch_note_read(const struct entry *entry)
 {
-    uint8_t db = (uint8_t)(entry->flags >> ENTRY_DB_SHIFT);
+    uint8_t db = entry_db(entry);
     if (used.length + 1 + sizeof(uint32_t) + entry->key_bytes > piece_bytes())
         return;
     gateway_buffer_add(&used, &db, 1);

@@ -7,7 +7,8 @@
  * connection ends, so once they are known to exist, it closes its connections instead.
  *
  * A request that the keyspace's version lacks is refused only after a barrier, because another
- * gateway may have just raised it.
+ * gateway may have just raised it. Version 3 must be announced before it is written, because
+ * gateways of 0.3 would otherwise ignore it.
  */
 #include "server/kv.h"
 
@@ -45,25 +46,46 @@ static enum gate health_await(struct session *session)
     return GATE_REFUSED;
 }
 
+static unsigned version_needed(unsigned needs)
+{
+    return needs & NEEDS_SETS ? 3 : needs & NEEDS_VERSION ? 2 : 1;
+}
+
 /* The barrier has passed. `sync` is SYNC_UPGRADED once the session has tried an upgrade. */
 static enum gate version_await(struct session *session, unsigned needs)
 {
     bool upgrades = (needs & (NEEDS_WRITE | NEEDS_VERSION)) && is_unwritten();
+    bool announces = gateway_peers() != PEERS_ANNOUNCED &&
+                     ((needs & NEEDS_ANNOUNCEMENT) || (upgrades && gateway_peers() == PEERS_NEW));
+    if (announces && !upgrades && !gateway_may_announce(session->connection)) {
+        reply_error(session_reply(session),
+                    "NOPERM the first keyspace of version 3 stops all older "
+                    "gateways of the cluster, so it needs an operator's login");
+        return GATE_REFUSED;
+    }
+    if (announces && session->sync == SYNC_PASSED)
+        session->sync = gateway_announce(on_synced, session) == LEAT_OK ? SYNC_ASKED : SYNC_FAILED;
+    if (session->sync == SYNC_ASKED)
+        return GATE_WAIT;
     if (upgrades && session->sync == SYNC_PASSED) {
         session->sync = SYNC_UPGRADED;
-        batch_upgrade(session, MEMBER_SILENT);
+        batch_upgrade(session, MEMBER_SILENT, gateway_peers() == PEERS_ANNOUNCED);
         return GATE_WAIT;
     }
     if (upgrades || session->sync == SYNC_FAILED)
         reply_error(session_reply(session),
                     "TRYAGAIN the command had no effect: the cluster did not answer");
-    else if ((needs & NEEDS_VERSION) && kv.store->head.version < 2)
+    else if (kv.store->head.version >= version_needed(needs))
+        return GATE_OPEN;
+    else if (needs & NEEDS_SETS)
+        reply_error(session_reply(session),
+                    "ERR this needs a keyspace of version 3: upgrade every leat-kv, leat-sql and "
+                    "leat-kafka of the cluster, and then send LEAT.UPGRADE 3");
+    else
         reply_error(session_reply(session),
                     "ERR this needs a keyspace of version 2: upgrade all gateways of the log %s, "
                     "and then send LEAT.UPGRADE",
                     kv.log_name);
-    else
-        return GATE_OPEN;
     return GATE_REFUSED;
 }
 
@@ -81,7 +103,7 @@ enum gate gate_check(struct session *session, unsigned needs)
     if (needs & NEEDS_ROSTER)
         return roster_await(session);
     bool needs_barrier = (needs & NEEDS_BARRIER) || ((needs & NEEDS_WRITE) && is_unwritten()) ||
-                         ((needs & NEEDS_VERSION) && kv.store->head.version < 2);
+                         kv.store->head.version < version_needed(needs);
     if (!needs_barrier && (gateway_is_healthy() || !(needs & NEEDS_CLUSTER)))
         return GATE_OPEN;
     if (!session_is_quiet(session))

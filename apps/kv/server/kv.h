@@ -162,7 +162,7 @@ bool batch_is_large(size_t command_bytes); /* it may need parts, and must be the
 /* A large EXEC takes the session's `multi` with it. */
 void batch_add(struct session *session, const struct order *order);
 void batch_add_silent(const struct order *order); /* of the gateway itself */
-void batch_upgrade(struct session *session, enum member_kind kind);
+void batch_upgrade(struct session *session, enum member_kind kind, bool has_sets);
 void batch_note_read(const struct entry *entry);
 void batch_tick(bool needs_record); /* unless a record is on its way */
 void batch_flush(void);
@@ -230,6 +230,8 @@ enum need {
     NEEDS_VERSION = 4, /* 2 */
     NEEDS_BARRIER = 8,
     NEEDS_ROSTER = 16,
+    NEEDS_SETS = 32,         /* version 3 */
+    NEEDS_ANNOUNCEMENT = 64, /* of that version */
 };
 enum gate { GATE_OPEN, GATE_WAIT, GATE_REFUSED /* it wrote the error */ };
 enum gate gate_check(struct session *session, unsigned needs);

@@ -170,9 +170,19 @@ static void serve_snapshot(const struct local_call *call)
     reply_status(call->reply, "Background saving started");
 }
 
+static unsigned upgrade_needs(const struct text *arguments, unsigned count)
+{
+    return count > 0 && text_is(arguments[0], "3") ? NEEDS_ANNOUNCEMENT | NEEDS_BARRIER
+                                                   : NEEDS_CLUSTER;
+}
+
 static void serve_upgrade(const struct local_call *call)
 {
-    batch_upgrade(call->session, MEMBER_REPLY);
+    struct text version = call->count > 0 ? call->arguments[0] : text_of("2");
+    if (text_is(version, "2") || text_is(version, "3"))
+        batch_upgrade(call->session, MEMBER_REPLY, text_is(version, "3"));
+    else
+        reply_error(call->reply, "ERR the version must be 2 or 3");
 }
 
 /* The other subcommands are in the table of commands. */
@@ -198,7 +208,7 @@ const struct local_command *local_find(struct text name)
         {"config", serve_config, 2, 16, .flags = READS, .needs_of = config_needs},
         {"command", serve_command, 0, ANY, .flags = 0},
         {"bgsave", serve_snapshot, 0, 1, .flags = ADMIN},
-        {"leat.upgrade", serve_upgrade, 0, 0, .flags = ADMIN, .needs = NEEDS_CLUSTER},
+        {"leat.upgrade", serve_upgrade, 0, 1, .flags = ADMIN, .needs_of = upgrade_needs},
         {"script", serve_script, 1, ANY, .flags = 0},
         {"sentinel", serve_sentinel, 1, 2, .needs_of = sentinel_needs},
         {"subscribe", serve_subscribe, 1, ANY, READS, NEEDS_BARRIER, .is_for_listener = true},

@@ -130,7 +130,7 @@ static unsigned order_needs(const struct session *session, const struct order *o
     if (order->db != 0 || selects ||
         (order->code > CODE_UPGRADE && (uses_store || session->in_multi)))
         needs |= NEEDS_VERSION;
-    return needs;
+    return needs | (code_version(order->code) == 3 ? NEEDS_SETS : 0);
 }
 
 static bool order_take(struct session *session, struct reply *reply, struct order *order)

@@ -84,12 +84,15 @@ bool store_has_room(const struct store *store, uint64_t cost, uint32_t flags,
                     const struct entry *former, uint64_t excess_bytes)
 {
     uint64_t budget_bytes = store->head.budget_bytes, kept_bytes = store->lock_bytes;
-    uint64_t former_cost = former ? entry_cost(former->key_bytes, former->value_bytes) : 0;
+    uint64_t former_cost = former ? entry_whole_cost(former) : 0;
     bool keeps_size = former && cost <= former_cost;
     if ((flags & ENTRY_LOCK) && store->head.version >= 2)
         return keeps_size ||
                kept_bytes + cost <= (budget_bytes > LOCK_BYTES_MIN ? budget_bytes : LOCK_BYTES_MIN);
     budget_bytes += excess_bytes;
+    if (store->more.policy == POLICY_OLDEST && former && (flags & ENTRY_SETS) &&
+        (former->flags & ENTRY_PINNED))
+        budget_bytes += former_cost; /* a set can be most of the budget, so it must count once */
     if (store->more.policy == POLICY_OLDEST) /* a lease can be extended whatever the budget is */
         return (keeps_size && (former->flags & ENTRY_PINNED)) ||
                store->pinned_bytes + cost <= budget_bytes;

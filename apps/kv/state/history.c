@@ -67,7 +67,7 @@ static uint64_t shared_bytes(const struct entry *entry, uint64_t bytes)
     uint64_t at = last->position & (ring_bytes - 1);
     uint64_t last_bytes = (uint64_t)last->key_bytes + last->value_bytes;
     bool continues = last->change == CHANGE_SET && last->position + last_bytes == end_position &&
-                     at + bytes <= ring_bytes && last->db == entry->flags >> ENTRY_DB_SHIFT &&
+                     at + bytes <= ring_bytes && last->db == entry_db(entry) &&
                      last->key_bytes == entry->key_bytes &&
                      memcmp(ring + at, entry->bytes, entry->key_bytes) == 0;
     return continues ? last_bytes : 0;
@@ -91,9 +91,8 @@ void history_add(enum change change, const struct entry *entry, uint64_t revisio
     while (first < next &&
            (next - first == row_count || row_at(first)->position + ring_bytes < end_position))
         floor_revision = row_at(first++)->revision;
-    *row_at(next++) =
-        (struct row){revision,         position,        value_bytes,
-                     entry->key_bytes, (uint8_t)change, (uint8_t)(entry->flags >> ENTRY_DB_SHIFT)};
+    *row_at(next++) = (struct row){revision,         position,        value_bytes,
+                                   entry->key_bytes, (uint8_t)change, entry_db(entry)};
     memcpy(ring + (position & (ring_bytes - 1)) + shared, entry->bytes + shared, bytes - shared);
 }
 

@@ -42,16 +42,23 @@ static void list_take(struct store *store, const struct entry *entry)
     *(entry->newer ? &entry->newer->older : &store->newest) = entry->older;
 }
 
+static void entry_free(struct entry *entry)
+{
+    if (entry->flags & ENTRY_SETS)
+        set_release(entry_set(entry));
+    free(entry);
+}
+
 void store_unlist(struct store *store, struct entry *entry)
 {
     list_take(store, entry);
-    free(entry);
+    entry_free(entry);
 }
 
 /* Adds the entry to the counts and its heap if `sign` is 1, and takes it out if it is -1. */
 static void entry_count(struct store *store, struct entry *entry, int64_t sign)
 {
-    uint64_t one = (uint64_t)sign, bytes = one * entry_cost(entry->key_bytes, entry->value_bytes);
+    uint64_t one = (uint64_t)sign, bytes = one * entry_whole_cost(entry);
     bool expires = entry->expiry_ms != 0;
     store->entry_count += one;
     if (expires && sign > 0)
@@ -59,7 +66,7 @@ static void entry_count(struct store *store, struct entry *entry, int64_t sign)
     else if (expires)
         heap_take(&store->heaps[entry_heap(entry->flags)], entry);
     if (store->undo.is_open && entry->revision > store->undo.revision)
-        store->undo.added_bytes += bytes;
+        store->undo.added_bytes += one * entry_cost(entry->key_bytes, entry->value_bytes);
     if (entry->flags & (ENTRY_SCRIPT | ENTRY_PART)) {
         *(entry->flags & ENTRY_SCRIPT ? &store->script_bytes : &store->part_bytes) += bytes;
         return;
@@ -72,8 +79,8 @@ static void entry_count(struct store *store, struct entry *entry, int64_t sign)
         return;
     }
     store->key_count += one;
-    store->db_keys[entry->flags >> ENTRY_DB_SHIFT] += one;
-    store->db_expiring[entry->flags >> ENTRY_DB_SHIFT] += expires ? one : 0;
+    store->db_keys[entry_db(entry)] += one;
+    store->db_expiring[entry_db(entry)] += expires ? one : 0;
     store->expiring_bytes += expires ? bytes : 0;
 }
 
@@ -135,7 +142,12 @@ struct entry *store_put(struct store *store, struct text key, struct text value,
                             .value_bytes = (uint32_t)value.length};
     memcpy(entry->bytes, key.bytes, key.length);
     memcpy(entry->bytes + key.length, value.bytes, value.length);
-    entry_install(store, entry, flags & ENTRY_HASH ? CHANGE_HSET : CHANGE_SET, true);
+    enum change change = flags & ENTRY_HASH ? CHANGE_HSET : CHANGE_SET;
+    if (flags & ENTRY_SETS) {
+        (void)set_retain(entry_set(entry));
+        change = flags & ENTRY_SET ? CHANGE_SADD : CHANGE_ZADD;
+    }
+    entry_install(store, entry, change, true);
     store_spend(store, CHANGE_STEPS + (key.length + value.length) / STORE_STEP_BYTES);
     return entry;
 }
@@ -287,8 +299,9 @@ void store_free(struct store *store)
         return;
     for (struct entry *entry = store->oldest, *newer; entry; entry = newer) {
         newer = entry->newer;
-        free(entry);
+        entry_free(entry);
     }
+    set_release(store->members);
     for (unsigned i = 0; i < HEAP_COUNT; i++)
         free(store->heaps[i].entries);
     gateway_buffer_release(&store->undo.held);

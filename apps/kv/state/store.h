@@ -4,7 +4,7 @@
  * docs/internals/kv.md has the formats, and what the versions of a keyspace differ in.
  *
  *   store.c     entries, and undoing a script's writes
- *   table.c     the hash table; heap.c: the heaps
+ *   table.c     the hash table; heap.c: the heaps; set.c: the members of a set
  *   evict.c     the memory budget
  *   clock.c     the keyspace's clocks, and expiry
  *   snapshot.c  the state as a stream of bytes
@@ -20,10 +20,12 @@
 #ifndef LEAT_KV_STORE_H
 #define LEAT_KV_STORE_H
 
-#include "resp.h"
+#include <string.h>
+
+#include "state/set.h"
 
 /* These constants affect how a log is applied. Changing one needs a new version. */
-#define STORE_VERSION      2u
+#define STORE_VERSION      3u
 #define STORE_KEY_BYTES    (16u << 10)
 #define STORE_VALUE_BYTES  (1u << 20)
 #define STORE_ENTRY_BYTES  96u /* counted for each entry beside its key and value */
@@ -33,21 +35,26 @@
 #define STORE_STEP_BYTES   64u /* copying so many counts as one step of work */
 
 enum entry_flag {
-    ENTRY_LOCK = 1,    /* in the locks' namespace; the value is the token */
-    ENTRY_PINNED = 2,  /* not evicted by POLICY_OLDEST */
-    ENTRY_DEAD = 4,    /* removed, and kept in the list for a snapshot or an undo */
-    ENTRY_HASH = 8,    /* the value is a row of fields */
-    ENTRY_SCRIPT = 16, /* the key is the SHA-1 of the value */
-    ENTRY_PART = 32,   /* of a command that is larger than a record */
-    ENTRY_HELD = 64,   /* dead, and an undo would revive it */
-    ENTRY_SAVED = 128, /* the snapshot takes `saved_use` */
+    ENTRY_LOCK = 1,       /* in the locks' namespace; the value is the token */
+    ENTRY_PINNED = 2,     /* not evicted by POLICY_OLDEST */
+    ENTRY_DEAD = 4,       /* removed, and kept in the list for a snapshot or an undo */
+    ENTRY_HASH = 8,       /* the value is a row of fields */
+    ENTRY_SCRIPT = 16,    /* the key is the SHA-1 of the value */
+    ENTRY_PART = 32,      /* of a command that is larger than a record */
+    ENTRY_HELD = 64,      /* dead, and an undo would revive it */
+    ENTRY_SAVED = 128,    /* the snapshot takes `saved_use` */
+    ENTRY_SET = 4096,     /* the value is a struct set, which the entry retains */
+    ENTRY_SORTED = 8192,  /* likewise */
+    ENTRY_MEMBER = 16384, /* only in a snapshot: a member of the next set */
 };
 
 #define ENTRY_DB_SHIFT 8u
 #define ENTRY_DB       ((STORE_DATABASES - 1) << ENTRY_DB_SHIFT)
 #define ENTRY_INTERNAL (ENTRY_LOCK | ENTRY_SCRIPT | ENTRY_PART) /* no key */
 #define ENTRY_SPACE    (ENTRY_INTERNAL | ENTRY_DB)              /* the namespace */
-#define ENTRY_LOCAL    (ENTRY_DEAD | ENTRY_HELD | ENTRY_SAVED)  /* not replicated */
+#define ENTRY_SETS     (ENTRY_SET | ENTRY_SORTED)
+#define ENTRY_TYPE     (ENTRY_HASH | ENTRY_SETS)
+#define ENTRY_LOCAL    (ENTRY_DEAD | ENTRY_HELD | ENTRY_SAVED) /* not replicated */
 
 struct entry {
     struct entry *chain, *older, *newer;
@@ -69,6 +76,8 @@ enum change {
     CHANGE_EXPIRED,
     CHANGE_EVICTED,
     CHANGE_HSET,
+    CHANGE_SADD,
+    CHANGE_ZADD,
     CHANGE_APPENDED
 };
 
@@ -135,7 +144,7 @@ struct heap {
 struct undo {
     bool is_open;
     uint64_t revision, token, uses; /* at its start */
-    uint64_t added_bytes;           /* of the live entries that are newer */
+    uint64_t added_bytes;           /* of the live entries that are newer, and of added members */
     struct gateway_buffer held;     /* pointers to entries */
     struct gateway_buffer removals; /* pairs of a slot and its former revision */
 };
@@ -162,10 +171,12 @@ struct store {
     bool keeps_history; /* its changes go to history.c */
 
     struct entry *unread;       /* the next for the snapshot; NULL: none */
+    uint32_t unread_rank;       /* its next member */
     uint64_t snapshot_revision; /* its last */
     uint64_t snapshot_version;
     struct gateway_buffer staged; /* bytes of a snapshot that is read or loaded */
     bool has_head;                /* loading: the head was complete */
+    struct set members;           /* loading: those of the next entry */
 };
 
 static inline struct text entry_key(const struct entry *entry)
@@ -181,6 +192,41 @@ static inline struct text entry_value(const struct entry *entry)
 static inline uint64_t entry_cost(size_t key_bytes, size_t value_bytes)
 {
     return STORE_ENTRY_BYTES + key_bytes + value_bytes;
+}
+
+static inline struct text set_value(const struct set *set)
+{
+    return (struct text){(const uint8_t *)set, sizeof(*set)};
+}
+
+/* Empty for another type. */
+static inline struct set value_set(struct text value, uint32_t flags)
+{
+    struct set set = {.cost = 0};
+    if (flags & ENTRY_SETS)
+        memcpy(&set, value.bytes, sizeof(set));
+    return set;
+}
+
+static inline struct set entry_set(const struct entry *entry)
+{
+    return value_set(entry_value(entry), entry->flags);
+}
+
+static inline uint64_t entry_whole_cost(const struct entry *entry)
+{
+    return entry_cost(entry->key_bytes, entry->value_bytes) + entry_set(entry).cost;
+}
+
+static inline uint8_t entry_db(const struct entry *entry)
+{
+    return (uint8_t)((entry->flags & ENTRY_DB) >> ENTRY_DB_SHIFT);
+}
+
+static inline const char *entry_type(const struct entry *entry)
+{
+    uint32_t type = entry->flags & ENTRY_TYPE;
+    return type == 0 ? "string" : type == ENTRY_HASH ? "hash" : type == ENTRY_SET ? "set" : "zset";
 }
 
 static inline enum heap_kind entry_heap(uint32_t flags)

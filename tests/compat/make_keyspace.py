@@ -1,24 +1,28 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Records a keyspace of version 2 in tests/compat/keyspace2, with the build in $LEAT_BUILD.
+"""Records a keyspace of version 3 in tests/compat/keyspace3, with the build in $LEAT_BUILD.
 
 It has a snapshot, and later records whose replay shows any change of scripts or eviction.
 """
 import json
 from contextlib import closing
 
-from fixtures import leat, pack
+from fixtures import HERE, leat, pack
 from gateway_data import SETTINGS, YEAR_2100_MS, is_trimmed
-from keyspace_data import FOLDER, SCRIPT, SCRIPT_NAME, contents
+from keyspace_data import SCRIPT, SCRIPT_NAME, contents
 from cluster import Cluster, check, wait_for
 from gateways import Gateway
 from resp import Client, Error
 from test_kv_features import ERRATIC, RUNAWAYS
 
+FOLDER = HERE / "keyspace3"
+
 
 def write(client: Client, phase: str) -> None:
     large = [("SET", f"large {phase} {i}", str(i) * 150000) for i in range(3)]  # it goes in parts
     commands = [("SELECT", 15), ("HSET", "hash", phase, 1, "\0", "\xff"), ("EVALSHA", SCRIPT_NAME, 1, "hash", "n"),
+                ("SADD", "set", "", *(f"{phase}\0{i}" for i in range(9))), ("SPOP", "set", 3),
+                ("ZADD", "sorted", "-inf", phase, 0.1, "\xff"), ("ZINCRBY", "sorted", 0.2, "sum"),
                 ("SET", "expires " + phase, 1, "PXAT", YEAR_2100_MS), ("SELECT", 0), ("MULTI",), *large, ("EXEC",),
                 *(("SET", f"{phase} {i}", "v" * 20000, "PXAT", YEAR_2100_MS) for i in range(40)),
                 ("EVAL", ERRATIC, 1, "erratic " + phase), ("PUBLISH", "news", phase)]
