@@ -1,0 +1,105 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+"""The statistics, hints and schema changes of leat-sql."""
+import re
+import sys
+
+from clients import connect, equal, error_of, new_database, rows
+from gateways import Gateway, check, run_gateway_tests, wait_for
+
+COLUMNS = "customer INT, status VARCHAR(9), note TEXT, KEY by_customer (customer), KEY by_status (status)"
+TABLE = f"CREATE TABLE t (id INT PRIMARY KEY, {COLUMNS})"
+QUERY = "SELECT * FROM t WHERE customer IN (7, 8) AND status = 'done'"
+
+
+def fill(count):
+    return ("INSERT INTO t WITH RECURSIVE n (i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n) "
+            f"SELECT i, i DIV 10, 'done', '' FROM n LIMIT {count}")
+
+
+def searched(connection, query):
+    """The keys that the query's plan searches."""
+    return " ".join(re.findall(r"SEARCH .*?(by_\w+|PRIMARY)", str(rows(connection, "EXPLAIN " + query))))
+
+
+def automatic(cluster):
+    node = cluster.start()
+    db, other = new_database(Gateway(node, "sql").start(), TABLE), connect(Gateway(node, "sql").start())
+    equal(searched(other, QUERY), "by_status")
+    rows(db, fill(2000))
+    wait_for(lambda: searched(other, QUERY) == "by_customer", "the first statistics")
+    equal(searched(db, "SELECT * FROM t WHERE status = 'rare'"), "by_status")
+    rows(other, "UPDATE t SET status = id, customer = 1")
+    wait_for(lambda: searched(db, QUERY) == "by_status", "new statistics")
+    equal(rows(db, "PRAGMA integrity_check"), [("ok",)])
+
+
+def analyze(cluster):
+    gateway = Gateway(cluster.start(), "sql").start()
+    db = new_database(gateway)
+    for change, error in (None, None), ("UPDATE t SET note = 'x'", 1213), ("CREATE TABLE u (a INT)", 1213):
+        for sql in "DROP DATABASE db", "CREATE DATABASE db", "USE db", TABLE, fill(400):
+            rows(db, sql)
+        reader = connect(gateway, autocommit=False)
+        rows(reader, "SELECT note FROM t" if change else "SELECT RAND() FROM t")
+        equal(searched(db, QUERY), "by_status")
+        equal(rows(db, "ANALYZE TABLE t"), [("db.t", "analyze", "status", "OK")])
+        equal(searched(db, QUERY), "by_customer")
+        if change:
+            rows(db, change)
+        equal((change, error_of(rows, reader, "DELETE FROM t")), (change, error))
+        reader.rollback()
+    rows(db, "CREATE TABLE `o'd\"d` (`a\"` VARCHAR(9), b INT, PRIMARY KEY (`a\"`, b), UNIQUE (b, `a\"`(2)))")
+    rows(db, "INSERT INTO `o'd\"d` VALUES ('a', 1), ('b', 1)")
+    equal([row[3] for row in rows(db, "ANALYZE LOCAL TABLE db.u, `o'd\"d`, gone")],
+          ["OK", "OK", "Table 'db.gone' doesn't exist", "Operation failed"])
+
+
+def hints(cluster):
+    db = new_database(Gateway(cluster.start(), "sql").start())
+    for key in "INT", "DECIMAL(9)":  # only the first is SQLite's row id
+        for sql in "DROP TABLE IF EXISTS t", f"CREATE TABLE t (id {key} PRIMARY KEY, {COLUMNS})", fill(100):
+            rows(db, sql)
+        for comment, clause, expected in (
+                ("", "", "PRIMARY"), ("", "FORCE INDEX (by_customer)", "by_customer"), ("", "USE INDEX ()", ""),
+                ("", "USE KEY (by_s)", "by_status"), ("", "FORCE INDEX (PRIMARY)", "PRIMARY"),
+                ("", "IGNORE INDEX (PRIMARY, by_status)", "by_customer"), ("NO_INDEX(t)", "", ""),
+                ("", "USE INDEX (by_status, by_customer)", "by_status"), ("INDEX(t by_customer)", "", "by_customer"),
+                ("it's no hint", "", "PRIMARY")):
+            query = f"SELECT /*+ {comment} */ id FROM t {clause} WHERE id = 70 AND customer > 6 AND status = 'DONE'"
+            equal((query, searched(db, query), rows(db, query)), (query, expected, [(70,)]))
+    equal(error_of(rows, db, "SELECT * FROM t USE INDEX (by_)"), 1176)
+    rows(db, "UPDATE t FORCE INDEX (by_status) SET note = 'x' WHERE id = 1 LIMIT 1")
+    rows(db, "CREATE VIEW v AS SELECT * FROM t IGNORE INDEX (PRIMARY)")
+    equal(rows(db, "SELECT id FROM v WHERE note = 'x'"), [(1,)])
+    for join, first in ("* FROM t a JOIN", "b"), ("* FROM t a STRAIGHT_JOIN", "a"), ("STRAIGHT_JOIN * FROM t a,", "a"):
+        equal(rows(db, f"EXPLAIN SELECT {join} t b WHERE b.id = 1")[0][0].split()[1], first)
+
+
+def schema_changes(cluster):
+    node = cluster.start()
+    db = new_database(Gateway(node, "sql").start(), TABLE, "CREATE TABLE small LIKE t", fill(40000))
+    for sql, *errors in (
+            ("ALTER TABLE {} ADD a INT, MODIFY status VARCHAR(20), ALGORITHM=INSTANT", None, None),
+            ("ALTER TABLE {} MODIFY a TEXT, ALGORITHM=INPLACE", 1846, 1846),
+            ("ALTER TABLE {} LOCK=NONE, MODIFY a TEXT", 1846, 1846),
+            ("ALTER TABLE {} ADD KEY (a), ALGORITHM=INSTANT", 1846, 1846),
+            ("ALTER TABLE {} ADD b INT FIRST, ALGORITHM=INSTANT", None, 1846),
+            ("CREATE INDEX i ON {} (a) ALGORITHM=INPLACE LOCK=NONE", None, 1846),
+            ("CREATE INDEX j ON {} (a) ALGORITHM=INPLACE LOCK=SHARED", None, None),
+            ("DROP INDEX j ON {} LOCK=NONE", None, None),
+            ("ALTER TABLE {} ALGORITHM=FAST", 1800, 1800), ("ALTER TABLE {} LOCK=SOME", 1801, 1801)):
+        equal((sql, [error_of(rows, db, sql.format(table)) for table in ("small", "t")]), (sql, errors))
+    hasty = connect(Gateway(node, "sql", "--statement-ms", "10").start(), autocommit=None)
+    wait_for(lambda: error_of(rows, hasty, "SET lock_wait_timeout = 100") is None, "a statement within the limit")
+    rows(hasty, "ALTER TABLE t MODIFY customer VARCHAR(9)")
+    check("`customer` varchar" in rows(db, "SHOW CREATE TABLE t")[0][1], "the table has not changed")
+
+
+if __name__ == "__main__":
+    sys.exit(run_gateway_tests([
+        ("statistics follow the rows on every gateway", automatic, {"count": 1}),
+        ("ANALYZE TABLE neither causes nor hides a conflict", analyze, {"count": 1}),
+        ("hints choose indexes and the order of a join", hints, {"count": 1}),
+        ("a schema change obeys ALGORITHM and LOCK, and has no time limit", schema_changes, {"count": 1}),
+    ]))
