@@ -73,6 +73,7 @@
     X(ER_COLLATIONS, 1267, "HY000")                                                                \
     X(ER_TEMPORAL, 1292, "22007")                                                                  \
     X(ER_UNAVAILABLE, 1297, "HY000")                                                               \
+    X(ER_TIME_ZONE, 1298, "HY000")                                                                 \
     X(ER_DOES_NOT_EXIST, 1305, "42000")                                                            \
     X(ER_INTERRUPTED, 1317, "70100")                                                               \
     X(ER_NO_DEFAULT, 1364, "HY000")                                                                \
@@ -93,7 +94,13 @@
     X(ER_MALFORMED, 1835, "HY000")                                                                 \
     X(ER_ALGORITHM, 1846, "0A000")                                                                 \
     X(ER_TIMEOUT, 3024, "HY000")                                                                   \
+    X(ER_JSON_COLUMN, 3140, "22032")                                                               \
     X(ER_JSON, 3141, "22032")                                                                      \
+    X(ER_JSON_PATH, 3143, "42000")                                                                 \
+    X(ER_JSON_WILDCARD, 3149, "42000")                                                             \
+    X(ER_JSON_CAST, 3156, "22018")                                                                 \
+    X(ER_JSON_DEPTH, 3157, "22032")                                                                \
+    X(ER_JSON_KEY, 3158, "22032")                                                                  \
     X(ER_NEEDS_TLS, 3159, "HY000")                                                                 \
     X(ER_LOCKED_NAME, 3568, "HY000")                                                               \
     X(ER_NOWAIT, 3572, "HY000")                                                                    \

@@ -7,12 +7,34 @@
 
 #include "dialect/translate.h"
 
+/* Keeps store_call from taking a time in UTC for a local one. */
+static const char *marked_utc(struct translator *translator, const char *sql)
+{
+    return format(translator->parser, "(%s || '+00:00')", sql);
+}
+
+/* The current time as the column's rows have it. */
+static const char *stored_now(struct translator *translator, const struct column *column)
+{
+    struct expression now = expression_now(translator, KIND_DATETIME, column->type.scale);
+    return type_is(&column->type, FIELD_TIMESTAMP) ? now.sql : as_local(translator, now).sql;
+}
+
 const char *store_prepare(struct translator *translator, const struct column *column,
                           struct expression value)
 {
     enum kind kind = column->type.kind, from = value.type.kind;
     if (type_is(&column->type, FIELD_BIT) && from == KIND_BLOB)
         return format(translator->parser, "CAST(%s AS TEXT)", value.sql);
+    if (column->type.is_json && value.type.is_json)
+        return format(translator->parser, "CAST(%s AS BLOB)",
+                      value.stored ? value.stored : value.sql);
+    if (column->type.is_json && from == KIND_BLOB)
+        return as_decoded(translator, value.sql, column->type.collation);
+    if (kind_is_temporal(kind) && value.type.is_json)
+        return as_temporal(translator, value, kind).sql;
+    if (type_is(&value.type, FIELD_TIMESTAMP) && is_zoned(translator, &column->type))
+        return marked_utc(translator, as_utc(translator, value));
     if (kind_is_number(kind))
         return as_digits(translator, value);
     if (kind == KIND_TIME && (from == KIND_DATETIME || from == KIND_DATE))
@@ -35,6 +57,9 @@ const char *store_call(struct translator *translator, const struct table *table,
     unsigned index = 0;
     while (index < schema->table_count && &schema->tables[index] != table)
         index++;
+    if (is_zoned(translator, &column->type))
+        sql = format(translator->parser, "leat_timestamp(%s, %L, %u)", sql, translator->zone,
+                     column->type.scale);
     return format(translator->parser, "leat_store(%s, %u, %u)", sql, index,
                   (unsigned)(column - table->columns));
 }
@@ -43,14 +68,20 @@ const char *translate_default(struct translator *translator, const struct column
 {
     struct parser *parser = translator->parser;
     if (column->defaults_to_now)
-        return expression_now(translator, KIND_DATETIME, column->type.scale).sql;
+        return is_zoned(translator, &column->type)
+                   ? marked_utc(translator, stored_now(translator, column))
+                   : stored_now(translator, column);
     if (column->is_auto || !column->fallback)
         return column->is_required && !column->is_auto ? NULL : "NULL";
     const struct token *saved = parser->token;
     parser_scan(parser, column->fallback, strlen(column->fallback));
     enum collation collation = translator->collation;
     translator->collation = COLLATION_GENERAL;
-    const char *sql = store_prepare(translator, column, translate_expression(translator));
+    struct expression value = translate_expression(translator);
+    const char *sql =
+        value.constant && is_zoned(translator, &column->type)
+            ? marked_utc(translator, as_temporal(translator, value, KIND_DATETIME).sql)
+            : store_prepare(translator, column, value);
     translator->collation = collation;
     parser->token = saved;
     return sql;
@@ -170,8 +201,7 @@ const char *store_print(struct translator *translator, unsigned first_bound)
             is_due &= scope->assignments[i].column != column;
         if (is_due)
             string_add(parser, &sql, ", %q = iif(%s, %s, %q.%q)", column->name, changes.text,
-                       expression_now(translator, KIND_DATETIME, column->type.scale).sql,
-                       source->alias, column->name);
+                       stored_now(translator, column), source->alias, column->name);
     }
     return sql.text;
 }

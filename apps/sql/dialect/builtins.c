@@ -7,14 +7,13 @@
 
 #include "dialect/translate.h"
 
-/* The result has the type of the first argument, of the arguments `u` merged, or is JSON. */
+/* The result has the type of the first argument, or of the arguments `u` merged. */
 #define LIKE_FIRST  KIND_NULL
 #define LIKE_MERGED KIND_ROW
-#define JSON_TEXT   KIND_ENUM
 
 /* Each letter converts one argument. a: none; n: number; r: double; i: integer; t: text or bytes;
- * b: the same, for its bytes; u: text, or bytes if another `u` is; s: text; d: datetime; c: time;
- * p: JSON path. In `sql`, $1 to $4 are the arguments, and $C is the collation of the arguments `u`.
+ * b: the same, for its bytes; u: text, or bytes if another `u` is; s: text; d: datetime; c: time.
+ * In `sql`, $1 to $4 are the arguments, and $C is the collation of the arguments `u`.
  * $L is 2 if the first argument is in latin1, and otherwise 0. */
 static const struct function {
     const char *names, *arguments;
@@ -57,14 +56,6 @@ static const struct function {
     {"|MD5|", "b", KIND_TEXT, "leat_digest($1, 5)"},
     {"|SHA1|SHA|", "b", KIND_TEXT, "leat_digest($1, 1)"},
     {"|SHA2|", "bi", KIND_TEXT, "leat_digest($1, iif($2 = 0, 256, iif($2 < 224, NULL, $2)))"},
-    {"|JSON_VALID|", "s", KIND_INTEGER, "iif($1 IS NULL, NULL, json_valid($1))"},
-    {"|JSON_EXTRACT|", "sp", JSON_TEXT, "leat_json(leat_json_find(json($1), $2))"},
-    {"|JSON_UNQUOTE|", "s", LIKE_FIRST, "iif($1 GLOB '\"*\"', $1 ->> '$', $1)"},
-    {"|JSON_CONTAINS_PATH|", "ssp", KIND_INTEGER,
-     "iif($1 || $2 || $3 IS NULL, NULL, leat_json_find(json($1), $3) NOT NULL)"},
-    {"|JSON_TYPE|", "s", KIND_TEXT, "leat_json_type(json_type($1))"},
-    {"|JSON_LENGTH|", "s", KIND_INTEGER, "leat_json_length(json($1))"},
-    {"|JSON_LENGTH|", "sp", KIND_INTEGER, "leat_json_length(leat_json_find(json($1), $2))"},
     {"|UUID|", "", KIND_TEXT, "leat_uuid()"},
     {"|RANDOM_BYTES|RANDOMBLOB|", "i", KIND_BLOB, "randomblob($1)"},
     {"|RAND|", "", KIND_REAL, "((random() & 9007199254740991) / 9007199254740992.0)"},
@@ -86,6 +77,7 @@ static const struct function {
     {"|SIN|", "r", KIND_REAL, "sin($1)"},
     {"|COS|", "r", KIND_REAL, "cos($1)"},
     {"|TAN|", "r", KIND_REAL, "tan($1)"},
+    {"|COT|", "r", KIND_REAL, "leat_cot($1)"},
     {"|ASIN|", "r", KIND_REAL, "asin($1)"},
     {"|ACOS|", "r", KIND_REAL, "acos($1)"},
     {"|ATAN|", "r", KIND_REAL, "atan($1)"},
@@ -134,9 +126,6 @@ static const char *const session_functions[][2] = {
     {"|ROW_COUNT|", "leat_row_count"},
 };
 
-static const struct type json_type = {KIND_TEXT, .is_json = true, .collation = COLLATION_BIN,
-                                      .strength = STRENGTH_COLUMN};
-
 static struct expression convert(struct translator *translator, struct expression argument,
                                  char letter, struct type merged)
 {
@@ -155,8 +144,7 @@ static struct expression convert(struct translator *translator, struct expressio
         return as_encoded(translator, argument);
     if (letter != 't' && argument.type.kind == KIND_BLOB)
         parser_refuse(translator->parser, "binary strings in this function");
-    if (letter == 'p')
-        argument.sql = format(translator->parser, "leat_json_path(%s)", argument.sql);
+
     return argument;
 }
 
@@ -177,7 +165,8 @@ static struct expression expand(struct translator *translator, const struct func
                 converted[i] = as_weaker(translator, converted[i], call->items[other].type);
         merged = type_merge(merged, converted[i].type);
     }
-    if (merged.kind == KIND_TEXT && merged.strength == STRENGTH_LITERAL)
+    if (merged.kind == KIND_TEXT && merged.strength == STRENGTH_LITERAL &&
+        !collation_is_binary(merged.collation))
         merged.collation = translator->collation;
     for (unsigned i = 0; i < call->count; i++)
         converted[i] = convert(translator, converted[i], function->arguments[i], merged);
@@ -188,7 +177,7 @@ static struct expression expand(struct translator *translator, const struct func
         } else if (*at == '$' && at[1] == 'L') {
             string_add(parser, &sql, "%u", 2u * collation_is_latin1(converted[0].type.collation));
             at++;
-        } else if (*at == '$' && at[1] != '\'') {
+        } else if (*at == '$') {
             unsigned index = (unsigned)(*++at - '1');
             if (used >> index & 1)
                 refuse_volatile(translator, converted[index].sql);
@@ -203,9 +192,11 @@ static struct expression expand(struct translator *translator, const struct func
     if (kind_is_number(first.kind) && first.kind != KIND_REAL)
         first.length = type_whole_digits(&first) + first.scale;
     first.declared = NULL;
+    if (word_in(call->name, "|ISNULL|REGEXP_LIKE|"))
+        return expression_condition(sql.text);
     return (struct expression){sql.text, .type = function->result == LIKE_FIRST    ? first
                                                  : function->result == LIKE_MERGED ? merged
-                                                 : function->result == JSON_TEXT   ? json_type
+
                                                                                    : plain};
 }
 
@@ -250,6 +241,7 @@ static struct expression variadic(struct translator *translator, const struct ar
         needs_text |=
             kind_is_number(call->items[i].type.kind) || kind_is_temporal(call->items[i].type.kind);
     }
+    type.is_json &= !compares; /* GREATEST and LEAST compare its text */
     if (type.kind == KIND_DECIMAL)
         return choose_decimal(translator, call, type);
     /* Dates and text compare as dates. */
@@ -291,53 +283,6 @@ static struct expression by_position(struct translator *translator, const struct
     return expression_case(translator, &subject, branches, call->count - !finds);
 }
 
-static const char *json_value(struct translator *translator, struct expression value)
-{
-    if (value.type.kind == KIND_NULL)
-        return value.sql;
-    if (value.is_condition && value.type.kind == KIND_INTEGER)
-        return format(translator->parser,
-                      "json(CASE %s WHEN 0 THEN 'false' WHEN 1 THEN 'true' END)", value.sql);
-    bool is_json = value.type.is_json || kind_is_number(value.type.kind);
-    return format(translator->parser, is_json ? "json(%s)" : "(%s || '')",
-                  convert(translator, value, 's', value.type).sql);
-}
-
-/* JSON_SET, JSON_INSERT and JSON_REPLACE. */
-static struct expression json_put(struct translator *translator, const struct arguments *call)
-{
-    struct parser *parser = translator->parser;
-    struct string sql = {0};
-    string_add(parser, &sql, "leat_json(json(leat_json_put(json(%s), %u",
-               convert(translator, call->items[0], 's', json_type).sql,
-               !word_in(call->name, "|JSON_INSERT|") + 2u * !word_in(call->name, "|JSON_REPLACE|"));
-    for (unsigned i = 1; i < call->count; i += 2)
-        string_add(parser, &sql, ", %s, json_quote(%s)",
-                   convert(translator, call->items[i], 'p', json_type).sql,
-                   json_value(translator, call->items[i + 1]));
-    string_add(parser, &sql, ")))");
-    return (struct expression){sql.text, .type = json_type};
-}
-
-/* SQLite's functions of these names take the same arguments. */
-static struct expression json_call(struct translator *translator, const struct arguments *call)
-{
-    bool is_array = word_in(call->name, "|JSON_ARRAY|"),
-         is_object = word_in(call->name, "|JSON_OBJECT|");
-    struct string list = {0};
-    for (unsigned i = 0; i < call->count; i++) {
-        bool is_value = is_array || (is_object && i % 2 == 1);
-        string_separate(translator->parser, &list);
-        string_add(translator->parser, &list, "%s",
-                   is_value ? json_value(translator, call->items[i])
-                            : convert(translator, call->items[i], is_object || i == 0 ? 's' : 'p',
-                                      json_type)
-                                  .sql);
-    }
-    return (struct expression){
-        format(translator->parser, "leat_json(%s(%s))", call->name, list.text), .type = json_type};
-}
-
 /* ---- finding a function ---- */
 
 static bool irregular_call(struct translator *translator, const struct arguments *call,
@@ -352,11 +297,8 @@ static bool irregular_call(struct translator *translator, const struct arguments
         *ret_expression = variadic(translator, call);
     } else if (count > 1 && word_in(name, "|FIELD|ELT|")) {
         *ret_expression = by_position(translator, call, word_in(name, "|FIELD|"));
-    } else if (count > 1 && count % 2 == 1 &&
-               word_in(name, "|JSON_SET|JSON_INSERT|JSON_REPLACE|")) {
-        *ret_expression = json_put(translator, call);
-    } else if (word_in(name, "|JSON_ARRAY|JSON_OBJECT|JSON_REMOVE|")) {
-        *ret_expression = json_call(translator, call);
+    } else if (strncasecmp(name, "JSON_", 5) == 0) {
+        *ret_expression = expression_json_call(translator, call);
     } else if ((count == 1 || count == 2) && word_in(name, "|ROUND|TRUNCATE|")) {
         *ret_expression =
             expression_round(translator, items[0], count == 2 ? &items[1] : NULL,

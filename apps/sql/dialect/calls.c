@@ -7,6 +7,8 @@
 #include "dialect/translate.h"
 
 #define ARGUMENTS_MAX    96u
+#define JSON_AGGREGATES  "|JSON_ARRAYAGG|JSON_OBJECTAGG|"
+#define SPREADS          "|STD|STDDEV|STDDEV_POP|STDDEV_SAMP|VARIANCE|VAR_POP|VAR_SAMP|"
 #define CONCAT_BYTES_MIN 4 /* of group_concat_max_len */
 
 /* ---- aggregates and windows ---- */
@@ -96,12 +98,14 @@ static struct arguments argument_list(struct translator *translator, const char 
 
 static void add_mode(struct parser *parser, struct string *modes, struct type type, bool is_marked)
 {
-    string_add_bytes(parser, modes, (char[]){(char)('0' + type.collation), is_marked ? 'd' : 'a'},
+    string_add_bytes(parser, modes,
+                     (char[]){(char)('0' + (type.is_json ? COLLATION_COUNT : type.collation)),
+                              is_marked ? 'd' : 'a'},
                      2);
 }
 
-/* leat_concat takes '0' plus the collation, and a letter for DISTINCT or DESC, for the value and
- * for each key to sort by. The separator, the value and the keys follow. */
+/* leat_concat takes '0' plus the collation (COLLATION_COUNT for JSON), and a letter for DISTINCT or
+ * DESC, for the value and for each key to sort by. The separator, the value and the keys follow. */
 static struct expression group_concat(struct translator *translator, const struct arguments *list,
                                       bool is_distinct)
 {
@@ -161,11 +165,34 @@ static struct expression total(struct translator *translator, struct expression 
         .type = type};
 }
 
+static struct expression json_aggregate(struct translator *translator, const struct arguments *call)
+{
+    const char *child = expression_json_call(translator, call).sql;
+    return expression_json(format(translator->parser,
+                                  call->count == 1
+                                      ? "leat_doc_built('[' || group_concat(%s)%s || ']')"
+                                      : "leat_doc_built('{' || group_concat(%s)%s || '}')",
+                                  child, window(translator)));
+}
+
+static struct expression spread(struct translator *translator, const struct arguments *call)
+{
+    struct parser *parser = translator->parser;
+    if (peek(parser, "OVER"))
+        parser_refuse(parser, "a variance or standard deviation over a window");
+    return expression_of(format(parser, "%s(leat_real(leat_variance(%s, %u)))",
+                                strncasecmp(call->name, "STD", 3) == 0 ? "sqrt" : "",
+                                as_real(translator, call->items[0]).sql,
+                                word_in(call->name, "|VAR_SAMP|STDDEV_SAMP|")),
+                         KIND_REAL);
+}
+
 static struct expression aggregate(struct translator *translator, const char *name)
 {
     struct parser *parser = translator->parser;
-    bool is_count = word_in(name, "|COUNT|"),
-         is_distinct = !take(parser, "ALL") && take(parser, "DISTINCT");
+    bool is_count = word_in(name, "|COUNT|"), is_json = word_in(name, JSON_AGGREGATES),
+         is_spread = word_in(name, SPREADS),
+         is_distinct = !take(parser, "ALL") && !is_json && !is_spread && take(parser, "DISTINCT");
     struct scope none = {0}, *scope = translator->scope ? translator->scope : &none;
     struct arguments list = {name, &(struct expression){.sql = "*"}, 1};
     bool preferred = scope->prefers_aliases;
@@ -177,10 +204,12 @@ static struct expression aggregate(struct translator *translator, const char *na
         scope->is_grouped = true;
         return group_concat(translator, &list, is_distinct);
     }
-    if (list.count > 1 || list.items[0].type.kind == KIND_ROW)
+    if ((list.count > 1 && !is_json) || list.items[0].type.kind == KIND_ROW)
         parser_refuse(parser, "an aggregate of several values");
     expect(parser, ")");
     scope->is_grouped |= !peek(parser, "OVER");
+    if (is_json || is_spread)
+        return (is_json ? json_aggregate : spread)(translator, &list);
     struct expression argument = is_distinct ? as_shown(translator, list.items[0]) : list.items[0];
     const char *distinct = is_distinct ? "DISTINCT " : "";
     if (word_in(name, "|SUM|AVG|"))
@@ -299,8 +328,7 @@ static struct expression cast(struct translator *translator)
     if (take_any(parser, "|CHAR|NCHAR|"))
         return cast_to_text(translator, value, translator->collation);
     if (take(parser, "JSON"))
-        return expression_builtin(translator, "JSON_EXTRACT",
-                                  (struct expression[]){value, expression_of("'$'", KIND_TEXT)}, 2);
+        return as_json_document(translator, value);
     if (!take_any(parser, "|DATE|DATETIME|TIME|"))
         parser_syntax(parser);
     struct type type = {.kind = type_name_find(parser->token[-1].text)->kind};
@@ -393,7 +421,7 @@ static struct expression inserted_value(struct translator *translator)
         parser_fail(parser, ER_UNKNOWN_COLUMN, "Unknown column '%s' in VALUES()", name);
     struct expression value = {format(parser, "excluded.%q", name), .type = column->type};
     value.type.strength = STRENGTH_COLUMN;
-    return value;
+    return as_read(translator, value);
 }
 
 static bool current_time(struct translator *translator, struct expression *ret_expression)
@@ -407,7 +435,13 @@ static bool current_time(struct translator *translator, struct expression *ret_e
     enum kind kind = word_in(name, "|CURRENT_DATE|UTC_DATE|CURDATE|")   ? KIND_DATE
                      : word_in(name, "|CURRENT_TIME|UTC_TIME|CURTIME|") ? KIND_TIME
                                                                         : KIND_DATETIME;
-    *ret_expression = expression_now(translator, kind, optional_scale(parser));
+    unsigned scale = optional_scale(parser);
+    if (strncasecmp(name, "UTC", 3) == 0 || !translate_zone(translator))
+        *ret_expression = expression_now(translator, kind, scale);
+    else
+        *ret_expression = as_temporal(
+            translator, as_local(translator, expression_now(translator, KIND_DATETIME, scale)),
+            kind);
     return true;
 }
 
@@ -449,7 +483,7 @@ bool expression_call(struct translator *translator, struct expression *ret_expre
         return true;
     }
     parser->token += 2;
-    if (word_in(call.name, "|COUNT|SUM|AVG|MIN|MAX|GROUP_CONCAT|")) {
+    if (word_in(call.name, "|COUNT|SUM|AVG|MIN|MAX|GROUP_CONCAT|" JSON_AGGREGATES SPREADS)) {
         struct scope none = {0}, *scope = translator->scope ? translator->scope : &none;
         bool was_in_aggregate = scope->is_in_aggregate;
         scope->is_in_aggregate |= translator->checks_groups && !has_window(parser->token);

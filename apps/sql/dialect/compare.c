@@ -91,13 +91,7 @@ static const char *side(struct translator *translator, struct expression mine,
         return number_side(translator, mine, other);
     if (kind == KIND_BLOB || other_kind == KIND_BLOB)
         return as_type(translator, mine, (struct type){.kind = KIND_BLOB});
-    /* A JSON string equals the text in it, and JSON numbers compare as numbers. */
-    if (mine.type.is_json && !mine.column)
-        return format(translator->parser,
-                      other.type.is_json ? "(%s ->> '$')" : "CAST(%s ->> '$' AS TEXT)", mine.sql);
-    return mine.type.is_json && other.type.is_json && !other.column
-               ? format(translator->parser, "(%s ->> '$')", mine.sql)
-               : mine.sql;
+    return mine.sql;
 }
 
 static _Noreturn void wrong_columns(struct parser *parser, unsigned count)
@@ -114,6 +108,30 @@ static void share_collation(struct type *subject, struct type other)
     struct type merged = type_merge(*subject, other);
     subject->collation = merged.collation;
     subject->strength = merged.strength;
+}
+
+static struct pair json_pair(struct translator *translator, struct expression left,
+                             struct expression right)
+{
+    if (kind_is_temporal(left.type.kind) || kind_is_temporal(right.type.kind))
+        parser_refuse(translator->parser, "comparing JSON with a date or time; use ->> or CAST");
+    return (struct pair){collated(translator, as_json_value(translator, left)),
+                         as_json_value(translator, right).sql};
+}
+
+/* BETWEEN and CASE take JSON for a number or for its text. */
+static struct expression without_json(struct translator *translator, struct expression value,
+                                      bool is_number)
+{
+    return value.type.is_json ? (is_number ? as_number : as_text)(translator, value) : value;
+}
+
+/* A TIMESTAMP with an index is compared in UTC, so that the index can be used. */
+static bool compares_in_utc(struct expression mine, struct expression other)
+{
+    return mine.stored && type_is(&mine.type, FIELD_TIMESTAMP) && mine.column &&
+           (other.stored || !type_is(&other.type, FIELD_TIMESTAMP)) &&
+           column_is_indexed(mine.source->table, mine.column);
 }
 
 static struct pair pair_of(struct translator *translator, struct expression left,
@@ -133,6 +151,10 @@ static struct pair pair_of(struct translator *translator, struct expression left
     }
     left = as_weaker(translator, left, right.type);
     right = as_weaker(translator, right, left.type);
+    if (left.type.is_json || right.type.is_json)
+        return json_pair(translator, left, right);
+    if (compares_in_utc(left, right) || compares_in_utc(right, left))
+        return (struct pair){as_utc(translator, left), as_utc(translator, right)};
     struct pair pair = {side(translator, left, right), side(translator, right, left)};
     if (kind_has_collation(left.type.kind) &&
         (kind_has_collation(right.type.kind) || right.type.kind == KIND_NULL)) {
@@ -197,6 +219,9 @@ const char *compare_between(struct translator *translator, struct expression sub
     bool has_number = kind_is_number(low.type.kind) || kind_is_number(high.type.kind);
     if (has_number && (subject.type.kind == KIND_TEXT || subject.type.kind == KIND_BLOB))
         subject = as_number(translator, subject);
+    subject = without_json(translator, subject, false);
+    low = without_json(translator, low, kind_is_number(subject.type.kind));
+    high = without_json(translator, high, kind_is_number(subject.type.kind));
     share_collation(&subject.type, low.type);
     share_collation(&subject.type, high.type);
     struct pair first = pair_of(translator, subject, low),
@@ -215,8 +240,9 @@ void in_list_add(struct translator *translator, struct in_list *list, struct exp
     struct parser *parser = translator->parser;
     item = as_weaker(translator, item, list->subject.type);
     struct pair pair = pair_of(translator, list->subject, item);
-    bool is_text =
-        kind_has_collation(list->subject.type.kind) && kind_has_collation(item.type.kind);
+    bool is_text = kind_has_collation(list->subject.type.kind) &&
+                   kind_has_collation(item.type.kind) && !list->subject.type.is_json &&
+                   !item.type.is_json;
     unsigned i = 0;
     if (is_text) {
         share_collation(&list->subject.type, item.type);
@@ -293,18 +319,23 @@ static bool is_flat_case(struct expression expression, struct type type)
            expression.flat->parts && expression.type.kind == type.kind;
 }
 
+static const char *test_of(struct translator *translator, const struct branch *branch)
+{
+    return as_condition(translator, without_json(translator, branch->test, true));
+}
+
 static const char *searched_branches(struct translator *translator, const struct branch *branches,
                                      unsigned count, struct type type)
 {
     struct parser *parser = translator->parser;
     struct string sql = {0};
     if (count == 2 && !branches[1].test.sql && is_flat_case(branches[0].result, type))
-        return format(
-            parser, " WHEN (NOT %s) IS NOT 0 THEN %s%s", as_condition(translator, branches[0].test),
-            as_type(translator, branches[1].result, type), branches[0].result.flat->parts);
+        return format(parser, " WHEN (NOT %s) IS NOT 0 THEN %s%s", test_of(translator, branches),
+                      as_type(translator, branches[1].result, type),
+                      branches[0].result.flat->parts);
     for (const struct branch *branch = branches; branch < branches + count; branch++) {
         if (branch->test.sql)
-            string_add(parser, &sql, " WHEN %s THEN %s", as_condition(translator, branch->test),
+            string_add(parser, &sql, " WHEN %s THEN %s", test_of(translator, branch),
                        as_type(translator, branch->result, type));
         else if (is_flat_case(branch->result, type))
             string_add(parser, &sql, "%s", branch->result.flat->parts);
@@ -312,6 +343,13 @@ static const char *searched_branches(struct translator *translator, const struct
             string_add(parser, &sql, " ELSE %s", as_type(translator, branch->result, type));
     }
     return sql.text;
+}
+
+static struct pair case_pair(struct translator *translator, struct expression subject,
+                             struct expression test)
+{
+    return pair_of(translator, without_json(translator, subject, kind_is_number(test.type.kind)),
+                   without_json(translator, test, kind_is_number(subject.type.kind)));
 }
 
 /* Evaluates the subject once. Returns NULL if the tests need different conversions of it. */
@@ -329,7 +367,7 @@ static const char *simple_case(struct translator *translator, struct expression 
             string_add(parser, &sql, " ELSE %s", result);
             continue;
         }
-        struct pair pair = pair_of(translator, subject, branch->test);
+        struct pair pair = case_pair(translator, subject, branch->test);
         if (converted && strcmp(converted, pair.left) != 0)
             return NULL;
         converted = pair.left;
@@ -350,8 +388,11 @@ static struct flat *print_case(struct translator *translator, const struct expre
         refuse_volatile(translator, subject->sql);
         struct branch *searched = memcpy(parser_allocate(parser, count * sizeof(*searched)),
                                          branches, count * sizeof(*searched));
-        for (unsigned i = 0; i < count && searched[i].test.sql; i++)
-            searched[i].test = compare_exactly(translator, "=", *subject, searched[i].test);
+        for (unsigned i = 0; i < count && searched[i].test.sql; i++) {
+            struct pair pair = case_pair(translator, *subject, searched[i].test);
+            searched[i].test =
+                expression_condition(format(parser, "(%s = %s)", pair.left, pair.right));
+        }
         branches = searched;
     }
     flat->parts = searched_branches(translator, branches, count, type);

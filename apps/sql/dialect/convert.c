@@ -58,7 +58,7 @@ const char *as_digits(struct translator *translator, struct expression expressio
     if (expression.type.kind == KIND_ENUM)
         return member_number(parser, expression).sql;
     if (expression.type.is_json)
-        return format(parser, "(%s ->> '$')", expression.sql);
+        return format(parser, "leat_doc_number(%s)", expression.sql);
     return expression.type.kind == KIND_BLOB ? format(parser, "CAST(%s AS TEXT)", expression.sql)
                                              : expression.sql;
 }
@@ -107,6 +107,8 @@ struct expression as_shown(struct translator *translator, struct expression expr
 const char *as_condition(struct translator *translator, struct expression expression)
 {
     struct parser *parser = translator->parser;
+    if (expression.type.is_json)
+        return format(parser, "(%s <> '0')", collated(translator, expression));
     if (expression.type.kind == KIND_DECIMAL || type_is_wide(&expression.type))
         return format(parser, "leat_sign(%s)", expression.sql);
     if (kind_is_temporal(expression.type.kind))
@@ -201,6 +203,8 @@ struct expression as_temporal(struct translator *translator, struct expression e
         return expression;
     if (from == KIND_TIME)
         parser_refuse(translator->parser, "a TIME value as a date");
+    if (expression.type.is_json)
+        expression.sql = format(translator->parser, "leat_doc_unquote(%s)", expression.sql);
     struct expression converted = expression_of(format(translator->parser, "leat_temporal(%s, %u)",
                                                        kind_is_number(from) || from == KIND_ROW
                                                            ? as_text(translator, expression).sql
@@ -291,6 +295,8 @@ const char *as_type(struct translator *translator, struct expression expression,
 {
     struct parser *parser = translator->parser;
     refuse_row(translator, expression);
+    if (type.is_json)
+        return as_json_document(translator, expression).sql;
     if (type.kind == KIND_TEXT)
         check_charset(translator, expression, type);
     if (expression.type.kind == type.kind || expression.type.kind == KIND_NULL)
@@ -325,5 +331,6 @@ const char *collated(struct translator *translator, struct expression expression
     if (!kind_has_collation(expression.type.kind))
         return expression.sql;
     return format(translator->parser, "(%s COLLATE %s)", expression.sql,
-                  collations[expression.type.collation].sqlite_name);
+                  expression.type.is_json ? "leat_doc"
+                                          : collations[expression.type.collation].sqlite_name);
 }

@@ -115,7 +115,7 @@ static const char *in(struct translator *translator, struct expression left)
     struct parser *parser = translator->parser;
     struct in_list list = {.subject = left};
     expect(parser, "(");
-    if (peek_any(parser, "|SELECT|WITH|"))
+    if (peek_whole_query(parser))
         return with_query(translator, left, NULL, false);
     struct expression first = translate_expression(translator);
     if (peek(parser, ")")) { /* one item is compared as by `=` */
@@ -133,6 +133,11 @@ static struct expression predicate(struct translator *translator)
 {
     struct parser *parser = translator->parser;
     struct expression left = expression_term(translator);
+    if (take(parser, "MEMBER OF (")) {
+        struct expression arguments[] = {left, translate_expression(translator)};
+        expect(parser, ")");
+        return expression_builtin(translator, "JSON_MEMBER OF", arguments, 2);
+    }
     const struct token *word = parser->token + peek(parser, "NOT");
     if (word->kind != TOKEN_WORD || !word_in(word->text, "|IN|BETWEEN|LIKE|REGEXP|RLIKE|"))
         return left;
@@ -162,7 +167,9 @@ static struct expression truth_test(struct translator *translator, struct expres
     struct parser *parser = translator->parser;
     const char *negation = take(parser, "NOT") ? "NOT " : "";
     if (take_any(parser, "|NULL|UNKNOWN|"))
-        return expression_of(format(parser, "(%s IS %sNULL)", subject.sql, negation), KIND_INTEGER);
+        return expression_of(format(parser, "(%s IS %sNULL)",
+                                    subject.stored ? subject.stored : subject.sql, negation),
+                             KIND_INTEGER);
     bool is_false = take(parser, "FALSE");
     if (!is_false)
         expect(parser, "TRUE");

@@ -60,8 +60,8 @@ static struct expression scalar_subquery(struct translator *translator)
 static struct expression parenthesized(struct translator *translator)
 {
     struct parser *parser = translator->parser;
-    struct expression first = peek_any(parser, "|SELECT|WITH|") ? scalar_subquery(translator)
-                                                                : translate_expression(translator);
+    struct expression first =
+        peek_whole_query(parser) ? scalar_subquery(translator) : translate_expression(translator);
     if (peek(parser, ",")) {
         struct expression *items = NULL;
         unsigned count = 0;

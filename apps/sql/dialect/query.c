@@ -91,16 +91,24 @@ static const char *named_table(struct translator *translator, struct source *sou
     return expand_view(translator, table, result);
 }
 
-/* Tells "(SELECT ...) UNION ..." from "(SELECT ...) AS t JOIN ...". */
-static bool is_enclosed_query(const struct parser *parser)
+bool peek_whole_query(const struct parser *parser)
 {
     const struct token *token = parser->token;
+    int open = 0; /* of the parentheses before SELECT */
     if (!peek_query(parser))
         return false;
-    for (int depth = 0; token->kind != TOKEN_END && (depth > 0 || token == parser->token); token++)
+    for (; token_is(token, "("); token++)
+        open++;
+    for (int depth = open; open > 0 && token->kind != TOKEN_END; token++) {
         depth += token_is(token, "(") - token_is(token, ")");
-    return token->kind != TOKEN_NAME &&
-           word_in(token->text, "|UNION|EXCEPT|INTERSECT|ORDER|LIMIT|)|");
+        if (depth >= open)
+            continue;
+        if (token[1].kind > TOKEN_SYMBOL ||
+            !word_in(token[1].text, "|UNION|EXCEPT|INTERSECT|ORDER|LIMIT|)|"))
+            return false;
+        open--;
+    }
+    return true;
 }
 
 static const char *table_factor(struct translator *translator)
@@ -110,7 +118,7 @@ static const char *table_factor(struct translator *translator)
     const char *sql;
     if (!take(parser, "(")) {
         sql = named_table(translator, &source);
-    } else if (peek_any(parser, "|SELECT|WITH|") || is_enclosed_query(parser)) {
+    } else if (peek_whole_query(parser)) {
         struct table *result = parser_allocate(parser, sizeof(*result));
         sql = derived_table(translator, result);
         source.table = result;
@@ -208,6 +216,10 @@ static const char *sort_term(struct translator *translator, bool is_order)
         *PARSER_APPEND(parser, scope->groups, scope->group_count) = term;
     if (is_order && term.type.kind == KIND_ENUM)
         return as_digits(translator, term);
+    if (is_order && term.type.is_json)
+        return format(parser, "%s COLLATE leat_doc_order", term.sql);
+    if (term.stored && type_is(&term.type, FIELD_TIMESTAMP))
+        return term.stored;
     struct expression shown = as_shown(translator, term);
     if (column && shown.sql == term.sql)
         return format(parser, "%u", position + 1);

@@ -72,7 +72,7 @@ struct expression expression_column(struct translator *translator, const struct 
                      alias, column->name);
     struct expression result = {sql, column->type, .column = column, .source = source};
     result.type.strength = STRENGTH_COLUMN;
-    return result;
+    return source->table->definition || translator->is_check ? as_read(translator, result) : result;
 }
 
 /* ---- USING and NATURAL ---- */
@@ -190,7 +190,7 @@ static struct expression latest_value(struct translator *translator, const struc
         if (assignment->column != column.column || assignment->source != column.source)
             continue;
         refuse_volatile(translator, assignment->sql);
-        return (struct expression){assignment->sql, .type = column.type};
+        return as_read(translator, (struct expression){assignment->sql, .type = column.type});
     }
     return column;
 }

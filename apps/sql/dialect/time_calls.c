@@ -107,6 +107,7 @@ static struct expression from_unix_time(struct translator *translator, const str
     const char *micros = seconds_as_micros(translator, call->items[0], &type.scale);
     struct expression time = {format(translator->parser, "leat_from_micros(%s)", micros),
                               .type = type};
+    time = as_local(translator, time);
     return call->count == 1 ? time
                             : expression_builtin(translator, "DATE_FORMAT",
                                                  (struct expression[]){time, call->items[1]}, 2);
@@ -120,12 +121,15 @@ bool expression_time_call(struct translator *translator, const struct arguments 
         struct expression time = as_temporal(
             translator, call->count ? call->items[0] : expression_now(translator, KIND_DATETIME, 0),
             KIND_DATETIME);
-        *ret_expression = micros_as_seconds(
-            translator, format(parser, "max(leat_micros(%s), 0)", time.sql), time.type.scale);
+        *ret_expression =
+            micros_as_seconds(translator,
+                              format(parser, "max(leat_micros(%s), 0)",
+                                     call->count ? as_utc(translator, time) : time.sql),
+                              time.type.scale);
     } else if (call->count == 1 && word_in(call->name, "|TIME_TO_SEC|")) {
         struct expression time = as_temporal(translator, call->items[0], KIND_TIME);
-        *ret_expression = micros_as_seconds(
-            translator, format(parser, "leat_clock_micros(%s)", time.sql), time.type.scale);
+        *ret_expression =
+            micros_as_seconds(translator, format(parser, "leat_clock_micros(%s)", time.sql), 0);
     } else if ((call->count == 1 || call->count == 2) && word_in(call->name, "|FROM_UNIXTIME|")) {
         *ret_expression = from_unix_time(translator, call);
     } else {

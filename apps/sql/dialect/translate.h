@@ -8,6 +8,7 @@
 #ifndef SQL_TRANSLATE_H
 #define SQL_TRANSLATE_H
 
+#include "common/zone.h"
 #include "dialect/table.h"
 #include "dialect/temporal.h"
 
@@ -35,6 +36,7 @@ struct expression {
     bool is_hex;                  /* that literal is bytes, but a number among numbers */
     bool is_condition;            /* in JSON it is true or false */
     const struct flat *flat;
+    const char *stored; /* the value in the row, if as_read has converted it */
 
     const struct expression *items; /* if it is a row such as (a, b) */
     unsigned item_count;
@@ -144,6 +146,8 @@ struct translator {
     unsigned query_count, volatile_count; /* of queries and of random functions so far */
     bool binds_literals; /* so that statements which differ only in them share one plan */
     bool is_check;
+    bool knows_zone;
+    char zone[ZONE_NAME_BYTES];   /* for translate_zone */
     const struct table *inserted; /* VALUES(column) refers to it */
 };
 
@@ -160,6 +164,8 @@ const char *translate_table_name(struct translator *translator);
 const struct table *translate_find_table(struct translator *translator, const char *name);
 void translate_use_table(struct translator *translator, const struct table *table, bool changes);
 bool peek_query(const struct parser *parser);
+/* Tells "(SELECT ...) UNION ..." from "(SELECT ...) + 1" and "(SELECT ...) AS t JOIN ...". */
+bool peek_whole_query(const struct parser *parser);
 
 /* ---- literal.c ---- */
 
@@ -196,6 +202,7 @@ void check_charset(struct translator *translator, struct expression text, struct
 struct expression as_temporal(struct translator *translator, struct expression expression,
                               enum kind kind);
 const char *as_condition(struct translator *translator, struct expression expression);
+
 /* Converts an expression to a type, such as one that type_merge gave. */
 const char *as_type(struct translator *translator, struct expression expression, struct type type);
 /* The text of an expression that will be compared in the collation. */
@@ -268,6 +275,26 @@ struct arguments {
 /* Calls a function whose arguments are plain expressions. */
 struct expression expression_builtin(struct translator *translator, const char *name,
                                      struct expression *items, unsigned count);
+
+/* ---- json_calls.c ---- */
+
+struct expression expression_json(const char *sql);
+/* as_json_value makes a JSON string of a text, and as_json_document parses it. */
+struct expression as_json_value(struct translator *translator, struct expression value);
+struct expression as_json_document(struct translator *translator, struct expression value);
+struct expression expression_json_call(struct translator *translator, const struct arguments *call);
+
+/* ---- stored.c ---- */
+
+/* The session's time zone, or NULL for UTC. */
+const char *translate_zone(struct translator *translator);
+/* Whether it is a TIMESTAMP, and the session is not in UTC. */
+bool is_zoned(struct translator *translator, const struct type *type);
+struct expression as_local(struct translator *translator, struct expression utc);
+const char *as_utc(struct translator *translator, struct expression local);
+/* Converts a value as a row has it. */
+struct expression as_read(struct translator *translator, struct expression value);
+bool column_is_indexed(const struct table *table, const struct column *column);
 
 /* ---- time_calls.c ---- */
 

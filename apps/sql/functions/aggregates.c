@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The aggregates: exact sums and averages, GROUP_CONCAT, and the value of a scalar subquery.
+ * The aggregates: exact sums and averages, variances, GROUP_CONCAT, and the value of a scalar
+ * subquery.
  */
 #include <sqlite3.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/settings.h"
-#include "functions/function.h"
+#include "functions/json.h"
 
 #define COMPARISONS_PER_PULSE 4096u
 
@@ -110,6 +111,35 @@ static void average_result(sqlite3_context *context)
     total_result(context, true);
 }
 
+/* ---- leat_variance(double, is_sample), by Welford's method as in MySQL ---- */
+
+struct variance {
+    int64_t count, is_sample;
+    double mean, squares;
+};
+
+static void variance_step(sqlite3_context *context, int count, sqlite3_value **values)
+{
+    struct variance *variance = sqlite3_aggregate_context(context, sizeof(*variance));
+    (void)count;
+    if (!variance) {
+        sqlite3_result_error_nomem(context);
+    } else if (sqlite3_value_type(values[0]) != SQLITE_NULL) {
+        double real = sqlite3_value_double(values[0]), distance = real - variance->mean;
+        variance->mean += distance / (double)++variance->count;
+        variance->squares += distance * (real - variance->mean);
+        variance->is_sample = sqlite3_value_int(values[1]);
+    }
+}
+
+static void variance_end(sqlite3_context *context)
+{
+    const struct variance *variance = sqlite3_aggregate_context(context, 0);
+    if (variance && variance->count > variance->is_sample)
+        sqlite3_result_double(context,
+                              variance->squares / (double)(variance->count - variance->is_sample));
+}
+
 /* ---- leat_concat, whose arguments dialect/calls.c describes ---- */
 
 /* Its memory is SQLite's, which counts towards the statement's limit. */
@@ -150,6 +180,8 @@ static int compare_values(struct value a, struct value b, enum collation collati
     if (a.type < VALUE_TEXT)
         return a.type == VALUE_REAL ? (a.real > b.real) - (a.real < b.real)
                                     : (a.integer > b.integer) - (a.integer < b.integer);
+    if (collation == COLLATION_COUNT)
+        return json_order(json_of(&a), json_of(&b));
     if (a.type == VALUE_TEXT)
         return text_compare(collation, a.bytes, a.length, b.bytes, b.length);
     int order = memcmp(a.bytes, b.bytes, a.length < b.length ? a.length : b.length);
@@ -226,6 +258,8 @@ bool aggregates_register(struct engine *engine)
     sqlite3 *sqlite = engine->sqlite;
     return (sqlite3_create_function(sqlite, "leat_single", 1, SQLITE_UTF8, engine, NULL,
                                     single_step, single_end) |
+            sqlite3_create_function(sqlite, "leat_variance", 2, SQLITE_UTF8, engine, NULL,
+                                    variance_step, variance_end) |
             sqlite3_create_function(sqlite, "leat_concat", -1, SQLITE_UTF8, engine, NULL,
                                     concat_step, concat_end) |
             sqlite3_create_window_function(sqlite, "leat_sum", 1, SQLITE_UTF8, engine, total_step,

@@ -4,9 +4,11 @@
  */
 #include <sqlite3.h>
 
+#include "common/settings.h"
 #include "functions/function.h"
 
 #define STEPS_PER_PULSE 16384u
+#define BYTES_PER_STEP  16u
 
 struct value call_fail(const struct call *call, int code, const char *text)
 {
@@ -33,6 +35,18 @@ void call_step(const struct call *call)
 {
     if (++call->engine->steps % STEPS_PER_PULSE == 0)
         engine_pulse(call->engine);
+}
+
+bool call_work(const struct call *call, size_t bytes)
+{
+    struct engine *engine = call->engine;
+    size_t steps = engine->steps % STEPS_PER_PULSE + 1 + bytes / BYTES_PER_STEP;
+    engine->steps = (unsigned)steps;
+    if (steps >= STEPS_PER_PULSE)
+        engine_pulse(engine);
+    if (call->scratch->length > settings.packet_bytes)
+        call_fail(call, ER_MEMORY, "The result of a function is larger than --max-packet");
+    return !engine->fault.code;
 }
 
 struct value value_of_sqlite(sqlite3_value *value)

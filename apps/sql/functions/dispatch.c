@@ -5,7 +5,7 @@
 #include <sqlite3.h>
 #include <string.h>
 
-#include "functions/function.h"
+#include "functions/json.h"
 
 static void dispatch(sqlite3_context *context, int count, sqlite3_value **values)
 {
@@ -33,13 +33,26 @@ static int collate(void *context, int left_length, const void *left, int right_l
     return text_compare(collation, left, (size_t)left_length, right, (size_t)right_length);
 }
 
+/* A context asks for the order of ORDER BY. */
+static int collate_json(void *context, int left_length, const void *left, int right_length,
+                        const void *right)
+{
+    struct json a = {left, (const char *)left + left_length},
+                b = {right, (const char *)right + right_length};
+    return context ? json_order(a, b) : json_compare(a, b);
+}
+
 bool functions_register(struct engine *engine)
 {
     static const struct function *const tables[] = {
-        row_functions,  calculate_functions, number_functions, string_functions,
-        time_functions, json_functions,      regexp_functions};
+        row_functions,         calculate_functions, number_functions,   string_functions,
+        time_functions,        zone_functions,      json_old_functions, json_read_functions,
+        json_change_functions, regexp_functions};
     unsigned count = 0;
-    int status = SQLITE_OK;
+    int status =
+        sqlite3_create_collation(engine->sqlite, "leat_doc", SQLITE_UTF8, NULL, collate_json) |
+        sqlite3_create_collation(engine->sqlite, "leat_doc_order", SQLITE_UTF8, engine,
+                                 collate_json);
     for (size_t i = 0; i < COLLATION_COUNT; i++)
         if (strcmp(collations[i].sqlite_name, "BINARY") != 0) /* SQLite's own */
             status |= sqlite3_create_collation(engine->sqlite, collations[i].sqlite_name,

@@ -31,7 +31,8 @@ struct function {
 };
 
 extern const struct function row_functions[], calculate_functions[], number_functions[],
-    string_functions[], time_functions[], json_functions[], regexp_functions[];
+    string_functions[], time_functions[], zone_functions[], json_old_functions[],
+    json_read_functions[], json_change_functions[], regexp_functions[];
 
 /* Each returns NULL_VALUE. call_warn fails only where MySQL's strict mode makes a warning an error.
  */
@@ -43,6 +44,9 @@ struct value call_result(const struct call *call, enum value_type type);
 char *call_room(const struct call *call);
 /* Counts a step of a loop over a value, and lets other statements run now and then. */
 void call_step(const struct call *call);
+/* The same for a step that reads `bytes`. Returns false if the call has failed, which it also does
+ * if its result has grown too large. */
+bool call_work(const struct call *call, size_t bytes);
 /* Returns a value, or the engine's fault, to SQLite. */
 void call_return(struct sqlite3_context *context, struct engine *engine, struct value result);
 

@@ -193,18 +193,17 @@ static struct value run_log10(const struct call *call)
     return number > 0 ? value_real(log10(number)) : NULL_VALUE;
 }
 
+static struct value run_cot(const struct call *call)
+{
+    return checked_real(call, 1 / tan(real_of(call->arguments)));
+}
+
 const struct function number_functions[] = {
-    {"leat_real", 1, PURE, run_real},
-    {"leat_decimal", 1, PURE, run_decimal},
-    {"leat_limit", 3, PURE, run_limit},
-    {"leat_wrap", 2, PURE, run_wrap},
-    {"leat_integer", 2, PURE, run_integer},
-    {"leat_bound", 1, PURE, run_bound},
-    {"leat_round", 3, PURE, run_round},
-    {"leat_round_integer", 4, PURE, run_round_integer},
-    {"leat_sign", 1, PURE, run_sign},
-    {"leat_abs", 1, PURE, run_abs},
-    {"leat_power", 2, PURE, run_power},
-    {"leat_log10", 1, PURE, run_log10},
-    {0},
+    {"leat_real", 1, PURE, run_real},       {"leat_decimal", 1, PURE, run_decimal},
+    {"leat_limit", 3, PURE, run_limit},     {"leat_wrap", 2, PURE, run_wrap},
+    {"leat_integer", 2, PURE, run_integer}, {"leat_bound", 1, PURE, run_bound},
+    {"leat_round", 3, PURE, run_round},     {"leat_round_integer", 4, PURE, run_round_integer},
+    {"leat_sign", 1, PURE, run_sign},       {"leat_abs", 1, PURE, run_abs},
+    {"leat_power", 2, PURE, run_power},     {"leat_log10", 1, PURE, run_log10},
+    {"leat_cot", 1, PURE, run_cot},         {0},
 };

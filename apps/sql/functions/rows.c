@@ -5,7 +5,8 @@
 #include <math.h>
 #include <string.h>
 
-#include "functions/function.h"
+#include "dialect/translate.h"
+#include "functions/json.h"
 
 /* Keeps the value for the message of a duplicate key. */
 static void note_attempt(struct engine *engine, const struct table *table,
@@ -22,6 +23,21 @@ static void note_attempt(struct engine *engine, const struct table *table,
         memcpy(attempt->bytes, value->bytes, attempt->value.length);
 }
 
+/* A BLOB is of the type JSON already. A key compares texts, which releases stored as they were
+ * given, so a column with a key keeps doing that. */
+static struct value stored_json(const struct call *call, struct value value, bool is_indexed)
+{
+    char digits[SCALAR_TEXT_BYTES];
+    struct value text = type_format(&(struct type){0}, &value, digits);
+    json_normalize(call, json_of(&text), value.type == VALUE_BLOB ? JSON_STORED : JSON_INPUT,
+                   call->scratch);
+    if (call->engine->fault.code == ER_JSON)
+        call->engine->fault.code = ER_JSON_COLUMN;
+    return is_indexed && value.type >= VALUE_TEXT
+               ? value_bytes(VALUE_TEXT, value.bytes, value.length)
+               : call_result(call, VALUE_TEXT);
+}
+
 static struct value run_store(const struct call *call)
 {
     struct engine *engine = call->engine;
@@ -30,7 +46,9 @@ static struct value run_store(const struct call *call)
         index < engine->schema.table_count ? &engine->schema.tables[index] : engine->altered;
     const struct column *column = &table->columns[call->arguments[2].integer];
     struct value value = call->arguments[0];
-    if (value.type != VALUE_NULL)
+    if (value.type != VALUE_NULL && column->type.is_json)
+        value = stored_json(call, value, column_is_indexed(table, column));
+    else if (value.type != VALUE_NULL)
         type_convert(&column->type, column->name, &value, call->scratch, &engine->fault);
     else if (column->is_required)
         fault_set(&engine->fault, ER_NULL, "Column '%s' cannot be null", column->name);

@@ -11,7 +11,7 @@
 #include "replica/database.h"
 
 #define PLANS_MAX      256u
-#define FUNCTIONS_MAX  96u
+#define FUNCTIONS_MAX  112u
 #define ATTEMPTS_MAX   16u
 #define FORMAT_VERSION 2u /* SQLite's user_version; release 0.2.0 left it 0 */
 

@@ -139,13 +139,19 @@ static bool succeeds(struct session *session, const char *sql)
     return engine_run(session->statement.engine, &(struct request){.sql = sql}, &ignored) == 0;
 }
 
-static void check_defaults(struct session *session, const struct table *table)
+static void check_defaults(struct session *session, const struct table *old,
+                           const struct table *table)
 {
     struct parser *parser = parser_of(session);
     for (const struct column *column = table->columns;
          column < table->columns + table->column_count; column++) {
         if (!column->fallback)
             continue;
+        const struct column *was = old && column->origin ? table_column(old, column->origin) : NULL;
+        if (is_zoned(&session->statement.translator, &column->type) &&
+            strpbrk(column->fallback, "123456789") &&
+            !(was && was->fallback && strcmp(was->fallback, column->fallback) == 0))
+            parser_refuse(parser, "this default of a TIMESTAMP in a session that is not in UTC");
         struct translator plain = {.parser = parser,
                                    .schema = &(struct schema){0},
                                    .database = "",
@@ -254,7 +260,7 @@ void alter_create(struct session *session, const struct table *table)
 {
     if (!table->query) {
         check_parents(session, NULL, table);
-        check_defaults(session, table);
+        check_defaults(session, NULL, table);
         create_rows(session, table);
     }
     if (table->next_auto && table_auto_column(table))
@@ -348,7 +354,8 @@ static const char *converted_columns(struct session *session, const struct table
                                    .type = table_column(old, column->origin)->type};
         string_add(parser, &items, "%s",
                    stored(session, table, column,
-                          store_prepare(&session->statement.translator, column, value)));
+                          store_prepare(&session->statement.translator, column,
+                                        as_read(&session->statement.translator, value))));
     }
     return items.text;
 }
@@ -496,7 +503,7 @@ void alter_replace(struct session *session, const struct table *old, struct tabl
         strcmp(table_print(parser, table, true), old->definition) == 0)
         return;
     check_parents(session, old, table);
-    check_defaults(session, table);
+    check_defaults(session, old, table);
     if (is_copied) {
         alter_copy(session, old, table, converted_columns(session, old, table));
     } else {

@@ -92,6 +92,9 @@ static void set_system(struct session *session, const char *name, struct value v
         text = value.integer ? "1" : "0";
     }
     check_value(parser, variable, text);
+    if (strcmp(variable->name, "time_zone") == 0 &&
+        zone_find(shown, &(struct zone){0}, &parser->fault))
+        parser_throw(parser);
     name = variable->name;
     if (set_timeout(session, name, value) || set_isolation(session, name, text))
         return;

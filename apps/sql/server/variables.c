@@ -72,7 +72,7 @@ static const struct system_variable system_variables[] = {
     {"sql_quote_show_create", "1", "|1|"},
     {"sql_safe_updates", "0", "|0|"},
     {"system_time_zone", "UTC", NULL},
-    {"time_zone", "+00:00", "|+00:00|+0:00|UTC|SYSTEM|"},
+    {"time_zone", "+00:00", ""},
     {"transaction_isolation", "SERIALIZABLE", ISOLATIONS},
     {"transaction_read_only", "0", SWITCH},
     {"tx_isolation", "SERIALIZABLE", ISOLATIONS},

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * JSON paths, and the results of SQLite's JSON functions as MySQL has them. The JSON that these
- * functions take is valid, and has no spaces outside strings.
+ * The JSON functions that CHECK constraints of format 2 call. The translator does not write them.
+ * They take valid JSON that has no spaces outside strings.
  */
 #include <ctype.h>
 #include <string.h>
@@ -212,7 +212,7 @@ static struct value run_json_put(const struct call *call)
     return call_result(call, VALUE_TEXT);
 }
 
-const struct function json_functions[] = {
+const struct function json_old_functions[] = {
     {"leat_json", 1, PURE, run_json},
     {"leat_json_length", 1, PURE, run_json_length},
     {"leat_json_type", 1, PURE, run_json_type},
