@@ -50,14 +50,15 @@ has the grants of _UID_, by default the caller's. Once a user exists, every clie
 	The largest packet, value and row. The default is 16MiB.
 
 *--statement-ms* _MILLISECONDS_
-	The longest that a statement runs, or waits for another writer. The default is 30000.
+	The longest that a statement runs, or waits for another writer. The default is 30000. A schema
+	change runs without a limit, and a connection can set its own limits for waits.
 
 *--statement-memory* _BYTES_
 	The memory of a statement. The default is 256MiB.
 
 *--idle-write-ms* _MILLISECONDS_
-	A transaction that blocks other writers is rolled back after it has waited this long for its
-	client. The default is 10000.
+	A writing transaction that has waited this long for its client is rolled back as soon as another
+	connection waits to write. The default is 10000.
 
 *--max-connections* _COUNT_
 	The default is 1024.
