@@ -76,7 +76,7 @@ install_data('service-operations.md', 'bindings.md', 'go.md', 'java.md', 'python
 install_data('audit.md', 'concepts.md', 'deployment.md', 'hardware.md', 'limits.md', 'tiering.md', 'topics.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('gateways.md', 'kafka.md', 'kafka-migration.md',
-  'kv.md', 'security.md', 'services.md', 'single-log-services.md', 'sql.md', 'sql-tuning.md',
+  'kv.md', 'security.md', 'services.md', 'single-log-services.md', 'sql.md', 'sql-values.md', 'sql-tuning.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('../examples/counter.c', '../examples/hello.c', '../examples/bank.c', '../examples/exactly_once.c',
   install_dir: get_option('datadir') / 'doc' / 'leat' / 'examples')

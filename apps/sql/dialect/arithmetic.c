@@ -178,8 +178,9 @@ struct expression expression_round(struct translator *translator, struct express
                  : wanted > DECIMAL_SCALE_MAX ? DECIMAL_SCALE_MAX
                                               : (uint32_t)wanted;
     if (from.kind == KIND_DECIMAL) {
+        type.scale = at_most(type.scale, from.scale);
         type.length = type_whole_digits(&from) + 1 + type.scale;
-        digits = is_known && wanted <= DECIMAL_SCALE_MAX
+        digits = is_known && wanted <= type.scale
                      ? digits
                      : format(parser, "min(%s, %u)", digits, type.scale);
     }

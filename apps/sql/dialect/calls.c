@@ -463,6 +463,8 @@ static bool special_call(struct translator *translator, const char *name,
         *ret_expression = trim(translator);
     else if (word_in(name, "|SUBSTRING|SUBSTR|MID|"))
         *ret_expression = substring(translator);
+    else if (word_in(name, "|CHAR|"))
+        parser_refuse(translator->parser, "the function CHAR");
     else if (word_in(name, "|POSITION|"))
         *ret_expression = position(translator);
     else

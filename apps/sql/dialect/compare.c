@@ -185,7 +185,7 @@ static struct expression compare_exactly(struct translator *translator, const ch
         .type = {KIND_INTEGER, .length = 1}};
 }
 
-/* MariaDB compares two exact numbers as they are shown, but not in a list, BETWEEN or CASE. */
+/* MySQL compares two exact numbers as they are shown, but not in a list, BETWEEN or CASE. */
 struct expression as_compared(struct translator *translator, struct expression mine,
                               struct expression other)
 {
@@ -234,6 +234,14 @@ const char *compare_between(struct translator *translator, struct expression sub
 }
 
 /* ---- IN, ANY and ALL ---- */
+
+/* SQLite 3.40 damages its temporary index of an IN if '' and ' ' are equal and replace each other.
+ */
+static bool needs_trimming(struct type subject, struct type item)
+{
+    return kind_has_collation(subject.kind) && kind_has_collation(item.kind) && !subject.is_json &&
+           !item.is_json && collations[type_merge(subject, item).collation].pads;
+}
 
 void in_list_add(struct translator *translator, struct in_list *list, struct expression item)
 {
@@ -292,6 +300,8 @@ const char *compare_query(struct translator *translator, struct expression left,
         struct expression subject = left.items ? left.items[i] : left;
         struct pair pair = pair_of(translator, as_compared(translator, subject, item),
                                    as_compared(translator, item, subject));
+        if (count == 1 && needs_trimming(subject.type, item.type))
+            pair.right = format(parser, "rtrim(%s)", pair.right);
         is_converted |= pair.right != item.sql;
         string_add(parser, &names, i ? ", %s" : "%s", item.sql);
         string_add(parser, &mine, i ? ", %s" : "%s", pair.left);

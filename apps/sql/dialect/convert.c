@@ -201,8 +201,10 @@ struct expression as_temporal(struct translator *translator, struct expression e
     enum kind from = expression.type.kind;
     if (from == kind)
         return expression;
-    if (from == KIND_TIME)
-        parser_refuse(translator->parser, "a TIME value as a date");
+    if (from == KIND_TIME) /* of today */
+        expression.sql = format(
+            translator->parser, "leat_add_time(substr(%s, 1, 10), leat_clock_micros(%s), 0, 1)",
+            as_local(translator, expression_now(translator, KIND_DATETIME, 0)).sql, expression.sql);
     if (expression.type.is_json)
         expression.sql = format(translator->parser, "leat_doc_unquote(%s)", expression.sql);
     struct expression converted = expression_of(format(translator->parser, "leat_temporal(%s, %u)",

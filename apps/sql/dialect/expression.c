@@ -16,6 +16,24 @@ static struct expression negated(struct translator *translator, struct expressio
         format(translator->parser, "(NOT %s)", as_condition(translator, operand)));
 }
 
+/* INTERVAL amount unit + date. MySQL would take a comparison after it for a part of the date. */
+static struct expression leading_interval(struct translator *translator)
+{
+    struct parser *parser = translator->parser;
+    struct expression amount = translate_expression(translator);
+    const struct token *unit = parser->token;
+    expect_label(parser);
+    expect(parser, "+");
+    struct expression date = expression_term(translator);
+    const struct token *end = parser->token;
+    if (peek_any(parser, "|=|<|>|<=|>=|<>|!=|<=>|IS|NOT|IN|BETWEEN|LIKE|"))
+        parser_refuse(parser, "a comparison after INTERVAL ... + date without parentheses");
+    parser->token = unit;
+    date = expression_interval(translator, date, amount, false);
+    parser->token = end;
+    return date;
+}
+
 static struct expression unary(struct translator *translator)
 {
     struct parser *parser = translator->parser;
@@ -31,6 +49,8 @@ static struct expression unary(struct translator *translator)
     } else if (take(parser, "BINARY")) {
         result = expression_of(
             as_type(translator, unary(translator), (struct type){.kind = KIND_BLOB}), KIND_BLOB);
+    } else if (take(parser, "INTERVAL")) {
+        result = leading_interval(translator);
     } else if (take(parser, "~")) {
         result = expression_arithmetic(translator, "^", unary(translator),
                                        expression_of("(-1)", KIND_INTEGER));

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Runs generated statements in leat-sql and in MariaDB. leat-sql must give the same answer, or an error.
+"""Runs generated statements in leat-sql and in MySQL. leat-sql must give the same answer, or an error.
 
     LEAT_BUILD=$PWD/build-test/plain tests/apps/sql/compare.py --statements 1000000 --results FILE
 
@@ -8,7 +8,6 @@ A difference is printed with its seed. `--seed N --statements 1` repeats that ca
 FILE gets a line for each seed. A run with the same FILE continues, and repeats the seeds that differed.
 """
 import argparse
-import decimal
 import json
 import os
 import re
@@ -18,25 +17,22 @@ from collections import Counter
 from clients import connect, new_database, rows
 from gateways import check, run_gateway_tests, start_gateways
 from generator import Case
-from oracle import Client, MariaDB
+from oracle import Client, MySQL
 
 STATEMENTS_PER_CASE = 300
 STATEMENTS_PER_BATCH = 100
-GATEWAY_OPTIONS = "--idle-write-ms", "3600000"  # a transaction waits while MariaDB answers
+GATEWAY_OPTIONS = "--idle-write-ms", "3600000"  # a transaction waits while MySQL answers
+# These plans convert a value to the type of the column that it is looked up in, and give wrong rows if it does not fit.
+MYSQL_OPTIONS = ("--optimizer-switch=materialization=off,semijoin=off",
+                 "--sql-mode=STRICT_ALL_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_ZERO_DATE,NO_ZERO_IN_DATE")
 # A server may skip an expression whose value it does not need, and then does not meet these errors.
 EVALUATION_ERRORS = {1690, 1365}
-LONG_DECIMAL = re.compile(rb"(?<![\d.])-?\d+\.\d{31,38}(?!\d)")
 NEGATIVE_ZERO = re.compile(rb"-(?=0(\.0*)?$)")
 
 
-def as_in_mysql(value):
-    """MariaDB shows up to 38 digits after the point where MySQL shows 30, and can show a zero with a sign."""
-    if not isinstance(value, bytes):
-        return value
-    if LONG_DECIMAL.fullmatch(value):
-        context = decimal.Context(100, decimal.ROUND_HALF_UP)
-        value = f"{context.quantize(decimal.Decimal(value.decode()), decimal.Decimal('1e-30')):f}".encode()
-    return value[1:] if NEGATIVE_ZERO.match(value) else value
+def without_negative_zero(value):
+    """MySQL can show a DECIMAL zero with a sign."""
+    return value[1:] if isinstance(value, bytes) and NEGATIVE_ZERO.match(value) else value
 
 
 def batches(statements):
@@ -53,23 +49,23 @@ def batches(statements):
 def mismatch(mine, theirs, is_ordered):
     """How two replies differ, or None."""
     if isinstance(mine, int):
-        return None if mine == theirs else f"leat-sql changes {mine} rows, MariaDB {theirs}"
+        return None if mine == theirs else f"leat-sql changes {mine} rows, MySQL {theirs}"
     if mine.packets == theirs.packets and (not mine.is_binary or mine.fields() == theirs.fields()):
         return None
     mine, theirs = mine.values(), theirs.values()
     if mine == theirs:
         return None
-    mine, theirs = ([tuple(map(as_in_mysql, row)) for row in result] for result in (mine, theirs))
+    mine, theirs = ([tuple(map(without_negative_zero, row)) for row in result] for result in (mine, theirs))
     if Counter(mine) != Counter(theirs):
         mine, theirs = list(Counter(mine) - Counter(theirs))[:2], list(Counter(theirs) - Counter(mine))[:2]
     elif mine == theirs or not is_ordered:
         return None
-    return f"leat-sql gives {mine}, MariaDB {theirs}"
+    return f"leat-sql gives {mine}, MySQL {theirs}"
 
 
 class Comparison:
-    def __init__(self, leat, mariadb):
-        self.leat, self.mariadb = Client(leat), Client(mariadb)
+    def __init__(self, leat, mysql):
+        self.leat, self.mysql = Client(leat), Client(mysql)
         self.counts, self.refusals, self.differences = Counter(), Counter(), []
         self.autocommits = True
 
@@ -81,7 +77,8 @@ class Comparison:
             is_undone = i in refused and statement.changes and not statement.sql.startswith("ALTER")  # which commits
             if is_undone:
                 requests[i, "begin"] = begin, None
-            requests[i, "outcome"] = statement.sql, statement.parameters
+            requests[i, "outcome"] = ((statement.sql, statement.parameters) if client is self.leat else
+                                      (statement.reference, statement.parameters and []))
             if is_undone:
                 requests[i, "undo"] = undo, None
             if statement.changes:
@@ -99,7 +96,7 @@ class Comparison:
                 self.refusals[mine.args[1][:70]] += 1
         elif isinstance(theirs, Exception):
             if statement.changes or theirs.args[0] not in EVALUATION_ERRORS:
-                return f"leat-sql succeeds, MariaDB gives {theirs}"
+                return f"leat-sql succeeds, MySQL gives {theirs}"
             self.counts["skipped an error"] += 1
         elif not statement.sql.startswith("ALTER") and (difference := mismatch(mine, theirs, statement.is_ordered)):
             return difference
@@ -109,13 +106,13 @@ class Comparison:
 
     def run_case(self, seed):
         self.autocommits = seed % 4 == 1  # the other cases are long transactions, which is faster
-        for client in self.leat, self.mariadb:
+        for client in self.leat, self.mysql:
             client.query(f"SET autocommit = {self.autocommits}")
         for batch in batches(Case(seed).statements(STATEMENTS_PER_CASE)):
             of_leat = self.answers(self.leat, batch)
             refused = {i for i, (outcome, _) in enumerate(of_leat) if isinstance(outcome, Exception)}
-            of_mariadb = self.answers(self.mariadb, batch, refused)
-            for statement, (mine, my_table), (theirs, their_table) in zip(batch, of_leat, of_mariadb):
+            of_mysql = self.answers(self.mysql, batch, refused)
+            for statement, (mine, my_table), (theirs, their_table) in zip(batch, of_leat, of_mysql):
                 self.counts["statements"] += 1
                 self.counts["prepared"] += statement.parameters is not None
                 difference = self.difference_in(statement, mine, theirs)
@@ -151,10 +148,10 @@ class Comparison:
 
 def start(cluster):
     gateway = start_gateways(cluster, "sql", *GATEWAY_OPTIONS)[0]
-    mariadb = MariaDB(cluster)
+    mysql = MySQL(cluster, *MYSQL_OPTIONS)
     new_database(gateway)
-    rows(mariadb.connect(None), "CREATE DATABASE db")
-    return Comparison(connect(gateway), mariadb.connect())
+    rows(mysql.connect(None), "CREATE DATABASE db")
+    return Comparison(connect(gateway), mysql.connect())
 
 
 def agree(cluster, seed, statements, results=os.devnull):
@@ -173,5 +170,5 @@ if __name__ == "__main__":
     parser.add_argument("--results", default=os.devnull, metavar="FILE", help="use a new one for each build")
     options = parser.parse_args()
     del sys.argv[1:]
-    sys.exit(run_gateway_tests([(f"{options.statements} generated statements give MariaDB's answers",
+    sys.exit(run_gateway_tests([(f"{options.statements} generated statements give MySQL's answers",
                                  lambda cluster: agree(cluster, **vars(options)), {"count": 1})]))

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Random values and expressions. They keep to what MySQL and MariaDB agree on, and say where they leave something out.
+"""Random values and expressions. They say where they leave something out.
 
 A literal is written as its index between two MARK characters, so that it can become text or a parameter later.
 """
 import datetime
 from decimal import Decimal
+
+import documents
 
 MARK = "\0"
 EDGES = [0, 1, -1, 127, 128, 255, 32767, 2147483647, -2147483648, 4294967295, 9007199254740993, 1700000000999999999,
@@ -16,16 +18,13 @@ WORDS = ["", " ", "a", "A", "a ", "ab", "aB", "b", "é", "E", "e", "Ștefan", "�
 LATIN1_WORDS = [word for word in WORDS if max(word, default="") <= "ÿ"] + ["Åsa", "über", "yber", "Öl", "Šÿµ", "5 €"]
 DIVISORS = [2, 3, 4, 7, 8, 12, 100, -3, Decimal("0.3"), Decimal("1.25"), Decimal("365.25")]
 UNITS = ["MICROSECOND", "SECOND", "MINUTE", "HOUR", "DAY", "WEEK", "MONTH", "QUARTER", "YEAR"]
+ZONES = ["UTC", "+05:30", "-08:00", "Europe/Paris", "america/sao_paulo", "Australia/Lord_Howe"]
 COMPARISONS = ["=", "<>", "<", "<=", ">", ">=", "<=>"]
 
 
 def integer(text: str, divisor: str = "1") -> str:
-    """Makes sure that MariaDB has the integer that MySQL has.
-
-    In MariaDB, ROUND of a BIGINT and a choice between signed and unsigned integers are DECIMAL values. Its prepared
-    protocol cuts the result of DIV to 32 bits where its text protocol does not, unless something is added.
-    """
-    return f"({text} DIV {divisor} + 0)"
+    """An integer, also of a choice between signed and unsigned integers, which is a DECIMAL."""
+    return f"({text} DIV {divisor})"
 
 
 class Expressions:
@@ -65,6 +64,12 @@ class Expressions:
             return self.pick(0.5, 2.5, -1.5, 0.1, 78.8, 1e15, 1e-3, 3.0, 1e300)
         if kind == "text":
             return self.pick(*(LATIN1_WORDS if self.charset == "latin1" else WORDS))
+        if kind == "json":
+            return documents.document(self.random)
+        if kind == "word":
+            return self.pick("a", "A", "a ", "b", "1", "null", "é", '"a"', "")
+        if kind == "count":
+            return self.pick(0, 1, 2, 10, -3)
         if kind == "bytes":
             return self.pick(b"", b"a", b"A", b"a\0", b"a ", b"\xff\xfe")
         if kind == "datetime":
@@ -76,6 +81,8 @@ class Expressions:
             return self.pick(*self.columns[kind])
         if kind in ("date", "datetime", "time"):
             return f"{'TIMESTAMP' if kind == 'datetime' else kind.upper()} '{self.value(kind)}'"
+        if kind == "json":
+            return f"CAST({self.literal(self.value(kind))} AS JSON)"
         return self.literal(self.value(kind))
 
     def small(self, low=-3, high=6):
@@ -87,9 +94,9 @@ class Expressions:
             kind = self.pick("integer", "decimal", "decimal", "real" if kind == "number" else "integer")
         if kind == "condition":
             return self.condition(depth)
-        if depth <= 0 or kind in ("bytes", "time") or self.chance(0.15):
+        if depth <= 0 or kind in ("bytes", "time", "word", "count") or self.chance(0.15):
             return self.leaf(kind)
-        if self.chance(0.15):
+        if kind != "json" and self.chance(0.15):
             return self.choice_of(kind, depth - 1)
         return self.fill(self.pick(*getattr(self, kind + "_forms")()), depth - 1)
 
@@ -107,7 +114,12 @@ class Expressions:
         if kind != "text":  # which of two equal texts they return is not defined
             forms += [f"GREATEST({own}, {other})", f"LEAST({other}, {own})"]
         text = self.fill(self.pick(*forms), depth)
+        if kind == "decimal":  # whether MySQL's IF and CASE pad their result with zeros depends on the plan
+            return f"COALESCE({text})"
         return integer(text) if kind == "integer" else text
+
+    def json_forms(self):
+        return documents.json_forms(self.random)
 
     def integer_forms(self):
         return ["({integer} + {integer})", "({integer} - {integer})", "({integer} * {integer})", "ABS({integer})",
@@ -116,28 +128,26 @@ class Expressions:
                 "CAST({exact} AS SIGNED)", "CAST({integer} AS UNSIGNED)", "SIGN({exact})",
                 integer(f"ROUND({{integer}}, {self.pick(-2, -1, 1)})"),
                 "CHAR_LENGTH({text})", "LENGTH({text})", "STRCMP({text}, {text})", "ASCII({text})",
-                "({condition} + 0)",  # in MariaDB, (1, NULL) > (1, 2) is NULL, but IS NULL denies that
+                "{condition}",
                 f"LOCATE({self.literal(self.pick('a', 'B', 'e', ','))}, {{text}})", "DATEDIFF({date}, {datetime})",
                 f"{self.pick('YEAR', 'MONTH', 'DAY', 'QUARTER', 'WEEKDAY', 'DAYOFWEEK', 'DAYOFYEAR')}({{date}})",
                 f"EXTRACT({self.pick(*UNITS)} FROM {{datetime}})", f"{self.pick('WEEK', 'YEARWEEK')}({{date}}, "
                 f"{self.small(0, 7)})", f"TIMESTAMPDIFF({self.pick(*UNITS)}, {{datetime}}, {{datetime}})",
-                "TO_DAYS({date})", "HOUR({time})"]
+                "TO_DAYS({date})", "HOUR({time})", "TIME_TO_SEC({datetime})"]
 
     def decimal_forms(self):
-        # MariaDB's -1.5 % 1.5 is less than 0, though its SIGN is 0. So is a negative quotient that is cut to 0.
+        # MySQL's -1.5 % 1.5 is less than 0, though its SIGN is 0. So is a negative quotient that is cut to 0.
         # Adding 0 makes each a plain zero.
         divisor = self.literal(self.pick(*DIVISORS))
         return ["({decimal} + {exact})", "({exact} - {decimal})", "({decimal} * {exact})", "({exact} / {exact} + 0)",
                 f"({{exact}} / {divisor})", f"({{exact}} * (1 + {{exact}} / {divisor}))", "({decimal} % {exact} + 0)",
-                "(-{decimal})", "ABS({decimal})", f"ROUND({{decimal}}, {self.pick(-1, 0, 1)})", "ROUND({decimal})",
+                "(-{decimal})", "ABS({decimal})", f"ROUND({{decimal}}, {self.pick(-1, 1, 5)})", "ROUND({decimal})",
                 f"TRUNCATE({{decimal}}, {self.pick(-1, 0, 1)})", "(FLOOR({decimal}) + 0.0)", "(CEIL({decimal}) + 0.0)",
                 f"CAST({{exact}} AS DECIMAL({self.pick('10, 2', '30, 1', '65, 12', '20')}))"]
 
     def real_forms(self):
-        # MariaDB fixes the digits of FLOOR and ROUND, and then rounds what is calculated from them in the text protocol
-        # but not in the prepared one. Adding a double undoes that.
         return ["({real} + {number})", "({number} - {real})", "({real} * {number})", "({number} / {real})",
-                "ABS({real})", "(FLOOR({real}) + 0e0)", "(ROUND({real}) + 0e0)", "SQRT({number})",
+                "ABS({real})", "FLOOR({real})", "ROUND({real})", "SQRT({number})",
                 "CAST({exact} AS DOUBLE)", f"({self.literal(self.pick('12', '1.50', '-3', '1e2'))} + {{exact}})"]
 
     def text_forms(self):
@@ -156,7 +166,8 @@ class Expressions:
     def datetime_forms(self):
         return [f"DATE_ADD({{datetime}}, INTERVAL {self.small(-14, 40)} {self.pick(*UNITS)})",
                 f"({{date}} - INTERVAL {self.small(-14, 40)} {self.pick(*UNITS[:4])})",
-                f"CAST({{datetime}} AS DATETIME({self.pick(0, 2, 6)}))", "CAST({date} AS DATETIME)"]
+                f"CAST({{datetime}} AS DATETIME({self.pick(0, 2, 6)}))", "CAST({date} AS DATETIME)",
+                f"CONVERT_TZ({{datetime}}, '{self.pick(*ZONES)}', '{self.pick(*ZONES)}')"]
 
     def condition(self, depth):
         if depth > 0 and self.chance(0.3):

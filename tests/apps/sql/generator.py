@@ -4,10 +4,12 @@ import random
 from collections import namedtuple
 from decimal import Decimal
 
-from expressions import COMPARISONS, MARK, Expressions
+import documents
+from expressions import COMPARISONS, MARK, ZONES, Expressions
 
 # `parameters` is None for the text protocol. `changes` names the table to compare afterwards.
-Statement = namedtuple("Statement", "sql parameters is_ordered changes")
+# `reference` is the text for MySQL, with each parameter as a literal: that is what a parameter means in leat-sql.
+Statement = namedtuple("Statement", "sql parameters is_ordered changes reference")
 Column = namedtuple("Column", "name kind type")
 TYPES = {
     "integer": ["TINYINT", "SMALLINT UNSIGNED", "INT", "INT", "INT UNSIGNED", "BIGINT", "BIGINT UNSIGNED"],
@@ -16,21 +18,21 @@ TYPES = {
     "text": ["VARCHAR(30)", "VARCHAR(30)", "CHAR(20)"],
     "bytes": ["VARBINARY(8)", "BINARY(3)"],
     "date": ["DATE"],
-    "datetime": ["DATETIME", "DATETIME(3)", "DATETIME(6)"],
+    "datetime": ["DATETIME", "DATETIME(3)", "DATETIME(6)", "TIMESTAMP(3) NULL"],
     "time": ["TIME"],
 }
 KINDS = ["integer", "exact", "decimal", "decimal", "real", "text", "text", "date", "datetime", "condition"]
 COLLATIONS = [*["utf8mb4_general_ci"] * 5, *["utf8mb4_unicode_520_ci", "utf8mb4_bin"] * 3, "utf8mb3_general_ci",
               "latin1_swedish_ci", "latin1_swedish_ci", "latin1_general_ci", "latin1_bin"]
 TABLES = "t", "u"
-# Through an index, MariaDB misses rows that it finds without: 'a\t' for LIKE 'a%', and NULL bounds for NOT BETWEEN.
-# leat-sql ignores this hint, and uses its indexes.
+# Through an index, MySQL misses rows that it finds without, such as 'a\t' for LIKE 'a%'.
+# leat-sql does not get this hint, and uses its indexes.
 NO_INDEX = "USE INDEX ()"
 
 
 def quoted(value):
     if isinstance(value, str):
-        return "'" + value.replace("'", "''") + "'"
+        return "'" + value.replace("'", "''").replace("\\", "\\\\") + "'"
     if isinstance(value, bytes):
         return f"_binary x'{value.hex()}'"
     if isinstance(value, Decimal):
@@ -53,16 +55,15 @@ class Case(Expressions):
 
     def finish(self, text, is_ordered=False, changes=None, may_prepare=True):
         parameters = [] if may_prepare and self.chance(0.35) else None
-        parts = text.split(MARK)
+        parts, reference = text.replace(NO_INDEX, "").split(MARK), text.split(MARK)
         for i in range(1, len(parts), 2):
             value = self.literals[int(parts[i])]
+            parts[i] = reference[i] = quoted(value)
             if parameters is not None and self.chance(0.6):
                 parameters.append(value)
                 parts[i] = "?"
-            else:
-                parts[i] = quoted(value)
         self.literals = []
-        return Statement("".join(parts), parameters, is_ordered, changes)
+        return Statement("".join(parts), parameters, is_ordered, changes, "".join(reference))
 
     def use(self, **aliases):
         """Brings the columns of tables into scope."""
@@ -78,7 +79,7 @@ class Case(Expressions):
     # ---- schemas and data ----
 
     def setup(self):
-        yield self.finish(f"DROP TABLE IF EXISTS {', '.join(TABLES)}", may_prepare=False)
+        yield self.finish(f"DROP TABLE IF EXISTS {', '.join(TABLES)}, docs", may_prepare=False)
         for table, columns in self.tables.items():
             keys = [f"KEY ({', '.join(column.name for column in self.random.sample(columns, self.pick(1, 1, 2)))})"
                     for _ in range(self.pick(0, 2, 3))]
@@ -89,6 +90,11 @@ class Case(Expressions):
                               may_prepare=False)
             for _ in range(4):
                 yield self.insert(table, "INSERT IGNORE")
+        yield self.finish("CREATE TABLE docs (id INT PRIMARY KEY, j JSON, k JSON)", may_prepare=False)
+        rows = [f"({i}, {self.literal(self.value('json'))}, {self.literal(self.value('json') if i else None)})"
+                for i in range(12)]
+        if self.charset == "utf8mb4":
+            yield self.finish(f"INSERT INTO docs VALUES {', '.join(rows)}", changes="docs")
 
     def fitting_value(self, column):
         if self.chance(0.12):
@@ -116,7 +122,8 @@ class Case(Expressions):
         self.added += 1
         kind = self.pick(*TYPES)
         column = Column(f"a{self.added}", kind, self.pick(*TYPES[kind]))
-        default = quoted(self.fitting_value(column)).strip("()")
+        # The default of a TIMESTAMP can only be given in UTC.
+        default = quoted(None if "TIMESTAMP" in column.type else self.fitting_value(column)).strip("()")
         self.tables[table].append(column)
         return self.finish(f"ALTER TABLE {table} ADD {column.name} {column.type} DEFAULT {default}"
                            f"{self.pick('', f', ADD KEY ({column.name})')}", changes=table, may_prepare=False)
@@ -138,8 +145,6 @@ class Case(Expressions):
             return self.insert(table, "INSERT")
         if form == 2:
             total = f"{number} + VALUES({number})"
-            if number.startswith("a"):  # if it has a default, MariaDB can count 1 for a NULL that stays NULL, not 0
-                total = f"IFNULL({total}, 0)"
             return self.insert(table, "INSERT", f" ON DUPLICATE KEY UPDATE {number} = {total}", reuses_ids=True)
         if form == 3:
             return self.insert(table, "INSERT IGNORE", reuses_ids=True)
@@ -172,6 +177,7 @@ class Case(Expressions):
         return self.pick(f"SUM({number})", f"AVG({number})", f"AVG({number}) * 100", f"SUM({number} * {number})",
                          f"MIN({self.of('exact', 1)})", f"MAX({self.leaf('datetime')})", "COUNT(*)",
                          f"COUNT(DISTINCT {self.of(self.pick('text', 'integer'), 1)})", f"SUM(DISTINCT {number})",
+                         f"ROUND({self.pick('STDDEV', 'VAR_SAMP')}(a.c0 % 7), 9)",
                          f"ROUND(SUM({number}) / COUNT(*), 2)", f"GROUP_CONCAT({number} ORDER BY a.id DESC)")
 
     def related(self, left, right):
@@ -200,11 +206,9 @@ class Case(Expressions):
             return self.finish(f"SELECT a.id, b.id, {self.items(1)} FROM {table} a {self.pick('', 'LEFT', 'RIGHT')}"
                                f" JOIN {other} b ON a.{mine} {self.pick('=', '=', '<')} b.{theirs}")
         if form == 10:
-            # With an index of the column, MariaDB overlooks its NULLs for a value that the column cannot hold.
-            inner = f"SELECT COALESCE(b.{theirs}) FROM {other} b WHERE b.id % 2 = {self.small(0, 1)}"
+            inner = f"SELECT b.{theirs} FROM {other} b WHERE b.id % 2 = {self.small(0, 1)}"
             test = self.pick(f"a.{mine} IN ({inner})", f"a.{mine} NOT IN ({inner})",
                              f"EXISTS ({inner} AND b.{theirs} = a.{mine})",
-                             # As a whole WHERE clause, MariaDB takes values from 2^63 on for negative ones.
                              f"IFNULL(a.{mine} {self.pick(*COMPARISONS[:6])} {self.pick('ANY', 'ALL')} ({inner}), 0)",
                              f"(a.{mine}, a.c0) IN (SELECT b.{theirs}, b.c2 FROM {other} b)")
             return self.finish(f"SELECT a.id FROM {table} a WHERE {test}")
@@ -222,11 +226,28 @@ class Case(Expressions):
         return self.finish(f"SELECT a.id, (SELECT MAX(b.c2) FROM {other} b WHERE b.{theirs} <= a.{mine}) + a.{number}"
                            f" FROM {table} a")
 
+    def json_statement(self):
+        self.columns = {"json": ["j", "j", "k", f"j->{documents.path(self.random)}"]}
+        test = self.pick(*documents.condition_forms(self.random, self.pick(*COMPARISONS)))
+        scalar = self.pick(*documents.scalar_forms(self.random))
+        sql = self.pick(*[f"SELECT id, {item} FROM docs" for item in ("{json}", test, scalar)] * 3,
+                        f"SELECT id FROM docs WHERE {test}", "SELECT id FROM docs ORDER BY {json}, id",
+                        "SELECT MIN(id), COUNT(*) FROM docs GROUP BY {json}", "SELECT COUNT(DISTINCT {json}) FROM docs",
+                        "SELECT MIN({json}), MAX({json}) FROM docs", "SELECT JSON_ARRAYAGG({json}) FROM docs",
+                        "SELECT JSON_OBJECTAGG(id % 5, {json}) FROM docs",
+                        "SELECT COUNT(*) FROM (SELECT {json} AS x FROM docs UNION SELECT k FROM docs) both_",
+                        f"UPDATE docs SET k = {{json}} WHERE id % 4 = {self.small(0, 3)}")
+        return self.finish(self.fill(sql, self.pick(0, 1, 1, 2)), "ORDER BY" in sql,
+                           "docs" if sql.startswith("UPDATE") else None)
+
     def statements(self, count):
-        # MariaDB refuses some calculated utf8mb4 texts beside a column of a smaller character set.
+        # MySQL refuses some calculated utf8mb4 texts beside a column of a smaller character set.
         literals = "utf8mb4_general_ci" if self.charset == "utf8mb4" else self.collation
         yield self.finish(f"SET collation_connection = {literals}", may_prepare=False)
+        yield self.finish(f"SET time_zone = '{self.pick('UTC', *ZONES)}'", may_prepare=False)
         yield from self.setup()
+        yield self.finish(f"SET time_zone = '{self.pick('UTC', *ZONES)}'", may_prepare=False)
         for _ in range(count):
             draw = self.random.random()
-            yield self.alter(self.pick(*TABLES)) if draw < 0.004 else self.change() if draw < 0.15 else self.query()
+            yield (self.alter(self.pick(*TABLES)) if draw < 0.004 else self.change() if draw < 0.15 else
+                   self.json_statement() if draw < 0.4 and self.charset == "utf8mb4" else self.query())

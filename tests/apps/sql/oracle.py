@@ -15,10 +15,6 @@ from clients import HERE, cached, run
 from gateways import check, wait_for
 from tap import Skip
 
-# MySQL rounds fractions of a second. MariaDB does so only in this mode.
-SQL_MODE = "STRICT_ALL_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_ZERO_DATE,NO_ZERO_IN_DATE,TIME_ROUND_FRACTIONAL"
-# These plans convert a value to the type of the column that it is looked up in, and give wrong rows if it does not fit.
-OPTIMIZER_SWITCH = "materialization=off,semijoin=off,derived_with_keys=off,subquery_cache=off"
 INTEGER_FORMATS = {FIELD_TYPE.TINY: "b", FIELD_TYPE.SHORT: "h", FIELD_TYPE.YEAR: "h", FIELD_TYPE.LONG: "i",
                    FIELD_TYPE.INT24: "i", FIELD_TYPE.LONGLONG: "q"}
 REAL_FORMATS = {FIELD_TYPE.FLOAT: "f", FIELD_TYPE.DOUBLE: "d"}
@@ -32,11 +28,22 @@ class Field(NamedTuple):
     scale: int
 
 
-class MySQL:
-    """MySQL 8.4 with named time zones. It listens only on a socket in the cluster's directory, and ends with it.
+class Server:
+    """Listens only on a socket in the cluster's directory, and ends with the cluster. root has no password."""
 
-    `options` go to mysqld. The user root has no password.
-    """
+    def is_ready(self):
+        check(self.process.poll() is None, f"the server ended with {self.process.poll()}")
+        try:
+            return self.connect(None).close() is None
+        except pymysql.OperationalError:
+            return False
+
+    def connect(self, database="db", **options):
+        return pymysql.connect(unix_socket=self.socket, user="root", database=database, autocommit=True, **options)
+
+
+class MySQL(Server):
+    """MySQL 8.4 with named time zones. `options` go to mysqld."""
 
     def __init__(self, cluster, *options):
         found = subprocess.run([f"{HERE}/../../../tools/toolchain.sh", "mysql"], capture_output=True, text=True)
@@ -67,20 +74,8 @@ class MySQL:
             script.write("USE mysql;\n" + run(f"{self.programs}/mysql_tzinfo_to_sql", "/usr/share/zoneinfo"))
         run(*self.command(f"{folder}/data"), "--initialize-insecure", f"--init-file={script.name}")
 
-    def is_ready(self):
-        check(self.process.poll() is None, f"the server ended with {self.process.poll()}")
-        try:
-            return self.connect(None).close() is None
-        except pymysql.OperationalError:
-            return False
 
-    def connect(self, database="db", **options):
-        return pymysql.connect(unix_socket=self.socket, user="root", database=database, autocommit=True, **options)
-
-
-class MariaDB:
-    """Listens only on a socket in the cluster's directory, and ends with the cluster."""
-
+class MariaDB(Server):
     def __init__(self, cluster):
         data = os.path.join(cluster.dir, "mariadb")
         os.mkdir(data)
@@ -88,25 +83,14 @@ class MariaDB:
         with open(data + ".log", "wb") as log:
             self.process = subprocess.Popen(
                 ["/usr/sbin/mariadbd", "--no-defaults", f"--user={getpass.getuser()}", f"--datadir={data}",
-                 f"--socket={self.socket}", "--skip-networking", "--skip-grant-tables", f"--sql-mode={SQL_MODE}",
+                 f"--socket={self.socket}", "--skip-networking", "--skip-grant-tables",
                  "--character-set-server=utf8mb4", "--default-time-zone=+00:00", "--innodb-buffer-pool-size=32M",
                  "--innodb-log-file-size=8M", "--innodb-flush-log-at-trx-commit=0", "--innodb-file-per-table=0",
                  "--innodb-stats-persistent=0", "--innodb-use-native-aio=0", "--debug-no-sync",
-                 "--loose-character-set-collations=",  # from 11.5 on, utf8mb4 would default to a UCA collation
-                 f"--optimizer-switch={OPTIMIZER_SWITCH}"],
+                 "--loose-character-set-collations="],  # from 11.5 on, utf8mb4 would default to a UCA collation
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         cluster.helpers.append(self.process)
         wait_for(self.is_ready, "MariaDB to start", 90)
-
-    def is_ready(self):
-        check(self.process.poll() is None, f"mariadbd ended with {self.process.poll()}")
-        try:
-            return self.connect(None).close() is None
-        except pymysql.OperationalError:
-            return False
-
-    def connect(self, database="db", **options):
-        return pymysql.connect(unix_socket=self.socket, user="root", database=database, autocommit=True, **options)
 
 
 def counted(data):

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""leat-sql beside a real MariaDB server: a long comparison, and dumps in both directions."""
+"""leat-sql beside real servers: a long comparison with MySQL, and dumps from and to MariaDB."""
 import os
 import random
 import subprocess
@@ -81,6 +81,6 @@ def dumps(cluster):
 
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([
-        ("generated statements with a fresh seed give MariaDB's answers", long_comparison, {"count": 1}),
+        ("generated statements with a fresh seed give MySQL's answers", long_comparison, {"count": 1}),
         ("a database goes from MariaDB to Leat and back by mariadb-dump", dumps, {"count": 1}),
     ]))
