@@ -262,8 +262,9 @@ static bool contains(const struct call *call, struct json whole, struct json par
 
 static bool element_contains(const struct call *call, struct json array, struct json part)
 {
-    for (struct json_cursor child = {.parent = array}; call_work(call, 1) && json_next(&child);)
-        if (json_kind(child.value) == json_kind(part) && contains(call, child.value, part))
+    for (struct json_cursor child = {.parent = array};
+         json_next(&child) && call_work(call, json_bytes(child.value));)
+        if (contains(call, child.value, part))
             return true;
     return false;
 }

@@ -37,6 +37,7 @@ def value(random):
 
 
 def json_forms(random):
+    """COALESCE does not stand alone, because MySQL makes a number of its text instead of its value."""
     one, many, item = path(random), path(random, True), value(random)
     change = random.choice(["SET", "SET", "INSERT", "REPLACE", "ARRAY_APPEND"])
     return [*[f"JSON_EXTRACT({{json}}, {many})"] * 3, f"JSON_EXTRACT({{json}}, {one}, {many})",
@@ -44,7 +45,7 @@ def json_forms(random):
             f"JSON_ARRAY_INSERT({{json}}, {one[:-1]}{random.choice(INDEXES)}', {item})", "JSON_KEYS({json})",
             f"JSON_REMOVE({{json}}, {path(random, least=1)})", f"JSON_ARRAY({item}, {value(random)})",
             f"JSON_OBJECT('b', {item}, {{word}}, {value(random)})", "JSON_MERGE_PATCH({json}, {json})",
-            "JSON_MERGE_PRESERVE({json}, {json})", "COALESCE({json}, {json})"]
+            "JSON_MERGE_PRESERVE({json}, {json})", "JSON_EXTRACT(COALESCE({json}, {json}), '$')"]
 
 
 def condition_forms(random, symbol):

@@ -109,8 +109,10 @@ class Expressions:
         other = "{exact}" if kind == "decimal" else f"{{{kind}}}"
         own = f"{{{kind}}}"
         forms = [f"IF({{condition}}, {own}, {other})", f"COALESCE({own}, {other})", f"IFNULL({other}, {own})",
-                 f"CASE WHEN {{condition}} THEN {other} WHEN {{condition}} THEN {own} END", f"NULLIF({own}, {other})",
+                 f"CASE WHEN {{condition}} THEN {other} WHEN {{condition}} THEN {own} END",
                  f"CASE {{integer}} WHEN 1 THEN {own} WHEN 2 THEN NULL ELSE {other} END"]
+        if kind not in ("date", "datetime"):  # MySQL makes a text of them, and then loses the fraction
+            forms.append(f"NULLIF({own}, {other})")
         if kind != "text":  # which of two equal texts they return is not defined
             forms += [f"GREATEST({own}, {other})", f"LEAST({other}, {own})"]
         text = self.fill(self.pick(*forms), depth)
@@ -151,7 +153,9 @@ class Expressions:
                 "CAST({exact} AS DOUBLE)", f"({self.literal(self.pick('12', '1.50', '-3', '1e2'))} + {{exact}})"]
 
     def text_forms(self):
-        return ["CONCAT({text}, {text})", "CONCAT({text}, {exact})", "CONCAT_WS('-', {text}, {datetime}, {text})",
+        # Within CONCAT, MySQL can overwrite a part of the result of CONCAT_WS. REVERSE copies it.
+        return ["CONCAT({text}, {text})", "CONCAT({text}, {exact})",
+                "REVERSE(CONCAT_WS('-', {text}, {datetime}, {text}))",
                 "UPPER({text})", "LOWER({text})", f"LEFT({{text}}, {self.small()})", f"RIGHT({{text}}, {self.small()})",
                 f"SUBSTRING({{text}}, {self.small()}, {self.small()})", "TRIM({text})", "TRIM(LEADING 'a' FROM {text})",
                 f"{self.pick('LPAD', 'RPAD')}({{text}}, {self.small()}, 'é.')", "REPLACE({text}, 'a', 'éé')",

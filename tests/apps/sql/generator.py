@@ -132,6 +132,8 @@ class Case(Expressions):
 
     def assignments(self, table, prefix=""):
         def value_for(column):
+            if "TIMESTAMP" in column.type:  # MySQL's end in 2038
+                return f"LEAST({self.of('datetime', 1)}, TIMESTAMP '2037-01-01 00:00:00')"
             return self.of("exact" if column.kind in ("integer", "decimal") else column.kind, self.pick(0, 1, 2))
         return ", ".join(f"{prefix}{column.name} = {value_for(column)}"
                          for column in self.random.sample(self.tables[table], self.pick(1, 1, 2, 3)))
@@ -213,7 +215,9 @@ class Case(Expressions):
                              f"(a.{mine}, a.c0) IN (SELECT b.{theirs}, b.c2 FROM {other} b)")
             return self.finish(f"SELECT a.id FROM {table} a WHERE {test}")
         if form == 11:
-            selects = [f"SELECT {self.column_of(name, 'integer', 'decimal').name} FROM {name}" for name in TABLES * 2]
+            # Without the sum, MySQL can give the result a digit too few for an unsigned column.
+            selects = [f"SELECT {self.column_of(name, 'integer', 'decimal').name} + 0 FROM {name}"
+                       for name in TABLES * 2]
             sql = selects[0] + "".join(f" {self.pick('UNION', 'UNION ALL', 'EXCEPT', 'INTERSECT')} {select}"
                                        for select in selects[1:self.pick(2, 3, 4)])
             return self.finish(sql)
