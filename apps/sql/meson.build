@@ -12,6 +12,7 @@ sql_core = static_library('sql_core',
   'dialect/scope.c', 'dialect/select.c', 'dialect/table.c', 'dialect/table_alter.c',
   'dialect/table_print.c', 'dialect/temporal.c', 'dialect/text.c', 'dialect/time_calls.c',
   'dialect/json_calls.c', 'dialect/stored.c', 'dialect/types.c',
+  'dialect/table_finish.c', 'dialect/table_show.c',
   'replica/record.c', 'replica/store.c', 'server/wire.c',
   include_directories: inc_sql, dependencies: [gateway_core_dep, gmp_dep])
 sql_core_dep = declare_dependency(link_with: sql_core, include_directories: inc_sql,
@@ -32,4 +33,5 @@ leat_sql = executable('leat-sql',
   'server/session_io.c', 'server/session_state.c', 'server/set.c', 'server/show.c',
   'server/statement.c', 'server/table_locks.c', 'server/transaction.c', 'server/upgrade.c',
   'server/status.c', 'server/tuning.c', 'server/variables.c', 'server/waits.c',
+  'server/format.c', 'server/temporary.c',
   dependencies: leat_sql_deps, install: true)

@@ -1,20 +1,27 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""A leat-sql of release 0.2.0 runs beside one of this version. It must never answer from a converted database."""
+"""Released versions of leat-sql run beside this one. They must never answer from a format that they do not know."""
 import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
 from decimal import Decimal
 
 from release_build import release_build
 from gateway_data import SETTINGS
 from clients import connect, equal, error_of, new_database, rows
-from gateways import Gateway, run_gateway_tests, wait_for
+from gateways import Gateway, check, program, run_gateway_tests, wait_for
 
 UNAVAILABLE = 1297
+ZERO_DATE = "INSERT INTO t (d) VALUES (0)"
+FORMAT_3 = (ZERO_DATE, "ALTER TABLE t ALTER d SET DEFAULT 0", "ALTER TABLE t ADD g INT AS (a + 1)",
+            "ALTER TABLE t ADD n SERIAL", "ALTER TABLE t CHARSET binary", "ALTER DATABASE CHARSET binary",
+            "ALTER TABLE t ADD e ENUM('a') CHARSET binary", "ALTER TABLE t ADD CHECK (COT(a) > 0)",
+            "ALTER TABLE t ADD CHECK (JSON_CONTAINS(j, '1'))", "ALTER DATABASE LEAT_ISOLATION = 'requested'")
 
 
-def old_gateway(node, *options):
-    gateway = Gateway(node, "sql", *options)
-    gateway.program = release_build("5ebc2217", ["apps/sql/leat-sql"]) / "apps/sql/leat-sql"
+def old_gateway(node, release="5ebc2217"):
+    gateway = Gateway(node, "sql")
+    gateway.program = release_build(release, ["apps/sql/leat-sql"]) / "apps/sql/leat-sql"
     return gateway.start()
 
 
@@ -47,5 +54,84 @@ def side_by_side(cluster):
     equal(rows(db, "SELECT * FROM t"), [(1, Decimal("1.10"))])
 
 
+def third_format(cluster):
+    node = cluster.start()
+    old, new = old_gateway(node, "2d2b54e3"), Gateway(node, "sql").start()
+    for change in FORMAT_3:
+        before = new_database(old, "CREATE TABLE t (a INT UNIQUE, d DATE, j JSON)", "INSERT INTO t (a) VALUES (1)")
+        db = connect(new, sql_mode="")
+        for sql in "BEGIN", "SAVEPOINT s", ZERO_DATE, "ROLLBACK TO s", "UPDATE t SET a = 1", "COMMIT":
+            rows(db, sql)
+        equal(rows(before, "BEGIN") + rows(before, "SELECT a FROM t"), [(1,)])
+        for sql in "BEGIN", "SAVEPOINT s", ZERO_DATE, "ROLLBACK TO s", change, "COMMIT", "CREATE TABLE later (a INT)":
+            rows(db, sql)
+        errors = [error_of(rows, before, sql) for sql in ("DELETE FROM t", "DELETE FROM t", "SELECT * FROM t")]
+        equal((change, errors), (change, [1213, UNAVAILABLE, UNAVAILABLE]))
+        equal(rows(db, "SELECT COUNT(a) FROM t"), [(1,)])
+        rows(db, "DROP DATABASE db")
+
+
+def second_format(cluster):
+    node = cluster.start()
+    old, new = old_gateway(node, "2d2b54e3"), Gateway(node, "sql").start()
+    db = new_database(
+        new, "SET sql_mode = ''", "CREATE TEMPORARY TABLE t (d DATE, y INT AS (YEAR(d)))", ZERO_DATE,
+        "CREATE TABLE p (id SERIAL KEY, j JSON, t TEXT(9) CHECK (t NOT LIKE 'leat_new(%'), r DOUBLE DEFAULT (COT(1)))",
+        "CREATE TABLE c (p BIGINT UNSIGNED, e ENUM('a\\n'), FOREIGN KEY (p) REFERENCES db.p (id)) CHARSET latin1",
+        "CREATE VIEW v AS SELECT JSON_CONTAINS(j, '1') FROM p", "INSERT INTO p (j) VALUES ('[1]')", "ANALYZE TABLE p")
+    before = connect(old)
+    for sql, error in (("SELECT * FROM v", 1305), ("INSERT INTO p () VALUES ()", 1305),
+                       ("INSERT INTO p (r, t) VALUES (1, 'a')", None), ("INSERT INTO c VALUES (9, 1)", 1452),
+                       ("INSERT INTO c VALUES (1, 'a\\n')", None), ("ALTER TABLE c ADD b INT FIRST", None)):
+        equal((sql, error_of(rows, before, sql)), (sql, error))
+    for connection in before, db:
+        equal(rows(connection, "SELECT j, e FROM p JOIN c ON p = id"), [("[1]", "a\n")])
+        equal(rows(connection, "PRAGMA integrity_check"), [("ok",)])
+
+
+def rolling(cluster):
+    """A gateway's writer pauses while that gateway is replaced. No other statement may fail."""
+    node = cluster.start()
+    gateways = [old_gateway(node, "2d2b54e3") for _ in range(3)]
+    new_database(gateways[0], "CREATE TABLE t (id SERIAL KEY, writer INT, n INT, j JSON, UNIQUE (writer, n))")
+    counts, stops = [0] * 3, [threading.Event() for _ in gateways]
+
+    def write(i):
+        db = connect(gateways[i])
+        while not stops[i].is_set():
+            rows(db, "INSERT INTO t (writer, n, j) VALUES (%s, %s, '[1]')", i, counts[i])
+            counts[i] += 1
+            equal(rows(db, "SELECT COUNT(j->'$[0]') FROM t WHERE writer = %s", i), [(counts[i],)])
+
+    def await_progress():
+        goal = [count + 50 for count in counts]
+        wait_for(lambda: any(writer.done() for writer in writers) or all(map(int.__ge__, counts, goal)), "writes")
+        check(not any(writer.done() for writer in writers), [writer.exception() for writer in writers if writer.done()])
+
+    with ThreadPoolExecutor(3) as pool:
+        writers = [pool.submit(write, i) for i in range(3)]
+        try:
+            await_progress()
+            for i, gateway in enumerate(gateways):
+                stops[i].set()
+                writers[i].result()
+                gateway.stop()
+                gateway.program = program("sql")
+                rows(connect(gateway.start()), f"ALTER TABLE t ADD c{i} INT DEFAULT 1 CHECK (c{i} + 1 > 0)")
+                stops[i].clear()
+                writers[i] = pool.submit(write, i)
+                await_progress()
+        finally:
+            for stop in stops:
+                stop.set()
+    equal([writer.exception() for writer in writers], [None] * 3)
+    for gateway in gateways:
+        equal(rows(connect(gateway), "SELECT writer, SUM(c0) FROM t GROUP BY 1 ORDER BY 1"), list(enumerate(counts)))
+
+
 if __name__ == "__main__":
-    sys.exit(run_gateway_tests([("a gateway of 0.2.0 refuses a database that was converted", side_by_side, SETTINGS)]))
+    sys.exit(run_gateway_tests([(name, test, SETTINGS) for name, test in (
+        ("a gateway of 0.2.0 refuses a database that was converted", side_by_side),
+        ("gateways of 0.3 are replaced one at a time under load", rolling),
+        ("a gateway of 0.3 serves what a new one writes in format 2", second_format),
+        ("a gateway of 0.3 refuses a database from its first use of format 3", third_format))]))

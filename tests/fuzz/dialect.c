@@ -60,6 +60,7 @@ static void define(void)
         table_parse(&parser, &table);
     }
     table_print_sqlite(&parser, &table);
+    table_print(&parser, &table, false);
     unsigned count;
     table_indexes(&parser, &table, &count);
     struct table loaded = table_load(&parser, table.name, table_print(&parser, &table, true));
@@ -78,6 +79,7 @@ static void translate(const struct schema *schema)
                                     .default_database = "db",
                                     .parameters = parameters,
                                     .variable = variable,
+                                    .may_count_rows = true,
                                     .execute = execute};
     struct table result;
     if (!peek_query(&parser)) {

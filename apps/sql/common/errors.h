@@ -59,8 +59,10 @@
     X(ER_ARGUMENTS, 1210, "HY000")                                                                 \
     X(ER_CONFLICT, 1213, "40001")                                                                  \
     X(ER_FOREIGN_KEY, 1215, "HY000")                                                               \
+    X(ER_USAGE, 1221, "HY000")                                                                     \
     X(ER_VARIABLE_VALUE, 1231, "42000")                                                            \
     X(ER_VARIABLE_TYPE, 1232, "42000")                                                             \
+    X(ER_OPTION_PLACE, 1234, "42000")                                                              \
     X(ER_UNSUPPORTED, 1235, "42000")                                                               \
     X(ER_OPERAND_COLUMNS, 1241, "21000")                                                           \
     X(ER_SUBQUERY_ROWS, 1242, "21000")                                                             \
@@ -76,6 +78,7 @@
     X(ER_TIME_ZONE, 1298, "HY000")                                                                 \
     X(ER_DOES_NOT_EXIST, 1305, "42000")                                                            \
     X(ER_INTERRUPTED, 1317, "70100")                                                               \
+    X(ER_TEMPORARY_IN_VIEW, 1352, "HY000")                                                         \
     X(ER_NO_DEFAULT, 1364, "HY000")                                                                \
     X(ER_DIVISION, 1365, "22012")                                                                  \
     X(ER_WRONG_VALUE, 1366, "HY000")                                                               \
@@ -83,6 +86,7 @@
     X(ER_REFERENCED, 1451, "23000")                                                                \
     X(ER_NO_PARENT, 1452, "23000")                                                                 \
     X(ER_STATEMENT_COUNT, 1461, "42000")                                                           \
+    X(ER_INDEX_NEEDED, 1553, "HY000")                                                              \
     X(ER_ARGUMENT_COUNT, 1582, "42000")                                                            \
     X(ER_OVERFLOW, 1690, "22003")                                                                  \
     X(ER_TRUNCATE_PARENT, 1701, "42000")                                                           \
@@ -94,6 +98,10 @@
     X(ER_MALFORMED, 1835, "HY000")                                                                 \
     X(ER_ALGORITHM, 1846, "0A000")                                                                 \
     X(ER_TIMEOUT, 3024, "HY000")                                                                   \
+    X(ER_GENERATED_VALUE, 3105, "HY000")                                                           \
+    X(ER_GENERATED_ORDER, 3107, "HY000")                                                           \
+    X(ER_GENERATED_BASE, 3108, "HY000")                                                            \
+    X(ER_GENERATED_AUTO, 3109, "HY000")                                                            \
     X(ER_JSON_COLUMN, 3140, "22032")                                                               \
     X(ER_JSON, 3141, "22032")                                                                      \
     X(ER_JSON_PATH, 3143, "42000")                                                                 \

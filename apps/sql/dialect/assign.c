@@ -24,6 +24,9 @@ const char *store_prepare(struct translator *translator, const struct column *co
                           struct expression value)
 {
     enum kind kind = column->type.kind, from = value.type.kind;
+    if (column->generated && !translator->is_check)
+        parser_fail(translator->parser, ER_GENERATED_VALUE,
+                    "The value specified for generated column '%s' is not allowed.", column->name);
     if (type_is(&column->type, FIELD_BIT) && from == KIND_BLOB)
         return format(translator->parser, "CAST(%s AS TEXT)", value.sql);
     if (column->type.is_json && value.type.is_json)
@@ -72,7 +75,7 @@ const char *translate_default(struct translator *translator, const struct column
                    ? marked_utc(translator, stored_now(translator, column))
                    : stored_now(translator, column);
     if (column->is_auto || !column->fallback)
-        return column->is_required && !column->is_auto ? NULL : "NULL";
+        return column->is_required && !column->is_auto && !column->generated ? NULL : "NULL";
     const struct token *saved = parser->token;
     parser_scan(parser, column->fallback, strlen(column->fallback));
     enum collation collation = translator->collation;
@@ -85,6 +88,39 @@ const char *translate_default(struct translator *translator, const struct column
     translator->collation = collation;
     parser->token = saved;
     return sql;
+}
+
+/* An expression over one row: the value of `column`, or without one a condition. */
+static const char *translate_in_row(struct parser *parser, const struct table *table,
+                                    const char *text, const struct column *column)
+{
+    static const struct schema no_tables;
+    struct source source = {.alias = table->name, .table = table};
+    struct scope scope = {.sources = &source, .source_count = 1};
+    struct translator translator = {
+        .parser = parser, .schema = &no_tables, .scope = &scope, .is_check = true};
+    const struct token *saved = parser->token;
+    parser_scan(parser, text, strlen(text));
+    struct expression value = translate_expression(&translator);
+    const char *sql =
+        column ? store_prepare(&translator, column, value) : as_condition(&translator, value);
+    expect_end(parser);
+    parser->token = saved;
+    return sql;
+}
+
+const char *translate_check(struct parser *parser, const struct table *table, const char *text)
+{
+    return translate_in_row(parser, table, text, NULL);
+}
+
+const char *translate_generated(struct parser *parser, const struct table *table,
+                                const struct column *column)
+{
+    return format(parser, "leat_generated(%s, %s, %u)",
+                  translate_in_row(parser, table, column->generated, column),
+                  expression_inline(parser, value_text(table->name)).sql,
+                  (unsigned)(column - table->columns));
 }
 
 const char *store_required_default(struct translator *translator, const struct column *column)
@@ -132,6 +168,8 @@ void store_assignments(struct translator *translator)
             parser_syntax(parser);
         const char *sql =
             store_call(translator, table, target.column, store_value(translator, target.column));
+        if (target.column->generated) /* it was given DEFAULT */
+            continue;
         while (i < count && scope->assignments[i].column != target.column)
             i++;
         if (i == count)
@@ -139,6 +177,8 @@ void store_assignments(struct translator *translator)
         scope->assignments[i] = (struct assignment){target.source, target.column, sql};
         translator->changes_reference |= is_in_foreign_key(table, target.column);
     } while (take(parser, ","));
+    if (!scope->assignment_count)
+        parser_refuse(parser, "a SET clause with only generated columns");
 }
 
 /* Whether the row that is being updated has children by the foreign key. */
@@ -161,6 +201,8 @@ static const char *check_children(struct translator *translator,
     const struct schema *schema = translator->schema;
     const struct source *source = assignment->source;
     const char *name = assignment->column->name;
+    if (source->table->attachment)
+        return sql;
     for (unsigned t = 0; assignment->column->is_in_unique_key && t < schema->table_count; t++) {
         const struct table *child = &schema->tables[t];
         for (const struct key *key = child->keys; key && key < child->keys + child->key_count;

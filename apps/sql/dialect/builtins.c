@@ -124,6 +124,7 @@ static const char *const session_functions[][2] = {
     {"|CONNECTION_ID|", "pseudo_thread_id"},
     {"|LAST_INSERT_ID|", "last_insert_id"},
     {"|ROW_COUNT|", "leat_row_count"},
+    {"|FOUND_ROWS|", "leat_found_rows"},
 };
 
 static struct expression convert(struct translator *translator, struct expression argument,
@@ -341,7 +342,8 @@ static void check_effects(struct translator *translator, const struct arguments 
     translator->volatile_count += is_volatile;
     if (translator->is_check &&
         (is_volatile || is_lock || word_in(call->name, "|SLEEP|LAST_INSERT_ID|")))
-        parser_refuse(translator->parser, "this function in a CHECK constraint");
+        parser_refuse(translator->parser,
+                      "this function in a CHECK constraint or generated column");
     if (is_lock && translator->database) /* such a statement may run more than once */
         parser_refuse(translator->parser, "named locks in a statement that uses tables");
 }

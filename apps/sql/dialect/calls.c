@@ -292,6 +292,8 @@ static struct expression cast_to_text(struct translator *translator, struct expr
     }
     for (bool is_named = false; collation_parse(parser, &collation, &is_named);)
         continue;
+    if (collation == COLLATION_BYTES)
+        parser_refuse(parser, "this character set here; use CAST(... AS BINARY)");
     return (struct expression){
         format(parser, pattern, text_in(translator, value, collation), length),
         .type = {KIND_TEXT, .collation = collation, .strength = STRENGTH_COLUMN}};

@@ -17,7 +17,7 @@ struct change {
 static void add_target(struct translator *translator, struct change *change, unsigned index)
 {
     const struct table *table = translator->scope->sources[index].table;
-    if (!table->name || schema_find(translator->schema, table->name) != table)
+    if (!table->definition)
         parser_refuse(translator->parser, "changing rows through a view or a subquery");
     *PARSER_APPEND(translator->parser, change->targets, change->target_count) = index;
     translator->target = table;
@@ -102,12 +102,14 @@ static void change_by_rows(struct translator *translator, const struct change *c
         const struct source *source = &scope->sources[change->targets[i]];
         const char *condition = add_key(translator, source, &list, &count);
         if (translator->is_delete)
-            statements[i] = format(parser, "DELETE FROM %q AS %q WHERE %s", source->table->name,
-                                   source->alias, condition);
+            statements[i] =
+                format(parser, "DELETE FROM %s.%q AS %q WHERE %s", table_file(source->table),
+                       source->table->name, source->alias, condition);
         else
-            statements[i] = format(
-                parser, "UPDATE %q AS %q SET %s WHERE %s", source->table->name, source->alias,
-                store_print(translator, translator->value_count + count + 1), condition);
+            statements[i] =
+                format(parser, "UPDATE %s.%q AS %q SET %s WHERE %s", table_file(source->table),
+                       source->table->name, source->alias,
+                       store_print(translator, translator->value_count + count + 1), condition);
     }
     /* A row that joins several others is updated once, and one that an outer join lacks never. */
     if (!translator->is_delete && scope->source_count > 1) {
@@ -170,8 +172,9 @@ static void update_or_delete(struct translator *translator, struct scope *scope)
         change_by_rows(translator, &change);
         return;
     }
-    const char *name = format(parser, "%q AS %q%s", translator->target->name,
-                              scope->sources[0].alias, scope->sources[0].indexing);
+    const char *name =
+        format(parser, "%s.%q AS %q%s", table_file(translator->target), translator->target->name,
+               scope->sources[0].alias, scope->sources[0].indexing);
     const char *sql = translator->is_delete
                           ? format(parser, "DELETE FROM %s%s%s", name, change.where, change.limit)
                           : format(parser, "UPDATE %s SET %s%s%s", name, store_print(translator, 0),

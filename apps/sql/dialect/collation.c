@@ -29,6 +29,7 @@ const struct charset_rule charsets[CHARSET_COUNT] = {
     {"utf8mb3", "UTF-8 Unicode", 3, COLLATION_MB3_GENERAL, COLLATION_MB3_BIN},
     {"latin1", "cp1252 West European", 1, COLLATION_LATIN1_SWEDISH, COLLATION_LATIN1_BIN},
     {"ascii", "US ASCII", 1, COLLATION_ASCII_GENERAL, COLLATION_ASCII_BIN},
+    {"binary", "Binary pseudo charset", 1, COLLATION_BYTES, COLLATION_BYTES},
 };
 
 const struct collation_rule collations[COLLATION_COUNT] = {
@@ -50,6 +51,7 @@ const struct collation_rule collations[COLLATION_COUNT] = {
     {"ascii_general_ci", "leat_general", 11, FOLD_GENERAL, true, CHARSET_ASCII},
     {"ascii_bin", "leat_bin", 65, FOLD_NONE, true, CHARSET_ASCII},
     {"ascii_nopad_bin", "BINARY", 1089, FOLD_NONE, false, CHARSET_ASCII},
+    {"binary", "BINARY", 63, FOLD_NONE, false, CHARSET_BINARY},
     {"", "leat_ci", 0, FOLD_OLD, false, CHARSET_UTF8MB4},
 };
 

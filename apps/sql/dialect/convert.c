@@ -112,7 +112,7 @@ const char *as_condition(struct translator *translator, struct expression expres
     if (expression.type.kind == KIND_DECIMAL || type_is_wide(&expression.type))
         return format(parser, "leat_sign(%s)", expression.sql);
     if (kind_is_temporal(expression.type.kind))
-        return format(parser, "(%s <> '00:00:00')", expression.sql);
+        return format(parser, "(ltrim(%s, '0-: ') <> '')", expression.sql);
     return as_number(translator, expression).sql;
 }
 
@@ -123,6 +123,8 @@ struct expression as_text(struct translator *translator, struct expression expre
     struct parser *parser = translator->parser;
     struct type type = expression.type;
     refuse_row(translator, expression);
+    if (kind_has_collation(type.kind) && type.collation == COLLATION_BYTES)
+        return expression_of(format(parser, "CAST(%s AS BLOB)", expression.sql), KIND_BLOB);
     if (!kind_is_number(type.kind) && type.kind != KIND_DATETIME && type.kind != KIND_TIME) {
         expression.type = (struct type){.kind = type.kind == KIND_BLOB ? KIND_BLOB : KIND_TEXT};
         if (kind_has_collation(type.kind)) {
@@ -213,6 +215,14 @@ struct expression as_temporal(struct translator *translator, struct expression e
                                                            : expression.sql,
                                                        kind),
                                                 kind);
+    /* These keep a zero date in every SQL mode. */
+    if (from == KIND_DATE && kind == KIND_DATETIME)
+        converted.sql =
+            format(translator->parser, "substr(%s || ' 00:00:00', 1, 19)", expression.sql);
+    else if (from == KIND_DATETIME)
+        converted.sql =
+            format(translator->parser, kind == KIND_DATE ? "substr(%s, 1, 10)" : "substr(%s, 12)",
+                   expression.sql);
     converted.type.scale = kind == KIND_DATE ? 0 : temporal_scale(expression);
     return converted;
 }

@@ -186,6 +186,13 @@ static struct expression truth_test(struct translator *translator, struct expres
 {
     struct parser *parser = translator->parser;
     const char *negation = take(parser, "NOT") ? "NOT " : "";
+    /* In WHERE and its ANDs, MySQL takes a zero date for NULL if the column cannot be NULL. */
+    if (!negation[0] && subject.column && subject.column->is_required &&
+        kind_is_date(subject.type.kind) && !type_is(&subject.type, FIELD_TIMESTAMP) &&
+        take(parser, "NULL"))
+        return (struct expression){
+            format(parser, "(%s IS NULL)", subject.sql), .type.kind = KIND_INTEGER,
+            .filter = format(parser, "(%s IS NULL OR %s < '0001-')", subject.sql, subject.sql)};
     if (take_any(parser, "|NULL|UNKNOWN|"))
         return expression_of(format(parser, "(%s IS %sNULL)",
                                     subject.stored ? subject.stored : subject.sql, negation),
@@ -257,14 +264,23 @@ static struct expression chain(struct translator *translator, const char *word, 
     struct expression first = operand(translator);
     if (!peek(parser, word) && !peek(parser, symbol))
         return first;
-    struct string sql = {0};
-    string_add(parser, &sql, "(%s", as_condition(translator, first));
-    while (take(parser, word) || take(parser, symbol))
-        string_add(parser, &sql, " %s %s", word, as_condition(translator, operand(translator)));
+    struct string sql = {0}, filter = {0};
+    for (struct expression next = first;; next = operand(translator)) {
+        const char *condition = as_condition(translator, next), *joint = sql.length ? word : "(";
+        if (next.filter && !filter.text && strcmp(word, "AND") == 0)
+            string_add(parser, &filter, "%s", sql.text);
+        if (filter.text)
+            string_add(parser, &filter, "%s %s ", joint, next.filter ? next.filter : condition);
+        string_add(parser, &sql, "%s %s ", joint, condition);
+        if (!take(parser, word) && !take(parser, symbol))
+            break;
+    }
     string_add(parser, &sql, ")");
     if (strcmp(word, "OR") == 0)
         forget_equated(translator, count);
-    return expression_condition(sql.text);
+    struct expression result = expression_condition(sql.text);
+    result.filter = filter.text ? format(parser, "%s)", filter.text) : NULL;
+    return result;
 }
 
 static struct expression exclusive(struct translator *translator)
@@ -292,19 +308,4 @@ struct expression translate_expression(struct translator *translator)
     if (is_literal && (token_is(token + 1, ",") || token_is(token + 1, ")")))
         return expression_primary(translator);
     return chain(translator, "OR", "||", exclusive);
-}
-
-const char *translate_check(struct parser *parser, const struct table *table, const char *text)
-{
-    static const struct schema no_tables;
-    struct source source = {.alias = table->name, .table = table};
-    struct scope scope = {.sources = &source, .source_count = 1};
-    struct translator translator = {
-        .parser = parser, .schema = &no_tables, .scope = &scope, .is_check = true};
-    const struct token *saved = parser->token;
-    parser_scan(parser, text, strlen(text));
-    const char *sql = as_condition(&translator, translate_expression(&translator));
-    expect_end(parser);
-    parser->token = saved;
-    return sql;
 }

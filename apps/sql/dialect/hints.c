@@ -72,9 +72,9 @@ struct choice {
     unsigned kinds; /* of the hints that were given */
 };
 
-static bool is_index(const struct table *table, const struct key *key)
+static bool is_index(const struct key *key)
 {
-    return key->kind <= KEY_PLAIN || (key->kind == KEY_FOREIGN && !key_is_covered(table, key));
+    return key->kind <= KEY_PLAIN;
 }
 
 /* A name may be shortened while it is unambiguous. Returns false if there is no such index. */
@@ -84,14 +84,13 @@ static bool mark_index(struct choice *choice, const char *name, enum mark mark)
     unsigned found = 0, count = 0;
     for (unsigned i = 0; i < table->key_count; i++) {
         const struct key *key = &table->keys[i];
-        if (!is_index(table, key))
+        if (!is_index(key))
             continue;
         if (strcasecmp(key->name, name) == 0) {
             choice->marks[i] |= mark;
             return true;
         }
-        if (strncasecmp(key->name, name, strlen(name)) == 0 ||
-            (key->kind == KEY_FOREIGN && strcasecmp(key->parts[0].column, name) == 0)) {
+        if (strncasecmp(key->name, name, strlen(name)) == 0) {
             found = i;
             count++;
         }
@@ -141,7 +140,7 @@ static void read_comment(const struct token *hint, struct choice *choice, const 
 
 static bool is_allowed(const struct choice *choice, unsigned position)
 {
-    return is_index(choice->table, &choice->table->keys[position]) &&
+    return is_index(&choice->table->keys[position]) &&
            choice->marks[position] == (choice->kinds & MARK_USED);
 }
 
@@ -151,7 +150,7 @@ static const bool *hidden_columns(struct parser *parser, const struct choice *ch
     const struct table *table = choice->table;
     bool *hidden = parser_allocate(parser, table->column_count * sizeof(*hidden));
     for (unsigned k = 0; k < table->key_count; k++)
-        if (is_index(table, &table->keys[k]))
+        if (is_index(&table->keys[k]))
             hidden[table_column(table, table->keys[k].parts[0].column) - table->columns] = true;
     for (unsigned k = 0; k < table->key_count; k++)
         for (unsigned i = 0; is_allowed(choice, k) && i < table->keys[k].part_count; i++)

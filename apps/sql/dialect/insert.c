@@ -74,7 +74,8 @@ static const char *check_replaced(struct translator *translator, const struct ta
     if (!tests.length)
         return source;
     for (unsigned i = 0; i < table->column_count; i++)
-        string_add(parser, &names, i ? ", %q" : "%q", table->columns[i].name);
+        if (!table->columns[i].generated)
+            string_add(parser, &names, names.length ? ", %q" : "%q", table->columns[i].name);
     return format(parser,
                   "WITH leat_new(%s) AS MATERIALIZED (%s) SELECT * FROM leat_new "
                   "WHERE leat_restrict(0%s)",
@@ -90,6 +91,8 @@ static const char *print_insert(struct translator *translator, const struct inse
     struct string items = {0};
     for (unsigned c = 0; c < table->column_count; c++) {
         const struct column *column = &table->columns[c];
+        if (column->generated)
+            continue;
         unsigned i = c < insert->count && insert->columns[c] == column ? c : 0;
         while (i < insert->count && insert->columns[i] != column)
             i++;
@@ -102,10 +105,10 @@ static const char *print_insert(struct translator *translator, const struct inse
     }
     const char *source = rows ? format(parser, "SELECT %s FROM (%s) WHERE 1", items.text, rows)
                               : format(parser, "VALUES (%s)", items.text);
-    if (insert->replaces && translator->checks_references)
+    if (insert->replaces && translator->checks_references && !table->attachment)
         source = check_replaced(translator, table, source);
-    return format(parser, "%s INTO %q %s%s", insert->replaces ? "REPLACE" : "INSERT", table->name,
-                  source, insert->conflict);
+    return format(parser, "%s INTO %s.%q %s%s", insert->replaces ? "REPLACE" : "INSERT",
+                  table_file(table), table->name, source, insert->conflict);
 }
 
 const char *insert_print_bound(struct translator *translator, const struct insert *insert)
@@ -170,7 +173,7 @@ static bool bind_row(struct translator *translator, const struct insert *insert,
 {
     const struct token *token = translator->parser->token;
     for (unsigned i = 0; i < insert->count; i++) {
-        if (!token_is(token, i ? "," : "(") ||
+        if (!token_is(token, i ? "," : "(") || insert->columns[i]->generated ||
             !(token = plain_value(translator, token + 1, insert->columns[i], &row[i])))
             return false;
     }

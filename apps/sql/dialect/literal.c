@@ -140,7 +140,8 @@ struct expression expression_now(struct translator *translator, enum kind kind, 
 {
     char text[SCALAR_TEXT_BYTES];
     if (translator->is_check)
-        parser_refuse(translator->parser, "the current time in a CHECK constraint");
+        parser_refuse(translator->parser,
+                      "the current time in a CHECK constraint or generated column");
     int64_t micros = floor_to(translator->now_micros, scale_unit(scale));
     size_t length =
         temporal_format(kind, kind == KIND_TIME ? micros % MICROS_PER_DAY : micros, -1, text);

@@ -41,6 +41,7 @@ static const char *expand_view(struct translator *translator, const struct table
     translator->common_count = 0;
     translator->default_database = translator->database;
     translator->is_latin1 = false;
+    translator->temporary = NULL;
     if (collation_is_latin1(translator->collation))
         translator->collation = COLLATION_GENERAL;
     parser_scan(parser, view->query, strlen(view->query));
@@ -51,6 +52,7 @@ static const char *expand_view(struct translator *translator, const struct table
     translator->common_count = outer.common_count;
     translator->default_database = outer.default_database;
     translator->is_latin1 = outer.is_latin1;
+    translator->temporary = outer.temporary;
     translator->collation = outer.collation;
     translator->star_count = outer.star_count;
     result->name = view->name;
@@ -85,7 +87,7 @@ static const char *named_table(struct translator *translator, struct source *sou
     const struct table *table = source->table = translate_find_table(translator, source->alias);
     translate_use_table(translator, table, false);
     if (!table->query)
-        return format(parser, "main.%q", table->name);
+        return format(parser, "%s.%q", table_file(table), table->name);
     struct table *result = parser_allocate(parser, sizeof(*result));
     source->table = result;
     return expand_view(translator, table, result);
@@ -187,8 +189,10 @@ const char *translate_where(struct translator *translator)
         return "";
     bool bound = translator->binds_literals;
     translator->binds_literals = !translator->is_check;
-    const char *sql = format(translator->parser, " WHERE %s",
-                             as_condition(translator, translate_expression(translator)));
+    struct expression condition = translate_expression(translator);
+    const char *sql =
+        format(translator->parser, " WHERE %s",
+               condition.filter ? condition.filter : as_condition(translator, condition));
     translator->binds_literals = bound;
     return sql;
 }
@@ -243,6 +247,26 @@ const char *translate_order(struct translator *translator)
 
 /* ---- queries ---- */
 
+static void parse_options(struct translator *translator, struct select *select)
+{
+    struct parser *parser = translator->parser;
+    for (const char *option;
+         (option = take_any(
+              parser,
+              "|ALL|DISTINCT|DISTINCTROW|SQL_NO_CACHE|SQL_CACHE|STRAIGHT_JOIN|HIGH_PRIORITY|"
+              "SQL_BIG_RESULT|SQL_SMALL_RESULT|SQL_BUFFER_RESULT|SQL_CALC_FOUND_ROWS|"));) {
+        select->compares_rows |= word_in(option, "|DISTINCT|DISTINCTROW|");
+        select->scope.joins_in_order |= word_in(option, "|STRAIGHT_JOIN|");
+        if (!word_in(option, "|SQL_CALC_FOUND_ROWS|"))
+            continue;
+        if (!translator->may_count_rows || parser->depth > 1)
+            parser_fail(parser, ER_OPTION_PLACE,
+                        "Incorrect usage/placement of 'SQL_CALC_FOUND_ROWS'");
+        translator->counts_rows = true;
+    }
+    select->head = select->compares_rows ? "SELECT DISTINCT " : "SELECT ";
+}
+
 static void plain_select(struct translator *translator, struct select *select)
 {
     struct parser *parser = translator->parser;
@@ -252,13 +276,7 @@ static void plain_select(struct translator *translator, struct select *select)
     select->scope.hints = hints_after(parser, keyword);
     select->scope.joins_in_order =
         select->scope.hints && has_words(select->scope.hints, "JOIN_FIXED_ORDER ( )");
-    select->compares_rows = !take(parser, "ALL") && take_any(parser, "|DISTINCT|DISTINCTROW|");
-    select->head = select->compares_rows ? "SELECT DISTINCT " : "SELECT ";
-    while (take_any(parser, "|SQL_NO_CACHE|SQL_CACHE|STRAIGHT_JOIN|HIGH_PRIORITY|SQL_BIG_RESULT|"
-                            "SQL_SMALL_RESULT|SQL_BUFFER_RESULT|"))
-        continue;
-    while (++keyword < parser->token)
-        select->scope.joins_in_order |= token_is(keyword, "STRAIGHT_JOIN");
+    parse_options(translator, select);
     const struct token *list = parser->token, *from = select_find_from(list), *after = NULL;
     if (from) {
         parser->token = from + 1;
@@ -407,7 +425,9 @@ static const char *query(struct translator *translator, struct table *result, co
     } else {
         select_print(translator, &sql, select, &select->result);
     }
+    size_t unlimited_bytes = sql.length;
     string_add(parser, &sql, "%s", translate_order(translator));
+    translator->unlimited_bytes = unlimited_bytes;
     select_check_groups(parser, select);
     string_add(parser, &sql, "%s", translate_limit(translator));
     select_parse_locks(parser, translator->scope);

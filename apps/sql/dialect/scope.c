@@ -31,7 +31,10 @@ const char *translate_table_name(struct translator *translator)
 
 const struct table *translate_find_table(struct translator *translator, const char *name)
 {
-    const struct table *table = schema_find(translator->schema, name);
+    const struct table *table =
+        translator->temporary ? translator->temporary(translator->context, name) : NULL;
+    if (!table)
+        table = schema_find(translator->schema, name);
     if (!table)
         parser_fail(translator->parser, ER_UNKNOWN_TABLE, "Table '%s.%s' doesn't exist",
                     translator->database, name);
@@ -227,7 +230,7 @@ struct expression expression_name(struct translator *translator)
 
 /* ---- LIMIT ---- */
 
-static const char *limit_number(struct translator *translator)
+static struct expression limit_number(struct translator *translator)
 {
     struct parser *parser = translator->parser;
     struct value value = value_integer(0);
@@ -246,15 +249,21 @@ static const char *limit_number(struct translator *translator)
     }
     if (value.type != VALUE_INTEGER || value.integer < 0 || !is_whole)
         parser_fail(parser, ER_ARGUMENTS, "LIMIT needs an integer that is not negative");
-    return expression_value(translator, value).sql;
+    return expression_value(translator, value);
 }
 
 const char *translate_limit(struct translator *translator)
 {
     struct parser *parser = translator->parser;
-    if (!take(parser, "LIMIT"))
+    translator->offset = 0;
+    translator->has_limit = take(parser, "LIMIT");
+    if (!translator->has_limit)
         return "";
-    const char *first = limit_number(translator);
+    struct expression first = limit_number(translator);
     const char *word = take_any(parser, "|,|OFFSET|");
-    return format(parser, " LIMIT %s %s %s", first, word, word ? limit_number(translator) : "");
+    if (!word)
+        return format(parser, " LIMIT %s", first.sql);
+    struct expression second = limit_number(translator);
+    translator->offset = (word[0] == ',' ? first : second).constant->integer;
+    return format(parser, " LIMIT %s %s %s", first.sql, word, second.sql);
 }

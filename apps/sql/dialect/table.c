@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Parses and validates MySQL's CREATE TABLE. Options that cannot change a result,
+ * Parses MySQL's CREATE TABLE. Options that cannot change a result,
  * such as ROW_FORMAT, are accepted and dropped.
  */
 #include "dialect/table.h"
 
 #include <string.h>
-
-#define KEYS_MAX 128u
 
 #define NOW_WORDS "|CURRENT_TIMESTAMP|NOW|LOCALTIME|LOCALTIMESTAMP|"
 #define KEY_WORDS "|CONSTRAINT|PRIMARY|UNIQUE|KEY|INDEX|FOREIGN|CHECK|FULLTEXT|SPATIAL|"
@@ -44,10 +42,15 @@ struct key *table_primary_key(const struct table *table)
     return NULL;
 }
 
+const char *table_file(const struct table *table)
+{
+    return table->attachment ? table->attachment : "main";
+}
+
 unsigned table_referrers(const struct schema *schema, const struct table *table)
 {
     unsigned kinds = 0;
-    for (unsigned t = 0; t < schema->table_count; t++) {
+    for (unsigned t = 0; !table->attachment && t < schema->table_count; t++) {
         const struct table *child = &schema->tables[t];
         for (unsigned k = 0; k < child->key_count; k++) {
             const struct key *key = &child->keys[k];
@@ -73,11 +76,11 @@ struct key *key_find(const struct table *table, const char *name, bool is_index)
 
 /* ---- character sets ---- */
 
-/* CHARSET_COUNT: there is none of that name. */
+/* CHARSET_BINARY: there is none of that name for text. */
 static enum charset find_charset(const char *name)
 {
     enum charset charset = 0;
-    while (charset < CHARSET_COUNT && strcasecmp(name, charsets[charset].name) != 0)
+    while (charset < CHARSET_BINARY && strcasecmp(name, charsets[charset].name) != 0)
         charset++;
     return word_in(name, "|UTF8|") ? CHARSET_UTF8MB3 : charset;
 }
@@ -85,7 +88,7 @@ static enum charset find_charset(const char *name)
 enum collation charset_find(struct parser *parser, const char *name)
 {
     enum charset charset = find_charset(name);
-    if (charset == CHARSET_COUNT)
+    if (charset == CHARSET_BINARY)
         parser_refuse(parser, format(parser, "the character set %L", name));
     return charsets[charset].plain;
 }
@@ -98,11 +101,16 @@ enum collation collation_find(struct parser *parser, const char *name)
         ending = "_unicode_520_ci";
     if (charset == CHARSET_UTF8MB4 && word_in(ending, "|_NOPAD_BIN|"))
         return COLLATION_0900_BIN;
-    for (enum collation i = 0; i < COLLATION_OLD; i++)
+    for (enum collation i = 0; i < COLLATION_BYTES; i++)
         if (collations[i].charset == charset &&
             strcasecmp(ending, strchr(collations[i].name, '_')) == 0)
             return i;
     parser_refuse(parser, format(parser, "the collation %L", name));
+}
+
+enum collation collation_find_default(struct parser *parser, const char *name)
+{
+    return word_in(name, "|BINARY|") ? COLLATION_BYTES : collation_find(parser, name);
 }
 
 bool collation_parse(struct parser *parser, enum collation *collation, bool *is_named)
@@ -111,8 +119,10 @@ bool collation_parse(struct parser *parser, enum collation *collation, bool *is_
     if (!is_collation && !take(parser, "CHARACTER SET") && !take(parser, "CHARSET"))
         return false;
     take(parser, "=");
-    enum collation found =
-        (is_collation ? collation_find : charset_find)(parser, expect_label(parser));
+    const char *name = expect_label(parser);
+    enum collation found = is_collation || word_in(name, "|BINARY|")
+                               ? collation_find_default(parser, name)
+                               : charset_find(parser, name);
     if (is_collation || !*is_named)
         *collation = found;
     *is_named |= is_collation;
@@ -128,10 +138,16 @@ static struct key *add_key(struct parser *parser, struct table *table, enum key_
         parser_fail(parser, ER_TWO_PRIMARY_KEYS, "Multiple primary key defined");
     if (kind == KEY_PRIMARY)
         name = "PRIMARY";
+    struct key *namesake = name && kind <= KEY_PLAIN ? key_find(table, name, true) : NULL;
+    if (namesake && namesake->is_implicit)
+        key_remove(table, namesake);
     if (name && (key_find(table, name, kind <= KEY_PLAIN) ||
                  (kind != KEY_PRIMARY && strcasecmp(name, "PRIMARY") == 0)))
         parser_fail(parser, ER_DUPLICATE_KEY_NAME, "Duplicate key name '%s'", name);
-    if (table->key_count == KEYS_MAX)
+    unsigned declared = 0;
+    for (unsigned i = 0; i < table->key_count; i++)
+        declared += !table->keys[i].is_implicit;
+    if (declared == KEYS_MAX)
         parser_refuse(parser, "more than 128 keys and constraints in a table");
     struct key *key = PARSER_APPEND(parser, table->keys, table->key_count);
     *key = (struct key){.kind = kind, .name = name};
@@ -155,26 +171,37 @@ static void parse_parts(struct parser *parser, struct key *key)
     expect(parser, ")");
 }
 
-static void skip_index_options(struct parser *parser)
+static void parse_index_options(struct parser *parser, struct key *key)
 {
     while (take(parser, "USING BTREE") || take(parser, "USING HASH") || take(parser, "VISIBLE") ||
-           (take(parser, "COMMENT") && expect_label(parser)))
+           (take(parser, "COMMENT") && (key->comment = expect_label(parser))))
         continue;
 }
 
 void table_add_index(struct parser *parser, struct table *table, enum key_kind kind,
                      const char *name)
 {
-    skip_index_options(parser);
-    parse_parts(parser, add_key(parser, table, kind, name));
-    skip_index_options(parser);
+    struct key *key = add_key(parser, table, kind, name);
+    parse_index_options(parser, key);
+    parse_parts(parser, key);
+    parse_index_options(parser, key);
+    key->is_implicit = parser->reads_stored &&
+                       strncmp(parser->token[-1].end, IMPLICIT_MARK, strlen(IMPLICIT_MARK)) == 0;
 }
 
-static void parse_reference(struct parser *parser, struct key *key)
+const char *table_parse_name(struct parser *parser, const struct table *table)
+{
+    const char *database, *name = expect_qualified(parser, &database);
+    if (database && (!table->database || strcmp(database, table->database) != 0))
+        parser_refuse(parser, "statements that use more than one database");
+    return name;
+}
+
+static void parse_reference(struct parser *parser, const struct table *table, struct key *key)
 {
     static const char *const actions[] = {"RESTRICT", "CASCADE", "SET NULL", "NO ACTION"};
     struct key parent = {0};
-    key->parent = expect_name(parser);
+    key->parent = table_parse_name(parser, table);
     parse_parts(parser, &parent);
     if (parent.part_count != key->part_count)
         parser_syntax(parser);
@@ -205,12 +232,13 @@ static void parse_key(struct parser *parser, struct table *table)
     if (take(parser, "CHECK")) {
         parse_check(parser, table, name);
     } else if (take(parser, "FOREIGN KEY")) {
-        if (token_is_name(parser->token))
-            expect_name(parser);
         struct key *key = add_key(parser, table, KEY_FOREIGN, name);
+        key->index_name = token_is_name(parser->token) ? expect_name(parser) : NULL;
+        if (name && !(parser->reads_stored && strstr(name, "_ibfk_")))
+            key->index_name = name;
         parse_parts(parser, key);
         expect(parser, "REFERENCES");
-        parse_reference(parser, key);
+        parse_reference(parser, table, key);
     } else {
         enum key_kind kind = take(parser, "PRIMARY")  ? KEY_PRIMARY
                              : take(parser, "UNIQUE") ? KEY_UNIQUE
@@ -232,6 +260,12 @@ void table_drop_key(struct parser *parser, struct table *table, const char *name
     struct key *key = key_find(table, name, is_index);
     if (!key)
         parser_fail(parser, ER_DROP_NO_KEY, "Can't DROP '%s'; check that the key exists", name);
+    for (struct key *other = table->keys; other < table->keys + table->key_count; other++) {
+        if (other->owner == key->name && key->kind == KEY_FOREIGN)
+            other->owner = NULL;
+        if (key->is_implicit && other->kind == KEY_FOREIGN && key_covers(key, other))
+            other->lost_index = name;
+    }
     key_remove(table, key);
 }
 
@@ -267,6 +301,8 @@ static void parse_size(struct parser *parser, struct type *type)
         }
         if (type->kind == KIND_DECIMAL && type->length == 0)
             type->length = type->declared->size;
+    } else if (field == FIELD_BLOB && type->length == 0xffff) {
+        type->length = (uint32_t)expect_number(parser, UINT32_MAX); /* for choose_size */
     } else if (field != FIELD_BLOB && field != FIELD_DATE) {
         type->length = (uint32_t)expect_number(parser, field == FIELD_VAR_STRING ? 0xffff
                                                        : field == FIELD_BIT      ? 64
@@ -346,16 +382,44 @@ static void add_column_key(struct parser *parser, struct table *table, enum key_
     *PARSER_APPEND(parser, key->parts, key->part_count) = (struct key_part){.column = column};
 }
 
+/* TEXT(n) and BLOB(n) are the smallest types that hold as much. */
+static void choose_size(struct type *type)
+{
+    static const char *const names[][2] = {{"tinyblob", "tinytext"},
+                                           {"blob", "text"},
+                                           {"mediumblob", "mediumtext"},
+                                           {"longblob", "longtext"}};
+    bool is_text = type->kind == KIND_TEXT;
+    uint64_t bytes = (uint64_t)type->length *
+                     (is_text ? collation_charset(type->collation)->character_bytes : 1);
+    if (bytes)
+        type->declared =
+            type_name_find(names[(bytes > 0xff) + (bytes > 0xffff) + (bytes > 0xffffff)][is_text]);
+    type->length = type->declared->size;
+}
+
+void type_apply_binary(struct type *type)
+{
+    if (type->kind != KIND_TEXT || type->is_json || type->collation != COLLATION_BYTES)
+        return;
+    type->kind = KIND_BLOB;
+    if (type_is(type, FIELD_BLOB))
+        choose_size(type);
+    else
+        type->declared = type_name_find(type_is(type, FIELD_STRING) ? "binary" : "varbinary");
+}
+
 struct column column_parse(struct parser *parser, struct table *table)
 {
     struct column column = {.name = expect_name(parser)};
     bool has_collation = false, is_binary = false;
     if (take(parser, "SERIAL")) {
         column.type = (struct type){KIND_INTEGER, type_name_find("bigint"), .is_unsigned = true};
-        column.is_auto = true;
+        column.is_auto = column.is_serial = true;
     } else {
         parse_type(parser, table, &column.type);
     }
+    bool has_size = type_is(&column.type, FIELD_BLOB) && token_is(parser->token - 1, ")");
     for (;;) {
         if (take(parser, "NOT NULL")) {
             column.is_required = true;
@@ -377,15 +441,18 @@ struct column column_parse(struct parser *parser, struct table *table)
             parse_check(parser, table, NULL);
         } else if (take(parser, "REFERENCES")) {
             add_column_key(parser, table, KEY_FOREIGN, column.name);
-            parse_reference(parser, &table->keys[table->key_count - 1]);
+            parse_reference(parser, table, &table->keys[table->key_count - 1]);
         } else if (take(parser, "BINARY")) {
             is_binary = true;
         } else if (parser->reads_stored && take(parser, "LEAT_INITIAL")) {
             column.initial = expect_label(parser);
         } else if (parser->reads_stored && take(parser, "LEAT_OLD_KEYS")) {
             column.has_old_keys = true;
-        } else if (peek_any(parser, "|ZEROFILL|GENERATED|AS|INVISIBLE|")) {
-            parser_refuse(parser, "ZEROFILL, generated and invisible columns");
+        } else if (take(parser, "GENERATED ALWAYS AS") || take(parser, "AS")) {
+            column.generated = expect_enclosed(parser);
+            column.is_virtual = take(parser, "VIRTUAL") || !take(parser, "STORED");
+        } else if (peek_any(parser, "|ZEROFILL|INVISIBLE|")) {
+            parser_refuse(parser, "ZEROFILL and invisible columns");
         } else if (!take(parser, "NULL") &&
                    !collation_parse(parser, &column.type.collation, &has_collation)) {
             break;
@@ -393,6 +460,9 @@ struct column column_parse(struct parser *parser, struct table *table)
     }
     if (is_binary && !has_collation)
         column.type.collation = collation_charset(column.type.collation)->binary;
+    if (has_size)
+        choose_size(&column.type);
+    type_apply_binary(&column.type);
     return column;
 }
 
@@ -490,53 +560,4 @@ struct table table_load(struct parser *parser, const char *name, const char *def
         table.columns[i].origin = table.columns[i].name;
     parser->token = saved;
     return table;
-}
-
-static void name_key(struct parser *parser, const struct table *table, struct key *key)
-{
-    bool is_index = key->kind <= KEY_PLAIN;
-    for (unsigned number = 1; !key->name; number++) {
-        const char *name =
-            !is_index ? format(parser, key->kind == KEY_CHECK ? "%s_chk_%u" : "%s_ibfk_%u",
-                               table->name, number)
-                      : format(parser, number == 1 ? "%s" : "%s_%u", key->parts[0].column, number);
-        if (strlen(name) > NAME_LENGTH_MAX)
-            name = format(parser, "key_%u", number);
-        if (!key_find(table, name, is_index) && strcasecmp(name, "PRIMARY") != 0)
-            key->name = name;
-    }
-}
-
-void table_finish(struct parser *parser, struct table *table)
-{
-    if (table->column_count == 0)
-        parser_refuse(parser, "a table without columns");
-    for (unsigned i = 0; i < table->column_count; i++)
-        table->columns[i].is_key = false;
-    for (struct key *key = table->keys; key && key < table->keys + table->key_count; key++) {
-        for (unsigned i = 0; i < key->part_count; i++) {
-            struct column *column = table_column(table, key->parts[i].column);
-            if (!column)
-                parser_fail(parser, ER_KEY_COLUMN, "Key column '%s' doesn't exist in table",
-                            key->parts[i].column);
-            if (key->parts[i].prefix &&
-                (key->kind == KEY_PRIMARY || key->kind == KEY_FOREIGN ||
-                 (column->type.kind != KIND_TEXT && column->type.kind != KIND_BLOB)))
-                parser_refuse(parser, "a prefix length in this key");
-            column->is_in_unique_key |= key->kind <= KEY_UNIQUE;
-            if (key->kind == KEY_PRIMARY)
-                column->is_required = column->is_key = true;
-        }
-        name_key(parser, table, key);
-    }
-    const struct key *primary = table_primary_key(table);
-    for (struct column *column = table->columns; column < table->columns + table->column_count;
-         column++)
-        if (column->is_auto &&
-            (column->type.kind != KIND_INTEGER || !primary || primary->part_count != 1 ||
-             table_column(table, primary->parts[0].column) != column))
-            parser_fail(
-                parser, ER_AUTO_KEY,
-                "The AUTO_INCREMENT column '%s' must be an integer and the whole primary key",
-                column->name);
 }

@@ -12,13 +12,19 @@
 #define SCHEMA_TABLE  "leat_schema"
 #define COLUMNS_MAX   1017u
 #define KEY_PARTS_MAX 16u
+#define KEYS_MAX      128u
+/* Follows an implicit index in a stored definition. Earlier releases take it for a comment. */
+#define IMPLICIT_MARK " /* implicit */"
 
 struct column {
     const char *name;
     struct type type;
     bool is_required, is_auto, is_key;
     bool defaults_to_now, updates_to_now;
-    const char *fallback; /* the literal after DEFAULT, as MySQL text; NULL: none */
+    const char *fallback;  /* the literal after DEFAULT, as MySQL text; NULL: none */
+    const char *generated; /* its expression, as MySQL text; NULL: none */
+    bool is_virtual;       /* as declared; SQLite stores it all the same */
+    bool is_serial;
     const char *comment;
     const char
         *origin; /* its name before ALTER TABLE, or without a result's alias; NULL: it is new */
@@ -48,6 +54,12 @@ struct key {
     struct key_part *parent_parts;
     const char *on_delete, *on_update; /* NULL: not given */
     const char *text;                  /* the condition of a check */
+    const char *comment;
+    const char *index_name; /* that a new foreign key gives to its index; NULL: none */
+    const char *lost_index; /* of a foreign key: the statement drops it */
+    bool is_implicit; /* an index that a foreign key brought; it yields to one that covers it */
+    /* An implicit index that the stored definition lacks is SQLite's index of this foreign key. */
+    const char *owner;
 };
 
 struct table {
@@ -61,6 +73,8 @@ struct table {
     uint64_t next_auto;           /* the option AUTO_INCREMENT; not stored here */
     const char *algorithm, *lock; /* the options of a change; NULL: not given */
     const char *definition;
+    const char *database;     /* of the statement that defines it */
+    const char *attachment;   /* of a temporary table: SQLite's name of its file */
     enum collation collation; /* the default of its text columns */
     bool is_used;             /* of a WITH clause: a query has named it */
 };
@@ -75,6 +89,8 @@ struct table *schema_find(const struct schema *schema, const char *name);
 struct column *table_column(const struct table *table, const char *name);
 struct column *table_auto_column(const struct table *table);
 struct key *table_primary_key(const struct table *table);
+/* SQLite's name of the file that holds the table. */
+const char *table_file(const struct table *table);
 enum referrers { REFERRED = 1, REFERRED_BY_ITSELF = 2, REFERRED_WITH_CASCADE = 4 };
 /* The kinds of foreign keys that refer to the table. MySQL checks them after each row, and SQLite
  * after its statement. */
@@ -95,6 +111,8 @@ void table_finish(struct parser *parser, struct table *table);
 /* Parses a CHARACTER SET or COLLATE option, if one follows. *is_named: a COLLATE has been seen. */
 bool collation_parse(struct parser *parser, enum collation *collation, bool *is_named);
 enum collation collation_find(struct parser *parser, const char *name);
+/* Also finds `binary`. */
+enum collation collation_find_default(struct parser *parser, const char *name);
 /* The default collation of a character set. */
 enum collation charset_find(struct parser *parser, const char *name);
 
@@ -108,13 +126,31 @@ void column_place(struct parser *parser, struct table *table, struct column colu
 struct column *column_existing(struct parser *parser, const struct table *table, const char *name);
 struct key *key_find(const struct table *table, const char *name, bool is_index);
 void key_remove(struct table *table, struct key *key);
+/* Whether `key` is an index that begins with the columns of `other`. */
+bool key_covers(const struct key *key, const struct key *other);
+/* Parses the name of a table, which must be in the same database as `table`. */
+const char *table_parse_name(struct parser *parser, const struct table *table);
+/* Returns an expression with a column renamed, or NULL if it does not name the column. */
+const char *column_rename_in(struct parser *parser, const char *text, const char *name,
+                             const char *new_name);
+/* Text in the character set `binary` is bytes. */
+void type_apply_binary(struct type *type);
 /* Parses a column or a key. */
 void table_parse_element(struct parser *parser, struct table *table);
 bool table_parse_option(struct parser *parser, struct table *table, bool *has_collation);
 
+/* ---- table_show.c: parts of a definition as MySQL shows them ---- */
+
+const char *show_string(struct parser *parser, const char *text);
+const char *show_expression(struct parser *parser, const struct table *table, const char *text);
+/* The column has a `fallback`. `is_quoted`: for SHOW CREATE TABLE, not information_schema. */
+const char *show_default(struct parser *parser, const struct column *column, bool is_quoted);
+
 /* ---- table_print.c ---- */
 
 const char *type_print(struct parser *parser, const struct type *type);
+/* As MySQL shows it: without a display width. */
+const char *type_show(struct parser *parser, struct type type);
 /* What follows the name in MySQL's CREATE TABLE or CREATE VIEW. The stored form has attributes that
  * only table_load accepts. */
 const char *table_print(struct parser *parser, const struct table *table, bool is_stored);
@@ -133,7 +169,5 @@ struct index {
 };
 struct index *table_indexes(struct parser *parser, const struct table *table, unsigned *ret_count);
 const char *index_name(struct parser *parser, const struct table *table, const struct key *key);
-/* Whether an index begins with the columns of the foreign key. */
-bool key_is_covered(const struct table *table, const struct key *foreign);
 
 #endif

@@ -6,38 +6,19 @@
 
 #include "dialect/table.h"
 
-/* Returns the condition with a column renamed, or NULL if it does not name the column. */
-static const char *rename_in_check(struct parser *parser, const char *text, const char *name,
-                                   const char *new_name)
-{
-    const struct token *saved = parser->token;
-    struct string renamed = {0};
-    const char *done = text;
-    parser_scan(parser, text, strlen(text));
-    for (const struct token *token = parser->token; token->kind != TOKEN_END; token++) {
-        if (!token_is_name(token) || strcasecmp(token->text, name) != 0 || token_is(token + 1, "("))
-            continue;
-        string_add_bytes(parser, &renamed, done, (size_t)(token->begin - done));
-        string_add(parser, &renamed, "%q", new_name);
-        done = token->end;
-    }
-    parser->token = saved;
-    return renamed.text ? format(parser, "%s%s", renamed.text, done) : NULL;
-}
-
 /* A check follows a renamed column. It goes with a dropped one, unless it names another too. */
 static void update_check(struct parser *parser, struct table *table, struct key *key,
                          const struct column *column, const char *new_name)
 {
     const char *renamed =
-        rename_in_check(parser, key->text, column->name, new_name ? new_name : "");
+        column_rename_in(parser, key->text, column->name, new_name ? new_name : "");
     if (!renamed || new_name) {
         key->text = renamed && strcmp(column->name, new_name) != 0 ? renamed : key->text;
         return;
     }
     for (const struct column *other = table->columns; other < table->columns + table->column_count;
          other++)
-        if (other != column && rename_in_check(parser, key->text, other->name, ""))
+        if (other != column && column_rename_in(parser, key->text, other->name, ""))
             parser_fail(parser, ER_UNKNOWN_COLUMN, "Check constraint '%s' uses column '%s'",
                         key->name ? key->name : "", column->name);
     key_remove(table, key);
@@ -137,6 +118,8 @@ static void rename_index(struct parser *parser, struct table *table)
     if (key_find(table, new_name, true) || strcasecmp(new_name, "PRIMARY") == 0)
         parser_fail(parser, ER_DUPLICATE_KEY_NAME, "Duplicate key name '%s'", new_name);
     key->name = new_name;
+    key->is_implicit = false;
+    key->owner = NULL;
 }
 
 /* It holds as many characters when each takes more bytes. */
@@ -161,12 +144,27 @@ static void convert_columns(struct parser *parser, struct table *table)
             column->type.length = column->type.declared->size;
         }
         column->type.collation = column->type.is_json ? COLLATION_BIN : table->collation;
+        type_apply_binary(&column->type);
         column->has_old_keys = false;
     }
 }
 
+/* A column that a generated one reads must keep its name. */
+static void check_base(struct parser *parser, const struct table *table, const char *name)
+{
+    for (unsigned i = 0; i < table->column_count; i++)
+        if (table->columns[i].generated && !table_column(table, name) &&
+            column_rename_in(parser, table->columns[i].generated, name, ""))
+            parser_fail(parser, ER_GENERATED_BASE, "Column '%s' has a generated column dependency.",
+                        name);
+}
+
 void table_alter(struct parser *parser, struct table *table)
 {
+    unsigned old_count = table->column_count;
+    const char **old_names = parser_allocate(parser, old_count * sizeof(*old_names));
+    for (unsigned i = 0; i < old_count; i++)
+        old_names[i] = table->columns[i].name;
     bool has_collation = false;
     do {
         if (take(parser, "ADD")) {
@@ -179,7 +177,7 @@ void table_alter(struct parser *parser, struct table *table)
             rename_index(parser, table);
         } else if (take(parser, "RENAME")) {
             take_any(parser, "|TO|AS|");
-            table->name = expect_name(parser);
+            table->name = table_parse_name(parser, table);
         } else if (take(parser, "CONVERT TO")) {
             convert_columns(parser, table);
         } else if (!take(parser, "DISABLE KEYS") && !take(parser, "ENABLE KEYS") &&
@@ -189,5 +187,7 @@ void table_alter(struct parser *parser, struct table *table)
         }
     } while (take(parser, ","));
     expect_end(parser);
+    for (unsigned i = 0; i < old_count; i++)
+        check_base(parser, table, old_names[i]);
     table_finish(parser, table);
 }

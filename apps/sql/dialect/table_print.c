@@ -2,6 +2,7 @@
  *
  * Writes a table definition as MySQL text, which is stored, and as SQLite text.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "dialect/table.h"
@@ -24,7 +25,7 @@ const char *type_print(struct parser *parser, const struct type *type)
     enum field field = type->declared->field;
     string_add(parser, &text, "%s", type->declared->name);
     for (unsigned i = 0; i < type->member_count; i++)
-        string_add(parser, &text, "%s%L%s", i ? "," : "(", type->members[i],
+        string_add(parser, &text, "%s%s%s", i ? "," : "(", show_string(parser, type->members[i]),
                    i + 1 == type->member_count ? ")" : "");
     if ((type->kind == KIND_DECIMAL || type->kind == KIND_REAL) && type->length)
         string_add(parser, &text, "(%u,%u)", type->length, type->scale);
@@ -38,6 +39,20 @@ const char *type_print(struct parser *parser, const struct type *type)
     return text.text;
 }
 
+const char *type_show(struct parser *parser, struct type type)
+{
+    bool is_boolean = type_is(&type, FIELD_TINY) && type.length == 1 && !type.is_unsigned;
+    if (type.kind == KIND_INTEGER && !type_is(&type, FIELD_BIT) && !is_boolean)
+        type.length = 0;
+    return type_print(parser, &type);
+}
+
+static const char *print_comment(struct parser *parser, const char *prefix, const char *comment)
+{
+    return comment && comment[0] ? format(parser, "%s%s", prefix, show_string(parser, comment))
+                                 : "";
+}
+
 static void print_column(struct parser *parser, struct string *text, const struct table *table,
                          const struct column *column, bool is_stored)
 {
@@ -45,29 +60,34 @@ static void print_column(struct parser *parser, struct string *text, const struc
         format(parser, column->type.scale ? "CURRENT_TIMESTAMP(%u)" : "CURRENT_TIMESTAMP",
                column->type.scale);
     const struct charset_rule *charset = collation_charset(column->type.collation);
-    string_add(parser, text, "%q %s", column->name, type_print(parser, &column->type));
+    string_add(parser, text, "%q %s", column->name,
+               is_stored ? type_print(parser, &column->type) : type_show(parser, column->type));
     if (kind_has_collation(column->type.kind) && column->type.collation != table->collation &&
         !column->type.is_json)
-        string_add(parser, text, "%s COLLATE %s",
-                   charset == collation_charset(table->collation)
-                       ? ""
-                       : format(parser, " CHARACTER SET %s", charset->name),
+        string_add(parser, text, " CHARACTER SET %s COLLATE %s", charset->name,
                    collations[column->type.collation].name);
+    if (column->generated)
+        string_add(parser, text, " GENERATED ALWAYS AS (%s) %s",
+                   is_stored ? column->generated
+                             : show_expression(parser, table, column->generated),
+                   column->is_virtual ? "VIRTUAL" : "STORED");
     if (column->type.declared->field == FIELD_TIMESTAMP && !column->is_required)
         string_add(parser, text, " NULL");
     if (column->is_required)
         string_add(parser, text, " NOT NULL");
-    if (column->fallback || column->defaults_to_now || !column->is_required)
+    if (column->fallback)
         string_add(parser, text, " DEFAULT %s",
-                   column->fallback          ? column->fallback
-                   : column->defaults_to_now ? now
-                                             : "NULL");
+                   is_stored ? column->fallback : show_default(parser, column, true));
+    else if (column->defaults_to_now)
+        string_add(parser, text, " DEFAULT %s", now);
+    else if (!column->is_required && !column->generated &&
+             (!type_is(&column->type, FIELD_BLOB) || column->type.is_json))
+        string_add(parser, text, " DEFAULT NULL");
     if (column->updates_to_now)
         string_add(parser, text, " ON UPDATE %s", now);
     if (column->is_auto)
         string_add(parser, text, " AUTO_INCREMENT");
-    if (column->comment)
-        string_add(parser, text, " COMMENT %L", column->comment);
+    string_add(parser, text, "%s", print_comment(parser, " COMMENT ", column->comment));
     if (column->initial && is_stored)
         string_add(parser, text, " LEAT_INITIAL %L", column->initial);
     if (column->has_old_keys)
@@ -88,13 +108,19 @@ static const char *print_parts(struct parser *parser, const struct key *key, boo
     return text.text;
 }
 
+static const char *print_action(struct parser *parser, const char *event, const char *action)
+{
+    return action && strcmp(action, "NO ACTION") != 0 ? format(parser, " ON %s %s", event, action)
+                                                      : "";
+}
+
 static const char *print_foreign(struct parser *parser, const struct key *key)
 {
     struct key parent = {.parts = key->parent_parts, .part_count = key->part_count};
-    return format(parser, "CONSTRAINT %q FOREIGN KEY (%s) REFERENCES %q (%s)%s%s%s%s", key->name,
+    return format(parser, "CONSTRAINT %q FOREIGN KEY (%s) REFERENCES %q (%s)%s%s", key->name,
                   print_parts(parser, key, false), key->parent, print_parts(parser, &parent, false),
-                  key->on_delete ? " ON DELETE " : "", key->on_delete,
-                  key->on_update ? " ON UPDATE " : "", key->on_update);
+                  print_action(parser, "DELETE", key->on_delete),
+                  print_action(parser, "UPDATE", key->on_update));
 }
 
 static const char *print_key(struct parser *parser, const struct key *key)
@@ -109,6 +135,33 @@ static const char *print_key(struct parser *parser, const struct key *key)
                   print_parts(parser, key, true));
 }
 
+/* MySQL shows constraints by name, and indexes as they were defined. */
+static int compare_keys(const void *left, const void *right, void *is_stored)
+{
+    const struct key *a = *(const struct key *const *)left, *b = *(const struct key *const *)right;
+    if (a->kind != b->kind)
+        return (int)a->kind - (int)b->kind;
+    return a->kind <= KEY_PLAIN || *(bool *)is_stored ? (int)(a - b) : strcasecmp(a->name, b->name);
+}
+
+static void print_keys(struct parser *parser, struct string *text, const struct table *table,
+                       bool is_stored)
+{
+    const struct key **sorted = parser_allocate(parser, table->key_count * sizeof(void *));
+    for (unsigned i = 0; i < table->key_count; i++)
+        sorted[i] = &table->keys[i];
+    qsort_r(sorted, table->key_count, sizeof(void *), compare_keys, &is_stored);
+    for (unsigned i = 0; i < table->key_count; i++) {
+        struct key key = *sorted[i];
+        if (key.text && !is_stored)
+            key.text = show_expression(parser, table, key.text);
+        if (!key.owner || !is_stored)
+            string_add(parser, text, ",\n  %s%s%s", print_key(parser, &key),
+                       print_comment(parser, " COMMENT ", key.comment),
+                       key.is_implicit && is_stored ? IMPLICIT_MARK : "");
+    }
+}
+
 const char *table_print(struct parser *parser, const struct table *table, bool is_stored)
 {
     struct string text = {0};
@@ -118,18 +171,16 @@ const char *table_print(struct parser *parser, const struct table *table, bool i
         string_add(parser, &text, i ? ",\n  " : "(\n  ");
         print_column(parser, &text, table, &table->columns[i], is_stored);
     }
-    for (enum key_kind kind = KEY_PRIMARY; kind <= KEY_CHECK; kind++)
-        for (unsigned i = 0; i < table->key_count; i++)
-            if (table->keys[i].kind == kind)
-                string_add(parser, &text, ",\n  %s", print_key(parser, &table->keys[i]));
+    print_keys(parser, &text, table, is_stored);
     string_add(parser, &text, "\n) ENGINE=InnoDB");
     if (!is_stored && table->next_auto > 1)
         string_add(parser, &text, " AUTO_INCREMENT=%s",
                    expression_inline(parser, value_integer((int64_t)table->next_auto)).sql);
-    string_add(parser, &text, " DEFAULT CHARSET=%s COLLATE=%s",
-               collation_charset(table->collation)->name, collations[table->collation].name);
-    if (table->comment)
-        string_add(parser, &text, " COMMENT=%L", table->comment);
+    const struct charset_rule *charset = collation_charset(table->collation);
+    string_add(parser, &text, " DEFAULT CHARSET=%s", charset->name);
+    if (table->collation != charset->plain || charset == &charsets[CHARSET_UTF8MB4])
+        string_add(parser, &text, " COLLATE=%s", collations[table->collation].name);
+    string_add(parser, &text, "%s", print_comment(parser, " COMMENT=", table->comment));
     return text.text;
 }
 
@@ -172,7 +223,15 @@ const char *table_print_sqlite(struct parser *parser, const struct table *table)
         const struct column *column = &table->columns[i];
         string_add(parser, &text, "%s%q %s%s%s%s", i ? ", " : "(", column->name,
                    column_print_sqlite(parser, column), column->is_required ? " NOT NULL" : "",
-                   column == row_id ? " PRIMARY KEY" : "", column->is_auto ? " AUTOINCREMENT" : "");
+                   column == row_id ? " PRIMARY KEY" : "",
+                   column == row_id && column->is_auto ? " AUTOINCREMENT" : "");
+        if (column->is_auto && column != row_id)
+            string_add(parser, &text,
+                       " CONSTRAINT `AUTO_INCREMENT below 2^63` CHECK (typeof(%q) = 'integer')",
+                       column->name);
+        if (column->generated)
+            string_add(parser, &text, " AS (%s) STORED",
+                       translate_generated(parser, table, column));
         if (column->initial)
             string_add(parser, &text, " DEFAULT %s", column->initial);
         if (column->type.is_json)
@@ -197,20 +256,16 @@ const char *table_print_sqlite(struct parser *parser, const struct table *table)
 const char *index_name(struct parser *parser, const struct table *table, const struct key *key)
 {
     return format(parser, "leat_index %q %s %q", table->name,
-                  key->kind == KEY_FOREIGN ? "foreign" : "key", key->name);
+                  key->kind == KEY_FOREIGN || key->owner ? "foreign" : "key",
+                  key->owner ? key->owner : key->name);
 }
 
-bool key_is_covered(const struct table *table, const struct key *foreign)
+/* Whether a stored index begins with the columns of the foreign key. */
+static bool key_is_covered(const struct table *table, const struct key *foreign)
 {
-    for (unsigned k = 0; k < table->key_count; k++) {
-        const struct key *key = &table->keys[k];
-        unsigned same = 0;
-        while (key->kind <= KEY_PLAIN && same < key->part_count && same < foreign->part_count &&
-               strcasecmp(key->parts[same].column, foreign->parts[same].column) == 0)
-            same++;
-        if (same == foreign->part_count)
+    for (unsigned k = 0; k < table->key_count; k++)
+        if (!table->keys[k].owner && key_covers(&table->keys[k], foreign))
             return true;
-    }
     return false;
 }
 
@@ -239,7 +294,8 @@ struct index *table_indexes(struct parser *parser, const struct table *table, un
     struct index *indexes = NULL;
     *ret_count = 0;
     for (const struct key *key = table->keys; key && key < table->keys + table->key_count; key++) {
-        if (key->kind == KEY_CHECK || (key->kind == KEY_FOREIGN && key_is_covered(table, key)))
+        if (key->kind == KEY_CHECK || key->owner ||
+            (key->kind == KEY_FOREIGN && key_is_covered(table, key)))
             continue;
         const char *name = index_name(parser, table, key),
                    *own = key_print_sqlite(parser, table, key, false);

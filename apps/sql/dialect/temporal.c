@@ -6,6 +6,7 @@
 
 #include <ctype.h>
 #include <stdio.h>
+#include <string.h>
 #include <time.h>
 
 struct scanner {
@@ -112,6 +113,24 @@ bool datetime_parse(const char *text, size_t length, int64_t *ret_micros)
     struct tm date = {.tm_year = part[0] - 1900, .tm_mon = part[1] - 1, .tm_mday = part[2]};
     *ret_micros = timegm(&date) * MICROS_PER_SECOND + micros;
     return part[0] > 0 && date.tm_mon == part[1] - 1 && date.tm_mday == part[2];
+}
+
+bool date_is_zero(const struct value *value)
+{
+    if (value->type < VALUE_TEXT || !value->length || value->bytes[0] != '0')
+        return false;
+    for (size_t i = 1; i < value->length; i++)
+        if (!value->bytes[i] || !strchr("0-/:. T", value->bytes[i]))
+            return false;
+    return true;
+}
+
+struct value date_zero(enum kind kind, unsigned scale)
+{
+    return value_bytes(VALUE_TEXT, "0000-00-00 00:00:00.000000",
+                       kind != KIND_DATETIME ? 10
+                       : scale && scale <= 6 ? 20 + scale
+                                             : 19);
 }
 
 int64_t scale_unit(unsigned scale)

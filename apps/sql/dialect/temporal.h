@@ -13,6 +13,10 @@
 
 /* Microseconds since 1970, from a date and an optional time in one of MySQL's forms. */
 bool datetime_parse(const char *text, size_t length, int64_t *ret_micros);
+/* Whether it is 0000-00-00 in some form, which datetime_parse refuses. */
+bool date_is_zero(const struct value *value);
+/* With the scale 0, the stored form. */
+struct value date_zero(enum kind kind, unsigned scale);
 /* From -838:59:59 to 838:59:59. */
 bool time_parse(const char *text, size_t length, int64_t *ret_micros);
 /* With a negative `scale`, the stored form. Returns the length, or 0 outside the years 1 to 9999

@@ -86,7 +86,7 @@ void text_to_latin1(struct gateway_buffer *buffer, const char *text, size_t leng
 
 bool text_fits(enum charset charset, const char *text, size_t length)
 {
-    for (size_t at = 0; charset != CHARSET_UTF8MB4 && at < length;) {
+    for (size_t at = 0; charset != CHARSET_UTF8MB4 && charset != CHARSET_BINARY && at < length;) {
         uint32_t character = text_next(text, length, &at);
         if (charset == CHARSET_LATIN1 ? text_latin1_byte(character) == NO_LATIN1
                                       : character > (charset == CHARSET_ASCII ? 0x7f : 0xffff))

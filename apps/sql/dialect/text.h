@@ -27,12 +27,21 @@ enum collation {
     COLLATION_ASCII_GENERAL,
     COLLATION_ASCII_BIN,
     COLLATION_ASCII_NOPAD_BIN,
-    COLLATION_OLD, /* the _ci collation of release 0.2.0; no statement can name it */
+    COLLATION_BYTES, /* `binary`: only of a database, a table or an ENUM */
+    COLLATION_OLD,   /* the _ci collation of release 0.2.0; no statement can name it */
     COLLATION_COUNT,
 };
 
-/* Each includes the later ones. All text is stored in UTF-8, whatever its character set. */
-enum charset { CHARSET_UTF8MB4, CHARSET_UTF8MB3, CHARSET_LATIN1, CHARSET_ASCII, CHARSET_COUNT };
+/* Up to ascii, each includes the later ones. All text is stored in UTF-8, whatever its character
+ * set. */
+enum charset {
+    CHARSET_UTF8MB4,
+    CHARSET_UTF8MB3,
+    CHARSET_LATIN1,
+    CHARSET_ASCII,
+    CHARSET_BINARY,
+    CHARSET_COUNT
+};
 
 struct charset_rule {
     const char *name, *description;

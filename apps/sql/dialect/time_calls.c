@@ -123,7 +123,7 @@ bool expression_time_call(struct translator *translator, const struct arguments 
             KIND_DATETIME);
         *ret_expression =
             micros_as_seconds(translator,
-                              format(parser, "max(leat_micros(%s), 0)",
+                              format(parser, "leat_micros(max(%s, '1970-01-01'))",
                                      call->count ? as_utc(translator, time) : time.sql),
                               time.type.scale);
     } else if (call->count == 1 && word_in(call->name, "|TIME_TO_SEC|")) {

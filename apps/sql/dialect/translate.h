@@ -35,6 +35,7 @@ struct expression {
     const struct value *constant; /* if it is just a literal, parameter or variable */
     bool is_hex;                  /* that literal is bytes, but a number among numbers */
     bool is_condition;            /* in JSON it is true or false */
+    const char *filter;           /* its text as a condition of WHERE, if that differs */
     const struct flat *flat;
     const char *stored; /* the value in the row, if as_read has converted it */
 
@@ -129,6 +130,8 @@ struct translator {
     void (*execute)(void *context, const struct step *step);
     /* Hears of each table or view that is read or changed, and may fail. It may be NULL. */
     void (*use_table)(void *context, const struct table *table, bool changes);
+    /* Finds a temporary table, or returns NULL. It may be NULL. */
+    const struct table *(*temporary)(void *context, const char *name);
     void *context;
 
     /* The results. `values` are bound to ?1 and so on. */
@@ -139,6 +142,11 @@ struct translator {
     unsigned row_count; /* after VALUES, if each row is a step */
     struct star *stars;
     unsigned star_count;
+    /* For FOUND_ROWS, of the query that ended last: its text up to ORDER BY, and its LIMIT. */
+    size_t unlimited_bytes;
+    bool has_limit;
+    int64_t offset;
+    bool may_count_rows, counts_rows; /* SQL_CALC_FOUND_ROWS is allowed, and given */
 
     struct scope *scope;
     struct table *common_tables; /* of WITH clauses */
@@ -157,6 +165,8 @@ struct expression translate_expression(struct translator *translator);
 /* Parses INSERT, REPLACE, UPDATE or DELETE to its end, and executes its steps. */
 void translate_change(struct translator *translator);
 const char *translate_check(struct parser *parser, const struct table *table, const char *text);
+const char *translate_generated(struct parser *parser, const struct table *table,
+                                const struct column *column);
 /* The value that a column gets when a statement gives none. NULL: it has no default. */
 const char *translate_default(struct translator *translator, const struct column *column);
 /* Parses a table's name. Fails if it lies in another database. */

@@ -68,6 +68,11 @@ bool kind_is_temporal(enum kind kind)
     return kind == KIND_DATE || kind == KIND_DATETIME || kind == KIND_TIME;
 }
 
+bool kind_is_date(enum kind kind)
+{
+    return kind == KIND_DATE || kind == KIND_DATETIME;
+}
+
 bool kind_has_collation(enum kind kind)
 {
     return kind == KIND_TEXT || kind == KIND_ENUM;
@@ -129,6 +134,8 @@ struct value type_format(const struct type *type, const struct value *value, cha
     struct digits digits;
     int64_t micros;
     if (value->type >= VALUE_TEXT && !(value->type == VALUE_BLOB && kind_is_number(type->kind))) {
+        if (kind_is_date(type->kind) && date_is_zero(value))
+            return date_zero(type->kind, type->scale);
         if (!kind_is_temporal(type->kind) || !temporal_parse(type->kind, value, &micros))
             return *value;
         shown.length = temporal_format(type->kind, micros, (int)type->scale, text);
@@ -269,11 +276,10 @@ static int convert_enum(const struct type *type, struct value *value)
     return 0;
 }
 
-static int convert_string(const struct type *type, struct value *value,
-                          struct gateway_buffer *scratch)
+static int convert_string(const struct type *type, struct value *value, char *room)
 {
     enum field field = type->declared->field;
-    *value = type_format(&(struct type){0}, value, (char *)scratch->bytes);
+    *value = type_format(&(struct type){0}, value, room);
     value->type = type->kind == KIND_BLOB ? VALUE_BLOB : VALUE_TEXT;
     size_t count = value->length;
     if (type->kind == KIND_TEXT &&
@@ -292,32 +298,34 @@ static int convert_string(const struct type *type, struct value *value,
         return ER_TOO_LONG;
     if (type->kind == KIND_BLOB && field == FIELD_STRING) {
         if (count)
-            memmove(scratch->bytes, value->bytes, count);
-        memset(scratch->bytes + count, 0, type->length - count);
-        value->bytes = (const char *)scratch->bytes;
+            memmove(room, value->bytes, count);
+        memset(room + count, 0, type->length - count);
+        value->bytes = room;
         value->length = type->length;
     }
     return 0;
+}
+
+int type_convert_in(const struct type *type, struct value *value, char *text)
+{
+    if (type->kind == KIND_INTEGER)
+        return convert_integer(type, value, text);
+    if (type->kind == KIND_DECIMAL)
+        return convert_decimal(type, value, text);
+    if (type->kind == KIND_REAL)
+        return convert_real(type, value);
+    if (kind_is_temporal(type->kind))
+        return convert_temporal(type, value, text);
+    if (type->kind == KIND_ENUM)
+        return convert_enum(type, value);
+    return convert_string(type, value, text);
 }
 
 int type_convert(const struct type *type, const char *name, struct value *value,
                  struct gateway_buffer *scratch, struct fault *fault)
 {
     scratch->length = 0;
-    char *text = (char *)buffer_extend(scratch, SCALAR_TEXT_BYTES);
-    int code;
-    if (type->kind == KIND_INTEGER)
-        code = convert_integer(type, value, text);
-    else if (type->kind == KIND_DECIMAL)
-        code = convert_decimal(type, value, text);
-    else if (type->kind == KIND_REAL)
-        code = convert_real(type, value);
-    else if (kind_is_temporal(type->kind))
-        code = convert_temporal(type, value, text);
-    else if (type->kind == KIND_ENUM)
-        code = convert_enum(type, value);
-    else
-        code = convert_string(type, value, scratch);
+    int code = type_convert_in(type, value, (char *)buffer_extend(scratch, SCALAR_TEXT_BYTES));
     if (code == ER_WRONG_VALUE && type->kind == KIND_TEXT)
         return fault_set(fault, code,
                          "Incorrect string value for column '%s', whose character set is %s", name,

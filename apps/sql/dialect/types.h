@@ -88,6 +88,7 @@ enum integer_cast { CAST_LIMITED, CAST_SIGNED, CAST_UNSIGNED };
 const struct type_name *type_name_find(const char *name);
 bool kind_is_number(enum kind kind);
 bool kind_is_temporal(enum kind kind);
+bool kind_is_date(enum kind kind);
 bool kind_has_collation(enum kind kind);
 bool type_is(const struct type *type, enum field field);
 /* Whether it holds integers from 2^63 on. */
@@ -102,6 +103,8 @@ unsigned type_kept_scale(const struct type *type);
  * `name`. */
 int type_convert(const struct type *type, const char *name, struct value *value,
                  struct gateway_buffer *scratch, struct fault *fault);
+/* The same without a message. `text` has SCALAR_TEXT_BYTES. */
+int type_convert_in(const struct type *type, struct value *value, char *text);
 /* A value that is not NULL as MySQL shows it. `text` has SCALAR_TEXT_BYTES. */
 struct value type_format(const struct type *type, const struct value *value, char *text);
 

@@ -3,6 +3,7 @@
  * The SQL functions that store values in rows, or that act on the session.
  */
 #include <math.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "dialect/translate.h"
@@ -38,16 +39,21 @@ static struct value stored_json(const struct call *call, struct value value, boo
                : call_result(call, VALUE_TEXT);
 }
 
-static struct value run_store(const struct call *call)
+static struct value stored_zero(struct engine *engine, enum kind kind)
+{
+    engine->needs_latest_format = true;
+    return date_zero(kind, 0);
+}
+
+static struct value store(const struct call *call, const struct table *table)
 {
     struct engine *engine = call->engine;
-    int64_t index = call->arguments[1].integer;
-    const struct table *table =
-        index < engine->schema.table_count ? &engine->schema.tables[index] : engine->altered;
     const struct column *column = &table->columns[call->arguments[2].integer];
     struct value value = call->arguments[0];
     if (value.type != VALUE_NULL && column->type.is_json)
         value = stored_json(call, value, column_is_indexed(table, column));
+    else if (engine->allows_zero_dates && kind_is_date(column->type.kind) && date_is_zero(&value))
+        value = stored_zero(engine, column->type.kind);
     else if (value.type != VALUE_NULL)
         type_convert(&column->type, column->name, &value, call->scratch, &engine->fault);
     else if (column->is_required)
@@ -55,6 +61,27 @@ static struct value run_store(const struct call *call)
     if (column->is_in_unique_key)
         note_attempt(engine, table, column, &value);
     return value;
+}
+
+static struct value run_store(const struct call *call)
+{
+    const struct engine *engine = call->engine;
+    int64_t index = call->arguments[1].integer;
+    return store(call, index < engine->schema.table_count ? &engine->schema.tables[index]
+                                                          : engine->altered);
+}
+
+/* Stored definitions call it, so it takes the table's name. */
+static struct value run_generated(const struct call *call)
+{
+    const struct table *table = call->engine->altered;
+    char name[4 * NAME_LENGTH_MAX + 1];
+    snprintf(name, sizeof(name), "%.*s", (int)call->arguments[1].length, call->arguments[1].bytes);
+    if (!table || strcmp(table->name, name) != 0) /* a foreign key cascades */
+        table = schema_find(&call->engine->schema, name);
+    if (!table || (uint64_t)call->arguments[2].integer >= table->column_count)
+        return call_fail(call, ER_STORAGE, "A generated column has no definition");
+    return store(call, table);
 }
 
 static struct value run_assign(const struct call *call)
@@ -152,6 +179,7 @@ static struct value run_lock(const struct call *call)
 
 const struct function row_functions[] = {
     {"leat_store", 3, TAKES_NULL, run_store},
+    {"leat_generated", 3, PURE | TAKES_NULL, run_generated},
     {"leat_assign", 2, TAKES_NULL, run_assign},
     {"leat_referred", 6, TAKES_NULL, run_referred},
     {"leat_restrict", 1, 0, run_restrict},

@@ -19,7 +19,8 @@ static bool datetime_of(const struct call *call, int index, int64_t *ret_micros)
         text = type_format(&(struct type){0}, &text, digits);
     if (datetime_parse(text.bytes, text.length, ret_micros))
         return true;
-    call_fail(call, ER_TEMPORAL, "Incorrect datetime value: write it as 'YYYY-MM-DD hh:mm:ss'");
+    (date_is_zero(&text) ? call_warn : call_fail)(
+        call, ER_TEMPORAL, "Incorrect datetime value: write it as 'YYYY-MM-DD hh:mm:ss'");
     return false;
 }
 
@@ -55,6 +56,14 @@ static struct value run_temporal(const struct call *call)
     int64_t micros;
     if (kind == KIND_TIME && time_parse(call->arguments->bytes, call->arguments->length, &micros))
         return temporal_of(call, kind, micros);
+    if (date_is_zero(call->arguments)) {
+        if (kind == KIND_TIME)
+            return temporal_of(call, kind, 0);
+        return call->engine->allows_zero_dates
+                   ? date_zero(kind, 0)
+                   : call_fail(call, ER_TEMPORAL,
+                               "Incorrect date value: sql_mode has NO_ZERO_DATE");
+    }
     if (!datetime_of(call, 0, &micros))
         return NULL_VALUE;
     if (kind == KIND_NULL)
@@ -87,6 +96,8 @@ static struct value run_round_time(const struct call *call)
 {
     enum kind kind = (enum kind)call->arguments[1].integer;
     int64_t unit = scale_unit((unsigned)call->arguments[2].integer);
+    if (date_is_zero(call->arguments))
+        return call->arguments[0];
     struct value micros = (kind == KIND_TIME ? run_clock_micros : run_micros)(call);
     return micros.type == VALUE_NULL
                ? micros
@@ -229,19 +240,35 @@ static void format_part(char letter, int64_t micros, char *text, size_t capacity
         snprintf(text, capacity, "%c", letter);
 }
 
+/* Returns false for the names and the days that a zero date lacks. */
+static bool format_zero_part(char letter, char *text, size_t capacity)
+{
+    if (strchr("Yymdce", letter))
+        snprintf(text, capacity, "%0*d", letter == 'Y' ? 4 : strchr("ce", letter) ? 1 : 2, 0);
+    else if (letter == 'D')
+        snprintf(text, capacity, "0th");
+    else
+        format_part(letter, 0, text, capacity);
+    return !strchr("MbWawjUuVvXx", letter);
+}
+
 static struct value run_date_format(const struct call *call)
 {
     const struct value *pattern = &call->arguments[1];
-    int64_t micros;
+    int64_t micros = 0;
     char text[32];
-    if (!datetime_of(call, 0, &micros) || pattern->length == 0)
+    bool is_zero = date_is_zero(call->arguments);
+    if ((!is_zero && !datetime_of(call, 0, &micros)) || pattern->length == 0)
         return NULL_VALUE;
     for (size_t i = 0; i < pattern->length; i++) {
         if (pattern->bytes[i] != '%' || i + 1 == pattern->length) {
             buffer_add(call->scratch, pattern->bytes + i, 1);
             continue;
         }
-        format_part(pattern->bytes[++i], micros, text, sizeof(text));
+        if (!is_zero)
+            format_part(pattern->bytes[++i], micros, text, sizeof(text));
+        else if (!format_zero_part(pattern->bytes[++i], text, sizeof(text)))
+            return NULL_VALUE;
         buffer_add(call->scratch, text, strlen(text));
     }
     return call_result(call, VALUE_TEXT);

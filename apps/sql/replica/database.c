@@ -128,6 +128,12 @@ uint64_t view_commit(struct view *view)
     return version;
 }
 
+void database_apply_locally(struct database *database)
+{
+    database->applied = database->sealed = database->store.top;
+    collect(database);
+}
+
 uint32_t view_page_count(const struct view *view)
 {
     return view->is_writer ? view->database->store.top->page_count : view->page_count;

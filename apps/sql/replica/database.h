@@ -80,7 +80,7 @@ struct database {
     struct gateway_buffer snapshot_claims; /* not yet read, last first */
 };
 
-/* With `options` NULL the database is empty and cannot be written. It has one reference. Returns 0
+/* With `options` NULL the database is empty and has no log. It has one reference. Returns 0
  * or a leat error. */
 int database_open(const char *name, const char *directory, struct leat_host *host,
                   const struct leat_service_options *options, struct database **ret_database);
@@ -106,6 +106,8 @@ void view_open_writer(struct view *view, struct database *database);
 /* Closes a writer's view that is not lost. Returns the version to await, or 0 if it wrote nothing.
  */
 uint64_t view_commit(struct view *view);
+/* Applies the commits of a database that has no log and no view. */
+void database_apply_locally(struct database *database);
 /* Discards a writer's changes. A closed view is fine. */
 void view_close(struct view *view);
 uint32_t view_page_count(const struct view *view);

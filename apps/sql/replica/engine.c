@@ -6,11 +6,14 @@
 
 #define SQLITE_ENABLE_PREUPDATE_HOOK
 #include <sqlite3.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/settings.h"
 
+#define ATTACHED_FILE          "attached"
+#define FIRST_ATTACHMENT       2 /* after `main` and `temp` */
 #define IDLE_ENGINES_MAX       32u
 #define PLAN_SQL_BYTES_MAX     4096u
 #define INSTRUCTIONS_PER_PULSE 1000
@@ -180,6 +183,14 @@ static void on_change(void *context, sqlite3 *sqlite, int operation, const char 
         effects->deleted++;
         return;
     }
+    sqlite3_value *id;
+    if (effects->id_position &&
+        sqlite3_preupdate_new(sqlite, effects->id_position - 1, &id) == SQLITE_OK) {
+        new_id = sqlite3_value_int64(id);
+        if (operation == SQLITE_UPDATE &&
+            sqlite3_preupdate_old(sqlite, effects->id_position - 1, &id) == SQLITE_OK)
+            old_id = sqlite3_value_int64(id);
+    }
     if ((operation == SQLITE_INSERT || new_id != old_id) && new_id >= effects->above_ids)
         effects->above_ids = new_id + (new_id < INT64_MAX);
     if (operation == SQLITE_INSERT || effects->row_differs)
@@ -213,7 +224,9 @@ static int authorize(void *context, int action, const char *first, const char *s
                    : SQLITE_DENY;
     if (action == SQLITE_FUNCTION)
         return word_in(second, "|LOAD_EXTENSION|FTS3_TOKENIZER|") ? SQLITE_DENY : SQLITE_OK;
-    return action == SQLITE_ATTACH || action == SQLITE_CREATE_VTABLE ? SQLITE_DENY : SQLITE_OK;
+    if (action == SQLITE_ATTACH) /* the VFS opens only the view that it expects */
+        return first && strcmp(first, ATTACHED_FILE) == 0 ? SQLITE_OK : SQLITE_DENY;
+    return action == SQLITE_CREATE_VTABLE ? SQLITE_DENY : SQLITE_OK;
 }
 
 static void close_sqlite(struct engine *engine)
@@ -231,7 +244,7 @@ static int open_sqlite(struct engine *engine, struct fault *fault)
                               SQLITE_DBCONFIG_ENABLE_FKEY, SQLITE_DBCONFIG_ENABLE_LOAD_EXTENSION};
     engine->fault.code = 0;
     engine->page_accesses = 0;
-    vfs_expect(engine);
+    vfs_expect(engine, &engine->view);
     if (sqlite3_open_v2("database", &engine->sqlite, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
                         VFS_NAME) != SQLITE_OK ||
         !functions_register(engine) ||
@@ -269,7 +282,7 @@ static int add_table(void *context, const struct value *row, unsigned count, str
         engine->honours_isolation = strcmp(mark, ISOLATION_MARK) == 0;
         if (engine->honours_isolation)
             *mark = 0;
-        engine->schema.collation = collation_find(arena, options);
+        engine->schema.collation = collation_find_default(arena, options);
         return 0;
     }
     struct table table = table_load(arena, parser_copy(arena, row[0].bytes, row[0].length),
@@ -307,7 +320,7 @@ int engine_begin(struct engine *engine, struct fault *fault)
         engine->cookie = cookie;
         code = open_sqlite(engine, fault);
         engine->format = cookie ? database_format(database, engine->view.version) : FORMAT_VERSION;
-        if (!code && engine->format > FORMAT_VERSION)
+        if (!code && engine->format > FORMAT_LATEST)
             code = fault_set(fault, ER_UNAVAILABLE,
                              "Database '%s' needs a later version of leat-sql", database->name);
         code = code ? code : engine_load_schema(engine, fault);
@@ -329,6 +342,38 @@ void engine_check_references(struct engine *engine, bool checks)
     if (engine->checks_references != checks)
         sqlite3_db_config(engine->sqlite, SQLITE_DBCONFIG_ENABLE_FKEY, (int)checks, NULL);
     engine->checks_references = checks;
+}
+
+int engine_attach(struct engine *engine, struct view *view, const char *name, struct fault *fault)
+{
+    char sql[80];
+    int most = sqlite3_limit(engine->sqlite, SQLITE_LIMIT_ATTACHED, -1);
+    if (sqlite3_db_filename(engine->sqlite, name))
+        return 0;
+    if (sqlite3_db_name(engine->sqlite, FIRST_ATTACHMENT + most - 1))
+        return fault_set(
+            fault, ER_UNSUPPORTED,
+            "leat-sql does not support more than %d temporary tables in one transaction", most);
+    /* Nothing may yield before the file is opened, so the schema must be loaded already. */
+    int code =
+        engine_run(engine, &(struct request){.sql = "SELECT 1 FROM sqlite_master LIMIT 0"}, fault);
+    if (code)
+        return code;
+    snprintf(sql, sizeof(sql), "ATTACH '" ATTACHED_FILE "' AS %s", name);
+    engine->has_attachments = true;
+    vfs_expect(engine, view);
+    return sqlite3_exec(engine->sqlite, sql, NULL, NULL, NULL) ? engine_failure(engine, fault) : 0;
+}
+
+static void detach_all(struct engine *engine)
+{
+    char sql[80];
+    for (const char *name; engine->sqlite && !engine->is_spent &&
+                           (name = sqlite3_db_name(engine->sqlite, FIRST_ATTACHMENT));) {
+        snprintf(sql, sizeof(sql), "DETACH %s", name);
+        engine->is_spent = sqlite3_exec(engine->sqlite, sql, NULL, NULL, NULL) != SQLITE_OK;
+    }
+    engine->has_attachments = false;
 }
 
 int engine_commit(struct engine *engine, uint64_t *ret_version, struct fault *fault)
@@ -358,6 +403,8 @@ void engine_end(struct engine *engine)
             engine->is_spent |=
                 engine_run(engine, &(struct request){.sql = "ROLLBACK"}, &ignored) != 0;
     }
+    if (engine->has_attachments)
+        detach_all(engine);
     if (engine->is_spent || (engine->view.database && engine->view.is_lost))
         close_sqlite(engine);
     view_close(&engine->view);

@@ -10,10 +10,13 @@
 #include "dialect/table.h"
 #include "replica/database.h"
 
-#define PLANS_MAX      256u
-#define FUNCTIONS_MAX  112u
-#define ATTEMPTS_MAX   16u
-#define FORMAT_VERSION 2u /* SQLite's user_version; release 0.2.0 left it 0 */
+#define PLANS_MAX     256u
+#define FUNCTIONS_MAX 112u
+#define ATTEMPTS_MAX  16u
+
+/* SQLite's user_version, which release 0.2.0 left 0. server/format.c chooses between the two. */
+#define FORMAT_VERSION 2u
+#define FORMAT_LATEST  3u
 
 /* It can follow the collation in the database's row of SCHEMA_TABLE. */
 #define ISOLATION_MARK " LEAT_ISOLATION=requested"
@@ -29,6 +32,7 @@ struct effects {
     int64_t generated_id;    /* the first of them that was inserted */
     int64_t last_id;         /* of the last row inserted or changed */
     int64_t chosen_id;       /* by LAST_INSERT_ID(value) */
+    int id_position; /* of an AUTO_INCREMENT column that is not the row id, from 1; 0: none */
     bool has_chosen_id;
     bool row_differs; /* the row being updated gets a new value */
 };
@@ -53,6 +57,9 @@ struct engine {
     bool has_begun;     /* engine_begin has succeeded for this view */
     bool checks_references;
     bool is_strict; /* what MySQL warns of is an error */
+    bool allows_zero_dates;
+    bool needs_latest_format; /* for something that the statement has stored */
+    bool has_attachments;
     bool is_preparing, is_killed;
     bool is_ending; /* its work is short, and goes on after its connection has closed */
 
@@ -118,6 +125,8 @@ void engine_end(struct engine *engine);
 int engine_commit(struct engine *engine, uint64_t *ret_version, struct fault *fault);
 /* Whether an error made SQLite roll back the writer's whole transaction. */
 bool engine_has_aborted(const struct engine *engine);
+/* Lets statements use another view under `name` until engine_end, which the view must outlast. */
+int engine_attach(struct engine *engine, struct view *view, const char *name, struct fault *fault);
 void engine_check_references(struct engine *engine, bool checks);
 
 int engine_run(struct engine *engine, const struct request *request, struct fault *fault);
@@ -154,8 +163,8 @@ void engine_charge(struct engine *engine);
 /* Describes SQLite's last error. */
 int engine_failure(struct engine *engine, struct fault *fault);
 bool vfs_register(void);
-/* The next database file that SQLite opens is this engine's. */
-void vfs_expect(struct engine *engine);
+/* The next database file that SQLite opens is this view. */
+void vfs_expect(struct engine *engine, struct view *view);
 struct value value_of_sqlite(struct sqlite3_value *value);
 bool functions_register(struct engine *engine);
 /* Lets other fibers run if it is time. Returns false if the statement must stop. */

@@ -22,17 +22,19 @@
 struct file {
     sqlite3_file base;
     struct engine *engine;
+    struct view *view; /* the engine's own, or an attached one */
 };
 
 static sqlite3_vfs vfs, *system_vfs;
-static struct engine *expected;
+static struct file expected;
 
 static struct engine *usable_engine(sqlite3_file *file)
 {
     struct engine *engine = ((struct file *)file)->engine;
+    const struct view *view = ((struct file *)file)->view;
     if (++engine->page_accesses % ACCESSES_PER_PULSE == 0)
         engine_pulse(engine); /* some single instructions of SQLite read a whole table */
-    return engine->view.database && !engine->view.is_lost ? engine : NULL;
+    return view->database && !view->is_lost ? engine : NULL;
 }
 
 static int store_failed(struct engine *engine, int code)
@@ -44,22 +46,23 @@ static int store_failed(struct engine *engine, int code)
 static int file_read(sqlite3_file *file, void *to, int length, sqlite3_int64 position)
 {
     struct engine *engine = usable_engine(file);
+    const struct view *view = ((struct file *)file)->view;
     unsigned offset = (unsigned)(position % PAGE_BYTES);
     if (!engine || offset + (unsigned)length > PAGE_BYTES)
         return SQLITE_IOERR_READ;
     /* SQLite keeps its cache if the change counter is the same, but a discarded commit and the one
      * that replaced it can have the same counter. */
-    if (position == CHANGE_COUNTER_OFFSET && engine->forgets_pages) {
+    if (position == CHANGE_COUNTER_OFFSET && engine->forgets_pages && view == &engine->view) {
         engine->forgets_pages = false;
         memset(to, 0xff, (size_t)length);
         return SQLITE_OK;
     }
-    if (position / PAGE_BYTES >= view_page_count(&engine->view)) {
+    if (position / PAGE_BYTES >= view_page_count(view)) {
         memset(to, 0, (size_t)length);
         return SQLITE_IOERR_SHORT_READ;
     }
-    const uint8_t *page = store_read(&engine->database->store, (uint32_t)(position / PAGE_BYTES),
-                                     engine->view.version);
+    const uint8_t *page =
+        store_read(&view->database->store, (uint32_t)(position / PAGE_BYTES), view->version);
     if (!page)
         return store_failed(engine, SQLITE_IOERR_READ);
     memcpy(to, page + offset, (size_t)length);
@@ -69,11 +72,12 @@ static int file_read(sqlite3_file *file, void *to, int length, sqlite3_int64 pos
 static int file_write(sqlite3_file *file, const void *from, int length, sqlite3_int64 position)
 {
     struct engine *engine = usable_engine(file);
-    if (!engine || !engine->view.is_writer || length != PAGE_BYTES || position % PAGE_BYTES)
+    const struct view *view = ((struct file *)file)->view;
+    if (!engine || !view->is_writer || length != PAGE_BYTES || position % PAGE_BYTES)
         return SQLITE_IOERR_WRITE;
     if (position / PAGE_BYTES >= PAGES_MAX)
         return SQLITE_FULL;
-    uint8_t *page = store_write(&engine->database->store, (uint32_t)(position / PAGE_BYTES), false);
+    uint8_t *page = store_write(&view->database->store, (uint32_t)(position / PAGE_BYTES), false);
     if (!page)
         return store_failed(engine, SQLITE_IOERR_WRITE);
     memcpy(page, from, PAGE_BYTES);
@@ -84,19 +88,21 @@ static int file_write(sqlite3_file *file, const void *from, int length, sqlite3_
 static int file_truncate(sqlite3_file *file, sqlite3_int64 bytes)
 {
     struct engine *engine = usable_engine(file);
-    if (!engine || !engine->view.is_writer ||
-        bytes / PAGE_BYTES < engine->database->store.top->below->page_count)
+    const struct view *view = ((struct file *)file)->view;
+    if (!engine || !view->is_writer ||
+        bytes / PAGE_BYTES < view->database->store.top->below->page_count)
         return SQLITE_IOERR_TRUNCATE;
-    store_truncate(&engine->database->store, (uint32_t)(bytes / PAGE_BYTES));
+    store_truncate(&view->database->store, (uint32_t)(bytes / PAGE_BYTES));
     return SQLITE_OK;
 }
 
 static int file_size(sqlite3_file *file, sqlite3_int64 *ret_bytes)
 {
     struct engine *engine = usable_engine(file);
+    const struct view *view = ((struct file *)file)->view;
     if (!engine)
         return SQLITE_IOERR_FSTAT;
-    *ret_bytes = (sqlite3_int64)view_page_count(&engine->view) * PAGE_BYTES;
+    *ret_bytes = (sqlite3_int64)view_page_count(view) * PAGE_BYTES;
     return SQLITE_OK;
 }
 
@@ -244,17 +250,17 @@ static int vfs_open(sqlite3_vfs *self, const char *name, sqlite3_file *file, int
                     int *ret_flags)
 {
     (void)self;
-    if (flags & (SQLITE_OPEN_MAIN_JOURNAL | SQLITE_OPEN_SUBJOURNAL)) {
+    if (flags & (SQLITE_OPEN_MAIN_JOURNAL | SQLITE_OPEN_SUBJOURNAL | SQLITE_OPEN_SUPER_JOURNAL)) {
         *(struct journal *)file = (struct journal){.base.pMethods = &journal_methods, .rest = -1};
         return SQLITE_OK;
     }
     if (!name)
         return system_vfs->xOpen(system_vfs, NULL, file, flags, ret_flags);
     file->pMethods = NULL;
-    if (!(flags & SQLITE_OPEN_MAIN_DB) || !expected)
+    if (!(flags & SQLITE_OPEN_MAIN_DB) || !expected.engine)
         return SQLITE_CANTOPEN;
-    *(struct file *)file = (struct file){.base.pMethods = &methods, .engine = expected};
-    expected = NULL;
+    *(struct file *)file = expected;
+    expected.engine = NULL;
     if (ret_flags)
         *ret_flags = flags;
     return SQLITE_OK;
@@ -284,9 +290,9 @@ static int vfs_path(sqlite3_vfs *self, const char *name, int bytes, char *path)
     return SQLITE_OK;
 }
 
-void vfs_expect(struct engine *engine)
+void vfs_expect(struct engine *engine, struct view *view)
 {
-    expected = engine;
+    expected = (struct file){{&methods}, engine, view};
 }
 
 bool vfs_register(void)

@@ -38,28 +38,22 @@ static void remember(struct session *session, const char *name, const char *defi
                              literal(session, value_text(definition))));
 }
 
-void alter_announce(struct session *session)
-{
-    /* A view raises SQLite's schema cookie. */
-    statement_execute(session, "CREATE VIEW leat_change AS SELECT 1");
-    statement_execute(session, "DROP VIEW leat_change");
-    statement_execute(session,
-                      format(parser_of(session), "PRAGMA user_version = %u", FORMAT_VERSION));
-}
-
 void alter_store(struct session *session, const struct table *table)
 {
     const char *definition = table_print(parser_of(session), table, true);
     table_load(parser_of(session), table->name, definition); /* what is stored must load */
     remember(session, table->name, definition);
+    format_note(session, table);
 }
 
 void alter_set_collation(struct session *session, enum collation collation)
 {
+    struct engine *engine = session->statement.engine;
+    engine->needs_latest_format |= collation == COLLATION_BYTES || engine->honours_isolation;
     remember(session, "",
              format(parser_of(session), "%s%s", collations[collation].name,
-                    session->statement.engine->honours_isolation ? ISOLATION_MARK : ""));
-    alter_announce(session);
+                    engine->honours_isolation ? ISOLATION_MARK : ""));
+    format_announce(session);
 }
 
 /* ---- checks ---- */
@@ -239,13 +233,37 @@ static void change_indexes(struct session *session, const struct table *owner,
     }
 }
 
-void alter_set_last_auto(struct session *session, const char *table, int64_t last)
+static void forget_counter(struct session *session, const struct table *table)
 {
-    struct parser *parser = parser_of(session);
-    const char *name = literal(session, value_text(table));
-    statement_execute(session, format(parser, "DELETE FROM sqlite_sequence WHERE name = %s", name));
-    statement_execute(session, format(parser, "INSERT INTO sqlite_sequence VALUES (%s, %s)", name,
-                                      literal(session, value_integer(last))));
+    statement_execute(session,
+                      format(parser_of(session), "DELETE FROM %s.sqlite_sequence WHERE name = %s",
+                             table_file(table), literal(session, value_text(table->name))));
+}
+
+void alter_set_last_auto(struct session *session, const struct table *table, int64_t last)
+{
+    forget_counter(session, table);
+    statement_execute(session,
+                      format(parser_of(session), "INSERT INTO %s.sqlite_sequence VALUES (%s, %s)",
+                             table_file(table), literal(session, value_text(table->name)),
+                             literal(session, value_integer(last))));
+}
+
+/* SQLite creates sqlite_sequence only for a row id. */
+static void provide_counter(struct session *session, const struct table *table)
+{
+    if (!table_auto_column(table) || table_auto_column(table) == table_row_id(table))
+        return;
+    statement_execute(session,
+                      "CREATE TABLE " COPY_TABLE " (id INTEGER PRIMARY KEY AUTOINCREMENT)");
+    statement_execute(session, "DROP TABLE " COPY_TABLE);
+}
+
+static void drop_rows(struct session *session, const struct table *table)
+{
+    statement_execute(session, format(parser_of(session), "DROP TABLE main.%q", table->name));
+    if (table_auto_column(table))
+        forget_counter(session, table);
 }
 
 static void create_rows(struct session *session, const struct table *table)
@@ -253,6 +271,7 @@ static void create_rows(struct session *session, const struct table *table)
     struct parser *parser = parser_of(session);
     statement_execute(session, format(parser, "CREATE TABLE %q %s", table->name,
                                       table_print_sqlite(parser, table)));
+    provide_counter(session, table);
     change_indexes(session, table, NULL, false);
 }
 
@@ -264,22 +283,22 @@ void alter_create(struct session *session, const struct table *table)
         create_rows(session, table);
     }
     if (table->next_auto && table_auto_column(table))
-        alter_set_last_auto(session, table->name, (int64_t)table->next_auto - 1);
+        alter_set_last_auto(session, table, (int64_t)table->next_auto - 1);
     alter_store(session, table);
-    alter_announce(session);
+    format_announce(session);
 }
 
 void alter_drop(struct session *session, const struct table *table)
 {
     if (!table->query)
-        statement_execute(session, format(parser_of(session), "DROP TABLE %q", table->name));
+        drop_rows(session, table);
     forget(session, table->name);
-    alter_announce(session);
+    format_announce(session);
 }
 
 void alter_truncate(struct session *session, const struct table *table)
 {
-    statement_execute(session, format(parser_of(session), "DROP TABLE %q", table->name));
+    drop_rows(session, table);
     create_rows(session, table);
 }
 
@@ -290,15 +309,20 @@ void alter_copy(struct session *session, const struct table *old, const struct t
     int64_t next_auto = statement_next_auto(session, old);
     for (unsigned i = 0; i < table->column_count; i++)
         table->columns[i].initial = NULL;
+    session->statement.engine->altered = table;
+    session->statement.engine->effects.next_auto = table->next_auto ? (int64_t)table->next_auto : 1;
+    provide_counter(session, table);
     statement_execute(session, format(parser, "CREATE TABLE " COPY_TABLE " %s",
                                       table_print_sqlite(parser, table)));
-    statement_execute(
-        session, format(parser, "INSERT INTO " COPY_TABLE " SELECT %s FROM %q", items, old->name));
-    statement_execute(session, format(parser, "DROP TABLE %q", old->name));
+    statement_execute(session,
+                      format(parser, "INSERT INTO " COPY_TABLE " SELECT %s FROM %q NOT INDEXED",
+                             items, old->name));
+    drop_rows(session, old);
     statement_execute(session,
                       format(parser, "ALTER TABLE " COPY_TABLE " RENAME TO %q", table->name));
-    if (next_auto && table_auto_column(table))
-        alter_set_last_auto(session, table->name, next_auto - 1);
+    if (table_auto_column(table))
+        alter_set_last_auto(session, table,
+                            (next_auto ? next_auto : statement_next_auto(session, table)) - 1);
     session->statement.engine->attempted = NULL;
     change_indexes(session, table, NULL, false);
 }
@@ -327,14 +351,14 @@ static void redefine(struct session *session, const struct table *table)
 static const char *initial_value(struct session *session, const struct table *table,
                                  const struct column *column)
 {
-    const char *sql = column->is_auto ? "row_number() OVER ()"
+    const char *sql = column->is_auto ? "leat_auto(NULL, 0)"
                                       : translate_default(&session->statement.translator, column);
     if (!sql)
-        sql = column->type.kind == KIND_ENUM      ? "1"
-              : kind_is_number(column->type.kind) ? "0"
-              : column->type.kind == KIND_TIME    ? "'0'"
-              : column->type.is_json              ? "'null'"
-                                                  : "''";
+        sql = column->type.kind == KIND_ENUM        ? "1"
+              : kind_is_number(column->type.kind)   ? "0"
+              : kind_is_temporal(column->type.kind) ? "'0'"
+              : column->type.is_json                ? "'null'"
+                                                    : "''";
     return stored(session, table, column, sql);
 }
 
@@ -345,6 +369,8 @@ static const char *converted_columns(struct session *session, const struct table
     struct string items = {0};
     for (const struct column *column = table->columns;
          column < table->columns + table->column_count; column++) {
+        if (column->generated)
+            continue;
         string_separate(parser, &items);
         if (!column->origin) {
             string_add(parser, &items, "%s", initial_value(session, table, column));
@@ -352,10 +378,11 @@ static const char *converted_columns(struct session *session, const struct table
         }
         struct expression value = {format(parser, "%q", column->origin),
                                    .type = table_column(old, column->origin)->type};
-        string_add(parser, &items, "%s",
-                   stored(session, table, column,
-                          store_prepare(&session->statement.translator, column,
-                                        as_read(&session->statement.translator, value))));
+        struct translator *translator = &session->statement.translator;
+        const char *sql = store_prepare(translator, column, as_read(translator, value));
+        if (column->is_auto && !table_column(old, column->origin)->is_auto)
+            sql = format(parser, "leat_auto(%s, %u)", sql, session->keeps_zero);
+        string_add(parser, &items, "%s", stored(session, table, column, sql));
     }
     return items.text;
 }
@@ -367,6 +394,8 @@ static bool keeps_values(struct parser *parser, const struct column *old,
     const struct type *from = &old->type, *to = &column->type;
     if (!column->origin || strcmp(column->origin, old->name) != 0 ||
         column->is_required > old->is_required || column->is_auto != old->is_auto ||
+        strcmp(old->generated ? old->generated : "", column->generated ? column->generated : "") !=
+            0 ||
         (kind_has_collation(to->kind) &&
          collations[to->collation].charset > collations[from->collation].charset) ||
         strcmp(column_print_sqlite(parser, old), column_print_sqlite(parser, column)) != 0)
@@ -402,8 +431,10 @@ static bool find_initial(struct session *session, const struct table *table, str
     struct parser *parser = parser_of(session);
     unsigned volatile_count = session->statement.translator.volatile_count;
     const char *sql = initial_value(session, table, column);
-    if (column->origin || column->is_auto ||
+    if (column->origin || column->is_auto || column->generated ||
         session->statement.translator.volatile_count > volatile_count ||
+        (!column->fallback && !column->defaults_to_now && column->is_required &&
+         kind_is_date(column->type.kind)) || /* only rows need a zero date */
         !succeeds(session, format(parser, "SELECT %s", sql)))
         return false;
     struct value quoted = statement_query(session, format(parser, "SELECT quote(%s)", sql));
@@ -523,9 +554,12 @@ void alter_replace(struct session *session, const struct table *old, struct tabl
         check_references(session, table, is_parent);
     if (!is_copied)
         check_new_keys(session, old, table);
-    if (table->next_auto && table_auto_column(table))
-        alter_set_last_auto(session, table->name, (int64_t)table->next_auto - 1);
+    if (table->next_auto && table_auto_column(table)) {
+        alter_set_last_auto(session, table, (int64_t)table->next_auto - 1);
+        alter_set_last_auto(session, table,
+                            statement_next_auto(session, table) - 1); /* not below the rows */
+    }
     forget(session, old->name);
     alter_store(session, table);
-    alter_announce(session);
+    format_announce(session);
 }

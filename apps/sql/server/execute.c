@@ -69,9 +69,10 @@ int64_t statement_next_auto(struct session *session, const struct table *table)
         return 0;
     const char *sql =
         format(parser,
-               "SELECT max(ifnull((SELECT seq FROM sqlite_sequence WHERE name = %s), 0), "
-               "ifnull((SELECT max(%q) FROM %q), 0))",
-               expression_inline(parser, value_text(table->name)).sql, column->name, table->name);
+               "SELECT max(ifnull((SELECT seq FROM %s.sqlite_sequence WHERE name = %s), 0), "
+               "ifnull((SELECT max(%q) FROM %s.%q), 0))",
+               table_file(table), expression_inline(parser, value_text(table->name)).sql,
+               column->name, table_file(table), table->name);
     if (engine_integer(statement->engine, sql, &last, &parser->fault))
         parser_throw(parser);
     return last + (last < INT64_MAX);
@@ -88,10 +89,32 @@ static void keep_chosen_id(struct statement *statement)
     statement->generated_id = effects->chosen_id;
 }
 
+/* The result of FOUND_ROWS after the query has run. */
+static int64_t found_rows(struct session *session, const char *sql)
+{
+    struct statement *statement = &session->statement;
+    const struct translator *translator = &statement->translator;
+    struct parser *parser = &statement->parser;
+    if (!translator->counts_rows || !translator->has_limit)
+        return translator->offset && !statement->sent_rows
+                   ? -1
+                   : translator->offset + statement->sent_rows;
+    struct request request =
+        request_of(statement, format(parser, "SELECT count(*) FROM (%s)",
+                                     parser_copy(parser, sql, translator->unlimited_bytes)));
+    bool was_applied = statement->is_applied_result;
+    statement->row_hash = 0;
+    int64_t count = capture(statement, request).integer;
+    transaction_note_read(session, &request);
+    statement->is_applied_result &= was_applied;
+    return count;
+}
+
 void execute_query(struct session *session)
 {
     struct statement *statement = &session->statement;
     struct table result;
+    statement->translator.may_count_rows = true;
     const char *sql = translate_query(&statement->translator, &result);
     expect_end(&statement->parser);
     struct request request = request_of(statement, sql);
@@ -101,6 +124,8 @@ void execute_query(struct session *session)
     run_request(statement, &request);
     keep_chosen_id(statement);
     transaction_note_read(session, &request);
+    if (!statement->only_describes)
+        session->found_rows = found_rows(session, sql);
 }
 
 static int explain_row(void *context, const struct value *row, unsigned count, struct fault *fault)
@@ -113,6 +138,7 @@ void execute_explain(struct session *session)
     struct statement *statement = &session->statement;
     struct parser *parser = &statement->parser;
     struct table result;
+    statement->translator.may_count_rows = true;
     parser->token++;
     if (take(parser, "FORMAT =") && !take_any(parser, "|TREE|TRADITIONAL|"))
         parser_refuse(parser, "this format of EXPLAIN");
@@ -201,6 +227,15 @@ static bool is_inside(const struct session *session)
            !session->statement.only_describes;
 }
 
+/* Tells the engine's functions and hook which table the statement changes. */
+static void set_target(struct engine *engine, const struct table *table)
+{
+    const struct column *column = table_auto_column(table);
+    engine->altered = table;
+    if (column && !(column->is_key && table_primary_key(table)->part_count == 1))
+        engine->effects.id_position = (int)(column - table->columns) + 1;
+}
+
 void execute_step(void *context, const struct step *step)
 {
     struct session *session = context;
@@ -208,6 +243,8 @@ void execute_step(void *context, const struct step *step)
     struct parser *parser = &statement->parser;
     struct translator *translator = &statement->translator;
     struct engine *engine = statement->engine;
+    if (!engine->altered)
+        set_target(engine, translator->target);
     if (translator->is_insert && !engine->effects.next_auto && !statement->only_describes)
         engine->effects.next_auto = statement_next_auto(session, translator->target);
     if (!step->is_alone && !statement->has_step_savepoint && is_inside(session)) {
@@ -279,7 +316,8 @@ static int64_t used_auto(const struct translator *translator, const struct effec
     return larger(larger(effects->next_auto, effects->above_ids), first ? reserved : 0);
 }
 
-/* SQLite's counter follows the ids that INSERT was given, also those of rows that it left out. */
+/* SQLite's counter follows the ids that INSERT was given, also those of rows that it left out. It
+ * counts only row ids. */
 static void correct_counter(struct session *session)
 {
     struct statement *statement = &session->statement;
@@ -287,12 +325,20 @@ static void correct_counter(struct session *session)
     struct effects effects = statement->engine->effects;
     int64_t next = used_auto(translator, &effects);
     if (!next || (next == effects.next_auto && effects.inserted >= translator->row_count &&
-                  !effects.matched))
+                  !effects.matched && !effects.id_position))
         return;
     int64_t stored = statement_next_auto(session, translator->target);
-    if (translator->is_insert ? stored != next : stored <= next)
-        alter_set_last_auto(session, translator->target->name, next - 1);
+    if (translator->is_insert ? stored != next || effects.id_position : stored <= next)
+        alter_set_last_auto(session, translator->target, next - 1);
     statement->engine->effects = effects;
+}
+
+static void finish_rows(struct session *session)
+{
+    struct statement *statement = &session->statement;
+    correct_counter(session);
+    if (statement->engine->needs_latest_format && !statement->translator.target->attachment)
+        format_raise(session);
 }
 
 /* After a failed statement, whose transaction goes on. */
@@ -312,13 +358,14 @@ void execute_rows(struct session *session, void (*rows)(struct session *session)
     engine_check_references(statement->engine, session->checks_references);
     bool is_done = statement_try(session, rows);
     end_steps(statement, is_done);
-    if (is_done && !statement_try(session, correct_counter)) {
+    if (is_done && !statement_try(session, finish_rows)) {
         statement->engine->view.is_lost = true; /* its rows remain, so nothing may commit */
         is_done = false;
     }
     if (!is_done)
         effects->next_auto = 0; /* it may follow an id that was refused */
-    if ((effects->first_generated || effects->above_ids) && used_auto(translator, effects))
+    if ((effects->first_generated || effects->above_ids) && used_auto(translator, effects) &&
+        !translator->target->attachment)
         counters_note(&session->transaction.counters, translator->target,
                       used_auto(translator, effects));
     if (!is_done) {

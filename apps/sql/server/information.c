@@ -16,8 +16,10 @@ static void list_database(struct session *session)
     listing->database = statement->database;
     if (listing->kind->scope == PER_DATABASE)
         listing->kind->list(listing, NULL);
-    for (unsigned i = 0; listing->kind->scope == PER_TABLE && i < schema->table_count; i++)
-        if (!statement->listed_table || statement->listed_table == &schema->tables[i])
+    else if (statement->listed_table)
+        listing->kind->list(listing, statement->listed_table);
+    else
+        for (unsigned i = 0; i < schema->table_count; i++)
             listing->kind->list(listing, &schema->tables[i]);
 }
 

@@ -131,34 +131,18 @@ static const char *now_text(struct parser *parser, const struct column *column)
                   column->type.scale);
 }
 
-/* A literal is shown as the column's value. */
 static const char *default_text(struct parser *parser, const struct column *column)
 {
-    const char *text = column->fallback;
-    if (!text)
-        return column->defaults_to_now ? now_text(parser, column) : NULL;
-    if (text[0] == '(')
-        return parser_copy(parser, text + 1, strlen(text) - 2);
-    const struct token *saved = parser->token;
-    parser_scan(parser, text, strlen(text));
-    take(parser, "_UTF8MB4");
-    text = parser->token->kind == TOKEN_STRING ? parser->token->text
-           : peek(parser, "TRUE")              ? "1"
-           : peek(parser, "FALSE")             ? "0"
-                                               : text;
-    parser->token = saved;
-    struct value value = value_text(text);
-    struct digits digits;
-    char room[SCALAR_TEXT_BYTES];
-    if (column->type.kind != KIND_DECIMAL || !digits_of(&value, &digits))
-        return text;
-    digits_round(&digits, (int)column->type.scale, ROUND_NEAREST);
-    return parser_copy(parser, room, digits_format(&digits, (int)column->type.scale, room));
+    if (column->fallback)
+        return show_default(parser, column, false);
+    return column->defaults_to_now ? now_text(parser, column) : NULL;
 }
 
 static const char *extra_text(struct parser *parser, const struct column *column)
 {
     bool is_generated = column->defaults_to_now || (column->fallback && column->fallback[0] == '(');
+    if (column->generated)
+        return column->is_virtual ? "VIRTUAL GENERATED" : "STORED GENERATED";
     if (column->updates_to_now)
         return format(parser, "%son update %s", is_generated ? "DEFAULT_GENERATED " : "",
                       now_text(parser, column));
@@ -182,9 +166,10 @@ static void list_column(struct listing *listing, const struct table *table,
 {
     struct parser *parser = listing->parser;
     const struct type *type = &column->type;
-    const char *name = type_print(parser, type);
-    bool is_text = kind_has_collation(type->kind) && !type->is_json,
-         has_length = is_text || type->kind == KIND_BLOB;
+    const char *name = type_show(parser, *type);
+    bool is_text =
+             kind_has_collation(type->kind) && !type->is_json && type->collation != COLLATION_BYTES,
+         has_length = is_text || type->kind == KIND_ENUM || type->kind == KIND_BLOB;
     bool has_scale =
         type->kind == KIND_DECIMAL || type->is_fixed ||
         (type->kind == KIND_INTEGER && !type_is(type, FIELD_BIT) && !type_is(type, FIELD_YEAR));
@@ -206,7 +191,8 @@ static void list_column(struct listing *listing, const struct table *table,
             number_if(type->kind == KIND_DATETIME || type->kind == KIND_TIME, type->scale),
             is_text ? charset->name : NULL, is_text ? collations[type->collation].name : NULL, name,
             key_mark(table, column), extra_text(parser, column), "select,insert,update,references",
-            column->comment ? column->comment : "", "");
+            column->comment ? column->comment : "",
+            column->generated ? show_expression(parser, table, column->generated) : "");
 }
 
 static void describe_view(struct session *session)
@@ -258,7 +244,8 @@ static void list_statistics(struct listing *listing, const struct table *table)
             add_row(listing, "sdsidsiss-i-sssss", CATALOG, table->name,
                     (int64_t)(key->kind == KEY_PLAIN), key->name, (int64_t)i + 1, column->name,
                     part->is_descending ? "D" : "A", number_if(part->prefix, part->prefix),
-                    column->is_required ? "" : "YES", "BTREE", "", "", "YES");
+                    column->is_required ? "" : "YES", "BTREE", "", key->comment ? key->comment : "",
+                    "YES");
         }
     }
 }
@@ -306,31 +293,12 @@ static void list_references(struct listing *listing, const struct table *table)
                     key->on_delete ? key->on_delete : "NO ACTION", table->name, key->parent);
 }
 
-/* MySQL quotes every column of a condition, and tools rely on that to find them. */
-static const char *check_text(struct parser *parser, const struct table *table, const char *text)
-{
-    const struct token *saved = parser->token;
-    struct string quoted = {0};
-    const char *done = text;
-    parser_scan(parser, text, strlen(text));
-    for (const struct token *token = parser->token; token->kind != TOKEN_END; token++) {
-        if (token->kind != TOKEN_WORD || !token_is_name(token) ||
-            !table_column(table, token->text) || token_is(token + 1, "("))
-            continue;
-        string_add_bytes(parser, &quoted, done, (size_t)(token->begin - done));
-        string_add(parser, &quoted, "%q", token->text);
-        done = token->end;
-    }
-    parser->token = saved;
-    return format(parser, "(%s%s)", quoted.text, done);
-}
-
 static void list_checks(struct listing *listing, const struct table *table)
 {
     for (const struct key *key = table->keys; key && key < table->keys + table->key_count; key++)
         if (key->kind == KEY_CHECK)
             add_row(listing, "sdss", CATALOG, key->name,
-                    check_text(listing->parser, table, key->text));
+                    show_expression(listing->parser, table, key->text));
 }
 
 #define OF_TABLE      "TABLE_CATALOG,=TABLE_SCHEMA,TABLE_NAME,"

@@ -58,6 +58,7 @@ int result_row(void *context, const struct value *row, unsigned count, struct fa
     struct statement *statement = &session->statement;
     if (statement->only_describes)
         return 0;
+    statement->sent_rows++;
     if (transaction_checks_result(session))
         statement->row_hash = transaction_hash_row(statement->row_hash, row, count);
     size_t bytes = 0;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Statements that change the schema. Each commits the open transaction and is a transaction itself.
- * This file parses them, and alter.c carries them out.
+ * Statements that change the schema. Each commits the open transaction and is a transaction itself,
+ * unless it says TEMPORARY. This file parses them, and alter.c carries them out.
  */
 #include <string.h>
 
@@ -24,15 +24,18 @@ static const struct table *existing_table(struct session *session)
 
 /* ---- CREATE ---- */
 
-static void create_table(struct session *session)
+static struct table parse_table(struct session *session)
 {
     struct parser *parser = parser_of(session);
     struct translator *translator = &session->statement.translator;
-    bool may_exist = take(parser, "IF NOT EXISTS");
     struct table table = {.name = translate_table_name(translator),
+                          .database = translator->database,
                           .collation = translator->schema->collation};
+    if (has_words(parser->token, "SELECT"))
+        parser_refuse(parser, "CREATE TABLE with SELECT; use INSERT with SELECT afterwards");
     if (take(parser, "LIKE")) {
-        table = table_load(parser, table.name, existing_table(session)->definition);
+        table = table_load(parser, table.name,
+                           format(parser, "%s", existing_table(session)->definition));
         expect_end(parser);
         for (unsigned i = 0; i < table.column_count; i++) {
             table.columns[i].initial = NULL;
@@ -44,7 +47,14 @@ static void create_table(struct session *session)
     } else {
         table_parse(parser, &table);
     }
-    if (may_exist && schema_find(translator->schema, table.name))
+    return table;
+}
+
+static void create_table(struct session *session)
+{
+    bool may_exist = take(parser_of(session), "IF NOT EXISTS");
+    struct table table = parse_table(session);
+    if (may_exist && schema_find(session->statement.translator.schema, table.name))
         return;
     alter_check_name(session, table.name);
     alter_create(session, &table);
@@ -71,6 +81,15 @@ static const char *view_source(struct translator *translator, const struct token
     return text.text;
 }
 
+static const struct table *refuse_temporary(void *context, const char *name)
+{
+    struct session *session = context;
+    if (temporary_find(session, session->statement.database, name))
+        parser_fail(parser_of(session), ER_TEMPORARY_IN_VIEW,
+                    "View's SELECT refers to a temporary table '%s'", name);
+    return NULL;
+}
+
 static void create_view(struct session *session, bool replaces)
 {
     struct parser *parser = parser_of(session);
@@ -81,6 +100,7 @@ static void create_view(struct session *session, bool replaces)
     const struct token *first = parser->token;
     translator->default_database = translator->database;
     translator->system_table = NULL;
+    translator->temporary = refuse_temporary;
     if (parser->parameter_count)
         parser_refuse(parser, "parameters in a view");
     translate_query(translator, &result);
@@ -112,6 +132,7 @@ static void alter(struct session *session, enum alteration alteration)
         expect(parser, "ON");
     const struct table *old = existing_table(session);
     struct table table = table_load(parser, old->name, old->definition);
+    table.database = session->statement.database;
     if (alteration == ALTER_RENAME) {
         expect(parser, "TO");
         table.name = translate_table_name(&session->statement.translator);
@@ -134,6 +155,7 @@ static void alter(struct session *session, enum alteration alteration)
 static void rename_tables(struct session *session)
 {
     struct parser *parser = parser_of(session);
+    session->statement.translator.temporary = NULL;
     for (alter(session, ALTER_RENAME); take(parser, ","); alter(session, ALTER_RENAME))
         if (engine_load_schema(session->statement.engine, &parser->fault))
             parser_throw(parser);
@@ -153,6 +175,8 @@ static void drop(struct session *session, bool drops_views)
     do {
         const char *name = translate_table_name(translator);
         const struct table *table = schema_find(translator->schema, name);
+        if (!drops_views && temporary_find(session, translator->database, name))
+            continue; /* drop_tables has it */
         if (table && (table->query != NULL) == drops_views) {
             *PARSER_APPEND(parser, names, count) = name;
             string_add(parser, &dropped, "%q ", name);
@@ -229,6 +253,121 @@ static void change_schema(struct session *session)
     }
 }
 
+/* ---- temporary tables ---- */
+
+/* Copies the name and the definition of the engine's only table to statement.work. */
+static void read_back(struct session *session)
+{
+    struct parser *parser = parser_of(session);
+    struct table *table = session->statement.work;
+    struct value text = statement_query(session, "SELECT name FROM " SCHEMA_TABLE);
+    const char *name = parser_copy(parser, text.bytes, text.length);
+    const struct temporary *namesake = temporary_find(session, session->statement.database, name);
+    if (namesake && namesake->database != session->statement.engine->database)
+        parser_fail(parser, ER_TABLE_EXISTS, "Table '%s' already exists", name);
+    text = statement_query(session, "SELECT definition FROM " SCHEMA_TABLE);
+    *table = table_load(parser, name, parser_copy(parser, text.bytes, text.length));
+}
+
+static void define_temporary(struct session *session)
+{
+    struct statement *statement = &session->statement;
+    const struct table *table = statement->work;
+    statement->translator.temporary = NULL;
+    statement->translator.use_table = NULL;
+    statement->engine->is_spent = true;
+    if (has_words(statement->first, "REFERENCES"))
+        parser_fail(&statement->parser, ER_FOREIGN_KEY,
+                    "Cannot add foreign key constraint to a temporary table");
+    if (table->name) {
+        alter_check_name(session, table->name);
+        alter_create(session, table);
+    } else {
+        change_schema(session);
+    }
+    read_back(session);
+}
+
+/* Creates `table`, or runs the statement if that has no name. */
+static void change_temporary(struct session *session, struct temporary *temporary,
+                             struct table *table)
+{
+    session->statement.work = table;
+    transaction_run_locally(session, temporary->database, define_temporary);
+    temporary_define(session, temporary, table);
+}
+
+static void parse_temporary(struct session *session)
+{
+    *(struct table *)session->statement.work = parse_table(session);
+}
+
+static void create_temporary(struct session *session)
+{
+    struct statement *statement = &session->statement;
+    bool may_exist = take(&statement->parser, "IF NOT EXISTS");
+    struct table *table = statement->work = parser_allocate(&statement->parser, sizeof(*table));
+    catalog_find(session, statement->database, LEAT_MAY_APPEND);
+    transaction_run(session, ACCESS_PEEK, parse_temporary);
+    if (!may_exist || !temporary_find(session, statement->database, table->name))
+        change_temporary(session, temporary_new(session), table);
+}
+
+static struct temporary *parse_temporary_name(struct session *session)
+{
+    const char *database, *name = expect_qualified(parser_of(session), &database);
+    return temporary_find(session, database ? database : session->statement.default_database, name);
+}
+
+/* The temporary table that ALTER TABLE, TRUNCATE or a statement for an index names, or NULL. */
+static struct temporary *find_altered(struct session *session)
+{
+    struct parser *parser = parser_of(session);
+    if (take(parser, "CREATE INDEX") || take(parser, "CREATE UNIQUE") ||
+        take(parser, "DROP INDEX")) {
+        while (!take(parser, "ON"))
+            expect_label(parser);
+    } else if (!take(parser, "ALTER TABLE") && !take(parser, "TRUNCATE TABLE") &&
+               !take(parser, "TRUNCATE")) {
+        return NULL;
+    }
+    return parse_temporary_name(session);
+}
+
+static void change_shared(struct session *session)
+{
+    parser_of(session)->token = session->statement.first;
+    transaction_run(session, ACCESS_SCHEMA, change_schema);
+}
+
+/* A temporary table hides the shared one of its name. All tables are dropped, or none. */
+static void drop_tables(struct session *session, bool only_temporary)
+{
+    struct parser *parser = parser_of(session);
+    bool may_be_missing = take(parser, "IF EXISTS");
+    const struct token *names = parser->token;
+    const char *other = NULL;
+    do
+        other = parse_temporary_name(session) ? other : parser->token[-1].text;
+    while (take(parser, ","));
+    take_any(parser, "|RESTRICT|CASCADE|");
+    expect_end(parser);
+    if (other && !only_temporary)
+        change_shared(session);
+    else if (other && !may_be_missing)
+        parser_fail(parser, ER_DROP_NO_TABLE, "Unknown temporary table '%s'", other);
+    parser->token = names;
+    do {
+        struct temporary *temporary = parse_temporary_name(session);
+        if (temporary)
+            temporary->table.name = NULL;
+    } while (take(parser, ","));
+    if (!session->transaction.engine)
+        temporaries_settle(session, false);
+}
+
+/* ---- databases ---- */
+
 static void set_collation(struct session *session)
 {
     session->statement.engine->is_spent = true;
@@ -267,6 +406,14 @@ static void database_statement(struct session *session, bool creates)
 void schema_statement(struct session *session)
 {
     struct parser *parser = parser_of(session);
+    if (take(parser, "CREATE TEMPORARY TABLE")) {
+        create_temporary(session);
+        return;
+    }
+    if (take(parser, "DROP TEMPORARY TABLE")) {
+        drop_tables(session, true);
+        return;
+    }
     const struct token *first = parser->token++;
     bool creates = token_is(first, "CREATE");
     if (session->locked_tables.length && !token_is(first, "TRUNCATE") &&
@@ -281,5 +428,12 @@ void schema_statement(struct session *session)
         parser_refuse(parser, format(parser, "%s %s", first->text, parser->token->text));
     parser->token = first;
     transaction_commit(session);
-    transaction_run(session, ACCESS_SCHEMA, change_schema);
+    struct temporary *altered = find_altered(session);
+    parser->token = first;
+    if (altered)
+        change_temporary(session, altered, parser_allocate(parser, sizeof(struct table)));
+    else if (take(parser, "DROP TABLE"))
+        drop_tables(session, false);
+    else
+        change_shared(session);
 }

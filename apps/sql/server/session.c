@@ -29,6 +29,7 @@ static void run_query(struct session *session, const char *text, size_t length)
 static void reset(struct session *session)
 {
     transaction_rollback(session);
+    temporaries_drop(session);
     prepared_free_all(session);
     table_locks_release(session);
     locks_release(session, UINT64_MAX);

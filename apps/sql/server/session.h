@@ -111,6 +111,7 @@ struct statement {
     size_t held_from;      /* where its unsent rows begin in the output */
     uint8_t held_sequence; /* and the sequence number there */
     uint64_t row_hash;
+    int64_t sent_rows;
     bool is_applied_result;         /* its rows do not depend on unconfirmed commits */
     struct gateway_buffer captured; /* the result of statement_evaluate */
     uint64_t affected, insert_id;
@@ -148,6 +149,9 @@ struct session {
     uint64_t timeouts_ms[TIMEOUT_COUNT];        /* 0: not set */
     time_t changed_at;                          /* when its last command began or ended */
     int64_t last_insert_id, row_count;
+    int64_t found_rows; /* -1: unknown */
+    bool allows_zero_dates;
+    struct temporary *temporaries;
 
     struct transaction transaction;
     struct statement statement;
@@ -269,6 +273,9 @@ void transaction_begin(struct session *session);
 /* Runs `body` with an engine for statement.database. It may run more than once. */
 void transaction_run(struct session *session, enum access access,
                      void (*body)(struct session *session));
+/* Runs a change of the schema in a database without a log, apart from the open transaction. */
+void transaction_run_locally(struct session *session, struct database *database,
+                             void (*body)(struct session *session));
 /* Waits until what the statement has read is certain to commit (DB5). */
 int transaction_confirm(struct session *session, struct fault *fault);
 /* Whether transaction_note_read will need statement.row_hash. */
@@ -309,14 +316,39 @@ void alter_create(struct session *session, const struct table *table);
 void alter_replace(struct session *session, const struct table *old, struct table *table);
 void alter_drop(struct session *session, const struct table *table);
 void alter_truncate(struct session *session, const struct table *table);
-void alter_set_last_auto(struct session *session, const char *table, int64_t last);
+void alter_set_last_auto(struct session *session, const struct table *table, int64_t last);
 void alter_set_collation(struct session *session, enum collation collation);
 /* Copies the rows into a table with the new definition. `items` are SQLite's select list. */
 void alter_copy(struct session *session, const struct table *old, const struct table *table,
                 const char *items);
 void alter_store(struct session *session, const struct table *table);
-/* Makes every engine read the definitions again. */
-void alter_announce(struct session *session);
+
+/* format.c */
+/* Notes whether the definition needs the latest format. */
+void format_note(struct session *session, const struct table *table);
+/* Records the format that the database needs, and makes every engine read the definitions again. */
+void format_announce(struct session *session);
+/* After a change of rows that needs the latest format. */
+void format_raise(struct session *session);
+
+/* temporary.c */
+struct temporary {
+    struct temporary *next;
+    struct database *database; /* holds only this table, and has the name of its MySQL database */
+    struct view view;          /* the changes of the open transaction */
+    struct parser arena;
+    struct table table; /* without a name: dropped, or not yet defined */
+};
+struct temporary *temporary_new(struct session *session);
+void temporary_define(struct session *session, struct temporary *temporary,
+                      const struct table *table);
+struct temporary *temporary_find(const struct session *session, const char *database,
+                                 const char *name);
+/* Finds one in the statement's database, and attaches it to the statement's engine. */
+const struct table *temporary_use(void *context, const char *name);
+/* Commits or discards their changes, and frees the dropped ones. The session has no engine. */
+void temporaries_settle(struct session *session, bool commits);
+void temporaries_drop(struct session *session);
 
 /* algorithm.c: fails if the change's ALGORITHM or LOCK forbids what it does with the rows */
 enum effort { EFFORT_NONE, EFFORT_READ, EFFORT_COPY };

@@ -34,6 +34,8 @@ static void check_value(struct parser *parser, const struct system_variable *var
 static void use_modes(struct session *session, const char *modes)
 {
     session->keeps_zero = strcasestr(modes, "NO_AUTO_VALUE_ON_ZERO") != NULL;
+    session->allows_zero_dates =
+        !strcasestr(modes, "TRADITIONAL") && !strcasestr(modes, "NO_ZERO_DATE");
     session->checks_groups = strcasestr(modes, "ONLY_FULL_GROUP_BY") != NULL;
 }
 

@@ -118,10 +118,11 @@ static void show_create_table(struct session *session)
     result_begin_names(session, table.query
                                     ? "View,Create View,character_set_client,collation_connection"
                                     : "Table,Create Table");
-    const char *text =
-        format(parser, "CREATE %s %q %s",
-               table.query ? "ALGORITHM=UNDEFINED SQL SECURITY INVOKER VIEW" : "TABLE", table.name,
-               table_print(parser, &table, false));
+    const char *text = format(parser, "CREATE %s %q %s",
+                              table.query        ? "ALGORITHM=UNDEFINED SQL SECURITY INVOKER VIEW"
+                              : table.attachment ? "TEMPORARY TABLE"
+                                                 : "TABLE",
+                              table.name, table_print(parser, &table, false));
     result_add(session,
                (struct value[]){value_text(table.name), value_text(text), value_text("utf8mb4"),
                                 value_text(collations[COLLATION_GENERAL].name)});

@@ -126,7 +126,7 @@ void table_locks_check(void *context, const struct table *table, bool changes)
     struct session *session = context;
     struct statement *statement = &session->statement;
     const struct claims *claims = &statement->replica->claims;
-    if (statement->only_describes)
+    if (statement->only_describes || table->attachment)
         return;
     if (session->locked_tables.length) {
         check_own_locks(session, table, changes);

@@ -92,7 +92,9 @@ static void run_body(struct session *session)
                               : waits_limit(session, waits_statement_end());
     engine->is_killed = false;
     engine->effects = (struct effects){0};
-    engine->attempted = NULL;
+    engine->attempted = engine->altered = NULL;
+    engine->allows_zero_dates = session->allows_zero_dates;
+    engine->needs_latest_format = false;
     engine->on_lock = statement->hooks->on_lock;
     engine->lock_context = session;
     if (statement->access == ACCESS_WRITE && engine == session->transaction.engine)
@@ -117,11 +119,14 @@ static void run_body(struct session *session)
                                                 .execute = statement->hooks->execute,
                                                 .use_table = statement->hooks->use_table,
                                                 .context = session};
+    if (session->temporaries)
+        statement->translator.temporary = temporary_use;
     statement->body(session);
     engine->database->upkeep.is_used |= statement->access <= ACCESS_PEEK;
     if (statement->access == ACCESS_SCHEMA)
         engine->database->upkeep.is_current = false;
-    else if (statement->access == ACCESS_WRITE && statement->translator.target)
+    else if (statement->access == ACCESS_WRITE && statement->translator.target &&
+             !statement->translator.target->attachment)
         statistics_note(engine->database, statement->translator.target->name, statement->affected);
 }
 
@@ -162,12 +167,20 @@ static bool try_write(struct session *session, bool has_barrier)
     return true;
 }
 
+static void settle_alone(struct session *session, bool commits)
+{
+    if (session->temporaries && !session->transaction.engine &&
+        session->statement.access != ACCESS_DEFINITIONS) /* which runs inside another statement */
+        temporaries_settle(session, commits);
+}
+
 static void write_alone(struct session *session)
 {
     struct statement *statement = &session->statement;
     struct database *database = statement->replica;
     uint64_t deadline_ns = 0, offset;
-    for (bool has_barrier = !waits_is_ready(database, &offset);; has_barrier = true) {
+    for (bool has_barrier = session->temporaries || !waits_is_ready(database, &offset);;
+         has_barrier = true) {
         if (has_barrier)
             waits_for_barrier(session, database);
         waits_for_turn(session, database);
@@ -175,6 +188,7 @@ static void write_alone(struct session *session)
         view_open_writer(&statement->engine->view, database);
         if (try_write(session, has_barrier))
             return;
+        settle_alone(session, false);
         counters.reruns++;
         deadline_ns = deadline_ns ? deadline_ns : waits_statement_end();
         if (clock_ns() > deadline_ns)
@@ -414,6 +428,7 @@ static bool try_body(struct session *session, enum access access,
     if (statement->engine)
         engine_return(statement->engine);
     statement->engine = NULL;
+    settle_alone(session, is_done);
     return is_done;
 }
 
@@ -487,6 +502,26 @@ void transaction_run(struct session *session, enum access access,
         parser_throw(parser);
 }
 
+void transaction_run_locally(struct session *session, struct database *database,
+                             void (*body)(struct session *session))
+{
+    struct statement *statement = &session->statement;
+    struct fault *fault = &statement->parser.fault;
+    uint64_t version;
+    statement->access = ACCESS_SCHEMA;
+    statement->body = body;
+    statement->body_token = statement->parser.token;
+    statement->engine = engine_borrow(database);
+    view_open_writer(&statement->engine->view, database);
+    if (statement_try(session, run_body))
+        engine_commit(statement->engine, &version, fault);
+    engine_return(statement->engine);
+    statement->engine = NULL;
+    database_apply_locally(database);
+    if (fault->code)
+        parser_throw(&statement->parser);
+}
+
 /* ---- ending ---- */
 
 bool transaction_is_writer(const struct session *session)
@@ -494,7 +529,7 @@ bool transaction_is_writer(const struct session *session)
     return session->transaction.engine && session->transaction.engine->view.is_writer;
 }
 
-void transaction_rollback(struct session *session)
+static void end_transaction(struct session *session)
 {
     struct transaction *transaction = &session->transaction;
     if (transaction->engine) {
@@ -510,6 +545,12 @@ void transaction_rollback(struct session *session)
                                         .savepoints = transaction->savepoints,
                                         .counters = transaction->counters,
                                         .eager_count = transaction->eager_count};
+}
+
+void transaction_rollback(struct session *session)
+{
+    end_transaction(session);
+    temporaries_settle(session, false);
 }
 
 void transaction_doom(struct session *session)
@@ -530,9 +571,10 @@ static void commit_writer(struct session *session)
         conflict(session);
     if (parser->fault.code)
         parser_throw(parser);
-    transaction_rollback(session); /* only returns the engine now */
+    end_transaction(session);
     if (version && !await_commit(session, database, version))
         conflict(session);
+    temporaries_settle(session, true);
 }
 
 void transaction_commit(struct session *session)

@@ -73,7 +73,7 @@ static void upgrade_table(struct session *session, const struct table *old)
 void upgrade_database(struct session *session)
 {
     struct engine *engine = session->statement.engine;
-    if (engine->format == FORMAT_VERSION) /* another connection was first */
+    if (engine->format >= FORMAT_VERSION) /* another connection was first */
         return;
     engine_check_references(engine, false);
     engine->is_spent = true;
@@ -84,5 +84,5 @@ void upgrade_database(struct session *session)
     for (unsigned i = 0; i < engine->schema.table_count; i++)
         if (needs_copy(&engine->schema.tables[i]))
             upgrade_table(session, &engine->schema.tables[i]);
-    alter_announce(session);
+    format_announce(session);
 }

@@ -129,6 +129,13 @@ struct value variables_get(void *context, const char *name, bool is_system)
             return value_text(format(parser, "%s@%s", session->user, "%"));
         if (strcmp(name, "leat_row_count") == 0)
             return value_integer(session->row_count);
+        if (strcmp(name, "leat_found_rows") == 0) {
+            if (session->found_rows < 0)
+                parser_refuse(
+                    parser,
+                    "FOUND_ROWS after an offset beyond the last row; use SQL_CALC_FOUND_ROWS");
+            return value_integer(session->found_rows);
+        }
         const struct system_variable *system = variables_find_system(parser, name);
         if (system->allowed && strncasecmp(name, "global.", 7) == 0)
             return variables_initial_value(system);
@@ -196,11 +203,11 @@ void variables_reset(struct session *session)
         free(variable);
     }
     session->autocommits = session->checks_references = true;
-    session->keeps_zero = session->checks_groups = false;
+    session->allows_zero_dates = session->keeps_zero = session->checks_groups = false;
     session->is_read_only = session->has_lost_lock = false;
     session->is_latin1 = session->output.is_latin1 = false;
     session->collation = COLLATION_GENERAL;
-    session->last_insert_id = 0;
+    session->found_rows = session->last_insert_id = 0;
     session->reads_committed = session->next_reads_committed = false;
     memset(session->timeouts_ms, 0, sizeof(session->timeouts_ms));
 }

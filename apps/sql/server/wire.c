@@ -357,7 +357,7 @@ void wire_column(struct output *output, const struct result_column *column)
 {
     const struct type *type = &column->type;
     enum field field = field_of(type);
-    bool is_text = type->kind == KIND_TEXT || type->kind == KIND_ENUM;
+    bool is_text = kind_has_collation(type->kind) && type->collation != COLLATION_BYTES;
     uint64_t length = type->length                         ? type->length
                       : is_text || type->kind == KIND_BLOB ? 0xffff
                                                            : 20;
@@ -391,6 +391,10 @@ void wire_column(struct output *output, const struct result_column *column)
 static bool add_temporal(struct output *output, enum field field, const struct value *value)
 {
     int64_t micros;
+    if (field != FIELD_TIME && date_is_zero(value)) {
+        add(output, 0, 1);
+        return true;
+    }
     if (value->type < VALUE_TEXT ||
         !(field == FIELD_TIME ? time_parse : datetime_parse)(value->bytes, value->length, &micros))
         return false;

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 foreach name, suite : {'sql': [], 'sql_formats': [], 'sql_restore': ['slow'], 'sql_drivers': ['slow'],
                        'sql_waits': [], 'sql_plans': [], 'sql_exporter': ['slow'],
+                       'sql_schema': [],
                        'sql_faults': ['slow'], 'sql_tools': ['slow'], 'sql_mariadb': ['slow'], 'sql_trim': ['slow']}
   test('apps ' + name, python, args: files('test_' + name + '.py'), depends: [apps_depends, leat_sql],
     env: apps_env + {'LEAT_TEST_STAGE': 'short'}, protocol: 'tap', timeout: 900, priority: 5,
@@ -11,7 +12,7 @@ test('apps sql, slow', python, args: files('test_sql.py'), depends: [apps_depend
 test('apps sql_compare', python, args: files('compare.py'), depends: [apps_depends, leat_sql],
   env: apps_env, protocol: 'tap', timeout: 900, priority: 5, suite: ['apps', 'unsanitized'])
 if get_option('b_sanitize') != 'none'
-  foreach name : ['sql', 'sql_formats', 'sql_waits', 'sql_plans']
+  foreach name : ['sql', 'sql_formats', 'sql_waits', 'sql_plans', 'sql_schema']
     test('sanitized gateways, ' + name, python, args: files('test_' + name + '.py'), depends: leat_sql,
       env: {'LEAT_GATEWAYS': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}, protocol: 'tap', timeout: 900,
       suite: ['nodes', 'unsanitized'])

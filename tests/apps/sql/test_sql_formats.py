@@ -30,6 +30,11 @@ STATEMENTS = [
     "INSERT INTO city VALUES ('Άργος', 0.075), ('Zürich', 0.1)",
     "INSERT INTO sale VALUES (1, 'Άργος', 0.10), (2, 'ZURICH', -1234567890123.45), (3, NULL, 9007199254740993)",
     "INSERT INTO plain VALUES (1, '2024-02-29')", "ALTER TABLE plain ADD c INT DEFAULT 5",
+    # From format 3 on.
+    "SET sql_mode = ''",
+    "CREATE TABLE late (k CHAR(2) PRIMARY KEY, n SERIAL, d DATE DEFAULT 0, j JSON CHECK (JSON_CONTAINS(j, '1')),"
+    " size DECIMAL(3,1) AS (JSON_LENGTH(j) / 2), e ENUM('a', 'A'), KEY (size)) CHARSET binary",
+    "INSERT INTO late (k, j, e) VALUES ('a', '[1]', 'A'), ('b', '1', 'a')", "DELETE FROM late WHERE n = 2",
 ]
 
 
@@ -63,6 +68,10 @@ def open_format(cluster, number):
                        ("INSERT INTO person (name) VALUES ('Bo')", None)):
         equal((sql, error_of(rows, db, sql)), (sql, error))
     equal(rows(db, "SELECT id FROM person WHERE name = 'bo'"), [(52,)])  # the duplicate has used 51
+    equal([row[2] for row in rows(db, "SHOW INDEX FROM sale")], ["PRIMARY", "total", "city"])
+    for change in "ADD note INT", "DROP FOREIGN KEY sale_ibfk_1", "DROP INDEX city":
+        equal(rows(db, "SELECT token FROM sale FORCE INDEX (city) WHERE city = 'zurich'"), [(2,)])
+        rows(db, f"ALTER TABLE sale {change}")
     equal(rows(db, "PRAGMA integrity_check"), [("ok",)])
     return gateway
 
@@ -87,9 +96,18 @@ def second_format(cluster):
         equal(hashlib.sha256(weights.read()).hexdigest(), WEIGHTS_SHA256)
 
 
+def third_format(cluster):
+    db = connect(open_format(cluster, 3))
+    equal(error_of(rows, db, "UPDATE late SET j = '[2]'"), 3819)
+    rows(db, "INSERT INTO late (k, d, j) VALUES ('A', NULL, '[1, 2, 3]')")
+    equal(rows(db, "SELECT k, n, d, size, e FROM late WHERE size > 0 ORDER BY size"),
+          [(b"a\0", 1, "0000-00-00", Decimal("0.5"), b"A"), (b"A\0", 3, None, Decimal("1.5"), None)])
+
+
 if __name__ == "__main__":
     tests = [("a database of release 0.2.0 is converted, and keeps rows that are now equal", first_format),
-             ("a database of format 2 opens, and its collations have not changed", second_format)]
+             ("a database of format 2 opens, and its collations have not changed", second_format),
+             ("a database of format 3 opens", third_format)]
     if sys.argv[1:2] == ["--record"]:
         arguments, sys.argv[1:] = sys.argv[2:], []
         tests = [("record a format", lambda cluster: record(cluster, *arguments))]
