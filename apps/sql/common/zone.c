@@ -173,7 +173,8 @@ int64_t zone_to_local(struct zone zone, int64_t utc_seconds)
     return utc_seconds + offset_after(zone, changes_until(zone, utc_seconds));
 }
 
-unsigned zone_to_utc(struct zone zone, int64_t local_seconds, int64_t *ret_utc_seconds)
+unsigned zone_to_utc(struct zone zone, int64_t local_seconds, bool is_last,
+                     int64_t *ret_utc_seconds)
 {
     unsigned count = 0;
     size_t last = changes_until(zone, local_seconds + DAY_SECONDS);
@@ -181,7 +182,7 @@ unsigned zone_to_utc(struct zone zone, int64_t local_seconds, int64_t *ret_utc_s
     for (size_t i = changes_until(zone, local_seconds - DAY_SECONDS); i <= last; i++) {
         int64_t utc_seconds = local_seconds - offset_after(zone, i);
         size_t period = changes_until(zone, utc_seconds);
-        if (!count && period >= i)
+        if (count ? is_last && period == i : period >= i)
             *ret_utc_seconds = period == i ? utc_seconds : zone.rules->changes[i].utc_seconds;
         count += period == i;
     }

@@ -118,6 +118,11 @@ struct expression expression_arithmetic(struct translator *translator, const cha
                                         struct expression left, struct expression right)
 {
     char letter = word_in(symbol, "|DIV|") ? 'q' : word_in(symbol, "|MOD|") ? '%' : symbol[0];
+    bool has_bytes = left.type.kind == KIND_BLOB && !left.is_hex;
+    if (strchr("<>", letter) ? has_bytes
+                             : strchr("&|^", letter) && left.type.kind == KIND_BLOB &&
+                                   right.type.kind == KIND_BLOB && (has_bytes || !right.is_hex))
+        parser_refuse(translator->parser, "bit operations on binary strings");
     if (strchr("&|^<>q", letter)) {
         bool is_unsigned = letter != 'q' || as_number(translator, left).type.is_unsigned ||
                            as_number(translator, right).type.is_unsigned;

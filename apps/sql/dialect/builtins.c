@@ -50,7 +50,9 @@ static const struct function {
     {"|LOCATE|", "uu", KIND_INTEGER, "leat_locate($1, $2, 1, $C)"},
     {"|LOCATE|", "uui", KIND_INTEGER, "leat_locate($1, $2, $3, $C)"},
     {"|STRCMP|", "uu", KIND_INTEGER, "leat_compare($1, $2, $C)"},
-    {"|FIND_IN_SET|", "uu", KIND_INTEGER, "leat_find_in_set($1, $2, $C)"},
+    /* Its trailing spaces count in every collation. */
+    {"|FIND_IN_SET|", "uu", KIND_INTEGER,
+     "leat_find_in_set(leat_replace($1, ' ', ' .'), leat_replace($2, ' ', ' .'), $C)"},
     {"|HEX|", "b", KIND_TEXT, "leat_hex($1)"},
     {"|UNHEX|", "t", KIND_BLOB, "leat_unhex($1)"},
     {"|MD5|", "b", KIND_TEXT, "leat_digest($1, 5)"},

@@ -214,6 +214,11 @@ static struct expression aggregate(struct translator *translator, const char *na
     const char *distinct = is_distinct ? "DISTINCT " : "";
     if (word_in(name, "|SUM|AVG|"))
         return total(translator, as_number(translator, argument), word_in(name, "|SUM|"), distinct);
+    if (!is_count && is_zoned(translator, &argument.type))
+        return as_read(translator,
+                       (struct expression){format(parser, "%s(%s)%s", name,
+                                                  as_utc(translator, argument), window(translator)),
+                                           .type = argument.type});
     const char *sql = format(parser, "%s(%s%s)%s", name, distinct, collated(translator, argument),
                              window(translator));
     return (struct expression){sql, .type = is_count ? (struct type){.kind = KIND_INTEGER}

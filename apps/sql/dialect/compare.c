@@ -86,7 +86,7 @@ static const char *side(struct translator *translator, struct expression mine,
     if (kind == KIND_NULL || other_kind == KIND_NULL)
         return mine.sql;
     if (kind_is_temporal(kind) || kind_is_temporal(other_kind))
-        return temporal_side(translator, mine, other.type);
+        return temporal_side(translator, as_unmarked(translator, mine), other.type);
     if (kind_is_number(kind) || kind_is_number(other_kind))
         return number_side(translator, mine, other);
     if (kind == KIND_BLOB || other_kind == KIND_BLOB)
@@ -127,10 +127,10 @@ static struct expression without_json(struct translator *translator, struct expr
 }
 
 /* A TIMESTAMP with an index is compared in UTC, so that the index can be used. */
-static bool compares_in_utc(struct expression mine, struct expression other)
+static bool compares_in_utc(struct expression mine)
 {
     return mine.stored && type_is(&mine.type, FIELD_TIMESTAMP) && mine.column &&
-           (other.stored || !type_is(&other.type, FIELD_TIMESTAMP)) &&
+
            column_is_indexed(mine.source->table, mine.column);
 }
 
@@ -153,7 +153,7 @@ static struct pair pair_of(struct translator *translator, struct expression left
     right = as_weaker(translator, right, left.type);
     if (left.type.is_json || right.type.is_json)
         return json_pair(translator, left, right);
-    if (compares_in_utc(left, right) || compares_in_utc(right, left))
+    if (compares_in_utc(left) || compares_in_utc(right))
         return (struct pair){as_utc(translator, left), as_utc(translator, right)};
     struct pair pair = {side(translator, left, right), side(translator, right, left)};
     if (kind_has_collation(left.type.kind) &&
@@ -176,29 +176,6 @@ static struct pair pair_of(struct translator *translator, struct expression left
     return pair;
 }
 
-static struct expression compare_exactly(struct translator *translator, const char *symbol,
-                                         struct expression left, struct expression right)
-{
-    struct pair pair = pair_of(translator, left, right);
-    return (struct expression){
-        format(translator->parser, "(%s %s %s)", pair.left, symbol, pair.right),
-        .type = {KIND_INTEGER, .length = 1}};
-}
-
-/* MySQL compares two exact numbers as they are shown, but not in a list, BETWEEN or CASE. */
-struct expression as_compared(struct translator *translator, struct expression mine,
-                              struct expression other)
-{
-    if (!mine.items || mine.item_count != other.item_count)
-        return other.type.kind > KIND_DECIMAL ? mine : as_shown(translator, mine);
-    struct expression *items =
-        parser_allocate(translator->parser, mine.item_count * sizeof(*items));
-    for (unsigned i = 0; i < mine.item_count; i++)
-        items[i] = as_compared(translator, mine.items[i], other.items[i]);
-    mine.items = items;
-    return mine;
-}
-
 struct expression expression_compare(struct translator *translator, const char *symbol,
                                      struct expression left, struct expression right)
 {
@@ -207,8 +184,10 @@ struct expression expression_compare(struct translator *translator, const char *
         *PARSER_APPEND(translator->parser, scope->equated, scope->equated_count) = left;
         *PARSER_APPEND(translator->parser, scope->equated, scope->equated_count) = right;
     }
-    return compare_exactly(translator, symbol, as_compared(translator, left, right),
-                           as_compared(translator, right, left));
+    struct pair pair = pair_of(translator, left, right);
+    return (struct expression){
+        format(translator->parser, "(%s %s %s)", pair.left, symbol, pair.right),
+        .type = {KIND_INTEGER, .length = 1}};
 }
 
 const char *compare_between(struct translator *translator, struct expression subject,
@@ -298,8 +277,7 @@ const char *compare_query(struct translator *translator, struct expression left,
         struct expression item = {format(parser, "leat_%u_%u", number, i),
                                   .type = result->columns[i].type};
         struct expression subject = left.items ? left.items[i] : left;
-        struct pair pair = pair_of(translator, as_compared(translator, subject, item),
-                                   as_compared(translator, item, subject));
+        struct pair pair = pair_of(translator, subject, item);
         if (count == 1 && needs_trimming(subject.type, item.type))
             pair.right = format(parser, "rtrim(%s)", pair.right);
         is_converted |= pair.right != item.sql;

@@ -202,7 +202,7 @@ struct expression as_temporal(struct translator *translator, struct expression e
 {
     enum kind from = expression.type.kind;
     if (from == kind)
-        return expression;
+        return as_unmarked(translator, expression);
     if (from == KIND_TIME) /* of today */
         expression.sql = format(
             translator->parser, "leat_add_time(substr(%s, 1, 10), leat_clock_micros(%s), 0, 1)",
@@ -307,6 +307,8 @@ const char *as_type(struct translator *translator, struct expression expression,
 {
     struct parser *parser = translator->parser;
     refuse_row(translator, expression);
+    if (type.kind == KIND_DATETIME && !type_is(&type, FIELD_TIMESTAMP))
+        expression = as_unmarked(translator, expression);
     if (type.is_json)
         return as_json_document(translator, expression).sql;
     if (type.kind == KIND_TEXT)

@@ -52,12 +52,15 @@ static struct expression unary(struct translator *translator)
     } else if (take(parser, "INTERVAL")) {
         result = leading_interval(translator);
     } else if (take(parser, "~")) {
-        result = expression_arithmetic(translator, "^", unary(translator),
-                                       expression_of("(-1)", KIND_INTEGER));
+        result = unary(translator);
+        if (result.type.kind == KIND_BLOB && !result.is_hex)
+            parser_refuse(parser, "bit operations on binary strings");
+        result =
+            expression_arithmetic(translator, "^", result, expression_of("(-1)", KIND_INTEGER));
     } else {
         result = expression_primary(translator);
     }
-    if (result.column && (peek(parser, "->") || peek(parser, "->>"))) {
+    if ((result.column || result.stored) && (peek(parser, "->") || peek(parser, "->>"))) {
         bool unquotes = token_is(parser->token++, "->>");
         struct expression arguments[] = {result, expression_primary(translator)};
         result = expression_builtin(translator, "JSON_EXTRACT", arguments, 2);
@@ -137,14 +140,9 @@ static const char *in(struct translator *translator, struct expression left)
     expect(parser, "(");
     if (peek_whole_query(parser))
         return with_query(translator, left, NULL, false);
-    struct expression first = translate_expression(translator);
-    if (peek(parser, ")")) { /* one item is compared as by `=` */
-        list.subject = as_compared(translator, left, first);
-        first = as_compared(translator, first, left);
-    }
-    in_list_add(translator, &list, first);
-    while (take(parser, ","))
+    do
         in_list_add(translator, &list, translate_expression(translator));
+    while (take(parser, ","));
     expect(parser, ")");
     return in_list_print(translator, &list);
 }

@@ -141,6 +141,10 @@ static struct expression expand(struct translator *translator, const struct json
 static struct expression is_valid(struct translator *translator, struct expression value)
 {
     const char *sql = value.stored ? value.stored : text_of(translator, value);
+    /* A CHECK keeps SQLite's function, which gateways of format 2 have too. It takes a few more
+     * texts. */
+    if (!translator->is_check && kind_has_collation(value.type.kind) && !value.type.is_json)
+        return expression_condition(format(translator->parser, "leat_doc_valid(%s)", sql));
     refuse_volatile(translator, sql);
     return expression_condition(format(translator->parser,
                                        kind_has_collation(value.type.kind)

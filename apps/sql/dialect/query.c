@@ -222,8 +222,8 @@ static const char *sort_term(struct translator *translator, bool is_order)
         return as_digits(translator, term);
     if (is_order && term.type.is_json)
         return format(parser, "%s COLLATE leat_doc_order", term.sql);
-    if (term.stored && type_is(&term.type, FIELD_TIMESTAMP))
-        return term.stored;
+    if (is_zoned(translator, &term.type))
+        return as_utc(translator, term);
     struct expression shown = as_shown(translator, term);
     if (column && shown.sql == term.sql)
         return format(parser, "%u", position + 1);

@@ -3,6 +3,9 @@
  * The columns whose values differ between a row and an expression. A row has a TIMESTAMP in UTC,
  * and an expression in the session's time zone. A row has JSON as any valid text, and an
  * expression in normal form.
+ *
+ * When clocks go back, an hour comes twice. A local TIMESTAMP of the second one ends in a space,
+ * its *mark*, so that it stays distinct and converts back to the same moment.
  */
 #include <stdio.h>
 
@@ -30,7 +33,10 @@ bool is_zoned(struct translator *translator, const struct type *type)
 struct expression as_local(struct translator *translator, struct expression utc)
 {
     if (translate_zone(translator)) {
-        utc.sql = format(translator->parser, "leat_local(%s, %L)", utc.sql, translator->zone);
+        utc.sql = format(translator->parser,
+                         type_is(&utc.type, FIELD_TIMESTAMP) ? "leat_local(%s, %L)"
+                                                             : "rtrim(leat_local(%s, %L))",
+                         utc.sql, translator->zone);
         utc.constant = NULL;
     }
     return utc;
@@ -41,10 +47,18 @@ const char *as_utc(struct translator *translator, struct expression local)
     const char *zone = translate_zone(translator);
     if (is_zoned(translator, &local.type) && local.stored)
         return local.stored;
-    const char *sql = as_temporal(translator, local, KIND_DATETIME).sql;
-    if (is_zoned(translator, &local.type))
-        sql = format(translator->parser, "leat_unambiguous(%s, %L)", sql, zone);
+    const char *sql = local.type.kind == KIND_DATETIME
+                          ? local.sql
+                          : as_temporal(translator, local, KIND_DATETIME).sql;
     return zone ? format(translator->parser, "leat_utc(%s, %L)", sql, zone) : sql;
+}
+
+struct expression as_unmarked(struct translator *translator, struct expression value)
+{
+    if (!is_zoned(translator, &value.type))
+        return value;
+    return (struct expression){format(translator->parser, "rtrim(%s)", value.sql),
+                               .type = {KIND_DATETIME, .scale = value.type.scale}};
 }
 
 struct expression as_read(struct translator *translator, struct expression value)

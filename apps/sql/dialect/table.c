@@ -158,6 +158,8 @@ static void parse_parts(struct parser *parser, struct key *key)
 {
     expect(parser, "(");
     do {
+        if (peek(parser, "("))
+            parser_refuse(parser, "indexes of expressions");
         struct key_part part = {.column = expect_name(parser)};
         if (take(parser, "(")) {
             part.prefix = (unsigned)expect_number(parser, 0xffff);

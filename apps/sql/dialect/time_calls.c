@@ -4,6 +4,8 @@
  */
 #include "dialect/translate.h"
 
+#define UNIX_END "32536771200000000" /* microseconds; from then on, UNIX_TIMESTAMP is 0 */
+
 struct unit {
     const char *name;
     unsigned months;
@@ -64,6 +66,8 @@ struct expression expression_interval(struct translator *translator, struct expr
     struct parser *parser = translator->parser;
     struct unit unit = *parse_unit(parser);
     unsigned scale = unit.micros == 1 ? 6 : 0;
+    if (date.type.is_json)
+        date = expression_builtin(translator, "JSON_UNQUOTE", &date, 1);
     bool keeps_date = unit.micros % MICROS_PER_DAY == 0;
     const char *count = as_integer(translator, amount).sql;
     if (unit.micros == MICROS_PER_SECOND && amount.type.kind != KIND_INTEGER) {
@@ -121,11 +125,12 @@ bool expression_time_call(struct translator *translator, const struct arguments 
         struct expression time = as_temporal(
             translator, call->count ? call->items[0] : expression_now(translator, KIND_DATETIME, 0),
             KIND_DATETIME);
-        *ret_expression =
-            micros_as_seconds(translator,
-                              format(parser, "leat_micros(max(%s, '1970-01-01'))",
-                                     call->count ? as_utc(translator, time) : time.sql),
-                              time.type.scale);
+        *ret_expression = micros_as_seconds(
+            translator,
+            format(parser,
+                   "(min(leat_micros(max(%s, '1970-01-01')), " UNIX_END ") %s " UNIX_END ")",
+                   call->count ? as_utc(translator, call->items[0]) : time.sql, "%"),
+            time.type.scale);
     } else if (call->count == 1 && word_in(call->name, "|TIME_TO_SEC|")) {
         struct expression time = as_temporal(translator, call->items[0], KIND_TIME);
         *ret_expression =

@@ -247,9 +247,6 @@ struct branch {
     struct expression test, result; /* without a test: ELSE */
 };
 
-/* One side of a comparison of two values or rows. */
-struct expression as_compared(struct translator *translator, struct expression mine,
-                              struct expression other);
 struct expression expression_compare(struct translator *translator, const char *symbol,
                                      struct expression left, struct expression right);
 const char *compare_between(struct translator *translator, struct expression subject,
@@ -302,6 +299,8 @@ const char *translate_zone(struct translator *translator);
 bool is_zoned(struct translator *translator, const struct type *type);
 struct expression as_local(struct translator *translator, struct expression utc);
 const char *as_utc(struct translator *translator, struct expression local);
+/* A TIMESTAMP as a plain DATETIME, without its mark. Other values stay. */
+struct expression as_unmarked(struct translator *translator, struct expression value);
 /* Converts a value as a row has it. */
 struct expression as_read(struct translator *translator, struct expression value);
 bool column_is_indexed(const struct table *table, const struct column *column);

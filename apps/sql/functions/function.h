@@ -10,8 +10,9 @@
 #include "dialect/temporal.h"
 #include "replica/engine.h"
 
-#define ARGUMENTS_MAX 100
-#define NULL_VALUE    ((struct value){.type = VALUE_NULL})
+#define ARGUMENTS_MAX    100
+#define UNIX_SECONDS_MAX 32536771199 /* 3001-01-18 23:59:59 */
+#define NULL_VALUE       ((struct value){.type = VALUE_NULL})
 
 struct sqlite3_context;
 

@@ -36,6 +36,14 @@ static struct value run_stored(const struct call *call)
     return normalized(call, JSON_STORED);
 }
 
+static struct value run_valid(const struct call *call)
+{
+    bool is_valid = json_normalize(call, json_of(call->arguments), JSON_INPUT, call->scratch);
+    if (call->engine->fault.code == ER_JSON)
+        call->engine->fault.code = 0;
+    return value_integer(is_valid);
+}
+
 /* Of a double or a text. */
 static struct value run_quote(const struct call *call)
 {
@@ -94,7 +102,8 @@ static struct value run_number(const struct call *call)
     }
     digits_of(call->arguments, &digits);
     if (is_integer(json))
-        return call->arguments[0];
+        return wide_fits(digits_wide(&digits), false) ? value_integer((int64_t)digits_wide(&digits))
+                                                      : call->arguments[0];
     return digits.count > DBL_DECIMAL_DIG ? digits_key(&digits, call_room(call))
                                           : checked_real(call, digits_real(&digits));
 }
@@ -233,11 +242,14 @@ static bool wants_all(const struct call *call)
 static struct value run_has_path(const struct call *call)
 {
     struct json_matches matches = {0};
+    if (call->arguments[0].type == VALUE_NULL || call->arguments[1].type == VALUE_NULL)
+        return NULL_VALUE;
     bool is_all = wants_all(call), has = is_all;
-    for (int i = 2; i < call->count && has == is_all; i++)
+    int i = 2;
+    for (; i < call->count && has == is_all && call->arguments[i].type != VALUE_NULL; i++)
         has = json_find(call, json_of(call->arguments), &call->arguments[i], &matches).at != NULL;
     json_matches_release(&matches);
-    return value_integer(has);
+    return i < call->count && has == is_all ? NULL_VALUE : value_integer(has);
 }
 
 /* ---- searching ---- */
@@ -308,14 +320,25 @@ static struct value run_overlaps(const struct call *call)
 }
 
 const struct function json_read_functions[] = {
-    {"leat_doc_parse", 1, PURE, run_parse},          {"leat_doc_built", 1, PURE, run_built},
-    {"leat_doc_stored", 1, PURE, run_stored},        {"leat_doc_quote", 1, PURE, run_quote},
-    {"leat_doc_key", 1, PURE | TAKES_NULL, run_key}, {"leat_doc_unquote", 1, PURE, run_unquote},
-    {"leat_doc_number", 1, PURE, run_number},        {"leat_doc_type", 1, PURE, run_type},
-    {"leat_doc_depth", 1, PURE, run_depth},          {"leat_doc_length", 1, PURE, run_length},
-    {"leat_doc_pretty", 1, PURE, run_pretty},        {"leat_doc_keys", 1, PURE, run_keys},
-    {"leat_doc_extract", -1, PURE, run_extract},     {"leat_doc_at", 2, PURE, run_at},
-    {"leat_doc_value", 2, PURE, run_value},          {"leat_doc_has_path", -1, PURE, run_has_path},
-    {"leat_doc_contains", 2, PURE, run_contains},    {"leat_doc_member", 2, PURE, run_member},
-    {"leat_doc_overlaps", 2, PURE, run_overlaps},    {0},
+    {"leat_doc_parse", 1, PURE, run_parse},
+    {"leat_doc_built", 1, PURE, run_built},
+    {"leat_doc_stored", 1, PURE, run_stored},
+    {"leat_doc_valid", 1, PURE, run_valid},
+    {"leat_doc_quote", 1, PURE, run_quote},
+    {"leat_doc_key", 1, PURE | TAKES_NULL, run_key},
+    {"leat_doc_unquote", 1, PURE, run_unquote},
+    {"leat_doc_number", 1, PURE, run_number},
+    {"leat_doc_type", 1, PURE, run_type},
+    {"leat_doc_depth", 1, PURE, run_depth},
+    {"leat_doc_length", 1, PURE, run_length},
+    {"leat_doc_pretty", 1, PURE, run_pretty},
+    {"leat_doc_keys", 1, PURE, run_keys},
+    {"leat_doc_extract", -1, PURE, run_extract},
+    {"leat_doc_at", 2, PURE, run_at},
+    {"leat_doc_value", 2, PURE, run_value},
+    {"leat_doc_has_path", -1, PURE | TAKES_NULL, run_has_path},
+    {"leat_doc_contains", 2, PURE, run_contains},
+    {"leat_doc_member", 2, PURE, run_member},
+    {"leat_doc_overlaps", 2, PURE, run_overlaps},
+    {0},
 };

@@ -321,8 +321,8 @@ bool json_normalize(const struct call *call, struct json text, enum json_source 
     bool is_valid = read_value(&reader, 0);
     skip_spaces(&reader.text);
     gateway_buffer_release(&reader.members);
-    /* SQLite's json_valid stops at a zero byte. */
-    is_valid &= reader.text.at == text.end || (source == JSON_STORED && !*reader.text.at);
+    /* MySQL and SQLite stop at a zero byte. */
+    is_valid &= reader.text.at == text.end || !*reader.text.at;
     if (!is_valid && !call->engine->fault.code)
         fault_set(&call->engine->fault, ER_JSON, "Invalid JSON text at position %td",
                   reader.text.at - text.at);

@@ -246,7 +246,7 @@ static struct value run_pad(const struct call *call)
     if (missing <= 0)
         return slice(text, 0, skip(text, 0, wanted));
     if (unit == 0)
-        return NULL_VALUE;
+        return slice(text, 0, 0);
     if ((uint64_t)wanted > settings.packet_bytes)
         return too_large(call);
     buffer_add(call->scratch, text->bytes, is_left ? 0 : text->length);

@@ -88,8 +88,9 @@ static struct value run_clock_micros(const struct call *call)
 static struct value run_from_micros(const struct call *call)
 {
     int64_t micros = call->arguments->integer;
-    return micros < 0 || micros > MICROS_MAX ? NULL_VALUE
-                                             : temporal_of(call, KIND_DATETIME, micros);
+    return micros < 0 || micros / MICROS_PER_SECOND > UNIX_SECONDS_MAX
+               ? NULL_VALUE
+               : temporal_of(call, KIND_DATETIME, micros);
 }
 
 static struct value run_round_time(const struct call *call)

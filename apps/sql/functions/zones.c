@@ -7,8 +7,7 @@
 #include "common/zone.h"
 #include "functions/function.h"
 
-#define CONVERTED_SECONDS_MAX 32536771199 /* of CONVERT_TZ: 3001-01-18 23:59:59 */
-#define OFFSET_BYTES          6u          /* +hh:mm */
+#define OFFSET_BYTES 6u /* +hh:mm */
 
 /* A moment with the fraction of its second set aside. */
 struct moment {
@@ -51,50 +50,38 @@ static struct value run_convert(const struct call *call)
     if (!find_zone(call, call->arguments[1], &from) || !find_zone(call, call->arguments[2], &to) ||
         !parse_moment(call->arguments[0], 1, &moment))
         return NULL_VALUE;
-    zone_to_utc(from, moment.seconds, &moment.seconds);
-    if (moment.seconds < 1 || moment.seconds > CONVERTED_SECONDS_MAX)
+    zone_to_utc(from, moment.seconds, false, &moment.seconds);
+    if (moment.seconds < 1 || moment.seconds > UNIX_SECONDS_MAX)
         return call->arguments[0];
     moment.seconds = zone_to_local(to, moment.seconds);
     return print_moment(call, moment);
 }
 
 /* The next functions take a time and a zone, and pass on what is no time, such as a zero date. */
-static struct value shift(const struct call *call, bool to_local)
+static struct value run_local(const struct call *call)
 {
     struct zone zone;
     struct moment moment;
+    int64_t first;
     if (!find_zone(call, call->arguments[1], &zone) ||
         !parse_moment(call->arguments[0], 1, &moment))
         return call->arguments[0];
-    if (to_local)
-        moment.seconds = zone_to_local(zone, moment.seconds);
-    else
-        zone_to_utc(zone, moment.seconds, &moment.seconds);
-    return print_moment(call, moment);
-}
-
-static struct value run_local(const struct call *call)
-{
-    return shift(call, true);
+    struct moment local = {zone_to_local(zone, moment.seconds), moment.micros};
+    struct value text = print_moment(call, local);
+    if (zone_to_utc(zone, local.seconds, false, &first) > 1 && first != moment.seconds)
+        call->scratch->bytes[text.length++] = ' '; /* clocks change only in years that print */
+    return text;
 }
 
 static struct value run_utc(const struct call *call)
 {
-    return shift(call, false);
-}
-
-/* For a TIMESTAMP that has passed through local time on its way to another column. */
-static struct value run_unambiguous(const struct call *call)
-{
+    struct value text = call->arguments[0];
     struct zone zone;
     struct moment moment;
-    if (find_zone(call, call->arguments[1], &zone) &&
-        parse_moment(call->arguments[0], 1, &moment) &&
-        zone_to_utc(zone, moment.seconds, &moment.seconds) > 1)
-        return call_fail(call, ER_UNSUPPORTED,
-                         "leat-sql does not support this use of a TIMESTAMP in an hour that the "
-                         "time zone repeats: SET time_zone = 'UTC' first");
-    return call->arguments[0];
+    if (!find_zone(call, call->arguments[1], &zone) || !parse_moment(text, 1, &moment))
+        return text;
+    zone_to_utc(zone, moment.seconds, text.bytes[text.length - 1] == ' ', &moment.seconds);
+    return print_moment(call, moment);
 }
 
 /* A value for a TIMESTAMP column, whose scale is the third argument. It may end in an offset. */
@@ -111,7 +98,7 @@ static struct value run_timestamp(const struct call *call)
     if (zone_find(name, &zone, &call->engine->fault) ||
         !parse_moment(text, scale_unit((unsigned)call->arguments[2].integer), &moment))
         return text;
-    if (zone_to_utc(zone, moment.seconds, &moment.seconds) == 0)
+    if (zone_to_utc(zone, moment.seconds, false, &moment.seconds) == 0)
         return call_fail(call, ER_TEMPORAL, "Incorrect timestamp value: the time zone skips it");
     return print_moment(call, moment);
 }
@@ -120,7 +107,7 @@ const struct function zone_functions[] = {
     {"leat_convert_zone", 3, PURE, run_convert},
     {"leat_local", 2, PURE, run_local},
     {"leat_utc", 2, PURE, run_utc},
-    {"leat_unambiguous", 2, PURE, run_unambiguous},
+
     {"leat_timestamp", 3, PURE, run_timestamp},
     {0},
 };

@@ -191,6 +191,8 @@ class Expressions:
                       f"{own} {symbol} {own} COLLATE {self.charset}_bin", f"{own} REGEXP '^[a-e]+ ?$'"]
         if kind == "integer":
             forms.append(f"{own} {symbol} {self.literal(self.pick('12', '1.50', '-3', '0'))}")
+        if kind == "exact":  # a quotient has more digits than it shows
+            forms.append(f"{{integer}} % 3 / 3 {symbol} 0.3333")
         if kind == "date":
             forms.append(f"{own} {symbol} {{datetime}}")
         return f"({self.fill(self.pick(*forms), depth - 1)})"
