@@ -9,6 +9,8 @@ foreach name, suite : {'sql': [], 'sql_formats': [], 'sql_restore': ['slow'], 's
 endforeach
 test('apps sql, slow', python, args: files('test_sql.py'), depends: [apps_depends, leat_sql],
   env: apps_env + {'LEAT_TEST_STAGE': 'slow'}, protocol: 'tap', timeout: 900, suite: ['apps', 'unsanitized', 'slow'])
+test('apps sql_django', python, args: files('test_sql_django.py'), depends: [apps_depends, leat_sql],
+  env: apps_env, protocol: 'tap', timeout: 1800, priority: 5, suite: ['apps', 'unsanitized', 'slow'])
 test('apps sql_compare', python, args: files('compare.py'), depends: [apps_depends, leat_sql],
   env: apps_env, protocol: 'tap', timeout: 900, priority: 5, suite: ['apps', 'unsanitized'])
 if get_option('b_sanitize') != 'none'
