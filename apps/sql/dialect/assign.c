@@ -24,7 +24,9 @@ const char *store_prepare(struct translator *translator, const struct column *co
                           struct expression value)
 {
     enum kind kind = column->type.kind, from = value.type.kind;
-    if (column->generated && !translator->is_check)
+    /* mariadb-dump sets NO_AUTO_VALUE_ON_ZERO, and gives values for generated columns too. */
+    bool is_dump = translator->is_insert && translator->keeps_zero;
+    if (column->generated && !translator->is_check && !is_dump)
         parser_fail(translator->parser, ER_GENERATED_VALUE,
                     "The value specified for generated column '%s' is not allowed.", column->name);
     if (type_is(&column->type, FIELD_BIT) && from == KIND_BLOB)

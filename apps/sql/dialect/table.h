@@ -146,7 +146,7 @@ const char *show_expression(struct parser *parser, const struct table *table, co
 /* The column has a `fallback`. `is_quoted`: for SHOW CREATE TABLE, not information_schema. */
 const char *show_default(struct parser *parser, const struct column *column, bool is_quoted);
 
-/* ---- table_print.c ---- */
+/* ---- table_print.c and table_index.c ---- */
 
 const char *type_print(struct parser *parser, const struct type *type);
 /* As MySQL shows it: without a display width. */

@@ -72,6 +72,15 @@ static void insert_key(struct parser *parser, struct table *table, unsigned posi
 }
 
 /* Loading a definition must not change which indexes SQLite is taken to have. */
+static void drop_covered(const struct parser *parser, struct table *table)
+{
+    for (unsigned i = table->key_count; i-- > 0;) {
+        struct key *key = &table->keys[i];
+        if (key->is_implicit && (key->owner || !parser->reads_stored) && has_cover(table, key))
+            key_remove(table, key);
+    }
+}
+
 static void index_foreign_keys(struct parser *parser, struct table *table)
 {
     for (unsigned i = 0; i < table->key_count; i++) {
@@ -90,11 +99,7 @@ static void index_foreign_keys(struct parser *parser, struct table *table)
             index.owner = foreign->name;
         insert_key(parser, table, i, index);
     }
-    for (unsigned i = table->key_count; i-- > 0;) {
-        struct key *key = &table->keys[i];
-        if (key->is_implicit && (key->owner || !parser->reads_stored) && has_cover(table, key))
-            key_remove(table, key);
-    }
+    drop_covered(parser, table);
 }
 
 /* ---- columns ---- */
@@ -142,6 +147,7 @@ void table_finish(struct parser *parser, struct table *table)
         parser_refuse(parser, "a table without columns");
     for (unsigned i = 0; i < table->column_count; i++)
         table->columns[i].is_key = false;
+    drop_covered(parser, table); /* which frees their names */
     for (struct key *key = table->keys; key && key < table->keys + table->key_count; key++) {
         for (unsigned i = 0; i < key->part_count; i++) {
             struct column *column = table_column(table, key->parts[i].column);

@@ -42,7 +42,7 @@ static bool is_keyword(const struct token *first, const struct token *token)
     if (token - first >= 2 && word_in(token[-2].text, "|EXTRACT|TIMESTAMPADD|TIMESTAMPDIFF|"))
         return true;
     return token > first && (token[-1].kind > TOKEN_SYMBOL || token_is_name(token - 1) ||
-                             word_in(token[-1].text, "|)|AS|NULL|"));
+                             word_in(token[-1].text, "|)|AS|NULL|TRUE|FALSE|"));
 }
 
 /* MySQL quotes every column, and tools rely on that to find them. */
@@ -73,13 +73,17 @@ static struct value default_literal(struct parser *parser, const struct column *
 {
     struct translator translator = {.parser = parser};
     const struct token *saved = parser->token;
-    struct expression literal;
+    struct expression literal = {0};
     char room[SCALAR_TEXT_BYTES];
     parser_scan(parser, column->fallback, strlen(column->fallback));
     take(parser, "+");
-    if (!expression_literal(&translator, &literal))
+    if (peek_any(parser, "|TRUE|FALSE|"))
         literal = expression_inline(parser, value_integer(peek(parser, "TRUE")));
+    else
+        expression_literal(&translator, &literal);
     parser->token = saved;
+    if (!literal.constant)
+        return value_text(NULL);
     struct value value = *literal.constant;
     if (literal.type.kind == KIND_BLOB) {
         bool is_bytes = column->type.kind == KIND_BLOB || type_is(&column->type, FIELD_BIT);

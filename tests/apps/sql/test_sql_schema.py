@@ -3,7 +3,7 @@
 """Definitions, generated columns, zero dates and temporary tables of leat-sql."""
 import sys
 
-from clients import HERE, connect, equal, error_of, new_database, rows
+from clients import HERE, connect, equal, error_of, mariadb, new_database, rows, run
 from gateways import Gateway, check, run_gateway_tests, start_gateways
 from oracle import Client
 from test_sql import outcome
@@ -27,6 +27,13 @@ def statements(cluster):
     db = new_database(gateway)
     run_script(connect(gateway, conv={}, use_unicode=False))
     equal(rows(db, "PRAGMA integrity_check"), [("ok",)])
+
+    def dump():
+        return run("mariadb-dump", "--no-defaults", "-h127.0.0.1", f"-P{gateway.port}", "-uroot", "--hex-blob",
+                   "--skip-comments", "db")
+    first = dump()
+    mariadb(gateway, first, "db")
+    equal(dump(), first)
 
 
 def temporary_tables(cluster):
@@ -53,6 +60,6 @@ def temporary_tables(cluster):
 
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([
-        ("the statements of schema.txt give their results", statements, {"count": 1}),
+        ("the statements of schema.txt give their results, and a dump restores them", statements, {"count": 1}),
         ("temporary tables are private and bounded, and follow a lost commit", temporary_tables, {"count": 1}),
     ]))
