@@ -92,7 +92,7 @@ TEST_INPUTS = {
     "bench *": ("bench/", "tests/bench/", "tools/cli/cluster/"),
     # Other people's clients and servers test a gateway's protocol, not the engine.
     **{f"apps sql_{name}": ("apps/sql/", "apps/gateway/", "tests/apps/sql/")
-       for name in ("drivers", "exporter", "tools", "mariadb", "django")},
+       for name in ("drivers", "alchemy", "wordpress", "exporter", "tools", "mariadb", "django")},
     **{f"apps kv_{name}": ("apps/kv/", "apps/gateway/", "tests/apps/kv_clients/") for name in ("libraries", "oracle")},
     **{f"apps kafka {name}": ("apps/kafka/", "apps/gateway/", "tests/apps/kafka/") for name in ("clients", "suites")},
     "bindings *": (*NODES, "bindings/", "tests/bindings/", *(f"docs/{name}.md" for name in BINDINGS)),

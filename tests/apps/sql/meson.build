@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 foreach name, suite : {'sql': [], 'sql_formats': [], 'sql_restore': ['slow'], 'sql_drivers': ['slow'],
                        'sql_waits': [], 'sql_plans': [], 'sql_exporter': ['slow'],
-                       'sql_schema': [],
+                       'sql_schema': [], 'sql_alchemy': ['slow'], 'sql_wordpress': ['slow'],
                        'sql_faults': ['slow'], 'sql_tools': ['slow'], 'sql_mariadb': ['slow'], 'sql_trim': ['slow']}
   test('apps ' + name, python, args: files('test_' + name + '.py'), depends: [apps_depends, leat_sql],
     env: apps_env + {'LEAT_TEST_STAGE': 'short'}, protocol: 'tap', timeout: 900, priority: 5,
