@@ -11,7 +11,7 @@
 #define LIKE_FIRST  KIND_NULL
 #define LIKE_MERGED KIND_ROW
 
-/* Each letter converts one argument. a: none; n: number; r: double; i: integer; t: text or bytes;
+/* Each letter converts one argument. n: number; r: double; i: integer; t: text or bytes;
  * b: the same, for its bytes; u: text, or bytes if another `u` is; s: text; d: datetime; c: time.
  * In `sql`, $1 to $4 are the arguments, and $C is the collation of the arguments `u`.
  * $L is 2 if the first argument is in latin1, and otherwise 0. */
@@ -86,7 +86,6 @@ static const struct function {
     {"|ATAN|ATAN2|", "rr", KIND_REAL, "atan2($1, $2)"},
     {"|DEGREES|", "r", KIND_REAL, "leat_real(degrees($1))"},
     {"|RADIANS|", "r", KIND_REAL, "radians($1)"},
-    {"|ISNULL|", "a", KIND_INTEGER, "($1 IS NULL)"},
     {"|DATE|", "d", KIND_DATE, "substr($1, 1, 10)"},
     {"|TIME|", "c", LIKE_FIRST, "$1"},
     {"|TIMESTAMP|", "d", LIKE_FIRST, "$1"},
@@ -140,7 +139,7 @@ static struct expression convert(struct translator *translator, struct expressio
         return as_temporal(translator, argument, letter == 'd' ? KIND_DATETIME : KIND_TIME);
     if (letter == 'u')
         argument.sql = as_type(translator, argument, merged);
-    if (letter == 'a' || letter == 'u')
+    if (letter == 'u')
         return argument;
     argument = as_text(translator, argument);
     if (letter == 'b')
@@ -195,7 +194,7 @@ static struct expression expand(struct translator *translator, const struct func
     if (kind_is_number(first.kind) && first.kind != KIND_REAL)
         first.length = type_whole_digits(&first) + first.scale;
     first.declared = NULL;
-    if (word_in(call->name, "|ISNULL|REGEXP_LIKE|"))
+    if (word_in(call->name, "|REGEXP_LIKE|"))
         return expression_condition(sql.text);
     return (struct expression){sql.text, .type = function->result == LIKE_FIRST    ? first
                                                  : function->result == LIKE_MERGED ? merged
@@ -316,6 +315,8 @@ static bool irregular_call(struct translator *translator, const struct arguments
     } else if (count == 0 && word_in(name, "|PI|")) {
         *ret_expression =
             (struct expression){"pi()", .type = {KIND_REAL, .scale = 6, .is_fixed = true}};
+    } else if (count == 1 && word_in(name, "|ISNULL|")) {
+        *ret_expression = expression_is_null(translator, items[0]);
     } else if (count == 2 && word_in(name, "|MOD|")) {
         *ret_expression = expression_arithmetic(translator, "%", items[0], items[1]);
     } else if (count == 1 && kind_is_number(items[0].type.kind) && word_in(name, "|HEX|")) {

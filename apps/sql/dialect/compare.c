@@ -190,6 +190,17 @@ struct expression expression_compare(struct translator *translator, const char *
         .type = {KIND_INTEGER, .length = 1}};
 }
 
+struct expression expression_is_null(struct translator *translator, struct expression subject)
+{
+    const char *sql = subject.stored ? subject.stored : subject.sql;
+    struct expression test = expression_condition(format(translator->parser, "(%s IS NULL)", sql));
+    /* In WHERE and its ANDs, MySQL takes a zero date for NULL if the column cannot be NULL. */
+    if (subject.column && subject.column->is_required && kind_is_date(subject.type.kind) &&
+        !type_is(&subject.type, FIELD_TIMESTAMP))
+        test.filter = format(translator->parser, "(%s OR %s < '0001-')", test.sql, sql);
+    return test;
+}
+
 const char *compare_between(struct translator *translator, struct expression subject,
                             struct expression low, struct expression high)
 {

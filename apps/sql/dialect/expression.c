@@ -184,13 +184,8 @@ static struct expression truth_test(struct translator *translator, struct expres
 {
     struct parser *parser = translator->parser;
     const char *negation = take(parser, "NOT") ? "NOT " : "";
-    /* In WHERE and its ANDs, MySQL takes a zero date for NULL if the column cannot be NULL. */
-    if (!negation[0] && subject.column && subject.column->is_required &&
-        kind_is_date(subject.type.kind) && !type_is(&subject.type, FIELD_TIMESTAMP) &&
-        take(parser, "NULL"))
-        return (struct expression){
-            format(parser, "(%s IS NULL)", subject.sql), .type.kind = KIND_INTEGER,
-            .filter = format(parser, "(%s IS NULL OR %s < '0001-')", subject.sql, subject.sql)};
+    if (!negation[0] && take(parser, "NULL"))
+        return expression_is_null(translator, subject);
     if (take_any(parser, "|NULL|UNKNOWN|"))
         return expression_of(format(parser, "(%s IS %sNULL)",
                                     subject.stored ? subject.stored : subject.sql, negation),

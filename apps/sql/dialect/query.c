@@ -398,7 +398,11 @@ static const char *query(struct translator *translator, struct table *result, co
     translator->binds_literals = false;
     translator->query_count++;
     string_add(parser, &sql, "%s", take(parser, "WITH") ? with_clause(translator) : "");
+    bool is_enclosed = peek(parser, "(");
     struct select *select = query_term(translator, outer);
+    int64_t inner_offset = is_enclosed && !peek_any(parser, "|UNION|EXCEPT|INTERSECT|ORDER|LIMIT|")
+                               ? translator->offset
+                               : 0;
     if (name_count && name_count != select->result.column_count)
         parser_fail(parser, ER_VALUE_COUNT, "The list of names does not match the SELECT");
     for (unsigned i = 0; i < name_count; i++)
@@ -430,6 +434,7 @@ static const char *query(struct translator *translator, struct table *result, co
     translator->unlimited_bytes = unlimited_bytes;
     select_check_groups(parser, select);
     string_add(parser, &sql, "%s", translate_limit(translator));
+    translator->offset += inner_offset;
     select_parse_locks(parser, translator->scope);
     *result = select->result;
     translator->scope = outer;

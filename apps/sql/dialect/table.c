@@ -145,7 +145,7 @@ static struct key *add_key(struct parser *parser, struct table *table, enum key_
                  (kind != KEY_PRIMARY && strcasecmp(name, "PRIMARY") == 0)))
         parser_fail(parser, ER_DUPLICATE_KEY_NAME, "Duplicate key name '%s'", name);
     unsigned declared = 0;
-    for (unsigned i = 0; i < table->key_count; i++)
+    for (unsigned i = 0; table->keys && i < table->key_count; i++)
         declared += !table->keys[i].is_implicit;
     if (declared == KEYS_MAX)
         parser_refuse(parser, "more than 128 keys and constraints in a table");

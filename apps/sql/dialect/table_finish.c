@@ -83,7 +83,7 @@ static void drop_covered(const struct parser *parser, struct table *table)
 
 static void index_foreign_keys(struct parser *parser, struct table *table)
 {
-    for (unsigned i = 0; i < table->key_count; i++) {
+    for (unsigned i = 0; table->keys && i < table->key_count; i++) {
         const struct key *foreign = &table->keys[i];
         if (foreign->kind != KEY_FOREIGN || has_cover(table, foreign))
             continue;

@@ -249,6 +249,7 @@ struct branch {
 
 struct expression expression_compare(struct translator *translator, const char *symbol,
                                      struct expression left, struct expression right);
+struct expression expression_is_null(struct translator *translator, struct expression subject);
 const char *compare_between(struct translator *translator, struct expression subject,
                             struct expression low, struct expression high);
 /* Collects the items of an IN list. Those that need the same conversion of the subject share a

@@ -369,6 +369,7 @@ static const char *converted_columns(struct session *session, const struct table
     struct string items = {0};
     for (const struct column *column = table->columns;
          column < table->columns + table->column_count; column++) {
+        session->statement.engine->is_strict |= column->generated != NULL; /* as in INSERT */
         if (column->generated)
             continue;
         string_separate(parser, &items);
