@@ -55,6 +55,8 @@ echo "building leat $version"
 }
 packages=()
 for name in leat-server leat-tools leat-sql leat-kv leat-kafka libleat0 libleat-dev; do packages+=("$work/${name}_"*.deb); done
+shared=$(for package in "${packages[@]}"; do dpkg-deb --fsys-tarfile "$package" | tar t; done | grep -v '/$' | sort | uniq -d)
+[ -z "$shared" ] || { echo "package.sh: two packages have these files: $shared" >&2; exit 1; }
 lintian --allow-root --fail-on error "${packages[@]}"
 # The Ansible role installs what it finds, and needs exactly one version.
 for name in leat-server leat-tools leat-sql leat-kv leat-kafka libleat0 libleat-dev; do rm -f "$out/$name"{,-dbgsym}_*.deb; done
