@@ -40,7 +40,7 @@ foreach name : ['guard', 'cli', 'backup']
   endforeach
 endforeach
 
-test('apps planted bugs', python, args: [files('../sim/planted'), '--scripts', '--no-rebuild', '--jobs', '1'],
+test('apps planted bugs', python, args: [files('../sim/planted'), '--scripts', '--no-rebuild', '--jobs', '3'],
   depends: [kafka_depends, service_adder, leat_sql, tally_depends], env: apps_env, timeout: 900, suite: ['apps', 'unsanitized', 'slow'])
 test('apps in a local cluster', python, args: files('test_local.py'), depends: [apps_depends, leat_kv, leat_kafka, leat_sql],
   env: apps_env, protocol: 'tap', timeout: 300, priority: 5, suite: ['apps', 'unsanitized'])
