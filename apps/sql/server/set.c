@@ -81,6 +81,15 @@ static bool set_isolation(struct session *session, const char *name, const char 
     return true;
 }
 
+static void set_next_isolation(struct session *session, struct value value)
+{
+    struct parser *parser = &session->statement.parser;
+    const char *level =
+        value.type >= VALUE_TEXT ? parser_copy(parser, value.bytes, value.length) : "?";
+    check_value(parser, variables_find_system(parser, "transaction_isolation"), level);
+    session->next_reads_committed = word_in(level, WEAK_ISOLATIONS);
+}
+
 static void set_system(struct session *session, const char *name, struct value value)
 {
     struct parser *parser = &session->statement.parser;
@@ -131,6 +140,7 @@ struct pending {
         const char *name;
         bool is_system;
         struct value value;
+        bool is_for_next; /* an isolation level for one transaction */
     } * items;
     unsigned count;
 };
@@ -140,7 +150,8 @@ static void add(struct parser *parser, struct pending *list, const char *name, b
 {
     if (value.type >= VALUE_TEXT)
         value.bytes = parser_copy(parser, value.bytes, value.length);
-    *PARSER_APPEND(parser, list->items, list->count) = (struct setting){name, is_system, value};
+    *PARSER_APPEND(parser, list->items, list->count) =
+        (struct setting){name, is_system, value, false};
 }
 
 static void set_transaction(struct session *session, struct pending *list, bool is_for_session)
@@ -152,10 +163,8 @@ static void set_transaction(struct session *session, struct pending *list, bool 
             if (!word_in(level, "|SERIALIZABLE|"))
                 level = format(parser, "%s-%s", level, expect_label(parser));
             check_value(parser, variables_find_system(parser, "transaction_isolation"), level);
-            if (is_for_session)
-                add(parser, list, "transaction_isolation", true, value_text(level));
-            else
-                session->next_reads_committed = word_in(level, WEAK_ISOLATIONS);
+            add(parser, list, "transaction_isolation", true, value_text(level));
+            list->items[list->count - 1].is_for_next = !is_for_session;
         } else if (is_for_session && (take(parser, "READ ONLY") || take(parser, "READ WRITE"))) {
             add(parser, list, "transaction_read_only", true,
                 value_integer(token_is(parser->token - 1, "ONLY")));
@@ -183,6 +192,8 @@ static void set_variable(struct session *session, struct pending *list)
     bool is_word = is_system && next->kind == TOKEN_WORD &&
                    !peek_any(parser, "|TRUE|FALSE|NULL|") &&
                    (next[1].kind == TOKEN_END || token_is(next + 1, ","));
+    bool is_for_next =
+        name->kind == TOKEN_SYSTEM_VARIABLE && word_in(name->text, "|TRANSACTION_ISOLATION|");
     if (!is_system)
         add(parser, list, name->text, false, statement_evaluate(session));
     else if (take(parser, "DEFAULT"))
@@ -191,6 +202,7 @@ static void set_variable(struct session *session, struct pending *list)
     else
         add(parser, list, name->text, true,
             is_word ? value_text(expect_label(parser)) : statement_evaluate(session));
+    list->items[list->count - 1].is_for_next = is_for_next;
 }
 
 static void set_names(struct session *session, struct pending *list)
@@ -223,7 +235,9 @@ void variables_set(struct session *session)
     } while (take(parser, ","));
     expect_end(parser);
     for (unsigned i = 0; i < list.count; i++) {
-        if (list.items[i].is_system)
+        if (list.items[i].is_for_next)
+            set_next_isolation(session, list.items[i].value);
+        else if (list.items[i].is_system)
             set_system(session, list.items[i].name, list.items[i].value);
         else
             variables_store(session, list.items[i].name, false, list.items[i].value);

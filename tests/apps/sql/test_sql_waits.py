@@ -106,12 +106,14 @@ def isolation(cluster):
         return has_changed
 
     always, once = (f"SET {scope} TRANSACTION ISOLATION LEVEL READ COMMITTED" for scope in ("SESSION", ""))
+    variable = "SET @@transaction_isolation = 'READ-COMMITTED'"
     equal(reads_committed(always, "BEGIN"), False)
     equal(error_of(rows, other, "ALTER DATABASE db LEAT_ISOLATION = 'weak'"), 1231)
     run(other, "ALTER DATABASE db LEAT_ISOLATION = 'requested'", "ALTER DATABASE COLLATE utf8mb4_bin")
     check("utf8mb4_bin */ /* LEAT_ISOLATION" in rows(other, "SHOW CREATE DATABASE db")[0][1], "the options are hidden")
     for *statements, expected in (
             ("BEGIN", False), (always, "BEGIN", "BEGIN", True), ("BEGIN", always, False), (once, "BEGIN", True),
+            (variable, "BEGIN", True), (variable, "BEGIN", "BEGIN", False),
             (once, "BEGIN", "BEGIN", False), ("SET tx_isolation = 'read-committed', autocommit = 0", True)):
         equal((statements, reads_committed(*statements)), (statements, expected))
     rows(other, "ALTER DATABASE db LEAT_ISOLATION = 'serializable'")
