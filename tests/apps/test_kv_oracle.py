@@ -75,7 +75,7 @@ class Commands:
     ZPOPMAX zset [index]; ZRANGE zset index index [REV] [WITHSCORES|limit]; ZREVRANGE zset index index [WITHSCORES];
     ZRANGE zset bound bound BYSCORE [REV] [limit] [WITHSCORES]; ZRANGEBYSCORE zset bound bound [WITHSCORES] [limit];
     ZREVRANGEBYSCORE zset bound bound [limit] [WITHSCORES|REV]; ZREMRANGEBYRANK zset index index;
-    ZREMRANGEBYSCORE zset bound bound; ZSCAN zset 0 [match]"""
+    ZREMRANGEBYSCORE zset bound bound; ZSCAN zset 0 [match]; SUNIONSTORE|SINTERSTORE|SDIFFSTORE set set.."""
     FORMS += ";" + SETS
     RARE = "FLUSHDB [ASYNC|SYNC|NOW]; FLUSHALL [ASYNC]; SCRIPT FLUSH [SYNC]; EXEC; DISCARD; UNWATCH"
     OUTSIDE = """CLIENT SETNAME key; CLIENT GETNAME; CONFIG GET MAXMEMORY-p*; CONFIG SET MAXMEMORY-POLICY policy;

@@ -50,6 +50,9 @@ def budget_counts_members(client):
     expect([event[1:] for event in client("LEAT.WATCH", "t", revision)[1]],
            [["sadd", "t", None], ["evicted", "t", None]])
     expect(client.info("used_memory"), 0)
+    replies = client.pipeline([("MULTI",), *(("SADD", "s", *range(i, i + 500)) for i in (0, 500)), ("EXEC",)])[-1]
+    expect([*map(code_of, replies), client("SCARD", "s")], [500, "OOM", 500])
+    expect([client("SUNIONSTORE", "s", "none"), client.info("used_memory")], [0, 0])
 
 
 def test_sets(cluster):

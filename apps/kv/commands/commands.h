@@ -148,7 +148,10 @@ enum command_flag {
     X(ZREVRANGE, run_zrange, "zrevrange", 3, ANY, READS)                                           \
     X(ZRANGEBYSCORE, run_zrange, "zrangebyscore", 3, ANY, READS)                                   \
     X(ZREVRANGEBYSCORE, run_zrange, "zrevrangebyscore", 3, ANY, READS)                             \
-    X(ZSCAN, run_sscan, "zscan", 2, ANY, READS)
+    X(ZSCAN, run_sscan, "zscan", 2, ANY, READS)                                                    \
+    X(SUNIONSTORE, run_sstore, "sunionstore", 2, ANY, WRITES | GROWS)                              \
+    X(SINTERSTORE, run_sstore, "sinterstore", 2, ANY, WRITES | GROWS)                              \
+    X(SDIFFSTORE, run_sstore, "sdiffstore", 2, ANY, WRITES | GROWS)
 
 /* CODE_ is pasted at once, because system headers define some of the names. */
 enum code {

@@ -14,7 +14,7 @@
 
 bool draft_open(struct draft *draft, struct call *call)
 {
-    *draft = (struct draft){call, .is_sorted = call->code >= CODE_ZADD};
+    *draft = (struct draft){call, .is_sorted = call->code >= CODE_ZADD && call->code <= CODE_ZSCAN};
     if (!call_value(call, draft->is_sorted ? ENTRY_SORTED : ENTRY_SET, &draft->entry))
         return false;
     if (draft->entry)
@@ -176,10 +176,9 @@ void run_sismember(struct call *call)
     }
 }
 
-/* Applies the command's operation to the result so far and one more set. */
-static void sets_combine(struct draft *result, const struct set *other)
+/* Applies the operation of that command to the result so far and one more set. */
+static void sets_combine(struct draft *result, const struct set *other, enum code code)
 {
-    enum code code = result->call->code;
     const struct set *walked = code == CODE_SUNION ? other : &result->set;
     for (uint32_t rank = set_count(walked); rank-- > 0;) {
         const struct element *element = set_at(walked, BY_HASH, rank);
@@ -192,24 +191,48 @@ static void sets_combine(struct draft *result, const struct set *other)
     }
 }
 
+/* Combines the sets from that argument on. The caller releases the result, also after an error. */
+static bool sets_reduce(struct draft *result, struct call *call, unsigned first, enum code code)
+{
+    struct draft other;
+    struct call each = *call;
+    each.arguments += first;
+    bool is_valid = draft_open(result, &each);
+    result->call = call;
+    draft_change(result, 0);
+    while (is_valid && ++each.arguments < call->arguments + call->count &&
+           (is_valid = draft_open(&other, &each)))
+        sets_combine(result, &other.set, code);
+    call->met_due |= each.met_due;
+    return is_valid;
+}
+
+/* SUNIONSTORE, SINTERSTORE and SDIFFSTORE. */
+void run_sstore(struct call *call)
+{
+    struct draft result;
+    bool is_valid = sets_reduce(&result, call, 1, CODE_SUNION + (call->code - CODE_SUNIONSTORE));
+    uint64_t expiry_ms = set_count(&result.set) == 0; /* one that has passed removes the key */
+    if (is_valid &&
+        call_put(call, call->arguments[0], set_value(&result.set), expiry_ms, ENTRY_SET)) {
+        call->store->undo.added_bytes += result.set.cost;
+        reply_integer(call->reply, set_count(&result.set));
+    }
+    set_release(result.set);
+}
+
 /* Also SUNION, SINTER and SDIFF. */
 void run_smembers(struct call *call)
 {
-    struct draft result, other;
-    struct call each = *call;
-    bool is_valid = draft_open(&result, call);
-    while (is_valid && ++each.arguments < call->arguments + call->count &&
-           (is_valid = draft_open(&other, &each)))
-        sets_combine(&result, &other.set);
-    call->met_due |= each.met_due;
+    struct draft result;
+    bool is_valid = sets_reduce(&result, call, 0, call->code);
     if (is_valid)
         reply_set(call->reply, set_count(&result.set));
     for (uint32_t i = 0; is_valid && i < set_count(&result.set) && !call->reply->is_too_long; i++) {
         reply_bulk(call->reply, element_key(set_at(&result.set, BY_HASH, i)).name);
         store_spend(call->store, SET_STEPS / 4);
     }
-    if (result.is_changed)
-        set_release(result.set);
+    set_release(result.set);
 }
 
 /* The rank at which the next scan begins. Equal hashes stay together. */

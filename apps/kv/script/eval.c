@@ -68,6 +68,18 @@ static bool word_take(lua_State *lua, int index, struct text *ret_word)
     return ret_word->bytes != NULL;
 }
 
+/* A script can store the text, so it names the command only from version 3 on. */
+static const char *unknown_error(struct text name)
+{
+    static char text[96];
+    int shown = running->call->store->head.version < 3 ? 0
+                : name.length < 32                     ? (int)name.length
+                                                       : 32;
+    (void)snprintf(text, sizeof(text), "ERR Unknown Redis command called from script%s%.*s",
+                   shown > 0 ? ": " : "", shown, name.bytes);
+    return text;
+}
+
 /* Returns the error, if the arguments on the stack are no command that the script may run. */
 static const char *order_take(lua_State *lua, struct order *order)
 {
@@ -82,7 +94,7 @@ static const char *order_take(lua_State *lua, struct order *order)
     }
     if (!command_find(words, count, order) ||
         code_version(order->code) > running->call->store->head.version)
-        return "ERR Unknown Redis command called from script";
+        return unknown_error(words[0]);
     const struct command *command = &commands[order->code];
     if (order->count < command->fewest || order->count > command->most)
         return "ERR Wrong number of args calling Redis command from script";

@@ -89,7 +89,9 @@ bool store_has_room(const struct store *store, uint64_t cost, uint32_t flags,
     if ((flags & ENTRY_LOCK) && store->head.version >= 2)
         return keeps_size ||
                kept_bytes + cost <= (budget_bytes > LOCK_BYTES_MIN ? budget_bytes : LOCK_BYTES_MIN);
-    budget_bytes += excess_bytes;
+    /* A set that exceeds the budget alone would evict all keys, and then itself. */
+    if (!(flags & ENTRY_SETS) || cost <= budget_bytes || store->more.policy == POLICY_NOEVICTION)
+        budget_bytes += excess_bytes;
     if (store->more.policy == POLICY_OLDEST && former && (flags & ENTRY_SETS) &&
         (former->flags & ENTRY_PINNED))
         budget_bytes += former_cost; /* a set can be most of the budget, so it must count once */
