@@ -18,7 +18,6 @@ from pathlib import Path
 
 from clients import HERE, cached, connect, equal, new_database, rows, run
 from gateways import PATIENCE, check, run_gateway_tests, start_gateways, wait_for
-from members import run as run_leat
 
 PACKAGES = "wordpress", "wordpress-theme-twentytwentythree"
 PASSWORD = "a long test password"
@@ -78,13 +77,19 @@ class Site:
         return draft["id"]
 
 
+def leads_database(gateway):
+    return any(log["name"] == "sql.db" and log["role"] == "leader" for log in gateway.node.answer()["logs"])
+
+
 def blog(cluster):
-    first, doomed, third = start_gateways(cluster, "sql")
-    new_database(first)
-    site, posts, is_enough = Site(cluster, first), [], threading.Event()
+    gateways = start_gateways(cluster, "sql")
+    new_database(gateways[0])
+    site, posts, is_enough = Site(cluster, gateways[0]), [], threading.Event()
     site.install()
     check("Dashboard" in site.visit("wp-login.php", log="ann", pwd=PASSWORD), "the login failed")
-    run_leat(first.node, "transfer", "--log", "sql.db", "--to", doomed.node.id)
+    doomed = wait_for(lambda: next(filter(leads_database, gateways), None), "the database's leader")
+    first, third = (gateway for gateway in gateways if gateway is not doomed)
+    site.use(first)
 
     def publish():
         while not is_enough.is_set():
