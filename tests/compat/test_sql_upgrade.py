@@ -54,6 +54,26 @@ def side_by_side(cluster):
     equal(rows(db, "SELECT * FROM t"), [(1, Decimal("1.10"))])
 
 
+def old_documents(cluster):
+    node = cluster.start()
+    old = new_database(old_gateway(node, "2d2b54e3"),
+                       "CREATE TABLE t (id SERIAL KEY, j JSON CHECK (j->'$.n' < 10), k JSON UNIQUE)")
+    unusual = ["[" * 500 + "]" * 500, r'"\ud800"', "1e999", "1" * 70]  # MySQL would refuse or round these
+    for text in r'{"caf\u00e9":null,  "n":9}', *unusual:
+        rows(old, "INSERT INTO t (j, k) VALUES (%s, %s)", text, text)
+    new = connect(Gateway(node, "sql").start())
+    equal(rows(new, "SELECT j FROM t WHERE j = k"), [(text,) for text in ('{"n": 9, "café": null}', *unusual)])
+    rows(new, "UPDATE t SET j = k, k = k")
+    for db in old, new:
+        equal(error_of(rows, db, "INSERT INTO t (k) VALUES (%s)", r'{"caf\u00e9":null,  "n":9}'), 1062)
+        equal(error_of(rows, db, "UPDATE t SET j = JSON_SET(j, '$.n', 10) WHERE id = 1"), 3819)
+        equal(rows(db, "PRAGMA integrity_check"), [("ok",)])
+    for text in ('{"b": {"a": 1}, "a": 2}', '{"aa": 1, "b": 2}', '{"a": 1, "a": 2}', r'{"aa": 1, "\t\n": 2}', r'"\/"',
+                 r'"\u0041"', "[1,2]", "[1,  2]", '{"a" : 1}', "1\n"):  # each is nearly in normal form
+        rows(old, "UPDATE t SET j = %s WHERE id = 1", text)
+        equal(rows(new, "SELECT j FROM t WHERE id = 1"), rows(new, "SELECT CAST(%s AS JSON)", text))
+
+
 def third_format(cluster):
     node = cluster.start()
     old, new = old_gateway(node, "2d2b54e3"), Gateway(node, "sql").start()
@@ -134,4 +154,5 @@ if __name__ == "__main__":
         ("a gateway of 0.2.0 refuses a database that was converted", side_by_side),
         ("gateways of 0.3 are replaced one at a time under load", rolling),
         ("a gateway of 0.3 serves what a new one writes in format 2", second_format),
+        ("the JSON of 0.3 stays valid, with its keys and checks", old_documents),
         ("a gateway of 0.3 refuses a database from its first use of format 3", third_format))]))

@@ -27,6 +27,8 @@ enum json_source {
 /* Adds the normal form to `out`, or fails the call and returns false. */
 bool json_normalize(const struct call *call, struct json text, enum json_source source,
                     struct gateway_buffer *out);
+/* A quick test of valid text. In doubt, it returns false. */
+bool json_is_normal(struct json text);
 void json_add_quoted(struct gateway_buffer *out, struct json text);
 void json_add_unquoted(struct gateway_buffer *out, struct json string);
 void json_add_real(struct gateway_buffer *out, double real);

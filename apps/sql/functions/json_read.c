@@ -33,7 +33,8 @@ static struct value run_built(const struct call *call)
 
 static struct value run_stored(const struct call *call)
 {
-    return normalized(call, JSON_STORED);
+    return json_is_normal(json_of(call->arguments)) ? call->arguments[0]
+                                                    : normalized(call, JSON_STORED);
 }
 
 static struct value run_valid(const struct call *call)

@@ -143,6 +143,53 @@ void json_add_real(struct gateway_buffer *out, double real)
         buffer_add(out, ".0", 2);
 }
 
+/* ---- recognizing the normal form ---- */
+
+/* The end of a string, or NULL if it may not be normal. A key becomes *last_key. */
+static const char *skip_normal_string(struct json text, struct json *last_key)
+{
+    const char *at = text.at + 1;
+    bool has_escape = false;
+    for (; at < text.end && *at != '"'; at++) {
+        if (*at != '\\')
+            continue;
+        if (++at == text.end || *at == 'u' || *at == '/')
+            return NULL;
+        has_escape = true;
+    }
+    if (at == text.end)
+        return NULL;
+    if (++at == text.end || *at != ':')
+        return at;
+    size_t length = (size_t)(at - text.at), before = json_bytes(*last_key);
+    if (has_escape || length < before ||
+        (length == before && memcmp(text.at, last_key->at, length) <= 0))
+        return NULL;
+    *last_key = (struct json){text.at, at};
+    return at;
+}
+
+bool json_is_normal(struct json text)
+{
+    struct json last_keys[DEPTH_MAX + 1], *last_key = last_keys; /* of the open objects */
+    *last_key = (struct json){text.at, text.at};
+    while (text.at && text.at < text.end) {
+        if (*text.at == '"') {
+            text.at = skip_normal_string(text, last_key);
+            continue;
+        }
+        uint8_t byte = (uint8_t)*text.at++;
+        if (byte <= ' ' || ((byte == ',' || byte == ':') && !take_text(&text, " ")) ||
+            (byte == '{' && last_key == last_keys + DEPTH_MAX))
+            return false;
+        if (byte == '{')
+            *++last_key = (struct json){text.at, text.at};
+        else if (byte == '}' && last_key > last_keys)
+            last_key--;
+    }
+    return text.at != NULL;
+}
+
 /* ---- parsing ---- */
 
 struct reader {

@@ -153,9 +153,9 @@ class Expressions:
                 "CAST({exact} AS DOUBLE)", f"({self.literal(self.pick('12', '1.50', '-3', '1e2'))} + {{exact}})"]
 
     def text_forms(self):
-        # Within CONCAT, MySQL can overwrite a part of the result of CONCAT_WS. REVERSE copies it.
+        # MySQL's CONCAT can overwrite the text of a TIMESTAMP literal in CONCAT_WS, so that gets a sum.
         return ["CONCAT({text}, {text})", "CONCAT({text}, {exact})",
-                "REVERSE(CONCAT_WS('-', {text}, {datetime}, {text}))",
+                "CONCAT_WS('-', {text}, {datetime} + INTERVAL 0 DAY, {text})",
                 "UPPER({text})", "LOWER({text})", f"LEFT({{text}}, {self.small()})", f"RIGHT({{text}}, {self.small()})",
                 f"SUBSTRING({{text}}, {self.small()}, {self.small()})", "TRIM({text})", "TRIM(LEADING 'a' FROM {text})",
                 f"{self.pick('LPAD', 'RPAD')}({{text}}, {self.small()}, 'é.')", "REPLACE({text}, 'a', 'éé')",

@@ -84,19 +84,20 @@ def passing_on_mysql(cluster):
 
 
 def judge(expected, actual):
-    refused, faults, passed = Counter(), [], 0
+    refused, faults, passed = {}, [], 0
     for name in expected:
         found = actual.get(name) or actual.get(f"setUpClass ({name.rpartition('.')[0]})", [("did not run", "")])
         passed += found == [("passes", "")]
         for outcome, detail in dict.fromkeys(found):
             known = [words for pattern, words in REFUSALS.items() if re.search(pattern, f"{name}: {detail}")]
             if outcome in ("error", "skipped") and known:
-                refused[known[0]] += 1
+                refused[name] = known[0]
             elif outcome != "passes" and name in TWO_WRITERS:
-                refused["one writer"] += 1
+                refused[name] = "one writer"
             elif outcome != "passes":
                 faults.append(f"{name} {outcome}: {detail}")
-    print(f"# {passed} of the {len(expected)} tests that pass on MySQL pass. Refused: {dict(refused)}", flush=True)
+    print(f"# {passed} of the {len(expected)} tests that pass on MySQL pass.")
+    print(f"# Refused: {dict(Counter(refused.values()))}", flush=True)
     check(not faults, "\n".join([f"{len(faults)} faults", *faults]))
     check(len(expected) > 3000 and passed >= 0.98 * len(expected), "too few tests pass")
 
