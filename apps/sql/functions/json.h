@@ -59,6 +59,7 @@ int json_order(struct json left, struct json right);
 struct json_matches {
     struct gateway_buffer found; /* struct json */
     bool has_wildcard;
+    bool has_wrapped; /* an index has met a value that is no array */
     /* Without a wildcard, these describe the last step. */
     enum { JSON_AT_ROOT, JSON_AT_KEY, JSON_AT_INDEX } step;
     struct json parent;

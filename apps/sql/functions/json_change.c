@@ -112,8 +112,7 @@ static void change(const struct call *call, char action, const struct value *pat
         insert_element(&draft, document, found, INT64_MAX, json_of(path + 1));
     else if ((action == 's' || action == 'r') && found.at)
         replace(&draft, document, found, json_of(path + 1));
-    else if (action == 'e' ? json_kind(place.parent) == JSON_ARRAY
-                           : (action == 's' || action == 'i') && !found.at)
+    else if (action == 'e' ? !place.has_wrapped : (action == 's' || action == 'i') && !found.at)
         insert(&draft, document, &place, json_of(path + 1));
     json_matches_release(&place);
     finish(call, &draft);

@@ -113,6 +113,7 @@ static void add_elements(struct search *search, struct json value, const struct 
             last = step->last + (step->last < 0 ? count : 0);
     struct json_cursor child = {.parent = value};
     search->matches->index = first;
+    search->matches->has_wrapped |= !is_array;
     if (!is_array && first <= 0 && last >= 0)
         add_match(search, value);
     for (int64_t i = 0; is_array && i <= last && json_next(&child); i++)

@@ -28,7 +28,7 @@ def path(random, has_wildcards=False, least=0):
             return random.choice(WILDCARDS)
         key = json.dumps(random.choice(KEYS), ensure_ascii=random.random() < 0.5)
         return random.choice([".a", "." + key, *random.sample(INDEXES, 2)])
-    return "'$" + "".join(step() for _ in range(random.choice([least, 1, 1, 1, 2]))).replace("\\", "\\\\") + "'"
+    return "'$" + "".join(step() for _ in range(random.choice([least, 1, 1, 1, 2, 2, 3]))).replace("\\", "\\\\") + "'"
 
 
 def value(random):
