@@ -103,12 +103,25 @@ static void trim_look(unsigned node, const struct node_log *log, uint64_t trim_p
                    (unsigned long)draw.retention_ms);
 }
 
+/* A node dismisses the clients of a copy that it converts (TC1), and an idle one learns that late.
+ */
+static bool node_has_client(unsigned node, const struct leat_uuid *client)
+{
+    for (unsigned i = 0; i < draw.workers; i++) {
+        const struct node_worker *worker = check_workers[node][i];
+        if (worker && clients_find(&worker->clients, client) != NODE_NO_CLIENT)
+            return true;
+    }
+    return false;
+}
+
 /* LEASE: a client that stays attached to a node that the leader reaches keeps its session. */
 static void close_look(unsigned node, const struct node_log *log, const struct leat_uuid *client)
 {
     unsigned home;
     uint64_t asked;
     if (!clients_stayed(client, &home) || cluster.cloned || cluster.nodes[home].removed ||
+        !node_has_client(home, client) ||
         map_get(&closes_asked, client_key(log->id, client), &asked))
         return;
     uint64_t silent_ns = times.silent_ns[node][log->env->number][home];
