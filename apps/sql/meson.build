@@ -33,5 +33,5 @@ leat_sql = executable('leat-sql',
   'server/session_io.c', 'server/session_state.c', 'server/set.c', 'server/show.c',
   'server/statement.c', 'server/table_locks.c', 'server/transaction.c', 'server/upgrade.c',
   'server/status.c', 'server/tuning.c', 'server/variables.c', 'server/waits.c',
-  'server/format.c', 'server/temporary.c',
+  'server/checks.c', 'server/format.c', 'server/temporary.c',
   dependencies: leat_sql_deps, install: true)

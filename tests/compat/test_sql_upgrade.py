@@ -74,6 +74,54 @@ def old_documents(cluster):
         equal(rows(new, "SELECT j FROM t WHERE id = 1"), rows(new, "SELECT CAST(%s AS JSON)", text))
 
 
+def old_checks(cluster):
+    node = cluster.start()
+    checks = ("j->'$.n' > 0", "LENGTH(j) = 10", "LPAD(')', 2, '') IS NULL", "TIME_TO_SEC(t) > 1", "d <> x'00'",
+              "FROM_UNIXTIME(40000000000) IS NOT NULL", "HOUR(CONVERT_TZ('9000-01-01', '+00:00', '+01:00')) = 1",
+              "ROUND(a / 3, a + 5) < 1 AND JSON_LENGTH(JSON_SET(JSON_OBJECT('a', j), '$.b', j->>'$.n')) = 2")
+    insert = """INSERT INTO k (j, a, t) VALUES ('{"n":null}', 1, '0:0:1.5')"""
+    old = new_database(old_gateway(node, "2d2b54e3"), "CREATE TABLE p (id INT KEY)", "INSERT INTO p VALUES (1)",
+                       "CREATE TABLE k (j JSON, d JSON, a INT REFERENCES p (id), t TIME(1)"
+                       + "".join(f", CHECK ({text})" for text in checks) + ")", insert)
+    new = connect(Gateway(node, "sql").start())
+    for sql, error in (("CREATE INDEX i ON k (a)", None), ("RENAME TABLE p TO q", None), ("TRUNCATE k", None),
+                       (insert, None), ("ALTER TABLE k ADD b INT FIRST", None), ("UPDATE k SET j = j, t = t", None),
+                       ("ALTER TABLE k ADD CHECK (LPAD(a, 2, '0') = '01')", None),
+                       ("ALTER TABLE k RENAME COLUMN j TO r", 3819), ("ALTER TABLE k MODIFY t TIME(2)", 3819),
+                       ("ALTER TABLE k DROP CHECK k_chk_1, ADD CHECK (j->'$.n' > 0)", 3819)):
+        equal((sql, error_of(rows, old if sql == insert else new, sql)), (sql, error))
+        for db in old, new:
+            equal((sql, rows(db, "PRAGMA integrity_check")), (sql, [("ok",)]))
+
+
+def converted_checks(cluster):
+    node = cluster.start()
+    new_database(old_gateway(node), "CREATE TABLE k (j JSON CHECK (j = '[1,2]'), b JSON CHECK (b <> x'31'))",
+                 "CREATE TABLE m (j JSON, d DECIMAL, CONSTRAINT c CHECK (j <> x'31' AND d > 0))",
+                 "INSERT INTO k VALUES ('[1,2]', '2')", "INSERT INTO m VALUES ('2', 1)")
+    db = connect(Gateway(node, "sql").start())
+    for sql, error in (("UPDATE k SET j = j, b = b", None), ("UPDATE k SET j = '3'", 3819),
+                       ("INSERT INTO m VALUES ('1', 0)", 3819), ("ALTER TABLE m DROP CHECK c", None)):
+        equal((sql, error_of(rows, db, sql)), (sql, error))
+    equal(rows(db, "SELECT k.j, d FROM k, m") + rows(db, "PRAGMA integrity_check"), [("[1, 2]", 1), ("ok",)])
+
+
+def old_keys(cluster):
+    node, key = cluster.start(), '{"b":1,"a":2}'
+    old = new_database(old_gateway(node, "2d2b54e3"), "CREATE TABLE t (k JSON UNIQUE)", f"INSERT t VALUES ('{key}')",
+                       "CREATE TABLE c (k JSON REFERENCES t (k))", "CREATE VIEW v AS SELECT * FROM t",
+                       "CREATE TABLE plain (j JSON)", "INSERT INTO plain SELECT * FROM t")
+    for db in old, connect(Gateway(node, "sql").start()):
+        for query in ("* FROM t", "* FROM v", "(SELECT MAX(k) FROM t)", "k FROM t UNION SELECT k FROM c",
+                      "IF(1, COALESCE(k, NULL), k) FROM t", f"k FROM t WHERE k = '{key}' AND k IN ('{key}', '1')",
+                      "DISTINCT k FROM t JOIN c USING (k) WHERE k->'$.a' = 2 ORDER BY k"):
+            errors = [error_of(rows, db, f"INSERT INTO {table} SELECT {query}") for table in "tc"]
+            equal((query, rows(db, f"SELECT {query}"), errors), (query, [(key,)], [1062, None]))
+        equal(error_of(rows, db, "DELETE FROM t"), 1451)
+        equal(error_of(rows, db, "INSERT INTO t SELECT * FROM plain"), 1062)
+        check("SEARCH" in str(rows(db, "EXPLAIN SELECT * FROM c FORCE INDEX (k) WHERE k = '1'")), "no index is used")
+
+
 def third_format(cluster):
     node = cluster.start()
     old, new = old_gateway(node, "2d2b54e3"), Gateway(node, "sql").start()
@@ -155,4 +203,7 @@ if __name__ == "__main__":
         ("gateways of 0.3 are replaced one at a time under load", rolling),
         ("a gateway of 0.3 serves what a new one writes in format 2", second_format),
         ("the JSON of 0.3 stays valid, with its keys and checks", old_documents),
+        ("the checks of 0.3 outlast changes that do not touch them", old_checks),
+        ("no check of 0.2.0 prevents the conversion", converted_checks),
+        ("keys on JSON columns work as in 0.3", old_keys),
         ("a gateway of 0.3 refuses a database from its first use of format 3", third_format))]))

@@ -94,18 +94,22 @@ const char *translate_default(struct translator *translator, const struct column
 
 /* An expression over one row: the value of `column`, or without one a condition. */
 static const char *translate_in_row(struct parser *parser, const struct table *table,
-                                    const char *text, const struct column *column)
+                                    const char *text, const struct column *column, bool has_zone)
 {
     static const struct schema no_tables;
     struct source source = {.alias = table->name, .table = table};
     struct scope scope = {.sources = &source, .source_count = 1};
     struct translator translator = {
         .parser = parser, .schema = &no_tables, .scope = &scope, .is_check = true};
+    if (has_zone)
+        strcpy(translator.zone, "+01:00");
     const struct token *saved = parser->token;
     parser_scan(parser, text, strlen(text));
     struct expression value = translate_expression(&translator);
     const char *sql =
         column ? store_prepare(&translator, column, value) : as_condition(&translator, value);
+    if (column && is_zoned(&translator, &column->type) && !is_zoned(&translator, &value.type))
+        sql = as_utc(&translator, value);
     expect_end(parser);
     parser->token = saved;
     return sql;
@@ -113,14 +117,21 @@ static const char *translate_in_row(struct parser *parser, const struct table *t
 
 const char *translate_check(struct parser *parser, const struct table *table, const char *text)
 {
-    return translate_in_row(parser, table, text, NULL);
+    return translate_in_row(parser, table, text, NULL, false);
+}
+
+bool translate_uses_zone(struct parser *parser, const struct table *table, const char *text,
+                         const struct column *column)
+{
+    const char *sql = translate_in_row(parser, table, text, column, true);
+    return strstr(sql, "leat_local(") || strstr(sql, "leat_utc(");
 }
 
 const char *translate_generated(struct parser *parser, const struct table *table,
                                 const struct column *column)
 {
     return format(parser, "leat_generated(%s, %s, %u)",
-                  translate_in_row(parser, table, column->generated, column),
+                  translate_in_row(parser, table, column->generated, column, false),
                   expression_inline(parser, value_text(table->name)).sql,
                   (unsigned)(column - table->columns));
 }

@@ -46,6 +46,8 @@ static const struct function {
     {"|SPACE|", "i", KIND_TEXT, "leat_repeat(' ', $1)"},
     {"|LPAD|", "uiu", LIKE_MERGED, "leat_pad($1, $2, $3, 1)"},
     {"|RPAD|", "uiu", LIKE_MERGED, "leat_pad($1, $2, $3, 0)"},
+    {"|LPAD ANY|", "uiu", LIKE_MERGED, "leat_pad_any($1, $2, $3, 1)"},
+    {"|RPAD ANY|", "uiu", LIKE_MERGED, "leat_pad_any($1, $2, $3, 0)"},
     {"|INSTR|", "uu", KIND_INTEGER, "leat_locate($2, $1, 1, $C)"},
     {"|LOCATE|", "uu", KIND_INTEGER, "leat_locate($1, $2, 1, $C)"},
     {"|LOCATE|", "uui", KIND_INTEGER, "leat_locate($1, $2, $3, $C)"},
@@ -114,7 +116,7 @@ static const struct function {
     {"|DATEDIFF|", "dd", KIND_INTEGER,
      "((leat_micros(substr($1, 1, 10)) - leat_micros(substr($2, 1, 10))) / 86400000000)"},
     {"|DATE_FORMAT|", "ds", KIND_TEXT, "leat_date_format($1, $2)"},
-    {"|CONVERT_TZ|", "dss", LIKE_FIRST, "leat_convert_zone($1, $2, $3)"},
+    {"|CONVERT_TZ|", "dss", LIKE_FIRST, "leat_change_zone($1, $2, $3)"},
 };
 
 /* Functions without arguments that return one of the session's variables. */
@@ -244,6 +246,7 @@ static struct expression variadic(struct translator *translator, const struct ar
             kind_is_number(call->items[i].type.kind) || kind_is_temporal(call->items[i].type.kind);
     }
     type.is_json &= !compares; /* GREATEST and LEAST compare its text */
+    type.is_verbatim &= type.is_json;
     if (type.kind == KIND_DECIMAL)
         return choose_decimal(translator, call, type);
     /* Dates and text compare as dates. */
@@ -365,6 +368,9 @@ struct expression expression_builtin(struct translator *translator, const char *
                 translator->variable(translator->context, session_functions[i][1], true));
     if (irregular_call(translator, &call, &result))
         return result;
+    if (count == 3 && word_in(name, "|LPAD|RPAD|") && !kind_is_number(items[2].type.kind) &&
+        !(items[2].constant && items[2].constant->length))
+        name = format(translator->parser, "%s ANY", name);
     for (size_t i = 0; i < COUNT_OF(functions); i++) {
         if (!word_in(name, functions[i].names))
             continue;

@@ -99,7 +99,8 @@ static struct arguments argument_list(struct translator *translator, const char 
 static void add_mode(struct parser *parser, struct string *modes, struct type type, bool is_marked)
 {
     string_add_bytes(parser, modes,
-                     (char[]){(char)('0' + (type.is_json ? COLLATION_COUNT : type.collation)),
+                     (char[]){(char)('0' + (type.is_json && !type.is_verbatim ? COLLATION_COUNT
+                                                                              : type.collation)),
                               is_marked ? 'd' : 'a'},
                      2);
 }

@@ -75,7 +75,7 @@ static const char *temporal_side(struct translator *translator, struct expressio
                    : mine.sql;
     if (other.kind != KIND_DATE)
         return as_temporal(translator, mine, other.kind).sql;
-    return format(translator->parser, "leat_temporal(%s, %u)", as_text(translator, mine).sql,
+    return format(translator->parser, "leat_temporal(%s, %u)", as_date_text(translator, mine),
                   KIND_NULL);
 }
 
@@ -110,6 +110,14 @@ static void share_collation(struct type *subject, struct type other)
     subject->strength = merged.strength;
 }
 
+/* The JSON of a key compares with texts and with other keys as its index does. */
+static bool compares_as_json(struct type left, struct type right)
+{
+    if (!kind_has_collation(left.kind) || !kind_has_collation(right.kind))
+        return left.is_json || right.is_json;
+    return (left.is_json && !left.is_verbatim) || (right.is_json && !right.is_verbatim);
+}
+
 static struct pair json_pair(struct translator *translator, struct expression left,
                              struct expression right)
 {
@@ -126,12 +134,54 @@ static struct expression without_json(struct translator *translator, struct expr
     return value.type.is_json ? (is_number ? as_number : as_text)(translator, value) : value;
 }
 
-/* A TIMESTAMP with an index is compared in UTC, so that the index can be used. */
-static bool compares_in_utc(struct expression mine)
+static bool is_local(struct expression value)
 {
-    return mine.stored && type_is(&mine.type, FIELD_TIMESTAMP) && mine.column &&
+    return value.stored && type_is(&value.type, FIELD_TIMESTAMP);
+}
 
-           column_is_indexed(mine.source->table, mine.column);
+static bool has_utc_index(struct expression value)
+{
+    return is_local(value) && value.column && column_is_indexed(value.source->table, value.column);
+}
+
+/* MySQL compares local times. They have the order of UTC only if the zone is an offset. */
+static bool has_named_zone(const struct translator *translator)
+{
+    return translator->zone[0] >= 'A';
+}
+
+static bool compares_in_utc(const struct translator *translator, struct expression left,
+                            struct expression right)
+{
+    return !has_named_zone(translator) &&
+           (has_utc_index(left) || has_utc_index(right) || (is_local(left) && is_local(right)));
+}
+
+/* The first or last moment at which the zone's clocks show that time. */
+static const char *moment_of(struct translator *translator, struct expression local, bool is_last)
+{
+    return format(translator->parser, is_last ? "leat_utc(%s || ' ', %L)" : "leat_utc(%s, %L)",
+                  as_temporal(translator, local, KIND_DATETIME).sql, translator->zone);
+}
+
+/* Further conditions that a comparison of local times implies, for an index of `mine`. */
+static const char *utc_bounds(struct translator *translator, struct expression mine,
+                              const char *symbol, struct expression other, bool is_mirrored)
+{
+    if (!has_named_zone(translator))
+        return "";
+    mine = mine.items ? mine.items[0] : mine;
+    other = other.items ? other.items[0] : other;
+    if (!has_utc_index(mine) || has_volatile(translator, other.sql))
+        return "";
+    struct string sql = {0};
+    if (word_in(symbol, is_mirrored ? "|=|<|<=|" : "|=|>|>=|")) /* a skipped time has no fraction */
+        string_add(translator->parser, &sql, " AND %s >= substr(%s, 1, 19)", mine.stored,
+                   moment_of(translator, other, false));
+    if (word_in(symbol, is_mirrored ? "|=|>|>=|" : "|=|<|<=|"))
+        string_add(translator->parser, &sql, " AND %s <= %s", mine.stored,
+                   moment_of(translator, other, true));
+    return sql.length ? sql.text : "";
 }
 
 static struct pair pair_of(struct translator *translator, struct expression left,
@@ -151,9 +201,9 @@ static struct pair pair_of(struct translator *translator, struct expression left
     }
     left = as_weaker(translator, left, right.type);
     right = as_weaker(translator, right, left.type);
-    if (left.type.is_json || right.type.is_json)
+    if (compares_as_json(left.type, right.type))
         return json_pair(translator, left, right);
-    if (compares_in_utc(left) || compares_in_utc(right))
+    if (compares_in_utc(translator, left, right))
         return (struct pair){as_utc(translator, left), as_utc(translator, right)};
     struct pair pair = {side(translator, left, right), side(translator, right, left)};
     if (kind_has_collation(left.type.kind) &&
@@ -185,9 +235,11 @@ struct expression expression_compare(struct translator *translator, const char *
         *PARSER_APPEND(translator->parser, scope->equated, scope->equated_count) = right;
     }
     struct pair pair = pair_of(translator, left, right);
-    return (struct expression){
-        format(translator->parser, "(%s %s %s)", pair.left, symbol, pair.right),
-        .type = {KIND_INTEGER, .length = 1}};
+    return (struct expression){format(translator->parser, "(%s %s %s%s%s)", pair.left, symbol,
+                                      pair.right,
+                                      utc_bounds(translator, left, symbol, right, false),
+                                      utc_bounds(translator, right, symbol, left, true)),
+                               .type = {KIND_INTEGER, .length = 1}};
 }
 
 struct expression expression_is_null(struct translator *translator, struct expression subject)
@@ -216,11 +268,14 @@ const char *compare_between(struct translator *translator, struct expression sub
     share_collation(&subject.type, high.type);
     struct pair first = pair_of(translator, subject, low),
                 second = pair_of(translator, subject, high);
+    const char *from = utc_bounds(translator, subject, ">=", low, false),
+               *to = utc_bounds(translator, subject, "<=", high, false);
     if (strcmp(first.left, second.left) == 0)
-        return format(parser, "%s BETWEEN %s AND %s", first.left, first.right, second.right);
+        return format(parser, "%s BETWEEN %s AND %s%s%s", first.left, first.right, second.right,
+                      from, to);
     refuse_volatile(translator, subject.sql);
-    return format(parser, "%s >= %s AND %s <= %s", first.left, first.right, second.left,
-                  second.right);
+    return format(parser, "%s >= %s AND %s <= %s%s%s", first.left, first.right, second.left,
+                  second.right, from, to);
 }
 
 /* ---- IN, ANY and ALL ---- */
@@ -229,8 +284,8 @@ const char *compare_between(struct translator *translator, struct expression sub
  */
 static bool needs_trimming(struct type subject, struct type item)
 {
-    return kind_has_collation(subject.kind) && kind_has_collation(item.kind) && !subject.is_json &&
-           !item.is_json && collations[type_merge(subject, item).collation].pads;
+    return kind_has_collation(subject.kind) && kind_has_collation(item.kind) &&
+           !compares_as_json(subject, item) && collations[type_merge(subject, item).collation].pads;
 }
 
 void in_list_add(struct translator *translator, struct in_list *list, struct expression item)
@@ -239,9 +294,13 @@ void in_list_add(struct translator *translator, struct in_list *list, struct exp
     item = as_weaker(translator, item, list->subject.type);
     struct pair pair = pair_of(translator, list->subject, item);
     bool is_text = kind_has_collation(list->subject.type.kind) &&
-                   kind_has_collation(item.type.kind) && !list->subject.type.is_json &&
-                   !item.type.is_json;
+                   kind_has_collation(item.type.kind) &&
+                   !compares_as_json(list->subject.type, item.type);
     unsigned i = 0;
+    if (has_named_zone(translator) && has_utc_index(list->subject) && item.constant)
+        pair = (struct pair){list->subject.stored,
+                             format(parser, "%s, %s", moment_of(translator, item, false),
+                                    moment_of(translator, item, true))};
     if (is_text) {
         share_collation(&list->subject.type, item.type);
         pair.left = side(translator, list->subject, item);

@@ -12,10 +12,15 @@ static void refuse_row(struct translator *translator, struct expression expressi
         parser_fail(translator->parser, ER_OPERAND_COLUMNS, "Operand should contain 1 column(s)");
 }
 
+bool has_volatile(const struct translator *translator, const char *sql)
+{
+    return translator->volatile_count &&
+           (strstr(sql, "random(") || strstr(sql, "randomblob(") || strstr(sql, "leat_uuid("));
+}
+
 void refuse_volatile(struct translator *translator, const char *sql)
 {
-    if (translator->volatile_count &&
-        (strstr(sql, "random(") || strstr(sql, "randomblob(") || strstr(sql, "leat_uuid(")))
+    if (has_volatile(translator, sql))
         parser_refuse(translator->parser, "a random value here; store it in a variable first");
 }
 
@@ -58,7 +63,7 @@ const char *as_digits(struct translator *translator, struct expression expressio
     if (expression.type.kind == KIND_ENUM)
         return member_number(parser, expression).sql;
     if (expression.type.is_json)
-        return format(parser, "leat_doc_number(%s)", expression.sql);
+        return format(parser, "leat_doc_number(%s)", as_normal(translator, expression).sql);
     return expression.type.kind == KIND_BLOB ? format(parser, "CAST(%s AS TEXT)", expression.sql)
                                              : expression.sql;
 }
@@ -108,7 +113,8 @@ const char *as_condition(struct translator *translator, struct expression expres
 {
     struct parser *parser = translator->parser;
     if (expression.type.is_json)
-        return format(parser, "(%s <> '0')", collated(translator, expression));
+        return format(parser, "(%s <> '0')",
+                      collated(translator, as_normal(translator, expression)));
     if (expression.type.kind == KIND_DECIMAL || type_is_wide(&expression.type))
         return format(parser, "leat_sign(%s)", expression.sql);
     if (kind_is_temporal(expression.type.kind))
@@ -197,6 +203,14 @@ static unsigned temporal_scale(struct expression expression)
     return count < 6 ? (unsigned)count : 6;
 }
 
+const char *as_date_text(struct translator *translator, struct expression expression)
+{
+    const char *sql = as_text(translator, expression).sql;
+    /* The number 0 is a zero date, but the text '0' is too short for one. */
+    return kind_is_number(expression.type.kind) ? format(translator->parser, "(%s || '    ')", sql)
+                                                : sql;
+}
+
 struct expression as_temporal(struct translator *translator, struct expression expression,
                               enum kind kind)
 {
@@ -208,10 +222,11 @@ struct expression as_temporal(struct translator *translator, struct expression e
             translator->parser, "leat_add_time(substr(%s, 1, 10), leat_clock_micros(%s), 0, 1)",
             as_local(translator, expression_now(translator, KIND_DATETIME, 0)).sql, expression.sql);
     if (expression.type.is_json)
-        expression.sql = format(translator->parser, "leat_doc_unquote(%s)", expression.sql);
+        expression.sql = format(translator->parser, "leat_doc_unquote(%s)",
+                                as_normal(translator, expression).sql);
     struct expression converted = expression_of(format(translator->parser, "leat_temporal(%s, %u)",
                                                        kind_is_number(from) || from == KIND_ROW
-                                                           ? as_text(translator, expression).sql
+                                                           ? as_date_text(translator, expression)
                                                            : expression.sql,
                                                        kind),
                                                 kind);
@@ -273,6 +288,7 @@ static void merge_collations(struct type *merged, const struct type *left, const
     merged->collation = stronger->collation;
     merged->strength = stronger->strength;
     merged->is_json = left->is_json && right->is_json;
+    merged->is_verbatim = merged->is_json && (left->is_verbatim || right->is_verbatim);
 }
 
 struct type type_merge(struct type left, struct type right)
@@ -309,6 +325,8 @@ const char *as_type(struct translator *translator, struct expression expression,
     refuse_row(translator, expression);
     if (type.kind == KIND_DATETIME && !type_is(&type, FIELD_TIMESTAMP))
         expression = as_unmarked(translator, expression);
+    if (type.is_verbatim && expression.type.is_json)
+        return expression.sql;
     if (type.is_json)
         return as_json_document(translator, expression).sql;
     if (type.kind == KIND_TEXT)
@@ -345,6 +363,7 @@ const char *collated(struct translator *translator, struct expression expression
     if (!kind_has_collation(expression.type.kind))
         return expression.sql;
     return format(translator->parser, "(%s COLLATE %s)", expression.sql,
-                  expression.type.is_json ? "leat_doc"
-                                          : collations[expression.type.collation].sqlite_name);
+                  expression.type.is_json && !expression.type.is_verbatim
+                      ? "leat_doc"
+                      : collations[expression.type.collation].sqlite_name);
 }

@@ -105,6 +105,8 @@ static void parse_clauses(struct translator *translator, struct choice *choice, 
     struct parser *parser = translator->parser;
     for (const char *verb; (verb = take_any(parser, "|USE|FORCE|IGNORE|"));) {
         enum mark mark = word_in(verb, "|IGNORE|") ? MARK_IGNORED : MARK_USED;
+        if (peek(parser, "INDEX FOR") || peek(parser, "KEY FOR"))
+            parser_refuse(parser, "FOR in an index hint");
         if (!take(parser, "INDEX (") && !take(parser, "KEY ("))
             parser_syntax(parser);
         choice->kinds |= peek(parser, ")") ? mark : 0;

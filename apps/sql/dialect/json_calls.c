@@ -56,7 +56,7 @@ static const char *text_of(struct translator *translator, struct expression valu
 {
     if (value.type.kind == KIND_BLOB)
         parser_refuse(translator->parser, "binary strings in JSON");
-    return as_text(translator, value).sql;
+    return as_text(translator, as_normal(translator, value)).sql;
 }
 
 struct expression as_json_value(struct translator *translator, struct expression value)
@@ -64,7 +64,7 @@ struct expression as_json_value(struct translator *translator, struct expression
     struct parser *parser = translator->parser;
     enum kind kind = value.type.kind;
     if (value.type.is_json || kind == KIND_NULL)
-        return expression_json(value.sql);
+        return expression_json(as_normal(translator, value).sql);
     if (value.is_condition && kind == KIND_INTEGER)
         return expression_json(
             format(parser, "CASE %s WHEN 0 THEN 'false' WHEN 1 THEN 'true' END", value.sql));

@@ -50,9 +50,9 @@ static struct expression scalar_subquery(struct translator *translator)
         if (i == 1)
             refuse_volatile(translator, query);
         /* SQLite would take the first of several rows. */
-        items[i] = (struct expression){
-            format(parser, "(SELECT leat_single(%q) FROM (%s))", result.columns[i].name, query),
-            .type = result.columns[i].type};
+        items[i] = (struct expression){format(parser, "(SELECT leat_single(%q) FROM (%s))",
+                                              result_name(parser, result.columns[i].name), query),
+                                       .type = result.columns[i].type};
     }
     return result.column_count == 1 ? items[0] : row_of(parser, items, result.column_count);
 }

@@ -220,7 +220,7 @@ static const char *sort_term(struct translator *translator, bool is_order)
         *PARSER_APPEND(parser, scope->groups, scope->group_count) = term;
     if (is_order && term.type.kind == KIND_ENUM)
         return as_digits(translator, term);
-    if (is_order && term.type.is_json)
+    if (is_order && term.type.is_json && !term.type.is_verbatim)
         return format(parser, "%s COLLATE leat_doc_order", term.sql);
     if (is_zoned(translator, &term.type))
         return as_utc(translator, term);

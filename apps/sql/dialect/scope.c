@@ -62,6 +62,13 @@ void scope_add(struct translator *translator, struct source source)
     *PARSER_APPEND(parser, scope->sources, scope->source_count) = source;
 }
 
+const char *result_name(struct parser *parser, const char *name)
+{
+    return strcasecmp(name, "true") == 0 || strcasecmp(name, "false") == 0
+               ? format(parser, "leat %s", name)
+               : name;
+}
+
 struct expression expression_column(struct translator *translator, const struct source *source,
                                     const struct column *column)
 {
@@ -72,7 +79,11 @@ struct expression expression_column(struct translator *translator, const struct 
             : format(translator->parser,
                      source->hidden && source->hidden[column - source->table->columns] ? "(+%q.%q)"
                                                                                        : "%q.%q",
-                     alias, column->name);
+                     alias,
+                     source->table->definition ? column->name
+                                               : result_name(translator->parser, column->name));
+    if (column->is_virtual && source->table->definition) /* MySQL computes it when it is read */
+        refuse_zoned_rule(translator, source->table, column->generated, column);
     struct expression result = {sql, column->type, .column = column, .source = source};
     result.type.strength = STRENGTH_COLUMN;
     return source->table->definition || translator->is_check ? as_read(translator, result) : result;

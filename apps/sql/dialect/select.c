@@ -16,6 +16,14 @@ struct select *select_new(struct translator *translator, struct scope *outer)
     return select;
 }
 
+static bool has_json_key(const struct table *table)
+{
+    for (unsigned i = 0; table && i < table->column_count; i++)
+        if (table->columns[i].type.is_verbatim)
+            return true;
+    return false;
+}
+
 static void add_item(struct translator *translator, struct select *select, const char *name,
                      struct expression item)
 {
@@ -23,6 +31,10 @@ static void add_item(struct translator *translator, struct select *select, const
     unsigned count = select->result.column_count;
     if (item.type.kind == KIND_ROW || count == COLUMNS_MAX)
         parser_refuse(parser, "this many columns here");
+    if (item.type.is_json && item.stored && has_json_key(translator->target)) {
+        item.sql = item.stored; /* it may be copied into that key */
+        item.type.is_verbatim = true;
+    }
     struct column column = {0};
     if (item.column) {
         column = *item.column;
@@ -136,7 +148,7 @@ void select_print(struct translator *translator, struct string *sql, const struc
         if (select->scope.has_outer_join || select->scope.is_grouped)
             result->columns[i].is_required = false;
         string_add(parser, sql, i ? ", %s AS %q" : "%s AS %q", collated(translator, item),
-                   result->columns[i].name);
+                   result_name(parser, result->columns[i].name));
     }
     string_add(parser, sql, "%s", select->tail);
 }

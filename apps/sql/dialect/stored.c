@@ -2,12 +2,14 @@
  *
  * The columns whose values differ between a row and an expression. A row has a TIMESTAMP in UTC,
  * and an expression in the session's time zone. A row has JSON as any valid text, and an
- * expression in normal form.
+ * expression in normal form. Unique and foreign keys compare texts, so their JSON stays *verbatim*
+ * until a function looks into it.
  *
  * When clocks go back, an hour comes twice. A local TIMESTAMP of the second one ends in a space,
  * its *mark*, so that it stays distinct and converts back to the same moment.
  */
 #include <stdio.h>
+#include <string.h>
 
 #include "dialect/translate.h"
 
@@ -22,7 +24,7 @@ const char *translate_zone(struct translator *translator)
             translator->zone[0] = 0;
         translator->knows_zone = true;
     }
-    return translator->zone[0] && !translator->is_check ? translator->zone : NULL;
+    return translator->zone[0] ? translator->zone : NULL;
 }
 
 bool is_zoned(struct translator *translator, const struct type *type)
@@ -63,13 +65,22 @@ struct expression as_unmarked(struct translator *translator, struct expression v
 
 struct expression as_read(struct translator *translator, struct expression value)
 {
-    if (!value.type.is_json && !is_zoned(translator, &value.type))
+    value.type.is_verbatim &= !translator->is_check; /* a new key must not change a check */
+    if (value.type.is_json ? value.type.is_verbatim : !is_zoned(translator, &value.type))
         return value;
     value.stored = value.sql;
     if (!value.type.is_json)
         return as_local(translator, value);
     value.sql = format(translator->parser, "leat_doc_stored(%s)", value.sql);
     return value;
+}
+
+struct expression as_normal(struct translator *translator, struct expression value)
+{
+    if (!value.type.is_verbatim)
+        return value;
+    value.type.is_verbatim = false;
+    return as_read(translator, value);
 }
 
 bool column_is_indexed(const struct table *table, const struct column *column)
@@ -79,4 +90,60 @@ bool column_is_indexed(const struct table *table, const struct column *column)
             if (table_column(table, table->keys[k].parts[i].column) == column)
                 return true;
     return false;
+}
+
+/* ---- checks and generated columns, which SQLite evaluates in UTC ---- */
+
+static bool may_use_zone(const struct table *table, const char *text)
+{
+    for (unsigned i = 0; i < table->column_count; i++)
+        if (type_is(&table->columns[i].type, FIELD_TIMESTAMP))
+            return true;
+    return strcasestr(text, "unix") != NULL;
+}
+
+void refuse_zoned_rule(struct translator *translator, const struct table *table, const char *text,
+                       const struct column *column)
+{
+    struct parser *parser = translator->parser;
+    if (may_use_zone(table, text) && translate_zone(translator) &&
+        translate_uses_zone(parser, table, text, column))
+        parser_refuse(parser,
+                      format(parser,
+                             "a %s that depends on the time zone, unless time_zone is UTC: %s",
+                             column ? "generated column" : "CHECK", text));
+}
+
+/* Whether the statement can change a column that the text reads. */
+static bool is_affected(struct translator *translator, const struct table *table, const char *text)
+{
+    const struct scope *scope = translator->scope;
+    if (translator->is_insert || !scope)
+        return true;
+    for (const struct column *column = table->columns;
+         column < table->columns + table->column_count; column++) {
+        bool changes = column->generated || column->updates_to_now;
+        for (unsigned i = 0; i < scope->assignment_count; i++)
+            changes |= scope->assignments[i].column == column;
+        if (changes && column_rename_in(translator->parser, text, column->name, ""))
+            return true;
+    }
+    return false;
+}
+
+static void refuse_if_affected(struct translator *translator, const struct table *table,
+                               const char *text, const struct column *column)
+{
+    if (text && may_use_zone(table, text) && translate_zone(translator) &&
+        is_affected(translator, table, text))
+        refuse_zoned_rule(translator, table, text, column);
+}
+
+void refuse_zoned_rules(struct translator *translator, const struct table *table, bool writes_rows)
+{
+    for (unsigned i = 0; writes_rows && i < table->column_count; i++)
+        refuse_if_affected(translator, table, table->columns[i].generated, &table->columns[i]);
+    for (unsigned i = 0; i < table->key_count; i++)
+        if (writes_rows || !table->keys[i].sql)
+            refuse_if_affected(translator, table, table->keys[i].text, NULL);
 }

@@ -54,6 +54,7 @@ struct key {
     struct key_part *parent_parts;
     const char *on_delete, *on_update; /* NULL: not given */
     const char *text;                  /* the condition of a check */
+    const char *sql;                   /* its stored translation; NULL: it gets a new one */
     const char *comment;
     const char *index_name; /* that a new foreign key gives to its index; NULL: none */
     const char *lost_index; /* of a foreign key: the statement drops it */

@@ -146,7 +146,7 @@ void table_finish(struct parser *parser, struct table *table)
     if (table->column_count == 0)
         parser_refuse(parser, "a table without columns");
     for (unsigned i = 0; i < table->column_count; i++)
-        table->columns[i].is_key = false;
+        table->columns[i].is_key = table->columns[i].type.is_verbatim = false;
     drop_covered(parser, table); /* which frees their names */
     for (struct key *key = table->keys; key && key < table->keys + table->key_count; key++) {
         for (unsigned i = 0; i < key->part_count; i++) {
@@ -159,6 +159,7 @@ void table_finish(struct parser *parser, struct table *table)
                  (column->type.kind != KIND_TEXT && column->type.kind != KIND_BLOB)))
                 parser_refuse(parser, "a prefix length in this key");
             column->is_in_unique_key |= key->kind <= KEY_UNIQUE;
+            column->type.is_verbatim |= column->type.is_json && key->kind != KEY_PLAIN;
             if (key->kind == KEY_PRIMARY)
                 column->is_required = column->is_key = true;
         }

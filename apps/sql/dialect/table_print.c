@@ -227,7 +227,7 @@ const char *table_print_sqlite(struct parser *parser, const struct table *table)
             string_add(parser, &text, ", %s", print_foreign(parser, key));
         else if (key->kind == KEY_CHECK)
             string_add(parser, &text, ", CONSTRAINT %q CHECK (%s)", key->name,
-                       translate_check(parser, table, key->text));
+                       key->sql ? key->sql : translate_check(parser, table, key->text));
     }
     string_add(parser, &text, primary && !row_id ? ") WITHOUT ROWID" : ")");
     return text.text;

@@ -109,8 +109,10 @@ static struct expression from_unix_time(struct translator *translator, const str
 {
     struct type type = {.kind = KIND_DATETIME};
     const char *micros = seconds_as_micros(translator, call->items[0], &type.scale);
-    struct expression time = {format(translator->parser, "leat_from_micros(%s)", micros),
-                              .type = type};
+    struct expression time = {
+        format(translator->parser, "leat_from_micros(nullif(min(%s, " UNIX_END "), " UNIX_END "))",
+               micros),
+        .type = type};
     time = as_local(translator, time);
     return call->count == 1 ? time
                             : expression_builtin(translator, "DATE_FORMAT",

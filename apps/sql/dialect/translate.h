@@ -167,6 +167,9 @@ void translate_change(struct translator *translator);
 const char *translate_check(struct parser *parser, const struct table *table, const char *text);
 const char *translate_generated(struct parser *parser, const struct table *table,
                                 const struct column *column);
+/* Whether a generated column, or without one a check, converts between UTC and local time. */
+bool translate_uses_zone(struct parser *parser, const struct table *table, const char *text,
+                         const struct column *column);
 /* The value that a column gets when a statement gives none. NULL: it has no default. */
 const char *translate_default(struct translator *translator, const struct column *column);
 /* Parses a table's name. Fails if it lies in another database. */
@@ -209,6 +212,7 @@ const char *as_decoded(struct translator *translator, const char *bytes, enum co
 struct expression as_encoded(struct translator *translator, struct expression text);
 /* Fails if a constant has characters that the type of a column lacks. */
 void check_charset(struct translator *translator, struct expression text, struct type type);
+const char *as_date_text(struct translator *translator, struct expression expression);
 struct expression as_temporal(struct translator *translator, struct expression expression,
                               enum kind kind);
 const char *as_condition(struct translator *translator, struct expression expression);
@@ -222,6 +226,7 @@ const char *in_collation(struct translator *translator, struct expression text,
 const char *collated(struct translator *translator, struct expression expression);
 /* The type that holds the values of both. */
 struct type type_merge(struct type left, struct type right);
+bool has_volatile(const struct translator *translator, const char *sql);
 /* Fails if the text, which the caller will repeat, may have another value each time. */
 void refuse_volatile(struct translator *translator, const char *sql);
 
@@ -304,7 +309,14 @@ const char *as_utc(struct translator *translator, struct expression local);
 struct expression as_unmarked(struct translator *translator, struct expression value);
 /* Converts a value as a row has it. */
 struct expression as_read(struct translator *translator, struct expression value);
+/* Verbatim JSON in normal form. Other values stay. */
+struct expression as_normal(struct translator *translator, struct expression value);
 bool column_is_indexed(const struct table *table, const struct column *column);
+/* Fails if the session's zone could change the value of `column`, or without one of a check. */
+void refuse_zoned_rule(struct translator *translator, const struct table *table, const char *text,
+                       const struct column *column);
+/* The same for all that a change evaluates. Without `writes_rows`, those are the new checks. */
+void refuse_zoned_rules(struct translator *translator, const struct table *table, bool writes_rows);
 
 /* ---- time_calls.c ---- */
 
@@ -328,6 +340,8 @@ void hints_parse(struct translator *translator, struct source *source);
 
 /* ---- scope.c ---- */
 
+/* SQLite's name for a column of a query. It does not keep the names TRUE and FALSE. */
+const char *result_name(struct parser *parser, const char *name);
 struct expression expression_column(struct translator *translator, const struct source *source,
                                     const struct column *column);
 /* Parses the name of a column, or of an item of the select list. */

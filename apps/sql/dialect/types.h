@@ -75,6 +75,7 @@ struct type {
     bool is_unsigned;
     bool is_fixed; /* a FLOAT or DOUBLE that shows `scale` digits */
     bool is_json;
+    bool is_verbatim; /* JSON of a unique or foreign key, which need not be in normal form */
     enum collation collation;
     enum strength strength;
     const char **members;

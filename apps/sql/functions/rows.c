@@ -24,8 +24,8 @@ static void note_attempt(struct engine *engine, const struct table *table,
         memcpy(attempt->bytes, value->bytes, attempt->value.length);
 }
 
-/* A BLOB is of the type JSON already. A key compares texts, which releases stored as they were
- * given, so a column with a key keeps doing that. */
+/* A BLOB is of the type JSON already, and stays as it is. A key compares texts, which releases
+ * stored as they were given, so a column with a key keeps doing that. */
 static struct value stored_json(const struct call *call, struct value value, bool is_indexed)
 {
     char digits[SCALAR_TEXT_BYTES];
@@ -34,7 +34,7 @@ static struct value stored_json(const struct call *call, struct value value, boo
                    call->scratch);
     if (call->engine->fault.code == ER_JSON)
         call->engine->fault.code = ER_JSON_COLUMN;
-    return is_indexed && value.type >= VALUE_TEXT
+    return value.type == VALUE_BLOB || (is_indexed && value.type >= VALUE_TEXT)
                ? value_bytes(VALUE_TEXT, value.bytes, value.length)
                : call_result(call, VALUE_TEXT);
 }

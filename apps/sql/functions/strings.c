@@ -246,7 +246,7 @@ static struct value run_pad(const struct call *call)
     if (missing <= 0)
         return slice(text, 0, skip(text, 0, wanted));
     if (unit == 0)
-        return slice(text, 0, 0);
+        return NULL_VALUE;
     if ((uint64_t)wanted > settings.packet_bytes)
         return too_large(call);
     buffer_add(call->scratch, text->bytes, is_left ? 0 : text->length);
@@ -257,6 +257,15 @@ static struct value run_pad(const struct call *call)
     }
     buffer_add(call->scratch, text->bytes, is_left ? text->length : 0);
     return call_result(call, text->type);
+}
+
+/* For a padding that may be empty. Stored checks rely on the NULL that leat_pad gives for it. */
+static struct value run_pad_any(const struct call *call)
+{
+    const struct value *text = call->arguments, *pad = text + 2;
+    return pad->length == 0 && call->arguments[1].integer > (int64_t)characters(text)
+               ? slice(text, 0, 0)
+               : run_pad(call);
 }
 
 static struct value run_join(const struct call *call)
@@ -420,6 +429,7 @@ const struct function string_functions[] = {
     {"leat_replace", 3, PURE, run_replace},
     {"leat_repeat", 2, PURE, run_repeat},
     {"leat_pad", 4, PURE, run_pad},
+    {"leat_pad_any", 4, PURE, run_pad_any},
     {"leat_join", -1, PURE | TAKES_NULL, run_join},
     {"leat_like", 4, PURE, run_like},
     {"leat_compare", 3, PURE, run_compare},

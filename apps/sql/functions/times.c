@@ -2,7 +2,9 @@
  *
  * The SQL functions of dates and times.
  */
+#include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
@@ -59,6 +61,8 @@ static struct value run_temporal(const struct call *call)
     if (date_is_zero(call->arguments)) {
         if (kind == KIND_TIME)
             return temporal_of(call, kind, 0);
+        if (call->arguments->length < strlen("0-0-0"))
+            return call_fail(call, ER_TEMPORAL, "Incorrect date value: write it as 'YYYY-MM-DD'");
         return call->engine->allows_zero_dates
                    ? date_zero(kind, 0)
                    : call_fail(call, ER_TEMPORAL,
@@ -88,9 +92,8 @@ static struct value run_clock_micros(const struct call *call)
 static struct value run_from_micros(const struct call *call)
 {
     int64_t micros = call->arguments->integer;
-    return micros < 0 || micros / MICROS_PER_SECOND > UNIX_SECONDS_MAX
-               ? NULL_VALUE
-               : temporal_of(call, KIND_DATETIME, micros);
+    return micros < 0 || micros > MICROS_MAX ? NULL_VALUE
+                                             : temporal_of(call, KIND_DATETIME, micros);
 }
 
 static struct value run_round_time(const struct call *call)
@@ -115,6 +118,36 @@ static struct value run_make_date(const struct call *call)
                                                     : year - 1900),
                       .tm_mday = (int)day};
     return temporal_of(call, KIND_DATE, timegm(&date) * MICROS_PER_SECOND);
+}
+
+static bool zone_offset(const struct call *call, int index, int64_t *ret_micros)
+{
+    const struct value *zone = &call->arguments[index];
+    char name[8] = "";
+    memcpy(name, zone->bytes, zone->length < sizeof(name) ? zone->length : 0);
+    *ret_micros = 0;
+    if (word_in(name, "|UTC|SYSTEM|"))
+        return true;
+    if (zone->length > 0 && isalpha((uint8_t)zone->bytes[0]))
+        call_fail(call, ER_UNSUPPORTED,
+                  "This CHECK is older than named time zones: drop it and add it again");
+    if ((name[0] != '+' && name[0] != '-') || !strchr(name, ':') ||
+        !time_parse(name + 1, strlen(name + 1), ret_micros))
+        return false;
+    bool is_valid = llabs(*ret_micros) <= MICROS_PER_SECOND * 14 * 3600;
+    *ret_micros *= name[0] == '-' ? -1 : 1;
+    return is_valid;
+}
+
+/* CONVERT_TZ in the stored checks of release 0.3. */
+static struct value run_convert_zone(const struct call *call)
+{
+    int64_t micros, from, to;
+    if (!datetime_of(call, 0, &micros) || !zone_offset(call, 1, &from) ||
+        !zone_offset(call, 2, &to))
+        return NULL_VALUE;
+    return temporal_of(call, KIND_DATETIME,
+                       micros - from < MICROS_PER_SECOND ? micros : micros - from + to);
 }
 
 /* ---- intervals ---- */
@@ -282,6 +315,7 @@ const struct function time_functions[] = {
     {"leat_from_micros", 1, PURE, run_from_micros},
     {"leat_round_time", 3, PURE, run_round_time},
     {"leat_make_date", 2, PURE, run_make_date},
+    {"leat_convert_zone", 3, PURE, run_convert_zone},
     {"leat_add_time", 4, PURE, run_add_time},
     {"leat_add_clock", 4, PURE, run_add_clock},
     {"leat_months", 2, PURE, run_months},

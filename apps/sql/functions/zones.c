@@ -104,7 +104,7 @@ static struct value run_timestamp(const struct call *call)
 }
 
 const struct function zone_functions[] = {
-    {"leat_convert_zone", 3, PURE, run_convert},
+    {"leat_change_zone", 3, PURE, run_convert},
     {"leat_local", 2, PURE, run_local},
     {"leat_utc", 2, PURE, run_utc},
 

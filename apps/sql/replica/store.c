@@ -136,6 +136,13 @@ static bool evict(void)
     }
 }
 
+static bool read_slot(const struct store *store, const struct image *image, uint8_t *bytes)
+{
+    assert(image->slot != NONE);
+    errno = EIO; /* the cause of a short read */
+    return pread(store->file, bytes, PAGE_BYTES, (off_t)image->slot * PAGE_BYTES) == PAGE_BYTES;
+}
+
 /* Gives the image a frame, and with `keep` fills the frame from its slot. */
 static uint8_t *load(struct store *store, struct image *image, bool keep)
 {
@@ -148,10 +155,8 @@ static uint8_t *load(struct store *store, struct image *image, bool keep)
         if (cache.first_free == NONE && !evict())
             return NULL;
         struct frame *frame = &cache.frames[cache.first_free];
-        assert(!frame->image && (!keep || image->slot != NONE));
-        errno = EIO;
-        if (keep && pread(store->file, frame->bytes, PAGE_BYTES, (off_t)image->slot * PAGE_BYTES) !=
-                        PAGE_BYTES)
+        assert(!frame->image);
+        if (keep && !read_slot(store, image, frame->bytes))
             return NULL;
         image->frame = cache.first_free;
         cache.first_free = frame->next_free;
@@ -167,7 +172,9 @@ const uint8_t *store_read(struct store *store, uint32_t page, uint64_t version)
     struct image *image = page < store->page_capacity ? store->newest[page] : NULL;
     while (image && image->version > version)
         image = image->older;
-    return image ? load(store, image, true) : zeros;
+    const uint8_t *bytes = image ? load(store, image, true) : zeros;
+    static uint8_t uncached[PAGE_BYTES]; /* a full disk prevents eviction, but not reading */
+    return !bytes && read_slot(store, image, uncached) ? uncached : bytes;
 }
 
 static void add_image(struct layer *layer, struct image *image)
@@ -226,10 +233,35 @@ uint8_t *store_write(struct store *store, uint32_t page, bool keep)
     return bytes;
 }
 
+static int compare_slots(const void *left, const void *right)
+{
+    uint32_t a = *(const uint32_t *)left, b = *(const uint32_t *)right;
+    return (a > b) - (a < b);
+}
+
+/* Gives the space of the free slots from `first` on to other stores, if the file system can. */
+static void return_space(struct store *store, size_t first)
+{
+    uint32_t *slots = (uint32_t *)store->free_slots.bytes;
+    size_t count = store->free_slots.length / sizeof(*slots);
+    if (first == count)
+        return;
+    qsort(slots + first, count - first, sizeof(*slots), compare_slots);
+    for (size_t end = first + 1; end <= count; end++) {
+        if (end < count && slots[end] == slots[end - 1] + 1)
+            continue;
+        if (fallocate(store->file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                      (off_t)slots[first] * PAGE_BYTES, (off_t)(end - first) * PAGE_BYTES))
+            return;
+        first = end;
+    }
+}
+
 void store_truncate(struct store *store, uint32_t page_count)
 {
     struct layer *top = store->top;
     uint32_t kept = 0;
+    size_t free_count = store->free_slots.length / sizeof(uint32_t);
     for (uint32_t i = 0; i < top->image_count; i++) {
         struct image *image = top->images[i];
         assert(store->newest[image->page] == image && image->version == top->version);
@@ -242,6 +274,7 @@ void store_truncate(struct store *store, uint32_t page_count)
     }
     top->image_count = kept;
     top->page_count = page_count;
+    return_space(store, free_count);
 }
 
 struct layer *store_push(struct store *store)

@@ -35,6 +35,28 @@ static bool converts_column(struct parser *parser, const struct table *old,
     return false;
 }
 
+static bool has_same_bytes(const struct type *from, const struct type *to)
+{
+    if (from->kind != KIND_TEXT || to->kind != KIND_BLOB || !type_is(to, from->declared->field))
+        return false;
+    unsigned unit =
+        type_is(to, FIELD_BLOB) ? 1 : collation_charset(from->collation)->character_bytes;
+    return to->length == from->length * unit && (unit == 1 || !type_is(to, FIELD_STRING));
+}
+
+bool algorithm_keeps_spaces(struct parser *parser, const struct table *old,
+                            const struct table *table)
+{
+    for (const struct column *column = table->columns;
+         column < table->columns + table->column_count; column++) {
+        const struct type *from = column->origin ? &table_column(old, column->origin)->type : NULL;
+        if (from && changes_type(parser, *from, column->type) &&
+            !has_same_bytes(from, &column->type))
+            return false;
+    }
+    return !table->algorithm || !word_in(table->algorithm, "|COPY|");
+}
+
 static bool is_small(struct session *session, const struct table *table)
 {
     const char *sql = format(&session->statement.parser, "SELECT 1 FROM %q LIMIT 1 OFFSET %u",
@@ -52,6 +74,10 @@ void algorithm_check(struct session *session, const struct table *old, const str
         parser_fail(parser, ER_UNKNOWN_ALGORITHM, "Unknown ALGORITHM '%.100s'", algorithm);
     if (!word_in(lock, "|DEFAULT|NONE|SHARED|EXCLUSIVE|"))
         parser_fail(parser, ER_UNKNOWN_LOCK, "Unknown LOCK type '%.100s'", lock);
+    if (word_in(algorithm, "|COPY|") && word_in(lock, "|NONE|"))
+        parser_fail(
+            parser, ER_ALGORITHM,
+            "LOCK=NONE is not supported. Reason: ALGORITHM=COPY needs a lock. Try LOCK=SHARED.");
     bool is_beyond =
         word_in(algorithm, effort == EFFORT_COPY ? "|INSTANT|NOCOPY|INPLACE|" : "|INSTANT|");
     if (effort == EFFORT_NONE || !(is_beyond || word_in(lock, "|NONE|")))

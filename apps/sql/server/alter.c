@@ -195,16 +195,12 @@ static bool has_key(const struct table *table, const struct key *key)
 static void check_new_keys(struct session *session, const struct table *old,
                            const struct table *table)
 {
-    struct parser *parser = parser_of(session);
     for (unsigned i = 0; i < table->key_count; i++) {
         const struct key *key = &table->keys[i];
         if (key->kind == KEY_FOREIGN && !has_key(old, key))
             check_references(session, table, false);
-        if (key->kind == KEY_CHECK && !has_key(old, key) &&
-            statement_query(session, format(parser, "SELECT 1 FROM %q WHERE NOT %s LIMIT 1",
-                                            table->name, translate_check(parser, table, key->text)))
-                    .type != VALUE_NULL)
-            parser_fail(parser, ER_CHECK, "Check constraint '%s' is violated.", key->name);
+        if (key->kind == KEY_CHECK && !key->sql)
+            checks_verify(session, table, key);
     }
 }
 
@@ -298,8 +294,9 @@ void alter_drop(struct session *session, const struct table *table)
 
 void alter_truncate(struct session *session, const struct table *table)
 {
+    struct table same = checks_load_table(session, table);
     drop_rows(session, table);
-    create_rows(session, table);
+    create_rows(session, &same);
 }
 
 void alter_copy(struct session *session, const struct table *old, const struct table *table,
@@ -362,6 +359,19 @@ static const char *initial_value(struct session *session, const struct table *ta
     return stored(session, table, column, sql);
 }
 
+static bool keeps_primary_key(const struct table *old, const struct table *table)
+{
+    const struct key *before = table_primary_key(old), *after = table_primary_key(table);
+    if (!before || !after || before->part_count != after->part_count)
+        return !before && !after;
+    for (unsigned i = 0; i < after->part_count; i++)
+        if (table_column(old, before->parts[i].column) - old->columns !=
+                table_column(table, after->parts[i].column) - table->columns ||
+            before->parts[i].is_descending != after->parts[i].is_descending)
+            return false;
+    return true;
+}
+
 static const char *converted_columns(struct session *session, const struct table *old,
                                      const struct table *table)
 {
@@ -377,20 +387,28 @@ static const char *converted_columns(struct session *session, const struct table
             string_add(parser, &items, "%s", initial_value(session, table, column));
             continue;
         }
-        struct expression value = {format(parser, "%q", column->origin),
-                                   .type = table_column(old, column->origin)->type};
+        const struct column *was = table_column(old, column->origin);
+        struct expression value = {format(parser, "%q", column->origin), .type = was->type};
+        /* leat_store notes the values of a new primary key, for the message of a duplicate. */
+        if (alter_keeps_values(parser, was, column) &&
+            (!column->is_key || keeps_primary_key(old, table))) {
+            string_add(parser, &items, "%s", value.sql);
+            continue;
+        }
+        if (was->type.kind == KIND_TEXT && type_is(&was->type, FIELD_STRING) &&
+            column->type.kind == KIND_BLOB && algorithm_keeps_spaces(parser, old, table))
+            value.sql = format(parser, "leat_pad(%s, %u, ' ', 0)", value.sql, was->type.length);
         struct translator *translator = &session->statement.translator;
         const char *sql = store_prepare(translator, column, as_read(translator, value));
-        if (column->is_auto && !table_column(old, column->origin)->is_auto)
+        if (column->is_auto && !was->is_auto)
             sql = format(parser, "leat_auto(%s, %u)", sql, session->keeps_zero);
         string_add(parser, &items, "%s", stored(session, table, column, sql));
     }
     return items.text;
 }
 
-/* Whether every stored value of the old column is the same in the new one. */
-static bool keeps_values(struct parser *parser, const struct column *old,
-                         const struct column *column)
+bool alter_keeps_values(struct parser *parser, const struct column *old,
+                        const struct column *column)
 {
     const struct type *from = &old->type, *to = &column->type;
     if (!column->origin || strcmp(column->origin, old->name) != 0 ||
@@ -411,19 +429,6 @@ static bool keeps_values(struct parser *parser, const struct column *old,
     if (from->declared == to->declared && type_is(from, FIELD_VAR_STRING))
         return to->length >= from->length;
     return strcmp(type_print(parser, from), type_print(parser, to)) == 0;
-}
-
-static bool keeps_primary_key(const struct table *old, const struct table *table)
-{
-    const struct key *before = table_primary_key(old), *after = table_primary_key(table);
-    if (!before || !after || before->part_count != after->part_count)
-        return !before && !after;
-    for (unsigned i = 0; i < after->part_count; i++)
-        if (table_column(old, before->parts[i].column) - old->columns !=
-                table_column(table, after->parts[i].column) - table->columns ||
-            before->parts[i].is_descending != after->parts[i].is_descending)
-            return false;
-    return true;
 }
 
 /* Finds the literal that old rows will show for a new last column, or returns false. */
@@ -455,7 +460,7 @@ static bool keeps_rows(struct session *session, const struct table *old, struct 
         return false;
     for (unsigned i = 0; i < table->column_count; i++)
         if (i < old->column_count
-                ? !keeps_values(parser_of(session), &old->columns[i], &table->columns[i])
+                ? !alter_keeps_values(parser_of(session), &old->columns[i], &table->columns[i])
                 : !find_initial(session, table, &table->columns[i]))
             return false;
     return true;
@@ -497,7 +502,7 @@ static void update_children(struct session *session, const struct table *old,
          other++) {
         if (other == old || other->query || !strstr(other->definition, "REFERENCES"))
             continue;
-        struct table child = table_load(parser, other->name, other->definition);
+        struct table child = checks_load_table(session, other);
         if (!follow_parent(parser, &child, old, table))
             continue;
         redefine(session, &child);
@@ -516,8 +521,9 @@ static enum effort effort_of(struct session *session, const struct table *old,
         if (!has_index(old_indexes, old_count, &indexes[i]))
             return EFFORT_READ;
     for (const struct key *key = table->keys; key && key < table->keys + table->key_count; key++)
-        if ((key->kind == KEY_CHECK || (key->parent && session->checks_references)) &&
-            !has_key(old, key))
+        if (key->kind == KEY_CHECK
+                ? !key->sql
+                : key->parent && session->checks_references && !has_key(old, key))
             return EFFORT_READ;
     return EFFORT_NONE;
 }
@@ -530,12 +536,18 @@ void alter_replace(struct session *session, const struct table *old, struct tabl
         alter_check_name(session, table->name);
     follow_parent(parser, table, old, table);
     bool is_copied = !keeps_rows(session, old, table);
-    algorithm_check(session, old, table, is_copied ? EFFORT_COPY : effort_of(session, old, table));
-    if (!is_renamed && !is_copied && !table->next_auto &&
+    checks_update(parser, old, table);
+    enum effort effort = is_copied ? EFFORT_COPY : effort_of(session, old, table);
+    algorithm_check(session, old, table, effort);
+    if (!is_renamed && effort == EFFORT_NONE && !table->next_auto &&
         strcmp(table_print(parser, table, true), old->definition) == 0)
         return;
     check_parents(session, old, table);
     check_defaults(session, old, table);
+    if (translate_zone(&session->statement.translator) &&
+        statement_query(session, format(parser, "SELECT 1 FROM %q LIMIT 1", old->name)).type !=
+            VALUE_NULL)
+        refuse_zoned_rules(&session->statement.translator, table, is_copied);
     if (is_copied) {
         alter_copy(session, old, table, converted_columns(session, old, table));
     } else {

@@ -243,6 +243,8 @@ void execute_step(void *context, const struct step *step)
     struct parser *parser = &statement->parser;
     struct translator *translator = &statement->translator;
     struct engine *engine = statement->engine;
+    if (!engine->altered && !translator->is_delete)
+        refuse_zoned_rules(translator, translator->target, true);
     if (!engine->altered)
         set_target(engine, translator->target);
     if (translator->is_insert && !engine->effects.next_auto && !statement->only_describes)

@@ -351,6 +351,7 @@ const struct system_table system_tables[] = {
               "CLIENT,COLLATION_CONNECTION",
      PER_TABLE, list_view},
     /* leat-sql has none of these things. */
+    {.name = "COLUMN_STATISTICS", "=SCHEMA_NAME,TABLE_NAME,COLUMN_NAME,HISTOGRAM"},
     {.name = "EVENTS",
      "EVENT_CATALOG,=EVENT_SCHEMA,EVENT_NAME,DEFINER,EVENT_DEFINITION,EVENT_TYPE,STATUS"},
     {.name = "FILES",

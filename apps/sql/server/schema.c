@@ -131,7 +131,7 @@ static void alter(struct session *session, enum alteration alteration)
     if (index)
         expect(parser, "ON");
     const struct table *old = existing_table(session);
-    struct table table = table_load(parser, old->name, old->definition);
+    struct table table = checks_load_table(session, old);
     table.database = session->statement.database;
     if (alteration == ALTER_RENAME) {
         expect(parser, "TO");

@@ -322,6 +322,19 @@ void alter_set_collation(struct session *session, enum collation collation);
 void alter_copy(struct session *session, const struct table *old, const struct table *table,
                 const char *items);
 void alter_store(struct session *session, const struct table *table);
+/* Whether every stored value of the old column is the same in the new one. */
+bool alter_keeps_values(struct parser *parser, const struct column *old,
+                        const struct column *column);
+
+/* checks.c */
+/* A copy of the definition that can be changed. Its checks have their stored translations. */
+struct table checks_load_table(struct session *session, const struct table *old);
+/* Drops the stored translations that the change outdates. */
+void checks_update(struct parser *parser, const struct table *old, struct table *table);
+/* Fails if a row violates the check. */
+void checks_verify(struct session *session, const struct table *table, const struct key *key);
+/* Translates a check of release 0.2.0 again, unless only the old translation accepts the rows. */
+void checks_convert(struct session *session, const struct table *table, struct key *key);
 
 /* format.c */
 /* Notes whether the definition needs the latest format. */
@@ -354,6 +367,9 @@ void temporaries_drop(struct session *session);
 enum effort { EFFORT_NONE, EFFORT_READ, EFFORT_COPY };
 void algorithm_check(struct session *session, const struct table *old, const struct table *table,
                      enum effort effort);
+/* Whether a CHAR that becomes a BINARY keeps its spaces, as it does if MySQL copies no rows. */
+bool algorithm_keeps_spaces(struct parser *parser, const struct table *old,
+                            const struct table *table);
 
 /* tuning.c: these statements, after their first words */
 void tuning_analyze(struct session *session);

@@ -42,6 +42,12 @@ static void store(struct session *session)
         statistics_store(&analysis->survey);
 }
 
+static void measure_and_store(struct session *session)
+{
+    measure(session);
+    store(session);
+}
+
 static void report(struct session *session, const char *name, const char *kind, const char *text)
 {
     result_add(session, (struct value[]){value_text(name), value_text("analyze"), value_text(kind),
@@ -57,9 +63,15 @@ static void analyze(struct session *session, struct analysis *analysis)
     if (!statement->database)
         parser_fail(parser, ER_NO_DATABASE, "No database selected");
     catalog_find(session, statement->database, LEAT_MAY_APPEND);
-    transaction_run(session, ACCESS_PEEK, measure);
-    if (analysis->survey.change_count)
-        transaction_run(session, ACCESS_SCHEMA, store);
+    const struct temporary *temporary =
+        temporary_find(session, statement->database, analysis->table);
+    if (temporary) {
+        transaction_run_locally(session, temporary->database, measure_and_store);
+    } else {
+        transaction_run(session, ACCESS_PEEK, measure);
+        if (analysis->survey.change_count)
+            transaction_run(session, ACCESS_SCHEMA, store);
+    }
     const char *name = format(parser, "%s.%s", statement->database, analysis->table);
     if (analysis->problem)
         report(session, name, "Error", format(parser, analysis->problem, name));

@@ -54,11 +54,13 @@ static void keep_if_duplicates(struct session *session, struct table *table, con
 static void upgrade_table(struct session *session, const struct table *old)
 {
     struct parser *parser = &session->statement.parser;
-    struct table table = table_load(parser, old->name, old->definition);
+    struct table table = checks_load_table(session, old);
     struct string items = {0};
     for (unsigned i = 0; i < table.key_count; i++)
         if (table.keys[i].kind <= KEY_UNIQUE)
             keep_if_duplicates(session, &table, &table.keys[i]);
+        else if (table.keys[i].kind == KEY_CHECK)
+            checks_convert(session, &table, &table.keys[i]);
     for (const struct column *column = table.columns; column < table.columns + table.column_count;
          column++) {
         string_separate(parser, &items);

@@ -39,6 +39,7 @@ static const struct system_variable system_variables[] = {
     {"default_storage_engine", "InnoDB", "|INNODB|"},
     {"foreign_key_checks", "1", SWITCH},
     {"group_concat_max_len", "4294967295", ANY},
+    {"information_schema_stats_expiry", "0", ANY},
     {"init_connect", "", NULL},
     {"innodb_lock_wait_timeout", "0", ANY},
     {"innodb_strict_mode", "1", SWITCH},

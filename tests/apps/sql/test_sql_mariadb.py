@@ -7,10 +7,10 @@ import subprocess
 import sys
 
 import compare
-from clients import connect, equal, rows
+from clients import connect, equal, new_database, rows
 from gateways import PATIENCE, check, run_gateway_tests, start_gateways
 from generator import TABLES, Case
-from oracle import Client, MariaDB
+from oracle import Client, MariaDB, MySQL
 
 SCHEMA = """
 CREATE TABLE people (id BIGINT UNSIGNED AUTO_INCREMENT PRIMARY KEY, name VARCHAR(20) NOT NULL UNIQUE COMMENT 'it''s',
@@ -79,8 +79,23 @@ def dumps(cluster):
     equal(contents(connect(gateway)), expected)
 
 
+def mysqldump(cluster):
+    mysql, (gateway,) = MySQL(cluster), start_gateways(cluster, "sql")
+    db = new_database(gateway, *(sql for sql in SCHEMA.split(";") if "seq_" not in sql))
+    at_leat = ["-h127.0.0.1", f"-P{gateway.port}"]
+    expected = {name: rows(db, f"SELECT * FROM {name}") for name in ("people", "orders", "sums")}
+    rows(mysql.connect(None), "CREATE USER root@'%'")  # the definer of views
+    for options in [], ["--single-transaction", "--routines", "--events", "--hex-blob"]:
+        dump = tool(f"{mysql.programs}/mysqldump", *at_leat, *options, "--add-drop-database", "--databases", "db")
+        for place in at_leat, [f"-S{mysql.socket}"]:
+            tool(f"{mysql.programs}/mysql", *place, data=dump)
+        for back in connect(gateway), mysql.connect():
+            equal({name: rows(back, f"SELECT * FROM {name}") for name in expected}, expected)
+
+
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([
         ("generated statements with a fresh seed give MySQL's answers", long_comparison, {"count": 1}),
         ("a database goes from MariaDB to Leat and back by mariadb-dump", dumps, {"count": 1}),
+        ("the output of mysqldump loads into Leat and MySQL", mysqldump, {"count": 1}),
     ]))

@@ -55,6 +55,24 @@ def analyze(cluster):
           ["OK", "OK", "Table 'db.gone' doesn't exist", "Operation failed"])
 
 
+def temporary(cluster):
+    gateway = Gateway(cluster.start(), "sql").start()
+    other, db = new_database(gateway, TABLE, "ALTER DATABASE LEAT_ISOLATION = 'requested'"), connect(gateway)
+    for sql in "CREATE VIEW shared AS SELECT id FROM t", "CREATE TEMPORARY TABLE t LIKE t", fill(400):
+        rows(db, sql)
+    equal(searched(db, QUERY), "by_status")
+    equal(rows(db, "ANALYZE TABLE t"), [("db.t", "analyze", "status", "OK")])
+    equal([searched(db, QUERY), searched(other, QUERY)], ["by_customer", "by_status"])
+    joined = "SELECT COUNT(*) FROM t JOIN shared USING (id)"
+    rows(db, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED")
+    equal(rows(db, "BEGIN") + rows(db, joined), [(0,)])
+    rows(other, fill(2000))
+    wait_for(lambda: searched(other, QUERY) == "by_customer", "the statistics of the shared table")
+    for end, count in ("ROLLBACK", 400), ("COMMIT", 10):
+        equal(rows(db, joined) + rows(db, "DELETE FROM t WHERE id > 9") + rows(db, joined), [(400,), (10,)])
+        equal(rows(db, end) + rows(db, "BEGIN") + rows(db, joined), [(count,)])
+
+
 def hints(cluster):
     db = new_database(Gateway(cluster.start(), "sql").start())
     for key in "INT", "DECIMAL(9)":  # only the first is SQLite's row id
@@ -69,6 +87,15 @@ def hints(cluster):
             query = f"SELECT /*+ {comment} */ id FROM t {clause} WHERE id = 70 AND customer > 6 AND status = 'DONE'"
             equal((query, searched(db, query), rows(db, query)), (query, expected, [(70,)]))
     equal(error_of(rows, db, "SELECT * FROM t USE INDEX (by_)"), 1176)
+    for part in "JOIN", "ORDER BY", "GROUP BY":
+        equal(error_of(rows, db, f"SELECT * FROM t FORCE INDEX FOR {part} (by_status)"), 1235)
+    rows(db, "CREATE TABLE c (p DECIMAL(9), ts TIMESTAMP, KEY by_time (ts),"
+             " CONSTRAINT by_parent FOREIGN KEY (p) REFERENCES t (id))")
+    for verb, expected in ("FORCE", "by_parent"), ("IGNORE", ""):
+        equal(searched(db, f"SELECT * FROM c {verb} INDEX (by_parent) WHERE p = 1"), expected)
+    rows(db, "SET time_zone = 'Europe/Paris'")
+    for test in "ts = NOW()", "NOW() < ts", "ts BETWEEN '2020-1-1' AND NOW()", "ts IN ('2020-1-1', '2021-1-1')":
+        equal((test, searched(db, f"SELECT * FROM c WHERE {test}")), (test, "by_time"))
     rows(db, "UPDATE t FORCE INDEX (by_status) SET note = 'x' WHERE id = 1 LIMIT 1")
     rows(db, "CREATE VIEW v AS SELECT * FROM t IGNORE INDEX (PRIMARY)")
     equal(rows(db, "SELECT id FROM v WHERE note = 'x'"), [(1,)])
@@ -100,6 +127,7 @@ if __name__ == "__main__":
     sys.exit(run_gateway_tests([
         ("statistics follow the rows on every gateway", automatic, {"count": 1}),
         ("ANALYZE TABLE neither causes nor hides a conflict", analyze, {"count": 1}),
+        ("temporary tables work with statistics and READ COMMITTED", temporary, {"count": 1}),
         ("hints choose indexes and the order of a join", hints, {"count": 1}),
         ("a schema change obeys ALGORITHM and LOCK, and has no time limit", schema_changes, {"count": 1}),
     ]))

@@ -1,10 +1,12 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
 """Definitions, generated columns, zero dates and temporary tables of leat-sql."""
+import os
 import sys
 
 from clients import HERE, connect, equal, error_of, mariadb, new_database, rows, run
 from gateways import Gateway, check, run_gateway_tests, start_gateways
+from cluster import skip_unless_root
 from oracle import Client
 from test_sql import outcome
 
@@ -27,6 +29,7 @@ def statements(cluster):
     db = new_database(gateway)
     run_script(connect(gateway, conv={}, use_unicode=False))
     equal(rows(db, "PRAGMA integrity_check"), [("ok",)])
+    equal([error_of(rows, connect(gateway, sql_mode=""), f"SELECT DATE({zero})") for zero in (0, "'0'")], [None, 1292])
 
     def dump():
         return run("mariadb-dump", "--no-defaults", "-h127.0.0.1", f"-P{gateway.port}", "-uroot", "--hex-blob",
@@ -58,8 +61,27 @@ def temporary_tables(cluster):
     first.stop()
 
 
+def full_directory(cluster):
+    skip_unless_root("for a tmpfs")
+    gateway = Gateway(cluster.start(), "sql", "--cache", "1MiB")
+    os.mkdir(gateway.dir)
+    run("mount", "-t", "tmpfs", "-o", "size=12M,mode=700", "tmpfs", gateway.dir)
+    try:
+        db = new_database(gateway.start(), "CREATE TABLE shared (b LONGBLOB)", "CREATE TEMPORARY TABLE t LIKE shared",
+                          "INSERT INTO shared VALUES (REPEAT('x', 3000000))")
+        other, scan = connect(gateway), "SELECT SUM(b = REPEAT('x', 3000000)) FROM shared"
+        equal(error_of(rows, db, "INSERT INTO t VALUES (REPEAT('y', 12000000))"), 1030)
+        rows(other, "INSERT INTO shared VALUES (REPEAT('x', 3000000))")
+        equal(rows(other, scan), [(2,)])
+        equal({error_of(rows, db, "INSERT INTO t VALUES (REPEAT('y', 200000))") for _ in range(40)}, {None, 1030})
+        equal(rows(other, scan), [(2,)])
+    finally:
+        run("umount", "--lazy", gateway.dir)
+
+
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([
         ("the statements of schema.txt give their results, and a dump restores them", statements, {"count": 1}),
         ("temporary tables are private and bounded, and follow a lost commit", temporary_tables, {"count": 1}),
+        ("a temporary table that fills --dir harms no reader", full_directory, {"count": 1}),
     ]))
