@@ -24,7 +24,7 @@ class Site:
     """A node and its gateways."""
 
     def __init__(self, node):
-        self.node = node
+        self.node = self.caller = node  # the caller may become a client node
         self.gateways = {kind: Gateway(node, kind, "--snapshot-bytes", "262144") for kind in ("sql", "kv")}
 
     def start_gateways(self):

@@ -1,12 +1,13 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Native, Kafka, SQL and cache clients together on five encrypted nodes, under faults and operator actions.
+"""Every kind of client together on five encrypted nodes and a client node, under loss, faults and operator actions.
 
-Each round runs one action under all four loads, audits what they wrote, and deletes it. The first node and its
-gateways never restart, so their memory and descriptors must level off. So must the disk use of the cluster.
+Each round runs one action under all loads, audits what they wrote, and deletes it. The first node and its programs
+never restart, so their memory and descriptors must level off. So must the disk use of the cluster.
 Needs root, and Debian's Python for PyMySQL.
 """
 import argparse
+import copy
 import os
 import random
 import shutil
@@ -19,28 +20,35 @@ from pathlib import Path
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "apps", "kafka"))
 import subjects  # noqa: E402 (it sets the import path)
 import actions  # noqa: E402
+import lasting  # noqa: E402
 import test_encryption as encryption  # noqa: E402
 from brokers import equal, leat  # noqa: E402
 from cluster import LEDGER, PATIENCE, check, must_run, run_tests  # noqa: E402
+from fake_store import FakeStore  # noqa: E402
 from gateways import Gateway  # noqa: E402
-from links import cut, enter_namespace, mend  # noqa: E402
+from links import cut, enter_namespace, lose, mend  # noqa: E402
 from load import Load as KafkaLoad  # noqa: E402
 from members import MIB, ask, create, healthy, join, next_address, run, until  # noqa: E402
 from members import Load as NativeLoad  # noqa: E402
-from rack import Rack, cluster_settings  # noqa: E402
+from objects import Keeper  # noqa: E402
+from rack import Rack, cluster_settings, restored_site  # noqa: E402
 
 NODES = 5
+LOSS_PERCENT = 1
 KAFKA_OPTIONS = "--unhealthy-ms", "2000", "--timeout-ms", "10000"
 LEASE_MS = 3000
 GROWTH_MAX = 1.1  # from the highest sample of the middle third to the median of the last
 ROUNDS_TO_JUDGE = 60
-MINUTES_TO_JUDGE = 60  # such a run goes on until it has enough rounds
+MINUTES_TO_JUDGE = 30  # such a run goes on until it has enough rounds
 
 
 class MixedRack(Rack):
     def __init__(self, cluster):
         super().__init__(cluster)
-        self.subjects = [subjects.Database(self.site), subjects.Cache(self.site)]
+        self.subjects = [kind(self.site) for kind in (subjects.Database, subjects.Cache, lasting.Table, lasting.Archive,
+                                                      lasting.Service)]
+        self.store, self.keepers, self.servers = FakeStore(), {}, {}
+        self.promises = None  # of this round's backup
         self.brokers = self.kafka = self.native = self.log = None
         self.ledgers = []  # those whose records the log may still hold, each with its end
 
@@ -49,16 +57,28 @@ class MixedRack(Rack):
             self.give_disk(node)
         encryption.start(self.cluster)
         self.brokers = leat(self.cluster, *KAFKA_OPTIONS, lease_ms=LEASE_MS)
+        self.keepers = {node: Keeper(node, self.store) for node in self.cluster.nodes}
+        self.site.caller = self.join("add", "--client")
         self.site.gateways["sql"].start()
         self.log = create(self.home, "events")
         for subject in self.subjects:
             subject.create()
+        self.servers = {node: lasting.Service.serve(node) for node in (self.home, self.site.caller)}
+        lose(LOSS_PERCENT)
 
-    def add_node(self, *command):
+    def others(self):
+        return [node for node in super().others() if node is not self.site.caller]
+
+    def join(self, *command):
         registered = ask(self.home, "node", *command, next_address(self.home))
         encryption.cert(self.cluster, "issue", registered["node"])
         node = join(self.home, registered, before_format=self.give_disk,
                     more=encryption.section(self.cluster, registered["node"]))
+        self.keepers[node] = Keeper(node, self.store)
+        return node
+
+    def add_node(self, *command):
+        node = self.join(*command)
         gateway = Gateway(node, "kafka", "--lease-ms", str(LEASE_MS), *KAFKA_OPTIONS, metrics=True).start()
         gateway.options += ["--listen", f"127.0.0.1:{gateway.port}"]
         self.brokers.gateways.append(gateway)
@@ -70,6 +90,7 @@ class MixedRack(Rack):
         self.brokers.gateways.remove(gateway)
         self.brokers.ports = [port for port in self.brokers.ports if port != gateway.port]
         gateway.process.kill()
+        self.keepers.pop(node).stop()
         super().discard(node)
 
     def broker_of(self, node):
@@ -109,7 +130,29 @@ class MixedRack(Rack):
             until(lambda: all(subjects.base_of(node, "events") == base for node in self.cluster.nodes), "the trim")
         self.ledgers = [(path, position) for path, position in self.ledgers if position > base]
 
+    def resume(self):
+        """A new cluster holds what the backup promised, and every load but the native one goes on there."""
+        with restored_site(self.backup) as site:
+            keeper, server = Keeper(site.node, FakeStore()), lasting.Service.serve(site.node)
+            for subject, promise in zip(map(copy.copy, self.subjects), self.promises):
+                subject.site, subject.acknowledged = site, promise.numbers
+                subject.start()
+                subject.advances()
+                subject.stop()
+                subject.verify(site, subject.promise())
+            brokers = leat(site.node.cluster)
+            stored, partition = self.kafka.audit(brokers), brokers.leader(self.kafka.topic)
+            check(partition.append(b"resumed") > stored[0][-1][0], "an offset is used again")
+            server.kill()
+            for process in keeper, *brokers.gateways:
+                process.stop()
+        self.promises = None
+        shutil.rmtree(self.backup)
+
     def audit(self):
+        check(all(server.poll() is None for server in self.servers.values()), "a process of the service has ended")
+        if self.promises:
+            self.resume()
         self.audit_native()
         for i, stored in enumerate(self.kafka.audit(self.brokers)):
             equal(stored, sorted(self.kafka.due[i].items()))
@@ -154,16 +197,28 @@ def pause_home(rack, _rng):
 
 
 def move(rack, rng):
-    log = rng.choice(["events", "sql.db", "kv", "kafka-state", f"{rack.kafka.topic}.0"])
-    to = ",".join(str(node.id) for node in rng.sample(rack.cluster.nodes, 3))
+    log = rng.choice(["events", "sql.db", "kv", "kafka-state", f"{rack.kafka.topic}.0", "table.0", "archive.0",
+                      "tally.in.0", "tally.out.0"])
+    to = ",".join(str(node.id) for node in rng.sample([rack.home, *rack.others()], 3))
     run(rack.home, "log", "move", log, "--to", to)
     return f"{log} to {to}"
 
 
-def backup(rack, rng):
-    said = actions.backup(rack, rng)
-    shutil.rmtree(rack.backup)
-    return said
+def backup(rack, _rng):
+    rack.promises = [subject.promise() for subject in rack.subjects]
+    actions.take_backup(rack)
+    return "into a new cluster"
+
+
+def crash_client(rack, _rng):
+    node = rack.site.caller
+    rack.servers[node].kill()
+    node.power_cut()
+    rack.kafka.await_turns("without the client node", 3)
+    node.start()
+    rack.load_advances()
+    rack.servers[node] = lasting.Service.serve(node)
+    return f"{node.id}"
 
 
 ACTIONS = {
@@ -171,11 +226,13 @@ ACTIONS = {
        for kind, victim_of in (("node", lambda rack, node: node), ("gateway", MixedRack.broker_of))
        for name, begin, end in (("kill", "kill", "start"), ("stop", "stop", "start"), ("pause", "pause", "go_on"))},
     "power cut": fault(lambda rack, node: node, "power_cut", "start"), "isolate": isolate, "pause": pause_home,
-    "cut": actions.cut, "fill": actions.fill, "move": move, "replace": actions.replace, "backup": backup}
+    "cut": actions.cut, "fill": actions.fill, "move": move, "replace": actions.replace, "backup": backup,
+    "crash of the client node": crash_client}
 
 
 def usage(rack):
     processes = {"leatd": rack.home.process, "leat-kafka": rack.broker_of(rack.home).process,
+                 "leat-keeper": rack.keepers[rack.home].process, "the service": rack.servers[rack.home],
                  **{f"leat-{kind}": gateway.process for kind, gateway in rack.site.gateways.items()}}
     sample = {}
     for name, process in processes.items():
@@ -221,6 +278,7 @@ def endure(cluster, seed, minutes):
                 finally:
                     print(f" ({time.monotonic() - began:.1f} s)", flush=True)
                 samples.append(usage(rack))
+        check(subjects.base_of(rack.home, "table.0") > 0 and rack.store.objects, "nothing was compacted, or tiered")
         judge(samples)
         rack.site.stop_gateways()
     except Exception:

@@ -39,3 +39,8 @@ def cut(cluster, *pairs):
 
 def mend():
     nft("flush", "set", "ip", "leat", "cut")
+
+
+def lose(percent):
+    """Every link drops that share of its datagrams from now on."""
+    nft("add", "rule", "ip", "leat", "input", f"meta l4proto udp numgen random mod 100 < {percent} drop")
