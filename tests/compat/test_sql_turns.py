@@ -31,11 +31,10 @@ def side_by_side(cluster):
         equal([rows(each, "SELECT GET_LOCK('a', 0)") for each in (owner, other)], [[(1,)], [(0,)]])
         rows(owner, "DO RELEASE_LOCK('a')")
 
-    rows(new, "ALTER DATABASE db LEAT_ISOLATION = 'requested'")
-    fails(old, [QUERY], 1235, "LEAT_ISOLATION")
-    rows(new, "ALTER DATABASE db LEAT_ISOLATION = 'serializable'")
     rows(old, "ALTER TABLE t DROP note")
     equal([len(rows(each, QUERY)) for each in (old, new)], [18, 18])
+    rows(new, "ALTER DATABASE db LEAT_ISOLATION = 'requested'")
+    fails(old, [QUERY], 1297, "later version")
 
 
 if __name__ == "__main__":

@@ -33,7 +33,7 @@ GROUPS = [
 # A pattern of "test: error", and the words of the manual that document it.
 REFUSALS = {
     r"test_explain\..*: \((1064|1235),": "EXPLAIN ANALYZE and FORMAT=JSON",
-    "does not support the function CHAR": "The function CHAR",
+    "does not support the function CHAR": "functions CHAR",
     "does not support indexes of expressions|supports_expression_indexes": "indexes of expressions",
     r"does not support the collation|test_db_collation_\w+: \(1051,": "the collations of single languages",
 }
