@@ -11,7 +11,7 @@ sql_core = static_library('sql_core',
   'dialect/lexer.c', 'dialect/literal.c', 'dialect/operand.c', 'dialect/parser.c', 'dialect/query.c',
   'dialect/scope.c', 'dialect/select.c', 'dialect/table.c', 'dialect/table_alter.c',
   'dialect/table_print.c', 'dialect/temporal.c', 'dialect/text.c', 'dialect/time_calls.c',
-  'dialect/json_calls.c', 'dialect/stored.c', 'dialect/types.c',
+  'dialect/json_calls.c', 'dialect/stored.c', 'dialect/types.c', 'dialect/zoned_rules.c',
   'dialect/table_finish.c', 'dialect/table_index.c', 'dialect/table_show.c',
   'replica/record.c', 'replica/store.c', 'server/wire.c',
   include_directories: inc_sql, dependencies: [gateway_core_dep, gmp_dep])

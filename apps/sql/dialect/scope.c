@@ -82,8 +82,8 @@ struct expression expression_column(struct translator *translator, const struct 
                      alias,
                      source->table->definition ? column->name
                                                : result_name(translator->parser, column->name));
-    if (column->is_virtual && source->table->definition) /* MySQL computes it when it is read */
-        refuse_zoned_rule(translator, source->table, column->generated, column);
+    if (column->is_virtual && source->table->definition && translator->use_virtual)
+        translator->use_virtual(translator, source->table, column->generated, column);
     struct expression result = {sql, column->type, .column = column, .source = source};
     result.type.strength = STRENGTH_COLUMN;
     return source->table->definition || translator->is_check ? as_read(translator, result) : result;

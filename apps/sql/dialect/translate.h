@@ -132,6 +132,9 @@ struct translator {
     void (*use_table)(void *context, const struct table *table, bool changes);
     /* Finds a temporary table, or returns NULL. It may be NULL. */
     const struct table *(*temporary)(void *context, const char *name);
+    /* Optional. The statement reads a VIRTUAL column, which MySQL would compute from `text` now. */
+    void (*use_virtual)(struct translator *translator, const struct table *table, const char *text,
+                        const struct column *column);
     void *context;
 
     /* The results. `values` are bound to ?1 and so on. */
@@ -312,6 +315,9 @@ struct expression as_read(struct translator *translator, struct expression value
 /* Verbatim JSON in normal form. Other values stay. */
 struct expression as_normal(struct translator *translator, struct expression value);
 bool column_is_indexed(const struct table *table, const struct column *column);
+
+/* ---- zoned_rules.c ---- */
+
 /* Fails if the session's zone could change the value of `column`, or without one of a check. */
 void refuse_zoned_rule(struct translator *translator, const struct table *table, const char *text,
                        const struct column *column);

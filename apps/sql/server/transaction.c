@@ -118,6 +118,7 @@ static void run_body(struct session *session)
                                                 .system_table = statement->hooks->system_table,
                                                 .execute = statement->hooks->execute,
                                                 .use_table = statement->hooks->use_table,
+                                                .use_virtual = refuse_zoned_rule,
                                                 .context = session};
     if (session->temporaries)
         statement->translator.temporary = temporary_use;
