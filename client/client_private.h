@@ -152,11 +152,11 @@ struct client_log {
     unsigned verbs;     /* enum leat_access_verb: what this user might do when it was asked */
     bool session_ended; /* with this identity */
     bool watched;
-    bool reopened;                          /* MAPPED: the new node has answered a request for it */
-    uint32_t readers;                       /* open ones */
-    uint64_t wake_attach_count;             /* when the node was asked to wake for it; 0: never */
-    uint64_t writer_epoch;                  /* that appends carry */
-    const struct leat_arena_header *header; /* one page, of the newest attach; NULL: released */
+    int16_t reopened;                         /* the new node's answer to a request for it */
+    uint32_t readers;                         /* open ones */
+    uint64_t wake_attach_count;               /* when the node was asked to wake for it; 0: never */
+    uint64_t writer_epoch;                    /* that appends carry */
+    const struct leat_arena_header *header;   /* one page, of the newest attach; NULL: released */
     struct leat_lineage_stamp released_stamp; /* of that header */
     struct leat_event told;                   /* the last event; kinds 0: none yet */
     uint64_t seen_version;                    /* client_arena_version() at the last leat_events */
@@ -603,6 +603,7 @@ void client_result_begin(struct leat_result *result, uint32_t log, const struct 
 void client_end_all(struct leat_client *client, int error, uint64_t now_ns);
 /* All appends ended and their results were taken. */
 bool client_all_taken(const struct leat_client *client);
+void client_end_refused_logs(struct leat_client *client, uint64_t now_ns);
 void client_take_completions(struct leat_client *client, uint64_t now_ns);
 /* NULL: the table does not hold that sequence of the log. */
 struct client_append *client_append_find(struct leat_client *client, const struct client_log *log,

@@ -166,6 +166,17 @@ static void log_end_session(struct leat_client *client, struct client_log *log,
     }
 }
 
+/* A node without room for a log would answer its appends as if the log had been deleted. */
+void client_end_refused_logs(struct leat_client *client, uint64_t now_ns)
+{
+    for (uint32_t i = 0; i < client->log_count; i++) {
+        struct client_log *log = &client->logs[i];
+        const struct leat_completion refusal = {.log_id = log->log_id, .error = LEAT_ENOSPACE};
+        if (log->reopened == LEAT_ENOSPACE || log->reopened == LEAT_EBUDGET)
+            log_end_session(client, log, &refusal, now_ns);
+    }
+}
+
 static void completion_take(struct leat_client *client, const struct leat_completion *completion,
                             uint64_t now_ns)
 {

@@ -94,11 +94,10 @@ static bool take_ready(struct leat_client *client, uint64_t now_ns)
         close(reply.descriptors[0]);
     client->expire_ns = reply.head.offset;
     for (uint32_t i = 0; i < client->log_count; i++)
-        client->logs[i].reopened = false;
+        client->logs[i].reopened = LEAT_EAGAIN;
     return true;
 }
 
-/* Any refusal but EAGAIN comes again as the result of the log's appends. */
 static bool take_reopened(struct leat_client *client, uint64_t now_ns)
 {
     struct client_reply reply;
@@ -113,7 +112,7 @@ static bool take_reopened(struct leat_client *client, uint64_t now_ns)
         if (reply.descriptors[i] >= 0)
             close(reply.descriptors[i]);
     }
-    client->logs[client->reopens - 1].reopened = reply.head.error != LEAT_EAGAIN;
+    client->logs[client->reopens - 1].reopened = (int16_t)reply.head.error;
     return true;
 }
 
@@ -124,7 +123,7 @@ static bool reopen_next(struct leat_client *client, uint64_t now_ns)
     for (uint32_t i = 0; i < client->log_count; i++) {
         const struct client_log *log = &client->logs[i];
         bool is_claimed = client->claimed && client->claim_log == i;
-        if ((log->held == 0 && !is_claimed) || log->reopened)
+        if ((log->held == 0 && !is_claimed) || log->reopened != LEAT_EAGAIN)
             continue;
         struct leat_control_request request = client_request(LEAT_CONTROL_LOG, log->log_id);
         request.position = LEAT_CONTROL_READS_ACTIVE;
@@ -160,6 +159,7 @@ static void drive_mapped(struct leat_client *client, uint64_t now_ns)
     }
     client->rings = client->fresh;
     memset(&client->fresh, 0, sizeof(client->fresh));
+    client_end_refused_logs(client, now_ns);
     client_resubmit(client, &before);
     if (client->claimed && !client->claim_rings.shared)
         client->claim_rings = before; /* the application is writing there */

@@ -276,7 +276,9 @@ static void run_command(struct fake_node *node, struct node_command *command)
         atomic_fetch_add(&node->opened, 1);
         command->ret_offset =
             atomic_load(&node->denied) == command->log_id ? LEAT_ACCESS_READ : LEAT_ACCESS_VERBS;
-        if (command->log_id == 1 || command->log_id == node->other.header->log_id)
+        if (atomic_load(&node->open_refusal) != LEAT_OK)
+            command->error = atomic_load(&node->open_refusal);
+        else if (command->log_id == 1 || command->log_id == node->other.header->log_id)
             command->descriptor =
                 fcntl(command->log_id == 1 ? node->log.descriptor : node->other.descriptor,
                       F_DUPFD_CLOEXEC, 0);

@@ -115,8 +115,9 @@ struct fake_node {
     atomic_ulong forget;      /* a session that gets so far knows only its first append then */
     atomic_int attached;
     atomic_int attaches;
-    atomic_int opened;       /* requests to open a log */
-    atomic_int refusal;      /* of ATTACH */
+    atomic_int opened;  /* requests to open a log */
+    atomic_int refusal; /* of ATTACH */
+    atomic_int open_refusal;
     atomic_int tail_seconds; /* a question for the tail takes so long */
     atomic_int verifying;    /* so often a segment is still read through */
     atomic_int close_with;   /* set `closed` to this once */

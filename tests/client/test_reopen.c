@@ -34,6 +34,29 @@ static void an_unanswered_append_opens_its_log(void **state)
     leat_detach(client);
 }
 
+/* W8 */
+static void a_node_without_room_for_the_log_ends_the_session(void **state)
+{
+    struct fake_node *node = *state;
+    struct leat_client *client = fake_attach(node, 0, 0);
+    const int refusals[] = {LEAT_ENOSPACE, LEAT_EBUDGET};
+    for (unsigned i = 0; i < 2; i++) {
+        struct leat_result result;
+        atomic_store(&node->deaf, true);
+        start_append(client, "a", LEAT_ACK_DURABLE, 30 * SECOND);
+        atomic_store(&node->open_refusal, refusals[i]);
+        restart(node);
+        assert_int_equal(next_result(client).error, LEAT_ENOSPACE);
+        atomic_store(&node->open_refusal, LEAT_OK);
+        atomic_store(&node->deaf, false);
+        assert_int_equal(leat_append(client, 1, "b", 1, LEAT_ACK_DURABLE, 30 * SECOND, &result),
+                         LEAT_OK);
+        assert_int_equal(result.sequence, 1);
+        assert_int_equal(atomic_load(&node->record_count), i + 1);
+    }
+    leat_detach(client);
+}
+
 static void an_open_claim_opens_its_log(void **state)
 {
     struct fake_node *node = *state;
@@ -116,6 +139,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_NODE(an_ended_sequence_names_no_append),
         WITH_NODE(an_unanswered_append_opens_its_log),
+        WITH_NODE(a_node_without_room_for_the_log_ends_the_session),
         WITH_NODE(an_open_claim_opens_its_log),
         WITH_NODE(a_commit_that_attaches_opens_its_logs),
         WITH_NODE(a_node_that_has_ended_proves_no_restore),
