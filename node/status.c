@@ -192,6 +192,7 @@ static void status_fill_node(struct node_worker *worker, struct node_status *sta
     status->cluster_time_ns = worker->env.stamp_ns;
     status->is_client = worker->peers.is_client;
     status->draining = worker->env.draining;
+    status->recovery = worker->env.recovery;
     status->expelled = (uint8_t)peers_expulsion(&worker->peers);
     status->conflict_count = conflict_list(&worker->peers, status->conflicts);
     status->worker_count = worker->env.config->worker_count;

@@ -60,8 +60,11 @@ from nodes that die or leave. *leat_log_unpin* lets the cluster rebalance it aga
 
 *leat_cluster_status* returns a JSON object, which the caller frees. It has *cluster* (the UUID),
 *node_id* (the node that answered), *feature_level*, *last_node_id* (the highest id that was ever
-given), *last_log_id* (the same for logs), and three arrays. *expelled* is empty, or says why the
+given), *last_log_id* (the same for logs), and four arrays. *expelled* is empty, or says why the
 node has stopped serving: removed, banned or not_joined. *expelled_text* says so in words.
+
+*recovering*
+	The ids of the survivors of a forced recovery, until the view shows its placements. Otherwise empty.
 
 *nodes*
 	*id*, *state* (joining, active or leaving), *client*, *drained*, *up*, *address*, *port*, *rack*,

@@ -112,7 +112,8 @@ struct node_status {
     uint64_t cluster_time_ns; /* 0: not set yet */
     bool draining, is_client;
     struct node_disk disk;
-    uint8_t expelled; /* enum leat_conflict */
+    const struct recovery_order *recovery; /* constant while the node runs; may be NULL */
+    uint8_t expelled;                      /* enum leat_conflict */
     uint32_t conflict_count;
     struct node_conflict conflicts[LEAT_NODES_MAX];
     struct {

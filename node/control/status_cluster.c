@@ -10,6 +10,7 @@
 #include "conflicts.h"
 #include "base/json.h"
 #include "base/tier_control.h"
+#include "forced.h"
 #include "placement.h"
 #include "status.h"
 #include "storage/join.h"
@@ -278,6 +279,15 @@ static void add_conflicts(cJSON *root, const struct node_status *status)
     }
 }
 
+static void add_recovering(cJSON *root, const struct node_status *status)
+{
+    cJSON *ids = cJSON_AddArrayToObject(root, "recovering");
+    if (recovery_is_applied(status->recovery, &status->catalogue))
+        return;
+    for (uint32_t i = 0; i < status->recovery->survivor_count; i++)
+        cJSON_AddItemToArray(ids, cJSON_CreateNumber(status->recovery->survivors[i].node_id));
+}
+
 static uint64_t digest_add(uint64_t digest, uint64_t value)
 {
     digest = (digest ^ value) * 0x9e3779b97f4a7c15u;
@@ -325,6 +335,7 @@ char *status_cluster_json(struct node_status *status)
         cJSON_AddItemToArray(
             nodes, view_node_json(status, (unsigned)catalogue_node(catalogue, ids[i]), &counts));
     add_conflicts(root, status);
+    add_recovering(root, status);
     char *text = leat_json_print(root);
     cJSON_Delete(root);
     return text;

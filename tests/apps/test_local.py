@@ -65,6 +65,17 @@ def lifecycle(cluster):
         check("expected 0 to" in command("up", "--kv-port", 70000, code=2), "a port out of range")
 
 
+def recovered(cluster):
+    with local(cluster) as command:
+        command("up", "--net", "udp", "--kv-port", 0)
+        call("redis-cli", "-p", ports(command, "kv")[1], "SET", "kept", "yes")
+        command("down")
+        config = os.path.join(cluster.dir, "local", "node1.yaml")
+        call(LEAT, "recover", "--config", config, "--lost", "2,3", "--yes")
+        command("start", 1)
+        check(call("redis-cli", "-p", ports(command, "kv")[1], "GET", "kept") == "yes\n", "the survivor's gateway")
+
+
 def idle(cluster):
     """Each poll is a connection, so the node's count of those measures the idle time."""
     def leat(*words):
@@ -135,6 +146,7 @@ def readme_kafka(cluster):
 
 
 TESTS = [("gateways start and stop with their nodes", lifecycle, {"count": 1}),
+         ("the survivor of a forced recovery starts with its gateways", recovered, {"count": 1}),
          ("idle gateways and keepers do not read the catalogue", idle, {"count": 1}),
          ("leat-kafka follows leaders and dead nodes", kafka_follows, {"count": 1}),
          ("the README's SQL commands work", readme_sql, {"count": 1}),

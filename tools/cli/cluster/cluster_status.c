@@ -79,14 +79,19 @@ static cJSON *snapshot_view(const struct snapshot *snapshot, const struct cluste
     return newest ? cli_view_try(cluster_socket(cluster, index, socket)) : NULL;
 }
 
+static uint64_t listed_set(const struct cluster *cluster, struct cli_ids listed)
+{
+    uint64_t set = 0;
+    for (unsigned i = 0; i < listed.count; i++)
+        set |= cluster_node_set(cluster, listed.ids[i]);
+    return set;
+}
+
 /* The nodes with a replica of the log. Without a view, that is every node. */
 static uint64_t replica_set(const struct cluster *cluster, const cJSON *view, uint64_t log)
 {
     struct cli_ids replicas = cli_ids_of(cli_view_log(view, log), "replicas");
-    uint64_t set = 0;
-    for (unsigned i = 0; i < replicas.count; i++)
-        set |= cluster_node_set(cluster, replicas.ids[i]);
-    return replicas.count > 0 ? set : cluster_all(cluster);
+    return replicas.count > 0 ? listed_set(cluster, replicas) : cluster_all(cluster);
 }
 
 static unsigned majority_of(uint64_t replicas)
@@ -180,6 +185,9 @@ static bool cluster_serves(const struct cluster *cluster, struct snapshot *goal)
     bool serves = running != 0;
     snapshot_take(&now, cluster, running);
     cJSON *view = snapshot_view(&now, cluster);
+    uint64_t survivors = listed_set(cluster, cli_ids_of(view, "recovering"));
+    if (survivors != 0 && (survivors & ~running) == 0)
+        serves = false; /* the view's placements are about to change */
     bool has_quorum =
         snapshot_leader(&now, 0) || majority_runs(replica_set(cluster, view, 0), running);
     for (unsigned i = 0; i < cluster->node_count && serves && has_quorum; i++)
