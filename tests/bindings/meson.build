@@ -7,6 +7,10 @@ foreach language : ['go', 'java', 'python', 'rust']
     test('bindings ' + language + ', ' + part, python, args: [files('test_binding.py'), language, part],
       depends: binding_depends, env: system_env, protocol: 'tap', timeout: 900, suite: ['system', 'unsanitized', 'slow'])
   endforeach
+  foreach library : ['kept', 'upgraded']
+    test('bindings ' + language + ', ' + library, python, args: [files('test_released.py'), language, library],
+      depends: binding_depends, env: system_env, protocol: 'tap', timeout: 900, suite: ['system', 'unsanitized', 'slow'])
+  endforeach
 endforeach
 foreach runtime : ['java17', 'java21', 'java25']
   foreach part : ['short', 'slow']

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Release 0.2.0's own packages and playbooks form a cluster. The changelog's steps then upgrade it under load."""
+"""A release's own packages and playbooks form a cluster. The changelog's steps then upgrade it under load."""
 import itertools
 import json
 import threading
@@ -11,20 +11,21 @@ from hosts import Rack, run
 from members import Load, audit
 from playbooks import SOURCE, Playbooks, boot, build, package, process_of
 
-RELEASE = "5ebc2217"
-GATEWAYS = "leat-sql", "leat-kv"
+# What each release's programs print as their version, and its services.
+RELEASES = {"5ebc2217": ("0.1.0", ["leat", "leat-sql", "leat-kv"]),
+            "2d2b54e3": ("0.4.0~dev", ["leat", "leat-sql", "leat-kv", "leat-kafka", "leat-keeper"])}
 PAUSE_SECONDS = 0.5  # between writes; Ansible needs the cores
 
 
-def release_packages():
+def release_packages(release):
     """Returns the release's source and its packages."""
     def make(folder):
-        if run("git", "cat-file", "-e", RELEASE, cwd=SOURCE, code=None).returncode != 0:
-            raise Skip(f"needs commit {RELEASE} in the git history")
-        run("git", "archive", "--prefix=source/", "--output", f"{folder}/source.tar", RELEASE, cwd=SOURCE)
+        if run("git", "cat-file", "-e", release, cwd=SOURCE, code=None).returncode != 0:
+            raise Skip(f"needs commit {release} in the git history")
+        run("git", "archive", "--prefix=source/", "--output", f"{folder}/source.tar", release, cwd=SOURCE)
         run("tar", "-xf", "source.tar", cwd=folder)
         package(folder / "source", folder / "dist")
-    folder = cached(f"packages-{RELEASE}", [installed("gcc")], make)
+    folder = cached(f"packages-{release}", [installed("gcc")], make)
     return f"{folder}/source", f"{folder}/dist"
 
 
@@ -39,12 +40,18 @@ def kv(host, *words, code=0):
                "--no-auth-warning", *words, code=code, seconds=60).stdout.strip()
 
 
-class GatewayLoad(threading.Thread):
-    """Inserts a row and increments a counter through each host in turn. A gateway that restarts may fail them."""
+def kcat(host, *words, **options):
+    return run("nsenter", f"--net=/run/netns/{host.namespace}", "kcat", "-b", "127.0.0.1:9092", "-t", "events",
+               "-Xsecurity.protocol=SASL_PLAINTEXT", "-Xsasl.mechanism=SCRAM-SHA-256", "-Xsasl.username=app",
+               "-Xsasl.password=secret", *words, seconds=60, **options)
 
-    def __init__(self, hosts):
+
+class GatewayLoad(threading.Thread):
+    """Writes through the gateways of each host in turn. A gateway that restarts may fail a write."""
+
+    def __init__(self, hosts, has_kafka):
         super().__init__(daemon=True)
-        self.hosts, self.is_stopped = hosts, False
+        self.hosts, self.is_stopped, self.has_kafka, self.events = hosts, False, has_kafka, []
         self.attempts, self.rows, self.counts, self.sql_errors = 0, [], [], []
         sql(hosts[0], "CREATE DATABASE shop; CREATE TABLE shop.item (id INT PRIMARY KEY, name VARCHAR(20))")
         self.start()
@@ -61,27 +68,35 @@ class GatewayLoad(threading.Thread):
             count = kv(host, "INCR", "visits", code=None)
             if count.isdecimal():
                 self.counts.append(int(count))
+            if self.has_kafka and kcat(host, "-P", "-p0", "-Xmessage.timeout.ms=5000", "-Xenable.idempotence=true",
+                                       input=str(self.attempts), code=None).returncode == 0:
+                self.events.append(self.attempts)
             time.sleep(PAUSE_SECONDS)
 
     def advances(self):
-        rows, counts = len(self.rows) + len(self.hosts), len(self.counts) + len(self.hosts)
-        wait_for(lambda: len(self.rows) >= rows and len(self.counts) >= counts, "writes through the gateways", 60)
+        lists = [self.rows, self.counts] + [self.events] * self.has_kafka
+        goals = [(done, len(done) + len(self.hosts)) for done in lists]
+        wait_for(lambda: all(len(done) >= goal for done, goal in goals), "writes through the gateways", 60)
 
     def audit(self):
         self.advances()
         self.is_stopped = True
         self.join()
-        print(f"# of {self.attempts} writes each, leat-sql acknowledged {len(self.rows)}, leat-kv {len(self.counts)}")
+        print(f"# of {self.attempts} writes each, leat-sql acknowledged {len(self.rows)}, leat-kv {len(self.counts)}, "
+              f"leat-kafka {len(self.events)}")
         check(not any("ERROR 1297" in error for error in self.sql_errors), "an old gateway met a converted database")
         check(self.counts == sorted(set(self.counts)), f"the counter went back: {self.counts}")
         for host in self.hosts:
             stored = set(map(int, sql(host, "SELECT id FROM shop.item").stdout.split()))
             check(stored >= set(self.rows), f"{host.name} lacks the rows {set(self.rows) - stored}")
             check(self.counts[-1] <= int(kv(host, "GET", "visits")) <= self.attempts, f"the counter on {host.name}")
+            if self.has_kafka:
+                read = [int(word) for word in kcat(host, "-C", "-e").stdout.split() if int(word) in self.events]
+                check(read == self.events, f"{host.name} has the events {read}, not {self.events}")
 
 
-def running_versions(host):
-    pids = [f"$(systemctl show {unit} --property MainPID --value)" for unit in ("leat", *GATEWAYS)]
+def running_versions(host, units):
+    pids = [f"$(systemctl show {unit} --property MainPID --value)" for unit in units]
     return {host.shell(f"/proc/{pid}/exe --version").stdout.split()[1] for pid in pids}
 
 
@@ -92,32 +107,35 @@ def follow_changelog(books, hosts):
     check(kv(first, "LEAT.UPGRADE") == "2", "the keyspace's version")
     first.shell("leat verify --transactions")
     check("feature level 6" in first.shell("leat node upgrade").stdout, "the feature level")
-    books.variables["leat_kafka"] = True
-    books.play("upgrade.yml")
+    check(kv(first, "LEAT.UPGRADE", "3") == "3" and kv(first, "SADD", "tags", "tea") == "1", "sets")
+    first.shell("leat backup /var/tmp/later && leat backup --verify /var/tmp/later")
+    if not books.variables["leat_kafka"]:
+        books.variables["leat_kafka"] = True
+        books.play("upgrade.yml")
     for host in hosts:
         host.shell("systemctl is-active leat-kafka && leat health")
 
 
-def upgrade_release(cluster):
-    dist, _, image = build()
-    old_source, old_dist = release_packages()
+def upgrade_release(release, cluster):
+    (version, units), (dist, _, image) = RELEASES[release], build()
+    old_source, old_dist = release_packages(release)
     with Rack(cluster.dir, image) as rack:
         hosts, books = boot(cluster, rack, 3), Playbooks(cluster, old_dist, old_source)
-        books.variables["leat_kafka"] = False
+        books.variables["leat_kafka"] = has_kafka = "leat-kafka" in units
         for node_id, host in enumerate(hosts, 1):
             host.shell("ip link set lo up")
             books.list(host, node_id, leat_rack=host.name)
         books.play("site.yml")
-        check(all(running_versions(host) == {"0.1.0"} for host in hosts), "the programs of 0.2.0 run")
+        check(all(running_versions(host, units) == {version} for host in hosts), "the old programs run")
         hosts[0].shell("leat log create audited")
         log = json.loads(hosts[0].shell("leat log info audited --json").stdout)["log"]
-        load, gateway_load = Load(hosts, [log], rate=25), GatewayLoad(hosts)
+        load, gateway_load = Load(hosts, [log], rate=25), GatewayLoad(hosts, has_kafka)
         hosts[0].shell("leat backup /var/tmp/backup")
         books.source, books.variables["leat_packages"] = SOURCE, dist
         books.play("upgrade.yml")
         for host in hosts:
-            versions = running_versions(host)
-            check(len(versions) == 1 and versions != {"0.1.0"}, f"{host.name} runs {versions}")
+            versions = running_versions(host, units)
+            check(len(versions) == 1 and versions != {version}, f"{host.name} runs {versions}")
             check("0" in process_of(host), f"the node of {host.name} never crashed")
             host.shell("systemctl is-active leat-keeper")
         gateway_load.advances()

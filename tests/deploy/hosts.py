@@ -14,7 +14,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 
 def run(*words, code=0, seconds=600, **options):
     done = subprocess.run(list(map(str, words)), capture_output=True, text=True, timeout=seconds * PATIENCE,
-                          stdin=subprocess.DEVNULL, check=False, **options)
+                          check=False, **(options if "input" in options else {"stdin": subprocess.DEVNULL, **options}))
     check(code in (None, done.returncode),
           f"{words}: exit {done.returncode}: {done.stdout[-4000:]} {done.stderr[-2000:]}")
     return done

@@ -4,13 +4,14 @@
 
 LEAT_TEST_PACKAGES names a folder of packages to test instead.
 """
+import functools
 import json
 import os
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
 from cluster import Skip, check, run_tests  # noqa: E402
-from from_release import upgrade_release  # noqa: E402
+from from_release import RELEASES, upgrade_release  # noqa: E402
 from hosts import Rack, run  # noqa: E402
 from members import Load, audit  # noqa: E402
 from playbooks import PACKAGES, Playbooks, boot, build, process_of  # noqa: E402
@@ -222,7 +223,8 @@ def convert(cluster):
 
 TESTS = [("the playbooks install, form, replace, upgrade and add under load", deploy, {"count": 1}),
          ("a udp cluster is converted to other interfaces and two workers under load", convert, {"count": 1}),
-         ("a cluster of release 0.2.0 is upgraded by the playbook under load", upgrade_release, {"count": 1})]
+         *((f"a cluster of release {release} is upgraded by the playbook under load",
+            functools.partial(upgrade_release, release), {"count": 1}) for release in RELEASES)]
 
 if __name__ == "__main__":
     sys.exit(run_tests(TESTS))

@@ -1,0 +1,62 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""A release's programs pass that release's scenarios on today's nodes and libleat (TAP).
+
+Usage: test_released.py LANGUAGE kept|upgraded
+
+The programs use their release's binding, or are compiled against today's."""
+import contextlib
+import importlib
+import subprocess
+import sys
+
+import binding
+from binding import CALM, ROOT, cached, lack, run, running_cluster, tap
+
+RELEASE = "2d2b54e3"
+PROGRAMS = {"go": ["examples", "internal/driver"], "java": ["examples", "src/test/java/leat/driver"],
+            "python": ["examples", "tests/driver.py"], "rust": ["examples", "tests/driver"]}
+
+
+def unpack(folder, *paths):
+    run("bash", "-o", "pipefail", "-c", 'git archive "${@:1}" | tar -x -C "$0"', folder, RELEASE, *paths, cwd=ROOT)
+
+
+def source_of(language, is_upgraded):
+    """A partial checkout with the release's programs and scenarios."""
+    library = [f"bindings/{language}", "bindings/common.sh", "include", "apps/service/include", "client/libleat.map"]
+
+    def make(folder):
+        if is_upgraded:
+            run("cp", "-r", "--parents", *library, folder, cwd=ROOT)
+            unpack(folder, *(f"bindings/{language}/{path}" for path in PROGRAMS[language]))
+        else:
+            unpack(folder, *library)
+        unpack(folder, "tests/bindings")
+    return cached(f"programs-{RELEASE}", [language, *(ROOT / path for path in library if is_upgraded)], make)
+
+
+def main():
+    if len(sys.argv) != 3 or sys.argv[2] not in ("kept", "upgraded"):
+        sys.exit(__doc__)
+    language, is_upgraded = sys.argv[1], sys.argv[2] == "upgraded"
+    has_history = subprocess.run(["git", "cat-file", "-e", RELEASE], cwd=ROOT, capture_output=True).returncode == 0
+    if lacking := lack(language) or (not has_history and f"needs commit {RELEASE} in the git history"):
+        return tap.run_tests([main], lacking=lacking)
+    binding.SOURCE = source_of(language, is_upgraded)
+    sys.path.insert(0, str(binding.SOURCE / "tests/bindings"))
+    scenarios = importlib.import_module("scenarios")
+    tests = [test for test in scenarios.SHORT if test is not scenarios.its_own_tests_pass]  # those use private names
+    tests += [scenarios.audited_load_survives_a_restart_of_its_own_node]
+    binding.built(language)
+
+    @contextlib.contextmanager
+    def staged(_):
+        yield (stage := scenarios.Stage(language, cluster, []))
+        stage.finish()
+    with running_cluster(**CALM) as cluster:
+        return tap.run_tests([(test.__name__.replace("_", " "), test, test) for test in tests], staged)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
