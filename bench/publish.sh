@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # Usage: bench/publish.sh FOLDER
 #
-# Measures every figure of docs/performance.md on the checked-out commit, and writes each benchmark's
-# output to FOLDER. Installs the other systems if they are missing. Needs root and 18 GiB of free memory.
-# Run nothing else meanwhile.
+# Measures every figure of docs/performance.md and bench/README.md on the checked-out commit, and writes
+# each benchmark's output to FOLDER. Installs the other systems if they are missing. Needs root and 19 GiB
+# of free memory. Run nothing else meanwhile.
 set -euo pipefail
 
 case ${1:--} in
@@ -37,10 +37,11 @@ measure partitions bench/compare.sh --set partitions --json "$out/partitions.jso
 measure echo bench/compare.sh --set echo --json "$out/echo.json"
 measure streams bench/compare.sh --set streams "${rounds[@]}" \
   --systems leat-durable,leat-paced,leat-udp,leat-encrypted,aeron-durable,kafka,leat-replicated,leat-memory-paced,aeron-memory
-measure loss bench/compare.sh --set loss "${rounds[@]}"
+measure loss tools/test_ramdisk.sh bench/compare.sh --set loss "${rounds[@]}" --directory /var/tmp/leat-ram
 measure network bench/network.py "$build/bench/logbench" --net udp
 measure others bench/compare.sh "${rounds[@]}" --systems leat-durable,etcd
 measure brokers bench/compare.sh --set brokers "${rounds[@]}"
+measure replay bench/compare.sh --set replay --pairs 12
 measure services bench/compare.sh --set services "${rounds[@]}"
 ninja -C "$build" bench/bindings_c bench/cipher >/dev/null
 measure sql-load bench/sql_load.py --build "$build"
