@@ -116,15 +116,15 @@ static int row_fill(const struct leat_new_node *node, struct leat_node_row *row,
     return LEAT_OK;
 }
 
-/* The leader of an older release would ignore the flag, and add a node that takes replicas. */
-static int check_client_level(const char *socket, char *explanation, size_t explanation_bytes)
+int client_check_level(const char *socket, uint32_t level, const char *feature, char *explanation,
+                       size_t explanation_bytes)
 {
     struct client_catalogue *catalogue = malloc(sizeof(*catalogue));
     int rc = catalogue ? client_catalogue_read(socket, catalogue) : LEAT_ENOMEM;
-    if (rc == LEAT_OK && catalogue->feature_level < LEAT_FEATURE_LEVEL_CLIENT_NODES)
+    if (rc == LEAT_OK && catalogue->feature_level < level)
         rc = client_invalid(explanation, explanation_bytes,
-                            "a client node needs feature level %u: run 'leat node upgrade' first",
-                            LEAT_FEATURE_LEVEL_CLIENT_NODES);
+                            "%s needs feature level %u: run 'leat node upgrade' first", feature,
+                            level);
     free(catalogue);
     return rc;
 }
@@ -136,8 +136,10 @@ int leat_cluster_add(const char *socket, const struct leat_new_node *node, uint3
 {
     struct leat_cluster_request request = {.operation = LEAT_CLUSTER_ADD};
     int rc = row_fill(node, &request.node, explanation, explanation_bytes);
+    /* The leader of an older release would ignore the flag, and add a node that takes replicas. */
     if (rc == LEAT_OK && leat_node_is_client(&request.node))
-        rc = check_client_level(socket, explanation, explanation_bytes);
+        rc = client_check_level(socket, LEAT_FEATURE_LEVEL_CLIENT_NODES, "a client node",
+                                explanation, explanation_bytes);
     return rc != LEAT_OK ? rc : operate(socket, &request, ret_node, explanation, explanation_bytes);
 }
 

@@ -78,13 +78,8 @@ int client_grants_set(const char *socket, uint32_t log, const struct leat_grant 
         if (client_access_fill(ordered + at, LEAT_GRANTS_MAX, &set.parts[set.count++]) != LEAT_OK)
             return LEAT_EINVAL;
     }
-    int rc =
-        client_raise_level(socket, LEAT_FEATURE_LEVEL_GRANTS, NULL, explanation, explanation_bytes);
-    if (rc == LEAT_EPERM || rc == LEAT_EINVAL || rc == LEAT_EPROTO)
-        return client_invalid(explanation, explanation_bytes,
-                              "more than %u grants need feature level %u: an operator must "
-                              "upgrade every node, and run 'leat node upgrade'",
-                              LEAT_GRANTS_MAX, LEAT_FEATURE_LEVEL_GRANTS);
+    int rc = client_check_level(socket, LEAT_FEATURE_LEVEL_GRANTS, "a fifth grant", explanation,
+                                explanation_bytes);
     const struct leat_catalogue_row row = {.log_id = log, .access = set.parts[0]};
     const struct leat_topic_request request = {.operation = LEAT_TOPIC_GRANT,
                                                .title = leat_grant_set_title(&set, log)};

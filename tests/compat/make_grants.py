@@ -15,6 +15,7 @@ def main() -> None:
     grants = [f"user:{4000000000 + number}:{('read', 'append', 'trim')[number % 3]}" for number in range(32)]
     with closing(Cluster(**members.settings(1))) as cluster:
         node = cluster.start()
+        members.run(node, "node", "upgrade")
         members.run(node, "topic", "create", "t", "--partitions", 1, "--segment", "1MiB")
         members.run(node, "topic", "allow", "t", *grants)
         members.run(node, "topic", "grow", "t", "--partitions", 2)

@@ -3,6 +3,7 @@
 """More grants than a log's row holds. Needs root, to be other users."""
 import os
 import sys
+from contextlib import closing
 
 import members
 from cluster import Cluster, Node, check, run_tests
@@ -26,10 +27,16 @@ def last_grants_hold(node: Node) -> None:
 def a_topic_takes_32_grants(cluster: Cluster) -> None:
     node, backup = start(cluster), cluster.dir + "/backup"
     run(node, 0, "topic", "create", "t", "--partitions", "1", "--compact", "--compact-lag", "0s", "--segment", "1MiB")
+    members.refused(node, "topic", "allow", "t", *GRANTS[:5], code=2, saying=["leat node upgrade"])
+    run(node, 0, "node", "upgrade")
     run(node, 0, "topic", "allow", "t", *GRANTS)
     for wrong in [*GRANTS, "everyone:read"], [f"user:{uid}:admin" for uid in range(1, 6)], [*OTHERS, "everyone:admin"]:
         run(node, 0, "topic", "allow", "t", *wrong, code=2)
     check(run(node, WRITER, "topic", "allow", "t", *OTHERS, code=1)["error"] == "LEAT_EPERM", "only an admin grants")
+    run(node, 0, "backup", backup + "-empty")
+    with closing(Cluster(**members.settings(1))) as new:
+        members.run(new.start(), "restore", backup + "-empty")
+        check(members.ask(new.nodes[0], "topic", "info", "t")["allowed"] == GRANTS, "a restore raises the level")
     run(node, 0, "topic", "grow", "t", "--partitions", "2")
     last_grants_hold(node)
     for kind in "consumer", "group":

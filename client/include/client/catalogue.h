@@ -33,7 +33,10 @@ uint32_t client_catalogue_row(const struct client_catalogue *catalogue, uint32_t
 const struct leat_title_row *client_catalogue_title(const struct client_catalogue *catalogue,
                                                     uint32_t log);
 
-/* Raises the feature level to 3 or 4 exactly. Errors: as leat_cluster_upgrade. */
+/* LEAT_EINVAL if the cluster is below the level that `feature` needs. */
+int client_check_level(const char *socket, uint32_t level, const char *feature, char *explanation,
+                       size_t explanation_bytes);
+/* Raises the feature level to `level`, from 3 on. Errors: as leat_cluster_upgrade. */
 int client_raise_level(const char *socket, uint32_t level, uint32_t *ret_level, char *explanation,
                        size_t explanation_bytes);
 

@@ -363,7 +363,9 @@ static int level_raise(struct restore *restore)
             continue;
         was_packed |= log->was_packed;
         has_labels |= log->has_label && log->restored_id == 0;
-        if (backup_service_flag(log) || log->has_compressed)
+        struct leat_grant grants[LEAT_ALLOW_GRANTS];
+        if (backup_service_flag(log) || log->has_compressed ||
+            client_grants_of(&log->entry, &log->title, grants) > LEAT_LOG_GRANTS)
             needed = LEAT_FEATURE_LEVEL_PACKED;
         else if (needed < LEAT_FEATURE_LEVEL_TOPICS && backup_needs_labels(log))
             needed = LEAT_FEATURE_LEVEL_TOPICS;
