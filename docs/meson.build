@@ -77,7 +77,7 @@ install_data('audit.md', 'concepts.md', 'deployment.md', 'hardware.md', 'limits.
   install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('gateways.md', 'kafka.md', 'kafka-migration.md',
   'kv.md', 'security.md', 'services.md', 'single-log-services.md', 'sql.md', 'sql-values.md', 'sql-tuning.md',
-  'sql-tables.md',
+  'sql-tables.md', 'aeron.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('../examples/counter.c', '../examples/hello.c', '../examples/bank.c', '../examples/exactly_once.c',
   install_dir: get_option('datadir') / 'doc' / 'leat' / 'examples')
