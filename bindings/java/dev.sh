@@ -33,8 +33,9 @@ step_build() {
     maven -Pdev dependency:copy-dependencies -DoutputDirectory="$tools.$$"
     mv "$tools.$$" "$tools"
   fi
-  compile 17 "$LEAT_OUT/classes" src/main/java/{leat,java/lang/foreign}/*.java "${programs[@]}"
+  compile 17 "$LEAT_OUT/classes" src/main/java/{leat,java/lang/foreign}/*.java
   rm -r "$LEAT_OUT/classes/java"
+  compile "${LEAT_PROGRAMS_JAVA:-17}" "$LEAT_OUT/classes" "${programs[@]}"
   compile 22 "$LEAT_OUT/classes" src/main/java22/leat/*.java src/test/java/leat/{Client,Library}IT.java
   launchers "$LEAT_OUT/classes"
 }

@@ -7,6 +7,7 @@ Usage: test_released.py LANGUAGE kept|upgraded
 The programs use their release's binding, or are compiled against today's."""
 import contextlib
 import importlib
+import os
 import subprocess
 import sys
 
@@ -43,6 +44,7 @@ def main():
     has_history = subprocess.run(["git", "cat-file", "-e", RELEASE], cwd=ROOT, capture_output=True).returncode == 0
     if lacking := lack(language) or (not has_history and f"needs commit {RELEASE} in the git history"):
         return tap.run_tests([main], lacking=lacking)
+    os.environ["LEAT_PROGRAMS_JAVA"] = "22"  # what the release needed
     binding.SOURCE = source_of(language, is_upgraded)
     sys.path.insert(0, str(binding.SOURCE / "tests/bindings"))
     scenarios = importlib.import_module("scenarios")
@@ -51,10 +53,11 @@ def main():
     binding.built(language)
 
     @contextlib.contextmanager
-    def staged(_):
-        yield (stage := scenarios.Stage(language, cluster, []))
-        stage.finish()
-    with running_cluster(**CALM) as cluster:
+    def staged(test):
+        with contextlib.nullcontext(shared) if test in scenarios.SHORT else running_cluster() as cluster:
+            yield (stage := scenarios.Stage(language, cluster, []))
+            stage.finish()
+    with running_cluster(**CALM) as shared:
         return tap.run_tests([(test.__name__.replace("_", " "), test, test) for test in tests], staged)
 
 
