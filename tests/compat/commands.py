@@ -2,6 +2,7 @@
 """Runs `leat` and `leatd` command lines against three nodes and notes what a script may rely on."""
 import json
 import os
+import re
 import shlex
 import subprocess
 
@@ -10,10 +11,29 @@ from cluster import LEAT, LEATD, PATIENCE, wait_for
 
 SETTINGS = {"segment": "1MiB", "arena": "2MiB", "window": "512KiB", "largest_entry": "64KiB", "election": "[500ms, 1s]"}
 STOP = "(stop the nodes)"
+SERVE = "(serve the service tally)"
 
+# A service needs a larger window than SETTINGS has, so these run on the cluster in $DIR/local.
+SERVICE_LINES = [
+    "leat service create tally --replicas 1 --segment 4MiB --arena 16MiB --retention-bytes 1GiB --retention-age 30d"
+    " --snapshot-bytes 8MiB --output-retention-bytes 1GiB --output-retention-age 30d --size-limit 4GiB"
+    " --allow user:54321:call --timeout 60 --json",
+    "leat service configure tally --retention-age 0 --size-limit 0 --json",
+    "leat service allow tally everyone:read user:54321:serve --json",
+    SERVE,
+    "leat service call tally 'add 5' --timeout 60 --json", "leat service call tally --raw < add 1",
+    "leat service snapshot tally --timeout 60 --json", "leat service upgrade tally 2 --force --timeout 60 --json",
+    "leat service ls --json", "leat service ls --names", "leat service info tally --json",
+    "leat service skip tally 999 --json", "leat service discard tally 999 --json",
+    "leat service resume tally --accept-loss --json", "leat service replay tally --json -- $TALLY tally 2",
+    "leat service replay tally --from-snapshot 999 --json -- $TALLY tally 2",
+    "leat backup $DIR/tally --service tally --max-pause 2s --json",
+    "leat service replay tally --backup $DIR/missing --json -- $TALLY tally 2", "leat service rm tally --yes --json",
+    "leat restore $DIR/tally --service tally --run 1 --json", "leat service rm tally --yes",
+]
 # The command lines that make_release.py records. Together they have every flag. The input follows
 # " < ", with Python's escapes. $CONFIG, $SOCKET and $DATA are node 1's. $PEER is node 2's data directory,
-# and $DIR one for any files.
+# and $DIR one for any files. $TALLY is the release's test service.
 LINES = [
     "leat --version", "leat --help", "leat help append", "leat log --help", "leat nonsense --json",
     "leatd --version", "leatd -V", "leatd --help", "leatd -h", "leatd", "leatd --config $CONFIG --check",
@@ -90,6 +110,9 @@ LINES = [
     "leat backup $DIR/clicks --topic clicks --json", "leat topic rm clicks --yes",
     "leat restore $DIR/clicks --topic clicks --json", "leat backup $DIR/shop --database shop --json",
     "leat restore $DIR/clicks --database shop --json", "leat verify --transactions --json",
+    "leat topic create quotes --partitions 1 --segment 1MiB --compact --compact-within 1d --json",
+    "leat node upgrade --level 6 --json", "leat node add 10.77.0.11:7400 --client --id 11 --json",
+    "leat node cancel 11", "leat doctor --link 99 --seconds 0.1 --timeout 30 --config $CONFIG --json",
     "leat cert init --config $CONFIG --dir $DIR/certs --json",
     "leat cert issue 1 2 --dir $DIR/certs --ca $DIR/certs/ca.crt --ca-key $DIR/certs/ca.key --serial 7"
     " --config $CONFIG --json",
@@ -98,10 +121,12 @@ LINES = [
     " --racks a,b,c --mtu 9000 --cores 2,3 --data-dir /srv/leat --metrics :9400 --no-encrypt",
     "leat cluster up --dir $DIR/local --nodes 1 --net udp --timeout 60 --json",
     "leat cluster status --dir $DIR/local --json",
+    *(re.sub("^leat ", "leat --config $DIR/local/node1.yaml ", line) for line in SERVICE_LINES),
     "leat cluster stop 1 --dir $DIR/local --json", "leat cluster start 1 --dir $DIR/local --timeout 60 --json",
     "leat cluster add --rack r2 --dir $DIR/local --timeout 60 --json",
     "leat cluster replace 2 --rack r2 --dir $DIR/local --timeout 60 --json",
-    "leat cluster remove 3 --dir $DIR/local --timeout 60 --json", "leat cluster kill 1 --dir $DIR/local --json",
+    "leat cluster remove 3 --dir $DIR/local --timeout 60 --json",
+    "leat cluster add --client --dir $DIR/local --timeout 60 --json", "leat cluster kill 1 --dir $DIR/local --json",
     "leat cluster down --dir $DIR/local --purge --json", "leat lock --help",
     "leat cluster up --dir $DIR/later --no-start --net udp --replicated --encrypt --sql --sql-port 13306 --kv"
     " --kv-port 16379 --kafka --kafka-port 19092 --json", "leat cluster down --dir $DIR/later --purge",
@@ -126,7 +151,7 @@ def fields(value, path, key=""):
         return {field for name, item in value.items() for field in fields(item, f"{path}.{name}".lstrip("."), name)}
     if isinstance(value, list):
         return {f"{path}: list"} | {field for item in value for field in fields(item, f"{path}[]", key)}
-    if key in STABLE:
+    if key in STABLE and not (key == "equal" and type(value) is int):  # a replay also counts keep-alives
         if isinstance(value, float) and value.is_integer():  # release 0.2.0 prints long integers with an exponent
             value = int(value)
         return {f"{path} = {json.dumps(value)}"}
@@ -151,7 +176,7 @@ def observe(node, line):
     return found
 
 
-def run(cluster, lines):
+def run(cluster, lines, tally):
     """Yields each line with what it showed. Node 1 leads logs 0 and 1, and log 1 has an open session."""
     cluster.start()
     node = cluster.nodes[0]
@@ -170,4 +195,9 @@ def run(cluster, lines):
             writer.communicate(timeout=60 * PATIENCE)
             cluster.level()
             cluster.verify_digests()
-        yield line, set() if line == STOP else observe(node, line)
+        if line == SERVE:
+            local = json.loads(subprocess.check_output([LEAT, "cluster", "status", "--dir", f"{cluster.dir}/local",
+                                                        "--json"]))["nodes"][0]["socket"]
+            cluster.helpers.append(subprocess.Popen([tally, "tally", "2"], stderr=subprocess.DEVNULL,
+                                                    env={**os.environ, "LEAT_SOCKET": local}))
+        yield line, set() if line in (STOP, SERVE) else observe(node, line.replace("$TALLY", tally))

@@ -129,13 +129,14 @@ def record_data(release, preload):
 
 def record_commands(release):
     """Keeps what three runs have in common."""
-    runs = []
+    runs, tally = [], os.path.join(BUILD, "tests/apps/service/tally")
     for _ in range(3):
         with closing(Cluster(**commands.SETTINGS)) as cluster:
-            runs.append([found for _, found in commands.run(cluster, commands.LINES)])
+            runs.append([found for _, found in commands.run(cluster, commands.LINES, tally)])
     rows = [[line, sorted(set.intersection(*found))] for line, *found in zip(commands.LINES, *runs)]
     for line, found in rows:
-        check(line == commands.STOP or any(fact.startswith("exit code") for fact in found), f"{line}: its exit varies")
+        check(line in (commands.STOP, commands.SERVE) or any(fact.startswith("exit code") for fact in found),
+              f"{line}: its exit varies")
     write_json(release / "commands.json", rows)
 
 
@@ -153,7 +154,8 @@ def main():
     release, source = HERE / sys.argv[1], Path(sys.argv[2]).resolve()
     shutil.copytree(source / "include", release / "include", dirs_exist_ok=True)
     shutil.copytree(source / "apps/service/include", release / "service", dirs_exist_ok=True)
-    shutil.copy(source / "examples/counter.c", release)
+    for program in source / "examples/counter.c", *source.glob("tests/apps/service/tally*.[ch]"):
+        shutil.copy(program, release)
     (release / "config").mkdir(exist_ok=True)
     for config in source.glob("docs/leat.*.yaml"):
         shutil.copy(config, release / "config")

@@ -27,7 +27,8 @@ def program_runs(release, is_upgraded, cluster):
 def commands_work(release, cluster):
     recorded = json.loads((release / "commands.json").read_text(encoding="utf-8"))
     lines = tuple(line for line, _ in recorded)
-    shown = SHOWN[lines] = SHOWN.get(lines) or list(commands.run(cluster, lines))
+    tally = os.path.join(BUILD, "tests/compat", f"tally-{release.name}")
+    shown = SHOWN[lines] = SHOWN.get(lines) or list(commands.run(cluster, lines, tally))
     wrong = [f"{line[:100]}: no longer {sorted(set(expected) - found)}"
              for (line, found), (_, expected) in zip(shown, recorded) if not found.issuperset(expected)]
     check(not wrong, "\n".join(wrong))
