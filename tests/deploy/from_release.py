@@ -41,8 +41,8 @@ def kv(host, *words, code=0):
 
 
 def kcat(host, *words, **options):
-    return run("nsenter", f"--net=/run/netns/{host.namespace}", "kcat", "-b", "127.0.0.1:9092", "-t", "events",
-               "-Xsecurity.protocol=SASL_PLAINTEXT", "-Xsasl.mechanism=SCRAM-SHA-256", "-Xsasl.username=app",
+    return run("nsenter", f"--net=/run/netns/{host.namespace}", "kcat", "-b", f"10.78.0.{host.id}:9092", "-t", "events",
+               "-Xsecurity.protocol=SASL_PLAINTEXT", "-Xsasl.mechanism=PLAIN", "-Xsasl.username=app",
                "-Xsasl.password=secret", *words, seconds=60, **options)
 
 
@@ -68,7 +68,7 @@ class GatewayLoad(threading.Thread):
             count = kv(host, "INCR", "visits", code=None)
             if count.isdecimal():
                 self.counts.append(int(count))
-            if self.has_kafka and kcat(host, "-P", "-p0", "-Xmessage.timeout.ms=5000", "-Xenable.idempotence=true",
+            if self.has_kafka and kcat(host, "-P", "-p0", "-Xmessage.timeout.ms=20000", "-Xenable.idempotence=true",
                                        input=str(self.attempts), code=None).returncode == 0:
                 self.events.append(self.attempts)
             time.sleep(PAUSE_SECONDS)
@@ -123,8 +123,9 @@ def upgrade_release(release, cluster):
         hosts, books = boot(cluster, rack, 3), Playbooks(cluster, old_dist, old_source)
         books.variables["leat_kafka"] = has_kafka = "leat-kafka" in units
         for node_id, host in enumerate(hosts, 1):
-            host.shell("ip link set lo up")
-            books.list(host, node_id, leat_rack=host.name)
+            host.shell(f"ip link set lo up && ip address add 10.78.0.{node_id}/24 dev eth0")  # for Kafka's clients
+            books.list(host, node_id, leat_rack=host.name, leat_kafka_listen=f"10.78.0.{node_id}:9092",
+                       leat_kafka_options="--allow-insecure")
         books.play("site.yml")
         check(all(running_versions(host, units) == {version} for host in hosts), "the old programs run")
         hosts[0].shell("leat log create audited")
