@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 test('bench logbench', python,
   args: [files('test_logbench.py'), logbench], depends: [leatd, leat, libleat.get_shared_lib()],
-  env: system_env, protocol: 'tap', timeout: 600, priority: 10, suite: ['system', 'unsanitized', 'slow'])
+  env: system_env, protocol: 'tap', timeout: 600, priority: 10, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])
 test('bench logbench, basics', python,
   args: [files('test_logbench.py'), logbench, 'refused'], depends: [leatd, leat, libleat.get_shared_lib()],
   env: system_env, protocol: 'tap', timeout: 120, suite: ['system', 'unsanitized'])
