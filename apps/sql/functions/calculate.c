@@ -87,13 +87,12 @@ static int compare_digits(const struct digits *a, const struct digits *b)
 }
 
 /* MySQL's shortcuts for a zero result drop its scale. `a` is the left operand. */
-static int result_scale(char symbol, const struct digits *a, int left, const struct digits *b,
-                        int right, bool is_zero)
+static int result_scale(char symbol, const struct digits *a, int left, int right, bool is_zero)
 {
     int larger = left > right ? left : right;
     switch (symbol) {
     case '*':
-        return is_zero && a->is_negative != b->is_negative ? 0 : left + right;
+        return is_zero ? 0 : left + right;
     case '/':
         return a->count == 0 ? 0 : (int)quotient_scale((unsigned)left, (unsigned)right);
     case '%':
@@ -128,14 +127,14 @@ static struct operand calculate_exact(const struct call *call, const char *step,
                                "DECIMAL value is out of range: a product needs more than 81 "
                                "digits. Give a factor fewer digits with ROUND")};
     struct digits result = a;
-    if (!digits_calculate(
-            &result, symbol == 'q' ? '/' : symbol, &b,
-            symbol == '/' ? result_scale('/', &a, left->scale, &b, right->scale, false) : 0))
+    if (!digits_calculate(&result, symbol == 'q' ? '/' : symbol, &b,
+                          symbol == '/' ? result_scale('/', &a, left->scale, right->scale, false)
+                                        : 0))
         return (struct operand){.value = out_of_range(call, "DECIMAL")};
     if (symbol == 'q')
         return (struct operand){
             .value = checked_integer(call, digits_wide(&result), step[1] == 'u', room)};
-    int scale = result_scale(symbol, &a, left->scale, &b, right->scale, result.count == 0);
+    int scale = result_scale(symbol, &a, left->scale, right->scale, result.count == 0);
     return (struct operand){digits_key(&result, room),
                             scale < digits_room(&result) ? scale : digits_room(&result)};
 }
