@@ -18,6 +18,8 @@ from test_cluster import Local
 from test_recover import lose, records, recover, recover_all
 from transactions import Client, texts
 
+ENOLEADER = -5
+
 
 def check_holds_nothing(node: Node) -> None:
     folders = [os.path.basename(path) for path in glob.glob(f"{node.data}/w*/log-*")]
@@ -31,6 +33,15 @@ def names(node: Node) -> set[str] | None:
         return {entry.name.decode() for entry in library().logs(node)}  # `leat log ls` would ask the leader first
     except Failure:
         return None
+
+
+def awaits_leader(node: Node) -> bool:
+    """False for any other error, because a node that is starting again also lists nothing."""
+    try:
+        logs = library().logs(node)
+    except Failure as failure:
+        return str(failure) == f"leat_logs: {ENOLEADER}"
+    raise Failure(f"a client node that reaches nobody lists {len(logs)} logs")
 
 
 def is_heard(at: Node, node: Node) -> bool:
@@ -163,7 +174,7 @@ def rejoins_after_recovery(cluster: Cluster) -> None:
     one.stop()
     stopped.start()
     stopped.answer()
-    check(names(stopped) is None, "a client node that reaches nobody shows its old catalogue")
+    until(lambda: awaits_leader(stopped), "the client node to withhold its old catalogue")
     one.start()
     for node in running, stopped:
         check(until(lambda: names(node), "the catalogue") - {"fresh"} == {"catalogue", "default"}, "the first answer")
