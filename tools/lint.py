@@ -22,7 +22,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from changes import GitError, git, last_release
-from lint_cache import TidyCache, flake8_findings
+from lint_cache import WITHOUT_ANALYZER, TidyCache, flake8_findings
 
 ROOT = Path(__file__).resolve().parents[1]
 EXEMPT_LIST = Path("tests/style/lint-exempt.txt")
@@ -135,7 +135,7 @@ def clang_tidy_commands(files: list[Path], build: Path, unanalyzed: set[Path]) -
         neighbour = next((flags[path] for path in flags if path.parent == file.parent), ["-std=c11", "-D_GNU_SOURCE"])
         if file.is_relative_to("bindings/python"):
             neighbour = [f"-isystem{sysconfig.get_path('include')}"]
-        checks = ["--checks=-clang-analyzer-*"] if file in unanalyzed else []
+        checks = [WITHOUT_ANALYZER] if file in unanalyzed else []
         commands.append(["clang-tidy", str(file), "--quiet", *checks, "--", "-xc", "-w", *ANALYZER_BUDGET,
                          *flags.get(file, neighbour + folders)])
     return commands

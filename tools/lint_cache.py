@@ -17,6 +17,8 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+WITHOUT_ANALYZER = "--checks=-clang-analyzer-*"
+
 
 @functools.cache
 def digest(path: str) -> str:
@@ -91,7 +93,8 @@ class TidyCache:
 
     def findings(self, source: Path, command: list[str], run: Callable[[list[str]], str]) -> str:
         entry = self.entry_of(source, command)
-        if self.is_current(entry):
+        stricter = self.entry_of(source, [word for word in command if word != WITHOUT_ANALYZER])
+        if self.is_current(entry) or self.is_current(stricter):
             return ""
         with tempfile.TemporaryDirectory() as scratch:
             rule = Path(scratch, "rule")
