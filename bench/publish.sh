@@ -36,11 +36,10 @@ measure agreement bench/compare/agree.py "$out/paired.json" "$out/paired-again.j
 measure partitions bench/compare.sh --set partitions --json "$out/partitions.json"
 measure echo bench/compare.sh --set echo --json "$out/echo.json"
 measure streams bench/compare.sh --set streams "${rounds[@]}" \
-  --systems leat-durable,leat-paced,leat-udp,leat-encrypted,aeron-durable,kafka,leat-replicated,leat-memory-paced,aeron-memory
+  --systems leat-durable,leat-udp,aeron-durable,kafka,leat-replicated,aeron-memory
 measure loss tools/test_ramdisk.sh bench/compare.sh --set loss "${rounds[@]}" --directory /var/tmp/leat-ram
 measure network bench/network.py "$build/bench/logbench" --net udp
 measure others bench/compare.sh "${rounds[@]}" --systems leat-durable,etcd
-measure brokers bench/compare.sh --set brokers "${rounds[@]}"
 measure replay bench/compare.sh --set replay --pairs 12
 measure services bench/compare.sh --set services "${rounds[@]}"
 ninja -C "$build" bench/bindings_c bench/cipher >/dev/null
@@ -57,6 +56,7 @@ measure rack bench/rack.py --rounds 9
 measure cipher "$build/bench/cipher"
 measure backup bench/backup.py --build "$build" --mib 1024 --runs 3
 measure cut bench/cut.py --build "$build"
+measure brokers bench/compare.sh --set brokers "${rounds[@]}"
 echo "[$SECONDS s] finished"
 if [ ${#failed[@]} -gt 0 ]; then
   echo "publish.sh: these failed, see their files in $out: ${failed[*]}" >&2
