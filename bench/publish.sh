@@ -4,7 +4,8 @@
 #
 # Measures every figure of docs/performance.md and bench/README.md on the checked-out commit, and writes
 # each benchmark's output to FOLDER. Installs the other systems if they are missing. Needs root and 19 GiB
-# of free memory. Run nothing else meanwhile.
+# of free memory. Run nothing else meanwhile. After a failure or an interruption, the same command on the
+# same commit measures only what is missing.
 set -euo pipefail
 
 case ${1:--} in
@@ -23,13 +24,16 @@ failed=()
 
 # measure NAME COMMAND...
 measure() {
+  if grep -qsxF "$1" "$out/finished"; then return; fi
   echo "[$SECONDS s] ${*:2}"
   echo "\$ ${*:2}" >"$out/$1.txt"
-  "${@:2}" >>"$out/$1.txt" 2>&1 || failed+=("$1")
+  if "${@:2}" >>"$out/$1.txt" 2>&1; then echo "$1" >>"$out/finished"; else failed+=("$1"); fi
 }
 
+commit=$(git rev-parse --short=8 HEAD)
+grep -qsxF "$commit" "$out/commit" || rm -f "$out/finished"
 mkdir -p "$out"
-git rev-parse --short=8 HEAD >"$out/commit"
+echo "$commit" >"$out/commit"
 measure paired bench/compare.sh --set paired --json "$out/paired.json" --chart "$out/latency.svg"
 measure paired-again bench/compare.sh --set paired --json "$out/paired-again.json"
 measure agreement bench/compare/agree.py "$out/paired.json" "$out/paired-again.json"
@@ -62,3 +66,4 @@ if [ ${#failed[@]} -gt 0 ]; then
   echo "publish.sh: these failed, see their files in $out: ${failed[*]}" >&2
   exit 1
 fi
+rm "$out/finished"
