@@ -18,7 +18,7 @@ from test_txn import streamed
 from transactions import PROGRAMS, Client, forgotten
 
 WITH_MIRRORS = "5ebc2217"
-RELEASES = WITH_MIRRORS, "ac792840", "2d2b54e3"
+RELEASES = WITH_MIRRORS, "ac792840", "2d2b54e3", "c865fc31"
 
 
 class Load(members.Load):

@@ -1,0 +1,378 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The driver of the shared scenarios for services in C (bindings/README.md).
+ */
+#include <leat/caller.h>
+#include <pthread.h>
+#include <semaphore.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tally.h"
+
+#define MS 1000000ull
+
+static char *line, why[1024];
+static bool is_unknown;
+static FILE *answer;
+
+static const char *word(void)
+{
+    return line ? strsep(&line, " ") : "";
+}
+
+static uint64_t number(void)
+{
+    return strtoull(word(), NULL, 10);
+}
+
+static int explain(int error, const void *text, size_t length)
+{
+    snprintf(why, sizeof(why), "%.*s", (int)length, (const char *)text);
+    return error;
+}
+
+/* ---- serving ---- */
+
+static struct {
+    struct leat_server *server;
+    pthread_t thread;
+    atomic_int role, is_up;
+    sem_t has_read;
+    struct leat_input input;
+    int error, read_error;
+    long total;
+} serving;
+
+static void *serve_loop(void *unused)
+{
+    struct tally tally = {0};
+    struct leat_input *input = &serving.input;
+    while ((serving.error = leat_server_next(serving.server, UINT64_MAX, input)) >= 0) {
+        tally_take(serving.server, &tally, input);
+        if (input->kind == LEAT_INPUT_ROLE)
+            serving.role = input->code;
+        if (input->kind == LEAT_INPUT_CONNECTION)
+            serving.is_up = input->code;
+        if (input->kind == LEAT_INPUT_READ) {
+            serving.total = tally.total;
+            serving.read_error = input->code == LEAT_EDEADLINE ? LEAT_EAGAIN : input->code;
+            sem_post(&serving.has_read);
+        }
+    }
+    return unused;
+}
+
+static int serve_at(const char *socket, const char *name, uint64_t version)
+{
+    const struct leat_server_options options = {sizeof(options), 0, socket, name,
+                                                version,         0, why,    sizeof(why)};
+    serving.role = serving.is_up = 0;
+    int rc = leat_server_open(&options, &serving.server);
+    return rc == LEAT_OK ? -pthread_create(&serving.thread, NULL, serve_loop, NULL) : rc;
+}
+
+static int serve(void)
+{
+    const char *socket = word(), *name = word();
+    return serve_at(socket, name, number());
+}
+
+static int role(void)
+{
+    static const char *const names[] = {"loading", "standby", "publisher", "halted"};
+    return fprintf(answer, " %s %s", names[serving.role], serving.is_up ? "up" : "down");
+}
+
+static int read_total(void)
+{
+    int rc = leat_server_ask(serving.server, LEAT_ASK_READ, 0, number() * MS);
+    while (rc == LEAT_OK && sem_wait(&serving.has_read) != 0)
+        continue;
+    fprintf(answer, " %ld", serving.total);
+    return rc == LEAT_OK ? serving.read_error : rc;
+}
+
+static int ended(void)
+{
+    pthread_join(serving.thread, NULL);
+    explain(0, serving.input.data, serving.input.length);
+    leat_server_close(serving.server);
+    serving.server = NULL;
+    return serving.error == LEAT_EEND ? LEAT_OK : serving.error;
+}
+
+static int stop(void)
+{
+    leat_server_ask(serving.server, LEAT_ASK_STOP, 0, 0);
+    return ended();
+}
+
+/* ---- calling ---- */
+
+static struct leat_caller *caller;
+
+static int close_caller(void)
+{
+    leat_caller_close(caller);
+    caller = NULL;
+    return LEAT_OK;
+}
+
+static int open_caller(void)
+{
+    uint64_t session = 0;
+    struct leat_caller_options options = {.size = sizeof(options),
+                                          .flags = LEAT_CALLER_EVENTS,
+                                          .in_flight_max = 256,
+                                          .explanation = why,
+                                          .explanation_bytes = sizeof(why)};
+    options.socket = word();
+    options.name = word();
+    options.label = word();
+    options.timeout_ns = number() * MS;
+    options.session_timeout_ns = number() * MS;
+    close_caller();
+    int rc = leat_caller_open(&options, &caller, &session);
+    fprintf(answer, " %lu", session);
+    return rc == LEAT_EDEADLINE ? LEAT_EAGAIN : rc;
+}
+
+static int take_reply(const struct leat_reply *reply)
+{
+    is_unknown = reply->number != 0 && reply->error != LEAT_OK && reply->error != LEAT_EREJECTED;
+    fprintf(answer, " %.*s", (int)reply->length, (const char *)reply->data);
+    return reply->error != LEAT_OK ? explain(reply->error, reply->data, reply->length) : LEAT_OK;
+}
+
+static int call(void)
+{
+    struct leat_reply reply;
+    if (!caller)
+        return LEAT_ECLOSED;
+    leat_caller_call(caller, line, line ? strlen(line) : 0, &reply);
+    return take_reply(&reply);
+}
+
+static int64_t offer(bool in_place)
+{
+    void *room;
+    size_t length = strlen(line);
+    if (!in_place)
+        return leat_caller_offer(caller, line, length);
+    int rc = leat_caller_claim(caller, length, &room);
+    /* NOLINTNEXTLINE(bugprone-not-null-terminated-result) */
+    return rc == LEAT_OK ? leat_caller_offer(caller, memcpy(room, line, length), length) : rc;
+}
+
+static void *offer_all(void *count)
+{
+    for (uint64_t left = *(uint64_t *)count; left > 0; sched_yield())
+        left -= offer(false) != LEAT_EAGAIN;
+    return NULL;
+}
+
+static int collect(uint64_t count, uint64_t unsent)
+{
+    struct leat_reply replies[64];
+    int error = LEAT_OK;
+    while (count > 0) {
+        while (unsent > 0 && offer(unsent % 100 < 3) > 0)
+            unsent--;
+        int got = leat_caller_poll(caller, replies, 64, 10 * MS);
+        if (got < 0)
+            return error != LEAT_OK ? error : got;
+        for (int i = 0; i < got; i++) {
+            count -= replies[i].kind == LEAT_REPLY_CALL;
+            if (replies[i].kind == LEAT_REPLY_CALL && error == LEAT_OK)
+                error = take_reply(&replies[i]);
+        }
+    }
+    return error;
+}
+
+static int pipeline(void)
+{
+    uint64_t count = number();
+    return collect(count, count);
+}
+
+static int together(void)
+{
+    pthread_t other;
+    uint64_t count = number(), half = count / 2;
+    pthread_create(&other, NULL, offer_all, &half);
+    int rc = collect(count, count - half);
+    pthread_join(other, NULL);
+    return rc;
+}
+
+static int hear(void)
+{
+    struct leat_reply reply;
+    int rc;
+    while ((rc = leat_caller_poll(caller, &reply, 1, UINT64_MAX)) == 0)
+        continue;
+    if (rc < 0 || reply.kind == LEAT_REPLY_CONNECTION)
+        return fputs(rc < 0 ? " ended" : reply.error != LEAT_OK ? " down" : " up", answer);
+    return fprintf(answer, " %.*s=%.*s", (int)reply.key_length, (const char *)reply.key,
+                   (int)reply.length, (const char *)reply.data);
+}
+
+/* ---- testing ---- */
+
+static struct {
+    struct leat_server *server;
+    struct tally tallies[2];
+    uint64_t time_ns, sessions;
+    char events[1 << 16];
+} harness;
+
+static int settle(void)
+{
+    struct leat_input in;
+    int rc, error = LEAT_OK;
+    while ((rc = leat_server_next(harness.server, 0, &in)) > 0) {
+        size_t used = strlen(harness.events);
+        tally_take(harness.server, &harness.tallies[in.instance], &in);
+        if (in.kind == LEAT_INPUT_REPLY)
+            error = take_reply(&(struct leat_reply){
+                .error = in.code, .number = 1, .data = in.data, .length = in.length});
+        if (in.kind == LEAT_INPUT_EVENT)
+            snprintf(harness.events + used, sizeof(harness.events) - used, " %.*s=%.*s",
+                     (int)in.key_length, (const char *)in.key, (int)in.length,
+                     (const char *)in.data);
+    }
+    return rc < 0 ? explain(rc, in.data, in.length) : error;
+}
+
+static int feed(struct leat_input input)
+{
+    input.time_ns = harness.time_ns;
+    input.length = input.data ? strlen(input.data) : 0;
+    int rc = leat_server_feed(harness.server, &input);
+    return rc == LEAT_OK ? settle() : rc;
+}
+
+static int test(void)
+{
+    const struct leat_server_options options = {
+        .size = sizeof(options), .flags = LEAT_SERVER_TEST, .version = 2};
+    leat_server_close(harness.server);
+    memset(&harness, 0, sizeof(harness));
+    harness.time_ns = number();
+    int rc = leat_server_open(&options, &harness.server);
+    return rc == LEAT_OK ? settle() : rc;
+}
+
+static int test_call(void)
+{
+    uint64_t session = number();
+    return feed((struct leat_input){.kind = LEAT_INPUT_COMMAND, .session = session, .data = line});
+}
+
+static int test_advance(void)
+{
+    harness.time_ns += number() * MS;
+    return feed((struct leat_input){.kind = LEAT_INPUT_TIMER});
+}
+
+static int test_open(void)
+{
+    const char *label = word();
+    fprintf(answer, " %lu", ++harness.sessions);
+    return feed((struct leat_input){.kind = LEAT_INPUT_SESSION_OPEN,
+                                    .session = harness.sessions,
+                                    .data = label,
+                                    .user = (uint32_t)number()});
+}
+
+static int test_close(void)
+{
+    uint64_t session = number();
+    return feed((struct leat_input){.kind = LEAT_INPUT_SESSION_CLOSE,
+                                    .session = session,
+                                    .code = strcmp(word(), "expired") == 0});
+}
+
+static int test_upgrade(void)
+{
+    return feed((struct leat_input){.kind = LEAT_INPUT_VERSION, .version = number()});
+}
+
+static int test_events(void)
+{
+    fputs(harness.events, answer);
+    harness.events[0] = 0;
+    return LEAT_OK;
+}
+
+static void run_line(void)
+{
+    static const struct {
+        const char *name;
+        int (*run)(void);
+    } commands[] = {{"serve", serve},
+                    {"role", role},
+                    {"read", read_total},
+                    {"ended", ended},
+                    {"stop", stop},
+                    {"open", open_caller},
+                    {"call", call},
+                    {"pipeline", pipeline},
+                    {"together", together},
+                    {"hear", hear},
+                    {"close", close_caller},
+                    {"test", test},
+                    {"test-call", test_call},
+                    {"test-advance", test_advance},
+                    {"test-open", test_open},
+                    {"test-close", test_close},
+                    {"test-upgrade", test_upgrade},
+                    {"test-events", test_events}};
+    const char *name = word();
+    char *words;
+    size_t length;
+    int rc = LEAT_EINVAL;
+    answer = open_memstream(&words, &length);
+    why[0] = 0;
+    is_unknown = false;
+    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
+        if (strcmp(name, commands[i].name) == 0)
+            rc = commands[i].run();
+    }
+    fclose(answer);
+    if (rc >= 0)
+        printf("ok%s\n", words);
+    else
+        printf("error %s %s 0 %s\n", leat_error_name(rc), is_unknown ? "unknown" : "no", why);
+    fflush(stdout);
+    free(words);
+}
+
+int main(int argc, char **argv)
+{
+    char *text = NULL;
+    size_t capacity = 0;
+    sem_init(&serving.has_read, 0, 0);
+    if (argc == 2)
+        return puts("usage: tally [NAME VERSION]") < 0;
+    if (argc == 3) {
+        if (serve_at(NULL, argv[1], strtoull(argv[2], NULL, 10)) == LEAT_OK && ended() == LEAT_OK)
+            return 0;
+        fprintf(stderr, "%s\n", why);
+        return 1;
+    }
+    while (getline(&text, &capacity, stdin) > 0) {
+        text[strcspn(text, "\n")] = 0;
+        line = text;
+        run_line();
+    }
+    free(text);
+    close_caller();
+    leat_server_close(harness.server);
+    return serving.server && stop() != LEAT_OK;
+}
