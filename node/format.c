@@ -44,7 +44,8 @@ static int format_directory(const struct leat_config *config, struct leat_format
     return rc == LEAT_OK ? directories_make(config, error, error_bytes) : rc;
 }
 
-int leat_node_format(const struct leat_config *config, char *error, unsigned error_bytes)
+static int format_founder(const struct leat_config *config, bool is_sparse, char *error,
+                          unsigned error_bytes)
 {
     if (config->node_count % 2 == 0 || config->node_count > LEAT_MEMBERS_MAX) {
         snprintf(error, error_bytes,
@@ -65,11 +66,22 @@ int leat_node_format(const struct leat_config *config, char *error, unsigned err
                   .entry_bytes_max = config->default_log.entry_bytes_max,
                   .segment_bytes = config->default_log.segment_bytes,
                   .arena_bytes = config->default_log.arena_bytes,
+                  .is_sparse = is_sparse,
                   .accepts_replicated = config->default_log.accepts_replicated}},
     };
     for (uint32_t i = 0; i < config->node_count; i++)
         format.member_ids[i] = config->nodes[i].id;
     return format_directory(config, &format, error, error_bytes);
+}
+
+int leat_node_format(const struct leat_config *config, char *error, unsigned error_bytes)
+{
+    return format_founder(config, false, error, error_bytes);
+}
+
+int leat_node_format_small(const struct leat_config *config, char *error, unsigned error_bytes)
+{
+    return format_founder(config, true, error, error_bytes);
 }
 
 static int format_check_token(const struct leat_config *config,

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/small_arenas.h"
 #include "admin/logs_private.h"
 #include "include/client/catalogue.h"
 #include "include/client/grants.h"
@@ -137,12 +138,14 @@ static int log_create(const char *socket, const struct leat_log_entry *settings,
     struct leat_catalogue_payload change = {.operation = LEAT_CATALOGUE_CREATE,
                                             .row.access.owner_uid = owner_uid};
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
-    uint32_t log;
+    uint32_t log = 0;
     if (strnlen(settings->name, sizeof(settings->name)) == sizeof(settings->name))
         return LEAT_EINVAL;
     memcpy(change.row.name, settings->name, strlen(settings->name));
     client_row_fill(settings, &change.row);
     change.row.flags |= flags;
+    if (settings->segment_bytes == 0 && settings->arena_bytes == 0)
+        change.row.flags |= LEAT_ROW_DEFAULT_SIZES;
     int rc = client_access_fill(settings->grants, LEAT_LOG_GRANTS, &change.row.access);
     if (rc == LEAT_OK)
         rc = logs_create(socket, &change, replicas, timeout_ns, &log, explanation,

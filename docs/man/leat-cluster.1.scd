@@ -124,6 +124,20 @@ A *leat-keeper*(8) starts and stops with each node, if it is installed beside *l
 	Makes *down* delete all records and the files listed below. Other files in _DIR_ are kept.
 	_DIR_ itself is removed if *up* created it and it is empty.
 
+# SMALL ARENAS
+
+If _/dev/shm_ has less than 194 MiB free for each node, *up* creates a cluster with small arenas, and
+says so. Three such nodes run in the 64 MiB of a default container. The choice lasts until
+*down --purge*.
+
+- Every log but the catalogue is sparse: it takes memory as records arrive, and frees it when it is
+  idle or memory is short. An idle node holds a little over 2 MiB.
+- Logs and services have segments of 4MiB and arenas of 16MiB by default. Entries of 1MiB still fit.
+- Each node's *memory.budget* is its share of _/dev/shm_, and at least 21MiB. That much holds about
+  48 logs, of which a service takes eight. A log whose arena exceeds what is left is refused.
+
+If other programs fill _/dev/shm_, appends and new logs wait, and _DIR/nodeN.log_ says why.
+
 # FILES
 
 _DIR/cluster.json_

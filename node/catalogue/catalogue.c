@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "base/parse.h"
+#include "base/small_arenas.h"
 #include "base/tier_control.h"
 #include "tally.h"
 #include "base/compare.h"
@@ -502,6 +503,8 @@ static int judge_create(const struct node_catalogue *catalogue,
     uint32_t asked_flags = row->flags;
     row->flags &=
         LEAT_BASE_ACCEPTS_REPLICATED | (catalogue_has_labels(catalogue) ? LEAT_BASE_SPARSE : 0u);
+    if (leat_small_arenas(catalogue->rows, catalogue->count))
+        row->flags |= LEAT_BASE_SPARSE;
     leat_row_take_tier(row, catalogue_has_labels(catalogue) ? asked_flags
                                                             : 0); /* of an added partition */
     return LEAT_OK;

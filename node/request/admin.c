@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/small_arenas.h"
 #include "base/assert.h"
 #include "open_files.h"
 #include "requests.h"
@@ -132,6 +133,17 @@ static bool admin_has_descriptors(struct request_table *requests,
     return false;
 }
 
+static void admin_default_sizes(const struct node_catalogue *catalogue,
+                                struct leat_catalogue_row *row)
+{
+    const struct leat_catalogue_row *small = leat_small_arenas(catalogue->rows, catalogue->count);
+    if (!small || !(row->flags & LEAT_ROW_DEFAULT_SIZES) ||
+        row->entry_bytes_max > small->entry_bytes_max)
+        return;
+    row->segment_bytes = small->segment_bytes;
+    row->arena_bytes = small->arena_bytes;
+}
+
 /* Judges a change of a log, and makes *ret_frame if it becomes a CLUSTER frame. */
 static int admin_judge(struct request_table *requests, const struct admin_asked *asked,
                        struct leat_catalogue_payload *payload,
@@ -149,6 +161,7 @@ static int admin_judge(struct request_table *requests, const struct admin_asked 
         .uid = uid == NODE_ADMIN_OPERATOR ? 0 : uid,
     };
     admin_least_budget(requests, &limits);
+    admin_default_sizes(tail, &payload->row);
     if (asked->topic->operation != 0)
         return topics_judge(requests, &limits, payload, asked->topic, why, why_bytes);
     if (payload->operation == LEAT_CATALOGUE_CREATE &&

@@ -14,6 +14,7 @@ import subprocess
 import sys
 
 from cluster import LEAT, LEATD, PATIENCE, check, read_file, run_tests, wait_for, write_file
+from tap import Skip
 
 
 class Local:
@@ -24,6 +25,7 @@ class Local:
         self.dir = os.path.join(scratch.dir, name) if name else os.path.join(self.home, ".local/state/leat/cluster")
         self.options = ["--dir", self.dir] if name else []
         self.environment = {"PATH": os.environ["PATH"], "HOME": self.home}
+        self.prefix = []
 
     def __enter__(self):
         return self
@@ -32,6 +34,7 @@ class Local:
         self.cluster("down", "--purge", code=None)
 
     def run(self, *command, code=0, text="", **variables):
+        command = (*self.prefix, *command)
         done = subprocess.run(command, input=text, capture_output=True, text=True, timeout=120 * PATIENCE,
                               env={**self.environment, **variables}, check=False)
         check(code in (None, done.returncode), f"{command}: exit {done.returncode}: {done.stdout}{done.stderr}")
@@ -314,6 +317,50 @@ def nine_nodes(scratch):
         check(local.leat("tail", "orders").split() == list("123456789"), "a record through each node")
 
 
+@contextlib.contextmanager
+def in_64_mib(scratch):
+    """A Local whose commands see the /dev/shm of a default container."""
+    script = "mount -t tmpfs -o size=64m none /dev/shm && echo mounted && exec cat"
+    with subprocess.Popen(["unshare", "--mount", "sh", "-c", script], stdin=subprocess.PIPE,
+                          stdout=subprocess.PIPE) as holder:
+        if not holder.stdout.readline():
+            raise Skip("needs root to mount a small /dev/shm")
+        with Local(scratch) as local:
+            local.prefix = ["nsenter", "--mount", "--target", str(holder.pid), "--wd"]
+            yield local
+
+
+def small_arenas(scratch):
+    text = ("x" * (2**20 - 1) + "\n") * 10  # two logs of it exceed a node's part
+
+    def check_logs():
+        for log in "default", "second":
+            check(local.leat("tail", "--log", log, "-n", "99") == text, f"the records of {log}")
+
+    with in_64_mib(scratch) as local:
+        says(local.cluster("up", "--net", "udp", "--replicated"), "small arenas")
+        local.leat("log", "create", "second")  # at feature level 1
+        says(local.leat("log", "create", "large", "--segment", "16MiB", code=1), "smaller --arena")
+        local.leat("topic", "create", "events", "--partitions", "2")
+        local.leat("service", "create", "counter")
+        local.leat("log", "create", "third")
+        for log in "default", "second":
+            local.leat("append", "--log", log, text=text)
+        local.cluster("down")
+        local.run("rm", "-r", local.runtime())  # as a container's restart does
+        local.cluster("up")
+        check_logs()
+
+        local.run("sh", "-c", "cat /dev/zero > /dev/shm/filler", code=1)
+        check_logs()
+        local.cluster("down")
+        local.run("sh", "-c", f"rm -r {local.runtime()}; cat /dev/zero >> /dev/shm/filler", code=1)
+        says(local.cluster("up", code=1), "/dev/shm", "No space left")
+        local.run("rm", "/dev/shm/filler")
+        local.cluster("up")
+        check_logs()
+
+
 def help_and_completion(scratch):
     local = Local(scratch)
     script = os.path.join(os.path.dirname(__file__), "..", "..", "tools", "cli", "leat.bash")
@@ -346,6 +393,7 @@ TESTS = [
     ("cluster: add and remove nodes", growth, NO_NODES),
     ("cluster: an interrupted replacement is cancelled or resumed", interrupted_change, NO_NODES),
     ("cluster: nine nodes", nine_nodes, NO_NODES),
+    ("cluster: small arenas in 64 MiB of /dev/shm", small_arenas, NO_NODES),
     ("cluster: help and completion", help_and_completion, NO_NODES),
 ]
 

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define STARTED_FD    3           /* in the child, until the exec */
@@ -135,4 +136,13 @@ static int remove_entry(const char *path, const struct stat *status, int kind, s
 bool launch_remove_tree(const char *path)
 {
     return nftw(path, remove_entry, 16, FTW_DEPTH | FTW_PHYS | FTW_MOUNT) == 0 || errno == ENOENT;
+}
+
+struct launch_memory launch_memory_share(unsigned node_count)
+{
+    struct statvfs fs;
+    if (node_count == 0 || statvfs("/dev/shm", &fs) != 0 || fs.f_blocks == 0)
+        return (struct launch_memory){UINT64_MAX, UINT64_MAX};
+    return (struct launch_memory){.total_mib = (fs.f_blocks * fs.f_frsize >> 20) / node_count,
+                                  .free_mib = (fs.f_bavail * fs.f_frsize >> 20) / node_count};
 }

@@ -28,6 +28,11 @@ pid_t launch_fork(int death_signal);
 const char *launch_last_line(const char *path, char *text, size_t text_bytes);
 /* With udp each cluster has its own loopback addresses, so two need no agreement on ports. */
 uint32_t launch_ipv4(const struct leat_uuid *cluster, bool uses_udp, uint32_t node_id);
+/* One node's share of /dev/shm. Both are UINT64_MAX if it has no limit. */
+struct launch_memory {
+    uint64_t total_mib, free_mib;
+};
+struct launch_memory launch_memory_share(unsigned node_count);
 bool launch_remove_tree(const char *path);
 
 #endif

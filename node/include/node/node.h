@@ -32,6 +32,8 @@ int leat_node_open_port(const struct leat_config *config, uint32_t peer_index,
 
 /* Makes the node's data directory and logs (leat format). One line on failure. */
 int leat_node_format(const struct leat_config *config, char *error, unsigned error_bytes);
+/* The same with small arenas (base/small_arenas.h). All founders must be formatted alike. */
+int leat_node_format_small(const struct leat_config *config, char *error, unsigned error_bytes);
 
 /* The same for a node that joins a running cluster (leat format --join). LEAT_EINVAL, LEAT_ECLUSTER
  * or LEAT_ENODE: the token is damaged, of another cluster or for another node; nothing is made. */

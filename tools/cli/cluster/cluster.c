@@ -12,6 +12,9 @@
 #include <unistd.h>
 
 #define TIMEOUT_NS 60000000000u
+/* A node's part of /dev/shm with the usual sizes: 34 MiB for logs 0 and 1, 32 each for three
+ * further logs or gateways, and 64 for a service. */
+#define USUAL_ARENAS_MIB 194u
 
 #define TIMEOUT_HELP                                                                               \
     "  --timeout TIME  how long to wait for the nodes, and then for a leader [60s]\n"
@@ -235,6 +238,7 @@ static int up_create(struct cluster *cluster, const struct wish *wish)
              is_large || (wish->net && strcasecmp(wish->net, "udp") == 0) ? "udp" : "memif");
     cluster->replicated = wish->replicated;
     cluster->encrypted = wish->encrypt;
+    cluster->small_arenas = launch_memory_share(cluster->node_count).free_mib < USUAL_ARENAS_MIB;
     int exit_code = cluster_create(cluster);
     if (exit_code != CLI_OK && cluster->made_dir)
         rmdir(cluster->dir);
@@ -321,6 +325,11 @@ static void up_put_next(const struct cluster *cluster, bool started)
     bool found = cluster->is_default && !cluster_default_is_hidden();
     const char *socket = found ? NULL : cluster_socket(cluster, 0, path);
     const char *dir = cluster->is_default ? NULL : cluster->dir;
+    if (cluster->small_arenas)
+        printf(
+            "\nThis cluster uses small arenas, because /dev/shm had less than %u MiB free for each "
+            "node.\n",
+            USUAL_ARENAS_MIB);
     puts("\nTry:");
     if (!started) {
         put_command("leat cluster up", "--dir", dir);

@@ -14,6 +14,12 @@
 #include "cluster/cluster.h"
 #include "setup/leat_cert.h"
 
+/* The smallest sizes that take entries of 1 MiB. */
+#define SMALL_SIZES ", segment: 4MiB, arena: 16MiB"
+/* A third of 64 MiB: log 0, one full arena, and 3 MiB for idle logs. */
+#define SMALL_BUDGET_MIB_MIN 21u
+#define SMALL_BUDGET_MIB_MAX 4096u /* the default */
+
 static const char *ipv4_text(uint32_t ipv4, char text[CLUSTER_ADDRESS_BYTES])
 {
     (void)snprintf(text, CLUSTER_ADDRESS_BYTES, "%u.%u.%u.%u", ipv4 >> 24, ipv4 >> 16 & 255u,
@@ -63,6 +69,18 @@ static void put_nodes(FILE *file, const struct cluster *cluster, const struct le
     }
 }
 
+/* Nodes with small arenas divide /dev/shm, so that each frees its pages before that is full.
+ * 0: the default. */
+static uint64_t budget_of(const struct cluster *cluster, const struct leat_config *model)
+{
+    if (model)
+        return model->arena_budget_bytes;
+    uint64_t mib = launch_memory_share(cluster->node_count).total_mib;
+    if (!cluster->small_arenas || mib > SMALL_BUDGET_MIB_MAX)
+        return 0;
+    return (mib > SMALL_BUDGET_MIB_MIN ? mib : SMALL_BUDGET_MIB_MIN) << 20;
+}
+
 /* Paths in DIR are relative, so they need no quoting and DIR can be moved. */
 static void put_own_keys(FILE *file, const struct cluster *cluster, unsigned index,
                          const struct leat_config *model)
@@ -73,6 +91,7 @@ static void put_own_keys(FILE *file, const struct cluster *cluster, unsigned ind
     char budget[LEAT_AMOUNT_BYTES];
     struct sockaddr_un address;
     uint32_t id = cluster->node_ids[index];
+    uint64_t budget_bytes = budget_of(cluster, model);
     leat_uuid_format(&cluster->uuid, uuid);
     cluster_runtime_path(cluster, runtime);
     (void)fprintf(file,
@@ -87,8 +106,8 @@ static void put_own_keys(FILE *file, const struct cluster *cluster, unsigned ind
         (void)fprintf(file, "socket: %s/node%" PRIu32 ".sock\n", runtime, id);
     (void)fprintf(file, "storage: {data_dir: data%" PRIu32 "}\n", id);
     (void)fprintf(file, "memory: {arena_dir: %s/node%" PRIu32 "%s%s}\n", runtime, id,
-                  model ? ", budget: " : "",
-                  model ? leat_size_text(model->arena_budget_bytes, budget) : "");
+                  budget_bytes ? ", budget: " : "",
+                  budget_bytes ? leat_size_text(budget_bytes, budget) : "");
 }
 
 /* The user may have turned encryption on in a cluster that was made without it. */
@@ -115,7 +134,8 @@ static void put_defaults(FILE *file, const struct cluster *cluster)
         (void)fputs("net: {kind: udp}\n", file);
     else
         (void)fprintf(file, "net: {kind: memif, memif_dir: %s/memif}\n", runtime);
-    (void)fprintf(file, "default_log: {replicated: %s}\n", cluster->replicated ? "true" : "false");
+    (void)fprintf(file, "default_log: {replicated: %s%s}\n", cluster->replicated ? "true" : "false",
+                  cluster->small_arenas ? SMALL_SIZES : "");
 }
 
 /* ---- copying the user's keys ---- */

@@ -192,6 +192,7 @@ static bool state_parse(struct cluster *cluster, const cJSON *root)
     snprintf(cluster->net, sizeof(cluster->net), "%s", cli_json_string(root, "net"));
     cluster->replicated = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "replicated"));
     cluster->encrypted = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "encrypted"));
+    cluster->small_arenas = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "small_arenas"));
     cluster->made_dir = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "made_dir"));
     cluster->complete = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "complete"));
     cluster->grow_to = (unsigned)cli_json_number(root, "grow_to");
@@ -247,6 +248,7 @@ static char *state_print(const struct cluster *cluster)
     cJSON_AddStringToObject(root, "net", cluster->net);
     cJSON_AddBoolToObject(root, "replicated", cluster->replicated);
     cJSON_AddBoolToObject(root, "encrypted", cluster->encrypted);
+    cJSON_AddBoolToObject(root, "small_arenas", cluster->small_arenas);
     cJSON_AddBoolToObject(root, "made_dir", cluster->made_dir);
     cJSON_AddBoolToObject(root, "complete", cluster->complete);
     cli_add_number(root, "grow_to", cluster->grow_to);

@@ -5,8 +5,10 @@
  */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
+#include "base/small_arenas.h"
 #include "client/catalogue.h"
 #include "service/service.h"
 
@@ -220,11 +222,24 @@ static int grants_read(const struct cli_common *common, const char *const *texts
 struct creation {
     struct settings settings;
     uint64_t replicas, segment_bytes, arena_bytes, timeout_ns;
+    bool has_segment;
     bool has_replicas;
     struct cli_list allow;
     struct leat_log_entry logs[STORE_LOGS];
     unsigned found; /* the topics that exist already */
 };
+
+/* If the node does not answer, the next request reports that. */
+static uint64_t default_segment_bytes(const struct cli_common *common)
+{
+    struct client_catalogue *catalogue = calloc(1, sizeof(*catalogue));
+    const struct leat_catalogue_row *small = NULL;
+    if (catalogue && client_catalogue_read(common->socket, catalogue) == LEAT_OK)
+        small = leat_small_arenas(catalogue->rows, catalogue->count);
+    uint64_t bytes = small ? small->segment_bytes : 16 * MIB;
+    free(catalogue);
+    return bytes;
+}
 
 static int create_check(const struct cli_common *common, struct creation *create)
 {
@@ -238,6 +253,8 @@ static int create_check(const struct cli_common *common, struct creation *create
     if (create->has_replicas && (create->replicas % 2 == 0 || create->replicas > LEAT_REPLICAS_MAX))
         return cli_usage(common, "--replicas is %" PRIu64 ", expected 1, 3, 5 or 7",
                          create->replicas);
+    if (!create->has_segment)
+        create->segment_bytes = default_segment_bytes(common);
     if (create->segment_bytes < SEGMENT_BYTES_MIN || create->segment_bytes > LEAT_SEGMENT_BYTES_MAX)
         return cli_usage(common, "--segment is %s, expected a power of two from 4MiB to 1GiB",
                          leat_size_text(create->segment_bytes, text));
@@ -372,10 +389,10 @@ int cli_service_create(int count, char **arguments)
 {
     struct cli_common common = {
         .name = "service create", .help = create_help, .changes_catalogue = true};
-    struct creation create = {.segment_bytes = 16 * MIB, .timeout_ns = 120 * SECOND};
+    struct creation create = {.timeout_ns = 120 * SECOND};
     const struct cli_option options[] = {
         {"replicas", CLI_NUMBER, &create.replicas, &create.has_replicas},
-        {"segment", CLI_SIZE, &create.segment_bytes, NULL},
+        {"segment", CLI_SIZE, &create.segment_bytes, &create.has_segment},
         {"arena", CLI_SIZE, &create.arena_bytes, NULL},
         {"allow", CLI_LIST, &create.allow, NULL},
         {"timeout", CLI_SECONDS, &create.timeout_ns, NULL},
