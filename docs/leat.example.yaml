@@ -67,6 +67,9 @@ storage:
   # The size of each worker's journal: a power of two, 32MiB to 512MiB. Allow half a MiB for each
   # busy log. Every start reads all of it. Fixed at format.
   journal: 32MiB
+  # How workers reach the disk: io_uring, threads or auto. Both ways are equally durable. auto uses
+  # threads where io_uring is not available. [io_uring]
+  io: auto
   # Journal writes in flight at one time: 1 to 4.
   writes_in_flight: 1
   # Segment files to prepare in advance: 1 to 8. [4]

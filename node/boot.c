@@ -207,6 +207,9 @@ static int boot_storage(struct node_worker *worker, char *error, unsigned error_
         .has_peers = config->node_count > 1,
         .worker = worker->env.number,
         .worker_count = config->worker_count,
+        .io = config->io == LEAT_IO_URING     ? LEAT_DISK_URING
+              : config->io == LEAT_IO_THREADS ? LEAT_DISK_THREADS
+                                              : LEAT_DISK_AUTO,
         .writes_in_flight_max = config->writes_in_flight_max,
         .segments_ahead = config->segments_ahead,
         .is_paced = config->pace_ns != 0,
@@ -222,6 +225,12 @@ static int boot_storage(struct node_worker *worker, char *error, unsigned error_
     int rc = leat_storage_open(&storage, &worker->env.storage, error, error_bytes);
     if (rc != LEAT_OK)
         return rc;
+    int reason = leat_storage_disk_choice(worker->env.storage).uring_errno;
+    if (reason != 0)
+        logger_line(worker->env.out, LEAT_LOG_INFO,
+                    "worker %u: io_uring is not available (%s): using storage.io: threads, which "
+                    "is as durable but may be slower",
+                    worker->env.number, strerror(reason));
     worker->env.node = leat_storage_identity(worker->env.storage)->node;
     worker->env.cluster = leat_storage_identity(worker->env.storage)->cluster;
     return LEAT_OK;

@@ -101,7 +101,10 @@ static void limits_report(const struct node_worker *first, const struct logs *lo
 static void buffers_report(const struct node_worker *first)
 {
     int reason = leat_storage_buffers_errno(first->env.storage);
-    if (leat_storage_buffers_registered(first->env.storage))
+    if (leat_storage_disk_choice(first->env.storage).io == LEAT_DISK_THREADS)
+        logger_line(first->env.out, LEAT_LOG_INFO,
+                    "buffers: not registered (storage.io: threads): plain O_DIRECT writes");
+    else if (leat_storage_buffers_registered(first->env.storage))
         logger_line(first->env.out, LEAT_LOG_INFO, "buffers: registered with the kernel");
     else
         logger_line(first->env.out, LEAT_LOG_INFO,

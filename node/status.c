@@ -304,6 +304,8 @@ void node_status_fill(struct node_worker *worker, struct node_status *status)
     if (status->cursor == 0) {
         status_fill_worker(worker, &status->workers[worker->env.number]);
         status_add_links(&worker->peers, status);
+        status->has_disk_threads |=
+            leat_storage_disk_choice(worker->env.storage).io == LEAT_DISK_THREADS;
     }
     if (status->one)
         status_fill_one(worker, status);

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-# The disk's ring is a library of its own: tests and the simulator link a fake in its place.
+# The disk's queue is a library of its own: tests and the simulator link a fake in its place.
 inc_storage = include_directories('include')
 storage_sources = files(
   'format.c', 'inspect.c', 'join.c', 'life.c', 'peek.c', 'probe.c', 'rejoin.c', 'shared.c', 'start.c',
-  'disk/files.c', 'disk/io.c',
+  'disk/choose.c', 'disk/files.c', 'disk/io.c',
   'write/batch.c', 'write/behind.c', 'write/entry.c', 'write/journal.c', 'write/log.c', 'write/pass.c', 'write/place.c',
   'write/positions.c',
   'segments/directory.c', 'segments/missing.c', 'segments/read.c', 'segments/repair.c', 'segments/segment.c',
@@ -16,12 +16,12 @@ storage_sources = files(
   'background/rest.c', 'segments/rest.c')
 storage_lib = static_library('leat_storage', storage_sources, c_args: whole_objects,
   include_directories: inc_storage, dependencies: base_dep, pic: true)
-storage_disk_lib = static_library('leat_storage_disk', 'disk/disk_uring.c', c_args: whole_objects,
-  include_directories: inc_storage, dependencies: [base_dep, uring_dep], pic: true)
+storage_disk_lib = static_library('leat_storage_disk', 'disk/disk.c', 'disk/disk_threads.c', 'disk/disk_uring.c',
+  c_args: whole_objects, include_directories: inc_storage, dependencies: [base_dep, uring_dep, threads_dep], pic: true)
 storage_without_disk_dep = declare_dependency(link_with: storage_lib,
   include_directories: inc_storage, dependencies: base_dep)
 storage_dep = declare_dependency(link_with: [storage_lib, storage_disk_lib],
-  include_directories: inc_storage, dependencies: [base_dep, uring_dep])
+  include_directories: inc_storage, dependencies: [base_dep, uring_dep, threads_dep])
 
 # For tests only: a ring that comes round soon, and has room for ten logs.
 inc_small_ring = include_directories('../tests/limits/small_ring')

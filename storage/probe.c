@@ -133,6 +133,7 @@ int leat_disk_probe(const char *path, const struct leat_probe *probe,
                     struct leat_probe_result *ret_result)
 {
     struct probe_run run = {.probe = probe, .fd = -1};
+    struct leat_disk_choice choice = {.io = LEAT_DISK_AUTO};
     memset(ret_result, 0, sizeof(*ret_result));
     if (!probe_is_sane(probe))
         return LEAT_EINVAL;
@@ -142,7 +143,7 @@ int leat_disk_probe(const char *path, const struct leat_probe *probe,
         return LEAT_ENOMEM;
     memset(run.memory, PROBE_FILL, bytes);
     run.fd = probe_prepare(path, probe);
-    int rc = run.fd < 0 ? LEAT_ESYSTEM : leat_disk_open(&run.disk);
+    int rc = run.fd < 0 ? LEAT_ESYSTEM : leat_disk_choose(&choice, NULL, 0, &run.disk);
     if (rc == LEAT_OK) {
         struct iovec buffer = {.iov_base = run.memory, .iov_len = bytes};
         leat_disk_register_buffers(run.disk, &buffer, 1); /* unregistered writes work as well */

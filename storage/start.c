@@ -52,6 +52,11 @@ int leat_storage_log_info(const struct leat_storage *storage, uint32_t index,
     return LEAT_OK;
 }
 
+struct leat_disk_choice leat_storage_disk_choice(const struct leat_storage *storage)
+{
+    return storage->disk_choice;
+}
+
 bool leat_storage_buffers_registered(const struct leat_storage *storage)
 {
     return storage->buffers_registered;

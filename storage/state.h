@@ -102,6 +102,7 @@ struct leat_storage {
     int journal_fd;
     int votes_fd;
     struct leat_disk *disk;
+    struct leat_disk_choice disk_choice;
     bool buffers_registered;
     int buffers_errno;
     bool read_only; /* inspection: not even the lock is signed */

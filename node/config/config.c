@@ -35,6 +35,7 @@
 static const char *const profile_choices[] = {"development", "rack", NULL};
 static const char *const net_choices[] = {"memif", "af_packet", "af_xdp", "pci", "udp", NULL};
 static const char *const idle_choices[] = {"spin", "yield", "sleep", "block", NULL};
+static const char *const io_choices[] = {"auto", "io_uring", "threads", NULL};
 static const char *const mirrors_choices[] = {"cache", "full", NULL};
 static const char *const level_choices[] = {"error", "warning", "info", "debug", NULL};
 
@@ -73,6 +74,8 @@ static const struct config_key config_keys[] = {
     {"storage", "journal", CONFIG_SIZE, false, FIELD(journal_bytes),
      BOUNDS(LEAT_JOURNAL_BYTES, LEAT_JOURNAL_BYTES << LEAT_JOURNAL_DOUBLINGS_MAX),
      DEFAULTS(LEAT_JOURNAL_BYTES, LEAT_JOURNAL_BYTES)},
+    {"storage", "io", CONFIG_CHOICE, false, FIELD(io), .choices = io_choices,
+     DEFAULTS(LEAT_IO_AUTO, LEAT_IO_URING)},
     {"storage", "writes_in_flight", CONFIG_UNSIGNED, false, FIELD(writes_in_flight_max),
      BOUNDS(1, 4), DEFAULTS(1, 1)},
     {"storage", "segments_ahead", CONFIG_UNSIGNED, false, FIELD(segments_ahead),

@@ -108,6 +108,7 @@ struct node_status {
     uint32_t node_id;
     struct leat_uuid node;
     enum leat_config_net net;
+    bool has_disk_threads; /* some worker uses them instead of io_uring */
     uint64_t incarnation, uptime_ns;
     uint64_t cluster_time_ns; /* 0: not set yet */
     bool draining, is_client;

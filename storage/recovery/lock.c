@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Rule V3: the directory's lock. A killed owner's lock is held until its last write is done, as
- * its descriptor sits in the ring's table of files: that wait is bounded and reported. A live
+ * its descriptor sits in the disk's table of files: that wait is bounded and reported. A live
  * owner is refused at once. The file names the owner by process id and start time.
  */
 #include "../state.h"

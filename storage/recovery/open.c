@@ -161,17 +161,20 @@ static int open_files(struct leat_storage *storage, struct refusal refusal)
                                path, strerror(errno));
     }
     int table[SLOT_COUNT] = {storage->lock_fd, storage->journal_fd, storage->votes_fd};
-    if (leat_disk_open(&storage->disk) != LEAT_OK ||
-        leat_disk_register_files(storage->disk, table, SLOT_COUNT) != LEAT_OK)
-        return leat_refuse(
-            refusal.error, refusal.bytes, LEAT_ESYSTEM, "cannot set up io_uring: %s%s",
-            strerror(errno),
-            errno == EPERM ? ": set the sysctl kernel.io_uring_disabled to 0, and "
-                             "allow io_uring in any seccomp filter"
-            : errno == ENOSYS
-                ? ": allow io_uring in any seccomp filter, or install a kernel that has it"
-                : "");
-    return LEAT_OK;
+    storage->disk_choice.io = storage->config.io;
+    if (leat_disk_choose(&storage->disk_choice, table, SLOT_COUNT, &storage->disk) == LEAT_OK)
+        return LEAT_OK;
+    if (storage->disk_choice.io == LEAT_DISK_THREADS)
+        return leat_refuse(refusal.error, refusal.bytes, LEAT_ESYSTEM,
+                           "cannot set up the disk's threads: %s", strerror(errno));
+    return leat_refuse(refusal.error, refusal.bytes, LEAT_ESYSTEM,
+                       "cannot set up io_uring: %s: set storage.io: threads%s", strerror(errno),
+                       errno == EPERM ? ", or set the sysctl kernel.io_uring_disabled to 0 and "
+                                        "allow io_uring in any seccomp filter"
+                       : errno == ENOSYS
+                           ? ", or use Linux 5.6 or later and allow io_uring in any seccomp filter"
+                       : errno == ENOMEM ? ", or raise RLIMIT_MEMLOCK"
+                                         : "");
 }
 
 static int open_journal(struct leat_storage *storage, struct refusal refusal)

@@ -394,7 +394,7 @@ void leat_storage_submit(struct leat_storage *storage, uint64_t now_ns)
     storage->io.unsubmitted = false;
     int rc = leat_disk_submit(storage->disk);
     if (rc < 0)
-        storage_fence(storage, "io_uring_enter", -rc);
+        storage_fence(storage, "submitting to the disk", -rc);
 }
 
 /* ---- poll ---- */

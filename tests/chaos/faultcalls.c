@@ -23,6 +23,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -151,18 +152,70 @@ __attribute__((visibility("default"))) int fsync(int fd)
     return result;
 }
 
+static uint32_t length_harm(uint32_t bytes)
+{
+    if (bytes <= SECTOR_BYTES || !calls_chance(&page->short_share))
+        return bytes;
+    atomic_fetch_add(&page->shortened, 1);
+    return SECTOR_BYTES * (1 + (uint32_t)leat_rng_below(&rng, bytes / SECTOR_BYTES - 1));
+}
+
+static int flags_harm(int flags)
+{
+    if (!(flags & RWF_DSYNC) || !calls_chance(&page->unsynced_share))
+        return flags;
+    atomic_fetch_add(&page->unsynced, 1);
+    return flags & ~RWF_DSYNC;
+}
+
+/* ---- the disk's threads ---- */
+
+/* Waits a while for another thread's write to return first. */
+static void write_swap(void)
+{
+    static _Atomic uint64_t returned;
+    uint64_t before = returned;
+    if (calls_chance(&page->swap_share)) {
+        for (unsigned i = 0; i < 20 && returned == before; i++)
+            usleep(50);
+        atomic_fetch_add(&page->swapped, returned != before);
+    }
+    returned++;
+}
+
+/* Each write counts as a submission. A refused one waits, as it would in io_uring's queue. */
+__attribute__((visibility("default"))) ssize_t pwritev2(int fd, const struct iovec *bytes,
+                                                        int count, off_t offset, int flags)
+{
+    ssize_t (*real)(int, const struct iovec *, int, off_t, int);
+    *(void **)&real = calls_real("pwritev2");
+    if (count != 1)
+        abort();
+    while (calls_chance(&page->refuse_share)) {
+        atomic_fetch_add(&page->refused, 1);
+        usleep(1000);
+    }
+    struct iovec harmed = {bytes->iov_base, length_harm((uint32_t)bytes->iov_len)};
+    bool last = calls_count(true);
+    ssize_t result = real(fd, &harmed, 1, offset, flags_harm(flags));
+    if (last)
+        calls_die();
+    if (result <= 0)
+        return result;
+    write_swap();
+    if (!calls_chance(&page->again_share))
+        return result;
+    atomic_fetch_add(&page->again, 1);
+    errno = EAGAIN;
+    return -1;
+}
+
 /* ---- io_uring ---- */
 
 static void write_harm(struct io_uring_sqe *sqe)
 {
-    if (sqe->len > SECTOR_BYTES && calls_chance(&page->short_share)) {
-        sqe->len = SECTOR_BYTES * (1 + (uint32_t)leat_rng_below(&rng, sqe->len / SECTOR_BYTES - 1));
-        atomic_fetch_add(&page->shortened, 1);
-    }
-    if (sqe->rw_flags & RWF_DSYNC && calls_chance(&page->unsynced_share)) {
-        sqe->rw_flags &= ~RWF_DSYNC;
-        atomic_fetch_add(&page->unsynced, 1);
-    }
+    sqe->len = length_harm(sqe->len);
+    sqe->rw_flags = flags_harm(sqe->rw_flags);
 }
 
 static void writes_harm(struct io_uring *ring)

@@ -12,6 +12,17 @@ test('chaos harness', python, args: files('test_harness.py'),
 test('system rollback', python, args: files('test_rollback.py'),
   depends: [leatd, leat, sequencer, faultcalls, libleat.get_shared_lib()], env: system_env, protocol: 'tap',
   timeout: 120, suite: ['system', 'unsanitized'])
+# System tests of disks and power cuts, repeated on threads: a script, words of its tests' names, and more suites.
+foreach name, run : {
+    'power cut': ['../system/test_failure.py', ['the rack loses power'], []],
+    'failure': ['../system/test_failure.py', ['follower loses power', 'leader loses power', 'from disk'], ['slow']],
+    'append': ['../system/test_append.py', ['power cuts'], ['slow']],
+    'storage': ['../system/test_storage.py', [], ['slow']],
+    'disk': ['../system/test_disk.py', ['one disk of three', 'read-only', 'writes fail', 'stuck'], ['slow']],
+    'rollback': ['test_rollback.py', [], ['slow']]}
+  test('system ' + name + ' on threads', python, args: [files('../without_io_uring.py'), python.full_path(), files(run[0]), run[1]],
+    depends: [system_depends, faultcalls], env: system_env, protocol: 'tap', timeout: 400, suite: ['system', 'unsanitized'] + run[2])
+endforeach
 if fuse_dep.found()
   faultdisk = executable('faultdisk', 'faultdisk.c', dependencies: [base_dep, fuse_dep, threads_dep])
   test('chaos', python, args: [files('run'), '--minutes', '1'],

@@ -12,6 +12,7 @@ class Row:
     fault_disks = False   # the nodes' disks can be told to fail
     calls = False         # what the nodes ask of their libraries can be made to fail
     memif = False         # shared memory between the nodes in place of wires
+    threads = False       # io_uring is denied, so the nodes write through threads
     logs = (1,)           # that are appended to
     ack = "mixed"         # the levels that are asked for
     least = 0.08          # of what was offered has to be acknowledged (docs/internals/faults.md)
@@ -35,4 +36,10 @@ class Row:
 
 def row(kind):
     ROWS[kind.id] = kind
+    return kind
+
+
+def also_on_threads(kind):
+    """Adds the same row for nodes without io_uring."""
+    row(type(kind.__name__, (kind,), {"id": f"{kind.id}-threads", "what": f"{kind.what} (on threads)", "threads": True}))
     return kind

@@ -13,7 +13,7 @@ from disks import MIB
 from replicas import segment_files
 from test_disk import ENOSPACE, append
 
-from row import Row, row
+from row import Row, also_on_threads, row
 
 STOPPING = "stopping at once: "  # says a node that fences itself
 SEGMENT, BLOCK = MIB, 4096
@@ -89,6 +89,7 @@ class Faulty(Row):
     fault_disks, settings = True, SMALL
 
 
+@also_on_threads
 @row
 class Torn(Faulty):
     id, what = "D1", "a node loses power: of what was not flushed, each sector is new or old"
@@ -106,6 +107,7 @@ class Torn(Faulty):
         return hits
 
 
+@also_on_threads
 @row
 class Dark(Faulty):
     id, what = "D1-all", "all nodes lose power at once: what was flushed is all that there is"
@@ -138,6 +140,7 @@ class Dark(Faulty):
         return hits
 
 
+@also_on_threads
 @row
 class Lies(Faulty):
     id, what = "D2", "the journal's flushes lied: a power cut takes all that was written since"
@@ -250,6 +253,7 @@ class Unreadable(Damage):
         disk.ask(f"bad {place // 512 * 512} 512")
 
 
+@also_on_threads
 @row
 class Failing(Faulty):
     id, what = "D6", "a write or a flush fails, once or for good: the node fences itself"
@@ -351,6 +355,7 @@ class Full(Row):
 
 # ---- what the kernel may answer ----
 
+@also_on_threads
 @row
 class Answers(Row):
     id, what, calls = "D8", "writes are cut short, submissions refused, EAGAIN, completions overtake each other", True
@@ -374,6 +379,7 @@ def resubmitted(node):
     return wait_for(node.status, f"node {node.id} to say how it is")["disk"]["resubmitted"]
 
 
+@also_on_threads
 @row
 class Slow(Faulty):
     id, what = "D9", "a disk is slow, or stuck for seconds"
@@ -395,6 +401,7 @@ class Slow(Faulty):
         return delta(disk, before, "slow_ms", "stuck")
 
 
+@also_on_threads
 @row
 class Landing(Faulty):
     id, what = "D12", "kill -9 while the disk is slow: old writes land when the node is started again"

@@ -140,12 +140,15 @@ class Short(Row):
     def unlocked(self, stage, node):
         """Not root's, who may lock what he likes."""
         limit = stage.rng.choice((0, 64 << 10, MIB, 4 * MIB))
-        told = "not registered (RLIMIT_MEMLOCK)"
-        before = len(node.lines_with(told))
+
+        def told():
+            """The limit may leave no room for the ring either."""
+            return sum(len(node.lines_with(f"not registered ({why})")) for why in ("RLIMIT_MEMLOCK", "storage.io: threads"))
+        before = told()
         self.anew(stage, node, "setpriv", "--bounding-set", "-ipc_lock", "--inh-caps", "-ipc_lock",
                   "prlimit", f"--memlock={limit}")
         self.is_right(stage, node, f"{limit} bytes that it may lock")
-        check(node.process.poll() is not None or len(node.lines_with(told)) > before,
+        check(node.process.poll() is not None or told() > before,
               f"node {node.id} registers buffers with {limit} bytes that it may lock")
         self.heal(stage, node)
         return 1

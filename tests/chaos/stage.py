@@ -25,6 +25,7 @@ from disks import MIB, Disk  # noqa: E402
 from faultcalls import FaultCalls  # noqa: E402
 from faultdisk import FaultDisk  # noqa: E402
 from wires import Wires  # noqa: E402
+import without_io_uring  # noqa: E402
 
 FAULTSWITCH = os.path.join(BUILD, "tests", "chaos", "faultswitch")
 AF_PACKET = "{kind: af_packet, interface: leat0}"
@@ -109,6 +110,7 @@ class Stage:
         settings = {"segment": "4MiB", "arena": "16MiB", "largest_entry": "64KiB", "window": "2MiB"}
         net = {} if self.row.memif else {"net": AF_PACKET}
         self.cluster = Cluster(count=self.row.nodes, **{**settings, **net, **self.row.settings})
+        self.cluster.preexec = without_io_uring.deny if self.row.threads else None
         self.wires = Wires(self.cluster)
         for node in self.cluster.nodes:
             if self.row.calls:
@@ -126,6 +128,7 @@ class Stage:
         self.cluster.start()
         for node in self.cluster.nodes:  # one may be late: the others lead without it
             self.state(node)
+            check(not self.row.threads or node.answer()["storage_io"] == "threads", f"node {node.id} uses io_uring")
         self.note(f"{self.row.nodes} nodes on {self.kind}, node {self.cluster.leader().id} leads")
 
     def through(self, node, *more):

@@ -251,9 +251,13 @@ class Unflushed(Dark):
     calls = True
 
 
-def unflushed(_):
+class UnflushedOnThreads(Unflushed):
+    threads = True
+
+
+def unflushed(_, kind=Unflushed):
     """All nodes lose power: what was committed is there. It is not where writes are not flushed."""
-    stage = Stage(Unflushed(), SEED, RATE, SECONDS)
+    stage = Stage(kind(), SEED, RATE, SECONDS)
 
     def is_missing():
         """Lost without a word, or known to be damaged: by a majority, which then stands still, or by one that waits for
@@ -346,6 +350,7 @@ TESTS = [
     ("a node dies at the call that is to be its last", last_call),
     ("short writes, refusals, EAGAIN and completions out of order", answers),
     ("writes that are not flushed are lost with the power", unflushed),
+    ("the same on threads", lambda stage: unflushed(stage, UnflushedOnThreads)),
     ("a node is told another time of day", other_time),
     ("one thread stands still", one_thread),
     ("a hog takes its core", hogs),

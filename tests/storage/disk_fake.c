@@ -12,6 +12,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "storage/disk.h"
 #include "leat/error.h"
 
@@ -20,7 +21,7 @@
 struct request {
     bool write;
     uint64_t tag;
-    int fd;
+    int fd, callers_fd;
     uint8_t *bytes;
     uint32_t length_bytes;
     uint64_t offset;
@@ -138,8 +139,8 @@ void leat_disk_release_buffer(struct leat_disk *disk, int buffer)
 
 static void fake_queue(struct leat_disk *disk, struct request request, struct leat_disk_file file)
 {
-    /* a descriptor of its own, as the kernel holds the file */
-    request.fd = dup(file.slot != LEAT_DISK_NO_SLOT ? disk->files[file.slot] : file.fd);
+    request.callers_fd = file.slot != LEAT_DISK_NO_SLOT ? disk->files[file.slot] : file.fd;
+    request.fd = dup(request.callers_fd);
     if (disk->queued == LEAT_DISK_DEPTH || request.fd < 0)
         abort();
     request.issued_at = ++fake.clock;
@@ -150,14 +151,14 @@ void leat_disk_write(struct leat_disk *disk, uint64_t tag, struct leat_disk_file
                      const void *bytes, uint32_t length_bytes, uint64_t offset, int buffer)
 {
     (void)buffer;
-    fake_queue(disk, (struct request){true, tag, -1, (uint8_t *)bytes, length_bytes, offset, 0},
+    fake_queue(disk, (struct request){true, tag, -1, -1, (uint8_t *)bytes, length_bytes, offset, 0},
                file);
 }
 
 void leat_disk_read(struct leat_disk *disk, uint64_t tag, struct leat_disk_file file, void *bytes,
                     uint32_t length_bytes, uint64_t offset)
 {
-    fake_queue(disk, (struct request){false, tag, -1, bytes, length_bytes, offset, 0}, file);
+    fake_queue(disk, (struct request){false, tag, -1, -1, bytes, length_bytes, offset, 0}, file);
 }
 
 static void fake_path(int fd, char *path, size_t path_bytes)
@@ -217,9 +218,18 @@ static int64_t fake_read_now(const struct request *request)
     return pread(request->fd, request->bytes, request->length_bytes, (off_t)request->offset);
 }
 
+/* disk_threads.c uses the caller's descriptor only when the request runs. */
+static bool descriptor_was_kept(const struct request *request)
+{
+    struct stat then, now;
+    return fstat(request->fd, &then) == 0 && fstat(request->callers_fd, &now) == 0 &&
+           then.st_ino == now.st_ino;
+}
+
 static void fake_run(struct leat_disk *disk, unsigned which)
 {
     struct request request = disk->queue[which];
+    LEAT_ASSERT(descriptor_was_kept(&request));
     int64_t result = request.write ? fake_write_now(&request) : fake_read_now(&request);
     close(request.fd);
     memmove(disk->queue + which, disk->queue + which + 1,

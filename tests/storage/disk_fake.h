@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A disk for tests in place of disk_uring.c: writes reach the real file only when the test lets
+ * A disk for tests in place of disk.c: writes reach the real file only when the test lets
  * them, and read their buffer only then. It owns its faults and keeps the last writes.
  */
 #ifndef LEAT_TESTS_DISK_FAKE_H

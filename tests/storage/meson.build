@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Over a fake disk (disk_fake.c) unless the name says uring. On real files under the build
+# Over a fake disk (disk_fake.c) except for the last three. On real files under the build
 # directory, which must take O_DIRECT.
 storage_test_env = environment()
 storage_test_env.set('CMOCKA_MESSAGE_OUTPUT', 'TAP')
@@ -33,7 +33,14 @@ foreach name : ['format', 'write', 'segments', 'votes', 'journal', 'life', 'spac
       (name in ['images', 'life', 'random_ring', 'again'] ? ['slow'] : []))
 endforeach
 
-test('storage_uring',
-  executable('test_storage_uring', 'test_uring.c', 'support.c',
+test_storage_real = executable('test_storage_real', 'test_real.c', 'support.c',
+  dependencies: [storage_dep, cmocka_dep], include_directories: storage_test_private)
+foreach io : ['uring', 'threads']
+  test('storage_' + io, test_storage_real, args: io, protocol: 'tap', env: storage_test_env, timeout: 400, suite: 'storage')
+endforeach
+
+test('storage_thread_pool',
+  executable('test_storage_thread_pool', 'test_threads.c',
+    link_args: '-Wl,--wrap=pwritev64v2,--wrap=pthread_create,--wrap=pthread_join',
     dependencies: [storage_dep, cmocka_dep], include_directories: storage_test_private),
-  protocol: 'tap', env: storage_test_env, timeout: 400, suite: 'storage')
+  protocol: 'tap', env: storage_test_env, timeout: 120, suite: 'storage')

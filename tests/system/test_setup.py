@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """leat config init and leat doctor. Cards, cores and paths are made up in namespaces, which needs root."""
+import errno
 import json
 import os
 import re
@@ -9,8 +10,9 @@ import shutil
 import subprocess
 import sys
 
-from cluster import LEAT, LEATD, PATIENCE, Skip, check, read_file, run_tests, write_file
+from cluster import LEAT, LEATD, PATIENCE, Skip, check, must_run, read_file, run_tests, wait_for, write_file
 from members import address, healthy, settings, until
+import without_io_uring
 
 CARD = "0000:3b:00.0"
 TUNE = os.path.join(os.path.dirname(__file__), "../../deploy/ansible/roles/leat/tasks/tune.yml")
@@ -23,11 +25,11 @@ def leat(*words, code=0, before=()):
     return json.loads(done.stdout), done.returncode
 
 
-def doctor(config, script=None):
+def doctor(config, script=None, before=()):
     """The findings by check. `script` first prepares private mount and network namespaces."""
     if script and os.geteuid() != 0:
         raise Skip("needs root")
-    before = ["unshare", "--mount", "--net", "sh", "-ec", script + '\nexec "$@"', "sh"] if script else []
+    before = ["unshare", "--mount", "--net", "sh", "-ec", script + '\nexec "$@"', "sh"] if script else before
     result, code = leat("doctor", "--config", config, code=None, before=before)
     check(code == (result["errors"] > 0), f"exit {code}: {result}")
     found = {}
@@ -89,7 +91,7 @@ def before_and_after(cluster):
                          "swap", "encryption", "pace"}, f"{set(found)}")
     expect(found, "node", "skipped")
     expect(found, "encryption", "warning", "cleartext", "leat cert init")
-    expect(found, "io_uring", "ok")
+    expect(found, "io_uring", "warning" if without_io_uring.skip_reason() else "ok")
     check("a durable write of 4 KiB takes" in found["flush"][0]["text"], f"{found['flush']}")
     healthy(cluster.start())
     healthy(node)
@@ -100,6 +102,49 @@ def before_and_after(cluster):
     until(lambda: doctor(node.config)["peer"][1]["status"] == "error", "a peer that is not heard")
     write_file(node.config, "nonsense: 1\n", "a")
     expect(doctor(node.config), "config", "error", "nonsense")
+
+
+def denied(error="EPERM"):
+    return [sys.executable, without_io_uring.__file__, "--errno", error]
+
+
+def development_falls_back(cluster):
+    node = cluster.nodes[0]
+    node.format()
+    for error in "EPERM", "ENOSYS", "ENOMEM":
+        node.enter, reason = denied(error), os.strerror(getattr(errno, error))
+        expect(doctor(node.config, before=node.enter), "io_uring", "warning", reason, "uses threads")
+        node.start()
+        check(node.answer()["storage_io"] == "threads", "the status names threads")
+        check(node.says(f"io_uring is not available ({reason}): using storage.io: threads"), node.last_lines(20))
+        expect(doctor(node.config), "io_uring", "warning", "the node uses threads")
+        node.stop()
+    must_run(*denied(), LEAT, "verify", node.data)
+
+
+def rack_needs_the_key(cluster):
+    node = cluster.nodes[0]
+    write_file(node.config, "profile: rack\n", "a")
+    node.format()
+    node.enter = denied()
+    node.start()
+    wait_for(lambda: node.ended("set storage.io: threads"), "the refusal")
+    node.process = None
+    expect(doctor(node.config, before=denied()), "io_uring", "error", "set storage.io: threads")
+    write_file(node.config, read_file(node.config).replace("storage: {", "storage: {io: threads, "))
+    expect(doctor(node.config, before=denied()), "io_uring", "skipped")
+    for node.enter in denied(), []:
+        node.start()
+        check(node.answer()["storage_io"] == "threads", "the status names threads")
+        node.stop()
+
+
+def io_uring_is_preferred(cluster):
+    if reason := without_io_uring.skip_reason():
+        raise Skip(reason)
+    node = cluster.start()
+    check(node.answer()["storage_io"] == "io_uring", node.last_lines(20))
+    expect(doctor(node.config, before=denied()), "io_uring", "ok")
 
 
 def sysfs(files, links):
@@ -216,6 +261,9 @@ def paths(cluster):
 TESTS = [
     ("config init writes a cluster that runs", configurations, settings()),
     ("doctor before and after a start", before_and_after, settings()),
+    ("without io_uring, the development profile uses threads", development_falls_back, settings(1)),
+    ("without io_uring, the rack profile needs storage.io", rack_needs_the_key, settings(1)),
+    ("io_uring is used where it is available", io_uring_is_preferred, settings(1)),
     ("doctor recommends pacing on a shared host", quota_and_stolen_time, settings(1)),
     ("doctor judges cards, pages and cores", cards_and_cores, settings(1)),
     ("doctor reports dm-crypt under the data and swap", at_rest, settings(1)),

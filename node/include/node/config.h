@@ -28,6 +28,8 @@ enum leat_config_severity { LEAT_LOG_ERROR, LEAT_LOG_WARNING, LEAT_LOG_INFO, LEA
 
 enum leat_config_mirrors { LEAT_MIRRORS_CACHE, LEAT_MIRRORS_FULL };
 
+enum leat_config_io { LEAT_IO_AUTO, LEAT_IO_URING, LEAT_IO_THREADS };
+
 struct leat_config_node {
     uint32_t id;                       /* from 1 */
     uint32_t ipv4;                     /* host byte order */
@@ -74,6 +76,7 @@ struct leat_config {
     uint32_t lcores[LEAT_CONFIG_IDS_MAX];
     uint64_t pace_ns;     /* the least time between two looks at the clients' rings; 0: none */
     uint64_t trace_bytes; /* of events for each worker (base/trace.h); 0: off */
+    enum leat_config_io io;
     uint32_t writes_in_flight_max;
     uint32_t segments_ahead;
     bool zero_segments;

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The seam between storage and the disk: one queue of writes and reads, chosen at link time
- * (disk_uring.c, a fake in tests, the simulator's). The disk may read a buffer at any time
- * until its completion. Every write is durable when it completes without an error: O_DIRECT on
- * the descriptor, data-sync on the write. One thread.
+ * (disk.c, a fake in tests, the simulator's). The disk may use a request's buffer and descriptor at
+ * any time until its completion, so the caller keeps both. Every write is durable when it completes
+ * without an error: O_DIRECT on the descriptor, data-sync on the write. One thread.
  */
 #ifndef LEAT_STORAGE_DISK_H
 #define LEAT_STORAGE_DISK_H
@@ -33,10 +33,24 @@ struct leat_disk_done {
     int64_t result; /* bytes, or a negative errno value */
 };
 
-/* Returns 0 or LEAT_ESYSTEM with errno set. */
-int leat_disk_open(struct leat_disk **ret_disk);
+enum leat_disk_io { LEAT_DISK_AUTO, LEAT_DISK_URING, LEAT_DISK_THREADS };
 
-/* Nothing is in flight any more, or the caller gives it up. */
+struct leat_disk_choice {
+    enum leat_disk_io io;
+    int uring_errno; /* why LEAT_DISK_AUTO fell back to threads; 0: it did not */
+};
+
+/* On io_uring, and on threads. Return 0, or an error with errno set. */
+int leat_disk_open(struct leat_disk **ret_disk);
+int leat_disk_open_threads(struct leat_disk **ret_disk);
+
+/* Calls one of those two, and registers `count` files. LEAT_DISK_AUTO uses threads if io_uring
+ * fails. Afterwards `choice` names what was tried last. */
+int leat_disk_choose(struct leat_disk_choice *choice, const int *fds, unsigned count,
+                     struct leat_disk **ret_disk);
+
+/* Nothing is in flight any more, or the caller gives it up. It may then block until that is done.
+ */
 void leat_disk_close(struct leat_disk *disk);
 
 /* The queue holds on to these files until the last of its requests is done, also when the

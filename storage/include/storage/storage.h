@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * One worker's durable state: its journal, vote slots and the segments of its logs, written
- * through one io_uring with O_DIRECT and RWF_DSYNC.
+ * through one disk queue with O_DIRECT and RWF_DSYNC.
  *
  * Threads: everything on the worker's thread, but for leat_storage_prepare_step (the helper
  * thread that makes segments ahead of need, of trimmed ones or anew). Nothing allocates
@@ -22,6 +22,7 @@
 
 #include "base/base_frame.h"
 #include "base/histogram.h"
+#include "storage/disk.h"
 #include "storage/format.h"
 
 #define LEAT_PATH_BYTES 1024u
@@ -84,6 +85,7 @@ struct leat_storage_config {
     bool has_peers; /* other nodes may have copies, even if the cluster was founded by one */
     uint32_t worker;
     uint32_t worker_count;
+    enum leat_disk_io io;
     uint32_t writes_in_flight_max; /* journal records at once; 0: the default */
     /* Committed bytes of a log that wait in the smallest journal before they go in place, and more
      * in a larger one; whole blocks, at most LEAT_PLACE_BYTES_MAX; 0: that. */
@@ -123,6 +125,8 @@ const struct leat_lineage *leat_storage_lineage(const struct leat_storage *stora
  * deleted. */
 void leat_storage_stamp_at(struct leat_storage *storage, uint32_t index,
                            struct leat_lineage_stamp *stamp);
+
+struct leat_disk_choice leat_storage_disk_choice(const struct leat_storage *storage);
 
 /* True when the arenas' memory was registered with the ring, up to 1 GiB. If not, the errno. */
 bool leat_storage_buffers_registered(const struct leat_storage *storage);
@@ -360,7 +364,7 @@ void leat_storage_suspect(struct leat_storage *storage, uint32_t index, uint64_t
 int leat_storage_doubt(struct leat_storage *storage, uint32_t index, uint64_t position);
 
 /* Issues what was asked for since the last call: at most one journal record and the full blocks
- * below it (one io_uring submit). A record with nothing but floors after 1 ms of idleness. */
+ * below it (one submit to the disk). A record with nothing but floors after 1 ms of idleness. */
 void leat_storage_submit(struct leat_storage *storage, uint64_t now_ns);
 
 enum leat_storage_event_kind {

@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
 #include <inttypes.h>
-#include <linux/io_uring.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
-#include <sys/syscall.h>
 #include <sys/timex.h>
 #include <unistd.h>
 
 #include "doctor/doctor.h"
+#include "storage/disk.h"
 
 #define CPUS               "/sys/devices/system/cpu"
 #define OPEN_FILES_WANTED  16384u
@@ -113,28 +112,51 @@ static void check_limits(struct doctor *doctor)
     }
 }
 
+/* 0, or why this process cannot set up a ring like a worker's. */
+static int io_uring_errno(void)
+{
+    struct leat_disk *disk;
+    if (leat_disk_open(&disk) != LEAT_OK)
+        return errno;
+    leat_disk_close(disk);
+    return 0;
+}
+
+/* A running node reports what it uses. Its limits and seccomp filter may differ from ours. */
 static void check_io_uring(struct doctor *doctor)
 {
-    struct io_uring_params parameters = {.flags = 0};
     char disabled[DOCTOR_TEXT_BYTES];
-    long descriptor = syscall(SYS_io_uring_setup, 1, &parameters);
-    int error = errno;
+    enum leat_config_io io = doctor->config ? doctor->config->io : LEAT_IO_AUTO;
+    bool fell_back =
+        doctor->status && strcmp(cli_json_string(doctor->status, "storage_io"), "threads") == 0;
+    if (io == LEAT_IO_THREADS) {
+        doctor_say(doctor, "io_uring", DOCTOR_SKIPPED, "not needed with storage.io: threads");
+        return;
+    }
+    int error = doctor->status ? 0 : io_uring_errno();
     (void)doctor_read(disabled, "/proc/sys/kernel/io_uring_disabled");
-    if (descriptor >= 0)
-        close((int)descriptor);
-    if (descriptor >= 0 && (strcmp(disabled, "1") != 0 || doctor->status)) {
+    if (fell_back) {
+        doctor_say(doctor, "io_uring", DOCTOR_WARNING,
+                   "the node uses threads instead, which may be slower; its log says why");
+    } else if (error != 0) {
+        doctor_say(doctor, "io_uring", io == LEAT_IO_AUTO ? DOCTOR_WARNING : DOCTOR_ERROR,
+                   "not available: %s; %s", strerror(error),
+                   io == LEAT_IO_AUTO ? "storage.io: auto uses threads, which may be slower"
+                                      : "allow it, or set storage.io: threads");
+    } else if (strcmp(disabled, "1") == 0 && !doctor->status) {
+        doctor_say(doctor, "io_uring", DOCTOR_WARNING, "only privileged users may use it");
+    } else {
         doctor_say(doctor, "io_uring", DOCTOR_OK, "available");
         return;
     }
-    if (descriptor >= 0)
-        doctor_say(doctor, "io_uring", DOCTOR_WARNING, "only privileged users may use it");
+    if (error == ENOMEM)
+        doctor_fix(doctor, UNIT_LIMIT_COMMAND, "LimitMEMLOCK=infinity", "-l unlimited");
+    else if (disabled[0] && disabled[0] != '0')
+        doctor_fix(doctor, "echo kernel.io_uring_disabled=0 >/etc/sysctl.d/70-leat-io_uring.conf "
+                           "&& sysctl --system");
     else
-        doctor_say(doctor, "io_uring", DOCTOR_ERROR, "not available: %s", strerror(error));
-    doctor_fix(doctor, disabled[0] && disabled[0] != '0'
-                           ? "echo kernel.io_uring_disabled=0 >/etc/sysctl.d/70-leat-io_uring.conf "
-                             "&& sysctl --system"
-                           : "grep Seccomp /proc/self/status  # allow io_uring in the container, "
-                             "or install a kernel that has it (docs/deployment.md)");
+        doctor_fix(doctor, "grep Seccomp /proc/self/status  # allow io_uring in the container, "
+                           "or install a kernel that has it (docs/deployment.md)");
 }
 
 /* The node read cluster time between the question and the answer. */

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The real ring: the same life of a node as over the fake.
+ * The real disk: the same life of a node as over the fake. It runs on io_uring, or on threads with
+ * the argument "threads".
  */
 #include "support.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <sys/timerfd.h>
 #include <sys/wait.h>
@@ -12,12 +14,16 @@
 
 #define LONGER_THAN_THE_TEST_NS 3600000000000ull
 
+static enum leat_disk_io io = LEAT_DISK_URING;
+
 static void appended_bytes_are_there_after_a_crash(void **state)
 {
     struct rig rig;
     (void)state;
     rig_format(&rig);
+    rig.config.io = io;
     rig_start(&rig);
+    assert_int_equal(leat_storage_disk_choice(rig.storage).io, io);
     assert_int_equal(rig.incarnation >> LEAT_INCARNATION_RANDOM_BITS, 1);
     rig_append_term(&rig, 1, 1);
     for (int i = 0; i < 200; i++)
@@ -54,6 +60,7 @@ static void a_killed_node_loses_nothing_that_it_reported(void **state)
     uint64_t reported = 0, end;
     (void)state;
     rig_format(&rig);
+    rig.config.io = io;
     assert_int_equal(pipe(ends), 0);
     pid_t child = fork();
     if (child == 0) {
@@ -90,6 +97,7 @@ static void waiting_ends_with_a_request(void **state)
     struct rig rig;
     (void)state;
     rig_format(&rig);
+    rig.config.io = io;
     rig_start(&rig);
     rig_append_term(&rig, 1, 1);
     rig_settle(&rig);
@@ -131,12 +139,24 @@ static void waiting_blocks_until_its_time_or_an_answer(void **state)
     close(timer.fd);
 }
 
-int main(void)
+int main(int count, char **arguments)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(appended_bytes_are_there_after_a_crash),
         cmocka_unit_test(waiting_ends_with_a_request),
-        cmocka_unit_test(waiting_blocks_until_its_time_or_an_answer),
-        cmocka_unit_test(a_killed_node_loses_nothing_that_it_reported)};
+        cmocka_unit_test(a_killed_node_loses_nothing_that_it_reported),
+        cmocka_unit_test(waiting_blocks_until_its_time_or_an_answer)};
+    /* A timer refuses pread. test_threads.c checks waiting with a write that hangs. */
+    const struct CMUnitTest on_threads[] = {tests[0], tests[1], tests[2]};
+    struct leat_disk *disk = NULL;
+    if (count > 1 && strcmp(arguments[1], "threads") == 0) {
+        io = LEAT_DISK_THREADS;
+        return cmocka_run_group_tests(on_threads, NULL, NULL);
+    }
+    if (leat_disk_open(&disk) != LEAT_OK && errno != EINVAL) {
+        printf("1..1\nok 1 - the disk on io_uring # SKIP needs io_uring: %s\n", strerror(errno));
+        return 0;
+    }
+    leat_disk_close(disk);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
