@@ -70,6 +70,19 @@ void check_life(unsigned node, const struct node_worker *worker)
     told[node][worker->env.number] = 0;
 }
 
+/* A node only warns if it cannot store the file `expelled`, which holds no part of any log. */
+void __real_expulsion_store(const struct leat_config *config, struct node_logger *out,
+                            enum leat_conflict cause);
+void __wrap_expulsion_store(const struct leat_config *config, struct node_logger *out,
+                            enum leat_conflict cause);
+void __wrap_expulsion_store(const struct leat_config *config, struct node_logger *out,
+                            enum leat_conflict cause)
+{
+    sim_current->stores_expulsion = true;
+    __real_expulsion_store(config, out, cause);
+    sim_current->stores_expulsion = false;
+}
+
 /* J7: another thread than the worker's is told that a flush failed; the worker hears of it in one
  * of its next passes, and the others from it. */
 void check_flush_told(unsigned node, const struct node_worker *worker)
@@ -77,8 +90,6 @@ void check_flush_told(unsigned node, const struct node_worker *worker)
     unsigned heard = 0;
     if (!sim_current->process->flush_fences)
         return;
-    if (peers_expulsion(&worker->peers) != LEAT_CONFLICT_NONE && !worker->env.is_expelled)
-        return; /* the file `expelled` fences nothing, and this worker stops at its next probe */
     told[node][worker->env.number]++;
     for (unsigned i = 0; i < worker->env.config->worker_count; i++)
         heard += told[node][i] > PASSES_TO_HEAR;

@@ -331,7 +331,7 @@ int __wrap_fsync(int fd)
         fault_counts.flush_error++;
         inode_flush_failed(inode, process->pid);
         process->flush_failed = true;
-        process->flush_fences |= !inode->of_index;
+        process->flush_fences |= !inode->of_index && !sim_current->stores_expulsion;
         return refuse(EIO);
     }
     if (inode->forsaken_by != 0 && inode->forsaken_by != process->pid && !host->forsakes)

@@ -87,6 +87,7 @@ struct sim_thread {
     bool put_off;       /* it was due while its process was paused */
     bool works;         /* it was idle once: a worker's */
     bool must_not_wait; /* it runs a non-blocking client (NB1) */
+    bool stores_expulsion;
     uint64_t stalled_until_ns;
     uint64_t until_ns; /* it waits at most so long */
     uint64_t timer_ns; /* when its timer comes, which is not later */
