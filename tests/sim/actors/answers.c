@@ -92,6 +92,17 @@ void answers_note_connection(struct sim_client *self)
     }
     self->first_attach = client->attach_count;
     self->first_life = cluster.nodes[self->node].life;
+    self->first_ns = world.now_ns;
+}
+
+/* A node dismisses the clients of a copy that it converts. An idle client learns that late. */
+static bool was_dismissed(const struct sim_client *self)
+{
+    for (uint32_t i = 0; i < self->client->log_count; i++) {
+        if (check_converted_since(self->node, self->client->logs[i].log_id, self->first_ns))
+            return true;
+    }
+    return false;
 }
 
 bool answers_stayed(const struct sim_client *self, const struct leat_uuid *id)
@@ -103,7 +114,7 @@ bool answers_stayed(const struct sim_client *self, const struct leat_uuid *id)
         return false;
     return client->state == CLIENT_UP && client->identity == CLIENT_ID_GOOD &&
            client->attach_count == self->first_attach && node->life == self->first_life &&
-           node->process && !node->stopping;
+           node->process && !node->stopping && !was_dismissed(self);
 }
 
 void answers_wait(struct sim_client *self, uint64_t timeout_ns)

@@ -33,6 +33,7 @@ struct sim_client {
     /* how far a log was committed, as it was told, when its session's first append was begun */
     uint64_t began_pos[LEDGER_LOGS_MAX];
     uint64_t first_attach, first_life; /* of client and node, before its identity appended */
+    uint64_t first_ns;                 /* when those were noted */
 };
 
 /* Answers to appends that were started before say nothing of the whole cluster (clients_close()).

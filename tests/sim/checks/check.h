@@ -143,6 +143,8 @@ bool check_commands_wait(unsigned node);
 /* An operator asks for a trim below this position. */
 void check_trim_asked(uint32_t log, uint64_t position);
 
+/* The node has had reason to dismiss the log's clients, to convert its copy (TC1). */
+bool check_converted_since(unsigned node, uint32_t log, uint64_t since_ns);
 /* An operator is about to close one of the sessions that the node knows; false: there is none. */
 bool check_close_asked(unsigned node, uint32_t log, uint64_t which, struct leat_uuid *ret_client);
 

@@ -21,6 +21,7 @@ static struct {
     bool guessed; /* a record was stamped by a cluster time that no majority had confirmed */
     uint64_t trim_asked[LEDGER_LOGS_MAX];
     uint64_t silent_ns[SIM_HOSTS_MAX][LEAT_WORKERS_MAX][SIM_HOSTS_MAX]; /* last seen so */
+    uint64_t converted_ns[SIM_HOSTS_MAX][ROSTER_LOGS_MAX];
 } times;
 
 void check_frames_begin(void)
@@ -103,16 +104,23 @@ static void trim_look(unsigned node, const struct node_log *log, uint64_t trim_p
                    (unsigned long)draw.retention_ms);
 }
 
-/* A node dismisses the clients of a copy that it converts (TC1), and an idle one learns that late.
- */
-static bool node_has_client(unsigned node, const struct leat_uuid *client)
+/* TC1: a tail cache makes way only on a node that log 0 has given a replica, and a full copy only
+ * where mirrors are tail caches. The node may apply a placement long after it was replaced. */
+bool __real_caches_vacate(struct node_worker *worker, struct node_log *log);
+bool __wrap_caches_vacate(struct node_worker *worker, struct node_log *log);
+bool __wrap_caches_vacate(struct node_worker *worker, struct node_log *log)
 {
-    for (unsigned i = 0; i < draw.workers; i++) {
-        const struct node_worker *worker = check_workers[node][i];
-        if (worker && clients_find(&worker->clients, client) != NODE_NO_CLIENT)
-            return true;
-    }
-    return false;
+    unsigned node = sim_current->process->host->number;
+    bool is_vacant = __real_caches_vacate(worker, log);
+    if (log->group.leaves && log->id < ROSTER_LOGS_MAX &&
+        (log_is_cache(log) ? roster.was_placed[log->id][node] : !draw.full_mirrors))
+        times.converted_ns[node][log->id] = world.now_ns;
+    return is_vacant;
+}
+
+bool check_converted_since(unsigned node, uint32_t log, uint64_t since_ns)
+{
+    return log < ROSTER_LOGS_MAX && times.converted_ns[node][log] >= since_ns;
 }
 
 /* LEASE: a client that stays attached to a node that the leader reaches keeps its session. */
@@ -121,7 +129,6 @@ static void close_look(unsigned node, const struct node_log *log, const struct l
     unsigned home;
     uint64_t asked;
     if (!clients_stayed(client, &home) || cluster.cloned || cluster.nodes[home].removed ||
-        !node_has_client(home, client) ||
         map_get(&closes_asked, client_key(log->id, client), &asked))
         return;
     uint64_t silent_ns = times.silent_ns[node][log->env->number][home];

@@ -241,6 +241,7 @@ static void placement_commit(const struct leat_placement_row *placement)
     unsigned voters = (unsigned)__builtin_popcount(placement->target);
     placement_trace(placement);
     for (unsigned i = 0; i < placement->holder_count; i++) {
+        roster.was_placed[placement->log_id][roster_holder(placement, i)] = true;
         if (cluster.nodes[roster_holder(placement, i)].is_client)
             world_fail("CN1", "client node %u gets a replica of log %u",
                        roster_holder(placement, i) + 1, placement->log_id);

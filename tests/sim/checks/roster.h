@@ -7,6 +7,7 @@
 #define LEAT_SIM_ROSTER_H
 
 #include "base/base_frame.h"
+#include "system.h"
 
 #define ROSTER_LOGS_MAX (2 * LEAT_LOGS_FEW) /* ids, those of deleted logs included */
 
@@ -17,6 +18,7 @@ struct sim_roster {
     uint32_t last_log_id;
     struct leat_node_row nodes[LEAT_NODES_MAX];
     struct leat_placement_row placements[ROSTER_LOGS_MAX]; /* by log id; no holders: no such log */
+    bool was_placed[ROSTER_LOGS_MAX][SIM_HOSTS_MAX];       /* on that host, at any time */
     uint64_t created_ns[ROSTER_LOGS_MAX];
     uint32_t topics[ROSTER_LOGS_MAX];        /* the marker of each log's topic; 0: none */
     struct leat_uuid uuids[ROSTER_LOGS_MAX]; /* of the markers */
