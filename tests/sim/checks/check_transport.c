@@ -3,6 +3,7 @@
  * See traffic.h.
  */
 #include "check_private.h"
+#include "starts.h"
 #include "traffic.h"
 
 #define LOOK_EVERY 16u /* passes */
@@ -62,12 +63,11 @@ void transport_disguise(unsigned from, unsigned to, uint8_t *message)
 {
     struct leat_wire_header *header = (void *)message;
     struct leat_wire_probe *probe = (void *)(header + 1);
+    to = starts_intended_host(&cluster.nodes[from], header->to_node, to);
     if (from >= draw.old_nodes && to >= draw.old_nodes)
         return;
-    /* A node tries each address that it has heard of for a silent peer. Another node drops that. */
-    bool is_misdirected = from >= draw.old_nodes && header->to_node > draw.old_nodes;
     if (header->version >= LEAT_WIRE_VERSION_LINK && from != SIM_CLONE && to != SIM_CLONE &&
-        !cluster.cloned && !is_misdirected)
+        !cluster.cloned)
         world_fail("LK9", "node %u sends a trailer to node %u, which reads none", from + 1, to + 1);
     if (header->kind != LEAT_WIRE_PROBE)
         return;

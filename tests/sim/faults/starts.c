@@ -5,6 +5,7 @@
 #include "draw.h"
 #include "faults.h"
 #include "leat/error.h"
+#include "network.h"
 #include "roster.h"
 
 #define ALLOCATIONS_MOST 2000u /* a start and some of what follows */
@@ -88,6 +89,15 @@ int starts_refusal(const struct sim_node *node)
 bool starts_may_run(const struct sim_node *node, bool may_have_changed)
 {
     return starts_refusal(node) == LEAT_OK || (node->mistake == FEWER_NODES && may_have_changed);
+}
+
+unsigned starts_intended_host(const struct sim_node *node, uint32_t to_id, unsigned host)
+{
+    const struct leat_config *config = &node->started_with;
+    int index = node->mistake == WRONG_ADDRESSES ? leat_config_node_index(config, to_id) : -1;
+    bool is_misled =
+        index >= 0 && (config->nodes[index].ipv4 - SIM_IPV4_FIRST) % SIM_HOSTS_MAX == host;
+    return is_misled ? to_id - 1 : host;
 }
 
 void starts_mend(struct sim_node *node)

@@ -16,6 +16,9 @@ void starts_shorten(struct sim_process *process);
 int starts_refusal(const struct sim_node *node);
 /* A file with too few nodes is no mistake if the cluster may have changed. */
 bool starts_may_run(const struct sim_node *node, bool may_have_changed);
+/* The node sends a datagram for `to_id` to `host`. Returns that host, or the host of `to_id` if the
+ * node was started with those two addresses swapped. */
+unsigned starts_intended_host(const struct sim_node *node, uint32_t to_id, unsigned host);
 /* Who runs with a mistake that it cannot know dies, to be started as it should be. */
 void starts_mend(struct sim_node *node);
 
