@@ -67,6 +67,7 @@ static bool all_listen(const char **ret_why)
 }
 
 static unsigned stuck_node;
+static uint32_t stuck_names[LEDGER_LOGS_MAX]; /* of its replicas, when its disk got stuck */
 
 static bool answered_all_the_same(const char **ret_why)
 {
@@ -75,11 +76,12 @@ static bool answered_all_the_same(const char **ret_why)
     return clients_are_done();
 }
 
-/* A stuck disk cannot create a mirror, or its replica of a new log. */
+/* A stuck disk cannot create a mirror, or a replica that the node was given only afterwards. */
 static bool needs_stuck_disk(unsigned node, uint32_t log)
 {
-    return node == stuck_node &&
-           (!check_has_full_copy(node, log) || roster_name(log, node) == LEAT_NAME_MIRROR);
+    uint32_t name = roster_name(log, node);
+    return node == stuck_node && (name == LEAT_NAME_MIRROR ||
+                                  (name != stuck_names[log] && !check_has_full_copy(node, log)));
 }
 
 /* L4: a leader's disk is stuck, and all else is well: others lead soon, and appends end meanwhile.
@@ -91,6 +93,8 @@ static void run_stuck(void)
     if (!check_leader(1, &stuck_node) || !check_may_be_stuck(stuck_node))
         return;
     fault_counts.stuck++;
+    for (uint32_t id = 0; id <= draw.logs; id++)
+        stuck_names[id] = check_log_exists(id) ? roster_name(id, stuck_node) : LEAT_NAME_MIRROR;
     cluster.nodes[stuck_node].host.stuck_until_ns = begun_ns + SIM_S + handed_ns;
     clients_close(needs_stuck_disk);
     world_run(begun_ns + SIM_S - SIM_MS);

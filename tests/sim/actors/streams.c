@@ -7,6 +7,7 @@
 #include "client_private.h"
 #include "cluster.h"
 #include "faults.h"
+#include "roster.h"
 #include "streams_private.h"
 
 #define RESTART_NS (40 * SIM_MS) /* at most */
@@ -310,10 +311,15 @@ void streams_finish(void)
         streams.phase = STREAMS_FINISHING;
 }
 
-/* Raising the feature level needs every node. The topics are owed when all are back. */
+/* Raising the feature level needs every node. The topics are owed only when all are back if log 0
+ * really lacks the level, and the node that the refusal names is really absent. */
 static bool awaits_a_node(void)
 {
-    return cluster_anyone_is_away() && streams.phase == STREAMS_FOUNDING && streams.lacks_level;
+    if (!cluster_anyone_is_away() || streams.phase != STREAMS_FOUNDING || streams.blamed_id == 0 ||
+        streams.blamed_id > cluster.count || roster.level >= streams.needed_level)
+        return false;
+    const struct sim_node *node = &cluster.nodes[streams.blamed_id - 1];
+    return !node->removed && (node->away || node->lost || !node->process);
 }
 
 bool streams_are_over(const char **ret_why)

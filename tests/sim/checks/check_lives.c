@@ -55,8 +55,8 @@ static void disks_look(const struct node_worker *worker, bool starts)
         struct leat_uuid now = pin ? pin->node : (struct leat_uuid){{0}};
         if (leat_uuid_equal(met, &now) || cluster.nodes[i].removed)
             continue;
-        /* MB10: the node table corrects a disk that was met before the table named one. */
-        const struct leat_node_row *row = peers_row(&worker->peers, i + 1);
+        /* MB10: the disk that log 0 has committed replaces one that was met without the table. */
+        const struct leat_node_row *row = roster_row(i);
         bool is_corrected = row && !leat_uuid_is_zero(&now) && leat_uuid_equal(&row->disk, &now);
         if (!starts && !leat_uuid_is_zero(met) && !is_corrected)
             world_fail("PR9", "node %u takes another disk for that of node %u", node + 1, i + 1);

@@ -100,8 +100,8 @@ static bool knows_address(const struct node_worker *worker, unsigned node)
 static bool can_be_told(unsigned node, unsigned by)
 {
     const struct node_worker *worker = first_worker(node), *teller = first_worker(by);
-    if (cluster.nodes[by].is_client && ledger.is_closed)
-        return false; /* CN4: since the recovery, the teller has a disk that `node` does not know */
+    if (disaster_has_rejoined(by, teller))
+        return false; /* its new disk (CN4) is unknown to `node`, which must not obey it */
     return teller && !has_left(by) && !cluster_is_out(&cluster.nodes[by]) &&
            knows_address(worker, by) && !cluster.nodes[by].host.hurt &&
            !cluster.nodes[node].host.hurt && !network.links[node][by].cut &&

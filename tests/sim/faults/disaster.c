@@ -313,7 +313,7 @@ static void log_look(unsigned node, const struct node_log *log)
         commit_look(node, log);
 }
 
-static bool has_rejoined(unsigned node, const struct node_worker *worker)
+bool disaster_has_rejoined(unsigned node, const struct node_worker *worker)
 {
     return all.rejoins[node] && worker && !leat_uuid_equal(&worker->env.node, &all.old_disks[node]);
 }
@@ -331,7 +331,7 @@ static void client_link_look(unsigned node, const struct node_worker *worker,
 
 void disaster_check(unsigned node, const struct node_worker *worker)
 {
-    if (all.started_ns == 0 || !(all.survives[node] || has_rejoined(node, worker)))
+    if (all.started_ns == 0 || !(all.survives[node] || disaster_has_rejoined(node, worker)))
         return;
     for (unsigned i = 0; i < worker->peers.count && all.survives[node]; i++) {
         const struct node_peer *peer = &worker->peers.all[i];
@@ -405,7 +405,8 @@ bool disaster_is_over(const char **ret_why)
     *ret_why = "CN4: a client node does not rejoin";
     for (unsigned i = 0; i < cluster.count; i++) {
         const struct node_worker *worker = check_workers[i][0];
-        if (all.rejoins[i] && !(has_rejoined(i, worker) && worker->peers.standing->is_current))
+        if (all.rejoins[i] &&
+            !(disaster_has_rejoined(i, worker) && worker->peers.standing->is_current))
             return false;
     }
     for (uint32_t id = 0; id <= draw.logs; id++) {

@@ -18,6 +18,8 @@ bool disaster_is_over(const char **ret_why);
 
 /* The node is in the list of lost nodes, from the moment at which that list is complete. */
 bool disaster_has_lost(unsigned node);
+/* A client node that was spared runs on another disk than before the loss. `worker` may be NULL. */
+bool disaster_has_rejoined(unsigned node, const struct node_worker *worker);
 
 bool disaster_has_kept(unsigned log_id);
 
