@@ -177,7 +177,7 @@ static void write_swap(void)
     uint64_t before = returned;
     if (calls_chance(&page->swap_share)) {
         for (unsigned i = 0; i < 20 && returned == before; i++)
-            usleep(50);
+            usleep(250);
         atomic_fetch_add(&page->swapped, returned != before);
     }
     returned++;
