@@ -139,6 +139,15 @@ def rack_needs_the_key(cluster):
         node.stop()
 
 
+def cluster_up_says_so(cluster):
+    folder = os.path.join(cluster.dir, "local")
+    try:
+        said = must_run(*denied(), LEAT, "cluster", "up", "--dir", folder, "--nodes", "1", "--net", "udp").stdout
+        check("threads instead of io_uring" in said, said)
+    finally:
+        must_run(LEAT, "cluster", "down", "--dir", folder, "--purge")
+
+
 def io_uring_is_preferred(cluster):
     if reason := without_io_uring.skip_reason():
         raise Skip(reason)
@@ -263,6 +272,7 @@ TESTS = [
     ("doctor before and after a start", before_and_after, settings()),
     ("without io_uring, the development profile uses threads", development_falls_back, settings(1)),
     ("without io_uring, the rack profile needs storage.io", rack_needs_the_key, settings(1)),
+    ("without io_uring, leat cluster up says so", cluster_up_says_so, settings(1)),
     ("io_uring is used where it is available", io_uring_is_preferred, settings(1)),
     ("doctor recommends pacing on a shared host", quota_and_stolen_time, settings(1)),
     ("doctor judges cards, pages and cores", cards_and_cores, settings(1)),

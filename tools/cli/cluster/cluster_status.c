@@ -301,6 +301,15 @@ static void status_put_table(const cJSON *root)
     }
 }
 
+static bool snapshot_has_disk_threads(const struct snapshot *snapshot)
+{
+    for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
+        if (strcmp(cli_json_string(snapshot->nodes[i], "storage_io"), "threads") == 0)
+            return true;
+    }
+    return false;
+}
+
 bool cluster_put_status(const struct cluster *cluster, bool json)
 {
     struct snapshot now;
@@ -320,6 +329,7 @@ bool cluster_put_status(const struct cluster *cluster, bool json)
     for (unsigned i = 0; i < cluster->node_count; i++)
         cJSON_AddItemToArray(rows, status_row(cluster, i, running >> i & 1, now.nodes[i], view));
     cJSON_Delete(view);
+    bool has_disk_threads = snapshot_has_disk_threads(&now);
     snapshot_clear(&now);
     if (json) {
         cli_put_json(root);
@@ -337,6 +347,8 @@ bool cluster_put_status(const struct cluster *cluster, bool json)
         printf("no leader.\n\n");
     status_put_table(root);
     cluster_gateways_put_status(cluster);
+    if (has_disk_threads)
+        puts("\nDisk writes use threads instead of io_uring: equally durable, but may be slower.");
     cJSON_Delete(root);
     return leader != 0;
 }
