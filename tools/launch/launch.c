@@ -114,7 +114,12 @@ const char *launch_last_line(const char *path, char *text, size_t text_bytes)
     while (length > 0 && text[length - 1] == '\n')
         length--;
     text[length > 0 ? length : 0] = 0;
-    const char *newline = strrchr(text, '\n');
+    char *newline = strrchr(text, '\n');
+    /* DPDK's memif driver may complain while a failed node closes its port. */
+    while (newline && strncmp(newline + 1, "memif_", 6) == 0) {
+        *newline = 0;
+        newline = strrchr(text, '\n');
+    }
     return newline ? newline + 1 : text;
 }
 

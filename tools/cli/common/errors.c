@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "common/leat_cli.h"
+#include "launch.h"
 
 volatile sig_atomic_t cli_interrupted;
 int64_t cli_about_log = -1;
@@ -24,6 +25,9 @@ int cli_say(int exit_code, const char *format, ...)
     va_start(arguments, format);
     vfprintf(stderr, format, arguments);
     va_end(arguments);
+    /* A node keeps a request that waits for memory, so its client sees only the deadline. */
+    if (exit_code == CLI_UNKNOWN && launch_memory_share(1).free_mib == 0)
+        (void)fputs(" (/dev/shm is full: free space there)", stderr);
     fputc('\n', stderr);
     return exit_code;
 }
