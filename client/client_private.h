@@ -46,6 +46,7 @@
 #include "base/ring.h"
 #include "base/spin.h"
 #include "connection/task_private.h"
+#include "include/client/local.h"
 #include "leat/async.h"
 
 #define CLIENT_MS               1000000ull
@@ -417,9 +418,6 @@ struct client_reply {
     int descriptors[2];
     char brief[128]; /* the beginning of the text, if `text` is NULL */
 };
-
-/* The socket's path: the argument, $LEAT_SOCKET or the default. */
-const char *client_socket_path(const char *socket);
 
 /* Returns a non-blocking descriptor, or ESYSTEM (nobody there), EPERM, EAGAIN, EINVAL (too long).
  */

@@ -179,7 +179,8 @@ static bool host_open(int tries)
     int rc = LEAT_ENONODE;
     for (int i = 0; i < tries && (rc == LEAT_ENONODE || rc == LEAT_EDEADLINE); i++) {
         if (i == 1)
-            gateway_say("waiting for the node at %s", gateway_socket());
+            gateway_say("waiting for the node at %s: start it, or give another --socket",
+                        gateway_socket());
         rc = leat_host_open(gateway_socket(), &host);
     }
     if (rc != LEAT_OK)

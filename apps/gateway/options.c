@@ -10,6 +10,7 @@
 
 #include "base/parse_option.h"
 #include "gateway_private.h"
+#include "leat/admin.h"
 
 #define GO_ON (-1)
 
@@ -220,7 +221,7 @@ static bool words_are_legal(const struct gateway_settings *settings)
 
 static bool settings_complete(struct gateway_settings *settings)
 {
-    static char listen[32];
+    static char listen[32], socket[PATH_MAX];
     if (!words_are_legal(settings))
         return refuse("expected options only, or: user add NAME, user remove NAME, user list, "
                       "user allow-anonymous");
@@ -230,10 +231,10 @@ static bool settings_complete(struct gateway_settings *settings)
         return refuse("give both --tls-cert and --tls-key");
     if (settings->config && !socket_from_config(settings->config))
         return false;
+    if (!settings->socket && leat_default_socket(socket, sizeof(socket)) != LEAT_OK)
+        return refuse("LEAT_SOCKET is too long for a socket's path");
     if (!settings->socket)
-        settings->socket = getenv("LEAT_SOCKET");
-    if (!settings->socket || !settings->socket[0])
-        settings->socket = LEAT_DEFAULT_SOCKET;
+        settings->socket = socket;
     (void)snprintf(listen, sizeof(listen), "127.0.0.1:%u", gateway_program->port);
     if (!settings->listen)
         settings->listen = listen;

@@ -23,7 +23,7 @@ static const char help[] =
     "and from an object store. Run one beside each node, as its user.\n"
     "Sizes and times may have a unit, such as 1G or 7d.\n"
     "\n"
-    "  --socket PATH           the node's socket [$LEAT_SOCKET, else " LEAT_DEFAULT_SOCKET "]\n"
+    "  --socket PATH           the node's socket [$LEAT_SOCKET, else as in leat_attach(3)]\n"
     "  --metrics ADDRESS:PORT  where to serve /metrics and /health [off]\n"
     "  --interval-ms N         the time between two checks of the topics [5000]\n"
     "  --memory-mib N          the memory for a compaction's new keys, 32 bytes each [384]\n"

@@ -24,7 +24,7 @@ import (
 
 // Options configure a client. The zero value has the defaults.
 type Options struct {
-	Socket      string        // default: $LEAT_SOCKET, else /run/leat/leat.sock
+	Socket      string        // default: $LEAT_SOCKET, else /run/leat/leat.sock or the local cluster
 	Timeout     time.Duration // default: 30 s
 	MaxInFlight uint32        // default: 4,096 appends, or 32,768 with a linger
 	Linger      time.Duration // keyed records wait up to this long, to be gathered by partition

@@ -250,7 +250,8 @@ static int client_make(const struct leat_options *options, struct leat_client **
     uint32_t in_flight = options->in_flight_max ? options->in_flight_max
                          : options->linger_ns   ? LINGER_IN_FLIGHT
                                                 : CLIENT_IN_FLIGHT;
-    const char *path = client_socket_path(options->socket);
+    char buffer[CLIENT_SOCKET_BYTES];
+    const char *path = client_socket_path(options->socket, buffer);
     if (ring_bytes < LEAT_RING_BYTES_MIN || ring_bytes > LEAT_RING_BYTES_MAX ||
         (ring_bytes & (ring_bytes - 1)) != 0 || in_flight > LEAT_RING_COMPLETIONS_MAX ||
         strlen(path) >= sizeof(((struct leat_client *)NULL)->path) || options->reserved[0] != 0 ||
@@ -283,12 +284,13 @@ static int client_make(const struct leat_options *options, struct leat_client **
     return LEAT_OK;
 }
 
-static int attach_explain(const struct leat_options *options, int error, const char *refusal)
+static int attach_explain(const struct leat_options *options, int error, const char *path,
+                          const char *refusal)
 {
     if (options->explanation && error == LEAT_ENONODE)
         snprintf(options->explanation, options->explanation_bytes,
-                 "no node answers at %s: start leatd, or set LEAT_SOCKET to its socket",
-                 client_socket_path(options->socket));
+                 "no node answers at %s: start leatd, or set LEAT_SOCKET to its socket%s", path,
+                 !options->socket && client_local_is_sought() ? ", or run leat cluster up" : "");
     else if (options->explanation)
         snprintf(options->explanation, options->explanation_bytes, "%s",
                  refusal[0] ? refusal : leat_error_text(error));
@@ -303,7 +305,7 @@ int leat_attach(const struct leat_options *options, struct leat_client **ret_cli
         options = &defaults;
     int rc = client_make(options, &client);
     if (rc != LEAT_OK)
-        return attach_explain(options, rc, "");
+        return attach_explain(options, rc, "", "");
     uint64_t timeout_ns =
         options->attach_timeout_ns ? options->attach_timeout_ns : CLIENT_ATTACH_NS;
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
@@ -316,7 +318,7 @@ int leat_attach(const struct leat_options *options, struct leat_client **ret_cli
              : client->error != LEAT_OK     ? client->error
                                             : LEAT_EDEADLINE;
         if (client->state != CLIENT_UP && rc != LEAT_OK) {
-            attach_explain(options, rc, client->refusal);
+            attach_explain(options, rc, client->path, client->refusal);
             leat_detach(client);
             return rc;
         }

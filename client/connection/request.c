@@ -14,14 +14,6 @@
 
 #include "client_private.h"
 
-const char *client_socket_path(const char *path)
-{
-    if (path)
-        return path;
-    path = getenv("LEAT_SOCKET");
-    return path && path[0] ? path : LEAT_DEFAULT_SOCKET;
-}
-
 CLIENT_READS_ERRNO int client_connect(const char *path)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};

@@ -13,7 +13,8 @@
 
 int leat_tier_open(const char *socket, const struct leat_store *store, struct leat_tier **ret_tier)
 {
-    const char *path = client_socket_path(socket);
+    char buffer[CLIENT_SOCKET_BYTES];
+    const char *path = client_socket_path(socket, buffer);
     struct leat_tier *tier = NULL;
     if (store->size < sizeof(*store) || !store->get || !store->put || !store->list ||
         !store->remove || !store->warn || strlen(path) >= sizeof(tier->socket))

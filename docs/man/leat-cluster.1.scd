@@ -24,7 +24,8 @@ host. Nothing restarts the nodes after a crash or a reboot: run *leat cluster up
 
 With the default directory, other *leat*(1) commands use the running node with the lowest number.
 *--socket*, *--config*, *$LEAT_SOCKET* and an existing _/run/leat/leat.sock_ take precedence.
-Programs that use *libleat*(3) need a socket's path, which *leat cluster status* prints.
+Programs that use *libleat*(3) find it too, unless _/run/leat_ exists; see *leat_attach*(3). Where
+they would not find the cluster, as with another *--dir*, *up* prints an *export LEAT_SOCKET* line.
 
 # COMMANDS
 
@@ -136,7 +137,8 @@ says so. Three such nodes run in the 64 MiB of a default container. The choice l
 - Each node's *memory.budget* is its share of _/dev/shm_, and at least 21MiB. That much holds about
   48 logs, of which a service takes eight. A log whose arena exceeds what is left is refused.
 
-If other programs fill _/dev/shm_, appends and new logs wait, and _DIR/nodeN.log_ says why.
+If other programs fill _/dev/shm_, appends and new logs wait until they time out. *leat* and
+_DIR/nodeN.log_ say why.
 
 # FILES
 
@@ -155,6 +157,7 @@ _DIR/nodeN.NAME.log_, _.old_, _.pid_
 
 _DIR/nodeN.sock_
 	Its control socket. If this path is too long for a socket, the socket is in the next directory.
+	_DIR/nodeN.sock.path_ holds the path of a socket that is elsewhere.
 
 _/dev/shm/leat-cluster-UUID_
 	The in-memory part of the logs, and the memif sockets.

@@ -33,7 +33,7 @@ A size or a time may have a unit as in *leat*(1), such as 1G or 7d. A bare numbe
 the option's name. An address may be :_PORT_ for every IPv4 address.
 
 *--socket* _PATH_
-	The node's control socket. The default is $LEAT_SOCKET, or else the packages' path.
+	The node's control socket. The default is $LEAT_SOCKET, or else as in *leat_attach*(3).
 
 *--metrics* _ADDRESS_:_PORT_
 	Serves /metrics for Prometheus, and /health. /health answers 503 while the node does not answer,

@@ -32,7 +32,7 @@ After the last user is removed, nobody can log in until *user add* or *user allo
 # OPTIONS
 
 *--config* _FILE_, *--socket* _PATH_
-	The local node. The default is $LEAT_SOCKET, then /run/leat/leat.sock.
+	The local node. The default is $LEAT_SOCKET, or else as in *leat_attach*(3).
 
 *--listen* _ADDRESS_:_PORT_
 	Where clients connect. The default is 127.0.0.1:6379. An address beyond loopback needs TLS and

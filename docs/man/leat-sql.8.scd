@@ -30,7 +30,7 @@ has the grants of _UID_, by default the caller's. Once a user exists, every clie
 # OPTIONS
 
 *--config* _FILE_, *--socket* _PATH_
-	The local node. The default is $LEAT_SOCKET, then /run/leat/leat.sock.
+	The local node. The default is $LEAT_SOCKET, or else as in *leat_attach*(3).
 
 *--dir* _DIRECTORY_
 	Holds the pages that do not fit the cache, and temporary files. It needs room for all

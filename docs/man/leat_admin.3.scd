@@ -12,6 +12,7 @@ leat_admin - administer logs and topics by name, with timeouts
 
 ```
 const char *leat_version(void);
+int leat_default_socket(char *ret_path, size_t path_bytes);
 void leat_free(void *memory);
 int leat_placements(const char *socket, struct leat_placement *placements, size_t max, size_t
         *ret_count);
@@ -45,6 +46,9 @@ that are up. Only equality has a meaning. A version of 0 means that the node is 
 LEAT_ALLOW_GRANTS, of which *struct leat_log_entry* shows the first four.
 
 *leat_is_restoring* says whether a log with a given _retention_ns_ is being restored.
+
+*leat_default_socket* gives the path that a NULL socket stands for now; see *leat_attach*(3). It fails
+with LEAT_EINVAL if the path does not fit.
 
 *leat_version* returns the library's release. *leat_free* frees what the library has allocated for the
 caller, such as the text of *leat_status*.

@@ -28,6 +28,16 @@ zero field selects the default. One thread at a time may use a client. In a chil
 every call that can fail returns LEAT_EFORK. If the attach fails, _options->explanation_ gets the
 reason, such as the quota that is exhausted.
 
+A NULL socket, here and in every other function, stands for the first of these:
+
+. *$LEAT_SOCKET*, unless it is empty.
+. A running node of the default cluster of *leat-cluster*(1), under *$XDG_STATE_HOME* or *$HOME*. Its
+  cluster.json and its socket must belong to the program's user. A setuid program skips this step.
+  So does every program on a host that has _/run/leat_, whose node may only be restarting.
+. _/run/leat/leat.sock_.
+
+A client stays with the node that it attached to.
+
 When the node restarts, the client reconnects and resubmits its pending appends. If the node's data
 directory was restored or formatted meanwhile, appends and readers fail with LEAT_ERESTORED.
 

@@ -16,6 +16,11 @@ extern "C" {
 /* The library's release, such as "0.3.0". Any thread. */
 LEAT_API const char *leat_version(void);
 
+/* The path that a NULL socket stands for now: $LEAT_SOCKET; else, on a host without /run/leat, a
+ * running node of this user's `leat cluster up`; else LEAT_DEFAULT_SOCKET. Any thread.
+ * Errors: EINVAL (it does not fit). */
+LEAT_API int leat_default_socket(char *ret_path, size_t path_bytes);
+
 /* Frees what the library has allocated for the caller, such as leat_status's text. */
 LEAT_API void leat_free(void *memory);
 

@@ -71,7 +71,7 @@ struct leat_client;
 struct leat_reader;
 
 struct leat_options {
-    const char *socket;         /* NULL: $LEAT_SOCKET, else LEAT_DEFAULT_SOCKET */
+    const char *socket;         /* NULL: $LEAT_SOCKET, else see leat_default_socket */
     size_t ring_bytes;          /* power of two; 0: 8 MiB */
     uint32_t in_flight_max;     /* appends not ended at one time; 0: 4096. Logs end theirs in any
                                    order, and those behind the oldest may still count: for several

@@ -13,7 +13,7 @@ import signal
 import subprocess
 import sys
 
-from cluster import LEAT, LEATD, PATIENCE, check, read_file, run_tests, wait_for, write_file
+from cluster import BUILD, LEAT, LEATD, PATIENCE, check, read_file, run_tests, wait_for, write_file
 from tap import Skip
 
 
@@ -118,6 +118,8 @@ def side_by_side(scratch, *options):
             local.run("sh", "-c", append, PATH=path)
             check(local.run("sh", "-c", tail, PATH=path) == "hello\n", f"{tail} read another cluster's records")
             says(local.run("sh", "-c", status, PATH=path), "3 of 3")
+            export = next(line for line in local.cluster("up").splitlines() if "export LEAT_SOCKET=" in line)
+            check(local.run("sh", "-c", f"{export}; leat tail", PATH=path) == "hello\n", export)
         odd.run("sh", "-c", printed[0][3], PATH=path)
         check(odd.processes() == [] and long.nodes("state") == ["running"] * 3, "down stopped the wrong nodes")
 
@@ -160,6 +162,10 @@ def failed_start(scratch):
     with Local(scratch, "cluster") as local:
         local.cluster("up", "--no-start")
         says(local.cluster("up", code=1, LEAT_LEATD=local.path("absent")), "cannot run", "absent", "LEAT_LEATD")
+        noisy = os.path.join(scratch.dir, "noisy")
+        write_file(noisy, "#!/bin/sh\necho the cause; echo 'memif_listener_handler(): Failed'; exit 1\n")
+        os.chmod(noisy, 0o700)
+        says(local.cluster("up", code=1, LEAT_LEATD=noisy), "did not start: the cause")
         write_file(local.path("node3.yaml"), "colour: blue\n", "a")
         says(local.cluster("up", code=1), "node 3 did not start", "colour", "node3.log")
         check(local.processes() == [], "a failed up left a process")
@@ -318,9 +324,9 @@ def nine_nodes(scratch):
 
 
 @contextlib.contextmanager
-def in_64_mib(scratch):
-    """A Local whose commands see the /dev/shm of a default container."""
-    script = "mount -t tmpfs -o size=64m none /dev/shm && echo mounted && exec cat"
+def in_container(scratch):
+    """A Local whose commands see the /dev/shm and /run of a default container."""
+    script = "mount -t tmpfs -o size=64m none /dev/shm && mount -t tmpfs none /run && echo mounted && exec cat"
     with subprocess.Popen(["unshare", "--mount", "sh", "-c", script], stdin=subprocess.PIPE,
                           stdout=subprocess.PIPE) as holder:
         if not holder.stdout.readline():
@@ -337,13 +343,16 @@ def small_arenas(scratch):
         for log in "default", "second":
             check(local.leat("tail", "--log", log, "-n", "99") == text, f"the records of {log}")
 
-    with in_64_mib(scratch) as local:
+    with in_container(scratch) as local:
         says(local.cluster("up", "--net", "udp", "--replicated"), "small arenas")
         local.leat("log", "create", "second")  # at feature level 1
         says(local.leat("log", "create", "large", "--segment", "16MiB", code=1), "smaller --arena")
         local.leat("topic", "create", "events", "--partitions", "2")
         local.leat("service", "create", "counter")
         local.leat("log", "create", "third")
+        local.run("sh", "-c", "cat /dev/zero > /dev/shm/filler", code=1)
+        says(local.leat("append", "--log", "third", "--timeout", "1s", text=text[:2**20], code=4), "/dev/shm is full")
+        local.run("rm", "/dev/shm/filler")
         for log in "default", "second":
             local.leat("append", "--log", log, text=text)
         local.cluster("down")
@@ -359,6 +368,51 @@ def small_arenas(scratch):
         local.run("rm", "/dev/shm/filler")
         local.cluster("up")
         check_logs()
+
+
+# Prints the library's default socket, and attaches without naming one. A further argument: as if setuid.
+ATTACH = """
+import ctypes, os, struct, sys
+library, path, why = ctypes.CDLL(sys.argv[1]), ctypes.create_string_buffer(256), ctypes.create_string_buffer(256)
+if sys.argv[2:]:
+    os.setreuid(65534, 0)
+assert library.leat_default_socket(path, ctypes.c_size_t(1)) < 0
+assert library.leat_default_socket(path, ctypes.c_size_t(256)) == 0
+timeout_ns = 60 * 10**9 if os.path.exists(path.value) else 1
+options = struct.pack("PNIQPNQQ", 0, 0, 0, timeout_ns, ctypes.addressof(why), 256, 0, 0)
+print(path.value, why.value if library.leat_attach(options, ctypes.byref(ctypes.c_void_p())) else "attached")
+"""
+
+
+def library_lookup(scratch):
+    system = "/run/leat/leat.sock"
+
+    def found(*words, **variables):
+        return local.run(sys.executable, "-Sc", ATTACH, os.path.join(BUILD, "client/libleat.so"), *words, **variables)
+
+    with in_container(scratch) as local:
+        says(found(), system, "leat cluster up")
+        check("export" not in local.cluster("up", "--net", "udp"), "the default cluster needs no variable")
+        says(found(), local.path("node1.sock"), "attached")
+        says(found(LEAT_SOCKET=local.path("node3.sock")), "node3.sock", "attached")
+        says(found(XDG_STATE_HOME=scratch.dir), system)
+        says(found("setuid"), system)
+        for name, instead in ("cluster.json", system), ("node1.sock", "node2.sock"):
+            os.chown(local.path(name), 65534, -1)
+            text = found()
+            os.chown(local.path(name), 0, -1)
+            says(text, instead)
+        local.cluster("kill", "1")
+        says(found(), "node2.sock", "attached")
+        write_file(local.path("node1.yaml"), read_file(local.path("node1.yaml")).replace("node1.sock", "moved.sock"))
+        local.cluster("start", "1")
+        says(found(), "moved.sock", "attached")
+
+        local.run("mkdir", "/run/leat")  # a system node is restarting
+        says(found(), system)
+        local.leat("status")
+        says(local.cluster("up"), "export LEAT_SOCKET=")
+        check("export" not in local.cluster("up", "--json"), "JSON has no advice")
 
 
 def help_and_completion(scratch):
@@ -394,6 +448,7 @@ TESTS = [
     ("cluster: an interrupted replacement is cancelled or resumed", interrupted_change, NO_NODES),
     ("cluster: nine nodes", nine_nodes, NO_NODES),
     ("cluster: small arenas in 64 MiB of /dev/shm", small_arenas, NO_NODES),
+    ("cluster: the library finds the default one", library_lookup, NO_NODES),
     ("cluster: help and completion", help_and_completion, NO_NODES),
 ]
 

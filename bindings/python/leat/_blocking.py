@@ -248,7 +248,7 @@ class Client:
 
 def attach(socket: str | os.PathLike[str] | None = None, *, timeout: float = DEFAULT_TIMEOUT,
            in_flight_max: int = 4096, linger: float = 0) -> Client:
-    """Connects to the node at `socket`, else at $LEAT_SOCKET, else at /run/leat/leat.sock.
+    """Connects to the node at `socket`, else at $LEAT_SOCKET, else at /run/leat/leat.sock or of `leat cluster up`.
 
     `timeout` is the default of each call. The attach itself waits that long for a node, or 5 s if it is not given.
     Keyed records that are submitted wait up to `linger` seconds, to be gathered by partition.

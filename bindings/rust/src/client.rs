@@ -15,7 +15,7 @@ use std::time::Duration;
 /// How to attach.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// By default `$LEAT_SOCKET`, else /run/leat/leat.sock.
+    /// By default `$LEAT_SOCKET`, else /run/leat/leat.sock or a node of `leat cluster up`.
     pub socket: Option<PathBuf>,
     /// Of each operation; 30 s by default.
     pub timeout: Duration,

@@ -25,7 +25,7 @@ static const char up_help[] =
     "\n"
     "Creates a cluster on this host, starts its nodes in the background and waits for a leader.\n"
     "Needs no root. If DIR already holds a cluster, starts those of its nodes that are stopped.\n"
-    "With the default DIR, other leat commands find the cluster without options.\n"
+    "With the default DIR, other leat commands and libleat find the cluster without options.\n"
     "\n"
     "  --nodes N       1, 3, 5 or 7; with udp also 8 to 64 [3]\n" CLUSTER_DIR_HELP
     "  --net KIND      memif: DPDK over shared memory; udp: kernel sockets on loopback\n"
@@ -158,7 +158,8 @@ int cluster_request_start(const struct cluster_request *request, uint64_t nodes)
     nodes &= ~cluster_running(cluster);
     int exit_code = cluster_prepare_runtime(cluster);
     for (unsigned i = 0; i < cluster->node_count && exit_code == CLI_OK; i++) {
-        if (nodes >> i & 1)
+        exit_code = cluster_note_socket(cluster, i, nodes >> i & 1);
+        if (exit_code == CLI_OK && (nodes >> i & 1))
             exit_code = cluster_spawn(cluster, i);
     }
     if (exit_code == CLI_OK)
@@ -292,16 +293,16 @@ static int up_start(struct cluster_request *request)
     return cluster_save(cluster);
 }
 
-/* " OPTION VALUE", quoted for a shell where needed. */
-static void put_option(const char *option, const char *value)
+/* Quoted for a shell where needed. */
+static void put_word(const char *value)
 {
     static const char plain[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-";
     if (value[strspn(value, plain)] == 0) {
-        printf(" %s %s", option, value);
+        printf("%s", value);
         return;
     }
-    printf(" %s '", option);
+    putchar('\'');
     for (const char *at = value; *at; at++) {
         if (*at == '\'')
             fputs("'\\''", stdout);
@@ -314,8 +315,10 @@ static void put_option(const char *option, const char *value)
 static void put_command(const char *command, const char *option, const char *value)
 {
     printf("  %s", command);
-    if (value)
-        put_option(option, value);
+    if (value) {
+        printf(" %s ", option);
+        put_word(value);
+    }
     putchar('\n');
 }
 
@@ -330,6 +333,11 @@ static void up_put_next(const struct cluster *cluster, bool started)
             "\nThis cluster uses small arenas, because /dev/shm had less than %u MiB free for each "
             "node.\n",
             USUAL_ARENAS_MIB);
+    if (started && !(cluster->is_default && client_local_is_sought())) {
+        printf("\nFor your programs:\n  export LEAT_SOCKET=");
+        put_word(cluster_socket(cluster, 0, path));
+        putchar('\n');
+    }
     puts("\nTry:");
     if (!started) {
         put_command("leat cluster up", "--dir", dir);

@@ -18,6 +18,7 @@
  *   DIR/nodeN.log      its stdout and stderr
  *   DIR/nodeN.pid      locked by its process while that runs
  *   DIR/nodeN.sock     its control socket; in the runtime directory if DIR is too long for that
+ *   DIR/nodeN.sock.path   the path of a socket that is elsewhere
  *   DIR/nodeN.sql*     its leat-sql: the cache, and .pid, .log and .old; likewise nodeN.kv*
  *   DIR/nodeN.keeper.* its leat-keeper: .pid, .log and .old
  *   /dev/shm/leat-cluster-UUID/   the runtime directory: arenas and memif sockets
@@ -31,6 +32,7 @@
 #include <sys/types.h>
 
 #include "base/uuid.h"
+#include "client/local.h"
 #include "common/leat_cli.h"
 #include "launch.h"
 #include "node/config.h"
@@ -163,8 +165,8 @@ const char *cluster_state_path(const struct cluster *cluster, char path[CLUSTER_
 /* The control socket that the node's configuration names; "" if that cannot be read. */
 const char *cluster_socket(const struct cluster *cluster, unsigned index,
                            char path[CLUSTER_PATH_BYTES]);
-/* True if the node at this socket has left the cluster. leat node remove leaves it running. */
-bool cluster_was_removed(const char *socket);
+/* Records a socket other than DIR/nodeN.sock for libleat, which reads no configuration. */
+int cluster_note_socket(const struct cluster *cluster, unsigned index, bool is_starting);
 /* True if $LEAT_SOCKET or a node at the default socket takes precedence over the default cluster.
  */
 bool cluster_default_is_hidden(void);

@@ -58,7 +58,7 @@ static const char *member_socket(const struct cluster *cluster, uint64_t nodes,
                                  char path[CLUSTER_PATH_BYTES])
 {
     for (unsigned i = 0; i < cluster->node_count; i++) {
-        if ((nodes >> i & 1) && !cluster_was_removed(cluster_socket(cluster, i, path)))
+        if ((nodes >> i & 1) && !client_node_was_removed(cluster_socket(cluster, i, path)))
             return path;
     }
     return NULL;

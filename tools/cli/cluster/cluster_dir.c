@@ -12,14 +12,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/json.h"
 #include "cluster/cluster.h"
-#include "common/leat_view.h"
 
 #define STATE_VERSION   1u
 #define STATE_BYTES_MAX 4096u
@@ -80,18 +77,12 @@ const char *cluster_socket(const struct cluster *cluster, unsigned index,
     return path;
 }
 
-/* The XDG base directory rules: a relative $XDG_STATE_HOME is ignored. */
 static bool dir_default(char path[PATH_MAX])
 {
-    const char *state = getenv("XDG_STATE_HOME");
-    const char *home = getenv("HOME");
-    if (state && state[0] == '/')
-        return snprintf(path, PATH_MAX, "%s/leat/cluster", state) < PATH_MAX;
-    if (!home || home[0] != '/') {
-        const struct passwd *user = getpwuid(geteuid());
-        home = user ? user->pw_dir : NULL;
-    }
-    return home && snprintf(path, PATH_MAX, "%s/.local/state/leat/cluster", home) < PATH_MAX;
+    if (client_local_dir(NULL, path, PATH_MAX))
+        return true;
+    const struct passwd *user = getpwuid(geteuid());
+    return user && client_local_dir(user->pw_dir, path, PATH_MAX);
 }
 
 /* Makes `given` absolute, and canonical if it exists. False: errno says why. */
@@ -302,42 +293,27 @@ bool cluster_default_is_hidden(void)
     return (variable && variable[0]) || access(LEAT_DEFAULT_SOCKET, F_OK) == 0 || errno == EACCES;
 }
 
-static bool socket_listens(const char *path)
+int cluster_note_socket(const struct cluster *cluster, unsigned index, bool is_starting)
 {
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
-    size_t length = strlen(path);
-    if (length == 0 || length >= sizeof(address.sun_path))
-        return false;
-    memcpy(address.sun_path, path, length);
-    int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    bool listens = fd >= 0 && (connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0 ||
-                               errno == EAGAIN);
-    if (fd >= 0)
-        close(fd);
-    return listens;
-}
-
-bool cluster_was_removed(const char *socket)
-{
-    cJSON *view = cli_view_try(socket);
-    bool was_removed = cli_view_is_outdated(view);
-    cJSON_Delete(view);
-    return was_removed;
+    char note[CLUSTER_PATH_BYTES], socket[CLUSTER_PATH_BYTES], usual[CLUSTER_PATH_BYTES];
+    cluster_node_path(cluster, index, CLIENT_SOCKET_NOTE, note);
+    cluster_socket(cluster, index, socket);
+    if (is_starting)
+        unlink(note);
+    else if (access(note, F_OK) == 0 || access(socket, F_OK) != 0)
+        return CLI_OK; /* the configuration may have changed since the node's start */
+    if (strcmp(socket, cluster_node_path(cluster, index, ".sock", usual)) == 0)
+        return CLI_OK;
+    int fd = open(note, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    bool is_written = fd >= 0 && dprintf(fd, "%s", socket) >= 0;
+    if (fd >= 0 && close(fd) == 0 && is_written)
+        return CLI_OK;
+    return cli_fail(CLI_FAILED, LEAT_ESYSTEM, "%s: cannot write %s: %s", cluster->command, note,
+                    strerror(errno));
 }
 
 bool cli_cluster_socket(char path[256])
 {
-    struct cluster cluster = {.command = NULL};
     char dir[PATH_MAX];
-    if (cluster_default_is_hidden() || !dir_default(dir) || strlen(dir) >= sizeof(cluster.dir))
-        return false;
-    memcpy(cluster.dir, dir, strlen(dir) + 1);
-    if (state_read(&cluster) != NULL)
-        return false;
-    for (unsigned i = 0; i < cluster.node_count; i++) {
-        if (cluster_pid(&cluster, i) != 0 && socket_listens(cluster_socket(&cluster, i, path)) &&
-            !cluster_was_removed(path))
-            return true;
-    }
-    return false;
+    return !cluster_default_is_hidden() && dir_default(dir) && client_local_socket(dir, path);
 }

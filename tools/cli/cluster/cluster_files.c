@@ -21,8 +21,8 @@ static const char *const gateway_suffixes[] = {
     ".kv.pid",    ".kv.log",    ".kv.old",     ".kafka",      ".kafka.pid",
     ".kafka.log", ".kafka.old", ".keeper.pid", ".keeper.log", ".keeper.old"};
 #define GATEWAY_SUFFIX_COUNT (sizeof(gateway_suffixes) / sizeof(gateway_suffixes[0]))
-static const char *const node_suffixes[] = {".log",  ".pid", ".sock", ".new",
-                                            ".yaml", ".crt", ".key"};
+static const char *const node_suffixes[] = {".log", ".pid",  ".sock", CLIENT_SOCKET_NOTE,
+                                            ".new", ".yaml", ".crt",  ".key"};
 static const char *const authority_names[] = {"ca.crt", "ca.key"};
 
 /* The last two belong to an encrypted cluster only. */

@@ -20,7 +20,7 @@ public final class Client implements AutoCloseable {
         this.connection = connection;
     }
 
-    /** Connects to the node at $LEAT_SOCKET, else at /run/leat/leat.sock. It waits up to 5 s for that node. */
+    /** Connects to the node at $LEAT_SOCKET, else at /run/leat/leat.sock or of the local cluster. Waits up to 5 s. */
     public static Client attach() {
         return attach(null);
     }
