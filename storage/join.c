@@ -66,6 +66,7 @@ static bool founding_parse(const uint8_t *block, struct leat_format_config *ret_
             .entry_bytes_max = row->entry_bytes_max,
             .segment_bytes = row->segment_bytes,
             .arena_bytes = row->arena_bytes,
+            .is_sparse = (row->flags & LEAT_BASE_SPARSE) != 0,
             .accepts_replicated = (row->flags & LEAT_BASE_ACCEPTS_REPLICATED) != 0};
     }
     (void)leat_genesis_frame(&founding, &founding.logs[0], again);
@@ -141,7 +142,8 @@ void leat_join_token_write(const struct leat_format_config *founding, uint32_t n
         token_put_number(&token, (uint32_t)__builtin_ctzll(log->segment_bytes));
         token_put_number(&token, (uint32_t)__builtin_ctzll(log->arena_bytes));
         token_put_number(&token, log->entry_bytes_max);
-        token_put_number(&token, log->accepts_replicated);
+        token_put_number(&token, (log->accepts_replicated ? LEAT_BASE_ACCEPTS_REPLICATED : 0u) |
+                                     (log->is_sparse ? LEAT_BASE_SPARSE : 0u));
     }
     uint32_t crc = founding_crc(founding);
     token_put(&token, &crc, sizeof(crc));
@@ -220,7 +222,10 @@ static bool token_take_founding(struct token *token, struct leat_format_config *
         log->segment_bytes = 1ull << token_take_number(token, 0, 62);
         log->arena_bytes = 1ull << token_take_number(token, 0, 62);
         log->entry_bytes_max = token_take_number(token, 0, UINT32_MAX);
-        log->accepts_replicated = token_take_number(token, 0, 1);
+        uint32_t flags =
+            token_take_number(token, 0, LEAT_BASE_ACCEPTS_REPLICATED | LEAT_BASE_SPARSE);
+        log->accepts_replicated = (flags & LEAT_BASE_ACCEPTS_REPLICATED) != 0;
+        log->is_sparse = (flags & LEAT_BASE_SPARSE) != 0;
         token->is_bad |=
             !leat_log_sizes_are_legal(log->segment_bytes, log->arena_bytes, log->entry_bytes_max);
     }

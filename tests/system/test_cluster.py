@@ -368,6 +368,8 @@ def small_arenas(scratch):
         local.run("rm", "/dev/shm/filler")
         local.cluster("up")
         check_logs()
+        local.cluster("replace", "1")  # the join token says that the default log is sparse
+        check(local.leat("tail", "--socket", local.path("node4.sock"), "-n", "99") == text, "the records on node 4")
 
 
 # Prints the library's default socket, and attaches without naming one. A further argument: as if setuid.
