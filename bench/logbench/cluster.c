@@ -111,6 +111,19 @@ static void write_network(FILE *file, const struct bench_options *options,
         fprintf(file, "net: {kind: %s}\n", udp ? "udp" : "memif, memif_dir: memif");
 }
 
+/* A small /dev/shm gets a smaller arena. It is not sparse, so that no run measures the pager. */
+static const char *arena_setting(const struct bench_options *options)
+{
+    static const char *setting; /* decided before the first node takes its memory */
+    if (setting)
+        return setting;
+    uint64_t free_mib = launch_memory_share(options->nodes).free_mib; /* log 0 takes over 2 */
+    setting = free_mib >= 35 ? "" : free_mib >= 19 ? ", arena: 16MiB" : ", arena: 8MiB";
+    if (setting[0])
+        (void)fprintf(stderr, "logbench: using small arenas, because /dev/shm has little room\n");
+    return setting;
+}
+
 static int write_config(const struct bench_options *options, const struct bench_cluster *cluster,
                         unsigned index)
 {
@@ -126,12 +139,12 @@ static int write_config(const struct bench_options *options, const struct bench_
             "storage: {data_dir: data%u, journal: %uMiB%s}\n"
             "memory: {arena_dir: %s, budget: 16GiB}\n"
             "worker: {count: %u, lcore: %d, trace: %s, idle: %s, pace: %s}\n"
-            "default_log: {replicated: true}\n"
+            "default_log: {replicated: true%s}\n"
             "profile: %s\n",
             cluster->sockets[index], index + 1, journal_mib(options),
             options->scrub_hurries ? ", scrub: 64GiB" : "", memory, options->workers,
             place_node(options, index), options->trace ? "64MiB" : "0", place_idle(options),
-            options->pace ? options->pace : "0", options->profile);
+            options->pace ? options->pace : "0", arena_setting(options), options->profile);
     if (options->encrypt)
         fprintf(file,
                 "security: {ca: ca.crt, certificate: node%u.crt, key: node%u.key, rekey: %s}\n",
