@@ -30,27 +30,38 @@ def offsets(node, log, *options):
     return [json.loads(line)["offset"] for line in run(node, "tail", log, "--json", *options).stdout.splitlines()]
 
 
-def all_disks_are_full(cluster):
+def all_disks_are_full(cluster, is_leader_first=False):
+    """Each node writes on until its prepared segments end, so the nodes can stall at different positions."""
     with disks(cluster, cluster.nodes, 64) as disk_of:
         leader, hosts = start_with_metrics(cluster)
+        if is_leader_first:
+            disk_of[leader].fill()
+            append(leader, 1, 5)
         for disk in disk_of.values():
             disk.fill()
-        append(leader, 1, 5, "--timeout", "1s", code=None)
+        append(cluster.leader(), 1, 5, "--timeout", "1s", code=None)
         for node in cluster.nodes:
             until(lambda: problems(node).get("disk_full") == [1, 2, 3], f"node {node.id} to know of all disks")
-            check(1 in [row["log"] for row in problems(node)["stalled"]], "the log is stalled")
+            until(lambda: 1 in [row["log"] for row in problems(node).get("stalled", [])], "the log to be stalled")
             status, text = get(hosts[node.id], "/health")
             check(status == 503 and "the disk is full" in text, f"/health: {status} {text}")
         check(b"stalled           log 1, default: 0 replicas can write" in run(leader, "health", code=1).stdout,
               "the table")
         check(samples(hosts[leader.id])["leat_disk_full"] == 1, "the metric")
 
-        end = ask(leader, "tail-position", 1)["next_offset"]
+        durable = {node: node.now(1)["durable"] for node in cluster.nodes}
+        current = [node for node in cluster.nodes if durable[node] >= sorted(durable.values())[1]]
+        check(not (is_leader_first and leader in current), f"the first leader is not behind: {durable}")
+        end = ask(current[0], "tail-position", 1)["next_offset"]
         for node in cluster.nodes:
-            run(node, "tail-position", 1)
-            check(end > 0 and offsets(node, 1) == list(range(end)), f"the records on node {node.id}")
+            if node in current:
+                run(node, "tail-position", 1)
+                check(end > 0 and offsets(node, 1) == list(range(end)), f"the records on node {node.id}")
+            else:
+                refused(node, "tail-position", 1, "--timeout", "1s", saying=[f"disk of node {node.id} is full"], code=3)
+                check(offsets(node, 1) == list(range(node.now(1)["next_offset"])), f"the records on node {node.id}")
         backup = os.path.join(cluster.dir, "backup")
-        run(leader, "backup", backup)
+        run(current[0], "backup", backup)
         check(subprocess.run([LEAT, "backup", "--verify", backup], capture_output=True).returncode == 0, "the backup")
 
         for disk in disk_of.values():
@@ -180,6 +191,7 @@ def new_node_takes_replicas(cluster):
 
 TESTS = [
     ("all disks are full: health fails, and reads and backups go on", all_disks_are_full, settings()),
+    ("all disks are full, and the leader's was first", lambda cluster: all_disks_are_full(cluster, True), settings()),
     ("one disk is full: its node serves what it has, and counts for no quorum", one_disk_is_full,
      settings(workers=2)),
     ("a tail query on a full follower names the disk", tail_query_names_the_disk, settings()),
