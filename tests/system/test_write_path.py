@@ -98,19 +98,24 @@ def busy_disk(folder):
         writer.join()
 
 
-def saturated_with_retention(cluster):
+def saturated_with_retention(cluster, in_flight=4096, beside=contextlib.nullcontext, budget=1.2):
+    """Where the processor is the limit, some rounds are small, and go through the journal too."""
     node = cluster.start()
     command(LEAT, "log", "configure", "1", "--retention-bytes", str(3 * SEGMENT), "--socket", node.socket)
-    load = ("--size", "64", "--in-flight", "8192")
+    load = ("--size", "64", "--in-flight", str(in_flight))
     first, _ = append(node, 4 * SEGMENT, *load)
     subprocess.run([LEAT, "tail", "--socket", node.socket, "--from", "0", "--count", "1"], capture_output=True,
                    timeout=60, check=False)  # a reader of old data
-    with busy_disk(cluster.dir):
+    with beside(cluster.dir):
         last, grown = append(node, 8 * SEGMENT, *load)
     written = (grown["journal_bytes"] + grown["segment_bytes"]) / (last - first)
     print(f"# {written:.3f} bytes written a payload byte; {grown['recycled_segments']} segments recycled")
-    check(written <= 1.1, f"{written:.3f} bytes written for a payload byte: {grown}")
+    check(written <= budget, f"{written:.3f} bytes written for a payload byte: {grown}")
     check(grown["recycled_segments"] >= 6, f"{grown}")
+
+
+def saturated_disk(cluster):
+    saturated_with_retention(cluster, 8192, busy_disk, 1.1)
 
 
 def paced(cluster):
@@ -130,6 +135,7 @@ TESTS = [
     ("a round of 24 KiB on ext4 with a journal", small_rounds("ext4"), ONE),
     ("a round of 24 KiB on XFS", small_rounds("xfs"), ONE),
     ("a saturated log with retention", saturated_with_retention, {"scrub": "0"}),
+    ("a saturated disk with retention", saturated_disk, {"scrub": "0"}),
     ("paced workers serve clients of every node", paced, {"idle": "block, pace: 500us"}),
 ]
 
