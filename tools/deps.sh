@@ -1,19 +1,22 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Installs what Leat builds and runs with from Debian's packages, if anything is missing. Root or
-# sudo is needed only then. Usage: tools/deps.sh [--check] [--tests | --all-tests] [--compare] [--package] [--soak]
-# [--also=PACKAGE]
+# sudo is needed only then. Usage: tools/deps.sh [--check] [--first-tests | --tests | --all-tests] [--compare]
+# [--package] [--soak] [--also=PACKAGE]
+# The services of the packages that it installs are left stopped and disabled.
 set -euo pipefail
+"$(dirname "$0")/platform.sh"
 
 packages=(gcc g++ meson ninja-build pkg-config libdpdk-dev liburing-dev libisal-dev libxxhash-dev libyaml-dev
   libcjson-dev libbpf-dev libxdp-dev libnuma-dev libbsd-dev libmicrohttpd-dev libsystemd-dev
   libuv1-dev libsqlite3-dev libssl-dev libipsec-mb-dev libgmp-dev libpcre2-dev liblua5.1-0-dev
   libcurl4-openssl-dev libexpat1-dev iproute2 util-linux scdoc python3 tzdata)
 packages+=(liblz4-dev libsnappy-dev libzstd-dev zlib1g-dev uthash-dev) # for libleat and leat-kafka
-# --tests: what tools/test.sh needs. --all-tests: also what tools/test.sh --all needs.
-test_packages=(libcmocka-dev ccache git clang-format clang-tidy flake8 mypy shellcheck abigail-tools
-  e2fsprogs xfsprogs nftables valgrind prometheus openssl redis-tools python3-redis
-  libhiredis-dev mariadb-client mariadb-server-core python3-pymysql python3-cryptography kcat
+# --first-tests: what tools/test.sh needs. --tests: what .ci/run needs. --all-tests: what every stage needs.
+first_test_packages=(libcmocka-dev kcat mariadb-client redis-tools)
+test_packages=("${first_test_packages[@]}" ccache git clang-format clang-tidy flake8 mypy shellcheck abigail-tools
+  e2fsprogs xfsprogs nftables valgrind prometheus openssl python3-redis
+  libhiredis-dev mariadb-server-core python3-pymysql python3-cryptography
   python3-confluent-kafka)
 test_packages+=(python3-dev python3-venv maven) # for the bindings; toolchain.sh installs their compilers
 all_test_packages=(clang libclang-rt-dev libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium
@@ -32,6 +35,7 @@ check_only=false
 for argument in "$@"; do
   case $argument in
     --check) check_only=true ;;
+    --first-tests) packages+=("${first_test_packages[@]}") ;;
     --tests) packages+=("${test_packages[@]}") ;;
     --all-tests) packages+=("${test_packages[@]}" "${all_test_packages[@]}" "${package_packages[@]}") ;;
     --compare) packages+=("${compare_packages[@]}") ;;
@@ -41,6 +45,17 @@ for argument in "$@"; do
     *) echo "deps.sh: unknown option $argument" >&2; exit 2 ;;
   esac
 done
+
+system=$(sed -n 's/^PRETTY_NAME=//p' /etc/os-release 2>/dev/null | tr -d '"' || true)
+if ! command -v apt-get >/dev/null || ! command -v dpkg-query >/dev/null; then
+  if ! $check_only && command -v meson >/dev/null && pkg-config --atleast-version=22.11 libdpdk 2>/dev/null; then
+    echo "deps.sh: ${system:-this system} has no apt, so nothing is installed; meson will name any missing library"
+    exit 0
+  fi
+  echo "deps.sh: ${system:-this system} has no apt, and Leat is tested only on Debian 12 and 13. Use the Containerfile," \
+    "or install DPDK 22.11 or later and your equivalents of these packages: ${packages[*]}" >&2
+  exit 1
+fi
 
 missing=()
 for package in "${packages[@]}"; do
@@ -61,10 +76,34 @@ if [ "$(id -u)" -ne 0 ]; then
   fi
   as_root=(sudo)
 fi
+[[ $system =~ Debian.*\ 1[23] ]] || echo "Leat is tested on Debian 12 and 13; trying the same packages on $system"
 echo "installing: ${missing[*]}"
-export DEBIAN_FRONTEND=noninteractive
 said=$("${as_root[@]}" apt-get update -qq 2>&1) || true # what is known may do
-said+=$'\n'$("${as_root[@]}" apt-get install -y -qq --no-install-recommends "${missing[@]}" 2>&1) || {
+if [[ " ${missing[*]} " == *' libdpdk-dev '* ]]; then
+  dpdk=$(LC_ALL=C apt-cache policy libdpdk-dev | sed -n 's/^ *Candidate: \([0-9]\)/\1/p')
+  if [ -n "$dpdk" ] && dpkg --compare-versions "$dpdk" lt 22.11; then
+    echo "deps.sh: $system has DPDK $dpdk, and Leat needs 22.11 or later: use Debian 12 or 13, or the Containerfile" >&2
+    exit 1
+  fi
+fi
+
+# Debian enables and starts the services of a new package. Leat's scripts start their own servers.
+enabled_units() { find /etc/systemd/system -path '*.target.wants/*' 2>/dev/null | sort || true; }
+disable_new_units() {
+  local link unit
+  for link in $(comm -13 <(echo "$units_before") <(enabled_units)); do
+    unit=${link##*/}
+    [ ! -d /run/systemd/system ] || "${as_root[@]}" systemctl stop "$unit"
+    [ ! -x "/etc/init.d/${unit%.service}" ] || "${as_root[@]}" update-rc.d "${unit%.service}" disable
+    "${as_root[@]}" rm -f "$link"
+    echo "disabled $unit, which a new package had enabled"
+  done
+}
+units_before=$(enabled_units)
+trap disable_new_units EXIT
+
+said+=$'\n'$("${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \
+  apt-get install -y -qq --no-install-recommends "${missing[@]}" 2>&1) || {
   why=$(grep '^E:' <<<"$said" | tail -n 1 || true)
   echo "deps.sh: packages are missing and apt-get cannot install them (${why:-no reason given}): see to apt's" \
     "sources, then run: apt-get install ${missing[*]}" >&2
