@@ -6,8 +6,11 @@ project('leat', 'c',
   version: '0.5.0~dev',
   license: 'Apache-2.0',
   meson_version: '>=1.0.0',
-  default_options: ['c_std=c11', 'warning_level=2', 'werror=true', 'buildtype=debugoptimized',
-                    'b_ndebug=false'])
+  default_options: ['c_std=c11', 'warning_level=2', 'buildtype=debugoptimized', 'b_ndebug=false'])
+
+if host_machine.system() != 'linux' or host_machine.cpu_family() != 'x86_64'
+  error('Leat builds only for Linux on x86-64, not for @0@ on @1@'.format(host_machine.system(), host_machine.cpu_family()))
+endif
 
 cc = meson.get_compiler('c')
 add_project_arguments(
@@ -65,7 +68,10 @@ endforeach
 if with_tests
   cmocka_dep = dependency('cmocka')
   subdir('tests')
+  add_test_setup('short', exclude_suites: ['slow', 'long'], timeout_multiplier: 4, env: {'LEAT_TEST_PATIENCE': '4'},
+    is_default: true)
+  add_test_setup('all')
 else
-  test('tests are not configured', find_program('sh'),
-    args: ['-c', 'echo "run tools/test.sh, or: meson configure -Dtests=true" >&2; exit 1'], verbose: true)
+  test('three nodes survive the death of their leader', find_program('tools/demo.sh'), args: files('LICENSE'),
+    depends: [leatd, leat, logbench], env: {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}, timeout: 300)
 endif

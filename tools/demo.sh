@@ -8,13 +8,15 @@
 #               assembled from the system's own documents)
 #   --net       memif: shared memory. af_packet: virtual cables between network namespaces [memif]
 #   --ack       when an append counts: on disk on a majority, or in memory on one [durable]
-#   --keep      leaves the cluster running and says how to use and how to end it
+#   --keep      leaves the cluster running and says how to use and how to end it. Unless you have one
+#               already, or set LEAT_DEMO_DIR, it becomes your default cluster of `leat cluster`.
 # Environment: LEAT_BUILD, a build to use or to make; LEAT_DEMO_DIR, where the nodes' files go: a disk
-# with about 1 GB of room [/var/tmp]; LEAT_DEMO_BENCH, options for logbench at the end [--seconds 2].
+# with about 1 GB of room [/var/tmp]; LEAT_DEMO_BENCH, options for logbench at the end [--seconds 1].
 # Exit code 0: every byte was found on every node.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
+. "$root/tools/build_steps.sh"
 refuse() {
   printf 'demo.sh: %s\n' "$1" >&2
   exit 2
@@ -29,7 +31,7 @@ while [ $# -gt 0 ]; do
       ;;
     --keep) keep=true ;;
     -h | --help)
-      sed -n '6,14s/^# \{0,1\}//p' "$0"
+      sed -n '6,/^set /s/^# \?//p' "$0"
       exit 0
       ;;
     -?*) refuse "unknown option $1; see tools/demo.sh --help" ;;
@@ -51,9 +53,11 @@ if [ -n "$file" ]; then
   file=$(realpath "$file")
 fi
 
+[ -n "${LEAT_DEMO_WORK:-}" ] || "$root/tools/platform.sh"
+
 started=${LEAT_DEMO_STARTED:-$EPOCHSECONDS}
 place=${LEAT_DEMO_DIR:-/var/tmp}
-work=${LEAT_DEMO_WORK:-} leat='' job=0 made_build='' step='starting' said=false kept=false
+work=${LEAT_DEMO_WORK:-} nodes='' leat='' job=0 made_build='' step='starting' said=false kept=false
 
 say() { printf '[%3ds] %s\n' $((EPOCHSECONDS - started)) "$*"; }
 fail() {
@@ -73,14 +77,14 @@ clean_up() {
   if $kept; then exit "$code"; fi
   exec {tell}>&2 2>/dev/null # bash reports each job that it kills
   for pid in $(jobs -p); do # also one that a signal kept from being written down
-    if [ "$step" = 'running logbench' ]; then # it has nodes of its own
+    if [[ $step = 'running logbench' || $step = building ]]; then # it has processes of its own
       kill "$pid"
       for ((n = 0; n < 200; n++)); do kill -0 "$pid" && sleep 0.05 || break; done
     fi
     kill -9 "$pid" || true
   done
   wait || true
-  if [ -n "$leat" ]; then "$leat" cluster down --purge --dir "$work" >/dev/null; fi
+  if [ -n "$nodes" ]; then "$leat" cluster down --purge --dir "$nodes" >/dev/null; fi
   if [ -n "$work" ]; then rm -rf "$work"; fi
   if [ -n "$made_build" ]; then rm -rf "$made_build"; fi
   if [ "$code" -ne 0 ] && ! $said; then
@@ -107,18 +111,49 @@ run() {
 
 # ---- what is needed: packages, a build, room; once, before any namespace ----
 
-prepare() {
-  step='installing what is missing'
-  "$root/tools/deps.sh" || { said=true; exit 1; } # it said what to do
+free_mb() { df -Pk "$1" | awk 'END { print int($4 / 1024) }'; }
+need_room() {
+  [ "$(free_mb "$work")" -ge "$1" ] ||
+    fail "$place has $(free_mb "$work") MB left and this takes $1: free some, or name another disk in LEAT_DEMO_DIR"
+}
+# is_disk FOLDER: a node needs direct writes to a file system that is not in memory
+is_disk() {
+  local code=0 probe=$1/leat-demo-probe-$$
+  [[ ! $(stat -f -c %T "$1") =~ ^(tmpfs|ramfs)$ ]] && dd if=/dev/zero of="$probe" bs=4096 count=1 oflag=direct,dsync || code=1
+  rm -f "$probe"
+  return $code
+} 2>/dev/null
 
-  step='making a directory'
-  work=$(mktemp -d "$place/leat-demo-XXXXXX" 2>/dev/null) ||
+check_host() {
+  step='checking the host'
+  work=$(mktemp -d "$(realpath -m "$place")/leat-demo-XXXXXX" 2>/dev/null) ||
     fail "no directory can be made in $place: name another in LEAT_DEMO_DIR"
+  need_room 600
+  is_disk "$work" || fail "$place is in memory or takes no direct writes: name a directory on a disk in LEAT_DEMO_DIR"
+  [ -w /dev/shm ] || fail "/dev/shm is missing or read-only, and the nodes keep their newest records there"
+  [ "$(free_mb /dev/shm)" -ge $shm_mb ] ||
+    fail "/dev/shm has $(free_mb /dev/shm) MB left and this takes $shm_mb: delete an earlier cluster (leat cluster down --purge), or mount -o remount,size=1g /dev/shm (in a container: --shm-size=1g)"
+  [ $net != af_packet ] || "${unshare[@]}" true 2>/dev/null ||
+    fail "this user may make no network namespaces here: run it as root, or with --net memif"
+}
 
+# make_build [MESON_OPTION...]: an existing build keeps its options
+make_build() {
+  if [ $# -gt 0 ]; then
+    configure_build "$root" "$build" "$work/build.log" "$@" ||
+      fail "configuring failed ($(grep -m 1 ERROR "$work/build.log")): run meson setup $build $root"
+  fi
+  compile "$build" "$work/build.log" "${programs[@]}"
+}
+
+# Uses $LEAT_BUILD, or the user's own build in build/. Otherwise it makes a quicker one, which tools/test.sh continues.
+find_build() {
   step='building'
-  build=${LEAT_BUILD:-$root/build}
-  local ready=true program
-  for program in tools/leatd tools/leat bench/logbench; do [ -x "$build/$program" ] || ready=false; done
+  local ready=true program options=() shared=$root/build-test/plain
+  build=$shared
+  [ ! -f "$root/build/build.ninja" ] || build=$root/build
+  build=$(realpath -ms "${LEAT_BUILD:-$build}")
+  for program in "${programs[@]::3}"; do [ -x "$build/$program" ] || ready=false; done
   if $ready && { [ -n "${LEAT_BUILD:-}" ] || [ ! -w "$build" ]; }; then return 0; fi
   if ! $ready && [ ! -w "$build" ] && { [ -e "$build" ] || ! mkdir -p "$build" 2>/dev/null; }; then
     [ -z "${LEAT_BUILD:-}" ] || fail "$build holds no build and cannot be written: name another in LEAT_BUILD"
@@ -126,17 +161,29 @@ prepare() {
     made_build=$build
   fi
   $ready || say "building in $build"
-  if [ ! -f "$build/build.ninja" ]; then
-    run "$work/build.log" /dev/null meson setup "$build" "$root" ||
-      fail "configuring failed ($(last_line "$work/build.log")): run meson setup $build $root"
-  fi
-  run "$work/build.log" /dev/null ninja -C "$build" tools/leatd tools/leat bench/logbench ||
-    fail "building failed: run ninja -C $build to see why"
+  # The tests make warnings fatal, and can reuse only objects that were compiled in the same way.
+  [ -f "$build/build.ninja" ] || options=(-Dlto=false -Dwerror=true)
+  make_build "${options[@]}" || {
+    grep -q '\[-Werror\|treated as errors' "$work/build.log" &&
+      say 'this compiler has warnings; building again without -Werror' &&
+      meson configure "$build" -Dwerror=false >/dev/null && make_build
+  } || fail "building failed ($(grep -m 1 'error:' "$work/build.log")): run ninja -C $build to see why"
   rm -f "$work/build.log"
+  [ "$build" != "$shared" ] || for program in "${programs[@]::3}"; do # until a build in build/ replaces them
+    mkdir -p "$root/build/${program%/*}" && ln -sfr "$build/$program" "$root/build/$program"
+  done
 }
 
+programs=(tools/leatd tools/leat bench/logbench)
+! $keep || programs+=(apps/keeper/leat-keeper) # it compacts the topics of a cluster that is used further
+shm_mb=48
+unshare=(unshare --mount --net)
+[ "$(id -u)" -eq 0 ] || unshare+=(--user --map-root-user)
 if [ -z "$work" ]; then
-  prepare
+  check_host
+  step='installing what is missing'
+  "$root/tools/deps.sh" || { said=true; exit 1; } # it said what to do
+  find_build
 else
   build=$LEAT_DEMO_BUILD made_build=${LEAT_DEMO_MADE_BUILD:-}
 fi
@@ -147,14 +194,10 @@ leat=$build/tools/leat leatd=$build/tools/leatd logbench=$build/bench/logbench
 # given to a kernel; nothing outlives the processes.
 if [ $net = af_packet ] && [ -z "${LEAT_DEMO_WORK:-}" ]; then
   step='making network namespaces'
-  own=(unshare --mount --net)
-  [ "$(id -u)" -eq 0 ] || own+=(--user --map-root-user)
-  "${own[@]}" true 2>/dev/null ||
-    fail "this user may make no network namespaces here: run it as root, or with --net memif"
   arguments=(--net "$net" --ack "$ack")
   $keep && arguments+=(--keep)
   export LEAT_DEMO_WORK=$work LEAT_DEMO_BUILD=$build LEAT_DEMO_MADE_BUILD=$made_build LEAT_DEMO_STARTED=$started
-  exec "${own[@]}" "$root/tools/demo.sh" ${file:+"$file"} "${arguments[@]}"
+  exec "${unshare[@]}" "$root/tools/demo.sh" ${file:+"$file"} "${arguments[@]}"
 fi
 
 if [ -z "$file" ]; then
@@ -185,24 +228,28 @@ while line := sys.stdin.buffer.readline(largest + 1):
         break
     number += 1' 2>/dev/null || true)
 [ -z "$long" ] || fail "line $long of $file is over 1 MiB, which is the limit here: take one of shorter lines"
-room=$(df -Pk "$work" | awk 'END { print int($4 / 1024) }')
 need=$((bytes / 1000000 * 4 + lines * 150 / 1000000 + 600))
-[ "$room" -ge "$need" ] ||
-  fail "$place has $room MB left and this takes $need: free some, or name another disk in LEAT_DEMO_DIR"
+need_room $need
 
-memory=$(df -Pk /dev/shm | awk 'END { print int($4 / 1024) }')
-[ "$memory" -ge 250 ] ||
-  fail "/dev/shm has $memory MB left and this takes 250: mount -o remount,size=1g /dev/shm (in a container: --shm-size=1g)"
+# The default directory is used only if this run creates it, since a failed run deletes its cluster.
+state=${XDG_STATE_HOME:-}
+[[ $state = /* ]] || state=${HOME:-}/.local/state
+if $keep && [[ $net = memif && -z ${LEAT_DEMO_DIR:-} && ${HOME:-} = /* && ${#state} -le 60 ]] && mkdir -p "$state/leat" &&
+  is_disk "$state/leat" && [ "$(free_mb "$state/leat")" -ge $need ] && [[ ! -e $state/leat/cluster && ! -L $state/leat/cluster ]]; then
+  nodes=$state/leat/cluster
+else
+  nodes=$work
+fi 2>/dev/null
 
 # cluster COMMAND...: leat cluster, on the demo's directory
 cluster() {
-  run "$work/cluster.out" "$work/cluster.err" "$leat" cluster "$@" --dir "$work" ||
+  run "$work/cluster.out" "$work/cluster.err" "$leat" cluster "$@" --dir "$nodes" ||
     fail "$(last_line "$work/cluster.err")"
 }
 
 step='configuring three nodes'
 cluster up --replicated --no-start
-mapfile -t sockets < <(echo none; "$leat" cluster status --dir "$work" --json |
+mapfile -t sockets < <(echo none; "$leat" cluster status --dir "$nodes" --json |
   python3 -c 'import json, sys; print(*(node["socket"] for node in json.load(sys.stdin)["nodes"]), sep="\n")')
 
 # One network per node, joined by a bridge in this script's own.
@@ -223,7 +270,7 @@ if [ $net = af_packet ]; then
     done
   } 2>"$work/net.err" ||
     fail "no bridge of network namespaces here ($(last_line "$work/net.err")): use --net memif"
-  sed -i 's/^net: .*/net: {kind: af_packet, interface: leat0}/' "$work"/node?.yaml
+  sed -i 's/^net: .*/net: {kind: af_packet, interface: leat0}/' "$nodes"/node?.yaml
   cat >"$work/in-namespace" <<'WRAPPER'
 #!/bin/bash
 exec 9</proc/self/ns/net # the node keeps it open, so with --keep the bridge outlives the demo
@@ -251,14 +298,14 @@ field() {
 wait_leader() {
   local json i
   for ((i = 0; i < 1000; i++)); do
-    if json=$("$leat" cluster status --dir "$work" --json); then
+    if json=$("$leat" cluster status --dir "$nodes" --json); then
       json=${json#*\"leader\":}
       leader=${json%%[!0-9]*}
       return
     fi
     sleep 0.02
   done
-  fail "no leader within 20 s (node 1 said last: $(last_line "$work/node1.log")): run it again when the machine is less busy"
+  fail "no leader within 20 s (node 1 said last: $(last_line "$nodes/node1.log")): run it again when the machine is less busy"
 }
 
 step='starting three nodes'
@@ -266,6 +313,7 @@ cluster up
 wait_leader
 first=$leader
 say "three nodes over $net, node $first leads; appending $lines lines, $bytes bytes, acknowledged $ack"
+while read -r line; do say "$line"; done < <(grep -hE 'io_uring|small arenas' "$work"/cluster.{out,err})
 
 # The client sits on a follower's host and goes on when the leader dies. The text comes to it as a
 # stream of 2 s at least, so that there is a middle to kill the leader in.
@@ -323,7 +371,7 @@ for n in 1 2 3; do
     [ "$(field $n next_offset)" -ge "$lines" ] && [ "$(field $n durable)" -ge "$want" ] && break
     sleep 0.02
   done
-  [ "$i" -lt 1500 ] || fail "node $n does not hold all after 30 s (it said last: $(last_line "$work/node$n.log")): run it again when the machine is less busy, or report this"
+  [ "$i" -lt 1500 ] || fail "node $n does not hold all after 30 s (it said last: $(last_line "$nodes/node$n.log")): run it again when the machine is less busy, or report this"
 done
 
 step='reading back'
@@ -333,15 +381,31 @@ for n in 1 2 3; do
   say "node $n gave back $bytes bytes, all the same"
 done
 
-# measure WHERE...: what logbench says of it
-measure() {
+row() { printf '  %-24s %s\n' "$1" "$2"; }
+
+# measure_load LEVEL IN_FLIGHT WHERE...: sets `rate` and `latency`
+measure_load() {
   local options
+  read -ra options <<<"${LEAT_DEMO_BENCH:-}"
+  run "$work/bench.json" "$work/bench.err" "$logbench" append "${@:3}" --ack "$1" --in-flight "$2" --seconds 1 \
+    --warm 0.2 --no-limits "${options[@]}" --directory "$place" --quiet --json ||
+    fail "$(last_line "$work/bench.err"): the machine may be too busy, run again"
+  { read -r rate; read -r latency; } < <(python3 -c '
+import json, sys
+row = json.load(sys.stdin)
+print("{appends_per_s:,.0f} appends/s of {size} bytes, {ack}, {inflight:,} in flight".format(**row))
+print("p50 {p50:,.0f} us, p99 {p99:,.0f} us, {inflight:,} in flight".format(**row | row["latency_us"]))' <"$work/bench.json")
+}
+# measure WHERE...: sets `figures`
+measure() {
   step='running logbench'
   say 'measuring for a few seconds'
-  read -ra options <<<"${LEAT_DEMO_BENCH:---seconds 2}"
-  run "$work/bench" "$work/bench.err" \
-    "$logbench" append "$@" --ack "$ack" "${options[@]}" --directory "$place" --quiet ||
-    fail "$(last_line "$work/bench.err"): the machine may be too busy, run again"
+  measure_load "$ack" 4096 "$@"
+  figures=("$(row 'pipelined rate' "$rate")")
+  for level in durable replicated; do
+    measure_load $level 1 "$@"
+    figures+=("$(row "$level latency" "$latency")")
+  done
 }
 own=true # its own nodes, which are over memif
 if [ $net = af_packet ] && ! $keep; then own=false; fi
@@ -350,11 +414,11 @@ $own || measure --attach "${sockets[second]}"
 step='stopping the nodes'
 cluster down
 for n in 1 2 3; do
-  [[ $(last_line "$work/node$n.log") == *stopped ]] ||
-    fail "node $n did not stop clean ($(last_line "$work/node$n.log")): run again with --keep and report this"
+  [[ $(last_line "$nodes/node$n.log") == *stopped ]] ||
+    fail "node $n did not stop clean ($(last_line "$nodes/node$n.log")): run again with --keep and report this"
 done
 step='comparing digests'
-"$leat" verify --digest "$work/data1" "$work/data2" "$work/data3" >"$work/digests" 2>&1 ||
+"$leat" verify --digest "$nodes/data1" "$nodes/data2" "$nodes/data3" >"$work/digests" 2>&1 ||
   fail "the replicas differ ($(last_line "$work/digests")): run again with --keep and report this"
 digest=$(grep crc32c "$work/digests" | tail -n 1)
 digest=${digest#*: }
@@ -362,16 +426,16 @@ digest=${digest#*: }
 say 'the digests of the replicas are equal'
 ! $own || measure --local 3
 
-row() { printf '  %-24s %s\n' "$1" "$2"; }
 echo
 row 'nodes, network' "3, $net"
 row 'acknowledged when' "$([ $ack = durable ] && echo 'on disk on a majority' || echo 'in memory on a majority')"
-row 'appended' "$bytes bytes, ${appended#appended }"
+row 'appended' "$bytes bytes in $lines records"
 row 'leader killed' "node $first, with SIGKILL; node $second led after $took ms"
 for n in 1 2 3; do row "read back from node $n" "$bytes bytes, identical"; done
 row 'equal replicas' "$digest"
 echo
-cat "$work/bench"
+printf '%s\n' "${figures[@]}"
+echo "  The three nodes and the client share this host's $(nproc) cores and one disk."
 echo
 if ! $keep; then
   say 'done; nothing is left behind'
@@ -382,11 +446,20 @@ step='starting the nodes again'
 cluster up
 wait_leader
 kept=true
-say "the cluster goes on running, node $leader leads:"
-printf '  %q cluster status --dir %q\n' "$leat" "$work"
-printf '  echo hello | %q append --socket %q\n' "$leat" "${sockets[1]}"
-printf '  %q tail --socket %q --from end --follow\n' "$leat" "${sockets[2]}"
+say "the cluster goes on running, node $leader leads. Try:"
+where='' leftovers=(${made_build:+"$made_build"})
+printf '  export PATH=%q:"$PATH"\n' "$build/tools"
+if [ "$nodes" = "$work" ]; then
+  printf -v where ' --dir %q' "$nodes"
+  leftovers+=("$work")
+else
+  rm -rf "$work"
+fi
+if [[ -n $where || -n ${LEAT_SOCKET:-} || -e /run/leat ]]; then printf '  export LEAT_SOCKET=%q\n' "${sockets[1]}"; fi
+echo "  leat cluster status$where"
+echo '  echo hello | leat append'
+echo '  leat tail -n 3'
 echo "to end it and leave nothing:"
-printf '  %q cluster down --purge --dir %q && rm -rf %q' "$leat" "$work" "$work"
-[ -z "$made_build" ] || printf ' %q' "$made_build"
+printf '  leat cluster down --purge%s' "$where"
+[ ${#leftovers[@]} -eq 0 ] || printf ' && rm -rf%s' "$(printf ' %q' "${leftovers[@]}")"
 echo

@@ -94,7 +94,8 @@ def property_seeds(build, count):
 
 
 def long_tests(build):
-    command = ["meson", "test", "-C", build, "--suite", "long", "--timeout-multiplier", "4", "--print-errorlogs"]
+    command = ["meson", "test", "-C", build, "--setup", "all", "--suite", "long", "--timeout-multiplier", "4",
+               "--print-errorlogs"]
     record, child = Record("long", command, "tests"), Child(command)
     code = child.finish()
     record.count(code == 0)

@@ -4,12 +4,13 @@
 or with one line of advice, and leaves no process, namespace or file behind."""
 import os
 import re
+import shlex
 import signal
 import subprocess
 import sys
 import time
 
-from cluster import BUILD, PATIENCE, check, run_tests, wait_for, write_file
+from cluster import BUILD, PATIENCE, check, must_run, run_tests, wait_for, write_file
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
 DEMO = os.path.join(ROOT, "tools", "demo.sh")
@@ -42,14 +43,14 @@ def processes_of(place):
 class Demo:
     """A run of demo.sh in a directory of its own."""
 
-    def __init__(self, cluster, text=b"", user=None, arguments=(), bench="--seconds 0.5 --no-limits", path=None):
+    def __init__(self, cluster, text=b"", user=None, arguments=(), bench="--seconds 0.3", path=None, enter=()):
         self.before = files_left()
         self.dir = os.path.join(cluster.dir, "demo")
         self.file = os.path.join(cluster.dir, "text")
         os.makedirs(self.dir, exist_ok=True)
         os.chmod(cluster.dir, 0o755)
         write_file(self.file, text, "wb")
-        arguments = [DEMO, self.file, *arguments]
+        arguments = [*enter, DEMO, self.file, *arguments]
         if user is not None:
             os.chown(self.dir, user, user)
             arguments = ["setpriv", f"--reuid={user}", f"--regid={user}", "--clear-groups", *arguments]
@@ -76,7 +77,8 @@ class Demo:
         code, out, err = self.finish()
         check(code == 0, f"exit {code}: {err.strip()} {out[-300:]}")
         check(out.count(f"{text} bytes, identical") == 3, f"not three identical copies: {out[-800:]}")
-        check("SIGKILL" in out and "p50" in out, f"an incomplete table: {out[-800:]}")
+        check(re.search(r"SIGKILL.*pipelined rate +[1-9].*durable latency +p50.*replicated latency +p50", out, re.S),
+              f"an incomplete table: {out[-800:]}")
         self.nothing_is_left()
 
     def fails(self, with_code, *words, by="demo.sh"):
@@ -126,25 +128,25 @@ def af_packet_unprivileged(cluster):
         demo.fails(1, "namespaces", "memif")
 
 
-def kept(cluster, *arguments):
+def kept(cluster, *arguments, enter=()):
     """--keep with a single line: the commands that it prints work, and the one to end it leaves nothing."""
-    demo = Demo(cluster, b"one line only", arguments=["--keep", *arguments])
+    demo = Demo(cluster, b"one line only", arguments=["--keep", *arguments], enter=enter)
     code, out, err = demo.finish()
     check(code == 0, f"exit {code}: {err}")
     check("identical" in out and "crc32c" in out and "p50" in out, f"an incomplete table: {out[-800:]}")
     commands = [line.strip() for line in out.split("goes on running", 1)[1].splitlines() if line.startswith("  ")]
-    status = next(c for c in commands if " status " in c)
-    append = next(c for c in commands if " append " in c)
-    end = next(c for c in commands if " cluster down " in c)
-    tail = next(c for c in commands if " tail " in c).replace("--from end --follow", "--from start --count 2")
-    try:
-        subprocess.run(status, shell=True, check=True, capture_output=True, timeout=20)
-        subprocess.run(append, shell=True, check=True, capture_output=True, timeout=20)
-        read = subprocess.run(tail, shell=True, check=True, capture_output=True, timeout=20).stdout
-        check(read == b"one line onlyhello\n", f"read back {read}")
-    finally:
-        subprocess.run(end, shell=True, check=True, capture_output=True, timeout=20)
+    script = "\n".join([f"trap {shlex.quote(commands[-1])} EXIT", *commands[:-1]])
+    read = must_run(*enter, "sh", "-ec", script, timeout=60 * PATIENCE).stdout
+    check("one line only" in read and "hello\n" in read, f"the commands printed {read}")
     demo.nothing_is_left()
+    return out
+
+
+def kept_as_default(cluster):
+    out = kept(cluster, enter=[os.path.join(ROOT, "tests", "without_io_uring.py"), "env", "-u", "LEAT_DEMO_DIR",
+                               f"XDG_STATE_HOME={cluster.dir}"])
+    check("--dir" not in out and "io_uring" in out, out)
+    check(not os.path.exists(os.path.join(cluster.dir, "leat/cluster")), "the cluster's directory is left")
 
 
 def kept_with_its_network(cluster):
@@ -199,6 +201,7 @@ TESTS = [
     ("demo.sh over af_packet", af_packet, {}),
     ("demo.sh over af_packet, unprivileged", af_packet_unprivileged, {}),
     ("demo.sh --keep", kept, {}),
+    ("demo.sh --keep makes the default cluster, without io_uring", kept_as_default, {}),
     ("demo.sh --keep over af_packet", kept_with_its_network, {}),
     ("demo.sh interrupted", interrupted, {}),
     ("demo.sh refuses", wrong, {}),

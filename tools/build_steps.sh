@@ -1,0 +1,32 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# The steps of a build, for tools/demo.sh and tools/test.sh. The caller defines `say TEXT`.
+
+export CCACHE_NOHASHDIR=1 # share compiled objects with clones in other folders
+
+# configure_build SOURCE FOLDER LOG [MESON_OPTION...]: optimized, but without debug information, which takes long
+configure_build() {
+  local source=$1 folder=$2 log=$3
+  set -- -Doptimization=2 -Ddebug=false "${@:4}"
+  if [ -f "$folder/build.ninja" ]; then
+    ninja -C "$folder" build.ninja && meson configure "$folder" "$@" && ninja -C "$folder" build.ninja
+  else
+    meson setup "$folder" "$source" "$@"
+  fi >"$log" 2>&1
+}
+
+# compile FOLDER LOG [TARGET...]: reports its progress every ten seconds
+compile() {
+  local folder=$1 log=$2 reported=$SECONDS steps ninja
+  shift 2
+  NINJA_STATUS='[%f/%t] ' ninja -C "$folder" "$@" >"$log" 2>&1 &
+  ninja=$!
+  while kill -0 $ninja 2>/dev/null; do
+    sleep 0.2
+    ((SECONDS >= reported + 10)) || continue
+    reported=$SECONDS
+    steps=$(sed -n 's|^\[\([0-9]*\)/\([0-9]*\)\].*|\1 of \2|p' "$log" | tail -n 1)
+    [ -z "$steps" ] || say "built $steps files"
+  done
+  wait $ninja
+}
