@@ -1,28 +1,32 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Makes a clean Debian with mmdebstrap, copies this source into it, and runs both of README's commands
-# there: tools/demo.sh, tools/test.sh. Says of each whether it passed. As root; nothing is left behind: all
-# mounts and processes are in namespaces of their own and end with them.
+# Makes a minimal Debian with mmdebstrap, copies this source into it, and runs both of the README's commands
+# there as a user with sudo. They must pass and leave no service enabled. Needs root. Nothing is left behind:
+# all mounts and processes are in namespaces of their own and end with them.
 #
-# usage: tools/clean_debian.sh [--quick] [--release NAME]
-#   --quick         tools/test.sh --quick
-#   --release NAME  bookworm (Debian 12) or trixie (Debian 13) [bookworm]
+# usage: tools/clean_debian.sh [--quick] [--release NAME] [--confined] [--containerfile]
+#   --quick          tools/test.sh --quick
+#   --release NAME   bookworm (Debian 12) or trixie (Debian 13) [bookworm]
+#   --confined       with a default container's limits: no io_uring, mounts or namespaces, and 64 MB of /dev/shm
+#   --containerfile  runs the Containerfile's steps instead, on trixie and confined
 # Environment: LEAT_CLEAN_DIR, where the system goes, some 6 GB of a disk [/var/tmp]; LEAT_MIRROR, where its
 # packages come from [http://deb.debian.org/debian].
 # Exit code 0: both passed.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-quick='' release=bookworm
+quick='' release=bookworm confined=false containerfile=false arguments=("$@")
 while [ $# -gt 0 ]; do
   case $1 in
     --quick) quick=' --quick' ;;
+    --confined) confined=true ;;
+    --containerfile) containerfile=true confined=true release=trixie ;;
     --release)
       release=${2:-}
       [[ $release =~ ^(bookworm|trixie)$ ]] ||
         { echo "clean_debian.sh: --release is '$release', expected bookworm or trixie" >&2; exit 2; }
       shift ;;
-    -h | --help) sed -n '3,13s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    -h | --help) sed -n '3,/^set /s/^# \?//p' "$0"; exit 0 ;;
     *) echo "clean_debian.sh: unknown option $1; see tools/clean_debian.sh --help" >&2; exit 2 ;;
   esac
   shift
@@ -51,8 +55,7 @@ if [ -z "${LEAT_CLEAN_ROOT:-}" ]; then
   trap 'exit 129' HUP
   trap 'exit 130' INT
   trap 'exit 143' TERM
-  unshare --mount --pid --fork --kill-child --propagation private "tools/${0##*/}" \
-    --release "$release" ${quick:+--quick} &
+  unshare --mount --pid --fork --kill-child --propagation private "tools/${0##*/}" "${arguments[@]}" &
   inner=$!
   code=0
   wait "$inner" || code=$?
@@ -64,7 +67,7 @@ fi
 system=$LEAT_CLEAN_ROOT/system
 say "making it"
 mkdir "$system"
-mmdebstrap --quiet --mode=root --variant=minbase --include=ca-certificates "$release" "$system" \
+mmdebstrap --quiet --mode=root --variant=minbase --include=ca-certificates,sudo "$release" "$system" \
   "${LEAT_MIRROR:-http://deb.debian.org/debian}"
 [ -f /etc/resolv.conf ] && cp -L /etc/resolv.conf "$system/etc/resolv.conf"
 if compgen -G '/usr/local/share/ca-certificates/*.crt' >/dev/null; then # a local package mirror may need them
@@ -79,23 +82,49 @@ mount --bind "$system" "$system" # `ip netns exec` wants a root that is a mount
 mount -t proc proc "$system/proc"
 mount --rbind /sys "$system/sys"
 mount --rbind /dev "$system/dev"
-mount -t tmpfs -o mode=1777 leat-clean "$system/dev/shm"
+shm=50% enter=(chroot "$system")
+if $confined; then # the kernel refuses user namespaces in a chroot, and the other kinds need CAP_SYS_ADMIN
+  shm=64m
+  enter=(tests/without_io_uring.py "${enter[@]}" setpriv --bounding-set
+    -all,+chown,+dac_override,+fowner,+fsetid,+kill,+setgid,+setuid,+setpcap,+setfcap,+audit_write)
+fi
+mount -t tmpfs -o mode=1777,size=$shm leat-clean "$system/dev/shm"
 mount -t tmpfs -o mode=755 leat-clean "$system/run"
 mount -t tmpfs -o mode=1777 leat-clean "$system/tmp"
 
 # inside COMMAND: with an environment of its own
-failed=0
+failed=0 user=root
 inside() {
   local began=$SECONDS
   say "$1: begins"
-  if chroot "$system" /usr/bin/env -i HOME=/root LANG=C.UTF-8 PATH=/usr/sbin:/usr/bin:/sbin:/bin TERM=dumb \
-    sh -c "cd /leat && exec $1"; then
+  if "${enter[@]}" setpriv --reuid=$user --regid=$user --init-groups --reset-env sh -c "cd /leat && $1" </dev/null; then
     say "$1: passed, $((SECONDS - began)) s"
   else
     say "$1: FAILED, exit status $?, $((SECONDS - began)) s"
     failed=1
   fi
 }
-inside tools/demo.sh
+
+if $containerfile; then
+  while read -r instruction words; do
+    case $instruction in
+      RUN) inside "$words" ;;
+      USER) user=$words ;;
+      ENTRYPOINT) entrypoint=$(tr -d '[],' <<<"$words") ;;
+      CMD) inside "TINI_SUBREAPER=1 $entrypoint $(tr -d '[],' <<<"$words")" ;;
+    esac
+  done <Containerfile
+  exit $failed
+fi
+
+user=newcomer
+chroot "$system" useradd --create-home $user
+chroot "$system" chown -R $user: /leat
+echo "$user ALL=(ALL) NOPASSWD: ALL" >"$system/etc/sudoers.d/$user"
+echo "127.0.0.1 localhost $HOSTNAME" >"$system/etc/hosts"
+enabled_units() { find "$system/etc/systemd/system" -path '*.wants/*' -printf '%P\n' | sort; }
+units=$(enabled_units)
+inside 'tools/demo.sh --keep LICENSE'
 inside "tools/test.sh$quick"
+diff <(echo "$units") <(enabled_units) || { say 'FAILED: the commands have enabled these services'; failed=1; }
 exit $failed
