@@ -12,6 +12,13 @@ class Skip(Exception):
     """Raised by a test that lacks something; says what."""
 
 
+def fresh_seed():
+    """For a test that explores. tools/test_run.py chooses it, and repeats it after a failure."""
+    seed = int(os.environ.get("LEAT_FRESH_SEED") or int.from_bytes(os.urandom(4), "little"))
+    print(f"# LEAT_FRESH_SEED={seed}", file=sys.stderr, flush=True)
+    return seed
+
+
 def run_tests(tests, given=tempfile.TemporaryDirectory, lacking=None):
     """tests: functions, named by their names, or tuples of a name, a function and any arguments of given(). Each is called
     with what a given() of its own is entered for: an empty folder, if nothing else is said. One that raises anything has

@@ -23,6 +23,7 @@ import time
 from pathlib import Path
 
 import changes
+from failed_seeds import FailedSeeds
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 PLANTED = [os.path.join(ROOT, "tests", "sim", "planted")]
@@ -168,7 +169,9 @@ def never_met(met, record, command, options):
 
 
 def sim(name, build, count, first=None, jobs=2, options=(), program="leat-sim", rounds=1):
-    """Runs `count` seeds, and as many again while something was never met, for `rounds` at most."""
+    """Runs `count` seeds, and as many again while something was never met, for `rounds` at most.
+    The seeds that have failed before come first. If one still fails, no others run."""
+    failed = FailedSeeds(build, name, program, *options)
     first = fresh_seed() if first is None else first
     program = [os.path.join(build, "tests", "sim", program), *options]
     command = [*program, "--seed", str(first), "--seeds", str(count), "--jobs", str(jobs), "--max",
@@ -181,6 +184,7 @@ def sim(name, build, count, first=None, jobs=2, options=(), program="leat-sim", 
     def take(line):
         row = json.loads(line)
         record.count(not row["failed"])
+        failed.update(row["seed"], not row["failed"])
         for key in sums:
             sums[key] += row[key]
         for fault, times in row["faults"].items():
@@ -189,8 +193,13 @@ def sim(name, build, count, first=None, jobs=2, options=(), program="leat-sim", 
         if row["failed"]:
             record.rows.append(row)
 
+    code, missed = 0, []
+    for seed in failed.stored():
+        print(f"{name}: seed {seed}, which has failed before", flush=True)
+        child = Child([*program, "--seed", str(seed), "--json", "--no-shrink"], take)
+        code |= child.finish()
     print(f"{name}: {count} seeds, the first is {first}", flush=True)
-    for begin in range(first, first + rounds * count, count):
+    for begin in range(first, first + rounds * count, count) if code == 0 else ():
         command[command.index("--seed") + 1] = str(begin)
         child = Child([*command, "--json", "--no-shrink"], take)
         code, missed = child.finish(), never_met(met, record, command, options)
@@ -289,9 +298,9 @@ def chaos(name, build, minutes, seed=None, all_rows=False):
     return record.close(child, code)
 
 
-def fuzz(name, build, seconds, jobs=2, keep=None):
+def fuzz(name, build, seconds, jobs=2, keep=None, seed=None):
     command = [*FUZZ, "--build", build, "--seconds", str(seconds), "--jobs", str(jobs),
-               *(["--keep", keep] if keep else [])]
+               *(["--keep", keep] if keep else []), *(["--seed", str(seed)] if seed else [])]
     record = Record(name, command, "targets")
     child = Child([*command, "--json"], lambda line: None)
     code = child.finish()
@@ -318,7 +327,7 @@ def arguments():
     parser.add_argument("--name", help="in the sums (default: the gate's)")
     parser.add_argument("--count", type=int, default=1000, metavar="N", help="seeds of the simulator")
     parser.add_argument("--rounds", type=int, default=1, help="of --count seeds at most, until they have met all they must")
-    parser.add_argument("--seed", type=int, help="the first one of the simulator, the one of chaos (default: fresh)")
+    parser.add_argument("--seed", type=int, help="the first one of the simulator, the one of chaos or fuzz (default: fresh)")
     parser.add_argument("--simulator", default="leat-sim", metavar="NAME",
                         help="of the build's tests/sim: leat-sim, leat-sim-small-ring, leat-sim-few-sessions")
     parser.add_argument("--profile", metavar="NAME", help="the simulator's (default: its own default)")
@@ -349,7 +358,7 @@ def main():
                               ["--profile", given.profile] if given.profile else [], given.simulator, given.rounds),
            "planted": lambda: planted(name, build, planted_options(given), given.jobs),
            "chaos": lambda: chaos(name, build, given.minutes, given.seed, given.all_rows),
-           "fuzz": lambda: fuzz(name, build, given.seconds, given.jobs)}
+           "fuzz": lambda: fuzz(name, build, given.seconds, given.jobs, seed=given.seed)}
     record = run[given.gate]()
     if given.out:
         with open(given.out, "w", encoding="utf-8") as file:

@@ -1,19 +1,22 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Usage: tools/test.sh [--changed | --all] [--since COMMIT]
-#        tools/test.sh [--release | --no-gates | --quick | --stage STAGE...]
+#        tools/test.sh [--release [engine | suites] | --no-gates | --quick | --stage STAGE...]
 #
-# Installs missing packages, builds in build-test/ (or $LEAT_BUILD_ROOT) and runs the stage "short".
+# Installs missing packages, builds in build-test/ (or $LEAT_BUILD_ROOT) and runs the stage "first".
 #   --changed   only the linters, and the short tests of what changed since COMMIT [HEAD]
 #   --all       the stages and slow tests whose inputs changed since COMMIT [the last release]
-#   --release   every stage, without the jobs that have passed with the same inputs
-#   --no-gates  the stages short, slow and sanitized
+#   --release   every stage, with seeds that derive from the commit, and without the jobs that have passed
+#               with the same inputs. "suites" runs only that stage, and "engine" all the others.
+#   --no-gates  the stages first, short, slow, suites and sanitized
 #   --quick     the same as no option
 #   --stage     only the named stages, for example after a failure
 #
 # Stages:
-#   short       unit tests, golden traces, fixed simulator seeds, real nodes, compatibility, linters
-#   slow        meson's suite "slow": long system tests, measurements, QEMU, Chromium
+#   first       unit tests, the simulator, real nodes over DPDK and UDP, a service and each gateway
+#   short       the other tests of .ci/run: every feature on real nodes, bindings, compatibility, linters
+#   slow        long system tests, the model checkers, upgrades and measurements
+#   suites      the slow tests with other people's software: clients, servers, runtimes, Ansible, QEMU
 #   sanitized   tests under ASan and UBSan, and clang's warnings for every source
 #   sim         700 fresh simulator seeds, and at least 200 on its other builds and profiles
 #   planted     every planted bug; with --all, those in changed files and a fifth of the others
@@ -26,7 +29,11 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-all_stages=(short slow sanitized sim planted chaos fuzz)
+# shellcheck source=/dev/null
+. tools/build_steps.sh
+
+engine_stages=(first short slow sanitized sim planted chaos fuzz)
+all_stages=("${engine_stages[@]}" suites)
 
 usage_error() {
   echo "test.sh: $1; see tools/test.sh --help" >&2
@@ -35,9 +42,9 @@ usage_error() {
 
 mode=${1:-} since=()
 case $mode in
-  '' | --quick) stages=(short) ;;
-  --changed) stages=(short) since=(--since HEAD) ;;
-  --no-gates) stages=(short slow sanitized) ;;
+  '' | --quick) stages=(first) ;;
+  --changed) stages=(first short) since=(--since HEAD) ;;
+  --no-gates) stages=(first short slow suites sanitized) ;;
   --all | --release) stages=("${all_stages[@]}") ;;
   --stage) stages=("${@:2}") ;;
   -h | --help) sed -n '3,/^set /s/^# \?//p' "$0"; exit 0 ;;
@@ -46,6 +53,12 @@ esac
 if [[ $mode =~ ^--(changed|all)$ && ${2:-} = --since ]]; then
   [ $# -eq 3 ] || usage_error "--since needs one commit"
   since=(--since "$3")
+elif [[ $mode = --release && $# -eq 2 ]]; then
+  case $2 in
+    engine) stages=("${engine_stages[@]}") ;;
+    suites) stages=(suites) ;;
+    *) usage_error "--release takes engine or suites, not '$2'" ;;
+  esac
 else
   [ $# -le 1 ] || [ "$mode" = --stage ] || usage_error "one option at most"
 fi
@@ -61,27 +74,23 @@ for stage in "${stages[@]}"; do
 done
 
 export LEAT_TEST_PATIENCE=4 # multiplies every timeout, for slow machines
-export CCACHE_NOHASHDIR=1   # share compiled objects with clones in other folders
 export ASAN_OPTIONS=detect_leaks=0:detect_stack_use_after_return=0 UBSAN_OPTIONS=halt_on_error=1
 build_root=$(realpath -m "${LEAT_BUILD_ROOT:-build-test}")
 export XDG_STATE_HOME=$build_root/state # tests must not find the developer's own `leat cluster`
+unset LEAT_SOCKET
 began=$(date +%s.%N)
-lto=true # the short run alone links without it, which saves a minute
-if [ "${stages[*]}" = short ]; then lto=false; fi
+is_short=false lto=true # the short stages alone link without it, which saves a minute
+if [[ ${stages[*]} =~ ^(first|short|\ )+$ ]]; then is_short=true lto=false; fi
 if [ "$mode" = --release ]; then export CI=true; fi
 
 wanted() { [[ " ${stages[*]} " == *" $1 "* ]]; }
-progress() { echo "[$SECONDS s] $1"; }
+say() { echo "[$SECONDS s] $1"; }
 
 # configure BUILD [MESON_OPTION...]
 configure() {
   local folder=$build_root/$1
   shift
-  if [ -f "$folder/build.ninja" ]; then
-    ninja -C "$folder" build.ninja && meson configure "$folder" -Dtests=true "$@" && ninja -C "$folder" build.ninja
-  else
-    meson setup "$folder" -Dtests=true "$@"
-  fi >"$folder.setup.log" 2>&1 && return
+  configure_build . "$folder" "$folder.setup.log" -Dtests=true -Dwerror=true "$@" && return
   tail -20 "$folder.setup.log" >&2
   echo "test.sh: configuring failed, see $folder.setup.log" >&2
   exit 1
@@ -90,9 +99,9 @@ configure() {
 # build BUILD [TARGET...]
 build() {
   local folder=$build_root/$1
-  progress "building: $1"
+  say "building: $1"
   shift
-  ninja -C "$folder" "$@" >"$folder.build.log" 2>&1 && return
+  compile "$folder" "$folder.build.log" "$@" && return
   grep -E -i -A5 'error|FAILED|warning' "$folder.build.log" | head -40 >&2 || true
   echo "test.sh: building failed, see $folder.build.log" >&2
   exit 1
@@ -100,36 +109,44 @@ build() {
 
 build_all() {
   local targets
-  configure plain -Doptimization=2 -Ddebug=false -Dlto=$lto
+  configure plain -Dlto=$lto
   if wanted chaos && ! grep -q faultdisk "$build_root/plain/build.ninja"; then
     meson setup --reconfigure "$build_root/plain" >"$build_root/plain.setup.log" # libfuse is new
   fi
   targets=()
-  if [ "${stages[*]}" = short ]; then mapfile -t targets < <(tools/test_plan.py "$build_root/plain" short); fi
+  if $is_short; then
+    mapfile -t targets < <(for stage in "${stages[@]}"; do tools/test_plan.py "$build_root/plain" "$stage"; done)
+  fi
   build plain "${targets[@]}"
   if wanted sanitized; then
-    CC='ccache clang' configure sanitized -Ddebug=false -Doptimization=1 -Ddassert=true \
+    CC='ccache clang' configure sanitized -Doptimization=1 -Ddassert=true \
       -Db_sanitize=address,undefined -Db_lundef=false -Dc_args='-gline-tables-only -fno-sanitize-recover=all'
     mapfile -t targets < <(tools/test_plan.py "$build_root/sanitized" sanitized)
     build sanitized "${targets[@]}" bench/page.c tests/sim/commit.h
     tools/test_plan.py "$build_root/sanitized" warnings
   fi
   if wanted sim; then
-    configure dassert -Doptimization=2 -Ddebug=false -Ddassert=true
+    configure dassert -Ddassert=true
     build dassert tests/sim/leat-sim
   fi
   if wanted fuzz; then
-    progress "building: fuzz"
+    say "building: fuzz"
     tests/fuzz/run --build-only --jobs "$(nproc)" --build "$build_root/fuzz"
   fi
 }
 
-if [ "${stages[*]}" = short ]; then tools/deps.sh --tests; else tools/deps.sh --all-tests; fi
-toolchains=(go java java17 rust mysql)
-[ "${stages[*]}" = short ] || toolchains+=(java21 java25)
+if [ "${stages[*]}" = first ]; then
+  packages=--first-tests toolchains=()
+elif $is_short; then
+  packages=--tests toolchains=(go java java17 rust mysql)
+else
+  packages=--all-tests toolchains=(go java java17 rust mysql java21 java25)
+fi
+tools/deps.sh $packages
 for language in "${toolchains[@]}"; do tools/toolchain.sh "$language" >/dev/null || [ $? -eq 77 ]; done
 mkdir -p "$build_root"
+trap 'jobs -p | xargs -r kill' EXIT
 TIMEFORMAT='CPU: %0U s and %0S s in the kernel, building'
 time build_all
-progress "testing: ${stages[*]}"
+say "testing: ${stages[*]}"
 exec tools/test_ramdisk.sh tools/test_run.py "$build_root" "${stages[@]}" --mode="$mode" --built="$began" "${since[@]}"

@@ -2,6 +2,7 @@
 """The jobs of each stage of tools/test.sh: meson's tests, and the gates of gates.py."""
 import json
 import os
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from enum import IntEnum
 from fnmatch import fnmatchcase
@@ -26,6 +27,13 @@ GATES = {
     "fuzz": ("fuzz", f"--seconds 10 --jobs {CORES}"),
 }
 COMPUTING = "sim *", "explorer*", "replication_*", "unit_*", "fuzz *", "lint*", "style", "layers", "bench budget"
+# The short tests that make up the stage "first". They need no privileges, and only `tools/deps.sh --first-tests`.
+FIRST = ("first run", "unit_*", "replication_*", "storage_*", "node-*", "client *", "dataplane-wire", "dataplane-net",
+         "dataplane-doorbell", "sim seeds", "sim transactions", "sim is deterministic")
+# The slow tests that make up the stage "suites".
+SUITES = ("apps kafka*", "apps kv*", "apps sql*", "bindings *", "service in *", "service exchange", "deploy*", "pci-guest*",
+          "bench compare", "bench paired", "lint*")
+SHORT_STAGES = "first", "short"
 # LEAT_TEST_LIGHT of the short tests (tests/system/cluster.py). The others have "small udp".
 LIGHT = {f"system {name}": "small" for name in ("append", "bad_input", "bank", "block", "encryption",
                                                 "environment", "failure", "namespaces", "network", "packets", "udp")}
@@ -53,6 +61,13 @@ class Job:
     timeout: float = 0  # none
     is_tap: bool = False
     is_gate: bool = False
+    programs: list[Path] = field(default_factory=list)  # what meson builds for it
+    seed: int | None = None  # used by the jobs that want a fresh one
+    is_replay: bool = False  # of a seed that has failed
+
+    @property
+    def title(self) -> str:
+        return f"{self.name}, failed seed {self.seed}" if self.is_replay else self.name
 
 
 def read(build: Path, name: str) -> Any:
@@ -63,12 +78,25 @@ def suites_of(test: dict[str, Any]) -> set[str]:
     return {suite.split(":")[-1] for suite in test["suite"]}
 
 
+def matches(name: str, patterns: Iterable[str]) -> bool:
+    return any(fnmatchcase(name, pattern) for pattern in patterns)
+
+
+def stage_of(test: dict[str, Any]) -> str:
+    """In the plain build. Only the soak runs "long"."""
+    if "slow" in suites_of(test):
+        return "suites" if matches(test["name"], SUITES) else "slow"
+    if "long" in suites_of(test):
+        return "long"
+    return "first" if matches(test["name"], FIRST) else "short"
+
+
 def tests_of(build: Path, stage: str) -> list[dict[str, Any]]:
-    def belongs(suites: set[str]) -> bool:
-        return {"short": not suites & {"slow", "long"}, "slow": "slow" in suites,
-                "sanitized": "nodes" in suites or not suites & {"unsanitized", "long"}}[stage]
-    return sorted((test for test in read(build, "tests") if belongs(suites_of(test))),
-                  key=lambda test: -int(test["priority"]))
+    def belongs(test: dict[str, Any]) -> bool:
+        if stage == "sanitized":
+            return "nodes" in suites_of(test) or not suites_of(test) & {"unsanitized", "long"}
+        return stage_of(test) == stage
+    return sorted(filter(belongs, read(build, "tests")), key=lambda test: -int(test["priority"]))
 
 
 def kind_of(test: dict[str, Any]) -> Kind:
@@ -76,16 +104,25 @@ def kind_of(test: dict[str, Any]) -> Kind:
         return Kind.QUIET
     if not test["is_parallel"]:
         return Kind.ALONE
-    return Kind.COMPUTES if any(fnmatchcase(test["name"], pattern) for pattern in COMPUTING) else Kind.BESIDE
+    return Kind.COMPUTES if matches(test["name"], COMPUTING) else Kind.BESIDE
 
 
-def jobs_of(stage: str, builds: Path) -> list[Job]:
-    if stage in ("short", "slow", "sanitized"):
-        build = builds / ("sanitized" if stage == "sanitized" else "plain")
-        common = {"LEAT_BUILD": str(builds / "plain"), "MALLOC_PERTURB_": "165"}
-        return [Job(stage, test["name"], kind_of(test), build, test["cmd"], common | test["env"] |
-                    {"LEAT_TEST_LIGHT": LIGHT.get(test["name"], "small udp") if stage == "short" else ""},
-                    test["workdir"], test["timeout"], test["protocol"] == "tap") for test in tests_of(build, stage)]
+def meson_jobs(stage: str, builds: Path, is_light: bool) -> list[Job]:
+    build = builds / ("sanitized" if stage == "sanitized" else "plain")
+    tests = tests_of(build, stage)
+    targets = read(build, "targets") if any(test["depends"] for test in tests) else []
+    files = {target["id"]: Path(target["filename"][0]) for target in targets}
+    common = {"LEAT_BUILD": str(builds / "plain"), "MALLOC_PERTURB_": "165"}
+    return [Job(stage, test["name"], kind_of(test), build, test["cmd"],
+                common | test["env"] | {"LEAT_TEST_LIGHT": LIGHT.get(test["name"], "small udp") if is_light else ""},
+                test["workdir"], test["timeout"], test["protocol"] == "tap",
+                programs=sorted(files[target] for target in test["depends"])) for test in tests]
+
+
+def jobs_of(stage: str, builds: Path, is_release: bool = False) -> list[Job]:
+    """For a release, the short tests too run over DPDK and with full-sized logs."""
+    if stage in (*SHORT_STAGES, "slow", "suites", "sanitized"):
+        return meson_jobs(stage, builds, stage in SHORT_STAGES and not is_release)
     kind = {"chaos": Kind.ALONE, "fuzz": Kind.QUIET}.get(stage, Kind.BACKGROUND)
     return [Job(stage, name, kind, builds / folder, [str(ROOT / "tools/gates.py"), stage, "--build",
                                                      str(builds / folder), "--jobs=1", *options.split()], is_gate=True)

@@ -3,7 +3,8 @@
 """What tools/test.sh wants to know of a build.
 
   test_plan.py BUILD short          the default targets, without those that only other stages need
-  test_plan.py BUILD sanitized      the targets that the tests under sanitizers need
+  test_plan.py BUILD first          the targets that this stage needs
+  test_plan.py BUILD sanitized      likewise
   test_plan.py BUILD warnings       has the compiler read each source that was not built; exit status 1: it objects
 """
 import concurrent.futures
@@ -39,6 +40,6 @@ def warnings(build):
 
 
 if __name__ == "__main__":
-    if sys.argv[2:] in (["short"], ["sanitized"]):
+    if sys.argv[2:] in (["first"], ["short"], ["sanitized"]):
         sys.exit(targets(Path(sys.argv[1]), sys.argv[2]))
     sys.exit(warnings(Path(sys.argv[1])) if sys.argv[2:] == ["warnings"] else __doc__)

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Records the result of each job that passed, by a hash of its inputs, in $XDG_CACHE_HOME/leat/results.
 
-The inputs are the job's command and settings, the build's options, the system, and the files that test_select.py names.
+The inputs are the job's command, settings and seed, the programs that meson built for it, the build's options, the
+system and its packages, and every file of the source that the job could read.
 Clones share the records. The folder may be deleted at any time.
 """
 import contextlib
@@ -14,13 +15,13 @@ import re
 from pathlib import Path
 from typing import Any
 
-import test_select
 from changes import GitError, git
+from failed_seeds import FailedSeeds
 from lint_cache import cache_folder
 from test_jobs import Job, read
 
 Result = dict[str, Any]
-GATE = "tools/gates.py"
+PACKAGES = Path("/var/lib/dpkg/status")
 SETTINGS = re.compile(r"LEAT_(?!BUILD_ROOT|TEST_PATIENCE|TEST_RAMDISK)")  # variables that change what a test does
 
 
@@ -31,6 +32,15 @@ def hashed(value: object) -> str:
 @functools.cache
 def options_of(build: Path) -> str:
     return hashed(sorted((option["name"], str(option["value"])) for option in read(build, "buildoptions")))
+
+
+@functools.cache
+def hashed_file(path: Path, _changed_ns: int) -> str:
+    return hashed(path.read_bytes())
+
+
+def content_of(path: Path) -> str:
+    return hashed_file(path, path.stat().st_ctime_ns) if path.exists() else ""
 
 
 @functools.cache
@@ -51,30 +61,33 @@ class Results:
         self.modules = {path: Path(path).stem for path in self.files if re.fullmatch(r"tests/.*\.py", path)}
 
     def inputs_of(self, job: Job) -> list[str]:
-        """A test_*.py file in a folder of inputs counts only if the job runs or imports it."""
-        inputs = (*test_select.STAGE_INPUTS[job.stage], GATE) if job.is_gate else test_select.inputs_of(job.name)
-        if inputs is None:
-            return list(self.files)
+        """Every file counts unless the job's command shows that it cannot matter."""
+        named = {os.path.normpath(job.build / word).removeprefix(f"{self.root}/") for word in job.command}
+        if Path(job.command[0]) in job.programs:  # a compiled test: source code reaches it only through its programs
+            return [path for path in self.files if path in named or not path.endswith((".c", ".h", ".py"))]
         used: set[str] = set()
-        found = {os.path.normpath(word).removeprefix(f"{self.root}/") for word in job.command} & set(self.modules)
+        found = named & set(self.modules) if job.programs else set()  # a script without programs checks the source
         while found:
             used |= found
             names = set().union(*(modules_named_in(self.root / path) for path in found))
             found = {path for path, name in self.modules.items() if name in names} - used
-        return [path for path in self.files if path in used or (
-            test_select.is_input(path, inputs) and not (used and self.modules.get(path, "").startswith("test_") and
-                                                        path.startswith(test_select.SCRIPT_FOLDERS)))]
+        # A script can build and run any part of the product, but only the other test scripts that it names.
+        return [path for path in self.files if not used or path in used or not self.modules.get(path, "").startswith("test_")]
 
     def entry_of(self, job: Job, inputs: list[str]) -> Path:
         settings = {name: os.environ[name] for name in sorted(filter(SETTINGS.match, os.environ))}
         call = json.dumps([job.stage, job.name, job.command, settings | job.environment])
         return self.folder / hashed([call.replace(str(job.build.parent), "").replace(str(self.root), ""),
                                      options_of(job.build), os.geteuid(), platform.platform(),
+                                     [content_of(path) for path in (PACKAGES, *job.programs)],
                                      [(path, self.files[path]) for path in inputs]])
 
     def find(self, job: Job) -> Result | None:
+        if FailedSeeds(job.build, job.name).exist_in_any_variant():
+            return None
         with contextlib.suppress(OSError, ValueError):
-            return dict(json.loads(self.entry_of(job, self.inputs_of(job)).read_bytes()), recorded=True)
+            result = dict(json.loads(self.entry_of(job, self.inputs_of(job)).read_bytes()), recorded=True)
+            return result if result.get("seed", job.seed) == job.seed else None
         return None
 
     def store(self, job: Job, result: Result, passed: bool) -> None:

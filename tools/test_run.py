@@ -11,18 +11,27 @@ import signal
 import subprocess
 import sys
 import time
+import zlib
 from collections.abc import Callable
-from fnmatch import fnmatchcase
+from dataclasses import replace
 from pathlib import Path
 
 import test_select
-from changes import changed_files, last_release
-from test_jobs import CORES, ROOT, Job, Kind, jobs_of
+from changes import GitError, changed_files, git, last_release
+from failed_seeds import FailedSeeds
+from test_jobs import CORES, ROOT, SHORT_STAGES, Job, Kind, jobs_of, matches, tests_of
 from test_results import Result, Results
 from test_summary import Sum, report
 
 ON_DISK = "deploy", "system storage, slow", "operations, every action"  # like the jobs that run alone
 END_SECONDS = 60  # for a job that was told to end, to undo what it began
+
+
+def takes_seed_option(job: Job) -> bool:
+    """Other jobs that want a fresh seed call fresh_seed() of tests/tap.py."""
+    if job.is_gate:
+        return job.stage != "planted"
+    return Path(job.command[0]).name.startswith("leat-sim") and "--seed" not in job.command
 
 
 class Process:
@@ -32,12 +41,16 @@ class Process:
         self.deadline = self.began + job.timeout * patience if job.timeout > 0 else float("inf")
         folder = job.build.parent / "results" / job.stage
         folder.mkdir(parents=True, exist_ok=True)
-        self.paths = {kind: folder / f"{job.name.replace('/', ' ')}.{kind}" for kind in ("stdout", "stderr", "json")}
+        self.paths = {kind: folder / f"{job.title.replace('/', ' ')}.{kind}" for kind in ("stdout", "stderr", "json")}
         self.paths["json"].unlink(missing_ok=True)
         command = [*(["chrt", "--idle", "0"] if job.kind == Kind.BACKGROUND else ["env"]), *job.command,
                    *(["--name", job.name, "--out", str(self.paths["json"])] if job.is_gate else [])]
+        if job.seed is not None and takes_seed_option(job):
+            command += ["--seed", str(job.seed)]
         ramdisk = job.kind == Kind.BESIDE and not job.name.startswith(ON_DISK) and os.environ.get("LEAT_TEST_RAMDISK")
         environment = ({"LEAT_TEST_DIR": ramdisk} if ramdisk else {}) | os.environ | job.environment
+        if job.seed is not None:
+            environment["LEAT_FRESH_SEED"] = str(job.seed)
         with self.paths["stdout"].open("wb") as out, self.paths["stderr"].open("wb") as errors:
             self.child = subprocess.Popen(command, env=environment, cwd=job.folder or job.build,
                                           stdin=subprocess.DEVNULL, stdout=out, stderr=errors, process_group=0)
@@ -55,13 +68,16 @@ class Process:
         _, status, usage = os.wait4(self.child.pid, 0)
         os.close(self.exited)
         self.child.returncode = code = os.waitstatus_to_exitcode(status)
-        result: Result = {"stage": self.job.stage, "name": self.job.name, "duration": time.monotonic() - self.began,
+        result: Result = {"stage": self.job.stage, "name": self.job.title, "duration": time.monotonic() - self.began,
                           "cpu": usage.ru_utime + usage.ru_stime, "is_tap": self.job.is_tap,
                           "result": "TIMEOUT" if self.was_ended else {0: "OK", 77: "SKIP"}.get(code, "FAIL")}
+        output = {kind: self.paths[kind].read_text("utf-8", "replace") for kind in ("stdout", "stderr")}
+        if takes_seed_option(self.job) or f"LEAT_FRESH_SEED={self.job.seed}" in output["stderr"]:
+            result["seed"] = self.job.seed
         if code in (0, 1):
             with contextlib.suppress(OSError, ValueError):
                 return result | dict(json.loads(self.paths["json"].read_bytes()))
-        return result | {kind: self.paths[kind].read_text("utf-8", "replace") for kind in ("stdout", "stderr")}
+        return result | output
 
 
 def next_job(waiting: list[Job], running: list[Kind]) -> Job | None:
@@ -72,7 +88,7 @@ def next_job(waiting: list[Job], running: list[Kind]) -> Job | None:
     nodes = next((job for job in waiting if job.kind in (Kind.ALONE, Kind.BESIDE)), None)
     if Kind.BACKGROUND in first and running.count(Kind.BACKGROUND) < CORES:
         return first[Kind.BACKGROUND]
-    slots = CORES + (4 if nodes and nodes.stage == "short" else 2)  # short tests mostly wait for their nodes
+    slots = CORES + (4 if nodes and nodes.stage in SHORT_STAGES else 2)  # short tests mostly wait for their nodes
     if nodes and Kind.ALONE not in running and running.count(Kind.BESIDE) < (slots if nodes.kind == Kind.BESIDE else 1):
         return nodes
     if Kind.COMPUTES in first and running.count(Kind.COMPUTES) < (1 if nodes or Kind.ALONE in running else CORES):
@@ -103,7 +119,7 @@ def run(waiting: list[Job], take: Callable[[Job, Result], None]) -> None:
 
 def chosen(jobs: list[Job], given: argparse.Namespace) -> list[Job]:
     if given.only:
-        return [job for job in jobs if any(fnmatchcase(job.name, pattern) for pattern in given.only)]
+        return [job for job in jobs if matches(job.name, given.only)]
     if given.mode not in ("--changed", "--all"):
         return jobs
     since = given.since or last_release(ROOT)
@@ -115,7 +131,31 @@ def chosen(jobs: list[Job], given: argparse.Namespace) -> list[Job]:
         if job.stage == "planted":
             job.name, job.command = "planted-part", [*job.command, "--part", "--since", since]
     left_out = test_select.left_out(changed, tests)
-    return [job for job in jobs if job.stage == "short" or job.name not in left_out]
+    return [job for job in jobs if job.stage in SHORT_STAGES or job.name not in left_out]
+
+
+def seeded(jobs: list[Job], is_release: bool) -> list[Job]:
+    """Gives each job its seed, and adds a job for each seed that has failed. The simulator's gates replay their own."""
+    source = os.urandom(8).hex()
+    if is_release:
+        try:
+            source = git("rev-parse", "HEAD", root=ROOT)
+        except GitError:  # an archive of the source
+            source = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
+    replays = []
+    for job in jobs:
+        job.seed = zlib.crc32(f"{source} {job.stage} {job.name}".encode())
+        replays += [replace(job, seed=seed, is_replay=True) for seed in FailedSeeds(job.build, job.name).stored()
+                    if seed != job.seed]
+    return replays + jobs
+
+
+def not_run(build: Path) -> str:
+    """What the stage "first" leaves out."""
+    short, slow = len(tests_of(build, "short")), len(tests_of(build, "slow") + tests_of(build, "suites"))
+    return (f"left out: {short} jobs for the other features and faults, the bindings, older releases and the linters; "
+            f"run .ci/run as root\nleft out: {slow} slow jobs, sanitizers, fresh seeds, planted bugs, chaos and fuzzing; "
+            "see tools/test.sh --help")
 
 
 def main() -> int:
@@ -129,26 +169,32 @@ def main() -> int:
     given = parser.parse_args()
     for number in signal.SIGINT, signal.SIGTERM:
         signal.signal(number, lambda received, _: sys.exit(128 + received))
-    every = [job for stage in given.stages for job in jobs_of(stage, given.builds)]
+    is_release = given.mode == "--release"
+    every = [job for stage in given.stages for job in jobs_of(stage, given.builds, is_release)]
     jobs, results, total = chosen(every, given), Results(ROOT, given.built), Sum()
     partial = {job.stage for job in every if job not in jobs}  # a floor is for a whole stage
     must = [job.name if job.is_gate else job.stage for job in jobs if job.is_gate or job.stage not in partial]
+    left_out, jobs = len(every) - len(jobs), seeded(jobs, is_release)
 
     def take(job: Job, result: Result) -> None:
         verdict = total.take(result)
-        print(f"{len(total.results)}/{len(jobs)} {verdict} {job.stage}: {job.name}: {result['duration']:.0f} s, "
+        print(f"{len(total.results)}/{len(jobs)} {verdict} {job.stage}: {job.title}: {result['duration']:.0f} s, "
               f"{result['cpu']:.1f} s of CPU", flush=True)
         results.store(job, result, verdict == "ok")
+        if "seed" in result and job.stage != "sim" and verdict != "skipped":
+            FailedSeeds(job.build, job.name).update(result["seed"], verdict == "ok")
 
     waiting = []
     for job in jobs:
-        if given.mode == "--release" and (result := results.find(job)):
+        if is_release and (result := results.find(job)):
             total.take(result)
         else:
             waiting.append(job)
-    print(f"{len(waiting)} jobs to run, {len(total.results)} recorded, {len(every) - len(jobs)} left out", flush=True)
-    run(sorted(waiting, key=lambda job: (job.stage != "short", job.kind, -results.last_duration(job))), take)
-    return int(report(total, ROOT / "tests/expected-skips.txt", ROOT / "tests/expected-counts.txt", must))
+    print(f"{len(waiting)} jobs to run, {len(total.results)} recorded, {left_out} left out", flush=True)
+    run(sorted(waiting, key=lambda job: (not FailedSeeds(job.build, job.name).stored(), job.stage not in SHORT_STAGES,
+                                         job.kind, not job.is_replay, -results.last_duration(job))), take)
+    note = not_run(given.builds / "plain") if given.stages == ["first"] else ""
+    return int(report(total, ROOT / "tests/expected-skips.txt", ROOT / "tests/expected-counts.txt", must, note))
 
 
 if __name__ == "__main__":

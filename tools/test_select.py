@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Says which files each test and stage depends on. As a program, it prints the stages whose inputs changed."""
+"""Estimates which tests and stages a change affects, for --changed and --all. A release run does not rely on it.
+As a program, it prints the stages whose inputs changed."""
 import argparse
 import json
 import os
@@ -79,13 +80,13 @@ NODES = (*ENGINE, "apps/keeper/", "tools/cli/", "tools/daemon/", "tools/launch/"
 GATEWAYS = (*NODES, "apps/gateway/", "apps/service/", "apps/meson.build", "examples/", "tests/apps/*.*")
 SQL = (*GATEWAYS, "apps/sql/", "tests/apps/sql/")
 KV = (*GATEWAYS, "apps/kv/", "tests/apps/kv_clients/")
-SCRIPT_FOLDERS = "tests/system/", "tests/apps/", "tests/chaos/", "tests/compat/", "tests/bench/", "tests/operations/"
 # What a test depends on, by the first pattern that matches its name. Any other test depends on every file.
 TEST_INPUTS = {
     "explorer*": ("tests/explorer/",),
     "* on Kafka": ("tests/apps/kafka/",),
     "pci-guest*": ("dataplane/", "tools/daemon/", "tools/cli/doctor/", "tests/pci/", "tests/dataplane/",
                    "docs/leat.rack.yaml"),
+    "deploy, from *": (*NODES, "apps/", "deploy/", "debian/", "docs/deployment.md", "tests/deploy/", "tools/package.sh"),
     "deploy*": ("deploy/", "debian/", "docs/deployment.md", "tests/deploy/", "tools/package.sh", "tools/daemon/"),
     "bench budget": (*ENGINE, "bench/", "tests/bench/"),
     "bench rack": (*ENGINE, "bench/", "tests/bench/"),
@@ -156,7 +157,7 @@ def inputs_of(test: str) -> tuple[str, ...] | None:
 
 
 def affected_stages(changed: list[str]) -> list[str]:
-    return ["short", "slow", *(stage for stage, inputs in STAGE_INPUTS.items() if touches(changed, inputs))]
+    return ["first", "short", "slow", "suites", *(stage for stage, inputs in STAGE_INPUTS.items() if touches(changed, inputs))]
 
 
 def left_out(changed: list[str], tests: Tests) -> list[str]:

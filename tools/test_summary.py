@@ -6,7 +6,8 @@ A test without TAP output counts as one. A test that printed no result, printed 
 ended by a signal or a timeout, or exited with an error counts as failed even if every line it did print
 is good. Each stage or gate in `must` must have run at least as much as the list of counts says.
 Whoever is not root lacks what says "needs root". A system other than Debian 12 lacks what says
-"needs Debian 12". "needs a toolchain" is excused unless $CI is set. Nothing else is excused.
+"needs Debian 12". "needs a toolchain" and "needs io_uring" are excused unless $CI is set.
+Nothing else is excused.
 """
 import os
 import platform
@@ -16,7 +17,7 @@ RESULT = re.compile(r"^(not )?ok\b\s*\d*\s*-?\s*(.*?)\s*(?:#\s*(skip|todo)\b\s*(
 PLAN = re.compile(r"^1\.\.(\d+)")
 SLOWEST_SHOWN = 10
 NEEDS_ROOT = "needs root"
-NEEDS_TOOLCHAIN = "needs a toolchain"
+NEEDS_OUTSIDE_CI = "needs a toolchain", "needs io_uring"
 NEEDS_DEBIAN_12 = "needs Debian 12"
 
 
@@ -131,7 +132,7 @@ def compare_skips(total, expected, is_root):
             lacking[where] = lacking.get(where, 0) + 1
         elif reason.startswith(NEEDS_DEBIAN_12) and not is_debian_12():
             continue
-        elif reason.startswith(NEEDS_TOOLCHAIN) and not os.environ.get("CI"):
+        elif reason.startswith(NEEDS_OUTSIDE_CI) and not os.environ.get("CI"):
             continue
         elif expected.get(name, True):
             total.failed.append(f"skipped without being expected: {name}")
@@ -164,7 +165,7 @@ def print_times(results):
         print("slowest: {cpu:.0f} s of CPU in {duration:.0f} s, {stage}: {name}".format(**result))
 
 
-def report(total, skips_path, counts_path, must):
+def report(total, skips_path, counts_path, must, note=""):
     """Returns the exit status."""
     print_times(total.results)
     for where, lines in total.words:
@@ -173,6 +174,8 @@ def report(total, skips_path, counts_path, must):
         print(f"skipped: {name}: {reason}")
     lacking = compare_skips(total, read_skips(skips_path), os.geteuid() == 0)
     compare_counts(total, read_counts(counts_path), must, lacking)
+    if note:
+        print(note)
     for name in total.failed:
         print(f"failed: {name}")
     print(f"{total.passed} passed, {len(total.failed)} failed, {len(total.skips)} skipped")

@@ -219,6 +219,17 @@ def sim_sees_a_failed_seed(folder):
           failure["again"].endswith("--seed 2 --trace"), str(failure))
 
 
+def sim_tries_a_failed_seed_first(folder):
+    def seeds_run(first, bad):
+        row = SEED.format(seed="%s", failed="%s", invariant="C2")
+        program(folder, "tests/sim/leat-sim", f"""[ $2 = {bad} ] && failed=true || failed=false
+printf '{row}\\n' $2 $failed; ! $failed""")
+        done = quietly(gates.sim, "sim", folder, 1, first)
+        return done["passed"], [failure["name"] for failure in done["failed"]]
+    check(seeds_run(2, bad=2) == seeds_run(50, bad=2) == (0, ["seed 2: C2"]), "the failure is forgotten")
+    check([seeds_run(50, bad=0), seeds_run(50, bad=0)] == [(2, []), (1, [])], "a fixed seed runs once more")
+
+
 def sim_sees_a_crash(folder):
     program(folder, "tests/sim/leat-sim", "echo it broke >&2\nexit 3\n")
     done = quietly(gates.sim, "sim", folder, 9, 1)
@@ -499,7 +510,8 @@ def main():
              summary_excuses_what_needs_debian_12, summary_excuses_a_toolchain_outside_ci, summary_says_why_at_the_end,
              turns_that_were_cut_short_make_no_whole_one,
              sim_counts, sim_misses_a_row, sim_misses_encryption, sim_misses_tiering,
-             sim_sees_a_failed_seed, sim_sees_a_crash, sim_keeps_what_became_smaller,
+             sim_sees_a_failed_seed,
+         sim_tries_a_failed_seed_first, sim_sees_a_crash, sim_keeps_what_became_smaller,
              nothing_to_run_is_refused, planted_counts, chaos_counts, fuzz_counts,
              a_soak_reports_every_part, a_soak_adds_up_turns, a_soak_shows_a_failure,
              a_soak_fails_when_too_little_ran, a_soak_goes_on_after_a_part_that_cannot_run,

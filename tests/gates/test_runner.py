@@ -1,9 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """How tools/test_run.py schedules and judges jobs, and when a recorded result counts (TAP)."""
+import json
 import os
+import subprocess
 import sys
 import time
+from dataclasses import replace
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -45,15 +48,22 @@ def a_record_follows_its_inputs(folder):
         return Results(root, time.time() + 1)
     write("../plain/meson-info/intro-buildoptions.json", "[]")
     changes.git("init", root=root)
-    job = Job("slow", "system a", Kind.BESIDE, Path(folder, "plain"), [f"{root}/tests/system/test_a.py"])
+    job = Job("slow", "system a", Kind.BESIDE, Path(folder, "plain"), [f"{root}/tests/system/test_a.py"],
+              programs=[Path(folder, "plain/program")])
     results, result = write("tests/system/test_a.py", "import test_b"), {"duration": 1}
     for path, is_input in (("node/node.c", True), ("tests/system/test_b.py", True), ("tests/system/cluster.py", True),
-                           ("tools/meson.build", True), ("tools/deps.sh", True), ("tools/gates.py", False),
-                           ("tests/system/test_c.py", False), ("apps/sql/main.c", False), ("README.md", False)):
+                           ("tools/meson.build", True), ("tools/deps.sh", True), ("../plain/program", True),
+                           ("tests/system/test_c.py", False), ("new/main.c", True), ("README.md", True)):
         results.store(job, result, True)
         results = write(path, "new")
         assert (results.find(job) is None) == is_input, path
-    assert "tools/gates.py" in results.inputs_of(Job("sim", "", Kind.BACKGROUND, job.build, [], is_gate=True))
+    assert "tools/deps.sh" in results.inputs_of(Job("sim", "", Kind.BACKGROUND, job.build, ["gate"], is_gate=True))
+    assert "tests/system/test_c.py" in results.inputs_of(replace(job, programs=[])), "a linter reads every file"
+    compiled = set(results.inputs_of(replace(job, command=[str(job.programs[0]), "../source/new/main.c"])))
+    assert {"README.md", "new/main.c"} <= compiled and "node/node.c" not in compiled, compiled
+    results.store(job, result | {"seed": 7}, True)
+    assert results.find(replace(job, seed=7)) and not results.find(replace(job, seed=8)), "another seed counts"
+    results.store(job, result, True)
     os.environ["LEAT_SEEDS"] = "1"
     assert not results.find(job), "a run with other settings counts"
     del os.environ["LEAT_SEEDS"]
@@ -63,5 +73,37 @@ def a_record_follows_its_inputs(folder):
     assert not results.find(job), "a file was newer than the build"
 
 
+def runner_of(folder):
+    """For a job that notes its seed, and fails if a file has that name. A run returns its exit code and its seeds."""
+    script = ("import os, tap; seed = tap.fresh_seed(); print(seed, file=open('seeds', 'a'));"
+              "exit(os.path.exists('all') or os.path.exists(str(seed)))")
+    row = {"cmd": [sys.executable, "-c", script], "workdir": folder, "env": {"PYTHONPATH": str(ROOT / "tests")},
+           "timeout": 60, "suite": ["slow"], "priority": 0, "is_parallel": False, "protocol": "exitcode", "depends": []}
+    (info := Path(folder, "plain/meson-info")).mkdir(parents=True)
+    (info / "intro-buildoptions.json").write_text("[]")
+    (info / "intro-tests.json").write_text(json.dumps([row | {"name": name} for name in ("random", "other")]))
+
+    def run(*options):
+        Path(folder, "seeds").write_text("")
+        done = subprocess.run([test_run.__file__, folder, "slow", *options, "--only", "random"], capture_output=True,
+                              env=os.environ | {"XDG_CACHE_HOME": folder}, check=False)
+        return done.returncode, Path(folder, "seeds").read_text().split()
+    return run
+
+
+def a_failed_seed_is_tried_first_until_it_passes(folder):
+    run = runner_of(folder)
+    Path(folder, "all").touch()
+    _, (bad,) = run()
+    Path(folder, "all").rename(Path(folder, bad))
+    code, (first, fresh) = run()
+    assert code == 1 and first == bad != fresh
+    Path(folder, bad).unlink()
+    code, (first, derived) = run("--mode=--release")
+    assert code == 0 and first == bad
+    assert run("--mode=--release") == (0, [derived]), "a release has the same seed each time"
+
+
 if __name__ == "__main__":
-    sys.exit(tap.run_tests([kinds_exclude_each_other, every_bad_end_fails, a_record_follows_its_inputs]))
+    sys.exit(tap.run_tests([kinds_exclude_each_other, every_bad_end_fails, a_record_follows_its_inputs,
+                            a_failed_seed_is_tried_first_until_it_passes]))

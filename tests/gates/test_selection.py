@@ -13,6 +13,7 @@ import tap  # noqa: E402
 import test_select as selection  # noqa: E402
 
 TESTS = selection.read_tests(Path(sys.argv[1]).resolve())
+ALWAYS = ["first", "short", "slow", "suites"]
 
 
 def chosen(*changed: str) -> set[str]:
@@ -44,9 +45,9 @@ def an_unknown_file_selects_every_test(_folder: str) -> None:
 
 
 def stages_follow_their_inputs(_folder: str) -> None:
-    every = ["short", "slow", *selection.STAGE_INPUTS]
-    assert selection.affected_stages(["docs/guide.md", "tests/sim/README.md"]) == ["short", "slow"]
-    assert selection.affected_stages(["apps/kv/commands/keys.c"]) == ["short", "slow", "sanitized", "fuzz"]
+    every = [*ALWAYS, *selection.STAGE_INPUTS]
+    assert selection.affected_stages(["docs/guide.md", "tests/sim/README.md"]) == ALWAYS
+    assert selection.affected_stages(["apps/kv/commands/keys.c"]) == [*ALWAYS, "sanitized", "fuzz"]
     assert selection.affected_stages(["node/node.c"]) == selection.affected_stages(["tools/test.sh"]) == every
     assert {"deploy", "explorer", "pci-guest"} <= set(selection.left_out(["node/node.c"], TESTS))
     assert "deploy" not in selection.left_out(["docs/deployment.md"], TESTS)
@@ -73,7 +74,7 @@ def git_reports_every_kind_of_change(folder: str) -> None:
 
 def wrong_options_are_refused(_folder: str) -> None:
     for words in (["--all", "--since"], ["--all", "--since", "no-such-commit"], ["--release", "--since", "HEAD"],
-                  ["--changed", "--all"], ["--stage", "changed"]):
+                  ["--changed", "--all"], ["--stage", "changed"], ["--release", "other"]):
         done = subprocess.run([ROOT / "tools/test.sh", *words], capture_output=True, text=True, check=False)
         assert done.returncode == 2 and done.stderr and not done.stdout, done
 

@@ -32,6 +32,7 @@ from members import MIB, ask, create, healthy, join, next_address, run, until  #
 from members import Load as NativeLoad  # noqa: E402
 from objects import Keeper  # noqa: E402
 from rack import Rack, cluster_settings, restored_site  # noqa: E402
+from tap import fresh_seed  # noqa: E402
 
 NODES = 5
 LOSS_PERCENT = 1
@@ -292,7 +293,7 @@ def endure(cluster, seed, minutes):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 31), help="fixes the order of the actions")
+    parser.add_argument("--seed", type=int, default=fresh_seed(), help="fixes the order of the actions")
     parser.add_argument("--minutes", type=float, default=0, help="repeat the actions for so long")
     given = parser.parse_args()
     enter_namespace()

@@ -16,6 +16,7 @@ import pipeline_rack
 from cluster import run_tests
 from links import enter_namespace
 from rack import FOUNDERS, Rack, cluster_settings
+from tap import fresh_seed
 
 LOADS = {"pipeline": (pipeline_rack.PipelineRack, pipeline_rack.ACTIONS), "subjects": (Rack, actions.ACTIONS)}
 
@@ -49,7 +50,7 @@ def sequence(load, seed, names, steps, cluster):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 31), help="of the first sequence")
+    parser.add_argument("--seed", type=int, default=fresh_seed(), help="of the first sequence")
     parser.add_argument("--steps", type=int, help="actions in a sequence (default: each once)")
     parser.add_argument("--minutes", type=float, default=0, help="start sequences with further seeds for so long")
     parser.add_argument("--only", nargs="+", choices=[*(actions.ACTIONS | pipeline_rack.ACTIONS)], metavar="ACTION")

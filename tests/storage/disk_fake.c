@@ -47,7 +47,10 @@ __attribute__((constructor)) static void fake_directory(void)
 {
     const char *path = MEMORY_DIRECTORY "/leat-storage-probe";
     int fd = open(path, O_RDWR | O_CREAT | O_DIRECT | O_CLOEXEC, 0600);
-    if (fd >= 0 && !getenv("LEAT_TEST_ON_DISK")) /* tmpfs takes O_DIRECT since Linux 6.6 */
+    struct statfs fs;
+    /* tmpfs takes O_DIRECT since Linux 6.6. Several tests run at once, each with whole journals. */
+    if (fd >= 0 && !getenv("LEAT_TEST_ON_DISK") && fstatfs(fd, &fs) == 0 &&
+        fs.f_bavail * (uint64_t)fs.f_bsize >= 2ull << 30)
         setenv("LEAT_TEST_DIRECTORY", MEMORY_DIRECTORY, 1);
     if (fd >= 0)
         close(fd);

@@ -15,6 +15,7 @@ from cluster import PATIENCE, Failure, check, run_tests, skip_unless_root
 from members import by_id, create, healthy, move, placement, run, settings, until
 from transactions import PROGRAMS, forgotten, texts
 from wires import Wires, ip
+from tap import fresh_seed
 
 ACCOUNTS, OPENING = 6, 1000
 STEP = 10  # transfers that count as progress
@@ -180,7 +181,7 @@ def wired(cluster):
 
 def long(cluster):
     with wired(cluster) as wires:
-        bank = Bank(cluster, int(os.environ.get("LEAT_TEST_SEED", random.randrange(1 << 32))), wires)
+        bank = Bank(cluster, int(os.environ.get("LEAT_TEST_SEED", fresh_seed())), wires)
         faults = [bank.kill, bank.kill, bank.kill_all, bank.pause, bank.partition, bank.partition, bank.split,
                   bank.move, bank.move]
         for _ in range(int(os.environ.get("LEAT_TEST_ROUNDS", 3))):

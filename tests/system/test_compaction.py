@@ -14,6 +14,7 @@ from cluster import BUILD, LEAT, PATIENCE, Cluster, check, library, run_tests
 from members import MIB, ask, by_id, healthy, move, refused, run, settings, until
 from test_recover import lose, recover_all
 from test_topics import records, topic
+from tap import fresh_seed
 
 KEEPER = os.path.join(BUILD, "apps", "keeper", "leat-keeper")
 KEYED = "--key-separator", ":", "--null", "-"
@@ -246,7 +247,7 @@ def a_recovery_empties_the_partition(cluster):
 
 def a_million_keys(cluster):
     """Ten rounds with deletions, while keepers and leaders are killed."""
-    seed = random.randrange(1 << 32)
+    seed = fresh_seed()
     print(f"# seed {seed}")
     rng = random.Random(seed)
     first = cluster.start()

@@ -12,6 +12,7 @@ from cluster import PATIENCE, check, run_tests
 from members import ask, create, healthy, move, refused, run, settings, spawn, until
 from test_recover import lose, recover_all
 from test_topics import numbers_of, produce, program, records, topic
+from tap import fresh_seed
 
 
 class Member:
@@ -164,7 +165,7 @@ def disturb(cluster, members, start, rng):
 
 def exactly_once(cluster):
     """Four members and 12 partitions, while members and nodes are killed and paused and the topic grows."""
-    seed = random.randrange(1 << 32)
+    seed = fresh_seed()
     print(f"# seed {seed}")
     rng = random.Random(seed)
     cluster.start()

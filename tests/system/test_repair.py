@@ -11,6 +11,7 @@ import sys
 
 from cluster import FAILED, LEAT, LEDGER, REPLACE, Library, check, read_file, run_tests, wait_for
 from loads import audited, end_of
+from tap import fresh_seed
 
 SEGMENT = 1 << 20
 HEADER = 48
@@ -244,7 +245,7 @@ def rot_everywhere(node, rng):
 def whole_directory(cluster):
     """Every run has other damage. The node refuses to start with the sentence for that, or gives nobody a wrong byte and
     is mended; nothing is lost either way."""
-    seed = int(os.environ.get("LEAT_TEST_SEED") or int.from_bytes(os.urandom(4), "little"))
+    seed = int(os.environ.get("LEAT_TEST_SEED") or fresh_seed())
     rng = random.Random(seed)
     leader = cluster.start()
     logs = several(cluster, leader)

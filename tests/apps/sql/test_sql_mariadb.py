@@ -11,6 +11,7 @@ from clients import connect, equal, new_database, rows
 from gateways import PATIENCE, check, run_gateway_tests, start_gateways
 from generator import TABLES, Case
 from oracle import Client, MariaDB, MySQL
+from tap import fresh_seed
 
 SCHEMA = """
 CREATE TABLE people (id BIGINT UNSIGNED AUTO_INCREMENT PRIMARY KEY, name VARCHAR(20) NOT NULL UNIQUE COMMENT 'it''s',
@@ -34,7 +35,7 @@ DEFINITIONS = ("SHOW FULL COLUMNS FROM people", "SHOW FULL COLUMNS FROM orders",
 
 
 def long_comparison(cluster):
-    seed = int(os.environ.get("LEAT_SQL_SEED", random.randrange(1 << 30)))
+    seed = int(os.environ.get("LEAT_SQL_SEED", fresh_seed()))
     print(f"# LEAT_SQL_SEED={seed}", flush=True)
     compare.agree(cluster, seed, 30000)
 
