@@ -424,6 +424,8 @@ digest=$(grep crc32c "$work/digests" | tail -n 1)
 digest=${digest#*: }
 
 say 'the digests of the replicas are equal'
+# Nodes that stopped cleanly have everything on disk. A small /dev/shm has no room for their arenas and logbench's.
+sed -n 's|^memory: {arena_dir: \(/dev/shm/leat-cluster-[^,}]*\).*|\1|p' "$nodes"/node?.yaml | xargs rm -rf
 ! $own || measure --local 3
 
 echo

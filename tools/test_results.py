@@ -72,7 +72,8 @@ class Results:
             names = set().union(*(modules_named_in(self.root / path) for path in found))
             found = {path for path, name in self.modules.items() if name in names} - used
         # A script can build and run any part of the product, but only the other test scripts that it names.
-        return [path for path in self.files if not used or path in used or not self.modules.get(path, "").startswith("test_")]
+        return [path for path in self.files
+                if not used or path in used or not self.modules.get(path, "").startswith("test_")]
 
     def entry_of(self, job: Job, inputs: list[str]) -> Path:
         settings = {name: os.environ[name] for name in sorted(filter(SETTINGS.match, os.environ))}

@@ -154,7 +154,8 @@ def not_run(build: Path) -> str:
     """What the stage "first" leaves out."""
     short, slow = len(tests_of(build, "short")), len(tests_of(build, "slow") + tests_of(build, "suites"))
     return (f"left out: {short} jobs for the other features and faults, the bindings, older releases and the linters; "
-            f"run .ci/run as root\nleft out: {slow} slow jobs, sanitizers, fresh seeds, planted bugs, chaos and fuzzing; "
+            "run .ci/run as root\n"
+            f"left out: {slow} slow jobs, sanitizers, fresh seeds, planted bugs, chaos and fuzzing; "
             "see tools/test.sh --help")
 
 

@@ -86,7 +86,8 @@ TEST_INPUTS = {
     "* on Kafka": ("tests/apps/kafka/",),
     "pci-guest*": ("dataplane/", "tools/daemon/", "tools/cli/doctor/", "tests/pci/", "tests/dataplane/",
                    "docs/leat.rack.yaml"),
-    "deploy, from *": (*NODES, "apps/", "deploy/", "debian/", "docs/deployment.md", "tests/deploy/", "tools/package.sh"),
+    "deploy, from *": (*NODES, "apps/", "deploy/", "debian/", "docs/deployment.md", "tests/deploy/",
+                       "tools/package.sh"),
     "deploy*": ("deploy/", "debian/", "docs/deployment.md", "tests/deploy/", "tools/package.sh", "tools/daemon/"),
     "bench budget": (*ENGINE, "bench/", "tests/bench/"),
     "bench rack": (*ENGINE, "bench/", "tests/bench/"),
@@ -157,7 +158,8 @@ def inputs_of(test: str) -> tuple[str, ...] | None:
 
 
 def affected_stages(changed: list[str]) -> list[str]:
-    return ["first", "short", "slow", "suites", *(stage for stage, inputs in STAGE_INPUTS.items() if touches(changed, inputs))]
+    return ["first", "short", "slow", "suites",
+            *(stage for stage, inputs in STAGE_INPUTS.items() if touches(changed, inputs))]
 
 
 def left_out(changed: list[str], tests: Tests) -> list[str]:

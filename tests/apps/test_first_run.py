@@ -85,7 +85,8 @@ def mariadb(port, statements):
     return call("mariadb", "--no-defaults", "-h", "127.0.0.1", "-P", port, "-N", "-e", statements)
 
 
-kafka = gateway_test("kafka", lambda port: kcat(port, "-P", input="tea\n"), lambda port: kcat(port, "-C", "-E", "-c", 1))
+kafka = gateway_test("kafka", lambda port: kcat(port, "-P", input="tea\n"),
+                     lambda port: kcat(port, "-C", "-E", "-c", 1))
 sql = gateway_test("sql", lambda port: mariadb(port, "CREATE DATABASE shop; CREATE TABLE shop.item (name TEXT); "
                                                      "INSERT INTO shop.item VALUES ('tea')"),
                    lambda port: mariadb(port, "SELECT * FROM shop.item"))

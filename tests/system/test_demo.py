@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 
-from cluster import BUILD, PATIENCE, check, must_run, run_tests, wait_for, write_file
+from cluster import BUILD, PATIENCE, check, must_run, run_tests, skip_unless_root, wait_for, write_file
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
 DEMO = os.path.join(ROOT, "tools", "demo.sh")
@@ -97,6 +97,14 @@ ODD = b"\nfirst\n\n\n" + (b"long" * 500 + b"\n") * 200 + b"".join(b"line %d \xff
 
 def memif(cluster):
     Demo(cluster, ODD).succeeds(len(ODD))
+
+
+def in_a_container(cluster):
+    """The text fills the arenas, and logbench needs their memory afterwards."""
+    skip_unless_root()
+    text = (b"x" * 999 + b"\n") * 12000
+    Demo(cluster, text, enter=["unshare", "--mount", "sh", "-ec", 'mount -t tmpfs -o size=64m none /dev/shm; exec "$@"', "sh",
+                               os.path.join(ROOT, "tests", "without_io_uring.py")]).succeeds(len(text))
 
 
 def measured(cluster):
@@ -196,6 +204,7 @@ def not_installable(cluster):
 
 TESTS = [
     ("demo.sh over memif", memif, {}),
+    ("demo.sh with a container's limits", in_a_container, {}),
     ("demo.sh with all measurements", measured, {}),
     ("demo.sh over memif, unprivileged, replicated", memif_unprivileged, {}),
     ("demo.sh over af_packet", af_packet, {}),

@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """leat-sql beside real servers: a long comparison with MySQL, and dumps from and to MariaDB."""
 import os
-import random
 import subprocess
 import sys
 
