@@ -369,6 +369,8 @@ void draw_make(const struct sim_overrides *overrides)
     }
     if (world_draw(STREAM_RELEASES, 4) == 0)
         draw.old_nodes = world_between(STREAM_RELEASES, 1, draw.nodes);
+    if (draw.scene == 0 && draw.bandwidth_kib_ms > 0) /* congestion control fills no deep queue */
+        draw.queue_kib = world_log_uniform(STREAM_RELEASES, 4, 64);
     draw_depth();
     draw_beside();
     if (!scene_is_strict())

@@ -188,7 +188,7 @@
     X(record_bytes, "profile traffic: of each record")                                             \
     X(gap_us, "profile traffic: least time between appends")                                       \
     X(port_mbit, "profile traffic: rate of a port of the switch")                                  \
-    X(queue_kib, "profile traffic: its queue")                                                     \
+    X(queue_kib, "queue of that port, or of a link with bandwidth_kib_ms")                         \
     X(far_us, "profile traffic: more delay to and from node 3")                                    \
     X(drop_nth, "profile traffic: this long datagram of the client's node is lost")                \
     X(loose, "1: about a fourth of the scene's numbers are drawn instead")

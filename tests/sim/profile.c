@@ -25,6 +25,7 @@ static const struct {
     {SIM_reorder_ppm, NETWORK},
     {SIM_damage_ppm, NETWORK},
     {SIM_bandwidth_kib_ms, NETWORK},
+    {SIM_queue_kib, NETWORK},
     {SIM_mtu_ppm, NETWORK},
     {SIM_small_ms, NETWORK},
     {SIM_partition_ms, NETWORK},

@@ -50,10 +50,10 @@ void tiers_draw(void)
     draw.appends = min_u64(max_u64(draw.appends, 1000), 2000);
     draw.readers = 4;
     draw.trim_ms = any(2) * world_log_uniform(STREAM_TIERS, 300, 3000);
-    if (any(3) != 0)
+    if (any(3) != 0 || draw.disaster)
         combination_draw();
     if (draw.disaster) /* time to store segments */
-        draw.safety_ms = max_u64(draw.safety_ms, 4000);
+        draw.safety_ms = max_u64(draw.safety_ms, 6000);
     if (any(2) == 0) {
         draw.restore_ppm = world_log_uniform(STREAM_TIERS, 50000, 500000);
         draw.fence_ms = 0;
@@ -87,7 +87,9 @@ static void upload(struct leat_tier *tier, const char *socket)
     struct leat_tier_report report = {.size = sizeof(report)};
     const char *why;
     tier_next_log(socket);
-    if (faults_are_on() && any(4) == 0)
+    /* A deletion takes up to three sweeps, which the faults seldom let finish. */
+    bool awaits_deletion = draw.trim_ms > 0 && !draw.disaster && reached.objects_deleted == 0;
+    if ((faults_are_on() || awaits_deletion) && any(4) == 0)
         (void)leat_tier_sweep(tier, tiers_delay_ns(), &report);
     if (faults_are_on() && all.tiered_count > 0 && any(200) == 0)
         (void)leat_log_new_history(socket, 1 + (uint32_t)any(all.tiered_count), NULL, 0);

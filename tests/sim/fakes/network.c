@@ -8,6 +8,7 @@
 
 #include "cluster.h"
 #include "datagram.h"
+#include "draw.h"
 #include "faults.h"
 #include "traffic.h"
 
@@ -92,6 +93,13 @@ static uint64_t link_delay(struct sim_link *link, uint32_t bytes)
     return at_ns;
 }
 
+static bool link_is_full(const struct sim_link *link)
+{
+    uint64_t queued_ns = link->free_ns > world.now_ns ? link->free_ns - world.now_ns : 0;
+    return queued_ns > 100 * SIM_MS ||
+           (draw.queue_kib > 0 && queued_ns * network.bytes_per_ms / SIM_MS > draw.queue_kib << 10);
+}
+
 static bool link_loses(struct sim_link *link, uint32_t bytes)
 {
     if (link->cut || link->burst_until_ns > world.now_ns)
@@ -103,7 +111,7 @@ static bool link_loses(struct sim_link *link, uint32_t bytes)
         link->burst_until_ns = world.now_ns + world_exponential(STREAM_NETWORK, network.burst_ns);
         return true;
     }
-    if (link->free_ns > world.now_ns + 100 * SIM_MS) /* its buffer is full */
+    if (link_is_full(link))
         return ++fault_counts.overflow;
     if (world_chance(STREAM_NETWORK, network.loss_ppm))
         return ++fault_counts.loss;
