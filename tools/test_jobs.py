@@ -15,14 +15,14 @@ FEW = "--simulator leat-sim-few-sessions"
 # The build and the options of each gate. Its name begins with its stage.
 GATES = {
     "planted": ("plain", f"--jobs {CORES}"),
-    "sim-release": ("plain", "--count 700"),
+    "sim-release": ("plain", "--count 700 --rounds 2"),
     "sim-dassert": ("dassert", "--count 40"),
     "sim-ring": ("plain", "--simulator leat-sim-small-ring --count 20 --rounds 5"),
     "sim-sessions": ("plain", f"{FEW} --count 20"),
-    "sim-tables": ("plain", f"{FEW} --profile transactions --count 50 --rounds 4"),
-    "sim-encryption": ("plain", "--profile encryption --count 25 --rounds 2"),
+    "sim-tables": ("plain", f"{FEW} --profile transactions --count 50 --rounds 6"),
+    "sim-encryption": ("plain", "--profile encryption --count 25 --rounds 4"),
     "sim-topics": ("plain", f"{FEW} --profile topics --count 25 --rounds 8"),
-    "sim-tiering": ("plain", "--profile tiering --count 20 --rounds 5"),
+    "sim-tiering": ("plain", "--profile tiering --count 20 --rounds 10"),
     "chaos-all": ("plain", "--minutes 1 --all-rows"),
     "fuzz": ("fuzz", f"--seconds 10 --jobs {CORES}"),
 }
