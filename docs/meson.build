@@ -38,7 +38,7 @@ man_pages = {
     'topic_grow', 'topic_refresh', 'topic_compact'],
   'leat_async.3': ['nonblocking', 'wake', 'fence_start', 'call_poll', 'call_wait', 'call_close', 'call_start',
     'log_end_start', 'topic_open_start', 'topic_refresh_start'],
-  'leat_admin.3': ['logs_grants',
+  'leat_admin.3': ['default_socket', 'logs_grants',
     'logs_version',
     'version', 'free', 'placements', 'admin_start'],
   'leat_bulk.3': ['bulk_append', 'bulk_route', 'bulk_commit_start', 'feed_open_start', 'feed_close', 'feed_read',
