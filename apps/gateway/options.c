@@ -310,3 +310,11 @@ uint64_t gateway_connections_max(void)
 {
     return gateway_settings.connections_max;
 }
+
+bool gateway_is_yes_or_no(const char *option, const char *value)
+{
+    if (strcmp(value, "yes") == 0 || strcmp(value, "no") == 0)
+        return true;
+    gateway_say("--%s is '%s', expected yes or no", option, value);
+    return false;
+}

@@ -176,10 +176,8 @@ static void kafka_metrics(FILE *out)
 static bool options_check(void)
 {
     input_bytes = kafka.options.request_bytes + 4;
-    if (is_same(kafka.options.auto_create, "yes") || is_same(kafka.options.auto_create, "no"))
-        return lease_options_check();
-    gateway_say("--auto-create is '%s', expected yes or no", kafka.options.auto_create);
-    return false;
+    return gateway_is_yes_or_no("auto-create", kafka.options.auto_create) &&
+           gateway_is_yes_or_no("strict", kafka.options.strict) && lease_options_check();
 }
 
 int main(int argc, char **argv)
@@ -189,6 +187,8 @@ int main(int argc, char **argv)
          .text = &kafka.options.advertise},
         {"auto-create", "yes|no  create a topic when a client first uses it (yes)",
          .text = &kafka.options.auto_create},
+        {"strict", "yes|no  refuse a topic's setting that is met only in part (no)",
+         .text = &kafka.options.strict},
         {"partitions", "COUNT  the default number of partitions of a new topic (1)", NULL,
          &kafka.options.partitions, 1, LEAT_TOPIC_PARTITIONS_MAX},
         {"user-partitions", "COUNT  the most partitions that one user may create (256)", NULL,
@@ -225,6 +225,7 @@ int main(int argc, char **argv)
         .closed = session_closed,
     };
     kafka.options = (struct kafka_options){.auto_create = "yes",
+                                           .strict = "no",
                                            .partitions = 1,
                                            .user_partitions = 256,
                                            .lease_ms = 3000,

@@ -34,6 +34,10 @@ administration. /usr/share/doc/leat/kafka.md lists the guarantees and limits.
 	The address that clients are told. The default is that of *--listen*, with the host's name for
 	a wildcard.
 
+*--strict* *yes*|*no*
+	Whether to refuse an even replication factor, and a *max.message.bytes* that is raised above the
+	topic's largest record. The default is no: both are accepted, with a warning in the gateway's log.
+
 *--auto-create* *yes*|*no*
 	Whether a client's first use creates a topic. The default is yes.
 

@@ -33,6 +33,9 @@ struct gateway_option {
     uint64_t min, max;
 };
 
+/* For options_check. Prints what is wrong with any other value. */
+bool gateway_is_yes_or_no(const char *option, const char *value);
+
 struct gateway_program {
     const char *name;   /* "leat-kv" */
     const char *prefix; /* of its metrics: "leat_kv" */

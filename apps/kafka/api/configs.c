@@ -159,7 +159,8 @@ static enum kafka_error topic_alter(struct topic_change *change, const void *arg
     for (size_t i = 0; i < asked->changes_count && !change->message; i++)
         change->message = setting_change(&change->settings, &asked->changes[i], pool);
     if (change->message ||
-        (change->message = settings_fit(&change->settings, &change->info, pool)) ||
+        (change->message =
+             topic_change_warn(change, settings_fit(&change->settings, &change->info, pool))) ||
         (change->message = settings_apply(&change->settings, change->info.replicas, &change->info)))
         return KAFKA_INVALID_CONFIG;
     if ((change->info.flags ^ flags) & LEAT_TOPIC_COMPACTED)

@@ -85,9 +85,7 @@ static void part_collect(struct part *part)
     fetch->is_urgent |= part->offset > part->asked->offset && fetch->asked->min_bytes <= 1;
     if (part->writer.out.length > 0) /* the next fetch meets any error again */
         return;
-    if (part->end == SCAN_STALE)
-        reading_forget_last(owner);
-    if (part->end == SCAN_TRIMMED || part->end == SCAN_STALE)
+    if (part->end == SCAN_TRIMMED)
         part_fail(part, KAFKA_OFFSET_OUT_OF_RANGE);
     else if (scan_error(part->end))
         part_fail(part, scan_error(part->end));

@@ -49,8 +49,6 @@ static bool search_has_ended(void *argument)
         ledger_seek(owner->ledger, MAX(search->offset, owner_start(owner)), search->time_ms);
     enum scan_end end = owner_scan(owner, (struct scan_mode){.is_committed = search->is_committed},
                                    &search->offset, search_passes, search);
-    if (end == SCAN_STALE)
-        reading_forget_last(owner);
     if (scan_error(end))
         search->answer->error = scan_error(end);
     search->has_ended |= end == SCAN_AT_LIMIT || scan_error(end);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Metadata and FindCoordinator. A broker's id is its node's, and a partition's leader is its owner.
+ * Metadata, DescribeCluster and FindCoordinator. A broker's id is its node's, and a partition's
+ * leader is its owner.
  */
 #include "api/topic_admin.h"
 
@@ -90,6 +91,19 @@ static int broker_compare(const void *left, const void *right)
     return ((const struct broker *)left)->node - ((const struct broker *)right)->node;
 }
 
+static struct describe_cluster_response cluster_describe(struct pool *pool)
+{
+    const struct gateway_row *controller = state_coordinator(&kafka.state, "");
+    struct describe_cluster_response described = {.cluster = cluster.uuid,
+                                                  .controller = controller ? controller->node : -1};
+    POOL_ROOM(pool, described.brokers, table_count(&kafka.state, TABLE_GATEWAYS));
+    TABLE_EACH (&kafka.state, TABLE_GATEWAYS, gateway_row, gateway)
+        described.brokers[described.brokers_count++] =
+            (struct broker){gateway->node, pool_string(pool, gateway->host), gateway->port};
+    qsort(described.brokers, described.brokers_count, sizeof(*described.brokers), broker_compare);
+    return described;
+}
+
 void handle_metadata(struct request *request, const struct metadata_request *asked,
                      struct metadata_response *answer)
 {
@@ -98,14 +112,19 @@ void handle_metadata(struct request *request, const struct metadata_request *ask
         topics_describe_all(request, answer);
     else
         topics_describe_named(request, asked, answer);
-    const struct gateway_row *controller = state_coordinator(&kafka.state, "");
-    answer->controller = controller ? controller->node : -1;
-    answer->cluster = cluster.uuid;
-    POOL_ROOM(&request->pool, answer->brokers, table_count(&kafka.state, TABLE_GATEWAYS));
-    TABLE_EACH (&kafka.state, TABLE_GATEWAYS, gateway_row, gateway)
-        answer->brokers[answer->brokers_count++] = (struct broker){
-            gateway->node, pool_string(&request->pool, gateway->host), gateway->port};
-    qsort(answer->brokers, answer->brokers_count, sizeof(*answer->brokers), broker_compare);
+    const struct describe_cluster_response described = cluster_describe(&request->pool);
+    answer->controller = described.controller;
+    answer->cluster = described.cluster;
+    answer->brokers = described.brokers;
+    answer->brokers_count = described.brokers_count;
+}
+
+void handle_describe_cluster(struct request *request, const struct describe_cluster_request *asked,
+                             struct describe_cluster_response *answer)
+{
+    (void)asked;
+    (void)request_barrier(request);
+    *answer = cluster_describe(&request->pool);
 }
 
 static struct found_coordinator coordinator_find(struct request *request, bool is_current,

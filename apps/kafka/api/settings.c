@@ -283,8 +283,8 @@ const char *settings_fit(const struct settings *settings, const struct leat_topi
         is_same(given, settings_stored(topic).values[BATCH_BYTES]))
         return NULL;
     return pool_print(pool,
-                      "max.message.bytes is %s, expected at most %" PRId64
-                      ": a topic's largest record is fixed at its creation",
+                      "max.message.bytes is %s, but one record can have at most %" PRId64
+                      " bytes: a topic's largest record is fixed at its creation",
                       given, most);
 }
 

@@ -136,19 +136,31 @@ static int define_call(void *context)
     }
 }
 
+const char *topic_change_warn(const struct topic_change *change, const char *text)
+{
+    if (!text || is_same(kafka.options.strict, "yes"))
+        return text;
+    gateway_say("warning: topic %s: %s", change->info.name, text);
+    return NULL;
+}
+
 static enum kafka_error replicas_check(struct topic_change *change, int wanted)
 {
     int most = (MIN(cluster.node_count, (int)LEAT_REPLICAS_MAX) - 1) | 1;
     most -= most > cluster.node_count ? 2 : 0;
     wanted = wanted == -1 ? MIN(DEFAULT_REPLICAS, most) : wanted;
-    change->info.replicas = (uint32_t)wanted;
-    if (wanted >= 1 && wanted <= most && wanted % 2 == 1)
-        return KAFKA_OK;
-    return topic_change_refuse(
-        change, KAFKA_INVALID_REPLICATION_FACTOR,
-        pool_print(&change->request->pool,
-                   "the replication factor is %d, expected -1 or an odd number up to %d", wanted,
-                   most));
+    change->info.replicas = (uint32_t)wanted | 1;
+    struct pool *pool = &change->request->pool;
+    if (wanted < 1 || wanted > most)
+        change->message =
+            pool_print(pool, "the replication factor is %d, expected -1, or 1 to %d", wanted, most);
+    else if (wanted % 2 == 0)
+        change->message =
+            topic_change_warn(change, pool_print(pool,
+                                                 "the replication factor is %d, but a log needs an "
+                                                 "odd number of replicas, which is %d here",
+                                                 wanted, wanted | 1));
+    return change->message ? KAFKA_INVALID_REPLICATION_FACTOR : KAFKA_OK;
 }
 
 /* Such as a plain log with the name that a partition needs. */

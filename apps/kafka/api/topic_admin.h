@@ -33,5 +33,8 @@ enum kafka_error topic_change_make(struct topic_change *change, int (*call)(void
 
 /* For Metadata. */
 enum kafka_error topic_create_default(struct request *request, const char *name);
+/* For a request that Leat meets only in part. Logs `text`, if any, and returns NULL. With --strict
+ * it returns `text`, as the reason for a refusal. */
+const char *topic_change_warn(const struct topic_change *change, const char *text);
 
 #endif

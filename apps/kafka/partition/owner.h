@@ -120,7 +120,6 @@ enum scan_end {
     SCAN_REFUSED, /* `take` did not take the record at *offset */
     SCAN_LATER,   /* the node is being asked */
     SCAN_TRIMMED,
-    SCAN_STALE, /* its reader has missed deletions; so ends each scan there until it is forgotten */
     SCAN_CORRUPT, /* no good copy is left, such as after the loss of a stored object */
     SCAN_FAILED,
 };
@@ -144,8 +143,6 @@ struct scan_mode {
 /* Gives the records that a consumer may see from *offset on, and moves *offset. */
 enum scan_end owner_scan(struct owner *owner, struct scan_mode mode, int64_t *offset,
                          record_taker *take, void *context);
-/* Closes the reader of the last scan. */
-void reading_forget_last(struct owner *owner);
 bool read_is_for_later(int error);
 void readings_close(struct owner *owner, int64_t unused_since_ms);
 

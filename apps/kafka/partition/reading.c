@@ -2,8 +2,7 @@
  *
  * Readers for Fetch and ListOffsets. A consumer asks for the offset at which its last answer ended,
  * so an owner keeps its readers, and finds one again by its offset. libleat leaves out markers and
- * aborted and voided records (KF14), and reads a compacted partition's image. An idle reader of
- * such a partition leaves its offset behind, so that its consumer learns of missed deletions (CR2).
+ * aborted and voided records (KF14), and reads a compacted partition's image.
  */
 #include "partition/owner.h"
 
@@ -11,8 +10,7 @@
 
 struct reading {
     struct reading *prev, *next;
-    struct leat_topic_reader *reader; /* NULL: it was idle */
-    bool has_table;                   /* its last record was not a compacted one */
+    struct leat_topic_reader *reader;
     struct scan_mode mode;
     int64_t gap_offset, offset; /* no record lies between the two */
     int64_t held_offset;        /* of a record that the reader gave and nobody took, or NO_OFFSET */
@@ -29,22 +27,10 @@ static void reading_close(struct owner *owner, struct reading *reading)
 void readings_close(struct owner *owner, int64_t unused_since_ms)
 {
     struct reading *reading, *next;
-    bool remembers =
-        unused_since_ms != NEVER && (owner->partition->topic->info.flags & LEAT_TOPIC_COMPACTED);
     DL_FOREACH_SAFE (owner->readings, reading, next) {
-        if (reading->used_ms >= unused_since_ms)
-            continue;
-        leat_topic_reader_close(reading->reader);
-        reading->reader = NULL;
-        reading->held_offset = NO_OFFSET;
-        if (!remembers || !reading->has_table)
+        if (reading->used_ms < unused_since_ms)
             reading_close(owner, reading);
     }
-}
-
-void reading_forget_last(struct owner *owner)
-{
-    reading_close(owner, owner->readings);
 }
 
 static bool reading_serves(const struct reading *reading, struct scan_mode mode, int64_t offset)
@@ -60,21 +46,17 @@ static int reading_select(struct owner *owner, struct scan_mode mode, int64_t of
     unsigned count = 0;
     for (; reading && !reading_serves(reading, mode, offset); count++)
         reading = reading->next;
-    offset = reading ? reading->offset : offset;
-    struct leat_topic_reader *reader = reading ? reading->reader : NULL;
-    uint32_t flags = (mode.is_committed ? 0 : LEAT_PARTITION_UNCOMMITTED) |
-                     (reading ? LEAT_PARTITION_RESUMES : 0);
-    int rc = reader ? LEAT_OK
-                    : leat_partition_reader_open(owner->partition->topic->handle,
-                                                 owner->partition->index, (uint64_t)offset, flags,
-                                                 &reader);
-    if (rc != LEAT_OK)
-        return rc;
-    leat_reader_keep_compressed(leat_topic_reader_of(reader, owner->partition->index), mode.keeps);
     if (reading) {
-        reading->reader = reader;
         DL_DELETE(owner->readings, reading);
     } else {
+        struct leat_topic_reader *reader;
+        uint32_t index = owner->partition->index;
+        int rc =
+            leat_partition_reader_open(owner->partition->topic->handle, index, (uint64_t)offset,
+                                       mode.is_committed ? 0 : LEAT_PARTITION_UNCOMMITTED, &reader);
+        if (rc != LEAT_OK)
+            return rc;
+        leat_reader_keep_compressed(leat_topic_reader_of(reader, index), mode.keeps);
         if (count >= READINGS_MAX)
             reading_close(owner, owner->readings->prev);
         reading = memory_take(sizeof(*reading));
@@ -105,8 +87,6 @@ static int reading_run(struct reading *reading, uint32_t partition, int64_t limi
             reading->offset = MAX(reading->offset, MIN(limit, (int64_t)leat_reader_offset(reader)));
         if (rc != LEAT_OK)
             return rc;
-        if (reading->held_offset == NO_OFFSET)
-            reading->has_table = record.position != UINT64_MAX;
         reading->held_offset = (int64_t)record.offset;
         reading->offset = MIN(limit, reading->held_offset);
         if (reading->offset == limit || (rc = leat_reader_envelope(reader, &envelope)) != LEAT_OK)
@@ -151,9 +131,13 @@ enum scan_end owner_scan(struct owner *owner, struct scan_mode mode, int64_t *of
         reading->gap_offset = reading->offset;
         return SCAN_TRIMMED;
     }
-    if (rc == LEAT_ESTALE) { /* CR2 */
+    /* The reader has missed a purged tombstone (CR2). Kafka's consumers just read on, and would
+     * take an error as a reason to skip to the end. A new reader continues at the same offset. */
+    if (rc == LEAT_ESTALE) {
         *offset = reading->offset;
-        return SCAN_STALE;
+        reading_close(owner, reading);
+        kafka.has_worked = true;
+        return SCAN_LATER;
     }
     if (rc != LEAT_OK && !read_is_for_later(rc)) {
         reading_close(owner, reading);

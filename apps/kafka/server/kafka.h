@@ -28,7 +28,7 @@
          (item) && (item##_next = (item)->hh.next, true); (item) = item##_next)
 
 struct kafka_options {
-    const char *advertise, *auto_create;
+    const char *advertise, *auto_create, *strict;
     uint64_t partitions, user_partitions, lease_ms, rebalance_delay_ms, request_bytes, client_bytes;
     uint64_t txn_timeout_ms;
 };

@@ -13,6 +13,12 @@ def first(partition):
     return [{"name": partition.topic, "partitions": [0]}]
 
 
+def the_cluster_is_described(brokers):
+    """From Metadata 11 on, Java's describeCluster needs this request to ask for the authorized operations."""
+    equal(*((reply.cluster, sorted((each.node, each.host, each.port) for each in reply.brokers))
+            for reply in (brokers("describe_cluster", with_operations=True), brokers("metadata", topics=[]))))
+
+
 def producers_and_transactions_are_shown(brokers):
     partition, producer, idle = brokers.topic(), Producer(brokers, timeout_ms=500000), Producer(brokers)
     number = producer.who["producer"]
@@ -96,4 +102,4 @@ def a_reassignment_moves_a_partition_and_its_image(brokers):
 if __name__ == "__main__":
     OWN = [what_leat_lacks_is_refused, a_reassignment_moves_a_partition_and_its_image] * ("--kafka" not in sys.argv)
     sys.exit(run_cases([producers_and_transactions_are_shown, log_dirs_have_the_sizes, wrong_reassignments_are_refused,
-                        *OWN]))
+                        the_cluster_is_described, *OWN]))

@@ -7,7 +7,7 @@ import sys
 from wire import Connection, Record, batch
 from brokers import EARLIEST, Brokers, Cluster, equal, leat, nodes
 from gateways import check, run_gateway_tests
-from members import MIB, ask, run, until
+from members import MIB, ask, replicas, run, until
 from test_compaction import keeper
 from test_protocol import alter, setting
 
@@ -91,7 +91,7 @@ def a_compacted_topics_size_counts_compressed_bytes(cluster: Cluster) -> None:
 
 
 def an_accepted_message_size_is_true(cluster: Cluster) -> None:
-    brokers = leat(cluster)
+    brokers = leat(cluster, "--strict", "yes")
     for limit in 1048588, 1100000, 2 * MIB, 10 * MIB:
         partition = brokers.topic(max_message_bytes=limit)
         value = os.urandom(2 * limit - len(batch(bytes(limit))))
@@ -102,10 +102,22 @@ def an_accepted_message_size_is_true(cluster: Cluster) -> None:
         brokers("delete_topics", topics=[partition.topic], timeout_ms=60000)
 
 
+def what_is_met_in_part_gets_a_warning(cluster: Cluster) -> None:
+    brokers = leat(cluster)
+    equal((brokers.create("t", replicas=2).error, alter(brokers, "t", "max.message.bytes", "5000000")), ("OK", "OK"))
+    equal(len(replicas(cluster.nodes[0])["t.0"]), 3)
+    records = [bytes(10000)] * 300
+    until(lambda: (error := brokers.leader("t").produce(batch(*records)).error) == "OK" or
+          check(error in ("MESSAGE_TOO_LARGE", "NOT_LEADER_OR_FOLLOWER"), error), "the owner to learn of the new limit")
+    equal(brokers.follow("t").values() == records, True)
+    for words in "the replication factor is 2", "max.message.bytes is 5000000":
+        check(f"warning: topic t: {words}" in "".join(each.said() for each in brokers.gateways), words)
+
+
 def kf19_a_refused_topic_is_not_created_automatically(cluster: Cluster) -> None:
     def used(port: int, topic: str) -> str:
         return str(Connection(port)("metadata", topics=[topic], may_create=True).topics[0].error)
-    brokers = leat(cluster)
+    brokers = leat(cluster, "--strict", "yes")
     refusals = (brokers.create("a", remote_storage_enable="true"), brokers.create("b", replicas=2),
                 brokers.create("c", max_message_bytes=-5), brokers.create("d", 0, only_validates=True))
     equal([each.error for each in refusals],
@@ -129,4 +141,5 @@ if __name__ == "__main__":
         (every_setting_reads_back, nodes(1)), (compaction_has_its_limits, nodes(1)),
         (a_compacted_topics_size_counts_compressed_bytes, nodes(1)),
         (an_accepted_message_size_is_true, nodes(1) | {"window": "32MiB", "arena": "128MiB"}),
+        (what_is_met_in_part_gets_a_warning, nodes(3)),
         (kf19_a_refused_topic_is_not_created_automatically, nodes(3)))]))

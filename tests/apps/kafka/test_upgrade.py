@@ -24,7 +24,7 @@ def format_2_waits_for_the_last_gateway(cluster: Cluster) -> None:
     brokers = leat(cluster, "--snapshot-bytes", "1MiB")
     for gateway in brokers.gateways[1:]:
         restart(gateway, old).ready()
-    equal((brokers.create("t").error, brokers.create("u", replicas=2).error), ("OK", "INVALID_REPLICATION_FACTOR"))
+    equal((brokers.create("t").error, brokers.create("u", replicas=4).error), ("OK", "INVALID_REPLICATION_FACTOR"))
     root, = users(brokers, "root")
     group = next(key for key in map(str, range(100)) if root("find_coordinator", 2, key=key).port == brokers.ports[0])
     filler = [{"name": "t", "partitions": [{"offset": 7, "metadata": "x" * 4000}] * 100}]
