@@ -56,6 +56,10 @@ has the grants of _UID_, by default the caller's. Once a user exists, every clie
 *--statement-memory* _BYTES_
 	The memory of a statement. The default is 256MiB.
 
+*--strict* *yes*|*no*
+	Whether SKIP LOCKED, and a schema change's ALGORITHM and LOCK, give an error where Leat cannot do
+	all that they ask. The default is no: the statement runs, and has a warning.
+
 *--idle-write-ms* _MILLISECONDS_
 	A writing transaction that has waited this long for its client is rolled back as soon as another
 	connection waits to write. The default is 10000.

@@ -5,6 +5,7 @@
 #ifndef SQL_SETTINGS_H
 #define SQL_SETTINGS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct settings {
@@ -13,6 +14,7 @@ struct settings {
     uint64_t statement_bytes;
     uint64_t idle_write_ms;
     uint64_t cache_bytes;
+    bool is_strict; /* a clause that is met only in part gives an error instead of a warning */
 };
 
 struct counters {

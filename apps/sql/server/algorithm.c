@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * ALGORITHM and LOCK of a schema change. They are guards: the change is refused if it would do more
- * than they allow. All writers wait while a change reads rows, which only a small table hides.
+ * ALGORITHM and LOCK of a schema change. All writers wait while a change reads rows, which only a
+ * small table hides. A change that does more than they allow gets a warning. It is refused if MySQL
+ * refuses it too, or with --strict.
  */
 #include <string.h>
 
@@ -85,11 +86,16 @@ void algorithm_check(struct session *session, const struct table *old, const str
     bool is_refused_by_mysql =
         (effort == EFFORT_COPY && converts_column(parser, old, table)) ||
         (word_in(algorithm, "|INSTANT|") && table->key_count > old->key_count);
-    if (is_refused_by_mysql || !is_small(session, old))
-        parser_fail(parser, ER_ALGORITHM,
-                    "%s=%s is not supported. Reason: the change %s table '%s' while the database's "
-                    "writers wait. Try %s.",
-                    is_beyond ? "ALGORITHM" : "LOCK", is_beyond ? algorithm : lock,
-                    effort == EFFORT_COPY ? "copies" : "reads all of", old->name,
-                    is_beyond ? "ALGORITHM=COPY" : "LOCK=SHARED");
+    if (!is_refused_by_mysql && is_small(session, old))
+        return;
+    const char *text =
+        format(parser,
+               "%s=%s is not supported. Reason: the change %s table '%s' while the database's "
+               "writers wait. Try %s.",
+               is_beyond ? "ALGORITHM" : "LOCK", is_beyond ? algorithm : lock,
+               effort == EFFORT_COPY ? "copies" : "reads all of", old->name,
+               is_beyond ? "ALGORITHM=COPY" : "LOCK=SHARED");
+    if (is_refused_by_mysql || settings.is_strict)
+        parser_fail(parser, ER_ALGORITHM, "%s", text);
+    statement_warn(session, ER_ALGORITHM, text);
 }

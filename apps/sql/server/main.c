@@ -10,6 +10,7 @@
 #define TICK_MS        10u
 #define TICKS_PER_SCAN 25u
 
+static const char *strict = "no";
 static const struct gateway_option options[] = {
     {"max-packet", "BYTES  the largest packet, value and row (16MiB)", NULL, &settings.packet_bytes,
      64u << 10, 256u << 20},
@@ -21,8 +22,16 @@ static const struct gateway_option options[] = {
      &settings.idle_write_ms, 10, 86400000},
     {"cache", "BYTES  the memory for the pages of all databases (128MiB)", NULL,
      &settings.cache_bytes, 1u << 20, 1ull << 40},
+    {"strict", "yes|no  refuse a clause that is met only in part, instead of warning (no)",
+     .text = &strict},
     {0},
 };
+
+static bool options_check(void)
+{
+    settings.is_strict = strict[0] == 'y';
+    return gateway_is_yes_or_no("strict", strict);
+}
 
 static const uint64_t input_bytes = 1u << 20; /* that a client sends ahead of a running statement */
 static const char busy[] = "\x17\0\0\0\xff\x10\x04Too many connections";
@@ -122,6 +131,7 @@ int main(int argc, char **argv)
         .needs_dir = true,
         .starts_tls = true,
         .options = options,
+        .options_check = options_check,
         .input_bytes = &input_bytes,
         .busy = busy,
         .busy_bytes = sizeof(busy) - 1,

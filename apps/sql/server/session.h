@@ -78,6 +78,7 @@ struct wait {
 /* The statement being executed. */
 struct statement {
     struct parser parser;
+    bool has_warning; /* it has set the session's warning */
     const char *text;
     size_t length, used;
     const struct token *first;
@@ -127,6 +128,7 @@ struct session {
     struct queue events;
     struct assembler input;
     struct output output;
+    struct fault warning; /* of the last statement, for SHOW WARNINGS; code 0: none */
     bool is_paused, is_logged_in, must_close;
     bool outcome_is_unknown; /* of a commit; an error would say that it failed */
     enum { LOGIN_PENDING, LOGIN_ACCEPTED, LOGIN_REFUSED } login;
@@ -193,6 +195,8 @@ void prepared_free_all(struct session *session);
 size_t statement_run(struct session *session, const char *text, size_t length);
 /* Sends the end of a successful statement's reply if `replies`, and frees the statement. */
 void statement_finish(struct session *session, bool replies);
+/* For a clause that is met only in part. A statement has one warning at most. */
+void statement_warn(struct session *session, int code, const char *text);
 /* Selects the default database, or sends an error and returns false. */
 bool statement_use(struct session *session, const char *name, size_t length);
 

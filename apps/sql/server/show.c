@@ -219,8 +219,11 @@ void show_statement(struct session *session)
                                         : "Replica_IO_State,Source_Host,#Seconds_Behind_Source");
     } else if (take(parser, "SHOW WARNINGS")) {
         expect_end(parser);
-        result_begin_names(session,
-                           "Level,#Code,Message"); /* what would be a warning is an error */
+        result_begin_names(session, "Level,#Code,Message");
+        if (session->warning.code)
+            result_add(session,
+                       (struct value[]){value_text("Warning"), value_integer(session->warning.code),
+                                        value_text(session->warning.text)});
     } else {
         expect(parser, "SHOW");
         show_listing(session, show);

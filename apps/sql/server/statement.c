@@ -105,6 +105,8 @@ static void dispatch(struct session *session)
     struct parser *parser = &statement->parser;
     bool has_table;
     parser->token = statement->first;
+    if (!token_is(statement->first, "SHOW WARNINGS"))
+        session->warning.code = 0;
     waits_read_clauses(session);
     statement->database = find_database(statement, &has_table);
     if (!has_table && (peek_query(parser) || peek_any(parser, "|SET|DO|")))
@@ -235,6 +237,12 @@ size_t statement_run(struct session *session, const char *text, size_t length)
     return 0;
 }
 
+void statement_warn(struct session *session, int code, const char *text)
+{
+    (void)fault_set(&session->warning, code, "%s", text);
+    session->statement.has_warning = true;
+}
+
 void statement_finish(struct session *session, bool replies)
 {
     struct statement *statement = &session->statement;
@@ -242,11 +250,13 @@ void statement_finish(struct session *session, bool replies)
         if (statement->has_generated_id)
             session->last_insert_id = statement->generated_id;
         session->row_count = statement->columns ? -1 : (int64_t)statement->affected;
+        session->output.has_warning = statement->has_warning;
         if (statement->columns)
             wire_eof(&session->output, session_status(session));
         else
             wire_ok(&session->output, statement->affected, statement->insert_id,
                     session_status(session), statement->info);
+        session->output.has_warning = false;
     }
     parser_free(&statement->parser);
     gateway_buffer_release(&statement->captured);

@@ -6,7 +6,7 @@
 #include "server/session.h"
 
 #define LOCK_POLL_NS   (50 * NS_PER_MS)      /* a wait for a lock notices KILL so late */
-#define SKIP_LOCKED_NS (1000ull * NS_PER_MS) /* that SKIP LOCKED waits for one transaction */
+#define SKIP_LOCKED_NS (1000ull * NS_PER_MS) /* then SKIP LOCKED warns, or fails with --strict */
 
 /* ---- the log ---- */
 
@@ -191,10 +191,9 @@ static void observe(struct statement *statement, uint64_t now_ns)
     bool is_blocked = find_writer(statement->replica, wait->begin_ns, &wait->blocker);
     if (!is_blocked || wait->blocker != before)
         wait->blocked_ns = now_ns;
-    wait->gives_up =
-        is_blocked &&
-        (wait->patience == PATIENCE_NOWAIT ||
-         (wait->patience == PATIENCE_SKIP_LOCKED && now_ns - wait->blocked_ns >= SKIP_LOCKED_NS));
+    wait->gives_up = is_blocked && (wait->patience == PATIENCE_NOWAIT ||
+                                    (wait->patience == PATIENCE_SKIP_LOCKED && settings.is_strict &&
+                                     now_ns - wait->blocked_ns >= SKIP_LOCKED_NS));
 }
 
 /* A fiber that woke up to look for itself would lose its place in the queue. */
@@ -213,7 +212,8 @@ void waits_watch(uint64_t now_ns)
 static enum wake queue_up(struct statement *statement, uint64_t deadline_ns)
 {
     struct database *database = statement->replica;
-    bool insists = statement->wait.patience == PATIENCE_FULL;
+    bool insists = statement->wait.patience == PATIENCE_FULL ||
+                   (statement->wait.patience == PATIENCE_SKIP_LOCKED && !settings.is_strict);
     database->insisting_count += insists;
     statement->wait.awaited = AWAITS_WRITER;
     enum wake reason = database_await_turn(database, deadline_ns);
@@ -267,6 +267,9 @@ void waits_for_turn(struct session *session, struct database *database)
                     is_for_tables ? deadline_of(session, TIMEOUT_TABLE, begin_ns)
                                   : deadline_of(session, TIMEOUT_ROW, wait->begin_ns));
     } while (claims_lock_out(&database->claims, session->id, 0, last));
+    if (wait->patience == PATIENCE_SKIP_LOCKED && clock_ns() - begin_ns >= SKIP_LOCKED_NS)
+        statement_warn(session, ER_LOCK_WAIT,
+                       "SKIP LOCKED has waited, because a database has one writer at a time");
 }
 
 void waits_for_writers(struct session *session, struct database *database)

@@ -298,7 +298,8 @@ void wire_ok(struct output *output, uint64_t affected, uint64_t insert_id, unsig
     add(output, 0, 1);
     add_length(output, affected);
     add_length(output, insert_id);
-    add(output, status, 4); /* and no warnings */
+    add(output, status, 2);
+    add(output, output->has_warning, 2);
     if (info)
         add_counted(output, value_text(info));
     wire_end(output);
@@ -307,7 +308,8 @@ void wire_ok(struct output *output, uint64_t affected, uint64_t insert_id, unsig
 void wire_eof(struct output *output, unsigned status)
 {
     wire_begin(output);
-    add(output, 0xfe, 3);
+    add(output, 0xfe, 1);
+    add(output, output->has_warning, 2);
     add(output, status, 2);
     wire_end(output);
 }

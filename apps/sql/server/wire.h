@@ -73,7 +73,8 @@ struct output {
     struct gateway_buffer buffer;
     size_t packet_begin;
     uint8_t sequence;
-    bool is_latin1; /* text is converted */
+    bool is_latin1;   /* text is converted */
+    bool has_warning; /* for OK and EOF packets */
 };
 
 /* A column of a result. */

@@ -105,7 +105,7 @@ def hints(cluster):
 
 def schema_changes(cluster):
     node = cluster.start()
-    db = new_database(Gateway(node, "sql").start(), TABLE, "CREATE TABLE small LIKE t", fill(40000))
+    db = new_database(Gateway(node, "sql", "--strict", "yes").start(), TABLE, "CREATE TABLE small LIKE t", fill(40000))
     for sql, *errors in (
             ("ALTER TABLE {} ADD a INT, MODIFY status VARCHAR(20), ALGORITHM=INSTANT", None, None),
             ("ALTER TABLE {} MODIFY a TEXT, ALGORITHM=INPLACE", 1846, 1846),
@@ -117,6 +117,13 @@ def schema_changes(cluster):
             ("DROP INDEX j ON {} LOCK=NONE", None, None),
             ("ALTER TABLE {} ALGORITHM=FAST", 1800, 1800), ("ALTER TABLE {} LOCK=SOME", 1801, 1801)):
         equal((sql, [error_of(rows, db, sql.format(table)) for table in ("small", "t")]), (sql, errors))
+    lenient = connect(Gateway(node, "sql").start())
+    rows(lenient, "CREATE INDEX i ON t (a) ALGORITHM=INPLACE LOCK=NONE")
+    equal(lenient._result.warning_count, 1)
+    equal([row[:2] for _ in range(2) for row in rows(lenient, "SHOW WARNINGS")], [("Warning", 1846)] * 2)
+    rows(lenient, "DROP INDEX i ON t LOCK=NONE")
+    equal((lenient._result.warning_count, rows(lenient, "SHOW WARNINGS")), (0, []))
+    equal(error_of(rows, lenient, "ALTER TABLE t LOCK=NONE, MODIFY a TEXT"), 1846)
     hasty = connect(Gateway(node, "sql", "--statement-ms", "10").start(), autocommit=None)
     wait_for(lambda: error_of(rows, hasty, "SET lock_wait_timeout = 100") is None, "a statement within the limit")
     rows(hasty, "ALTER TABLE t MODIFY customer VARCHAR(9)")

@@ -36,7 +36,7 @@ def state(observer, connection):
 
 
 def idle_writer(cluster):
-    gateways = two_gateways(cluster, "--idle-write-ms", "10")
+    gateways = two_gateways(cluster, "--idle-write-ms", "10", "--strict", "yes")
     writer = new_database(gateways[0], *TABLE, "BEGIN", "UPDATE t SET v = 1")
     name = f"connection {writer.thread_id()}"
     with ThreadPoolExecutor(4) as pool:
@@ -54,6 +54,22 @@ def idle_writer(cluster):
     fails(other, [LOCK + " NOWAIT"], 3572, name)
     writer.commit()
     equal(error_of(rows, writer, LOCK + " OF u"), 3568)
+
+
+def hung_worker(cluster):
+    gateways = two_gateways(cluster, "--idle-write-ms", "1500")
+    hung = new_database(gateways[0], *TABLE)
+    for worker in map(connect, gateways):
+        run(hung, "BEGIN", LOCK + " SKIP LOCKED")
+        equal(rows(worker, LOCK + " SKIP LOCKED"), [(0,)])
+        fails(hung, ["COMMIT"], 1213, "--idle-write-ms")
+    run(hung, "BEGIN", LOCK)
+    with ThreadPoolExecutor(1) as pool:
+        warnings = pool.submit(run, worker, LOCK + " SKIP LOCKED", "SHOW WARNINGS")
+        observer = connect(gateways[1])
+        wait_for(lambda: run(hung, LOCK) and "connection" in (state(observer, worker) or ""), "the worker to wait")
+        run(hung, "DO SLEEP(1)", "COMMIT")
+        equal([row[:2] for row in warnings.result()], [("Warning", 1205)])
 
 
 def blockers(cluster):
@@ -129,6 +145,7 @@ def isolation(cluster):
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([
         ("an idle writer is rolled back only for a statement that waits", idle_writer, {"count": 1}),
+        ("SKIP LOCKED waits like any writer, and warns of a long wait", hung_worker, {"count": 1}),
         ("waits end on time and name their blocker", blockers, {"count": 1}),
         ("a database can honour READ COMMITTED", isolation, {"count": 1}),
     ]))
