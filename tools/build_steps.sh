@@ -8,11 +8,11 @@ export CCACHE_NOHASHDIR=1 # share compiled objects with clones in other folders
 configure_build() {
   local source=$1 folder=$2 log=$3
   set -- -Doptimization=2 -Ddebug=false "${@:4}"
-  if [ -f "$folder/build.ninja" ]; then
+  (if [ -f "$folder/build.ninja" ]; then
     ninja -C "$folder" build.ninja && meson configure "$folder" "$@" && ninja -C "$folder" build.ninja
   else
     meson setup "$folder" "$source" "$@"
-  fi >"$log" 2>&1
+  fi) >"$log" 2>&1 # in a subshell, so that the output of the caller's traps is not redirected
 }
 
 # compile FOLDER LOG [TARGET...]: reports its progress every ten seconds

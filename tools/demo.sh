@@ -389,7 +389,7 @@ measure_load() {
   read -ra options <<<"${LEAT_DEMO_BENCH:-}"
   run "$work/bench.json" "$work/bench.err" "$logbench" append "${@:3}" --ack "$1" --in-flight "$2" --seconds 1 \
     --warm 0.2 --no-limits "${options[@]}" --directory "$place" --quiet --json ||
-    fail "$(last_line "$work/bench.err"): the machine may be too busy, run again"
+    fail "$(last_line "$work/bench.err"): the machine may be too busy or /dev/shm too full ($(free_mb /dev/shm) MB are left), run again"
   { read -r rate; read -r latency; } < <(python3 -c '
 import json, sys
 row = json.load(sys.stdin)
@@ -461,6 +461,7 @@ if [[ -n $where || -n ${LEAT_SOCKET:-} || -e /run/leat ]]; then printf '  export
 echo "  leat cluster status$where"
 echo '  echo hello | leat append'
 echo '  leat tail -n 3'
+[ -x "$build/apps/kafka/leat-kafka" ] || printf 'The gateways and libraries are not built yet: ninja -C %q\n' "$build"
 echo "to end it and leave nothing:"
 printf '  leat cluster down --purge%s' "$where"
 [ ${#leftovers[@]} -eq 0 ] || printf ' && rm -rf%s' "$(printf ' %q' "${leftovers[@]}")"

@@ -1,14 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Keeps the seeds that have failed in BUILD/failed-seeds, until they pass."""
+"""Keeps the seeds that have failed until they pass, beside the recorded passes in $XDG_CACHE_HOME/leat."""
 from pathlib import Path
 from urllib.parse import quote
+
+from lint_cache import cache_folder
 
 
 class FailedSeeds:
     """The seeds of one job. `variant` holds whatever else decides what a seed does, such as a profile."""
 
     def __init__(self, build: Path | str, name: str, *variant: str) -> None:
-        self.folder = Path(build, "failed-seeds", *(quote(word, safe=" ,") for word in (name, *variant)))
+        words = Path(build).name, name, *variant
+        self.folder = Path(cache_folder().with_name("failed-seeds"), *(quote(word, safe=" ,") for word in words))
 
     def stored(self) -> list[int]:
         return sorted(int(path.stem) for path in self.folder.glob("*.seed"))

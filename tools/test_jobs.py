@@ -31,8 +31,8 @@ COMPUTING = "sim *", "explorer*", "replication_*", "unit_*", "fuzz *", "lint*", 
 FIRST = ("first run", "unit_*", "replication_*", "storage_*", "node-*", "client *", "dataplane-wire", "dataplane-net",
          "dataplane-doorbell", "sim seeds", "sim transactions", "sim is deterministic")
 # The slow tests that make up the stage "suites".
-SUITES = ("apps kafka*", "apps kv*", "apps sql*", "bindings *", "service in *", "service exchange", "deploy*",
-          "pci-guest*", "bench compare", "bench paired")
+SUITES = ("apps kafka*", "apps kv*", "apps sql*", "bindings *", "service in *", "service exchange", "deploy",
+          "deploy, conversion", "pci-guest*", "bench compare", "bench paired")
 SHORT_STAGES = "first", "short"
 # LEAT_TEST_LIGHT of the short tests (tests/system/cluster.py). The others have "small udp".
 LIGHT = {f"system {name}": "small" for name in ("append", "bad_input", "bank", "block", "encryption",
@@ -119,11 +119,18 @@ def meson_jobs(stage: str, builds: Path, is_light: bool) -> list[Job]:
                 programs=sorted(files[target] for target in test["depends"])) for test in tests]
 
 
+def gate_programs(stage: str, build: Path) -> list[Path]:
+    folders = {"planted": ["tests/*"], "chaos": ["tests/chaos", "tests/system", "tools"]}.get(stage, [f"tests/{stage}"])
+    return sorted(path for folder in folders for path in build.glob(f"{folder}/*")
+                  if path.is_file() and os.access(path, os.X_OK))
+
+
 def jobs_of(stage: str, builds: Path, is_release: bool = False) -> list[Job]:
     """For a release, the short tests too run over DPDK and with full-sized logs."""
     if stage in (*SHORT_STAGES, "slow", "suites", "sanitized"):
         return meson_jobs(stage, builds, stage in SHORT_STAGES and not is_release)
     kind = {"chaos": Kind.ALONE, "fuzz": Kind.QUIET}.get(stage, Kind.BACKGROUND)
     return [Job(stage, name, kind, builds / folder, [str(ROOT / "tools/gates.py"), stage, "--build",
-                                                     str(builds / folder), "--jobs=1", *options.split()], is_gate=True)
+                                                     str(builds / folder), "--jobs=1", *options.split()],
+                is_gate=True, programs=gate_programs(stage, builds / folder))
             for name, (folder, options) in GATES.items() if name.startswith(stage)]

@@ -49,6 +49,7 @@ class Process:
             command += ["--seed", str(job.seed)]
         ramdisk = job.kind == Kind.BESIDE and not job.name.startswith(ON_DISK) and os.environ.get("LEAT_TEST_RAMDISK")
         environment = ({"LEAT_TEST_DIR": ramdisk} if ramdisk else {}) | os.environ | job.environment
+        environment.pop("PYTHONOPTIMIZE", None)  # it would remove the tests' assertions
         if job.seed is not None:
             environment["LEAT_FRESH_SEED"] = str(job.seed)
         with self.paths["stdout"].open("wb") as out, self.paths["stderr"].open("wb") as errors:
@@ -134,6 +135,10 @@ def chosen(jobs: list[Job], given: argparse.Namespace) -> list[Job]:
     return [job for job in jobs if job.stage in SHORT_STAGES or job.name not in left_out]
 
 
+def failed_seeds(job: Job) -> FailedSeeds:
+    return FailedSeeds(job.build, job.name, job.environment.get("LEAT_TEST_LIGHT", ""))
+
+
 def seeded(jobs: list[Job], is_release: bool) -> list[Job]:
     """Gives each job its seed, and adds a job for each seed that has failed. The simulator's gates replay their own."""
     source = os.urandom(8).hex()
@@ -145,8 +150,7 @@ def seeded(jobs: list[Job], is_release: bool) -> list[Job]:
     replays = []
     for job in jobs:
         job.seed = zlib.crc32(f"{source} {job.stage} {job.name}".encode())
-        replays += [replace(job, seed=seed, is_replay=True) for seed in FailedSeeds(job.build, job.name).stored()
-                    if seed != job.seed]
+        replays += [replace(job, seed=seed, is_replay=True) for seed in failed_seeds(job).stored() if seed != job.seed]
     return replays + jobs
 
 
@@ -183,7 +187,7 @@ def main() -> int:
               f"{result['cpu']:.1f} s of CPU", flush=True)
         results.store(job, result, verdict == "ok")
         if "seed" in result and job.stage != "sim" and verdict != "skipped":
-            FailedSeeds(job.build, job.name).update(result["seed"], verdict == "ok")
+            failed_seeds(job).update(result["seed"], verdict == "ok")
 
     waiting = []
     for job in jobs:
@@ -192,7 +196,7 @@ def main() -> int:
         else:
             waiting.append(job)
     print(f"{len(waiting)} jobs to run, {len(total.results)} recorded, {left_out} left out", flush=True)
-    run(sorted(waiting, key=lambda job: (not FailedSeeds(job.build, job.name).stored(), job.stage not in SHORT_STAGES,
+    run(sorted(waiting, key=lambda job: (not failed_seeds(job).stored(), job.stage not in SHORT_STAGES,
                                          job.kind, not job.is_replay, -results.last_duration(job))), take)
     note = not_run(given.builds / "plain") if given.stages == ["first"] else ""
     return int(report(total, ROOT / "tests/expected-skips.txt", ROOT / "tests/expected-counts.txt", must, note))

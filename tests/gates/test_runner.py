@@ -14,7 +14,7 @@ sys.path[:0] = [str(ROOT / "tools"), str(ROOT / "tests")]
 import changes  # noqa: E402
 import tap  # noqa: E402
 import test_run  # noqa: E402
-from test_jobs import Job, Kind  # noqa: E402
+from test_jobs import Job, Kind, jobs_of  # noqa: E402
 from test_results import Results  # noqa: E402
 from test_summary import Sum  # noqa: E402
 
@@ -61,6 +61,9 @@ def a_record_follows_its_inputs(folder):
     assert "tests/system/test_c.py" in results.inputs_of(replace(job, programs=[])), "a linter reads every file"
     compiled = set(results.inputs_of(replace(job, command=[str(job.programs[0]), "../source/new/main.c"])))
     assert {"README.md", "new/main.c"} <= compiled and "node/node.c" not in compiled, compiled
+    write("../plain/tests/sim/leat-sim", "")
+    (simulator := job.build / "tests/sim/leat-sim").chmod(0o755)
+    assert jobs_of("sim", Path(folder))[0].programs == [simulator]
     results.store(job, result | {"seed": 7}, True)
     assert results.find(replace(job, seed=7)) and not results.find(replace(job, seed=8)), "another seed counts"
     results.store(job, result, True)
@@ -76,7 +79,7 @@ def a_record_follows_its_inputs(folder):
 def runner_of(folder):
     """For a job that notes its seed, and fails if a file has that name. A run returns its exit code and its seeds."""
     script = ("import os, tap; seed = tap.fresh_seed(); print(seed, file=open('seeds', 'a'));"
-              "exit(os.path.exists('all') or os.path.exists(str(seed)))")
+              "assert not os.path.exists('all') and not os.path.exists(str(seed))")
     row = {"cmd": [sys.executable, "-c", script], "workdir": folder, "env": {"PYTHONPATH": str(ROOT / "tests")},
            "timeout": 60, "suite": ["slow"], "priority": 0, "is_parallel": False, "protocol": "exitcode", "depends": []}
     (info := Path(folder, "plain/meson-info")).mkdir(parents=True)
@@ -86,7 +89,7 @@ def runner_of(folder):
     def run(*options):
         Path(folder, "seeds").write_text("")
         done = subprocess.run([test_run.__file__, folder, "slow", *options, "--only", "random"], capture_output=True,
-                              env=os.environ | {"XDG_CACHE_HOME": folder}, check=False)
+                              env=os.environ | {"XDG_CACHE_HOME": folder, "PYTHONOPTIMIZE": "1"}, check=False)
         return done.returncode, Path(folder, "seeds").read_text().split()
     return run
 
