@@ -137,6 +137,9 @@ says so. Three such nodes run in the 64 MiB of a default container. The choice l
 - Each node's *memory.budget* is its share of _/dev/shm_, and at least 21MiB. That much holds about
   48 logs, of which a service takes eight. A log whose arena exceeds what is left is refused.
 
+*leat restore* creates each log with the arena that it had. If that does not fit, create the log or
+topic first, and then restore into it.
+
 If other programs fill _/dev/shm_, appends and new logs wait until they time out. *leat* and
 _DIR/nodeN.log_ say why.
 

@@ -58,7 +58,7 @@ def all_disks_are_full(cluster, is_leader_first=False):
                 run(node, "tail-position", 1)
                 check(end > 0 and offsets(node, 1) == list(range(end)), f"the records on node {node.id}")
             else:
-                refused(node, "tail-position", 1, "--timeout", "1s", saying=[f"disk of node {node.id} is full"], code=3)
+                refused(node, "tail-position", 1, saying=[f"disk of node {node.id} is full"], code=3)
                 check(offsets(node, 1) == list(range(node.now(1)["next_offset"])), f"the records on node {node.id}")
         backup = os.path.join(cluster.dir, "backup")
         run(current[0], "backup", backup)
