@@ -36,7 +36,7 @@ def all_disks_are_full(cluster, is_leader_first=False):
         leader, hosts = start_with_metrics(cluster)
         if is_leader_first:
             disk_of[leader].fill()
-            append(leader, 1, 5)
+            append(cluster.follower(), 1, 5)
         for disk in disk_of.values():
             disk.fill()
         append(cluster.leader(), 1, 5, "--timeout", "1s", code=None)
