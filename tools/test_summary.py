@@ -170,9 +170,10 @@ def report(total, skips_path, counts_path, must, note=""):
     print_times(total.results)
     for where, lines in total.words:
         print_words(where, lines)
+    expected = read_skips(skips_path)
     for _, name, reason in total.skips:
-        print(f"skipped: {name}: {reason}")
-    lacking = compare_skips(total, read_skips(skips_path), os.geteuid() == 0)
+        print(f"skipped: {name}: {reason or (NEEDS_ROOT if expected.get(name) else '')}")
+    lacking = compare_skips(total, expected, os.geteuid() == 0)
     compare_counts(total, read_counts(counts_path), must, lacking)
     if note:
         print(note)
