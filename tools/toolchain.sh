@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Usage: tools/toolchain.sh go|java|java17|java21|java25|rust|s3|mysql
+# Usage: tools/toolchain.sh go|java|java17|java21|java25|python3.N|rust|s3|mysql
 #
 # Prints the prefix of a toolchain that is new enough for that language's binding. If there is none, it installs
 # Debian's, or else conda-forge's in ~/.cache/leat. Exit status 77: Debian has none, and there is no conda client.
-# java17 and the like are exactly that version.
+# java17, python3.14 and the like are exactly that version.
 # s3 is SeaweedFS, the object store that the tests of tiered storage start.
 # mysql is the server that leat-sql is compared with.
 set -euo pipefail
@@ -20,6 +20,7 @@ case $language in
     program=javac least=${language#java}
     most=$least.999 debian=("openjdk-$least-jdk-headless") conda=("openjdk=$least")
     ;;
+  python3.*) program=$language least=${language#python} most=$least.999 debian=() conda=("python=$least") ;;
   rust) program=cargo least=1.85 debian=('cargo-web rust-web-clippy rustfmt-web' 'cargo rust-clippy rustfmt') conda=(rust) ;;
   s3) program=weed least=3.97 debian=(seaweedfs) conda=(seaweedfs) ;;
   mysql) program=mysqld least=8.4 most=8.4.999 debian=() conda=(mysql-server=8.4 mysql-client=8.4) ;;
@@ -31,6 +32,7 @@ version_at() {
     go) "$1/bin/go" version ;;
     s3) "$1/bin/weed" version | cut -d' ' -f3 ;;
     mysql) "$1/bin/mysqld" --version | sed 's/.* Ver //' ;;
+    python*) "$1/bin/$program" --version ;;
     java*) grep ^JAVA_VERSION= "$1/release" ;;
     rust) PATH=$1/bin:$PATH && cargo clippy --version >&2 && cargo fmt --version >&2 && cargo --version ;;
   esac 2>/dev/null | grep -oE '[0-9][0-9.]*' | head -1

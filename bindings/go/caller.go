@@ -2,7 +2,14 @@
 
 package leat
 
-// #include "libleat.h"
+/*
+#include "libleat.h"
+
+static int64_t offer(struct leat_caller *caller, char *data, size_t length)
+{
+    return leat_caller_offer(caller, data, length);
+}
+*/
 import "C"
 
 import (
@@ -131,7 +138,7 @@ func (c *Caller) offer(command []byte) (*Call, error) {
 	if c.end != nil {
 		return nil, c.end
 	}
-	switch number := C.leat_caller_offer(c.raw, address(command), C.size_t(len(command))); {
+	switch number := C.offer(c.raw, chars(command), C.size_t(len(command))); {
 	case number == C.LEAT_EAGAIN || number == C.LEAT_ENOSESSION: // the next poll learns the reason
 		return nil, nil
 	case number < 0:

@@ -159,3 +159,26 @@ func TestACancellationEndsAnAttach(t *testing.T) {
 	time.AfterFunc(10*time.Millisecond, cancel)
 	expect(t, failure(Attach(limited, Options{Socket: t.TempDir() + "/none", Timeout: time.Hour})), context.Canceled)
 }
+
+// keeper's bytes share their allocation with a pointer, which cgo must not inspect.
+type keeper struct {
+	BaseService
+	last [4]byte
+	self *keeper
+}
+
+func (k *keeper) Apply(in *Input, command []byte) error {
+	k.last, k.self = [4]byte(command), k
+	in.Emit(Event{Key: k.last[:], Value: k.last[:]})
+	in.Reply(k.last[:])
+	return nil
+}
+func (k *keeper) Snapshot(io.Writer) error { return nil }
+func (k *keeper) Restore(io.Reader) error  { return nil }
+
+func TestReplyFromAStructWithPointers(t *testing.T) {
+	harness := must(NewHarness(func() *keeper { return &keeper{} }))
+	if reply := must(harness.Call(must(harness.OpenSession("", 0)), []byte("four"))); string(reply) != "four" {
+		t.Errorf("got %q", reply)
+	}
+}

@@ -33,7 +33,12 @@ const flatBytes = C.sizeof_struct_leat_flat
 
 func flatAt(buffer []byte) *flat { return (*flat)(unsafe.Pointer((*[flatBytes]byte)(buffer))) }
 
+// address is for buffers that this package has allocated.
 func address(buffer []byte) unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(buffer)) }
+
+// chars is for a program's bytes, which may be part of a struct. Behind an unsafe.Pointer, cgo would check
+// that whole struct, and panic if it holds a pointer.
+func chars(bytes []byte) *C.char { return (*C.char)(address(bytes)) }
 
 // encode adds a flat record (leat/bulk.h) to buffer.
 func (m *Message) encode(buffer []byte, log, flags C.uint32_t, offset uint64) ([]byte, error) {

@@ -6,7 +6,7 @@ package leat
 #include "libleat.h"
 
 // Go may not pass C a struct that points to Go's memory.
-static int act(struct leat_server *server, uint32_t kind, void *data, size_t length, void *key,
+static int act(struct leat_server *server, uint32_t kind, char *data, size_t length, char *key,
                size_t key_length, uint64_t id, uint64_t deadline_ns)
 {
     return leat_server_act(server, &(struct leat_action){kind, 0, data, length, key, key_length, id, deadline_ns});
@@ -93,7 +93,7 @@ func (in *Input) act(kind C.uint32_t, data, key []byte, id uint64, deadline C.ui
 	if in.server == nil {
 		panic(invalid("an input is valid only until its method returns"))
 	}
-	rc := C.act(in.server, kind, address(data), C.size_t(len(data)), address(key), C.size_t(len(key)), C.uint64_t(id), deadline)
+	rc := C.act(in.server, kind, chars(data), C.size_t(len(data)), chars(key), C.size_t(len(key)), C.uint64_t(id), deadline)
 	if rc == C.LEAT_EINVAL {
 		panic(invalid("only Apply can reply, and only once"))
 	} else if rc < 0 {
@@ -167,7 +167,7 @@ func (m *machine[S]) step(timeout C.uint64_t) error {
 			log.Print("leat: the snapshot or restore failed: ", m.failure)
 		}
 		reason := []byte(m.failure.Error())
-		C.act(m.raw, C.LEAT_ACT_FAIL, address(reason), C.size_t(len(reason)), nil, 0, 0, 0)
+		C.act(m.raw, C.LEAT_ACT_FAIL, chars(reason), C.size_t(len(reason)), nil, 0, 0, 0)
 	}
 	return nil
 }

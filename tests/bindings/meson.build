@@ -20,3 +20,5 @@ foreach runtime : ['java17', 'java21', 'java25']
 endforeach
 test('bindings together', python, args: files('test_together.py'), depends: binding_depends,
   env: system_env, protocol: 'tap', timeout: 400, suite: ['system', 'unsanitized'])
+test('bindings python, versions', python, args: files('test_python_versions.py'), depends: binding_depends,
+  env: system_env, protocol: 'tap', timeout: 900, suite: ['system', 'unsanitized', 'slow'])

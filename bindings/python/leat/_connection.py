@@ -55,12 +55,20 @@ def _abandon_after_threads() -> None:
     _abandon_all()
 
 
+def _end_worker() -> None:
+    """Python 3.11 runs a worker's finalizers before it waits for the threads. Python 3.13 runs them afterwards."""
+    main = threading.main_thread()
+    if threading.current_thread() is main and not main.is_alive():
+        _abandon_after_threads()
+    else:
+        threading.Thread(target=_abandon_after_threads, name=_LAST_THREAD, daemon=False).start()
+
+
 @cache
 def _watch_worker(_pid: int) -> None:
-    """A forked worker of multiprocessing skips atexit. It runs its finalizers, and then waits for its threads."""
+    """A forked worker of multiprocessing skips its parent's atexit functions."""
     util = sys.modules["multiprocessing.util"]
-    last = threading.Thread(target=_abandon_after_threads, name=_LAST_THREAD, daemon=False)
-    start = util.Finalize(None, last.start, exitpriority=-sys.maxsize)
+    start = util.Finalize(None, _end_worker, exitpriority=-sys.maxsize)
     if util.is_exiting():
         start()
 

@@ -11,6 +11,10 @@
 #define PY_SSIZE_T_CLEAN
 #define Py_LIMITED_API 0x030b0000
 #include <Python.h>
+
+/* The headers of 3.12 and 3.13 omit the new reference, which 3.11 needs. */
+#undef Py_RETURN_NONE
+#define Py_RETURN_NONE return Py_NewRef(Py_None)
 #include <leat/admin.h>
 #include <leat/bulk.h>
 #include <leat/caller.h>
