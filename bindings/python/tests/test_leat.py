@@ -13,6 +13,7 @@ import tempfile
 import threading
 import time
 import unittest
+import warnings
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
@@ -104,8 +105,12 @@ class Threads(unittest.TestCase):
             threading.main_thread().join()
             log.submit_many([bytes(2 << 20), b"x"])
 
+        def show_slowly(message: object, *_: object) -> None:
+            time.sleep(0.2)  # a worker that does not wait for its flush is gone by then
+            os.write(errors.fileno(), str(message).encode())
+
         def work() -> None:
-            os.dup2(errors.fileno(), 2)
+            setattr(warnings, "showwarning", show_slowly)
             self.log = leat.attach().log("default")
             threading.Thread(target=submit, args=[self.log]).start()
         end, errors = self.log.end(), self.enterContext(tempfile.TemporaryFile())
