@@ -159,6 +159,13 @@ struct session {
     struct statement statement;
 };
 
+/* For a clause that is met only in part. A statement has one warning at most. */
+static inline void statement_warn(struct session *session, int code, const char *text)
+{
+    (void)fault_set(&session->warning, code, "%s", text);
+    session->statement.has_warning = true;
+}
+
 /* session.c */
 void *session_opened(struct gateway_connection *connection);
 size_t session_input(void *context, const uint8_t *data, size_t length);
@@ -195,8 +202,6 @@ void prepared_free_all(struct session *session);
 size_t statement_run(struct session *session, const char *text, size_t length);
 /* Sends the end of a successful statement's reply if `replies`, and frees the statement. */
 void statement_finish(struct session *session, bool replies);
-/* For a clause that is met only in part. A statement has one warning at most. */
-void statement_warn(struct session *session, int code, const char *text);
 /* Selects the default database, or sends an error and returns false. */
 bool statement_use(struct session *session, const char *name, size_t length);
 

@@ -237,12 +237,6 @@ size_t statement_run(struct session *session, const char *text, size_t length)
     return 0;
 }
 
-void statement_warn(struct session *session, int code, const char *text)
-{
-    (void)fault_set(&session->warning, code, "%s", text);
-    session->statement.has_warning = true;
-}
-
 void statement_finish(struct session *session, bool replies)
 {
     struct statement *statement = &session->statement;
