@@ -17,12 +17,21 @@ void slow_disk_look(struct log_table *logs)
         oldest_ns > STUCK_NS_MIN && oldest_ns > 4 * logs->env->config->election_max_ns;
 }
 
-/* The others committed all that the log had when its write was found stuck, a while ago. */
+static bool log_best_has_space(const struct node_log *log)
+{
+    int best = log_best_follower(log);
+    return best >= 0 && !peers_link(log->peers, log->peers->of_member[best], log->id)->no_space;
+}
+
+/* The others committed all that the log had when its write was found stuck or without space.
+ * Less proves nothing: disks that are all full stop at different places within one segment. */
 static bool log_is_stuck_alone(struct node_log *log)
 {
     const struct leat_core *core = &log->core;
     uint64_t now_ns = log->env->now_ns;
-    if (!log->table->disk_stuck || core->role != LEAT_LEADER ||
+    bool is_full = log->table->disk_full && core->role == LEAT_LEADER &&
+                   leat_storage_lacks_space(log->env->storage, log->index);
+    if (!(log->table->disk_stuck || is_full) || core->role != LEAT_LEADER ||
         core->memory_pos == core->durable_pos) {
         log->leading.stuck_pos = 0;
         return false;
@@ -35,19 +44,8 @@ static bool log_is_stuck_alone(struct node_log *log)
         return false;
     if (log->leading.outrun_ns == 0)
         log->leading.outrun_ns = now_ns;
-    return now_ns - log->leading.outrun_ns >= STUCK_OUTRUN_NS;
-}
-
-/* The others have committed what this node has no space for, and the best of them has space. */
-static bool log_is_full_alone(const struct node_log *log)
-{
-    const struct leat_core *core = &log->core;
-    if (!log->table->disk_full || core->role != LEAT_LEADER ||
-        core->commit_d <= core->durable_pos ||
-        !leat_storage_lacks_space(log->env->storage, log->index))
-        return false;
-    int best = log_best_follower(log);
-    return best >= 0 && !peers_link(log->peers, log->peers->of_member[best], log->id)->no_space;
+    return (is_full && log_best_has_space(log)) ||
+           (log->table->disk_stuck && now_ns - log->leading.outrun_ns >= STUCK_OUTRUN_NS);
 }
 
 void slow_disk_watch(struct node_log *log)
@@ -55,7 +53,7 @@ void slow_disk_watch(struct node_log *log)
     static _Thread_local struct logger_rate rate;
     const struct leat_core *core = &log->core;
     uint64_t behind_bytes = core->memory_pos - core->durable_pos;
-    bool is_stuck = log_is_stuck_alone(log) || log_is_full_alone(log);
+    bool is_stuck = log_is_stuck_alone(log);
     if (core->role != LEAT_LEADER || (!is_stuck && behind_bytes <= log->arena.arena_bytes / 2))
         return;
     int best = log_best_follower(log);

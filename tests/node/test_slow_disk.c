@@ -73,10 +73,11 @@ static void when_its_disk_alone_is_full(void **state)
     (void)state;
     worker.logs.disk_full = lacks_space = true;
     assert_false(hands_over(0, 1000));
+    assert_false(hands_over(0, 2000)); /* they may be full too, and not have said so yet */
     follower_link.no_space = true;
-    assert_false(hands_over(0, 2000));
+    assert_false(hands_over(0, 3000));
     follower_link.no_space = false;
-    assert_true(hands_over(0, 2000));
+    assert_true(hands_over(0, 3000));
     worker.logs.disk_full = lacks_space = false;
 }
 

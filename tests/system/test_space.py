@@ -31,7 +31,7 @@ def offsets(node, log, *options):
 
 
 def all_disks_are_full(cluster, is_leader_first=False):
-    """Each node writes on until its prepared segments end, so the nodes can stall at different positions."""
+    """A node stalls at its first write that needs a new segment, and the nodes' writes begin at different places."""
     with disks(cluster, cluster.nodes, 64) as disk_of:
         leader, hosts = start_with_metrics(cluster)
         if is_leader_first:
@@ -54,7 +54,7 @@ def all_disks_are_full(cluster, is_leader_first=False):
         check(not (is_leader_first and leader in current), f"the first leader is not behind: {durable}")
         end = ask(current[0], "tail-position", 1)["next_offset"]
         for node in cluster.nodes:
-            if node in current:
+            if node in current or node.now(1)["next_offset"] == end:
                 run(node, "tail-position", 1)
                 check(end > 0 and offsets(node, 1) == list(range(end)), f"the records on node {node.id}")
             else:
