@@ -4,6 +4,7 @@
  * next image and its manifest, and trim both logs. The local clock only says whether a run is due.
  * The log time of the run's BEGIN decides what is compacted and dropped.
  */
+#include <endian.h>
 #include <stdlib.h>
 
 #include "base/assert.h"
@@ -32,6 +33,43 @@ struct place {
 static uint64_t deadline_of(const struct compaction *compaction)
 {
     return client_deadline(client_now_ns(), compaction->patience_ns);
+}
+
+/* ---- grown topics (CP6) ---- */
+
+/* A UUID ends with the id that its log was created with, also after a restore (CT2). */
+static uint32_t original_id(const struct topic_catalogue *catalogue,
+                            const struct leat_log_entry *log)
+{
+    uint32_t id;
+    memcpy(&id, topic_label_of(catalogue, log)->uuid.bytes + sizeof(struct leat_uuid) - sizeof(id),
+           sizeof(id));
+    return be32toh(id);
+}
+
+/* A TOPIC frame numbers its partitions and then their images. So the distance between the two is
+ * the number of partitions that were created together. */
+static bool has_grown(const struct topic_catalogue *catalogue)
+{
+    for (uint32_t i = 0; i < catalogue->partitions; i++) {
+        if (catalogue->parts[i] && catalogue->images[i])
+            return original_id(catalogue, catalogue->images[i]) -
+                       original_id(catalogue, catalogue->parts[i]) !=
+                   catalogue->partitions;
+    }
+    return false;
+}
+
+int topic_keeps_tombstones(const char *socket, const char *name)
+{
+    struct topic_catalogue *catalogue = NULL;
+    int rc = leat_logs_sync(socket);
+    if (rc == LEAT_OK)
+        rc = topic_catalogue_find(socket, name, &catalogue);
+    if (rc == LEAT_OK)
+        rc = has_grown(catalogue);
+    free(catalogue);
+    return rc;
 }
 
 /* ---- looking ---- */
@@ -141,7 +179,7 @@ static uint64_t first_drop_ns(const struct compaction *compaction)
     const struct image_manifest *manifest = &compaction->view.manifest;
     if (manifest->record_count == 0)
         return UINT64_MAX;
-    return manifest->tombstone_ns == compaction->settings.tombstone_ns &&
+    return manifest->tombstone_ns == compaction_tombstone_ns(compaction) &&
                    manifest->expire_ns == compaction->settings.settings.retention_ns
                ? manifest->first_drop_ns
                : 0;
@@ -170,7 +208,8 @@ static bool is_late(const struct compaction *compaction, const struct place *cut
 static bool has_work(const struct compaction *compaction, uint64_t cut, uint64_t now_ns)
 {
     return cut > compaction->view.manifest.cut || first_drop_ns(compaction) <= now_ns ||
-           excess_bytes(compaction) > compaction->settings.settings.segment_bytes / 2;
+           excess_bytes(compaction) >
+               compaction->spared_bytes + compaction->settings.settings.segment_bytes / 2;
 }
 
 /* The new bytes must exceed the image, so that work stays linear. */
@@ -196,7 +235,8 @@ static int is_due(const struct compaction *compaction, const struct place *first
         return rc;
     if (cut.position - first->position > due_bytes(compaction))
         return 1;
-    if (excess_bytes(compaction) > view->manifest.chunk_bytes / EXCESS_SHARE ||
+    if (excess_bytes(compaction) >
+            compaction->spared_bytes + view->manifest.chunk_bytes / EXCESS_SHARE ||
         (cut.offset > first->offset && is_late(compaction, &cut, now_ns)))
         return 1;
     if (log->retention_ns != 0 && log->retention_ns < stay_ns)
@@ -314,6 +354,7 @@ static int image_make(struct compaction *compaction, const struct place *first,
     compaction->cut =
         cut->offset - first->offset < RECORDS_MOST ? cut->offset : first->offset + RECORDS_MOST;
     compaction->excess_bytes = excess_bytes(compaction);
+    compaction->spared_bytes = 0;
     run->total_bytes = compaction->view.manifest.chunk_bytes +
                        16 * compaction->view.manifest.record_count +
                        2 * (cut->position - first->position);
@@ -330,7 +371,7 @@ static int image_make(struct compaction *compaction, const struct place *first,
     LEAT_ASSERT(compaction->cut <= cut->offset);                   /* CP2 */
     manifest->cut = compaction->cut;
     manifest->compact_lag_ns = compaction->settings.compact_lag_ns;
-    manifest->tombstone_ns = compaction->settings.tombstone_ns;
+    manifest->tombstone_ns = compaction_tombstone_ns(compaction);
     manifest->expire_ns = compaction->settings.settings.retention_ns;
     if (rc == LEAT_OK)
         rc = image_writer_finish(&compaction->writer);
@@ -358,6 +399,11 @@ static int compact_fenced(struct compaction *compaction)
         rc = cut_find(compaction, now_ns, &first, &end, &cut);
     if (rc != LEAT_OK)
         return rc;
+    /* CP6: this node's catalogue may be older than the image. In doubt the tombstones stay. */
+    if (!compaction->keeps_tombstones &&
+        (first_drop_ns(compaction) <= now_ns || excess_bytes(compaction) > 0))
+        compaction->keeps_tombstones =
+            topic_keeps_tombstones(compaction->client->path, compaction->settings.name) != 0;
     if (!has_work(compaction, cut.offset, now_ns))
         return trim(compaction, &compaction->view.manifest);
     if (compaction->run->flags & LEAT_COMPACT_GENTLY)
@@ -417,6 +463,7 @@ static int prepare(struct compaction *compaction, struct leat_topic *topic, uint
         return rc == LEAT_OK ? LEAT_ENOLOG : rc;
     }
     topic_info_fill(catalogue, &compaction->settings);
+    topic->has_grown = has_grown(catalogue);
     if (topic_label_of(catalogue, part)->flags & LEAT_LABEL_SHORTENED) {
         rc = image_refill(topic->client, part->log, image->log, compaction->partition,
                           compaction->patience_ns);
@@ -455,8 +502,11 @@ int leat_topic_compact(struct leat_topic *topic, uint32_t partition, struct leat
                                                .patience_ns = patience_ns},
                                     .began_ns = client_now_ns()};
     int rc = prepare(&compaction, topic, partition);
+    compaction.keeps_tombstones = topic->has_grown;
+    compaction.spared_bytes = topic->spared_bytes[partition];
     if (rc == LEAT_OK)
         rc = compact(&compaction);
+    topic->spared_bytes[partition] = compaction.spared_bytes;
     key_table_close(&compaction.keys);
     free(compaction.newest);
     image_writer_close(&compaction.writer);

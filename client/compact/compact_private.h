@@ -80,6 +80,8 @@ struct compaction {
     const struct leat_uuid *partition;
     uint64_t patience_ns;
     struct leat_topic_info settings;
+    bool keeps_tombstones;  /* CP6 */
+    uint64_t spared_bytes;  /* of the tombstones that only CP6 has kept beyond retention_bytes */
     struct image_view view; /* without a manifest if its image is of no use */
     uint64_t first;         /* the first record that the previous image does not stand for */
     uint64_t cut;
@@ -95,6 +97,11 @@ struct compaction {
     uint64_t rested_ns;
     uint64_t hurry_position; /* the run rests until the partition ends there; 0: never */
 };
+
+static inline uint64_t compaction_tombstone_ns(const struct compaction *compaction)
+{
+    return compaction->keeps_tombstones ? UINT64_MAX : compaction->settings.tombstone_ns;
+}
 
 /* Fills the table from `first` on, and lowers the cut to where it is full or a verdict is missing.
  */

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "base/assert.h"
+#include "base/compare.h"
 #include "compact/compact_private.h"
 #include "include/client/stamp.h"
 #include "read/reader_private.h"
@@ -172,10 +173,9 @@ int merge_survey(struct compaction *compaction)
  * counts from the first image that held it. */
 static uint64_t drop_time(const struct compaction *compaction, const struct image_entry *entry)
 {
-    const struct leat_topic_info *settings = &compaction->settings;
-    uint64_t expire_ns = settings->settings.retention_ns;
+    uint64_t expire_ns = compaction->settings.settings.retention_ns;
     if (entry->flags & IMAGE_ENTRY_TOMBSTONE)
-        return client_deadline(entry->held_since_ns, settings->tombstone_ns);
+        return client_deadline(entry->held_since_ns, compaction_tombstone_ns(compaction));
     return expire_ns != 0 ? client_deadline(entry->time_ns, expire_ns) : UINT64_MAX;
 }
 
@@ -196,6 +196,19 @@ static bool excess_takes(struct compaction *compaction, const struct image_entry
     return takes;
 }
 
+/* CP6: the tombstone stays, but counts as given up, so that no newer record goes in its place. */
+static int excess_spare(struct compaction *compaction, const struct image_entry *entry)
+{
+    struct image_writer *writer = &compaction->writer;
+    uint64_t before_bytes = writer->manifest.chunk_bytes + writer->chunk_bytes;
+    int rc = image_writer_add(writer, entry);
+    uint64_t bytes = least(writer->manifest.chunk_bytes + writer->chunk_bytes - before_bytes,
+                           compaction->excess_bytes);
+    compaction->excess_bytes -= bytes;
+    compaction->spared_bytes += bytes;
+    return rc;
+}
+
 static int keep_newest(struct compaction *compaction, struct image_entry *entry)
 {
     struct image_manifest *manifest = &compaction->writer.manifest;
@@ -210,8 +223,11 @@ static int keep_newest(struct compaction *compaction, struct image_entry *entry)
     }
     uint64_t drop_ns = drop_time(compaction, entry);
     bool is_due = drop_ns <= manifest->made_ns && !is_new_tombstone;
-    is_due |= excess_takes(compaction, entry);
     bool is_newest = !has_key || !is_overwritten(compaction, entry->offset, key, prefix.key_bytes);
+    bool must_stay =
+        compaction->keeps_tombstones && is_newest && (entry->flags & IMAGE_ENTRY_TOMBSTONE);
+    is_due |= !must_stay && excess_takes(compaction, entry);
+    LEAT_ASSERT(!(must_stay && is_due)); /* CP6 */
     if (is_due && is_newest && (entry->flags & IMAGE_ENTRY_TOMBSTONE) &&
         entry->offset >= manifest->purged_end) { /* CR2 */
         manifest->purged_end = entry->offset + 1;
@@ -225,7 +241,8 @@ static int keep_newest(struct compaction *compaction, struct image_entry *entry)
         manifest->first_drop_ns = drop_ns;
     compaction->run->kept_records++;
     compaction->run->kept_bytes += entry->length;
-    return image_writer_add(&compaction->writer, entry);
+    return must_stay ? excess_spare(compaction, entry)
+                     : image_writer_add(&compaction->writer, entry);
 }
 
 static int previous_merge(struct compaction *compaction)

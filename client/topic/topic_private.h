@@ -49,6 +49,8 @@ struct leat_topic {
     /* For compaction: the catalogue's version at which a partition had only `settings` to heed. */
     uint64_t prepared_versions[LEAT_TOPIC_PARTITIONS_MAX];
     struct leat_topic_info settings;
+    bool has_grown;
+    uint64_t spared_bytes[LEAT_TOPIC_PARTITIONS_MAX]; /* by this handle's last run */
 };
 
 /* ---- topic_names.c ---- */

@@ -12,12 +12,14 @@ import urllib.request
 
 from cluster import BUILD, LEAT, PATIENCE, Cluster, check, library, run_tests
 from members import MIB, ask, by_id, healthy, move, refused, run, settings, until
+from readers import TIMEOUT, attach, call, make
 from test_recover import lose, recover_all
 from test_topics import records, topic
 from tap import fresh_seed
 
 KEEPER = os.path.join(BUILD, "apps", "keeper", "leat-keeper")
 KEYED = "--key-separator", ":", "--null", "-"
+IF_DUE = 1
 
 
 class Table:
@@ -205,6 +207,35 @@ def backups_hold_the_table(cluster):
     table.verify(node)
 
 
+def grown_topic(cluster: Cluster) -> None:
+    """CP6. A restore gives the logs other ids. Long keys make the tombstones alone exceed the size limit."""
+    node, dest = cluster.start(), os.path.join(cluster.dir, "backup")
+    table, keys = Table(node, "--tombstone-age", "1ms"), [f"{number:020000}" for number in range(400)]
+
+    def check_table() -> None:
+        for _ in range(2):
+            table.write(node, [f"hot{number % 20}" for number in range(120)], width=26000)
+            table.compact(node)
+        until(lambda: is_trimmed(node) and is_trimmed(node, "t.1"), "the trims")
+        lines = run(node, "tail", "--topic", "t", *KEYED).stdout.splitlines()
+        check(sum(line.endswith(b":-") for line in lines) == len(keys), "tombstones were dropped")
+    table.write(node, keys[:20], width=1)
+    check(call("topic_grow", node.socket.encode(), b"t", 2, TIMEOUT, None, ctypes.c_size_t(0)) == 0, "growing")
+    table.write(node, keys, deletes=lambda key: True)
+    check_table()
+    run(node, "backup", dest)
+    restore(node, dest)
+    done = run(node, "topic", "configure", "t", "--tombstone-age", "2ms", "--retention-bytes", "2MiB")
+    check(b"has no effect" in done.stderr, f"{done}")
+    check_table()
+
+    client = attach(node)
+    handle, due = make("topic_open", client, b"t"), (ctypes.c_uint32 * 64)(256, IF_DUE)
+    runs = [call("topic_compact", handle, 1, due, TIMEOUT) for _ in range(2)]
+    check(runs == [1, 0], f"tombstones beyond the limit keep a compaction due: {runs}")
+    check(table.compact(node)["kept_records"] == len(keys) + 20, "live keys gave way to tombstones")
+
+
 def another_partitions_image(cluster):
     """CP5: records of one image log are copied into another."""
     node = cluster.start()
@@ -288,6 +319,7 @@ TESTS = [
     ("young records and new tombstones stay", lag_and_tombstones, settings(1)),
     ("the keeper compacts, and reports a loss", the_keeper_works_by_itself, settings(1)),
     ("a size limit and a longest lag make a compaction due", limits_make_a_compaction_due, settings(1)),
+    ("a grown topic keeps its tombstones under any settings", grown_topic, settings(1)),
     ("backups hold the table", backups_hold_the_table, settings(1)),
     ("another partition's image is ignored", another_partitions_image, settings(1)),
     ("a partition that a recovery emptied goes on at the cut", a_recovery_empties_the_partition, settings()),

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What libleat and leat backup share of image logs. The shared library exports none of this.
+ * What libleat and the command leat share of image logs. The shared library exports none of this.
  */
 #ifndef LEAT_CLIENT_IMAGE_H
 #define LEAT_CLIENT_IMAGE_H
@@ -40,5 +40,9 @@ static inline bool image_manifest_parse(const struct leat_record *record,
  * appends. */
 int image_refill(struct leat_client *client, uint32_t partition_log, uint32_t image_log,
                  const struct leat_uuid *partition, uint64_t patience_ns);
+
+/* CP6: returns 1 if the topic is compacted and has ever grown, 0 if not, or an error. The node
+ * first catches up with the cluster's catalogue. */
+int topic_keeps_tombstones(const char *socket, const char *name);
 
 #endif

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/image.h"
 #include "client/progress.h"
 #include "leat/admin.h"
 #include "log/leat_tier.h"
@@ -257,7 +258,7 @@ int cli_topic_create(int count, char **arguments)
                          : topic_changed(&common, rc, explanation);
 }
 
-/* A key's last record in its former partition would count again once its tombstone is dropped. */
+/* For a leat-keeper of 0.4.0 or earlier, which does not know CP6. */
 static int tombstones_keep(const struct cli_common *common, struct leat_topic_info *topic,
                            char *explanation, size_t explanation_bytes)
 {
@@ -348,6 +349,9 @@ int cli_topic_configure(int count, char **arguments)
         *settings[i] = given[i] ? values[i] : *settings[i];
     topic.compact_within_s = given[4] ? seconds_of(values[4]) : topic.compact_within_s;
     int rc = leat_topic_alter(common.socket, &topic, explanation, sizeof(explanation));
+    if (rc == LEAT_OK && given[3] && topic_keeps_tombstones(common.socket, topic.name) == 1)
+        cli_warn(&common, "--tombstone-age has no effect: the topic has grown, and keeps its "
+                          "tombstones so that deleted keys do not return");
     if (rc == LEAT_OK && !given[0] && !given[1])
         (void)snprintf(explanation, sizeof(explanation), "topic %s is configured", topic.name);
     else if (rc == LEAT_OK)
