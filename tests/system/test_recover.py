@@ -6,7 +6,7 @@ import os
 import subprocess
 import sys
 
-from cluster import LEAT, PATIENCE, check, run_tests
+from cluster import LEAT, PATIENCE, Cluster, check, run_tests
 from members import Load, add, ask, by_id, conclude, create, healthy, replicas, run, settings, states, until
 from replicas import lines
 
@@ -91,6 +91,25 @@ def one_of_three_survives(cluster):
     conclude(cluster)
 
 
+def split_transaction(cluster: Cluster) -> None:
+    cluster.start()
+    one, two, three = cluster.nodes
+    debits = create(one, "debits", on=[2])
+    create(one, "credits", on=[1])
+    until(lambda: not one.state(debits), "the unused copy to be deleted")
+    run(three, "txn", data=b"debits\t-5\ncredits\t+5\n")
+    check(b"+5" in records(one, "credits"), "the survivor's part")
+    lose(cluster, two.id, three.id)
+    one.stop()
+    plan = json.loads(recover(one, "--lost", "2,3", "--dry-run", "--json"))
+    check(plan.get("may_split_transactions") and plan.get("may_roll_back_services"), f"{plan}")
+    said = recover(one, "--lost", "2,3", "--yes")
+    check(all(part in said for part in ("may be split", "may roll back", "leat verify --transactions")), said)
+    one.start()
+    healthy(one)
+    check(b"1 split" in run(one, "verify", "--transactions", code=5).stdout, "the last step finds it")
+
+
 def two_of_five_survive(cluster):
     """Each outcome, and a log whose newest copy is on the second survivor."""
     one = cluster.start()
@@ -167,6 +186,7 @@ def survivors_need_one_plan(cluster):
 
 TESTS = [
     ("one of three nodes survives, and the cluster grows again", one_of_three_survives, settings()),
+    ("the plan warns of a split transaction", split_transaction, settings()),
     ("two of five nodes survive", two_of_five_survive, settings(5, mirror_idle="3s", mirrors="full")),
     ("lost nodes that return stay out", lost_nodes_stay_out, settings()),
     ("survivors refuse each other until they have one plan", survivors_need_one_plan, settings(5, workers=2)),

@@ -26,6 +26,7 @@ static const char recover_help[] =
     "  2. If several nodes survive, make a report on each, and copy all reports to all of them.\n"
     "  3. Run the first form on every survivor. It prints the plan and asks before it stores it.\n"
     "  4. Start the survivors. They refuse each other unless they have stored the same plan.\n"
+    "  5. Run leat verify --transactions. It lists the transactions that the recovery has split.\n"
     "\n"
     "  --lost IDS       the lost nodes, such as 2,3\n"
     "  --report REPORT  write this node's report to a file, and change nothing\n"
@@ -36,6 +37,12 @@ static const char recover_help[] =
     "  leat recover --config node1.yaml --lost 2,3\n"
     "  leat recover --config node1.yaml --report node1.report\n"
     "  leat recover --config node1.yaml --lost 3,4,5 node1.report node2.report\n";
+
+static const char risks[] =
+    "Lost offsets will be given to new records, and fences may go back to older epochs.\n"
+    "Transactions may be split: one log can keep its part while another loses its own.\n"
+    "Services, databases and caches may roll back: they forget the lost commands, although\n"
+    "callers and readers may have acted on their results.";
 
 struct dialogue {
     bool json, yes, dry_run;
@@ -95,8 +102,7 @@ static bool confirm(void *context, uint32_t plan_id)
         printf("\nThis is plan %08" PRIx32 ". Every survivor must show the same number.\n",
                plan_id);
         puts(dialogue->at_risk > 0
-                 ? "Lost offsets will be given to new records, and fences may go back to older "
-                   "epochs."
+                 ? risks
                  : "Every log has a quorum: 'leat node remove' does this without a stop.");
     }
     if (dialogue->dry_run || dialogue->yes)
@@ -160,13 +166,16 @@ static int recover_store(const struct cli_common *common, const struct leat_conf
     bool is_done = rc == LEAT_OK || (dialogue->dry_run && dialogue->plan_id != 0);
     cli_add_number(root, "plan", dialogue->plan_id);
     cJSON_AddBoolToObject(root, "stored", rc == LEAT_OK);
+    cJSON_AddBoolToObject(root, "may_split_transactions", dialogue->at_risk > 0);
+    cJSON_AddBoolToObject(root, "may_roll_back_services", dialogue->at_risk > 0);
     if (is_done && common->json)
         cli_put_json(root);
     else
         cJSON_Delete(root);
     if (rc == LEAT_OK && !common->json)
         printf("Node %" PRIu32
-               " has stored the plan. Store it on every other survivor, then start them all.\n",
+               " has stored the plan. Store it on every other survivor, then start them all.\n"
+               "Before applications resume, run 'leat verify --transactions'.\n",
                config->node_id);
     return is_done ? CLI_OK : recover_fail(rc, error);
 }
