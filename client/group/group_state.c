@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "group/group_private.h"
+#include "include/client/adopt.h"
 
 /* group_parse() refuses a record that would break this, and every change keeps it. */
 static void state_assert(const struct group_state *state)
@@ -69,6 +70,16 @@ bool group_parse(const struct leat_record *record, struct group_state *state)
         if (member->renewed_ns == 0)
             member->renewed_ns = record->time_ns;
     }
+    return true;
+}
+
+bool group_offsets_parse(const struct leat_record *record,
+                         uint64_t ret_offsets[LEAT_PARTITIONS_MAX])
+{
+    struct group_state state = {0};
+    if (!group_parse(record, &state))
+        return false;
+    memcpy(ret_offsets, state.stored.places.offsets, sizeof(state.stored.places.offsets));
     return true;
 }
 

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "include/client/adopt.h"
 #include "topic/consumer_private.h"
 
 #define STAMPS_MAGIC   0x3173434cu /* "LCs1" */
@@ -55,6 +56,16 @@ static int line_parse(const struct leat_record *record, struct consumer_stored *
             return LEAT_ECORRUPT;
     } while (*at++ == ' ');
     return at[-1] == '\n' && at == line + record->length ? LEAT_OK : LEAT_ECORRUPT;
+}
+
+bool consumer_offsets_parse(const struct leat_record *record,
+                            uint64_t ret_offsets[LEAT_PARTITIONS_MAX])
+{
+    struct consumer_stored stored;
+    if (line_parse(record, &stored) != LEAT_OK)
+        return false;
+    memcpy(ret_offsets, stored.places.offsets, sizeof(stored.places.offsets));
+    return true;
 }
 
 static bool is_stamps(const struct leat_record *record)

@@ -298,6 +298,7 @@ a topic: run it again.
 
 *topic grow* _NAME_ *--partitions* _N_
 	Adds partitions. Keys then map to other partitions. Consumers and groups keep their offsets.
+	A compacted topic keeps its tombstones from then on.
 
 *topic compact* _NAME_ [*--accept-loss*] [*--memory* _SIZE_] [*--rate* _SIZE_]
 	Does the work of *leat-keeper*(8) now, and shows its progress. *--accept-loss* goes on although
@@ -524,13 +525,15 @@ resumes the wait.
 	runs, and needs no cluster. It exits with 5 if a check fails, if the backup has never finished, or if the last copy
 	of a checked log failed.
 
-*restore* _DEST_ [_SELECTION_]... [*--run* _N_] [*--until* _TIME_] [*--replicas* _N_] [*--no-retention*] [*--key-file* _FILE_]
+*restore* _DEST_ [_SELECTION_]... [*--run* _N_] [*--until* _TIME_] [*--replicas* _N_] [*--arena* _SIZE_] [*--no-retention*] [*--key-file* _FILE_]
 	Verifies the backup and restores it into a running cluster, as the node's user or root. A log
 	that exists must be empty or hold a prefix of the backup. If it needs no records, it keeps its
 	retention and grants. Otherwise it must have the backup's owner, and it gets the backup's retention and
 	grants, with a warning if they differ. A log that was deleted before the last backup is restored
 	only if it is named, or if it existed at _TIME_. *--until* restores the logs and records of that
 	time. *--run* restores the directory as it was after that run.
+	*--arena* limits the arenas of new logs, as far as their largest entries allow, and shrinks
+	their segments to fit. In a cluster with small arenas, its default is the default log's arena.
 	*--replicas* overrides the replication factors. *--no-retention* gives the restored logs no
 	retention. The command restores what it can and exits with 5 if the last copy of a wanted log
 	failed. Appends to a log wait while it is restored. If the command fails, existing logs keep their
@@ -597,7 +600,9 @@ These commands work on the data directory of a stopped node.
 	It prints for each log which copy continues and what may be lost, asks, and stores the plan for
 	the node's next start. _REPORT_ names the other survivors' reports. *--json* prints _plan_,
 	_stored_ and _logs_, each with log, name, outcome (whole, partial or empty), source, next_offset
-	and replicas. It exits with 1 if the plan is not confirmed. operations.md has the procedure.
+	and replicas. _may_split_transactions_ and _may_roll_back_services_ are true unless every log is
+	whole. It exits with 1 if the plan is not confirmed. operations.md has the procedure, which ends
+	with *verify --transactions*.
 
 *recover* *--config* _FILE_ *--report* _REPORT_
 	Writes what the stopped node holds to a file, for the other survivors.

@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 
-from cluster import PATIENCE, check, library, read_file, run_tests, write_file
+from cluster import PATIENCE, Cluster, check, library, read_file, run_tests, write_file
 from members import MIB, ask, create, healthy, refused, run, settings, spawn, until
 from control_relay import without_cuts
 from test_backup import (UNFINISHED_NS, another, append, append_mib, new_log, records, remove, rows, stop_when, texts,
@@ -74,6 +74,72 @@ def busy_consumer(cluster):
     check(run(node, "tail", "events", "--consumer", "c").stdout == b"7\n8\n9\n", "the newest offsets")
 
 
+def second_restore(cluster: Cluster) -> None:
+    """The two copies of the consumer's log do not overlap."""
+    node, dest = cluster.start(), os.path.join(cluster.dir, "backup")
+    new_log(node, "events", *range(10))
+    new_log(node, "out", 0)
+    run(node, "tail", "events", "--consumer", "c", "--count", 1)
+    run(node, "backup", dest)
+    append_mib(node, "events.lc.c", 6, size=15000)
+    run(node, "txn", data=b"out\t1\nevents.lc.c\t2\n")
+    append(node, "events.lc.c", [2])
+    until(lambda: ask(node, "log", "info", "events.lc.c")["base"] > 0, "retention to trim the consumer's log")
+    run(node, "backup", dest)
+    append(node, "events.lc.c", [3])  # as if a forced recovery had lost this commit's output
+    refused(node, "restore", dest, saying=["log 'out' would lack"])
+    remove(node, "events", "events.lc.c", "out")
+    run(node, "restore", dest, "--run", 1)
+    refused(node, "restore", dest, saying=["is behind", "leat log rm events.lc.c"])
+    check(texts(node, "out") == ["0"], "a refusal changes nothing")
+    remove(node, "events.lc.c")
+    run(node, "restore", dest)
+    check(texts(node, "out") == ["0", "1"], "the output")
+    check(run(node, "tail", "events", "--consumer", "c", "--count", 1).stdout == b"2\n", "the offset")
+
+
+def group_and_its_output(cluster: Cluster) -> None:
+    node, dest = cluster.start(), os.path.join(cluster.dir, "backup")
+
+    def consume() -> list[int]:
+        return list(numbers_of(topic_records(node, "--topic", "t", "--group", "g")))
+    topic(node, "t", 2)
+    produce(node, "t", range(5))
+    new_log(node, "out", *consume())
+    log = ask(node, "log", "info", ask(node, "group", "ls")["groups"][0]["log"])["name"]
+    run(node, "backup", dest)
+    check(consume() == [], "a member comes and goes")
+    remove(node, "out")
+    check(b"other offsets" not in run(node, "restore", dest).stderr, "the offsets are the backup's")
+
+    produce(node, "t", range(5, 10))
+    run(node, "backup", dest)
+    append(node, "out", consume())
+    run(node, "backup", dest)
+    remove(node, "out", "t.0")
+    refused(node, "restore", dest, "--run", 2, saying=["log 'out' would lack", f"leat log rm {log}"])
+    check(not log_names(node) & {"out", "t.0"}, "a refusal changes nothing")
+    check(b"keeps them" in run(node, "restore", dest, "--run", 2, "--topic", "t").stderr, "its source alone")
+    remove(node, log)
+    run(node, "restore", dest, "--run", 2)
+    check(consume() == list(range(5, 10)) and len(texts(node, "out")) == 5, "the state of run 2")
+
+
+def smaller_arenas(cluster: Cluster) -> None:
+    node, dest = cluster.start(), os.path.join(cluster.dir, "backup")
+    for name, entry in ("narrow", "4KiB"), ("wide", "128KiB"):
+        run(node, "log", "create", name, "--segment", "4MiB", "--largest-entry", entry)
+        append(node, name, ["kept"])
+    run(node, "backup", dest)
+    refused(node, "restore", dest, "--arena", 0, saying=["at least 2MiB"], code=2)
+    remove(node, "narrow", "wide")
+    run(node, "restore", dest, "--arena", "2MiB")
+    for name, size in ("narrow", 4096), ("wide", 131072):
+        info = ask(node, "log", "info", name)
+        check((info["segment"], info["arena"], info["largest_entry"]) == (MIB, 2 * MIB, size), f"{info}")
+        check(texts(node, name) == ["kept"], "the records")
+
+
 def another_history(cluster):
     node = cluster.start()
     dest, snapshot = os.path.join(cluster.dir, "backup"), os.path.join(cluster.dir, "snapshot")
@@ -105,9 +171,12 @@ def after_a_recovery(cluster):
         run(one, "fence", name, 5)
         run(one, "append", "--log", name, "--writer-epoch", 5, data=b"old\n" * 100)
         until(lambda name=name: len(records(three, name)) == 100, "the survivor to have the first records")
+    run(three, "tail", "ledger", "--consumer", "c", "--count", 10)
+    run(three, "tail-position", "ledger.lc.c")
     three.stop()
     for name in names:
         run(one, "append", "--log", name, "--writer-epoch", 5, data=b"lost\n" * 100)
+    run(one, "tail", "ledger", "--consumer", "c", "--count", 140)
     run(one, "backup", dest)
     whole, saved, before = records(one, "ledger"), settings_of(one, "ledger"), manifest(dest)
     lose(cluster, 1, 2)
@@ -118,8 +187,13 @@ def after_a_recovery(cluster):
     refused(three, "restore", dest, saying=["'moved-on'", "timestamps", "delete the log"])
     check(settings_of(three, "ledger") == saved and len(records(three, "ledger")) == 100, "a refusal changes nothing")
     remove(three, "moved-on")
+    for _ in range(3):  # its log becomes longer than the backup's copy
+        run(three, "tail", "ledger", "--consumer", "c", "--count", 1)
+    refused(three, "restore", dest, saying=["'ledger.lc.c' is behind"])
+    remove(three, "ledger.lc.c")
     run(three, "restore", dest)
     check(records(three, "ledger") == whole and settings_of(three, "ledger") == saved, "the fenced log")
+    check(run(three, "tail", "ledger", "--consumer", "c").stdout == b"lost\n" * 50, "the consumer's offset")
     run(three, "append", "--log", "ledger", data=b"no epoch\n", code=1)
     run(three, "backup", dest)
 
@@ -274,6 +348,9 @@ def service_trimmed_to_the_planned_end(node, old):
 TESTS = [
     ("a backup continues behind trimmed records", gaps, settings(1)),
     ("a backup follows a consumer whose log is trimmed", busy_consumer, settings(1)),
+    ("a second restore leaves no consumer behind its output", second_restore, settings(1)),
+    ("a restore leaves no group ahead of its output", group_and_its_output, settings(1)),
+    ("a restore makes arenas smaller", smaller_arenas, settings(1)),
     ("a trim overtakes the copy", trimmed_under_the_copy, settings(1)),
     ("a service's log that is trimmed to the planned end is not copied as empty", service_trimmed_to_the_planned_end,
      settings(1)),

@@ -13,7 +13,7 @@ import signal
 import subprocess
 import sys
 
-from cluster import BUILD, LEAT, LEATD, PATIENCE, check, read_file, run_tests, wait_for, write_file
+from cluster import BUILD, LEAT, LEATD, PATIENCE, Cluster, check, read_file, run_tests, wait_for, write_file
 from tap import Skip
 
 
@@ -417,6 +417,21 @@ def library_lookup(scratch):
         check("export" not in local.cluster("up", "--json"), "JSON has no advice")
 
 
+def restore_into_small_arenas(scratch: Cluster) -> None:
+    dest, text = os.path.join(scratch.dir, "backup"), "x" * (2**20 - 1) + "\n"
+    with Local(scratch) as usual:
+        usual.cluster("up", "--net", "udp", "--nodes", "1")
+        usual.leat("log", "create", "orders")
+        usual.leat("append", "--log", "orders", text=text)
+        usual.leat("service", "create", "counter")
+        usual.leat("backup", dest)
+    with in_container(scratch) as local:
+        says(local.cluster("up", "--net", "udp"), "small arenas")
+        local.leat("restore", dest)
+        check(local.leat("tail", "--log", "orders") == text, "the largest record")
+        local.leat("service", "info", "counter")
+
+
 def help_and_completion(scratch):
     local = Local(scratch)
     script = os.path.join(os.path.dirname(__file__), "..", "..", "tools", "cli", "leat.bash")
@@ -451,6 +466,7 @@ TESTS = [
     ("cluster: nine nodes", nine_nodes, NO_NODES),
     ("cluster: small arenas in 64 MiB of /dev/shm", small_arenas, NO_NODES),
     ("cluster: the library finds the default one", library_lookup, NO_NODES),
+    ("cluster: small arenas take the backup of a usual cluster", restore_into_small_arenas, NO_NODES),
     ("cluster: help and completion", help_and_completion, NO_NODES),
 ]
 

@@ -123,7 +123,7 @@ _leat() {
       options='--hosts --dir --net --interface --racks --mtu --cores --data-dir --metrics --no-encrypt' common='--json --help' ;;
     doctor) options='--config --link --seconds --timeout' common='--json --help' ;;
     backup) options='--log --topic --database --service --verify --key-file --max-pause' ;;
-    restore) options='--log --topic --database --service --run --until --replicas --no-retention --key-file' ;;
+    restore) options='--log --topic --database --service --run --until --replicas --arena --no-retention --key-file' ;;
     recover) options='--config --lost --report --dry-run --yes' common='--json --help' ;;
     inspect) options='--identity --logs --votes --journal --segments --frames' common='--json --help' ;;
     'replica export') options='--from --length-prefix' common=--help ;;

@@ -14,4 +14,11 @@
 int consumer_adopt(const struct leat_topic *topic, uint32_t log, const struct leat_label_row *label,
                    uint64_t timeout_ns);
 
+/* The offsets in the last record of a consumer's or a group's log, and 0 for further partitions.
+ * False: the record holds none. */
+bool consumer_offsets_parse(const struct leat_record *record,
+                            uint64_t ret_offsets[LEAT_PARTITIONS_MAX]);
+bool group_offsets_parse(const struct leat_record *record,
+                         uint64_t ret_offsets[LEAT_PARTITIONS_MAX]);
+
 #endif

@@ -27,7 +27,7 @@
  *   restore_markers.c  leat restore: the ends of Kafka's open transactions
  *   restore_verdicts.c  leat restore: whole Kafka transactions, where their decisions are unknown
  *   restore_records.c  leat restore: the records of one log
- *   restore_consumers.c  leat restore: consumers that are older than their source
+ *   restore_consumers.c  leat restore: consumers that the cluster has already
  *
  * Functions that return an int return CLI_OK, or an exit code after they printed the error.
  * One thread. Tests: tests/system/test_backup*.py, tests/apps/test_restore_services.py.
@@ -191,7 +191,9 @@ struct backup_log {
         struct leat_title_row title;
         struct leat_uuid uuid;
         uint64_t fence_epoch;
-        bool is_changed; /* its settings may differ from `entry` now */
+        bool is_incomplete;     /* it is missing, or lacks records */
+        bool has_other_commits; /* see RESTORE_DIFFERS */
+        bool is_changed;        /* its settings may differ from `entry` now */
     } found;
     uint64_t moved_records; /* by this command */
     struct backup_plan plan;
@@ -224,6 +226,7 @@ struct backup {
     struct backup_log *logs; /* in order of id */
     size_t log_count;
     bool has_other_history; /* the cluster contradicts the backup */
+    bool may_downgrade;     /* the feature level allows a release that knows no completions */
     bool has_until;         /* a restore cuts the logs at a time */
     uint64_t moved_bytes;
     uint64_t progress_ns;
@@ -594,6 +597,8 @@ int restore_survey(struct backup *backup, const struct restore_target *target);
 
 /* ---- restore_consumers.c ---- */
 
+/* Refuses other offsets than the backup's, if their consumer could repeat or skip output. */
+int restore_check_consumers(struct backup *backup);
 /* Call it when the consumers' logs take appends, and their sources do not yet. */
 int restore_adopt_consumers(const struct backup *backup);
 

@@ -15,13 +15,15 @@
 #include "leat/admin.h"
 #include "log/leat_tier.h"
 #include "backup/backup.h"
+#include "base/compare.h"
+#include "base/small_arenas.h"
 #include "client/grants.h"
 #include "common/leat_view.h"
 
 static const char help[] =
     "usage: leat restore DEST [--log LOG]... [--topic TOPIC]... [--database NAME]...\n"
     "                         [--run N] [--until TIME] [--replicas N] [--no-retention]\n"
-    "                         [--service NAME]... [--key-file FILE]\n"
+    "                         [--service NAME]... [--arena SIZE] [--key-file FILE]\n"
     "\n"
     "Restores a backup of leat backup into a running cluster that does not have its records.\n"
     "Offsets, timestamps, settings, owners, grants and fences are kept. Run the command again to\n"
@@ -30,6 +32,8 @@ static const char help[] =
     "  --run N          the state of that run; leat backup --verify lists them [the last]\n"
     "  --until TIME     only the records stamped at or before TIME, such as '2026-11-24 15:50'\n"
     "  --replicas N     replicas of each log that is created: 1, 3, 5 or 7 [as in the backup]\n"
+    "  --arena SIZE     the largest arena of a log that is created; its segments shrink to fit\n"
+    "                   [as in the backup, or the default log's in a cluster with small arenas]\n"
     "  --no-retention   give the logs no retention, so that old records are not trimmed\n"
     "  --key-file FILE  the secret of an encrypted backup\n"
     "\n"
@@ -43,6 +47,7 @@ struct restore {
     struct backup_names names;
     uint64_t until_ns;
     uint64_t replicas;
+    uint64_t arena_bytes; /* 0: not given */
     uint64_t run;
     bool has_until, has_run;
     bool no_retention;
@@ -218,6 +223,28 @@ static int log_tier(const struct restore *restore, const struct backup_log *log)
                : cli_tier_set(restore->backup.common, log->restored_id, NULL, log->local_bytes);
 }
 
+/* The log keeps its largest entry. A quarter of the arena must hold two of those and a BASE frame.
+ */
+static void log_shrink(const struct restore *restore, struct leat_log_entry *log)
+{
+    const struct client_catalogue *catalogue = restore->target.catalogue;
+    const struct leat_catalogue_row *small = leat_small_arenas(catalogue->rows, catalogue->count);
+    uint64_t limit_bytes =
+        restore->arena_bytes == 0 && small ? small->arena_bytes : restore->arena_bytes;
+    uint64_t needed_bytes = 4 * (2 * (uint64_t)log->entry_bytes_max + LEAT_BASE_WINDOW_BYTES);
+    char arena[LEAT_AMOUNT_BYTES], segment[LEAT_AMOUNT_BYTES];
+    if (limit_bytes == 0 || log->arena_bytes <= limit_bytes)
+        return;
+    while (log->arena_bytes > limit_bytes && log->arena_bytes / 2 >= needed_bytes)
+        log->arena_bytes /= 2;
+    bool takes_quarter =
+        leat_log_sizes_are_legal(log->arena_bytes / 4, log->arena_bytes, log->entry_bytes_max);
+    log->segment_bytes = least(log->segment_bytes, log->arena_bytes / (takes_quarter ? 4 : 2));
+    cli_warn(restore->backup.common, "log '%s' gets segments of %s and an arena of %s%s", log->name,
+             leat_size_text(log->segment_bytes, segment), leat_size_text(log->arena_bytes, arena),
+             log->arena_bytes > limit_bytes ? ": its largest entry fits no smaller one" : "");
+}
+
 static int log_create(struct restore *restore, struct backup_log *log)
 {
     const struct cli_common *common = restore->backup.common;
@@ -225,6 +252,7 @@ static int log_create(struct restore *restore, struct backup_log *log)
     char why[512] = "";
     if (log->restored_id != 0)
         return log_tier(restore, log);
+    log_shrink(restore, &settings);
     settings.retention_bytes = 0;
     settings.retention_ns = LEAT_RETENTION_RESTORING;
     memset(settings.grants, 0, sizeof(settings.grants));
@@ -460,7 +488,7 @@ int cli_restore(int count, char **arguments)
     struct restore restore = {.backup = {.common = &common, .directory = -1}};
     const char *until = NULL;
     const char *key_file = NULL;
-    bool has_replicas = false;
+    bool has_replicas = false, has_arena = false;
     const struct cli_option options[] = {
         {"log", CLI_LIST, &restore.names.logs, NULL},
         {"topic", CLI_LIST, &restore.names.topics, NULL},
@@ -469,10 +497,11 @@ int cli_restore(int count, char **arguments)
         {"until", CLI_TEXT, &until, &restore.has_until},
         {"run", CLI_NUMBER, &restore.run, &restore.has_run},
         {"replicas", CLI_NUMBER, &restore.replicas, &has_replicas},
+        {"arena", CLI_SIZE, &restore.arena_bytes, &has_arena},
         {"no-retention", CLI_FLAG, &restore.no_retention, NULL},
         {"key-file", CLI_TEXT, &key_file, NULL},
     };
-    int exit_code = cli_read(&common, options, 9, count, arguments);
+    int exit_code = cli_read(&common, options, 10, count, arguments);
     if (common.done)
         return exit_code;
     if (common.operand_count == 0)
@@ -483,6 +512,9 @@ int cli_restore(int count, char **arguments)
     if (has_replicas && (restore.replicas % 2 == 0 || restore.replicas > LEAT_REPLICAS_MAX))
         return cli_usage(&common, "--replicas is %" PRIu64 ", expected 1, 3, 5 or 7",
                          restore.replicas);
+    if (has_arena && restore.arena_bytes < LEAT_ARENA_BYTES_MIN)
+        return cli_usage(&common, "--arena is %" PRIu64 " bytes, expected at least 2MiB",
+                         restore.arena_bytes);
     enum leat_parse parsed = until ? cli_instant(&common, until, &restore.until_ns) : LEAT_PARSED;
     if (parsed != LEAT_PARSED)
         return cli_usage(

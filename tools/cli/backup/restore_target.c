@@ -142,6 +142,7 @@ static int log_find(struct backup *backup, const struct restore_target *target,
                              other->entry.log, log->entry.log, log->entry.name);
     }
     uint32_t row = row_of(target->catalogue, log);
+    log->found.is_incomplete = row == LEAT_NO_ROW;
     if (row == LEAT_NO_ROW)
         return CLI_OK;
     const struct leat_log_entry found = target->catalogue->entries[row];
@@ -172,8 +173,7 @@ static int log_find(struct backup *backup, const struct restore_target *target,
     log->found.entry = found;
     int exit_code = restore_check(backup, log, target->wants_all, &next_offset);
     if (exit_code == CLI_OK && next_offset == RESTORE_DIFFERS) {
-        cli_warn(common, "the consumer of log '%s' has stored other offsets since, and keeps them",
-                 found.name);
+        log->found.has_other_commits = true;
         log->keeps_settings = true;
         log->found.fence_epoch = log->fence_epoch;
         return CLI_OK;
@@ -181,6 +181,7 @@ static int log_find(struct backup *backup, const struct restore_target *target,
     if (log->markers.count > 0 && next_offset == log->markers.first_offset &&
         !leat_is_restoring(found.retention_ns)) /* its producers may still commit */
         log->end_offset = next_offset;
+    log->found.is_incomplete = next_offset < log->end_offset;
     if (exit_code == CLI_OK)
         exit_code = log_check_state(backup, log, next_offset);
     return exit_code == CLI_OK ? log_judge(common, target, log, next_offset) : exit_code;
@@ -245,5 +246,5 @@ int restore_survey(struct backup *backup, const struct restore_target *target)
         if (backup->logs[i].selected)
             exit_code = topic_check(backup, &backup->logs[i]);
     }
-    return exit_code;
+    return exit_code == CLI_OK ? restore_check_consumers(backup) : exit_code;
 }
