@@ -6,11 +6,11 @@ import os
 import subprocess
 import sys
 
-from release_build import release_build
+from release_build import release_build, start_old
 import members
 import test_owners as owners
 import test_sparse as sparse
-from cluster import LEATD, check, run_tests
+from cluster import LEATD, Cluster, check, run_tests
 from test_topics import numbers_of, produce, records
 
 
@@ -70,6 +70,31 @@ def topics_are_converted(cluster):
     old("backup", dest)
     members.run(node, "topic", "rm", "w", "--yes")
     members.refused(node, "restore", dest, "--topic", "w", saying=["release 0.2.0"], code=5)
+
+
+def backups_keep_the_way_back(cluster: Cluster) -> None:
+    (node,), dest = cluster.nodes, os.path.join(cluster.dir, "backup")
+    program, old = tool_of("2d2b54e3", node)
+    start_old(program.parent.parent, node)
+    members.until(lambda: (node.state() or {}).get("role") == "leader", "a leader")
+    for name in "ab":
+        old("log", "create", name, "--segment", "1MiB")
+    old("txn", data=b"a\tv0\nb\tv0\n")
+    old("backup", dest)
+    for number, is_new in enumerate((True, False, True), 1):
+        node.stop()
+        node.program = LEATD if is_new else program.with_name("leatd")
+        node.start()
+        members.until(lambda: (node.state() or {}).get("role") == "leader", "a leader")
+        old("txn", data=b"a\tv%d\nb\tv%d\n" % (number, number))
+        if is_new:
+            members.run(node, "backup", dest)
+        else:
+            old("backup", dest)
+    members.run(node, "backup", "--verify", dest)
+    old("log", "rm", "b", "--yes")
+    old("restore", dest)
+    check(numbers_of(old("tail", "--log", "b")) == [0, 1, 2, 3], "the records of all runs")
 
 
 def partitions_are_logs(cluster):
@@ -144,4 +169,5 @@ sys.exit(run_tests([("folded logs make room", folded_logs_make_room, sparse.idle
                     ("the topics of 0.2.0 are converted, and it still uses them", topics_are_converted,
                      members.settings(1)),
                     ("the releases never give a provisional record", stamps_are_read_or_refused, members.settings(1)),
+                    ("0.3 continues and restores a newer backup", backups_keep_the_way_back, members.settings(1)),
                     ("0.1.0 uses a topic's partition", partitions_are_logs, members.settings(1))]))

@@ -6,7 +6,7 @@ import json
 import os
 import sys
 
-from cluster import check, run_tests, skip_unless_root
+from cluster import check, read_file, run_tests, skip_unless_root
 from disks import Disks
 from members import MIB, ask, create, move, refused, run, settings, until
 from control_relay import Relay
@@ -169,6 +169,9 @@ def completions_restore(node, dest):
 
 def completions(cluster):
     dest = undecided_at_the_cut(cluster)
+    first = json.loads(read_file(dest + "/run-1.json"))  # below level 5, for the releases that know no completions
+    same([first["format"], *(rows(first)["a"][key] for key in ("open_end", "end_offset", "chunk_count"))],
+         [2, True, 1, 2])
     remove(cluster.nodes[0], "a")
     completions_restore(cluster.nodes[0], dest)
     os.remove(*glob.glob(dest + "/run-1-log-*"))

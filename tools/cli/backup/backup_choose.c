@@ -121,6 +121,7 @@ static int catalogue_take(struct backup *backup, const struct client_catalogue *
                         "new directory",
                         backup->path, backup->cluster, cluster);
     (void)snprintf(backup->cluster, sizeof(backup->cluster), "%s", cluster);
+    backup->may_downgrade = cli_json_number(view, "feature_level") <= LEAT_FEATURE_LEVEL_TOPICS;
     int exit_code = history_check(backup, catalogue->entries, catalogue->count, view);
     if (exit_code == CLI_OK)
         catalogue_take_logs(backup, catalogue, view);

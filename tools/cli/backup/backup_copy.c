@@ -162,7 +162,8 @@ static int copy_next(struct copy *copy, struct leat_record *ret_record)
     if (rc == LEAT_OK)
         rc = copy_traits(copy, ret_record);
     const struct cut_log *cut = copy->log->plan.cut;
-    if (rc == LEAT_OK && cut && ret_record->time_ns > cut->row.time_ns)
+    if (rc == LEAT_OK && cut && ret_record->offset < cut->row.end_offset &&
+        ret_record->time_ns > cut->row.time_ns)
         rc = LEAT_ERESTORED; /* its offset was reused after the cut */
     return backup_read_result(copy->backup, copy->log, rc);
 }
@@ -350,6 +351,7 @@ static int completion_write(void *context, struct leat_reader *reader, struct le
         rc = chunk_write(&completion->writer, record, &completion->copy.traits);
     struct backup_chunk *chunk = &completion->writer.chunk;
     chunk->is_shifted = record->offset >= completion->copy.log->plan.end_offset + chunk->count;
+    completion->copy.log->plan.next_offset = record->offset + 1;
     return rc;
 }
 
@@ -373,6 +375,15 @@ static int completion_copy(struct backup *backup, struct backup_log *log)
     return rc < 0 ? backup_read_result(backup, log, rc) : rc;
 }
 
+/* An older release looks for the rest of a transaction behind an open end. These records get chunks
+ * of their own, which backup_complete_logs() drops. */
+static int copy_open_end(struct copy *copy)
+{
+    copy->log->plan.has_open_end = true;
+    copy->end_offset = copy->log->plan.next_offset;
+    return copy_records(copy);
+}
+
 static int copy_cut(struct copy *copy, struct leat_client *client)
 {
     struct backup_log *log = copy->log;
@@ -390,6 +401,8 @@ static int copy_cut(struct copy *copy, struct leat_client *client)
         exit_code = copy_open(copy, client);
     if (exit_code == CLI_OK)
         exit_code = copy_records(copy);
+    if (exit_code == CLI_OK && copy->backup->may_downgrade && log->plan.completion.count > 0)
+        exit_code = copy_open_end(copy);
     leat_reader_close(copy->reader);
     log->plan.oldest_offset = copy->oldest_offset;
     log->plan.is_copied = exit_code == CLI_OK;

@@ -121,9 +121,12 @@ static bool log_has_gaps(const struct backup_log *log)
            backup_log_reach(log, log->first_offset) != last->first_offset + last->count;
 }
 
-/* An older release would ignore a run's completions and decisions. */
-static bool log_needs_runs(const struct backup_log *log)
+/* An older release would ignore a run's completions and decisions. It still keeps transactions
+ * whole, by an open end and by KF16. */
+static bool log_needs_runs(const struct backup *backup, const struct backup_log *log)
 {
+    if (backup->may_downgrade)
+        return log->completion.count > 0 && !log->has_open_end;
     return log->run != 0 && (log->has_parts || log->decisions.are_known);
 }
 
@@ -263,7 +266,7 @@ int backup_save(const struct backup *backup, const char *name)
         has_gaps |= log_has_gaps(&backup->logs[i]);
         needs_newest |=
             backup_service_flag(&backup->logs[i]) != 0 || backup->logs[i].has_compressed;
-        needs_runs |= log_needs_runs(&backup->logs[i]);
+        needs_runs |= log_needs_runs(backup, &backup->logs[i]);
         needs_labels |= backup_needs_labels(&backup->logs[i]);
     }
     cli_add_number(root, "format",

@@ -63,11 +63,12 @@ void backup_complete_logs(struct backup *backup)
     for (struct backup_log *log = backup->logs; log < backup->logs + backup->log_count; log++) {
         if (log->completion.count == 0)
             continue;
-        while (log->chunk_count > 0 && /* of a later copy that failed */
+        while (log->chunk_count > 0 && /* of an open end, or of a later copy that failed */
                log->chunks[log->chunk_count - 1].first_offset >= log->end_offset)
             log->chunk_count--;
         backup_log_add_chunk(log, &log->completion);
         log->end_offset = log->next_offset;
+        log->has_open_end = false;
         log->last_time_ns = UINT64_MAX;
     }
 }
