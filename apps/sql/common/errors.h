@@ -112,6 +112,12 @@
     X(ER_NEEDS_TLS, 3159, "HY000")                                                                 \
     X(ER_LOCKED_NAME, 3568, "HY000")                                                               \
     X(ER_NOWAIT, 3572, "HY000")                                                                    \
+    X(ER_UNKNOWN_WINDOW, 3579, "HY000")                                                            \
+    X(ER_WINDOW_CYCLE, 3580, "HY000")                                                              \
+    X(ER_WINDOW_PARTITION, 3581, "HY000")                                                          \
+    X(ER_WINDOW_FRAME, 3582, "HY000")                                                              \
+    X(ER_WINDOW_ORDER, 3583, "HY000")                                                              \
+    X(ER_SAME_WINDOW, 3591, "HY000")                                                               \
     X(ER_DROP_PARENT, 3730, "HY000")                                                               \
     X(ER_CHECK, 3819, "HY000")
 

@@ -91,7 +91,8 @@ struct expression expression_step(struct translator *translator, char symbol, st
 static struct type exact_type(char symbol, const struct type *left, const struct type *right)
 {
     struct type merged = type_merge(*left, *right),
-                type = {KIND_DECIMAL, .scale = merged.scale, .kept_scale = merged.kept_scale};
+                type = {KIND_DECIMAL, .scale = merged.scale, .kept_scale = merged.kept_scale,
+                        .is_padded = merged.is_padded};
     uint32_t a = type_whole_digits(left), b = type_whole_digits(right);
     uint32_t whole = (a > b ? a : b) + (symbol != '%');
     if (symbol == '*') {
@@ -114,9 +115,11 @@ static struct type exact_type(char symbol, const struct type *left, const struct
     return type;
 }
 
-struct expression expression_arithmetic(struct translator *translator, const char *symbol,
-                                        struct expression left, struct expression right)
+static struct expression build_arithmetic(struct translator *translator,
+                                          const struct operation *operation)
 {
+    const char *symbol = operation->operands.name;
+    struct expression left = operation->operands.items[0], right = operation->operands.items[1];
     char letter = word_in(symbol, "|DIV|") ? 'q' : word_in(symbol, "|MOD|") ? '%' : symbol[0];
     bool has_bytes = left.type.kind == KIND_BLOB && !left.is_hex;
     if (strchr("<>", letter) ? has_bytes
@@ -145,12 +148,24 @@ struct expression expression_arithmetic(struct translator *translator, const cha
     return expression_step(translator, letter, type, left, &right);
 }
 
-struct expression expression_negate(struct translator *translator, struct expression operand)
+struct expression expression_arithmetic(struct translator *translator, const char *symbol,
+                                        struct expression left, struct expression right)
 {
-    operand = as_number(translator, operand);
+    struct operation operation = {build_arithmetic,
+                                  .operands = {symbol, (struct expression[]){left, right}, 2}};
+    /* A bit operation is an integer in every context. */
+    return strchr("&|^<>", symbol[0]) ? build_arithmetic(translator, &operation)
+                                      : expression_operation(translator, operation);
+}
+
+static struct expression build_negation(struct translator *translator,
+                                        const struct operation *operation)
+{
+    struct expression operand = as_number(translator, operation->operands.items[0]);
     struct type from = operand.type,
                 type = {from.kind == KIND_NULL ? KIND_REAL : from.kind, .scale = from.scale,
-                        .kept_scale = from.kept_scale, .is_fixed = from.is_fixed};
+                        .kept_scale = from.kept_scale, .is_padded = from.is_padded,
+                        .is_fixed = from.is_fixed};
     if (type.kind != KIND_REAL)
         type.length = type_whole_digits(&from) + from.scale;
     if (type.kind == KIND_INTEGER && operand.constant &&
@@ -159,10 +174,18 @@ struct expression expression_negate(struct translator *translator, struct expres
     return expression_step(translator, 'n', type, operand, NULL);
 }
 
+struct expression expression_negate(struct translator *translator, struct expression operand)
+{
+    return expression_operation(translator,
+                                (struct operation){build_negation, .operands = {"-", &operand, 1}});
+}
+
 struct expression expression_round(struct translator *translator, struct expression number,
                                    const struct expression *scale, enum rounding rounding)
 {
     struct parser *parser = translator->parser;
+    if (rounding < ROUND_DOWN)
+        number = as_inferred(translator, number, (struct type){.kind = KIND_DECIMAL});
     number = as_number(translator, number);
     struct type from = number.type,
                 type = {from.kind, .is_unsigned = from.is_unsigned && from.kind == KIND_INTEGER};

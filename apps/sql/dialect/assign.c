@@ -41,7 +41,7 @@ const char *store_prepare(struct translator *translator, const struct column *co
     if (type_is(&value.type, FIELD_TIMESTAMP) && is_zoned(translator, &column->type))
         return marked_utc(translator, as_utc(translator, value));
     if (kind_is_number(kind))
-        return as_digits(translator, value);
+        return as_digits(translator, as_inferred_for(translator, value, column->type));
     if (kind == KIND_TIME && (from == KIND_DATETIME || from == KIND_DATE))
         return as_temporal(translator, value, kind).sql;
     if (kind_is_temporal(kind) && kind_is_temporal(from))

@@ -354,10 +354,13 @@ static void check_effects(struct translator *translator, const struct arguments 
         parser_refuse(translator->parser, "named locks in a statement that uses tables");
 }
 
-struct expression expression_builtin(struct translator *translator, const char *name,
-                                     struct expression *items, unsigned count)
+static struct expression build_call(struct translator *translator,
+                                    const struct operation *operation)
 {
-    struct arguments call = {name, items, count};
+    struct arguments call = operation->operands;
+    const char *name = call.name;
+    const struct expression *items = call.items;
+    unsigned count = call.count;
     struct expression result;
     bool is_known = false;
     check_effects(translator, &call);
@@ -380,4 +383,14 @@ struct expression expression_builtin(struct translator *translator, const char *
     }
     parser_fail(translator->parser, is_known ? ER_ARGUMENT_COUNT : ER_DOES_NOT_EXIST,
                 "FUNCTION %s with %u arguments does not exist in leat-sql", name, count);
+}
+
+struct expression expression_builtin(struct translator *translator, const char *name,
+                                     struct expression *items, unsigned count)
+{
+    struct operation operation = {build_call, .operands = {name, items, count}};
+    return count > 0 &&
+                   word_in(name, "|ABS|CEIL|CEILING|COALESCE|FLOOR|GREATEST|IFNULL|LEAST|NULLIF|")
+               ? expression_operation(translator, operation)
+               : build_call(translator, &operation);
 }

@@ -6,7 +6,7 @@
 
 #include "dialect/translate.h"
 
-#define ARGUMENTS_MAX    96u
+#define ARGUMENTS_MAX    96u /* of what becomes a function of SQLite */
 #define JSON_AGGREGATES  "|JSON_ARRAYAGG|JSON_OBJECTAGG|"
 #define SPREADS          "|STD|STDDEV|STDDEV_POP|STDDEV_SAMP|VARIANCE|VAR_POP|VAR_SAMP|"
 #define CONCAT_BYTES_MIN 4 /* of group_concat_max_len */
@@ -21,75 +21,14 @@ static bool has_window(const struct token *token)
     return token_is(token, "OVER");
 }
 
-/* Whether the window's frame is a RANGE with a distance. */
-static bool has_distance(const struct token *token)
-{
-    for (int depth = 0; token->kind != TOKEN_END && depth >= 0; token++) {
-        depth += token_is(token, "(") - token_is(token, ")");
-        if (depth > 0 || !token_is(token, "RANGE"))
-            continue;
-        while (token->kind == TOKEN_WORD)
-            token++;
-        return token->kind == TOKEN_NUMBER;
-    }
-    return false;
-}
-
-/* SQLite adds a distance only to its own numbers, so a DECIMAL is scaled to an integer. */
-static const char *distance_order(struct translator *translator, const char **ret_exponent)
-{
-    struct parser *parser = translator->parser;
-    expect(parser, "ORDER BY");
-    struct expression term = as_shown(translator, translate_expression(translator));
-    if (!kind_is_number(term.type.kind))
-        parser_refuse(parser, "a RANGE with a distance over values other than numbers");
-    if (term.type.kind == KIND_DECIMAL || type_is_wide(&term.type)) {
-        *ret_exponent = term.type.scale ? format(parser, "e%u", term.type.scale) : "";
-        struct value unit = value_text(format(parser, "1%s", *ret_exponent));
-        unit.type = VALUE_DECIMAL;
-        term = expression_arithmetic(translator, "*", term, expression_inline(parser, unit));
-        term.sql = as_type(translator, term, (struct type){.kind = KIND_INTEGER});
-    }
-    return format(parser, " ORDER BY %s %s", term.sql, take_any(parser, "|ASC|DESC|"));
-}
-
-static const char *window(struct translator *translator)
-{
-    struct parser *parser = translator->parser;
-    struct string sql = {0};
-    const char *exponent = "";
-    if (!take(parser, "OVER ("))
-        return "";
-    string_add(parser, &sql, " OVER (");
-    for (bool more = take(parser, "PARTITION BY"), is_first = true; more;
-         more = take(parser, ","), is_first = false)
-        string_add(parser, &sql, is_first ? "PARTITION BY %s" : ", %s",
-                   collated(translator, as_shown(translator, translate_expression(translator))));
-    const struct table *result = translator->scope ? translator->scope->result : NULL;
-    if (result)
-        translator->scope->result = NULL;
-    string_add(parser, &sql, "%s",
-               has_distance(parser->token) ? distance_order(translator, &exponent)
-                                           : translate_order(translator));
-    if (result)
-        translator->scope->result = result;
-    for (; peek_any(parser, "|ROWS|RANGE|BETWEEN|AND|UNBOUNDED|PRECEDING|FOLLOWING|CURRENT|ROW|") ||
-           parser->token->kind == TOKEN_NUMBER;
-         parser->token++)
-        string_add(parser, &sql, " %s%s", parser->token->text,
-                   parser->token->kind == TOKEN_NUMBER ? exponent : "");
-    expect(parser, ")");
-    string_add(parser, &sql, ")");
-    return sql.text;
-}
-
 static struct arguments argument_list(struct translator *translator, const char *name)
 {
     struct parser *parser = translator->parser;
     struct arguments list = {.name = name};
     do {
-        if (list.count == ARGUMENTS_MAX)
-            parser_refuse(parser, "this many arguments");
+        if (list.count == ARGUMENTS_MAX && !word_in(name, "|CONCAT|ELT|FIELD|"))
+            parser_refuse(parser,
+                          format(parser, "more than %u arguments of %s", ARGUMENTS_MAX, name));
         struct expression argument = translate_expression(translator);
         *PARSER_APPEND(parser, list.items, list.count) = argument;
     } while (take(parser, ","));
@@ -148,11 +87,12 @@ static struct expression total(struct translator *translator, struct expression 
                                const char *distinct)
 {
     struct parser *parser = translator->parser;
-    struct type from = number.type, type = {KIND_DECIMAL, .scale = from.scale + (is_sum ? 0 : 4),
-                                            .kept_scale = from.kept_scale};
+    struct type from = number.type,
+                type = {KIND_DECIMAL, .scale = from.scale + (is_sum ? 0 : 4),
+                        .kept_scale = from.kept_scale, .is_padded = from.is_padded};
     type.scale = type.scale < DECIMAL_SCALE_MAX ? type.scale : DECIMAL_SCALE_MAX;
     const char *call = format(parser, "%s(%s%s)%s", is_sum ? "sum" : "avg", distinct, number.sql,
-                              window(translator));
+                              translate_window(translator));
     if (from.kind == KIND_REAL)
         return (struct expression){
             format(parser, "leat_real(%s)", call),
@@ -173,7 +113,7 @@ static struct expression json_aggregate(struct translator *translator, const str
                                   call->count == 1
                                       ? "leat_doc_built('[' || group_concat(%s)%s || ']')"
                                       : "leat_doc_built('{' || group_concat(%s)%s || '}')",
-                                  child, window(translator)));
+                                  child, translate_window(translator)));
 }
 
 static struct expression spread(struct translator *translator, const struct arguments *call)
@@ -216,12 +156,12 @@ static struct expression aggregate(struct translator *translator, const char *na
     if (word_in(name, "|SUM|AVG|"))
         return total(translator, as_number(translator, argument), word_in(name, "|SUM|"), distinct);
     if (!is_count && is_zoned(translator, &argument.type))
-        return as_read(translator,
-                       (struct expression){format(parser, "%s(%s)%s", name,
-                                                  as_utc(translator, argument), window(translator)),
-                                           .type = argument.type});
+        return as_read(translator, (struct expression){format(parser, "%s(%s)%s", name,
+                                                              as_utc(translator, argument),
+                                                              translate_window(translator)),
+                                                       .type = argument.type});
     const char *sql = format(parser, "%s(%s%s)%s", name, distinct, collated(translator, argument),
-                             window(translator));
+                             translate_window(translator));
     return (struct expression){sql, .type = is_count ? (struct type){.kind = KIND_INTEGER}
                                                      : type_merge(argument.type, (struct type){0})};
 }
@@ -233,6 +173,8 @@ static struct expression window_function(struct translator *translator,
     bool has_value = call->count > 0 && !word_in(call->name, "|NTILE|");
     struct type type = {.kind = word_in(call->name, "|PERCENT_RANK|CUME_DIST|") ? KIND_REAL
                                                                                 : KIND_INTEGER};
+    if (call->count == 3)
+        call->items[2] = as_inferred(translator, call->items[2], context_type(call->items, 1));
     if (has_value)
         type = type_merge(call->items[0].type,
                           call->count == 3 ? call->items[2].type : (struct type){0});
@@ -241,7 +183,7 @@ static struct expression window_function(struct translator *translator,
                    has_value && i != 1 ? as_type(translator, call->items[i], type)
                                        : as_integer(translator, call->items[i]).sql);
     return (struct expression){
-        format(translator->parser, "%s(%s)%s", call->name, list.text, window(translator)),
+        format(translator->parser, "%s(%s)%s", call->name, list.text, translate_window(translator)),
         .type = type};
 }
 
@@ -323,6 +265,7 @@ static struct expression cast(struct translator *translator)
     if (take_any(parser, "|SIGNED|UNSIGNED|")) {
         struct type type = {KIND_INTEGER, .is_unsigned = token_is(parser->token - 1, "UNSIGNED")};
         take_any(parser, "|INTEGER|INT|");
+        value = as_inferred_for(translator, value, (struct type){.kind = KIND_INTEGER});
         if (value.type.kind == KIND_INTEGER || value.is_hex)
             return (struct expression){
                 format(parser, "leat_wrap(%s, %u)", as_digits(translator, value), type.is_unsigned),

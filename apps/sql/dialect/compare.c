@@ -8,7 +8,9 @@
 
 #include "dialect/translate.h"
 
-#define IN_GROUPS_MAX 16u
+#define IN_GROUPS_MAX    16u
+#define INDEXED_ROWS_MAX 2000u
+#define GROUP_ORS        32u /* in one pair of parentheses, which keeps SQLite's tree low */
 
 struct pair {
     const char *left, *right;
@@ -199,6 +201,9 @@ static struct pair pair_of(struct translator *translator, struct expression left
         }
         return (struct pair){format(parser, "%s)", a.text), format(parser, "%s)", b.text)};
     }
+    struct type context = context_type((struct expression[]){left, right}, 2);
+    left = as_inferred_for(translator, left, context);
+    right = as_inferred_for(translator, right, context);
     left = as_weaker(translator, left, right.type);
     right = as_weaker(translator, right, left.type);
     if (compares_as_json(left.type, right.type))
@@ -257,6 +262,8 @@ const char *compare_between(struct translator *translator, struct expression sub
                             struct expression low, struct expression high)
 {
     struct parser *parser = translator->parser;
+    struct type context = context_type((struct expression[]){subject, low, high}, 3);
+    subject = as_inferred(translator, subject, context);
     /* All three compare as numbers if one of them is a number. */
     bool has_number = kind_is_number(low.type.kind) || kind_is_number(high.type.kind);
     if (has_number && (subject.type.kind == KIND_TEXT || subject.type.kind == KIND_BLOB))
@@ -288,6 +295,49 @@ static bool needs_trimming(struct type subject, struct type item)
            !compares_as_json(subject, item) && collations[type_merge(subject, item).collation].pads;
 }
 
+static void add_indexed(struct translator *translator, struct in_group *group,
+                        struct expression subject, struct expression row)
+{
+    group->row_count++;
+    for (unsigned i = 0; i < subject.item_count; i++) {
+        struct expression mine = subject.items[i];
+        /* A column of a view or subquery may have an index too. */
+        if (!mine.column ||
+            (mine.source->table->definition && !column_is_indexed(mine.source->table, mine.column)))
+            continue;
+        struct pair pair = pair_of(translator, mine, row.items[i]);
+        if (needs_trimming(mine.type, row.items[i].type))
+            pair.right = format(translator->parser, "rtrim(%s)", pair.right);
+        *PARSER_APPEND(translator->parser, group->indexed, group->indexed_count) = pair;
+    }
+}
+
+/* SQLite searches no index for a list of rows. It does for `a IN (...) AND b IN (...)`, which
+ * follows from the list. It seeks every combination, so each such condition has only a few rows. */
+static const char *index_conditions(struct translator *translator, const struct in_group *group)
+{
+    struct parser *parser = translator->parser;
+    struct string sql = {0};
+    if (!group->indexed || has_volatile(translator, group->items.text))
+        return "";
+    unsigned rows = group->row_count, width = group->indexed_count / rows;
+    unsigned step = width == 1 ? rows : width == 2 ? 8 : width == 3 ? 4 : 2;
+    if (rows > INDEXED_ROWS_MAX && width > 1)
+        return "";
+    for (unsigned first = 0; first < rows; first += step) {
+        string_add(parser, &sql, first == 0 ? "" : first / step % GROUP_ORS ? " OR " : ") OR (");
+        for (unsigned column = 0; column < width; column++) {
+            string_add(parser, &sql, column ? " AND %s IN " : "%s IN ",
+                       group->indexed[column].left);
+            for (unsigned row = first; row < first + step && row < rows; row++)
+                string_add(parser, &sql, row > first ? ", %s" : "(%s",
+                           group->indexed[row * width + column].right);
+            string_add(parser, &sql, ")");
+        }
+    }
+    return format(parser, " AND ((%s))", sql.text);
+}
+
 void in_list_add(struct translator *translator, struct in_list *list, struct expression item)
 {
     struct parser *parser = translator->parser;
@@ -315,6 +365,8 @@ void in_list_add(struct translator *translator, struct in_list *list, struct exp
             (struct in_group){.subject = pair.left, .is_text = is_text};
     string_separate(parser, &list->groups[i].items);
     string_add(parser, &list->groups[i].items, "%s", pair.right);
+    if (translator->scope && translator->scope->is_in_filter)
+        add_indexed(translator, &list->groups[i], list->subject, item);
 }
 
 const char *in_list_print(struct translator *translator, const struct in_list *list)
@@ -330,8 +382,27 @@ const char *in_list_print(struct translator *translator, const struct in_list *l
         string_add(translator->parser, &sql, "%s%s IN (%s)", i ? " OR " : "",
                    list->groups[i].is_text ? collated(translator, subject) : subject.sql,
                    list->groups[i].items.text);
+        string_add(translator->parser, &sql, "%s", index_conditions(translator, &list->groups[i]));
     }
     return sql.text;
+}
+
+/* SQLite 3.40 repeats or loses rows if it searches an index for the rows of a query under a RIGHT
+ * JOIN, or an index that has the row id as a column too. */
+static bool may_use_index(const struct translator *translator, struct expression item)
+{
+    const struct table *table = item.column ? item.source->table : NULL;
+    const struct key *primary = table ? table_primary_key(table) : NULL;
+    bool is_row_id = primary && primary->part_count == 1 && item.type.kind == KIND_INTEGER &&
+                     table_column(table, primary->parts[0].column) == item.column;
+    for (unsigned k = 0; is_row_id && k < table->key_count; k++) {
+        const struct key *key = &table->keys[k];
+        for (unsigned i = 0; key->kind > KEY_UNIQUE && key->part_count > 1 && i < key->part_count;
+             i++)
+            if (table_column(table, key->parts[i].column) == item.column)
+                return false;
+    }
+    return !translator->has_right_join;
 }
 
 const char *compare_query(struct translator *translator, struct expression left, const char *symbol,
@@ -350,6 +421,8 @@ const char *compare_query(struct translator *translator, struct expression left,
         struct pair pair = pair_of(translator, subject, item);
         if (count == 1 && needs_trimming(subject.type, item.type))
             pair.right = format(parser, "rtrim(%s)", pair.right);
+        if (count > 1 && !may_use_index(translator, subject))
+            pair.left = format(parser, "+%s", pair.left);
         is_converted |= pair.right != item.sql;
         string_add(parser, &names, i ? ", %s" : "%s", item.sql);
         string_add(parser, &mine, i ? ", %s" : "%s", pair.left);
@@ -458,13 +531,30 @@ static struct flat *print_case(struct translator *translator, const struct expre
     return flat;
 }
 
-struct expression expression_case(struct translator *translator, const struct expression *subject,
-                                  const struct branch *branches, unsigned count)
+/* The parts of a CASE other than its results. */
+struct tests {
+    struct expression subject;
+    struct expression of_branch[];
+};
+
+static struct expression build_case(struct translator *translator,
+                                    const struct operation *operation)
 {
-    struct type type = {0};
-    bool has_one_scale = true;
+    const struct tests *tests = operation->details;
+    const struct expression *subject = tests->subject.sql ? &tests->subject : NULL;
+    unsigned count = operation->operands.count;
+    struct branch *branches = parser_allocate(translator->parser, count * sizeof(*branches));
     for (unsigned i = 0; i < count; i++)
-        type = type_merge(type, branches[i].result.type);
+        branches[i] = (struct branch){tests->of_branch[i], operation->operands.items[i]};
+    struct type type = {0};
+    bool has_one_scale = true, has_parameter = false;
+    for (unsigned i = 0; i < count; i++) {
+        struct type own = branches[i].result.type;
+        has_parameter |= own.is_parameter; /* CASE passes it on, and calculates nothing */
+        own.is_parameter = false;
+        type = type_merge(type, own);
+    }
+    type.is_parameter = has_parameter && type.kind == KIND_DECIMAL;
     for (unsigned i = 0; i < count && type.kind == KIND_DECIMAL; i++)
         has_one_scale &= has_scale_of(branches[i].result, type);
     struct flat *flat = print_case(translator, subject, branches, count, type);
@@ -476,4 +566,20 @@ struct expression expression_case(struct translator *translator, const struct ex
         flat->scaled = print_case(translator, subject, scaled, count, type);
     }
     return (struct expression){flat->sql, type, .flat = flat};
+}
+
+struct expression expression_case(struct translator *translator, const struct expression *subject,
+                                  const struct branch *branches, unsigned count)
+{
+    struct expression *results = parser_allocate(translator->parser, count * sizeof(*results));
+    struct tests *tests =
+        parser_allocate(translator->parser, sizeof(*tests) + count * sizeof(*results));
+    if (subject)
+        tests->subject = *subject;
+    for (unsigned i = 0; i < count; i++) {
+        tests->of_branch[i] = branches[i].test;
+        results[i] = branches[i].result;
+    }
+    return expression_operation(translator,
+                                (struct operation){build_case, {"CASE", results, count}, tests});
 }

@@ -71,6 +71,7 @@ const char *as_digits(struct translator *translator, struct expression expressio
 struct expression as_number(struct translator *translator, struct expression expression)
 {
     struct parser *parser = translator->parser;
+    expression.type = type_as_operand(expression.type);
     expression.type.is_unsigned |=
         type_is(&expression.type, FIELD_BIT) || type_is(&expression.type, FIELD_YEAR);
     if (kind_is_number(expression.type.kind) || expression.type.kind == KIND_NULL)
@@ -91,6 +92,7 @@ struct expression as_real(struct translator *translator, struct expression expre
 
 struct expression as_integer(struct translator *translator, struct expression expression)
 {
+    expression = as_inferred_for(translator, expression, (struct type){.kind = KIND_INTEGER});
     if (expression.type.kind <= KIND_INTEGER && !type_is_wide(&expression.type))
         return expression;
     return expression_of(
@@ -104,6 +106,7 @@ struct expression as_shown(struct translator *translator, struct expression expr
     if (type.kind != KIND_DECIMAL || type.kept_scale <= type.scale)
         return expression;
     type.kept_scale = 0;
+    type.is_padded = false;
     return (struct expression){
         format(translator->parser, "leat_round(%s, %u, 0)", expression.sql, type.scale),
         .type = type};
@@ -138,6 +141,7 @@ struct expression as_text(struct translator *translator, struct expression expre
             expression.type.strength = type.strength;
         }
         expression.is_hex = false;
+        expression.untyped = NULL;
         return expression;
     }
     if (type_is(&type, FIELD_BIT))
@@ -263,7 +267,8 @@ static void merge_numbers(struct type *merged, const struct type *left, const st
         return;
     }
 
-    merged->kept_scale = larger(left->kept_scale, right->kept_scale);
+    merged->is_padded = left->is_padded || right->is_padded;
+    merged->kept_scale = larger(type_kept_scale(left), type_kept_scale(right));
     merged->length = larger(type_whole_digits(left), type_whole_digits(right)) + merged->scale;
 }
 
@@ -300,6 +305,8 @@ struct type type_merge(struct type left, struct type right)
                 (struct type){KIND_TEXT, .collation = known.collation, .strength = known.strength};
         return known;
     }
+    left = type_as_operand(left);
+    right = type_as_operand(right);
     struct type merged = {.kind = left.kind > right.kind ? left.kind : right.kind,
                           .scale = larger(left.scale, right.scale)};
     bool are_dates = kind_is_temporal(left.kind) && kind_is_temporal(right.kind);
@@ -323,6 +330,7 @@ const char *as_type(struct translator *translator, struct expression expression,
 {
     struct parser *parser = translator->parser;
     refuse_row(translator, expression);
+    expression = as_inferred_for(translator, expression, type);
     if (type.kind == KIND_DATETIME && !type_is(&type, FIELD_TIMESTAMP))
         expression = as_unmarked(translator, expression);
     if (type.is_verbatim && expression.type.is_json)

@@ -6,7 +6,9 @@
 
 #include "dialect/translate.h"
 
-#define OPERATORS_MAX 1000u
+#define OPERATORS_MAX    1000u
+#define CONDITIONS_MAX   10000u
+#define GROUP_CONDITIONS 100u
 
 /* ---- arithmetic ---- */
 
@@ -81,6 +83,20 @@ static struct expression unary(struct translator *translator)
     return result;
 }
 
+static struct expression concatenation(struct translator *translator)
+{
+    struct parser *parser = translator->parser;
+    struct expression next = unary(translator), *items = NULL;
+    unsigned count = 0;
+    if (!peek(parser, CONCAT_SYMBOL))
+        return next;
+    for (;; next = unary(translator)) {
+        *PARSER_APPEND(parser, items, count) = next;
+        if (!take(parser, CONCAT_SYMBOL))
+            return expression_builtin(translator, "CONCAT", items, count);
+    }
+}
+
 /* 0: the token is no arithmetic operator. */
 static int precedence(const struct token *token)
 {
@@ -100,7 +116,7 @@ static int precedence(const struct token *token)
 static struct expression arithmetic(struct translator *translator, int level_min)
 {
     struct parser *parser = translator->parser;
-    struct expression left = unary(translator);
+    struct expression left = concatenation(translator);
     unsigned count = 0;
     for (int level; (level = precedence(parser->token)) >= level_min;) {
         const char *symbol = parser->token++->text;
@@ -140,9 +156,11 @@ static const char *in(struct translator *translator, struct expression left)
     expect(parser, "(");
     if (peek_whole_query(parser))
         return with_query(translator, left, NULL, false);
+    parser_descend(parser);
     do
         in_list_add(translator, &list, translate_expression(translator));
     while (take(parser, ","));
+    parser->depth--;
     expect(parser, ")");
     return in_list_print(translator, &list);
 }
@@ -152,7 +170,9 @@ static struct expression predicate(struct translator *translator)
     struct parser *parser = translator->parser;
     struct expression left = expression_term(translator);
     if (take(parser, "MEMBER OF (")) {
+        parser_descend(parser);
         struct expression arguments[] = {left, translate_expression(translator)};
+        parser->depth--;
         expect(parser, ")");
         return expression_builtin(translator, "JSON_MEMBER OF", arguments, 2);
     }
@@ -249,6 +269,17 @@ static struct expression negation(struct translator *translator)
     return result;
 }
 
+/* The text before a condition. SQLite's trees are at most 1,000 high, so all but the first
+ * conditions are grouped in parentheses. */
+static const char *joint_of(struct parser *parser, const char *word, unsigned index)
+{
+    if (index == CONDITIONS_MAX)
+        parser_refuse(parser, "more than 10000 conditions in a row; use IN");
+    if (index % GROUP_CONDITIONS != 0)
+        return word;
+    return index == 0 ? "(" : format(parser, index == GROUP_CONDITIONS ? "%s (" : ") %s (", word);
+}
+
 static struct expression chain(struct translator *translator, const char *word, const char *symbol,
                                struct expression (*operand)(struct translator *))
 {
@@ -258,8 +289,11 @@ static struct expression chain(struct translator *translator, const char *word, 
     if (!peek(parser, word) && !peek(parser, symbol))
         return first;
     struct string sql = {0}, filter = {0};
+    unsigned length = 0;
     for (struct expression next = first;; next = operand(translator)) {
-        const char *condition = as_condition(translator, next), *joint = sql.length ? word : "(";
+        const char *condition = as_condition(translator, next),
+                   *joint = joint_of(parser, word, length++);
+        parser_pulse(parser);
         if (next.filter && !filter.text && strcmp(word, "AND") == 0)
             string_add(parser, &filter, "%s", sql.text);
         if (filter.text)
@@ -268,11 +302,12 @@ static struct expression chain(struct translator *translator, const char *word, 
         if (!take(parser, word) && !take(parser, symbol))
             break;
     }
-    string_add(parser, &sql, ")");
+    const char *end = length > GROUP_CONDITIONS ? "))" : ")";
+    string_add(parser, &sql, "%s", end);
     if (strcmp(word, "OR") == 0)
         forget_equated(translator, count);
     struct expression result = expression_condition(sql.text);
-    result.filter = filter.text ? format(parser, "%s)", filter.text) : NULL;
+    result.filter = filter.text ? format(parser, "%s%s", filter.text, end) : NULL;
     return result;
 }
 

@@ -277,6 +277,7 @@ static const char *value_query(struct translator *translator, const struct inser
     struct parser *parser = translator->parser;
     struct table result;
     struct string names = {0}, items = {0};
+    translator->filled = insert;
     const char *query = translate_query(translator, &result);
     if (result.column_count != insert->count)
         wrong_count(parser);

@@ -231,6 +231,12 @@ static void scan_token(struct lexer *lexer, struct token *token)
 
 size_t parser_scan(struct parser *parser, const char *text, size_t length)
 {
+    return parser_scan_in_mode(parser, text, length, false);
+}
+
+size_t parser_scan_in_mode(struct parser *parser, const char *text, size_t length,
+                           bool concatenates)
+{
     struct lexer lexer = {parser, text, text + length, false};
     struct token *tokens = NULL;
     size_t count = 0;
@@ -243,6 +249,8 @@ size_t parser_scan(struct parser *parser, const char *text, size_t length)
             break;
         scan_token(&lexer, token);
         token->end = lexer.at;
+        if (concatenates && token_is(token, "||"))
+            token->text = CONCAT_SYMBOL;
     }
     if (lexer.is_in_comment)
         fail(&lexer, "a comment does not end");

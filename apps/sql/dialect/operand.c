@@ -116,7 +116,7 @@ struct expression expression_primary(struct translator *translator)
         parser->token++;
         if (!translator->parameters)
             return expression_of("NULL", KIND_NULL);
-        return expression_parameter(translator, translator->parameters[token->length]);
+        return expression_untyped(translator, translator->parameters[token->length]);
     case TOKEN_USER_VARIABLE:
     case TOKEN_SYSTEM_VARIABLE:
         if (!translator->variable)

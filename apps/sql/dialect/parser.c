@@ -11,7 +11,6 @@
 #include "dialect/text.h"
 
 #define BLOCK_BYTES      (16u << 10)
-#define DEPTH_MAX        100u
 #define PULSES_PER_SHARE 256u
 
 struct block {
@@ -83,7 +82,7 @@ void parser_refuse(struct parser *parser, const char *what)
 
 void parser_descend(struct parser *parser)
 {
-    if (++parser->depth > DEPTH_MAX)
+    if (++parser->depth > NESTING_MAX)
         parser_refuse(parser, "statements that are nested this deeply");
 }
 
@@ -264,6 +263,17 @@ bool token_is(const struct token *token, const char *words)
 bool peek(const struct parser *parser, const char *words)
 {
     return match(parser->token, words) != NULL;
+}
+
+const struct token *token_skip(const struct token *token)
+{
+    for (int depth = 0; token->kind != TOKEN_END; token++) {
+        if (token->kind == TOKEN_SYMBOL)
+            depth += (token->text[0] == '(') - (token->text[0] == ')');
+        if (depth <= 0)
+            return token + 1;
+    }
+    return token;
 }
 
 bool take(struct parser *parser, const char *words)

@@ -15,6 +15,8 @@
 #define SERVER_VERSION        "8.0.36"
 #define SERVER_VERSION_NUMBER 80036
 #define NAME_LENGTH_MAX       64u
+#define NESTING_MAX           100u
+#define CONCAT_SYMBOL         "|+|" /* the token of || under PIPES_AS_CONCAT; no source has it */
 
 enum token_kind {
     TOKEN_END,
@@ -62,6 +64,9 @@ void parser_init(struct parser *parser, size_t bytes_max);
 void parser_free(struct parser *parser);
 /* Makes the tokens up to the first semicolon the parser's. Returns the bytes used. */
 size_t parser_scan(struct parser *parser, const char *text, size_t length);
+/* The same for a client's text. `concatenates`: || does, as with PIPES_AS_CONCAT. */
+size_t parser_scan_in_mode(struct parser *parser, const char *text, size_t length,
+                           bool concatenates);
 
 _Noreturn void parser_fail(struct parser *parser, int code, const char *format, ...) PRINTF(3);
 /* Jumps with the fault as it is. */
@@ -100,6 +105,8 @@ bool token_is(const struct token *token, const char *words);
 bool peek(const struct parser *parser, const char *words);
 /* Whether the words come anywhere from the token on. */
 bool has_words(const struct token *token, const char *words);
+/* The next token. That of an opening parenthesis follows the closing one, or is the end. */
+const struct token *token_skip(const struct token *token);
 bool take(struct parser *parser, const char *words);
 void expect(struct parser *parser, const char *words);
 /* `list` is words between bars: "|ASC|DESC|". */

@@ -8,6 +8,10 @@
 #include "dialect/select.h"
 
 #define VIEWS_MAX 256u /* expansions in one statement */
+/* SQLite plans common tables in quadratic time, and yields little meanwhile. */
+#define COMMON_TABLES_MAX  10000u
+#define CHAIN_LENGTH_MAX   1000u
+#define NESTED_QUERIES_MAX 3u /* in SQLite's text */
 
 /* ---- FROM ---- */
 
@@ -68,6 +72,8 @@ static const char *named_table(struct translator *translator, struct source *sou
             struct table *copy = parser_allocate(parser, sizeof(*copy));
             translator->common_tables[i].is_used = true;
             *copy = translator->common_tables[i];
+            if (copy->chain_length > translator->chain_length)
+                translator->chain_length = copy->chain_length;
             source->table = copy;
             source->alias = expect_name(parser);
             return format(parser, "%q", source->alias);
@@ -139,6 +145,14 @@ static const char *table_factor(struct translator *translator)
     return format(parser, "%s AS %q%s", sql, source.alias, source.indexing);
 }
 
+static struct expression filter_expression(struct translator *translator)
+{
+    translator->scope->is_in_filter = true;
+    struct expression condition = translate_expression(translator);
+    translator->scope->is_in_filter = false;
+    return condition;
+}
+
 const char *translate_tables(struct translator *translator)
 {
     struct parser *parser = translator->parser;
@@ -166,6 +180,7 @@ const char *translate_tables(struct translator *translator)
                    table_factor(translator));
         translator->scope->has_outer_join |= side != NULL;
         bool is_right_join = side && word_in(side, "|RIGHT|");
+        translator->has_right_join |= is_right_join;
         /* In MySQL a comma binds less tightly than JOIN, and in SQLite equally. */
         if (left != first && is_right_join)
             parser_refuse(parser, "RIGHT JOIN after a comma");
@@ -176,7 +191,7 @@ const char *translate_tables(struct translator *translator)
                 expect(parser, ")");
         } else if (take(parser, "ON")) {
             string_add(parser, &sql, " ON %s",
-                       as_condition(translator, translate_expression(translator)));
+                       as_condition(translator, filter_expression(translator)));
         }
     }
 }
@@ -189,7 +204,7 @@ const char *translate_where(struct translator *translator)
         return "";
     bool bound = translator->binds_literals;
     translator->binds_literals = !translator->is_check;
-    struct expression condition = translate_expression(translator);
+    struct expression condition = filter_expression(translator);
     const char *sql =
         format(translator->parser, " WHERE %s",
                condition.filter ? condition.filter : as_condition(translator, condition));
@@ -277,7 +292,7 @@ static void plain_select(struct translator *translator, struct select *select)
     select->scope.joins_in_order =
         select->scope.hints && has_words(select->scope.hints, "JOIN_FIXED_ORDER ( )");
     parse_options(translator, select);
-    const struct token *list = parser->token, *from = select_find_from(list), *after = NULL;
+    const struct token *list = parser->token, *from = select_find(list, "FROM"), *after = NULL;
     if (from) {
         parser->token = from + 1;
         if (!take(parser, "DUAL"))
@@ -285,6 +300,7 @@ static void plain_select(struct translator *translator, struct select *select)
         after = parser->token;
         parser->token = list;
     }
+    windows_declare(translator);
     select->scope.notes_columns = translator->checks_groups;
     do {
         const struct token *first = parser->token;
@@ -318,17 +334,55 @@ static void plain_select(struct translator *translator, struct select *select)
                    condition);
         select->scope.prefers_aliases = false;
     }
+    windows_check(translator);
     select_check_groups(parser, select);
     select->tail = tail.text;
 }
 
-static struct select *query_term(struct translator *translator, struct scope *outer)
+/* Takes the opening parentheses that directly enclose each other, and returns their number. */
+static unsigned take_parentheses(struct parser *parser)
 {
-    if (!take(translator->parser, "(")) {
+    unsigned count = 0;
+    while (count < NESTING_MAX && peek(parser, "(") &&
+           (count == 0 || token_is(token_skip(parser->token), ")"))) {
+        parser->token++;
+        count++;
+    }
+    return count;
+}
+
+static void expect_parentheses(struct parser *parser, unsigned count)
+{
+    while (count-- > 0)
+        expect(parser, ")");
+}
+
+/* Whether a SELECT follows, and only a parenthesis ends it. */
+static bool peek_plain_select(const struct parser *parser)
+{
+    for (const struct token *token = parser->token; !token_is(token, ")");
+         token = token_skip(token))
+        if (token->kind == TOKEN_END ||
+            (token->kind == TOKEN_WORD && !token_is(token - 1, ".") &&
+             word_in(token->text, "|UNION|EXCEPT|INTERSECT|ORDER|LIMIT|FOR|LOCK|")))
+            return false;
+    return peek(parser, "SELECT");
+}
+
+static struct select *query_term(struct translator *translator, struct scope *outer,
+                                 bool may_recurse)
+{
+    struct parser *parser = translator->parser;
+    const struct token *first = parser->token;
+    /* SQLite allows no recursion from a subquery, so these parentheses must not become one. */
+    unsigned count = may_recurse ? take_parentheses(parser) : 0;
+    if (count ? peek_plain_select(parser) : !peek(parser, "(")) {
         struct select *select = select_new(translator, outer);
         plain_select(translator, select);
+        expect_parentheses(parser, count);
         return select;
     }
+    parser->token = first + 1;
     struct table result;
     translator->scope = outer;
     const char *query = translate_query(translator, &result);
@@ -348,7 +402,7 @@ static const char *compound(struct translator *translator, struct select *first,
     for (const char *word; (word = take_any(parser, "|UNION|EXCEPT|INTERSECT|"));) {
         struct term term = {word, .is_all = take(parser, "ALL")};
         take(parser, "DISTINCT");
-        term.select = query_term(translator, outer);
+        term.select = query_term(translator, outer, may_recurse);
         *PARSER_APPEND(parser, terms, count) = term;
     }
     /* A recursive query has the types of its first SELECT. */
@@ -370,39 +424,53 @@ static const char *with_clause(struct translator *translator)
         unsigned name_count = 0;
         for (bool more = take(parser, "("); more; more = take(parser, ","))
             *PARSER_APPEND(parser, names, name_count) = expect_name(parser);
-        expect(parser, name_count ? ") AS (" : "AS (");
+        expect(parser, name_count ? ") AS" : "AS");
+        unsigned parentheses = take_parentheses(parser), outer_length = translator->chain_length;
+        if (!parentheses)
+            parser_syntax(parser);
+        translator->chain_length = 0;
         struct table result;
         unsigned volatile_count = translator->volatile_count;
         const char *body =
             query(translator, &result, names, name_count, is_recursive ? name : NULL);
-        expect(parser, ")");
+        expect_parentheses(parser, parentheses);
         result.name = name;
+        result.chain_length = translator->chain_length + 1;
+        translator->chain_length = outer_length;
+        if (result.chain_length > CHAIN_LENGTH_MAX || translator->common_count >= COMMON_TABLES_MAX)
+            parser_refuse(parser,
+                          "more than 10000 common table expressions, or a chain of more than 1000");
         *PARSER_APPEND(parser, translator->common_tables, translator->common_count) = result;
-        string_add(parser, &sql, sql.length ? ", %q AS %s(%s)" : "WITH %q AS %s(%s)", name,
+        string_add(parser, &sql, sql.length ? ", %q AS %s(%s)" : "%q AS %s(%s)", name,
                    translator->volatile_count > volatile_count && !is_recursive ? "MATERIALIZED "
                                                                                 : "",
                    body);
     } while (take(parser, ","));
-    return format(parser, "%s ", sql.text);
+    return sql.text;
 }
 
-static const char *query(struct translator *translator, struct table *result, const char **names,
-                         unsigned name_count, const char *recursive_name)
+/* The later rows of a recursive query can have more digits than the first. */
+static struct type recursive_type(struct type type)
+{
+    if (type.kind == KIND_INTEGER)
+        return (struct type){KIND_INTEGER, .is_unsigned = type_is_wide(&type)};
+    type = type_as_operand(type);
+    type.is_padded = false;
+    return type;
+}
+
+/* A query after its WITH clause. */
+static const char *query_body(struct translator *translator, struct table *result,
+                              const char **names, unsigned name_count, const char *recursive_name)
 {
     struct parser *parser = translator->parser;
     struct scope *outer = translator->scope;
-    unsigned common_count = translator->common_count;
-    bool bound = translator->binds_literals;
     struct string sql = {0};
-    parser_descend(parser);
-    translator->binds_literals = false;
-    translator->query_count++;
-    string_add(parser, &sql, "%s", take(parser, "WITH") ? with_clause(translator) : "");
     bool is_enclosed = peek(parser, "(");
-    struct select *select = query_term(translator, outer);
-    int64_t inner_offset = is_enclosed && !peek_any(parser, "|UNION|EXCEPT|INTERSECT|ORDER|LIMIT|")
-                               ? translator->offset
-                               : 0;
+    struct select *select = query_term(translator, outer, recursive_name != NULL);
+    is_enclosed &= !peek_any(parser, "|UNION|EXCEPT|INTERSECT|ORDER|LIMIT|");
+    int64_t inner_offset = is_enclosed ? translator->offset : 0;
+    bool has_inner_limit = is_enclosed && translator->has_limit;
     if (name_count && name_count != select->result.column_count)
         parser_fail(parser, ER_VALUE_COUNT, "The list of names does not match the SELECT");
     for (unsigned i = 0; i < name_count; i++)
@@ -410,9 +478,7 @@ static const char *query(struct translator *translator, struct table *result, co
     if (recursive_name) {
         select->result.name = recursive_name;
         for (unsigned i = 0; i < select->result.column_count && peek(parser, "UNION"); i++)
-            if (select->result.columns[i].type.kind == KIND_INTEGER)
-                select->result.columns[i].type = (struct type){
-                    KIND_INTEGER, .is_unsigned = type_is_wide(&select->result.columns[i].type)};
+            select->result.columns[i].type = recursive_type(select->result.columns[i].type);
         *PARSER_APPEND(parser, translator->common_tables, translator->common_count) =
             select->result;
     }
@@ -435,16 +501,56 @@ static const char *query(struct translator *translator, struct table *result, co
     select_check_groups(parser, select);
     string_add(parser, &sql, "%s", translate_limit(translator));
     translator->offset += inner_offset;
+    translator->has_limit |= has_inner_limit;
     select_parse_locks(parser, translator->scope);
     *result = select->result;
     translator->scope = outer;
-    translator->common_count = common_count;
-    translator->binds_literals = bound;
-    parser->depth--;
     return sql.text;
 }
 
+static const char *query(struct translator *translator, struct table *result, const char **names,
+                         unsigned name_count, const char *recursive_name)
+{
+    struct parser *parser = translator->parser;
+    unsigned common_count = translator->common_count;
+    bool bound = translator->binds_literals, has_with = take(parser, "WITH");
+    struct string *outer_moved = translator->moved,
+                  *moved = parser_allocate(parser, sizeof(*moved));
+    parser_descend(parser);
+    parser_pulse(parser);
+    translator->binds_literals = false;
+    translator->query_count++;
+    if (has_with || !outer_moved)
+        translator->moved = moved;
+    const char *with = has_with ? with_clause(translator) : NULL;
+    const char *sql = query_body(translator, result, names, name_count, recursive_name);
+    if (with || moved->length) {
+        with = format(parser, "WITH %s%s%s ", with, with && moved->length ? ", " : "", moved->text);
+        translator->unlimited_bytes += strlen(with);
+        sql = format(parser, "%s%s", with, sql);
+    }
+    translator->moved = outer_moved;
+    translator->common_count = common_count;
+    translator->binds_literals = bound;
+    parser->depth--;
+    return sql;
+}
+
+/* SQLite's parser has a small stack, so a deep subquery moves to the nearest WITH clause. It can
+ * still name outer columns, because SQLite resolves a common table where it is used. */
 const char *translate_query(struct translator *translator, struct table *ret_result)
 {
-    return query(translator, ret_result, NULL, 0, NULL);
+    struct parser *parser = translator->parser;
+    unsigned depth = translator->query_depth++, number = translator->query_count;
+    /* A WITH clause keeps its own subqueries, so only moving the whole saves space. */
+    bool moves = depth > 1 && (depth % NESTED_QUERIES_MAX == 0 || peek(parser, "WITH"));
+    const char *sql = query(translator, ret_result, NULL, 0, NULL);
+    translator->query_depth--;
+    if (!moves)
+        return sql;
+    string_separate(parser, translator->moved);
+    string_add(parser, translator->moved, "leat_%u AS NOT MATERIALIZED (%s)", number, sql);
+    /* The comment is for has_volatile. */
+    return format(parser, "SELECT * FROM leat_%u%s", number,
+                  has_volatile(translator, sql) ? " /* random() */" : "");
 }

@@ -6,7 +6,9 @@
 
 #include <string.h>
 
-#define LABEL_BYTES 255u
+#define LABEL_BYTES    255u
+#define TERMS_MAX      5000u
+#define FLAT_TERMS_MAX 500u /* that SQLite takes in a row */
 
 struct select *select_new(struct translator *translator, struct scope *outer)
 {
@@ -97,6 +99,9 @@ void select_add(struct translator *translator, struct select *select, const stru
     struct parser *parser = translator->parser;
     const struct token *last = parser->token - 1;
     const char *name;
+    unsigned position = select->result.column_count;
+    if (translator->filled && parser->depth == 1 && position < translator->filled->count)
+        item = as_inferred_for(translator, item, translator->filled->columns[position]->type);
     if (take(parser, "AS") || token_is_name(parser->token) || parser->token->kind == TOKEN_STRING)
         name = expect_label(parser);
     else if ((item.column && last->kind != TOKEN_SYMBOL) ||
@@ -143,8 +148,10 @@ void select_print(struct translator *translator, struct string *sql, const struc
              type_kept_scale(&from) >
                  (select->compares_rows ? type->scale : type_kept_scale(type))))
             item.sql = format(parser, "leat_round(%s, %u, 0)", item.sql, type->scale);
-        if (select->compares_rows)
+        if (select->compares_rows) {
             type->kept_scale = 0;
+            type->is_padded = false;
+        }
         if (select->scope.has_outer_join || select->scope.is_grouped)
             result->columns[i].is_required = false;
         string_add(parser, sql, i ? ", %s AS %q" : "%s AS %q", collated(translator, item),
@@ -171,11 +178,21 @@ static unsigned distinct_terms(const struct table *result, const struct term *te
     return found;
 }
 
+/* Makes one SELECT of the terms so far. */
+static void enclose(struct parser *parser, struct string *sql, const char *option)
+{
+    struct string enclosed = {0};
+    string_add(parser, &enclosed, "SELECT %s* FROM (%s)", option, sql->text);
+    *sql = enclosed;
+}
+
 const char *select_combine(struct translator *translator, struct select *first,
                            const struct term *terms, unsigned count, bool keeps_types)
 {
     struct parser *parser = translator->parser;
     struct string sql = {0};
+    if (count >= TERMS_MAX)
+        parser_refuse(parser, "more than 5000 queries in a set operation");
     for (const struct term *term = terms; term < terms + count; term++) {
         if (term->select->result.column_count != first->result.column_count)
             parser_fail(parser, ER_VALUE_COUNT,
@@ -191,13 +208,15 @@ const char *select_combine(struct translator *translator, struct select *first,
         first->compares_rows = term->select->compares_rows = true;
     }
     unsigned distinct = keeps_types ? 0 : distinct_terms(&first->result, terms, count);
-    bool is_nested = distinct && distinct < count; /* SQLite ignores a DISTINCT before EXCEPT */
-    string_add(parser, &sql, is_nested ? "SELECT * FROM (" : "");
-    string_add(parser, &sql, distinct ? "SELECT DISTINCT * FROM (" : "");
     select_print(translator, &sql, first, &first->result);
     /* INTERSECT binds more tightly than the others, but not in SQLite. */
     bool is_open = false;
-    for (unsigned i = 0; i < count; i++) {
+    for (unsigned i = 0, flat_count = 1; i < count; i++) {
+        parser_pulse(parser);
+        if (!is_open && ++flat_count > FLAT_TERMS_MAX) {
+            enclose(parser, &sql, "");
+            flat_count = 2;
+        }
         bool next_intersects = i + 1 < count && word_in(terms[i + 1].word, "|INTERSECT|");
         bool opens = next_intersects && !word_in(terms[i].word, "|INTERSECT|");
         bool is_all = terms[i].is_all || (i < distinct && word_in(terms[i].word, "|UNION|"));
@@ -207,7 +226,9 @@ const char *select_combine(struct translator *translator, struct select *first,
         if (is_open && !next_intersects)
             string_add(parser, &sql, ")");
         if (i + 1 == distinct)
-            string_add(parser, &sql, is_nested ? "))" : ")");
+            enclose(parser, &sql, "DISTINCT ");
+        if (i + 1 == distinct && distinct < count) /* SQLite ignores a DISTINCT before EXCEPT */
+            enclose(parser, &sql, "");
         is_open = opens || (is_open && next_intersects);
     }
     return sql.text;
@@ -218,7 +239,7 @@ static bool ends_term(const struct token *token)
     return token->kind == TOKEN_END || token_is(token, ",") || token_is(token, ")") ||
            (token->kind == TOKEN_WORD &&
             word_in(token->text,
-                    "|ASC|DESC|LIMIT|FOR|LOCK|HAVING|ORDER|UNION|EXCEPT|INTERSECT|ON|"));
+                    "|ASC|DESC|LIMIT|FOR|LOCK|HAVING|WINDOW|ORDER|UNION|EXCEPT|INTERSECT|ON|"));
 }
 
 const struct column *select_reference(struct translator *translator, bool is_order)
@@ -251,12 +272,13 @@ const struct column *select_reference(struct translator *translator, bool is_ord
     return column;
 }
 
-const struct token *select_find_from(const struct token *token)
+const struct token *select_find(const struct token *token, const char *keyword)
 {
     for (int depth = 0; token->kind != TOKEN_END && depth >= 0; token++) {
         if (token->kind == TOKEN_SYMBOL)
             depth += (token->text[0] == '(') - (token->text[0] == ')');
-        else if (depth == 0 && token_is(token, "FROM") && !token_is(token - 1, "."))
+        else if (depth == 0 && token_is(token, keyword) && !token_is(token - 1, ".") &&
+                 !token_is(token - 1, "AS"))
             return token;
         else if (depth == 0 && token_is(token, "SELECT"))
             break;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The parts of a SELECT that contain no expression to parse. Only query.c calls them.
+ * The parts of a SELECT that query.c leaves to select.c, grouping.c and window.c.
  */
 #ifndef SQL_SELECT_H
 #define SQL_SELECT_H
@@ -45,8 +45,13 @@ const struct column *select_reference(struct translator *translator, bool is_ord
 /* Fails if a SELECT with groups violates ONLY_FULL_GROUP_BY. */
 void select_check_groups(struct parser *parser, const struct select *select);
 
-/* The FROM of the SELECT whose list begins at the token, or NULL. */
-const struct token *select_find_from(const struct token *token);
+/* Notes the windows of the SELECT whose list comes next. */
+void windows_declare(struct translator *translator);
+/* Parses the WINDOW clause, if there is one. */
+void windows_check(struct translator *translator);
+
+/* The keyword of a clause of the SELECT whose list begins at the token, or NULL. */
+const struct token *select_find(const struct token *token, const char *keyword);
 /* The caller makes a transaction that locks rows the writer. */
 void select_parse_locks(struct parser *parser, const struct scope *scope);
 

@@ -78,6 +78,7 @@ struct table {
     const char *attachment;   /* of a temporary table: SQLite's name of its file */
     enum collation collation; /* the default of its text columns */
     bool is_used;             /* of a WITH clause: a query has named it */
+    unsigned chain_length;    /* of a WITH clause: 1, plus the largest of those that it reads */
 };
 
 struct schema {

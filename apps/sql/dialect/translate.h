@@ -37,7 +37,8 @@ struct expression {
     bool is_condition;            /* in JSON it is true or false */
     const char *filter;           /* its text as a condition of WHERE, if that differs */
     const struct flat *flat;
-    const char *stored; /* the value in the row, if as_read has converted it */
+    struct untyped *untyped; /* if its context may still give it a type */
+    const char *stored;      /* the value in the row, if as_read has converted it */
 
     const struct expression *items; /* if it is a row such as (a, b) */
     unsigned item_count;
@@ -68,10 +69,13 @@ struct scope {
     const struct expression *items;
     struct expression *groups; /* the terms of GROUP BY */
     unsigned group_count;
-    const struct token *hints; /* of the comment after its keyword, or NULL */
+    const struct token *hints;    /* of the comment after its keyword, or NULL */
+    const struct token **windows; /* the names in its WINDOW clause */
+    unsigned window_count;
     bool joins_in_order;
     bool has_outer_join;
     bool prefers_aliases;
+    bool is_in_filter;              /* it is parsing WHERE or ON, where an index can help */
     bool is_grouped;                /* by GROUP BY, or by an aggregate */
     struct assignment *assignments; /* of the present SET clause so far */
     unsigned assignment_count;
@@ -154,12 +158,16 @@ struct translator {
     struct scope *scope;
     struct table *common_tables; /* of WITH clauses */
     unsigned common_count, view_count;
+    unsigned chain_length; /* the largest of the common tables that the present one has read */
+    struct string *moved;  /* the subqueries that move to the nearest WITH clause */
+    unsigned query_depth;
     unsigned query_count, volatile_count; /* of queries and of random functions so far */
     bool binds_literals; /* so that statements which differ only in them share one plan */
-    bool is_check;
+    bool is_check, has_right_join;
     bool knows_zone;
     char zone[ZONE_NAME_BYTES];   /* for translate_zone */
     const struct table *inserted; /* VALUES(column) refers to it */
+    const struct insert *filled;  /* by the outermost query */
 };
 
 /* Each parses from the parser's token on, and returns SQLite text. */
@@ -268,6 +276,8 @@ struct in_list {
         const char *subject;
         bool is_text; /* its subject gets the collation of the whole list */
         struct string items;
+        struct pair *indexed; /* row by row: the sides of each column that has an index */
+        unsigned indexed_count, row_count;
     } * groups;
     unsigned group_count;
 };
@@ -291,6 +301,28 @@ struct arguments {
 /* Calls a function whose arguments are plain expressions. */
 struct expression expression_builtin(struct translator *translator, const char *name,
                                      struct expression *items, unsigned count);
+
+/* ---- parameters.c ---- */
+
+/* An operator or function whose operands take their type from each other, or from its context. */
+struct operation {
+    struct expression (*build)(struct translator *translator, const struct operation *operation);
+    struct arguments operands;
+    const void *details; /* for `build`, in the arena */
+};
+
+/* A parameter of the client. */
+struct expression expression_untyped(struct translator *translator, struct value value);
+struct expression expression_operation(struct translator *translator, struct operation operation);
+/* The type that operands give to the parameters among them: the first, if all are numbers. */
+struct type context_type(const struct expression *operands, unsigned count);
+/* Makes numbers of the text parameters of an untyped expression, if the type is numeric. */
+struct expression as_inferred(struct translator *translator, struct expression expression,
+                              struct type type);
+/* The same before a comparison, cast or assignment. These read a lone text exactly themselves,
+ * unless a fraction meets an integer. */
+struct expression as_inferred_for(struct translator *translator, struct expression expression,
+                                  struct type type);
 
 /* ---- json_calls.c ---- */
 
@@ -370,6 +402,8 @@ bool expression_call(struct translator *translator, struct expression *ret_expre
 const char *translate_tables(struct translator *translator);
 const char *translate_where(struct translator *translator);
 const char *translate_order(struct translator *translator);
+/* Parses an optional OVER clause. */
+const char *translate_window(struct translator *translator);
 
 /* ---- assign.c and insert.c ---- */
 

@@ -102,7 +102,15 @@ unsigned type_whole_digits(const struct type *type)
 
 unsigned type_kept_scale(const struct type *type)
 {
-    return type->kept_scale > type->scale ? type->kept_scale : type->scale;
+    return type->is_padded || type->kept_scale > type->scale ? type->kept_scale : type->scale;
+}
+
+struct type type_as_operand(struct type type)
+{
+    if (!type.is_parameter)
+        return type;
+    return (struct type){KIND_DECIMAL, .length = DECIMAL_DIGITS_MAX, .scale = DECIMAL_SCALE_MAX,
+                         .kept_scale = type_kept_scale(&type), .is_padded = true};
 }
 
 static bool temporal_parse(enum kind kind, const struct value *value, int64_t *ret_micros)

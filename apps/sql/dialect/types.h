@@ -71,7 +71,9 @@ struct type {
     uint32_t length;                  /* characters, bytes, digits or bits */
     uint32_t scale;                   /* digits after the point */
     uint32_t
-        kept_scale; /* of a DECIMAL, if it is larger: a quotient has more digits than it shows */
+        kept_scale;    /* of a DECIMAL, if it is larger: a quotient has more digits than it shows */
+    bool is_padded;    /* `kept_scale` also counts if it is smaller: the other digits are zeros */
+    bool is_parameter; /* a DECIMAL that was bound as text; see type_as_operand */
     bool is_unsigned;
     bool is_fixed; /* a FLOAT or DOUBLE that shows `scale` digits */
     bool is_json;
@@ -98,6 +100,8 @@ bool type_is_wide(const struct type *type);
 unsigned type_whole_digits(const struct type *type);
 /* The digits after the point that its values can have. */
 unsigned type_kept_scale(const struct type *type);
+/* A parameter shows its own digits, but is a DECIMAL(65,30) in a calculation. */
+struct type type_as_operand(struct type type);
 
 /* Converts a value that is not NULL for storage, as MySQL's strict mode does. The result may point
  * into `scratch`. A BLOB for a column of numbers is a key. Returns 0 or an error for the column

@@ -9,7 +9,8 @@
 #include "common/settings.h"
 #include "replica/engine.h"
 
-#define ALLOCATIONS_PER_PULSE 4096u
+#define ALLOCATIONS_PER_PULSE  256u
+#define SHORT_PLAN_ALLOCATIONS 16384u /* such a plan, as that of a ROLLBACK, is always finished */
 
 /* The engine that SQLite's allocations are charged to. NULL whenever its fiber is not running. */
 static struct engine *running;
@@ -17,8 +18,9 @@ static struct engine *running;
 static void *charged_resize(void *memory, int bytes)
 {
     /* SQLite's parser calls no progress handler, but it allocates for every term. */
-    if (running && running->is_preparing && ++running->allocations % ALLOCATIONS_PER_PULSE == 0)
-        engine_pulse(running);
+    if (running && running->is_preparing && ++running->allocations % ALLOCATIONS_PER_PULSE == 0 &&
+        !engine_pulse(running) && running->allocations > SHORT_PLAN_ALLOCATIONS)
+        return NULL;
     int64_t before = memory ? (int64_t)malloc_usable_size(memory) : 0;
     if (running && running->memory_bytes + bytes - before > (int64_t)settings.statement_bytes)
         return NULL;

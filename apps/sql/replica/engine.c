@@ -123,6 +123,7 @@ static int prepare(struct engine *engine, const char *sql, size_t length,
     unsigned disabled = OPTIMIZATION_BLOOM_FILTER |
                         (length > REPEATED_SQL_BYTES_MAX ? OPTIMIZATION_FACTOR_CONSTANTS : 0);
     sqlite3_test_control(SQLITE_TESTCTRL_OPTIMIZATIONS, engine->sqlite, disabled);
+    engine->allocations = 0;
     engine->is_preparing = true;
     int status = sqlite3_prepare_v2(engine->sqlite, sql, -1, ret_statement, NULL);
     engine->is_preparing = false;

@@ -117,6 +117,12 @@ void execute_query(struct session *session)
     statement->translator.may_count_rows = true;
     const char *sql = translate_query(&statement->translator, &result);
     expect_end(&statement->parser);
+    if (session->select_limit >= 0 && !statement->translator.has_limit) {
+        sql =
+            format(&statement->parser, "%s LIMIT %s", sql,
+                   expression_inline(&statement->parser, value_integer(session->select_limit)).sql);
+        statement->translator.has_limit = true;
+    }
     struct request request = request_of(statement, sql);
     request.on_row = result_row;
     request.context = session;

@@ -19,7 +19,7 @@ struct prepared {
     char database[DATABASE_NAME_BYTES];
     struct gateway_buffer types;
     struct gateway_buffer *long_data; /* NULL, or one for each parameter */
-    bool has_bad_long_data;
+    bool has_bad_long_data, pipes_concatenate;
 };
 
 static void send_error(struct session *session, int code, const char *text)
@@ -99,6 +99,7 @@ static void prepare(struct session *session, const char *text, size_t length)
         prepared->parameter_count = statement->parser.parameter_count;
         prepared->text = memory_copy(text, length);
         prepared->length = length;
+        prepared->pipes_concatenate = statement->pipes_concatenate;
         memcpy(prepared->database, session->database, sizeof(prepared->database));
         session->prepared = prepared;
         session->prepared_count++;
@@ -125,6 +126,7 @@ static void execute(struct session *session, struct prepared *prepared, struct c
     } else {
         session->statement.is_binary = true;
         session->statement.parameters = values;
+        session->statement.pipes_concatenate = prepared->pipes_concatenate;
         session->statement.default_database = prepared->database[0] ? prepared->database : NULL;
         statement_finish(session, statement_run(session, prepared->text, prepared->length) > 0);
     }

@@ -97,9 +97,10 @@ struct statement {
     bool has_more;       /* another follows in the same packet */
     bool met_dropped_database, met_old_format, is_killed;
     bool has_step_savepoint;
-    bool has_new_snapshot; /* no earlier statement has read it */
-    bool shares_locks;     /* it does not wait for the READ locks of others */
-    uint64_t met_lock;     /* the name of another's lock, after which it runs again; 0: none */
+    bool pipes_concatenate; /* as in the session when it was prepared */
+    bool has_new_snapshot;  /* no earlier statement has read it */
+    bool shares_locks;      /* it does not wait for the READ locks of others */
+    uint64_t met_lock;      /* the name of another's lock, after which it runs again; 0: none */
     struct wait wait;
     const struct hooks *hooks;
     void *work; /* for `body` */
@@ -151,8 +152,9 @@ struct session {
     uint64_t timeouts_ms[TIMEOUT_COUNT];        /* 0: not set */
     time_t changed_at;                          /* when its last command began or ended */
     int64_t last_insert_id, row_count;
-    int64_t found_rows; /* -1: unknown */
-    bool allows_zero_dates;
+    int64_t found_rows;   /* -1: unknown */
+    int64_t select_limit; /* -1: none */
+    bool allows_zero_dates, pipes_concatenate;
     struct temporary *temporaries;
 
     struct transaction transaction;

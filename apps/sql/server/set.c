@@ -37,6 +37,18 @@ static void use_modes(struct session *session, const char *modes)
     session->allows_zero_dates =
         !strcasestr(modes, "TRADITIONAL") && !strcasestr(modes, "NO_ZERO_DATE");
     session->checks_groups = strcasestr(modes, "ONLY_FULL_GROUP_BY") != NULL;
+    session->pipes_concatenate = strcasestr(modes, "PIPES_AS_CONCAT") != NULL;
+}
+
+static void set_select_limit(struct session *session, struct value value)
+{
+    if (value.type != VALUE_INTEGER && value.type != VALUE_UNSIGNED)
+        parser_fail(&session->statement.parser, ER_VARIABLE_TYPE,
+                    "Incorrect argument type to variable 'sql_select_limit'");
+    if (value.type == VALUE_INTEGER && value.integer < 0)
+        value.integer = 0;
+    variables_store(session, "sql_select_limit", true, value);
+    session->select_limit = value.type == VALUE_INTEGER ? value.integer : -1;
 }
 
 /* Returns false if the variable is no timeout. As in MySQL, a value is moved into its range. */
@@ -94,6 +106,10 @@ static void set_system(struct session *session, const char *name, struct value v
 {
     struct parser *parser = &session->statement.parser;
     const struct system_variable *variable = variables_find_system(parser, name);
+    if (strcmp(variable->name, "sql_select_limit") == 0) {
+        set_select_limit(session, value);
+        return;
+    }
     char scalar[SCALAR_TEXT_BYTES];
     struct value shown = value.type == VALUE_NULL ? value_text("NULL")
                                                   : type_format(&(struct type){0}, &value, scalar);

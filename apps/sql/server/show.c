@@ -105,7 +105,7 @@ static void query_listing(struct session *session)
         format(parser, "SELECT * FROM (SELECT %s %q%s FROM " SYSTEM_DATABASE ".%s) AS shown %s",
                show->view->first, label, show->view->others, show->view->table, filter);
     parser->parameter_count = 0;
-    parser_scan(parser, text, strlen(text));
+    parser_scan_in_mode(parser, text, strlen(text), statement->pipes_concatenate);
     execute_query(session);
 }
 

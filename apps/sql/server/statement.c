@@ -31,16 +31,18 @@ static const char *find_database(const struct statement *statement, bool *ret_ha
 {
     const char *otherwise =
         is_system_database(statement->default_database) ? NULL : statement->default_database;
-    uint64_t in_query = 1; /* a bit for each open parenthesis, to skip EXTRACT(DAY FROM t.c) */
+    /* For each open parenthesis, to skip EXTRACT(DAY FROM t.c). */
+    bool in_query[2 * NESTING_MAX] = {true};
+    unsigned depth = 0;
     *ret_has_table = true;
     for (const struct token *token = statement->first; token->kind != TOKEN_END; token++) {
         const struct token *next = token + 1;
-        if (token->kind == TOKEN_SYMBOL)
-            in_query = token_is(token, "(")   ? in_query << 1
-                       : token_is(token, ")") ? in_query >> 1
-                                              : in_query;
-        in_query |= token_is(token, "SELECT");
-        if (!(in_query & 1) || !precedes_table(statement, token))
+        if (token_is(token, "(") && depth + 1 < COUNT_OF(in_query))
+            in_query[++depth] = false;
+        else if (token_is(token, ")") && depth > 0)
+            depth--;
+        in_query[depth] |= token_is(token, "SELECT");
+        if (!in_query[depth] || !precedes_table(statement, token))
             continue;
         if (token_is(next + 1, ".") && !is_system_database(next->text))
             return next->text;
@@ -86,6 +88,8 @@ static void other_statement(struct session *session)
     } else if (take(parser, "ALTER DATABASE") || take(parser, "ALTER SCHEMA")) {
         tuning_alter_database(session);
     } else if (peek_any(parser, "|CREATE|DROP|ALTER|RENAME|TRUNCATE|")) {
+        if (has_words(parser->token, CONCAT_SYMBOL)) /* a stored definition has no SQL mode */
+            parser_refuse(parser, "|| with PIPES_AS_CONCAT in a table or view; use CONCAT");
         schema_statement(session);
     } else if (!control_statement(session)) {
         parser_syntax(parser);
@@ -146,7 +150,7 @@ static void convert_latin1(struct statement *statement)
         from_latin1(parser, value_bytes(VALUE_TEXT, statement->text, statement->used));
     if (text.length > statement->used) {
         parser->parameter_count = 0;
-        parser_scan(parser, text.bytes, text.length);
+        parser_scan_in_mode(parser, text.bytes, text.length, statement->pipes_concatenate);
     }
     if (!statement->parameters)
         return;
@@ -179,7 +183,8 @@ static void scan(struct session *session)
     }
     if (statement->length == 0)
         parser_fail(parser, ER_EMPTY_QUERY, "Query was empty");
-    statement->used = parser_scan(parser, statement->text, statement->length);
+    statement->used = parser_scan_in_mode(parser, statement->text, statement->length,
+                                          statement->pipes_concatenate);
     if (session->is_latin1)
         convert_latin1(statement);
     statement->first = parser->token;
@@ -204,6 +209,8 @@ static void start(struct session *session)
     statement->now_micros = now.tv_sec * MICROS_PER_SECOND + now.tv_nsec / 1000;
     if (!statement->parameters && session->database[0])
         statement->default_database = session->database;
+    if (!statement->parameters)
+        statement->pipes_concatenate = session->pipes_concatenate;
     statement->held_from = session->output.buffer.length;
     statement->held_sequence = session->output.sequence;
 }

@@ -15,7 +15,7 @@
 #define MODES                                                                                      \
     "||STRICT_TRANS_TABLES|STRICT_ALL_TABLES|TRADITIONAL|NO_ENGINE_SUBSTITUTION|NO_ZERO_DATE|"     \
     "NO_ZERO_IN_DATE|ERROR_FOR_DIVISION_BY_ZERO|ONLY_FULL_GROUP_BY|NO_AUTO_CREATE_USER|"           \
-    "NO_AUTO_VALUE_ON_ZERO|"
+    "NO_AUTO_VALUE_ON_ZERO|PIPES_AS_CONCAT|"
 
 struct variable {
     struct variable *next;
@@ -72,6 +72,7 @@ static const struct system_variable system_variables[] = {
     {"sql_notes", "1", SWITCH},
     {"sql_quote_show_create", "1", "|1|"},
     {"sql_safe_updates", "0", "|0|"},
+    {"sql_select_limit", "18446744073709551615", ANY},
     {"system_time_zone", "UTC", NULL},
     {"time_zone", "+00:00", ""},
     {"transaction_isolation", "SERIALIZABLE", ISOLATIONS},
@@ -106,6 +107,8 @@ struct value variables_initial_value(const struct system_variable *variable)
     if (strcmp(variable->name, "max_connections") == 0)
         return value_integer((int64_t)gateway_connections_max());
     const char *text = variable->initial;
+    if (strcmp(variable->name, "sql_select_limit") == 0)
+        return value_bytes(VALUE_UNSIGNED, text, strlen(text));
     return text[0] && !text[strspn(text, "0123456789")] ? value_integer(strtoll(text, NULL, 10))
                                                         : value_text(text);
 }
@@ -205,7 +208,8 @@ void variables_reset(struct session *session)
     }
     session->autocommits = session->checks_references = true;
     session->allows_zero_dates = session->keeps_zero = session->checks_groups = false;
-    session->is_read_only = session->has_lost_lock = false;
+    session->is_read_only = session->has_lost_lock = session->pipes_concatenate = false;
+    session->select_limit = -1;
     session->is_latin1 = session->output.is_latin1 = false;
     session->collation = COLLATION_GENERAL;
     session->found_rows = session->last_insert_id = 0;

@@ -14,6 +14,7 @@ import re
 import sys
 from collections import Counter
 
+import required
 from clients import connect, new_database, rows
 from gateways import check, run_gateway_tests, start_gateways
 from generator import Case
@@ -77,7 +78,8 @@ class Comparison:
             is_undone = i in refused and statement.changes and not statement.sql.startswith("ALTER")  # which commits
             if is_undone:
                 requests[i, "begin"] = begin, None
-            requests[i, "outcome"] = ((statement.sql, statement.parameters) if client is self.leat else
+            is_bound = client is self.leat or statement.reference is None
+            requests[i, "outcome"] = ((statement.sql, statement.parameters) if is_bound else
                                       (statement.reference, statement.parameters and []))
             if is_undone:
                 requests[i, "undo"] = undo, None
@@ -125,6 +127,16 @@ class Comparison:
                         return
         check(self.leat.query("PRAGMA integrity_check") == [(b"ok",)], f"seed {seed}: the database is damaged")
 
+    def run_required(self) -> None:
+        """Here a refusal is a difference, and so is another error."""
+        for request in required.requests():
+            (mine,), (theirs,) = self.leat.run_all([request]), self.mysql.run_all([request])
+            errors = [reply.args if isinstance(reply, Exception) else (None,) for reply in (mine, theirs)]
+            if any(error[0] != required.ERRORS.get(request[0]) for error in errors):
+                self.differences.append(f"{request[0][:200]} {request[1]}: leat-sql and MySQL give {errors}")
+            elif not errors[0][0] and (difference := mismatch(mine, theirs, True)):
+                self.differences.append(f"{request[0][:200]} {request[1]}: {difference}")
+
     def record_case(self, seed, file):
         counts, refusals, known = self.counts.copy(), self.refusals.copy(), len(self.differences)
         self.run_case(seed)
@@ -155,7 +167,9 @@ def start(cluster):
 
 
 def agree(cluster, seed, statements, results=os.devnull):
-    comparison = start(cluster).run(seed, statements, results=results)
+    comparison = start(cluster)
+    comparison.run_required()
+    comparison.run(seed, statements, results=results)
     check(not comparison.differences,
           "\n".join([f"{len(comparison.differences)} differences", *comparison.differences[:5]]))
     # Errors are always allowed, so a server that refuses much would pass without showing anything.

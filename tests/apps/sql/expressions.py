@@ -148,9 +148,10 @@ class Expressions:
                 f"CAST({{exact}} AS DECIMAL({self.pick('10, 2', '30, 1', '65, 12', '20')}))"]
 
     def real_forms(self):
+        # A text is a double only as a literal. As a parameter, it takes the type of the other operand.
         return ["({real} + {number})", "({number} - {real})", "({real} * {number})", "({number} / {real})",
                 "ABS({real})", "FLOOR({real})", "ROUND({real})", "SQRT({number})",
-                "CAST({exact} AS DOUBLE)", f"({self.literal(self.pick('12', '1.50', '-3', '1e2'))} + {{exact}})"]
+                "CAST({exact} AS DOUBLE)", f"('{self.pick('12', '1.50', '-3', '1e2')}' + {{exact}})"]
 
     def text_forms(self):
         # MySQL's CONCAT can overwrite the text of a TIMESTAMP literal in CONCAT_WS, so that gets a sum.

@@ -8,7 +8,8 @@ import documents
 from expressions import COMPARISONS, MARK, ZONES, Expressions
 
 # `parameters` is None for the text protocol. `changes` names the table to compare afterwards.
-# `reference` is the text for MySQL, with each parameter as a literal: that is what a parameter means in leat-sql.
+# `reference` is the text for MySQL, with each parameter as a literal: that is what a typed number means in leat-sql.
+# If it is None, MySQL gets the same statement and parameters.
 Statement = namedtuple("Statement", "sql parameters is_ordered changes reference")
 Column = namedtuple("Column", "name kind type")
 TYPES = {
@@ -244,6 +245,24 @@ class Case(Expressions):
         return self.finish(self.fill(sql, self.pick(0, 1, 1, 2)), "ORDER BY" in sql,
                            "docs" if sql.startswith("UPDATE") else None)
 
+    def with_text_parameters(self) -> Statement:
+        """Numbers are bound as text, and take their types from the columns beside them."""
+        table = self.pick(*TABLES)
+        changes = table if self.chance(0.25) else None
+        # MySQL counts a DOUBLE as changed if only the sign of its zero is.
+        column = self.column_of(table, "integer", "decimal", None if changes else "real").name
+        operand = self.pick("?", "?", "?", "(? + ?)", "(? * ?)", "ABS(?)", "IF(id % 2, ?, ?)", "COALESCE(?, ?)")
+        number = self.pick(f"({column} {self.pick(*'+-*/')} {operand})", f"({operand} - {column})",
+                           f"ROUND({column} * {operand}, 2)", f"({column} * (1 + ? / 100))",
+                           f"({self.pick('COALESCE', 'GREATEST', 'LEAST')}({column}, {operand}) + 0)",
+                           f"(CASE WHEN id % 2 THEN {operand} ELSE {column} END + 0)")
+        test = self.pick(f"{number} {self.pick(*COMPARISONS)} {operand}", f"{number} BETWEEN ? AND ?",
+                         f"? BETWEEN {column} AND {number}", f"{number} IN (?, ?)")
+        sql = (f"UPDATE {table} SET {column} = {self.pick(number, operand)} WHERE id % 3 = 1" if changes else
+               f"SELECT id, {number}, {test} FROM {table}")
+        values = [f"{Decimal(self.value(self.pick('integer', 'decimal'))):f}" for _ in range(sql.count("?"))]
+        return Statement(sql, values, False, changes, None)
+
     def statements(self, count):
         # MySQL refuses some calculated utf8mb4 texts beside a column of a smaller character set.
         literals = "utf8mb4_general_ci" if self.charset == "utf8mb4" else self.collation
@@ -255,3 +274,5 @@ class Case(Expressions):
             draw = self.random.random()
             yield (self.alter(self.pick(*TABLES)) if draw < 0.004 else self.change() if draw < 0.15 else
                    self.json_statement() if draw < 0.4 and self.charset == "utf8mb4" else self.query())
+        for _ in range(count // 10):
+            yield self.with_text_parameters()

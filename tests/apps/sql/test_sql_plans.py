@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
 """The statistics, hints and schema changes of leat-sql."""
+import itertools
 import re
 import sys
 
@@ -103,6 +104,31 @@ def hints(cluster):
         equal(rows(db, f"EXPLAIN SELECT {join} t b WHERE b.id = 1")[0][0].split()[1], first)
 
 
+def row_lists(cluster):
+    db = new_database(Gateway(cluster.start(), "sql").start())
+    for a, b in itertools.product(("INT", "VARCHAR(9)", "DECIMAL(9,2)"), repeat=2):
+        for sql in "DROP TABLE IF EXISTS t", f"CREATE TABLE t (a {a}, b {b}, v INT, PRIMARY KEY (a, b))":
+            rows(db, sql)
+        for columns in "a, b", "b, a":
+            plan = rows(db, f"EXPLAIN SELECT v FROM t WHERE ({columns}) IN (('5', '1'), ('6', '2'))")
+            check("(a=? AND b=?)" in plan[0][0], (a, b, columns, plan))
+
+
+def long_plans(cluster):
+    def chain(length: int, body: str = "SELECT n + 1 n FROM c{0}") -> str:
+        links = "".join(f", c{i + 1} AS ({body.format(i)})" for i in range(1, length))
+        return f"WITH c1 AS (SELECT 1 n){links} SELECT n FROM c{length}"
+
+    db = new_database(Gateway(cluster.start(), "sql").start())
+    equal(rows(db, chain(300)) + rows(db, chain(1500, "SELECT {0} n")), [(300,), (1499,)])
+    for sql in (chain(1001), chain(10001, "SELECT 1 n"), "SELECT 0" + " OR 0" * 10000,
+                "SELECT 0" + " UNION SELECT 0" * 5000, "SELECT " + "1 IN (" * 50000 + "1" + ")" * 50000):
+        equal((sql[:40], error_of(rows, db, sql)), (sql[:40], 1235))
+    # This plan doubles with each link, so only a limit ends it.
+    rows(db, "SET max_execution_time = 20")
+    equal(error_of(rows, db, chain(40, "SELECT a.n FROM c{0} a, c{0} b")), 3024)
+
+
 def schema_changes(cluster):
     node = cluster.start()
     db = new_database(Gateway(node, "sql", "--strict", "yes").start(), TABLE, "CREATE TABLE small LIKE t", fill(40000))
@@ -136,5 +162,7 @@ if __name__ == "__main__":
         ("ANALYZE TABLE neither causes nor hides a conflict", analyze, {"count": 1}),
         ("temporary tables work with statistics and READ COMMITTED", temporary, {"count": 1}),
         ("hints choose indexes and the order of a join", hints, {"count": 1}),
+        ("a list of rows after IN searches the whole key", row_lists, {"count": 1}),
+        ("the planning of a long query is bounded", long_plans, {"count": 1}),
         ("a schema change obeys ALGORITHM and LOCK, and has no time limit", schema_changes, {"count": 1}),
     ]))
