@@ -14,6 +14,8 @@ foreach name, suite : {'service': [], 'service_limit': [], 'gateway': [], 'kv': 
       suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : suite))
   endforeach
 endforeach
+test('apps kv_work', executable('kv_work', 'kv_work.c', dependencies: [base_dep, kv_core_dep],
+  link_args: '-Wl,--wrap=memcmp'), suite: 'apps')
 # Sanitized gateways beside the nodes of $LEAT_BUILD, as in tests/system.
 if get_option('b_sanitize') != 'none'
   foreach name : ['service', 'gateway', 'kv', 'kv_features', 'kv_sets']

@@ -176,33 +176,65 @@ void run_sismember(struct call *call)
     }
 }
 
+/* A script's steps decide whether it meets its limit, so every release must count the same ones. */
+static bool call_may_reorder(const struct call *call)
+{
+    return !call->outbox;
+}
+
 /* Applies the operation of that command to the result so far and one more set. */
 static void sets_combine(struct draft *result, const struct set *other, enum code code)
 {
-    const struct set *walked = code == CODE_SUNION ? other : &result->set;
+    bool walks_other =
+        code == CODE_SUNION || (code == CODE_SDIFF && call_may_reorder(result->call) &&
+                                set_count(other) < set_count(&result->set));
+    const struct set *walked = walks_other ? other : &result->set;
     for (uint32_t rank = set_count(walked); rank-- > 0;) {
         const struct element *element = set_at(walked, BY_HASH, rank);
-        bool is_in_both = set_find(walked == other ? &result->set : other, element_key(element));
+        const struct element *twin =
+            set_find(walks_other ? &result->set : other, element_key(element));
         store_spend(result->call->store, SET_STEPS + element->length / STORE_STEP_BYTES);
-        if (code == CODE_SUNION && !is_in_both)
+        if (code == CODE_SUNION && !twin)
             draft_add(result, element_key(element));
-        else if (code != CODE_SUNION && is_in_both == (code == CODE_SDIFF))
-            draft_take(result, element);
+        else if (code != CODE_SUNION && (twin != NULL) == (code == CODE_SDIFF))
+            draft_take(result, walks_other ? twin : element);
     }
+}
+
+/* The argument to begin with: an intersection's smallest set, or a union's largest. */
+static unsigned sets_choose(struct call *call, unsigned first, enum code code)
+{
+    unsigned best = first;
+    uint32_t best_count = 0;
+    if (!call_may_reorder(call) || (code != CODE_SINTER && code != CODE_SUNION))
+        return first;
+    for (unsigned i = first; i < call->count; i++) {
+        const struct entry *entry = call_find(call, call->arguments[i], 0);
+        const struct set set = entry ? entry_set(entry) : (struct set){0};
+        uint32_t count = set_count(&set);
+        if (i == first || (code == CODE_SINTER ? count < best_count : count > best_count)) {
+            best = i;
+            best_count = count;
+        }
+    }
+    return best;
 }
 
 /* Combines the sets from that argument on. The caller releases the result, also after an error. */
 static bool sets_reduce(struct draft *result, struct call *call, unsigned first, enum code code)
 {
     struct draft other;
+    unsigned chosen = sets_choose(call, first, code);
     struct call each = *call;
-    each.arguments += first;
+    each.arguments += chosen;
     bool is_valid = draft_open(result, &each);
     result->call = call;
     draft_change(result, 0);
-    while (is_valid && ++each.arguments < call->arguments + call->count &&
-           (is_valid = draft_open(&other, &each)))
-        sets_combine(result, &other.set, code);
+    for (unsigned i = first; is_valid && i < call->count; i++) {
+        each.arguments = call->arguments + i;
+        if (i != chosen && (is_valid = draft_open(&other, &each)))
+            sets_combine(result, &other.set, code);
+    }
     call->met_due |= each.met_due;
     return is_valid;
 }

@@ -54,10 +54,18 @@ void sandbox_spend(uint64_t steps)
         sandbox_exceed(SANDBOX_STEPS);
 }
 
+uint32_t sandbox_hash(struct text text)
+{
+    store_breathe(account, text.length / SCRIPT_SCAN_BYTES);
+    return store_hash(account, text);
+}
+
+/* Keys with one hash make a table's instructions slow, so the gateway may rest after each round. */
 static void on_instructions(lua_State *lua, lua_Debug *event)
 {
     (void)lua, (void)event;
     sandbox_spend(HOOK_STEPS);
+    store_breathe(account, STORE_REST_STEPS);
 }
 
 /* Lua raised an error outside a protected call, which only its own limits of size do. */
@@ -124,6 +132,7 @@ static void *allocate(void *context, void *block, size_t former_bytes, size_t by
     if (block && fresh)
         memcpy(fresh, block, former_bytes < bytes ? former_bytes : bytes);
     if (block) {
+        intern_forget(block, former_bytes);
         memcpy(block, &arena->free_blocks[former_class], sizeof(void *));
         arena->free_blocks[former_class] = block;
     }
@@ -153,6 +162,7 @@ lua_State *sandbox_create(void)
 {
     if (!arena)
         arena_map();
+    intern_reset();
     *arena = (struct arena){.used_bytes = sizeof(*arena)};
     lua_State *lua = lua_newstate(allocate, NULL);
     lua_atpanic(lua, on_panic);
@@ -176,12 +186,14 @@ void image_take(struct image *image, lua_State *lua)
 
 lua_State *image_restore(const struct image *image)
 {
+    intern_reset();
     memcpy(arena, image->copy, image->bytes);
     return image->lua;
 }
 
 void sandbox_trim(void)
 {
+    intern_reset();
     if (dirty_bytes > KEPT_BYTES)
         (void)madvise((char *)arena + KEPT_BYTES, SCRIPT_MEMORY_BYTES - KEPT_BYTES, MADV_DONTNEED);
     dirty_bytes = 0;

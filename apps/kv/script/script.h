@@ -5,6 +5,7 @@
  * Any change to the globals, the costs or the limits therefore needs a new version of the keyspace.
  *
  *   sandbox.c   Lua's memory and its images, and the limits; meter.c: the cost of long strings
+ *   intern.c    finds Lua's copy of a string among many similar ones
  *   library.c   the globals; patterns.c: string.find and its relatives; json.c: cjson
  *   convert.c   replies to Lua values, and back
  *   eval.c      the commands, and the table `redis`
@@ -37,15 +38,20 @@ struct image {
 /* Runs `body`, which may use Lua. At a limit it is abandoned wherever it is, and only an image or
  * sandbox_create makes Lua usable again. A lack of real memory is noted in the store. */
 enum sandbox_end sandbox_run(struct store *store, void (*body)(void *argument), void *argument);
-/* The next five are for a body. */
+/* The next six are for a body. */
 lua_State *sandbox_create(void);
 void sandbox_spend(uint64_t steps);
+uint32_t sandbox_hash(struct text text); /* it counts against no limit */
 _Noreturn void sandbox_exceed(enum sandbox_end end);
 _Noreturn void sandbox_fail(void); /* real memory has run out */
 lua_State *image_restore(const struct image *image);
 void image_take(struct image *image, lua_State *lua); /* without memory, `copy` is NULL */
 size_t sandbox_bytes(void);
 void sandbox_trim(void); /* discards Lua's memory, and returns most of it to the system */
+
+/* intern.c */
+void intern_forget(const void *block, size_t bytes); /* before any block is freed */
+void intern_reset(void);                             /* Lua's memory is replaced */
 
 /* library.c */
 void library_open(lua_State *lua);

@@ -245,11 +245,13 @@ static inline bool snapshot_needs(const struct store *store, const struct entry 
            entry->revision <= store->snapshot_revision;
 }
 
+#define STORE_REST_STEPS 20000u /* between two calls of `rest` */
+
 /* For work that may differ between replicas. A step takes a few nanoseconds. */
 static inline void store_breathe(struct store *store, uint64_t steps)
 {
     store->fatigue += steps;
-    if (store->fatigue < 20000)
+    if (store->fatigue < STORE_REST_STEPS)
         return;
     store->fatigue = 0;
     if (store->rest)
