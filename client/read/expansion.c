@@ -26,6 +26,7 @@ struct expansion {
     struct place place;
     struct leat_header *headers; /* `record` lies in the same block */
     uint8_t *record;
+    size_t held_bytes;
     uint8_t plain[];
 };
 
@@ -57,7 +58,9 @@ static int records_check(struct expansion *expansion, uint32_t count, uint32_t r
     }
     if (place.rest.at != place.rest.end)
         return LEAT_EMALFORMED;
-    expansion->headers = malloc(most_headers * sizeof(struct leat_header) + most_bytes);
+    most_bytes += most_headers * sizeof(struct leat_header);
+    expansion->held_bytes += most_bytes;
+    expansion->headers = malloc(most_bytes);
     if (!expansion->headers)
         return LEAT_ENOMEM;
     expansion->record = (uint8_t *)(expansion->headers + most_headers);
@@ -81,6 +84,7 @@ int expansion_open(struct leat_decompressor *decompressor, const struct leat_fra
     struct expansion *expansion = malloc(sizeof(*expansion) + plain_bytes);
     if (!expansion)
         return LEAT_ENOMEM;
+    expansion->held_bytes = plain_bytes;
     stamp.codec = prefix.flags >> LEAT_KEYED_CODEC_SHIFT & LEAT_KEYED_CODEC_MAX;
     expansion->place = (struct place){{expansion->plain, expansion->plain + plain_bytes},
                                       stamp,
@@ -107,6 +111,11 @@ struct leat_part expansion_next(struct expansion *expansion)
     message_encode(&record.envelope, &expansion->place.stamp, bytes, expansion->record);
     expansion->place.stamp.flags &= LEAT_STAMP_TXN;
     return (struct leat_part){expansion->record, (uint32_t)bytes};
+}
+
+size_t expansion_bytes(const struct expansion *expansion)
+{
+    return expansion->held_bytes;
 }
 
 void expansion_close(struct expansion *expansion)

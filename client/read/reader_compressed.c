@@ -11,6 +11,11 @@ void leat_reader_keep_compressed(struct leat_reader *reader, uint32_t keeps)
     reader->keeps = keeps;
 }
 
+size_t leat_reader_expanded_bytes(const struct leat_reader *reader)
+{
+    return reader->expansion ? expansion_bytes(reader->expansion) : 0;
+}
+
 static bool batch_is_kept(const struct leat_reader *reader, const struct leat_frame *frame)
 {
     const struct leat_keyed_prefix prefix =

@@ -63,6 +63,7 @@ administration. /usr/share/doc/leat/kafka.md lists the guarantees and limits.
 
 *--client-memory* _BYTES_
 	While the buffers of all connections take more, the largest is closed. The default is 1GiB.
+	Beside that, expanded batches are kept for later fetches up to a quarter of _BYTES_.
 
 # EXIT STATUS
 

@@ -21,6 +21,7 @@ int leat_reader_stamp(const struct leat_reader *reader, struct leat_stamp *stamp
 int leat_reader_nullable_headers(const struct leat_reader *reader, struct leat_header *headers,
         unsigned max);
 void leat_reader_keep_compressed(struct leat_reader *reader, uint32_t keeps);
+size_t leat_reader_expanded_bytes(const struct leat_reader *reader);
 int leat_partition_reader_open(struct leat_topic *topic, uint32_t partition, uint64_t offset,
         uint32_t flags, struct leat_topic_reader **ret_reader);
 int leat_topic_define_for(const char *socket, const struct leat_topic_info *info,
@@ -73,7 +74,8 @@ LEAT_PARTITION_UNCOMMITTED it ignores LEAT_STAMP_TXN.
 than the node's user or root owns the topic itself.
 
 With LEAT_PARTITION_RESUMES, the caller of *leat_partition_reader_open* has a compacted partition's
-table as of _offset_. It gets LEAT_ESTALE if a compaction has dropped a later deletion.
+table as of _offset_. It gets LEAT_ESTALE if a compaction has dropped a later deletion. Without the
+flag, the caller has no table at _offset_ or after a seek.
 
 ## Compressed batches
 
@@ -84,7 +86,8 @@ feature level 6. A service's topics refuse it.
 
 Readers give its records one by one. *leat_reader_keep_compressed* makes a reader give the envelope
 itself, if _keeps_ has the bit 1 << _codec_. A batch that begins below the reader's offset also needs
-LEAT_KEEP_BEGUN.
+LEAT_KEEP_BEGUN. *leat_reader_expanded_bytes* returns the memory that a reader holds for the
+expanded records of its current batch.
 
 # ERRORS
 

@@ -105,12 +105,15 @@ struct leat_compressed_head {
  * offset. leat_reader_offset then tells the batch's end. Not for a consumer's or group's reader. */
 LEAT_API void leat_reader_keep_compressed(struct leat_reader *reader, uint32_t keeps);
 
+/* The memory that the reader holds for the expanded records of its current batch. */
+LEAT_API size_t leat_reader_expanded_bytes(const struct leat_reader *reader);
+
 /* ---- reading one partition ---- */
 
 enum leat_partition_flag {
     LEAT_PARTITION_UNCOMMITTED = 1, /* also gives the records of open and aborted transactions */
     /* The caller has a compacted partition's table as of `offset`. It gets LEAT_ESTALE if a later
-       deletion was dropped. */
+       deletion was dropped. Without the flag it has no table, also after a seek. */
     LEAT_PARTITION_RESUMES = 2,
 };
 

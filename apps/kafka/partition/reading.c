@@ -6,7 +6,8 @@
  */
 #include "partition/owner.h"
 
-#define READINGS_MAX 256u /* of a partition */
+#define READINGS_MAX     256u /* of a partition */
+#define EXPANDED_DIVISOR 4u   /* of --client-memory, for the expanded batches of all readers */
 
 struct reading {
     struct reading *prev, *next;
@@ -15,11 +16,30 @@ struct reading {
     int64_t gap_offset, offset; /* no record lies between the two */
     int64_t held_offset;        /* of a record that the reader gave and nobody took, or NO_OFFSET */
     int64_t used_ms;
+    struct owner *owner;
+    size_t expanded_bytes; /* above 0 while it is in `expanded` */
+    struct reading *older, *newer;
 };
+
+/* The readers of all partitions that hold an expanded batch, the last used last. */
+static struct reading *expanded;
+static size_t expanded_bytes;
+
+static void reading_count(struct reading *reading, size_t bytes)
+{
+    assert(expanded_bytes >= reading->expanded_bytes);
+    if (reading->expanded_bytes > 0)
+        DL_DELETE2(expanded, reading, older, newer);
+    if (bytes > 0)
+        DL_APPEND2(expanded, reading, older, newer);
+    expanded_bytes += bytes - reading->expanded_bytes;
+    reading->expanded_bytes = bytes;
+}
 
 static void reading_close(struct owner *owner, struct reading *reading)
 {
     DL_DELETE(owner->readings, reading);
+    reading_count(reading, 0);
     leat_topic_reader_close(reading->reader);
     free(reading);
 }
@@ -31,6 +51,14 @@ void readings_close(struct owner *owner, int64_t unused_since_ms)
         if (reading->used_ms < unused_since_ms)
             reading_close(owner, reading);
     }
+}
+
+/* The consumer of a closed reader gets a new one, which expands its batch again. */
+static void readings_limit(struct reading *used, uint32_t partition)
+{
+    reading_count(used, leat_reader_expanded_bytes(leat_topic_reader_of(used->reader, partition)));
+    while (expanded != used && expanded_bytes > kafka.options.client_bytes / EXPANDED_DIVISOR)
+        reading_close(expanded->owner, expanded);
 }
 
 static bool reading_serves(const struct reading *reading, struct scan_mode mode, int64_t offset)
@@ -61,6 +89,7 @@ static int reading_select(struct owner *owner, struct scan_mode mode, int64_t of
             reading_close(owner, owner->readings->prev);
         reading = memory_take(sizeof(*reading));
         *reading = (struct reading){.reader = reader,
+                                    .owner = owner,
                                     .mode = mode,
                                     .gap_offset = offset,
                                     .offset = offset,
@@ -126,6 +155,7 @@ enum scan_end owner_scan(struct owner *owner, struct scan_mode mode, int64_t *of
         return read_is_for_later(rc) ? SCAN_LATER : SCAN_FAILED;
     struct reading *reading = owner->readings;
     rc = reading_run(reading, owner->partition->index, limit, take, context);
+    readings_limit(reading, owner->partition->index);
     if (rc == LEAT_ETRIMMED) {
         owner->trimmed = MAX(owner->trimmed, reading->offset);
         reading->gap_offset = reading->offset;

@@ -18,6 +18,7 @@ int expansion_open(struct leat_decompressor *decompressor, const struct leat_fra
                    struct expansion **ret_expansion);
 /* Once for each of the frame's records. The bytes are the caller's until the next call. */
 struct leat_part expansion_next(struct expansion *expansion);
-void expansion_close(struct expansion *expansion); /* takes NULL */
+size_t expansion_bytes(const struct expansion *expansion); /* of its memory */
+void expansion_close(struct expansion *expansion);         /* takes NULL */
 
 #endif

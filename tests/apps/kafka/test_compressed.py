@@ -102,6 +102,22 @@ def codecs_and_limits(cluster: Cluster) -> None:
         equal(partition.values(offset + len(values) - 2), values[-2:])
 
 
+def seeks_have_a_memory_limit(cluster: Cluster) -> None:
+    brokers = leat(cluster, "--client-memory", "32MiB")
+    partitions, data = [brokers.topic(), brokers.topic()], gzipped(*[Record(bytes(100000), time=1)] * 40)
+
+    def resident_mib() -> int:
+        with open(f"/proc/{brokers.gateways[0].process.pid}/status", encoding="utf-8") as status:
+            return int(status.read().split("RssAnon:")[1].split()[0]) >> 10
+    for partition in partitions * 2:
+        put(partition, data)
+    before = resident_mib()
+    for offset in *range(1, 80, 8), 2:
+        for partition in partitions:
+            equal(unbatch(partition.fetch(offset, max_bytes=1), offset)[1], offset + 1)
+            check(resident_mib() < before + 32, f"{before} MiB became {resident_mib()}")
+
+
 def stored_frame(codec: int, plain: bytes) -> bytes:
     """A frame of gzip, LZ4 or zstd that holds up to 255 bytes as they are."""
     return {1: gzip.compress(plain, 0, mtime=0),
@@ -222,6 +238,7 @@ def below_level_6(cluster: Cluster) -> None:
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([
         ("cb5 readers see the same records as without compression", readers_see_the_same_records, nodes(1)),
+        ("cb5 seeks into batches have a memory limit", seeks_have_a_memory_limit, nodes(1)),
         ("limits: four codecs are stored, and larger batches are not", codecs_and_limits, nodes(1)),
         ("cb3 cb4 malformed and forbidden batches", malformed_and_forbidden_batches,
          nodes(1, more=f"clients: {{uids: [{STRANGER}]}}\n")),
