@@ -421,7 +421,7 @@ static void lane_resume(struct topic_lane *lane, const struct consumer_resume *r
 int history_seek(struct leat_topic_reader *reader, uint32_t partition,
                  const struct consumer_resume *resume)
 {
-    int rc = leat_topic_reader_seek(reader, partition, resume_begin(resume));
+    int rc = topic_reader_place(reader, partition, resume_begin(resume));
     if (rc == LEAT_OK)
         lane_resume(&reader->lanes[partition], resume);
     return rc;

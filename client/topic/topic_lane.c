@@ -89,6 +89,14 @@ static bool lane_misses_deletion(const struct topic_lane *lane,
             manifest->purged_ns > lane->reader->last_given.time_ns);
 }
 
+/* CR2. Only the caller knows whether it has keys from before its offset, so it is told once. */
+static bool lane_may_miss_deletion(const struct topic_lane *lane,
+                                   const struct image_manifest *manifest)
+{
+    return lane->may_have_keys && manifest->purged_ns > lane->began_ns &&
+           manifest->purged_end > lane->reader->image_offset;
+}
+
 static int lane_open_image(void *argument)
 {
     struct topic_lane *lane = argument;
@@ -99,8 +107,10 @@ static int lane_open_image(void *argument)
     if (rc != LEAT_OK)
         return rc;
     lane->is_stale = lane_misses_deletion(lane, &view.manifest);
-    if (lane->is_stale)
+    if (lane->is_stale || lane_may_miss_deletion(lane, &view.manifest)) {
+        lane->may_have_keys = false;
         return LEAT_ESTALE;
+    }
     if (view.manifest.cut <= reader->image_offset ||
         view.manifest_offset + 1 == lane->trimmed_manifest)
         return lane_leave_image(lane, 0);
@@ -141,6 +151,8 @@ static int lane_step_image(struct topic_lane *lane, struct leat_record *ret_reco
     if (rc == IMAGE_END || (rc == LEAT_OK && !lane->has_keys))
         lane->whole_ns = lane->image->whole_ns;
     if (rc == LEAT_OK) {
+        if (!lane->has_keys && !lane->may_have_keys)
+            lane->began_ns = lane->image->whole_ns;
         lane->has_keys = true;
         lane_give(lane->reader, &entry, ret_record);
         return 1;

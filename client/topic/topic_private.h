@@ -167,8 +167,10 @@ struct topic_lane {
     uint64_t trimmed_manifest; /* 1 + the offset of the last one whose image was found trimmed */
     bool has_keys; /* it has given records, or its consumer has: it must see all later deletions */
     bool is_stale; /* CR2: it cannot */
-    bool has_gone_back;         /* CR3: its consumer has not been told yet */
-    uint64_t whole_ns;          /* no deletion up to this log time concerns those records */
+    bool may_have_keys; /* CR2: the caller chose its offset, and has not been told of a deletion */
+    uint64_t began_ns;  /* whole_ns of the image in which it began without keys; else 0 */
+    bool has_gone_back; /* CR3: its consumer has not been told yet */
+    uint64_t whole_ns;  /* no deletion up to this log time concerns those records */
     struct image_cursor *image; /* NULL: the image is not open */
     struct client_task *task; /* of a non-blocking client: it opens the image, or checks `place` */
 };
@@ -207,6 +209,8 @@ struct leat_topic_reader {
 
 /* A durable reader without open lanes. NULL: no memory. */
 struct leat_topic_reader *topic_reader_new(struct leat_topic *topic);
+/* leat_topic_reader_seek for a caller that has no keys, or tells the lane of them itself. */
+int topic_reader_place(struct leat_topic_reader *reader, uint32_t partition, uint64_t offset);
 /* Sleeps until a lane or a log in `also_follows` may have news. */
 void topic_reader_await(struct leat_topic_reader *reader, struct client_pace *pace,
                         uint64_t also_follows, uint64_t until_ns);

@@ -29,7 +29,8 @@ static int lane_open(struct leat_topic_reader *reader, uint32_t partition, enum 
                              reader->level, store_until_ns);
     if (rc == LEAT_OK) {
         reader->follows |= leat_ring_log_bit(topic->logs[partition]);
-        reader_heed_verdicts(reader->lanes[partition].reader, reader->flags);
+        reader_heed_verdicts(reader->lanes[partition].reader,
+                             reader->flags & LEAT_PARTITION_UNCOMMITTED);
     }
     return rc == LEAT_EDEADLINE ? LEAT_EAGAIN : rc;
 }
@@ -66,6 +67,7 @@ int leat_topic_reader_open(struct leat_topic *topic, enum leat_from from, uint64
             leat_topic_reader_close(reader);
             return rc;
         }
+        reader->lanes[i].may_have_keys = from == LEAT_FROM_OFFSET && value > 0;
     }
     *ret_reader = reader;
     return LEAT_OK;
@@ -82,12 +84,8 @@ int leat_partition_reader_open(struct leat_topic *topic, uint32_t partition, uin
         return LEAT_ENOMEM;
     reader->is_single = true;
     reader->turn = partition;
-    reader->flags = flags & LEAT_PARTITION_UNCOMMITTED;
+    reader->flags = flags;
     int rc = leat_topic_reader_seek(reader, partition, offset);
-    if (rc == LEAT_OK && (flags & LEAT_PARTITION_RESUMES) && offset > 0) {
-        reader->lanes[partition].has_keys = true;
-        reader->lanes[partition].reader->last_given.time_ns = UINT64_MAX; /* the offset decides */
-    }
     if (rc == LEAT_OK)
         *ret_reader = reader;
     else
@@ -107,23 +105,41 @@ struct leat_reader *leat_topic_reader_of(const struct leat_topic_reader *reader,
     return partition < reader->topic->count ? reader->lanes[partition].reader : NULL;
 }
 
-int leat_topic_reader_seek(struct leat_topic_reader *reader, uint32_t partition, uint64_t offset)
+int topic_reader_place(struct leat_topic_reader *reader, uint32_t partition, uint64_t offset)
 {
-    if (reader->is_single && partition != reader->turn)
-        return LEAT_EINVAL;
     return partition < reader->topic->count
                ? lane_open(reader, partition, LEAT_FROM_OFFSET, offset, READER_STORE_NEVER)
                : LEAT_EINVAL;
+}
+
+/* CR2. After a seek back, the caller has only keys that this lane has given. */
+int leat_topic_reader_seek(struct leat_topic_reader *reader, uint32_t partition, uint64_t offset)
+{
+    if (partition >= reader->topic->count || (reader->is_single && partition != reader->turn))
+        return LEAT_EINVAL;
+    struct topic_lane *lane = &reader->lanes[partition];
+    uint64_t began_ns = lane->reader && offset <= lane->reader->image_offset ? lane->began_ns : 0;
+    int rc = topic_reader_place(reader, partition, offset);
+    if (rc != LEAT_OK || offset == 0)
+        return rc;
+    lane->began_ns = began_ns;
+    lane->may_have_keys = !reader->is_single;
+    if (reader->flags & LEAT_PARTITION_RESUMES) {
+        lane->has_keys = true;
+        lane->whole_ns = began_ns;
+        lane->reader->last_given.time_ns = UINT64_MAX; /* the offset decides */
+    }
+    return LEAT_OK;
 }
 
 /* CG3: added partitions are read from their beginning, or from what a consumer has stored. */
 static int lanes_add(struct leat_topic_reader *reader, uint32_t *partition)
 {
     for (; reader->count < reader->topic->count; reader->count++) {
-        int rc = !reader->added_offsets || reader->lanes[reader->count].reader
-                     ? LEAT_OK
-                     : leat_topic_reader_seek(reader, reader->count,
-                                              reader->added_offsets[reader->count]);
+        int rc =
+            !reader->added_offsets || reader->lanes[reader->count].reader
+                ? LEAT_OK
+                : topic_reader_place(reader, reader->count, reader->added_offsets[reader->count]);
         if (rc != LEAT_OK) {
             *partition = reader->count;
             return rc == LEAT_EAGAIN ? LEAT_ENONODE : rc;

@@ -92,7 +92,8 @@ LEAT_ETRIMMED
 
 LEAT_ESTALE
 	From reading: a deletion may have been missed. Forget the partition's keys, and seek to offset 0
-	or reset the group.
+	or reset the group. A reader that was opened at an offset, or moved to one, gets the error once
+	if a later deletion is gone. A program without earlier keys can then read on.
 
 LEAT_EFENCEDOUT
 	From compacting: another run took over.

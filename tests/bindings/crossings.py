@@ -8,6 +8,8 @@ from binding import Record, check, contents, same, texts
 from disks import MIB, Disks
 from links import cut, mend
 from members import ask, create, healthy, lead, move, run, settings, until
+from test_compaction import Table
+from test_readers import overtake
 from test_recover import lose, recover_all
 
 
@@ -26,6 +28,20 @@ def a_trim_overtakes_a_member(stage):
     one.fails("ETRIMMED", "read", "m", 6000)
     same(one.read("m", len(kept)), kept, "what the member read after the error")
     one("commit-group", "m")
+
+
+def a_reader_at_its_own_offset_learns_of_a_purged_deletion(stage):
+    one, node = stage.driver(), stage.cluster.nodes[0]
+    table = Table(node, "--tombstone-age", "1ms")
+    table.write(node, ["gone", "kept"])
+    table.write(node, ["gone"], deletes=lambda key: True)
+    table.compact(node)
+    overtake(node, table)
+    whole = one.read_all("topic", "t", 0)
+    one("open", "resumed", "topic", "t", 1, "bounded")
+    one.fails("ESTALE", "read", "resumed", 100)
+    same(one.read("resumed", 100), whole, "what the reader read after the error")
+    same(one.read_all("topic", "t", 3), whole[1:], "a reader that has had the deletion")
 
 
 def handles_do_not_outlive_a_restore(stage):
@@ -178,4 +194,5 @@ def it_sleeps_while_its_node_is_down(stage):
 CROSSINGS = {a_trim_overtakes_a_member: settings(1), handles_do_not_outlive_a_restore: settings(),
              it_goes_on_after_a_forced_recovery: settings(), its_logs_move_away_and_back: settings(),
              its_node_loses_the_link_to_the_leader: settings(), its_disk_is_full: settings(1),
-             it_sleeps_while_its_node_is_down: settings(1)}
+             it_sleeps_while_its_node_is_down: settings(1),
+             a_reader_at_its_own_offset_learns_of_a_purged_deletion: settings(1)}

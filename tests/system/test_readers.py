@@ -22,6 +22,7 @@ from test_tiering import dropped
 from test_topics import records, topic
 
 RESUMES = 2
+FROM_OFFSET, FROM_TIME = 0, 3
 STORED = ("--consumer", "c"), ("--group", "g")
 
 
@@ -91,6 +92,38 @@ def missed_deletions(cluster: Cluster) -> None:
     overtake(node, table)
     for options in STORED:
         refused(node, "tail", "--topic", "t", *options, saying=["start over"])
+
+
+def own_offsets(cluster: Cluster) -> None:
+    """CR2. The purged tombstone had offset 3."""
+    node = cluster.start()
+    table = Table(node, "--tombstone-age", "1ms")
+    table.write(node, range(3))
+    table.write(node, [0, 4], deletes=lambda key: key == 0)
+    table.compact(node)
+    overtake(node, table)
+    handle = make("topic_open", attach(node), b"t")
+
+    def gives(reader: c_void_p, *expected: Got) -> None:
+        got = tuple(until(partial(next_of, "topic_reader_next", reader), "a record") for _ in expected)
+        check(got == expected, f"expected {expected}, got {got}")
+    for offset, told, first in (0, [], 1), (1, ["ESTALE"], 1), (3, ["ESTALE"], 4), (4, [], 4):
+        gives(make("topic_reader_open", handle, FROM_OFFSET, c_uint64(offset), DURABLE), *told, (0, first))
+        gives(make("partition_reader_open", handle, 0, c_uint64(offset), 0), (0, first))
+        reader = make("topic_reader_open", handle, FROM_START, c_uint64(0), DURABLE)
+        call("topic_reader_seek", reader, 0, c_uint64(offset))
+        gives(reader, *told, (0, first))
+        done = run(node, "tail", "--topic", "t", "--from", offset, "--count", 1, *KEYED)
+        check(done.stdout.startswith(b"%d:" % first) and (b"deletions" in done.stderr) == bool(told), done.stderr)
+    call("topic_reader_seek", reader, 0, c_uint64(0))
+    gives(reader, (0, 1), (0, 2))
+    call("topic_reader_seek", reader, 0, c_uint64(2))  # back among its own records
+    gives(reader, (0, 2))
+    gives(make("topic_reader_open", handle, FROM_TIME, c_uint64(1), DURABLE), (0, 1))
+    done = run(node, "tail", "--topic", "t", "-n", table.count - 2, *KEYED)
+    check(done.stdout.startswith(b"2:") and not done.stderr, done.stderr)
+    call("topic_reader_seek", reader := make("partition_reader_open", handle, 0, c_uint64(0), RESUMES), 0, c_uint64(1))
+    gives(reader, "ESTALE", "ESTALE")
 
 
 def reused_offsets(cluster: Cluster) -> None:
@@ -267,6 +300,7 @@ def wide_topic(cluster: Cluster) -> None:
 TESTS = [
     ("a bounded read goes on to the cut of a compaction", bounded_reads, settings(1)),
     ("only a reader that has missed a deletion must start over", missed_deletions, settings(1)),
+    ("a reader at its own offset learns of a purged deletion", own_offsets, settings(1)),
     ("consumers find reused offsets in the image", reused_offsets, settings()),
     ("no table is read during its restore", unfinished_restore, settings(1)),
     ("a grown table keeps its tombstones", grown_table, settings(1)),

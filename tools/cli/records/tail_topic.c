@@ -26,6 +26,7 @@ struct tail {
     struct leat_topic_reader *reader; /* NULL with a group */
     bool has_ends;                    /* -n stops at them, unless it follows */
     uint64_t ends[LEAT_TOPIC_PARTITIONS_MAX];
+    bool was_stale[LEAT_TOPIC_PARTITIONS_MAX];
     uint64_t printed;
     uint64_t committed_ns, refreshed_ns;
     uint64_t away_ns;   /* since when the node has not given what there is; 0: it does */
@@ -318,6 +319,22 @@ static int fail_stale(const struct tail *tail, uint32_t partition)
                                      : "");
 }
 
+/* CR2. A reader that began at an offset goes on after its first LEAT_ESTALE, unless it fell behind.
+ */
+static int note_stale(struct tail *tail, uint32_t partition)
+{
+    const struct cli_start *start = &tail->options->start;
+    if (tail->group || tail->consumer || tail->was_stale[partition])
+        return fail_stale(tail, partition);
+    tail->was_stale[partition] = true;
+    if (start->kind == CLI_START_OFFSET || start->kind == CLI_START_SKIP)
+        cli_warn(tail->common,
+                 "partition %" PRIu32 ": a compaction dropped deletions after offset %" PRIu64
+                 ": if you keep a table of the earlier records, rebuild it from the start",
+                 partition, start->value);
+    return CLI_OK;
+}
+
 /* Reads one record, or handles the reason why there is none. */
 static int read_one(struct tail *tail, bool *ret_is_done)
 {
@@ -347,7 +364,7 @@ static int read_one(struct tail *tail, bool *ret_is_done)
         return cli_fail(CLI_FAILED, rc, "tail: the group '%s' or its topic was deleted",
                         tail->options->group);
     else if (rc == LEAT_ESTALE)
-        return fail_stale(tail, partition);
+        return note_stale(tail, partition);
     else if (rc == LEAT_EVERIFYING)
         note_wait(tail);
     else if (rc == LEAT_ECORRUPT && reader_of(tail, partition))
