@@ -11,6 +11,7 @@
 #include <sys/mman.h>
 
 #include "base/assert.h"
+#include "order.h"
 #include "txn_private.h"
 
 #define APPENDS_AHEAD    8u
@@ -87,6 +88,8 @@ static int append_room(struct leat_client *client, uint32_t log_id, size_t lengt
     uint32_t place;
     append_prepare(client, now_ns);
     int rc = client_log_to_append(client, log_id, &place);
+    if (rc == LEAT_OK && client_log_is_held(client, log_id))
+        rc = LEAT_EAGAIN;
     if (rc == LEAT_OK)
         rc = log_room(client, &client->logs[place], length, ret_position);
     if (rc == LEAT_OK)
@@ -274,6 +277,8 @@ int client_hold(struct leat_client *client, uint32_t log_id, size_t length,
     int rc = client_log_to_append(client, log_id, &place);
     if (rc != LEAT_OK)
         return rc;
+    if (client_log_is_held(client, log_id))
+        return LEAT_EAGAIN;
     struct client_log *log = &client->logs[place];
     rc = length > log->entry_bytes_max ? LEAT_ETOOBIG
          : window_is_closed(client)    ? LEAT_EAGAIN

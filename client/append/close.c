@@ -23,6 +23,7 @@ static bool is_opening(const struct leat_client *client)
     bool opens = client->state != CLIENT_UP || client->identity != CLIENT_ID_GOOD;
     for (const struct client_task *task = client->tasks.first; task; task = task->next)
         opens |= task->key != 0 && !task->has_ended;
+    opens |= client->tasks.barriers && client->in_flight < client->in_flight_max;
     return opens && client->state != CLIENT_FAILED;
 }
 

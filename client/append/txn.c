@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "append/order.h"
 #include "append/txn_private.h"
 
 _Static_assert(LEAT_TXN_LOGS == LEAT_TXN_LOGS_MAX, "one limit, two headers");
@@ -166,6 +167,8 @@ static int txn_measure(struct leat_client *client, struct leat_participant *part
         if (!leat_part_fits(part_bytes(txn, part), part->records_bytes, txn->count,
                             log->entry_bytes_max))
             return client_txn_fail(client, log_id, LEAT_ETOOBIG);
+        if (client_log_is_held(client, log_id))
+            return LEAT_EAGAIN;
         participants[i] = (struct leat_participant){
             .log_id = log_id,
             .record_count = part->record_count,
@@ -216,6 +219,7 @@ static int txn_start(struct leat_client *client, uint64_t timeout_ns, uint64_t u
     }
     client_at(client, txn->first)->record_count = record_count;
     client_parts_publish(client);
+    client_barriers_note_send(client);
     return LEAT_OK;
 }
 

@@ -309,9 +309,24 @@ static int commit_run(void *argument)
     } else if (group) {
         leat_group_rewind(group);
     }
+    client_barrier_remove(&call->barrier);
     if (rc == LEAT_OK && (given->flags & LEAT_COMMIT_LOCATE))
         commit_locate(call);
     return rc;
+}
+
+/* A barrier without logs holds nothing back, but lets the call ignore those of later ones. */
+static void commit_order(struct leat_call *call)
+{
+    const struct commit_arguments *given = call_arguments(call);
+    size_t bytes = !call->subject || (given->flags & LEAT_COMMIT_ORDERED) ? given->bytes : 0;
+    struct flat flat;
+    for (size_t used = 0; flat_parse(given->records + used, bytes - used, FLAGS_COMMIT, &flat);
+         used += flat.head->bytes)
+        client_barrier_name(&call->barrier, flat.head->log);
+    call->barrier.call = call;
+    call->barrier.outlasts_send = call->subject != NULL;
+    client_barrier_add(call->client, &call->barrier);
 }
 
 int leat_bulk_commit_start(struct leat_client *client, const void *records, size_t bytes,
@@ -320,7 +335,7 @@ int leat_bulk_commit_start(struct leat_client *client, const void *records, size
 {
     struct leat_call *call;
     if (!buffer_is_legal(records, bytes) || bytes > SIZE_MAX / 4 ||
-        (flags & ~(uint32_t)LEAT_COMMIT_LOCATE))
+        (flags & ~(uint32_t)(LEAT_COMMIT_LOCATE | LEAT_COMMIT_ORDERED)))
         return LEAT_EINVAL;
     int rc = feed ? feed_check_commit(feed, client) : LEAT_OK;
     if (rc == LEAT_OK)
@@ -333,5 +348,6 @@ int leat_bulk_commit_start(struct leat_client *client, const void *records, size
     if (bytes > 0)
         memcpy(arguments->records, records, bytes);
     call->subject = feed;
+    commit_order(call);
     return call_begin(call, commit_run, timeout_ns, ret_call);
 }

@@ -140,6 +140,7 @@ void leat_call_close(struct leat_call *call)
     if (!call)
         return;
     client_task_drop(&call->task);
+    client_barrier_remove(&call->barrier);
     if (call->close_handle)
         call->close_handle(call->answer.handle);
     client_child_remove(&call->child);

@@ -13,6 +13,7 @@
 #ifndef LEAT_CLIENT_CALL_PRIVATE_H
 #define LEAT_CLIENT_CALL_PRIVATE_H
 
+#include "append/order.h"
 #include "leat/bulk.h"
 #include "topic/topic_private.h"
 
@@ -29,7 +30,8 @@ struct leat_call {
     struct client_task *task; /* NULL: its result is in the answer */
     enum call_effect effect;
     uint64_t deadline_ns;
-    void *subject; /* the topic or feed that it works on; NULL: none */
+    void *subject;                 /* the topic or feed that it works on; NULL: none */
+    struct client_barrier barrier; /* of a commit */
 
     struct leat_answer answer;
     void *items; /* allocated */

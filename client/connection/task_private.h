@@ -62,6 +62,7 @@ struct client_tasks {
     uint64_t remind_ns; /* the descriptor is readable by then; UINT64_MAX: no such wish */
     bool is_wanted;     /* a request was refused, because it would have waited outside a task */
     struct client_child *children;
+    struct client_barrier *barriers; /* the oldest first (append/order.h) */
 
     /* The attached socket carries one request at a time. */
     bool socket_is_free;

@@ -50,6 +50,10 @@ writes the log and partition that each record has in a topic.
 *leat_bulk_commit_start* commits records and conditions as one transaction, in a call
 (*leat_async*(3)). With a group's feed, the transaction also stores the member's offsets.
 
+Later appends to the transaction's logs get LEAT_EAGAIN until it is sent, and later commits wait. A
+group's transaction may have to be sent again. It keeps this order only with LEAT_COMMIT_ORDERED, which
+holds the others back until it has its outcome.
+
 # FEEDS
 
 A feed reads a log, a whole topic, or a group's share of a topic. It needs a non-blocking client.
@@ -79,7 +83,8 @@ LEAT_ETRIMMED, LEAT_EROLLBACK, LEAT_EREVOKED
 
 LEAT_ESTALE
 	Compaction has removed a tombstone that the feed had not read. Discard what was read, and open
-	another feed. A group first needs *leat group reset*, or a new name.
+	another feed. A group first needs *leat group reset*, or a new name. A feed that starts at an
+	offset gets the error once for each partition in which a later tombstone is gone, and can read on.
 
 LEAT_ENOLOG
 	The log or topic was deleted.

@@ -69,6 +69,9 @@ struct leat_feed;
 
 enum leat_commit_flag {
     LEAT_COMMIT_LOCATE = 1, /* also leat_txn_wait. The answer's items are struct leat_txn_part */
+    /* Later appends and commits to its logs follow it. Without a feed they always do. With one they
+       wait for its outcome, because it may have to be sent again. */
+    LEAT_COMMIT_ORDERED = 2,
 };
 
 /* Commits the records and conditions as one transaction, in a call. With a group's `feed` it is

@@ -123,16 +123,17 @@ def attach_slices(timeout: float) -> Generator[int, Error, None]:
 
 class Connection(ABC):
     is_closed = True  # until it is attached
+    orders_overlapping_calls = False
 
     def __init__(self, socket: str | os.PathLike[str] | None, timeout: float, in_flight_max: int,
                  attach_ns: int, linger: float) -> None:
         self.linger, self.socket = linger, None if socket is None else os.fspath(socket)
         self.flights: dict[int, bytearray] = {}
-        self.queue: deque[Any] = deque()  # the starts of flights that wait for room
+        self.queue: deque[Any] = deque()  # the starts of flights that wait for room, and the tickets of commits
         self.handle, self.descriptor = _native.attach(
             self.socket, unsigned("in_flight_max", in_flight_max, 32), attach_ns,
             nanoseconds("linger", linger), self.flights, self.queue)
-        self.pumps = 0
+        self.pumps = self.withdrawals = 0
         self.timeout = timeout
         self.lock = threading.RLock()
         self.tickets = itertools.count()
@@ -167,9 +168,6 @@ class Connection(ABC):
         with self.lock:
             self.check()
             return _native.state(self.handle, state)
-
-    def has_queued_before(self, ticket: int) -> bool:
-        return bool(self.queue) and not (ticket - self.queue[0][0]) & 1 << 31  # a flight's ticket has 32 bits
 
     def check(self) -> None:
         if self.is_forked:
@@ -218,11 +216,37 @@ class Connection(ABC):
     def deadline(self, timeout: float | None) -> float:
         return time.monotonic() + nanoseconds("timeout", self.timeout if timeout is None else timeout) / 1e9
 
+    def start_in_turn(self, start: Callable[[int], _native._Handle | None],
+                      deadline: float) -> Operation[_native._Handle]:
+        """Starts a commit after all that is queued, and before all that is called later."""
+        ticket, withdrawals = next(self.tickets) & 0xffffffff, self.withdrawals
+        try:
+            self.queue.append(ticket)
+            while True:
+                left_ns = time_left_ns(deadline)
+                if self.withdrawals != withdrawals:
+                    raise Closed(_native.ECLOSED, 0, "the client is closed")
+                if self.queue[0] == ticket and (call := start(left_ns)) is not None:
+                    return call
+                yield deadline, ticket
+        finally:
+            if ticket in self.queue:
+                self.queue.remove(ticket)
+            if not self.is_forked:
+                self.disarm()  # the next in the queue may fit
+
+    def withdraw_commits(self) -> None:
+        """For a flush during which their callers cannot run."""
+        self.withdrawals += 1
+        for ticket in [each for each in self.queue if isinstance(each, int)]:
+            self.queue.remove(ticket)
+
     def call(self, start: Callable[[int], _native._Handle | None], form: _native._Form, timeout: float | None,
-             changes: bool = False) -> Operation[Any]:
+             changes: bool = False, is_queued: bool = False) -> Operation[Any]:
         self.check()
         deadline = self.deadline(timeout)
-        while (call := start(time_left_ns(deadline))) is None:
+        call = (yield from self.start_in_turn(start, deadline)) if is_queued else None
+        while call is None and (call := start(time_left_ns(deadline))) is None:
             yield deadline
         try:
             self.disarm()

@@ -208,19 +208,17 @@ class TransactionBase(Generic[C]):
         except Error:
             pass  # it is closed, and the error that led here says more
 
-    def _start(self, ticket: int, timeout_ns: int) -> _native._Handle | None:
+    def _start(self, timeout_ns: int) -> _native._Handle | None:
         member = self._member
         if member and member._revocations != self._revocations:
             raise Revoked(_native.EREVOKED)
-        if self._connection.has_queued_before(ticket):
-            return None
-        return _native.commit(self._connection.handle, self._records, member._feed if member else None, timeout_ns)
+        return _native.commit(self._connection.handle, self._records, member._feed if member else None,
+                              self._connection.orders_overlapping_calls, timeout_ns)
 
     def _commit(self, timeout: float | None) -> Operation[None]:
         self._check(self)
         self._is_open = False
-        start = partial(self._start, next(self._connection.tickets))
-        call = self._connection.call(start, "number", timeout, changes=True)
+        call = self._connection.call(self._start, "number", timeout, changes=True, is_queued=True)
         try:
             if self._member or self._records:
                 yield from self._member._counted(call) if self._member else call

@@ -16,6 +16,8 @@ def _resume(waiter: "asyncio.Future[None]") -> None:
 
 
 class LoopConnection(Connection):
+    orders_overlapping_calls = True
+
     def watch(self) -> None:
         self.loop = asyncio.get_running_loop()
         self.waiters: dict[int | None, list[asyncio.Future[None]]] = {}  # by ticket; None: for every pump
@@ -65,6 +67,8 @@ class LoopConnection(Connection):
     def flush_last(self) -> None:
         if self.pumps == 0:
             return  # its attach was cancelled
+        if not self.loop.is_running():
+            self.withdraw_commits()
         for _ in flush(self, None, is_last=True):
             if not self.loop.is_running():  # else another thread pumps
                 _native.pump(self.handle, 0, None)

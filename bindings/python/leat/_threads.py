@@ -101,6 +101,8 @@ class ThreadConnection(Connection):
 
     def flush_last(self, timeout: float | None = None) -> None:
         with self.lock:
+            if threading.get_ident() in self.users:  # a signal handler
+                self.withdraw_commits()
             self.complete(flush(self, timeout, is_last=True))
 
     def close(self, timeout: float | None) -> None:

@@ -2,7 +2,8 @@
  *
  * Starting appends and collecting their results, without a Python object for each. An append's
  * `user` is its flight's ticket, and below it its index in that flight. Flights that find no
- * room wait in one queue, and each pump starts them in their order.
+ * room wait in one queue, and each pump starts them in their order. A commit waits there as its
+ * ticket, and starts itself when it is the first.
  */
 #include "native.h"
 
@@ -81,6 +82,8 @@ static int flight_send(struct connection *connection, PyObject *start, PyObject 
     long long left_ns;
     int tells_start;
     struct timespec now;
+    if (PyLong_Check(start))
+        return news == Py_None ? 0 : PyList_Append(news, start);
     if (!PyArg_ParseTuple(start, "OYYILp", &ticket, &results, &buffer, &level, &left_ns,
                           &tells_start))
         return -1;

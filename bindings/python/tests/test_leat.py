@@ -260,6 +260,29 @@ class Tasks(unittest.IsolatedAsyncioTestCase):
         self.assertEqual(offsets, list(range(end, end + 500)))
         self.assertEqual(await self.log.end(), end + 501)
 
+    def commit(self, value: bytes, member: leat.aio.Member | None = None) -> "asyncio.Task[None]":
+        transaction = self.client.transaction(member)
+        transaction.append(self.log, value)
+        return asyncio.create_task(transaction.commit())
+
+    async def test_commits_and_appends_keep_the_order_of_their_calls(self) -> None:
+        end, values = await self.log.end(), [b"%d" % i for i in range(90)]
+        tasks = [self.commit(value) if i % 5 < 2 else asyncio.create_task(self.log.append(value))
+                 for i, value in enumerate(values)]
+        await asyncio.sleep(0)
+        tasks.pop(80).cancel()
+        await asyncio.gather(*tasks)
+        self.assertEqual([record.value async for record in await self.log.read(end)], values[:80] + values[81:])
+
+    async def test_nothing_passes_the_commit_of_a_member(self) -> None:
+        await self.client.create_topic("ordered", 1)
+        end, topic = await self.log.end(), await self.client.topic("ordered")
+        await topic.append(b"x")
+        async with await topic.join("orderly") as member:
+            await anext(member)
+            await asyncio.gather(self.commit(b"1", member), self.commit(b"2"), self.log.append(b"3"))
+        self.assertEqual([record.value async for record in await self.log.read(end)], [b"1", b"2", b"3"])
+
     async def test_a_task_is_resumed_once_however_many_wait(self) -> None:
         with mock.patch.object(self.client._connection, "advance", wraps=self.client._connection.advance) as advance:
             await asyncio.gather(*(self.log.append(b"x") for _ in range(200)))

@@ -3,7 +3,7 @@
 use crate::connection::{Owner, State};
 use crate::error::{Code, Error, Result, check, outcome};
 use crate::op::{Op, Progress, Step, nanoseconds};
-use crate::slots::{Heir, Queued, Slot};
+use crate::slots::{Heir, Queued, Slot, Work};
 use crate::sys::{self, leat_flat};
 use crate::{Batch, Message, Stream, reactor};
 use std::pin::Pin;
@@ -197,8 +197,7 @@ impl Stream {
             }
         }
         let deadline = Instant::now().checked_add(Duration::from_nanos(ns));
-        state.slots.ticket += 1;
-        state.slots.queue.push_back(Queued { ticket: state.slots.ticket, slot, words, ack, deadline });
+        state.slots.queue.push_back(Queued { slot, words, work: Work::Append { ack }, deadline });
         (progress.queued, progress.pumps) = (Some(state.slots.occupy(partition, true)), state.pumps);
         Poll::Pending
     }

@@ -30,8 +30,8 @@ pub fn step(
     effect: Effect,
     start: &dyn Fn(Handle, u64, &mut Handle) -> Result<i32>,
 ) -> Poll<Result<leat_answer>> {
-    let mut call = progress.call.unwrap_or(sys::NULL);
     if progress.call.is_none() {
+        let mut call = sys::NULL;
         match start(state.client()?, progress.left_ns()?, &mut call)? {
             sys::EAGAIN => return Poll::Pending,
             rc => check(rc)?,
@@ -39,6 +39,12 @@ pub fn step(
         progress.call = Some(call);
         state.disarm();
     }
+    answer(state, progress, effect)
+}
+
+/// The rest of a step, once the call has started.
+pub fn answer(state: &State, progress: &Progress, effect: Effect) -> Poll<Result<leat_answer>> {
+    let call = progress.call.expect("it has started");
     state
         .client()
         .map_err(|error| if effect == Effect::Changes { Error::OutcomeUnknown(Code::CLOSED) } else { error })?;

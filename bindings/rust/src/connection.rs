@@ -276,6 +276,7 @@ impl Drop for Child {
     fn drop(&mut self) {
         let Ok(mut state) = self.owner.0.lock() else { return };
         if state.client.is_some() {
+            state.slots.withdraw_commits(self.handle);
             // SAFETY: the client is open and locked, and this is the handle's only owner.
             unsafe { (self.close)(self.handle) }
             self.owner.0.dispatch(&mut state);

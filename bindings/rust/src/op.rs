@@ -2,7 +2,7 @@
 //! An operation is a step that is repeated under the lock, by a thread or as a future.
 use crate::connection::{Connection, Owner, State};
 use crate::error::{Code, Error, Result};
-use crate::slots::Heir;
+use crate::slots::{Heir, Slot};
 use crate::{reactor, sys};
 use std::pin::Pin;
 use std::sync::Arc;
@@ -21,10 +21,11 @@ pub struct Progress {
     /// What was started. libleat ends it by the timeout.
     pub(crate) call: Option<sys::Handle>,
     pub(crate) slot: Option<usize>,
-    /// The slot of an append that waits for room, and the client's pumps when that began.
+    /// The slot of what waits in the queue, and the client's pumps when that began.
     pub(crate) queued: Option<usize>,
     pub(crate) pumps: u64,
     pub(crate) is_offer: bool,
+    pub(crate) is_future: bool,
     key: Option<u64>,
     has_ended: bool,
 }
@@ -71,6 +72,9 @@ impl Progress {
 
     fn release(&mut self, connection: &Arc<Connection>) {
         let Ok(mut state) = connection.lock() else { return };
+        if let Some(Slot::Commit(call)) = self.queued.map(|slot| state.slots.all[slot]) {
+            self.call = call;
+        }
         self.close_call(&state);
         if let Some(slot) = self.slot.or(self.queued) {
             state.slots.abandon(slot, Heir::Nobody);
@@ -144,6 +148,7 @@ impl<T, S: FnMut(&mut State, &mut Progress) -> Poll<Result<T>> + Unpin> Future f
         let op = self.get_mut();
         let mut state = op.connection.lock()?;
         let key = op.progress.key.map_or_else(|| state.reactor.enrol(op.connection), Ok)?;
+        op.progress.is_future = true;
         let result = op.attempt(&mut state);
         if result.is_pending() {
             op.progress.key = Some(key);

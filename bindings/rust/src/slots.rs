@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //! The state of each append. Its `user` is the index of its slot. Appends that find no room wait in one queue, as
 //! copies. Each pump starts them in their order, so a future that is not polled holds up no other.
+//! Commits wait there too.
 use crate::error::{Code, Undelivered};
 use crate::op::nanoseconds;
 use crate::sys::{self, Handle};
@@ -27,6 +28,8 @@ pub enum Slot {
         heir: Heir,
         is_queued: bool,
     },
+    /// A commit that is queued, or its call once it has left the queue.
+    Commit(Option<Handle>),
     /// It was queued, and could not be started.
     Rejected(i32),
     /// `value` is the offset, or the error's detail.
@@ -37,11 +40,37 @@ pub enum Slot {
     },
 }
 
+#[derive(Clone, Copy)]
+pub enum Work {
+    Append { ack: u32 },
+    Commit { feed: Handle, flags: u32 },
+}
+
+impl Work {
+    /// `client` is open and locked, and the feed is its own. A commit without records has a feed.
+    pub fn start(self, client: Handle, words: &[u64], ns: u64, call: &mut Handle) -> i32 {
+        let (at, bytes) = (words.as_ptr(), 8 * words.len());
+        // SAFETY: see above.
+        unsafe {
+            match self {
+                Work::Append { ack } => sys::leat_bulk_append(client, at, bytes, ack, ns, &mut 0),
+                Work::Commit { feed, .. } if bytes == 0 => sys::leat_feed_commit_start(feed, ns, call),
+                Work::Commit { feed, flags } => {
+                    match sys::leat_bulk_commit_start(client, at, bytes, feed, flags, ns, call) {
+                        // libleat 0.4 refuses the flag.
+                        sys::EINVAL if flags != 0 => sys::leat_bulk_commit_start(client, at, bytes, feed, 0, ns, call),
+                        rc => rc,
+                    }
+                }
+            }
+        }
+    }
+}
+
 pub struct Queued {
-    pub ticket: u64,
     pub slot: usize,
     pub words: Vec<u64>,
-    pub ack: u32,
+    pub work: Work,
     pub deadline: Option<Instant>,
 }
 
@@ -49,8 +78,6 @@ pub struct Queued {
 pub struct Slots {
     pub all: Vec<Slot>,
     pub queue: VecDeque<Queued>,
-    /// That of the append that was queued last.
-    pub ticket: u64,
     pub flushes: u64,
     free: Vec<usize>,
     lost: Option<Undelivered>,
@@ -98,7 +125,7 @@ impl Slots {
     /// An append that is still queued is withdrawn.
     pub fn abandon(&mut self, slot: usize, to: Heir) {
         match &mut self.all[slot] {
-            Slot::Unended { is_queued: true, .. } => {
+            Slot::Unended { is_queued: true, .. } | Slot::Commit(None) => {
                 let at = self.queue.iter().position(|queued| queued.slot == slot).expect("it is queued");
                 self.queue.remove(at);
             }
@@ -112,19 +139,22 @@ impl Slots {
         self.release(slot);
     }
 
+    /// Before a feed is closed. The future of its commit may have been leaked.
+    pub fn withdraw_commits(&mut self, closed: Handle) {
+        self.queue.retain(|queued| !matches!(queued.work, Work::Commit { feed, .. } if feed == closed));
+    }
+
     /// Returns whether any has left the queue. `client` is open and locked.
     pub fn start_queued(&mut self, client: Handle) -> bool {
         let before = self.queue.len();
-        while let Some(Queued { slot, words, ack, deadline, .. }) = self.queue.front() {
+        while let Some(Queued { slot, words, work, deadline }) = self.queue.front() {
             let ns = deadline.map_or(u64::MAX, |at| nanoseconds(at.saturating_duration_since(Instant::now())));
-            let rc = match ns {
-                0 => sys::EAGAIN,
-                // SAFETY: the client is open and locked.
-                _ => unsafe { sys::leat_bulk_append(client, words.as_ptr(), 8 * words.len(), *ack, ns, &mut 0) },
-            };
+            let mut call = sys::NULL;
+            let rc = if ns == 0 { sys::EAGAIN } else { work.start(client, words, ns, &mut call) };
             match &mut self.all[*slot] {
                 _ if rc == sys::EAGAIN && ns > 0 => break,
                 Slot::Unended { is_queued, .. } if rc > 0 => *is_queued = false,
+                Slot::Commit(started) if rc == 0 => *started = Some(call),
                 other => *other = Slot::Rejected(rc),
             }
             self.queue.pop_front();

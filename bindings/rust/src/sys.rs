@@ -57,6 +57,7 @@ declare! {
     const FLAT_FENCE: u32 = 32;
     const FLAT_EXPECT: u32 = 64;
     const FLAT_TXN: u32 = 128;
+    const COMMIT_ORDERED: u32 = 2;
     const FEED_FOLLOW: u32 = 1;
     const EINVAL: i32 = -1;
     const EAGAIN: i32 = -2;
@@ -125,7 +126,7 @@ declare! {
 
 /// A client, call, topic or feed.
 #[repr(transparent)]
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Handle(*mut c_void);
 
 pub const NULL: Handle = Handle(std::ptr::null_mut());

@@ -2,10 +2,14 @@
 //! Transactions, which are flat records until their commit.
 use crate::append::Mark;
 use crate::call::{self, Effect};
-use crate::connection::Owner;
+use crate::connection::{Owner, State};
+use crate::error::check;
+use crate::op::Progress;
+use crate::slots::{Heir, Queued, Slot, Work};
 use crate::{Code, Error, Log, Member, Message, Op, Reader, Result, Step, Stream, sys};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::task::{Poll, ready};
+use std::time::{Duration, Instant};
 
 /// Of all members, because a transaction learns its member only at its commit.
 static REVOCATIONS: AtomicU64 = AtomicU64::new(0);
@@ -21,6 +25,22 @@ impl Revocation {
         }
         result
     }
+}
+
+/// Takes the call of a queued commit.
+fn await_turn(state: &mut State, progress: &mut Progress, slot: usize) -> Poll<Result<()>> {
+    let result = match state.slots.all[slot] {
+        Slot::Commit(Some(call)) => Ok(call),
+        Slot::Rejected(rc) => Err(Code(rc).into()),
+        _ => match state.client().and(progress.left_ns()) {
+            Ok(_) => return Poll::Pending,
+            Err(error) => Err(error),
+        },
+    };
+    progress.queued = None;
+    state.slots.abandon(slot, Heir::Nobody);
+    state.disarm(); // the next in the queue may fit
+    Poll::Ready(result.map(|call| progress.call = Some(call)))
 }
 
 /// Appends to several logs and topics atomically. Its commit reports the first error of the other methods.
@@ -72,37 +92,52 @@ impl<'a> Transaction<'a> {
         self.finish(Some(&member.0))
     }
 
+    /// Starts the call, or queues it.
+    fn start(&self, state: &mut State, progress: &mut Progress, member: Option<&Reader>) -> Poll<Result<()>> {
+        let (client, ns, mut call) = (state.client()?, progress.left_ns()?, sys::NULL);
+        self.status.clone()?;
+        let mut work = Work::Commit { feed: sys::NULL, flags: 0 };
+        if let Some(member) = member {
+            self.check_owner(&member.feed.owner)?;
+            if member.revocation.0.load(Relaxed) > self.revocations {
+                return Poll::Ready(Err(Code::REVOKED.into()));
+            }
+            let flags = if progress.is_future { sys::COMMIT_ORDERED } else { 0 };
+            work = Work::Commit { feed: member.feed.handle, flags };
+        }
+        let rc =
+            if state.slots.queue.is_empty() { work.start(client, &self.words, ns, &mut call) } else { sys::EAGAIN };
+        state.disarm();
+        if rc != sys::EAGAIN {
+            return Poll::Ready(check(rc).map(|_| progress.call = Some(call)));
+        }
+        let (slot, deadline) = (state.slots.occupy(0, true), Instant::now().checked_add(Duration::from_nanos(ns)));
+        state.slots.all[slot] = Slot::Commit(None);
+        state.slots.queue.push_back(Queued { slot, words: self.words.clone(), work, deadline });
+        progress.queued = Some(slot);
+        Poll::Pending
+    }
+
     pub(crate) fn finish(self, member: Option<&'a Reader>) -> Op<'a, impl Step<()>> {
         // The lock is the member's, so that even one of another client is rewound.
         let locked = member.map_or(self.owner, |member| &member.feed.owner);
-        let mut ticket = None;
         Op::new(locked, move |state, progress| {
             let (feed, words) = (member.map_or(sys::NULL, |member| member.feed.handle), &self.words);
             if member.is_none() && words.is_empty() {
                 return Poll::Ready(self.status.clone());
             }
-            let ticket = *ticket.get_or_insert(state.slots.ticket);
-            let would_overtake = state.slots.queue.front().is_some_and(|queued| queued.ticket <= ticket);
-            let result = ready!(call::step(state, progress, Effect::Changes, &|client, ns, call| {
-                self.status.clone()?;
-                self.check_owner(locked)?;
-                if member.is_some_and(|member| member.revocation.0.load(Relaxed) > self.revocations) {
-                    return Ok(sys::EREVOKED);
-                }
-                if would_overtake {
-                    return Ok(sys::EAGAIN);
-                }
-                // SAFETY: the client is open and locked, and the feed is its own. Without records there is a feed.
-                Ok(unsafe {
-                    match 8 * words.len() {
-                        0 => sys::leat_feed_commit_start(feed, ns, call),
-                        bytes => sys::leat_bulk_commit_start(client, words.as_ptr(), bytes, feed, 0, ns, call),
-                    }
-                })
-            }));
+            let started = match progress.queued {
+                Some(slot) => ready!(await_turn(state, progress, slot)),
+                None if progress.call.is_none() => ready!(self.start(state, progress, member)),
+                None => Ok(()),
+            };
+            let result = match started {
+                Ok(()) => ready!(call::answer(state, progress, Effect::Changes)),
+                Err(error) => Err(error),
+            };
             let Some(member) = member else { return Poll::Ready(result.map(drop)) };
             if result.is_err() && state.client().is_ok() {
-                // SAFETY: as above.
+                // SAFETY: the client is open and locked, and the feed is its own.
                 unsafe { sys::leat_feed_rewind(feed) };
             }
             Poll::Ready(member.revocation.note(result).map(drop))

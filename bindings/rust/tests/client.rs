@@ -171,6 +171,42 @@ fn a_commit_follows_the_appends_that_wait_for_room() -> leat::Result<()> {
 }
 
 #[test]
+fn an_append_follows_the_commits_that_were_polled_once() -> leat::Result<()> {
+    let ((client, log), mut context) = (open(), Context::from_waker(Waker::noop()));
+    let (end, mut pairs) = (log.end().wait()?, Vec::new());
+    for _ in 0..40 {
+        let mut transaction = client.transaction();
+        transaction.append(&log, "place");
+        let (mut commit, mut append) = (transaction.commit(), log.append("cancel"));
+        assert!(Pin::new(&mut commit).poll(&mut context).is_pending());
+        assert!(Pin::new(&mut append).poll(&mut context).is_pending());
+        pairs.push((commit, append));
+    }
+    pairs.pop();
+    for (i, (commit, append)) in pairs.into_iter().enumerate().rev() {
+        assert_eq!(append.wait()?.offset, Some(end + 2 * i as u64 + 1));
+        commit.wait()?;
+    }
+    log.append("after the dropped pair").wait().map(drop)
+}
+
+#[test]
+fn an_append_follows_the_commit_of_a_member() -> leat::Result<()> {
+    let ((client, log), mut context) = (open(), Context::from_waker(Waker::noop()));
+    client.create_topic("ordered", 1, Default::default()).wait()?;
+    let (end, topic) = (log.end().wait()?, client.topic("ordered").wait()?);
+    topic.append("x").wait()?;
+    let mut member = topic.join("orderly", Start::First, Duration::from_secs(600)).wait()?;
+    member.record().wait()?;
+    let mut transaction = client.transaction();
+    transaction.append(&log, "place");
+    let mut commit = transaction.commit_with(&mut member);
+    assert!(Pin::new(&mut commit).poll(&mut context).is_pending());
+    assert_eq!(log.append("cancel").wait()?.offset, Some(end + 1));
+    commit.wait()
+}
+
+#[test]
 fn nothing_waits_for_a_long_linger() -> leat::Result<()> {
     let hour = Duration::from_secs(3600);
     let client = Options { timeout: hour, ..Options::default() }.attach_lingering(hour, hour)?;
