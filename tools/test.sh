@@ -140,7 +140,7 @@ if [ "${stages[*]}" = first ]; then
 elif $is_short; then
   packages=--tests toolchains=(go java java17 rust mysql)
 else
-  packages=--all-tests toolchains=(go java java17 rust mysql java21 java25)
+  packages=--all-tests toolchains=(go java java17 rust mysql java21 java25 go1.23 go1.26 rust1.85 rust1.95)
 fi
 tools/deps.sh $packages
 for language in "${toolchains[@]}"; do tools/toolchain.sh "$language" >/dev/null || [ $? -eq 77 ]; done

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Usage: tools/toolchain.sh go|java|java17|java21|java25|python3.N|rust|s3|mysql
+# Usage: tools/toolchain.sh go|go1.N|java|java17|java21|java25|python3.N|rust|rust1.N|s3|mysql
 #
 # Prints the prefix of a toolchain that is new enough for that language's binding. If there is none, it installs
 # Debian's, or else conda-forge's in ~/.cache/leat. Exit status 77: Debian has none, and there is no conda client.
@@ -15,6 +15,7 @@ own=${XDG_CACHE_HOME:-$HOME/.cache}/leat/toolchain-$language
 # Each element of `debian` is a set of packages, for one release of Debian.
 case $language in
   go) program=go least=1.23 debian=(golang-1.24-go) conda=(go-nocgo=1.26) ;;
+  go1.*) program=go least=${language#go} most=$least.999 debian=("golang-$least-go") conda=("go-nocgo=$least") ;;
   java) program=javac least=22 debian=(openjdk-25-jdk-headless) conda=(openjdk=25) ;;
   java17 | java21 | java25)
     program=javac least=${language#java}
@@ -22,6 +23,7 @@ case $language in
     ;;
   python3.*) program=$language least=${language#python} most=$least.999 debian=() conda=("python=$least") ;;
   rust) program=cargo least=1.85 debian=('cargo-web rust-web-clippy rustfmt-web' 'cargo rust-clippy rustfmt') conda=(rust) ;;
+  rust1.*) program=cargo least=${language#rust} most=$least.999 debian=() conda=("rust=$least") ;;
   s3) program=weed least=3.97 debian=(seaweedfs) conda=(seaweedfs) ;;
   mysql) program=mysqld least=8.4 most=8.4.999 debian=() conda=(mysql-server=8.4 mysql-client=8.4) ;;
   *) sed -n '3,/^set /s/^# \?//p' "$0" >&2; exit 2 ;;
@@ -29,12 +31,12 @@ esac
 
 version_at() {
   case $language in
-    go) "$1/bin/go" version ;;
+    go*) "$1/bin/go" version ;;
     s3) "$1/bin/weed" version | cut -d' ' -f3 ;;
     mysql) "$1/bin/mysqld" --version | sed 's/.* Ver //' ;;
     python*) "$1/bin/$program" --version ;;
     java*) grep ^JAVA_VERSION= "$1/release" ;;
-    rust) PATH=$1/bin:$PATH && cargo clippy --version >&2 && cargo fmt --version >&2 && cargo --version ;;
+    rust*) PATH=$1/bin:$PATH && cargo clippy --version >&2 && cargo fmt --version >&2 && cargo --version ;;
   esac 2>/dev/null | grep -oE '[0-9][0-9.]*' | head -1
 }
 

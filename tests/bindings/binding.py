@@ -19,6 +19,8 @@ from cluster import BUILD, CALM, PATIENCE, check, library, wait_for, watched  # 
 SOURCE = Path(os.environ.get("LEAT_SOURCE", ROOT))  # the checkout of that build
 LANGUAGES = sorted(path.parent.name for path in ROOT.glob("bindings/*/dev.sh"))
 RUNTIMES = ("java17", "java21", "java25")  # like languages, whose programs use one packaged jar
+# Also like languages: the oldest and the newest compiler of a binding.
+COMPILERS = {"go1.23": "go", "go1.26": "go", "rust1.85": "rust", "rust1.95": "rust"}
 # Most of a node's work for a short scenario is to clear the arenas, and to send heartbeats.
 SMALL = {"segment": "2MiB", "arena": "4MiB", "window": "1MiB", "scrub": 0, "election": "[1s, 2s], heartbeat: 200ms"}
 # The JVM's optimising compiler costs more than it saves, and its scratch memory would look like a leak.
@@ -65,7 +67,7 @@ def toolchain(language):
 def dev(language, *step, out=None, **variables):
     if language in RUNTIMES:
         return dev("java", *step, out=out, LEAT_RUNTIME=toolchain(language)["LEAT_TOOLCHAIN"], **variables)
-    folder = SOURCE / "bindings" / language
+    folder = SOURCE / "bindings" / COMPILERS.get(language, language)
     with tempfile.TemporaryDirectory() as scratch:
         return run(folder / "dev.sh", *step, cwd=folder, LEAT_OUT=str(out or built(language)), LEAT_SCRATCH=scratch,
                    **toolchain(language), **variables)
@@ -78,11 +80,12 @@ def built(language):
         jar = cached("java-jar", [built("java").name], lambda out: dev("java", "jar", out=out))
         return cached(f"binding-{language}", [jar.name, installed("javac", path=toolchain(language)["PATH"])],
                       lambda out: dev(language, "programs", out=out, LEAT_JAR=str(jar / "leat.jar")))
-    inputs = [SOURCE / "bindings" / language, SOURCE / "bindings/common.sh",
-              installed(*TOOLS[language], path=toolchain(language).get("PATH"))]
-    inputs += [SOURCE / "client/libleat.map"] * (language != "java")
-    inputs += [SOURCE / "include", SOURCE / "apps/service/include"] * (language in ("go", "python"))
-    if language == "rust":  # rustup replaces the compiler behind this program
+    name = COMPILERS.get(language, language)
+    inputs = [SOURCE / "bindings" / name, SOURCE / "bindings/common.sh",
+              installed(*TOOLS[name], path=toolchain(language).get("PATH"))]
+    inputs += [SOURCE / "client/libleat.map"] * (name != "java")
+    inputs += [SOURCE / "include", SOURCE / "apps/service/include"] * (name in ("go", "python"))
+    if name == "rust":  # rustup replaces the compiler behind this program
         inputs.append(run("rustc", "--version", **toolchain(language)))
     return cached(f"binding-{language}", inputs, lambda out: dev(language, "build", out=out))
 
@@ -92,7 +95,7 @@ def lack(language):
     """Why its tests are skipped, or None."""
     try:
         toolchain(language)
-        toolchain(language.rstrip("0123456789"))
+        toolchain(language.rstrip("0123456789."))
     except tap.Skip as skip:
         return str(skip)
 
