@@ -44,6 +44,8 @@ static int boot_check_founders(const struct node_worker *worker, const struct no
 /* The peers must be known before the logs' cores begin. */
 static void boot_peers(struct node_worker *worker)
 {
+    uint32_t level = leat_storage_founding_level(worker->env.storage);
+    worker->peers.founding_level = level < LEAT_FEATURE_LEVEL_MAX ? level : LEAT_FEATURE_LEVEL_MAX;
     if (worker->env.number == 0) {
         catalogue_changed(&worker->catalogue);
         expulsion_load(worker);

@@ -44,8 +44,8 @@ static int format_directory(const struct leat_config *config, struct leat_format
     return rc == LEAT_OK ? directories_make(config, error, error_bytes) : rc;
 }
 
-static int format_founder(const struct leat_config *config, bool is_sparse, char *error,
-                          unsigned error_bytes)
+int leat_node_format(const struct leat_config *config, struct leat_new_cluster founding,
+                     char *error, unsigned error_bytes)
 {
     if (config->node_count % 2 == 0 || config->node_count > LEAT_MEMBERS_MAX) {
         snprintf(error, error_bytes,
@@ -57,6 +57,7 @@ static int format_founder(const struct leat_config *config, bool is_sparse, char
     struct leat_format_config format = {
         .cluster = config->cluster,
         .member_count = config->node_count,
+        .founding_level = founding.feature_level,
         .log_count = 2,
         .logs = {{.log_id = 0,
                   .entry_bytes_max = LEAT_SEGMENT_BYTES_MIN / 4 - LEAT_FRAME_HEADER_BYTES,
@@ -66,22 +67,12 @@ static int format_founder(const struct leat_config *config, bool is_sparse, char
                   .entry_bytes_max = config->default_log.entry_bytes_max,
                   .segment_bytes = config->default_log.segment_bytes,
                   .arena_bytes = config->default_log.arena_bytes,
-                  .is_sparse = is_sparse,
+                  .is_sparse = founding.small_arenas,
                   .accepts_replicated = config->default_log.accepts_replicated}},
     };
     for (uint32_t i = 0; i < config->node_count; i++)
         format.member_ids[i] = config->nodes[i].id;
     return format_directory(config, &format, error, error_bytes);
-}
-
-int leat_node_format(const struct leat_config *config, char *error, unsigned error_bytes)
-{
-    return format_founder(config, false, error, error_bytes);
-}
-
-int leat_node_format_small(const struct leat_config *config, char *error, unsigned error_bytes)
-{
-    return format_founder(config, true, error, error_bytes);
 }
 
 static int format_check_token(const struct leat_config *config,

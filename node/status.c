@@ -76,6 +76,7 @@ static void status_fill_peers(struct node_worker *worker, struct node_status *st
         status->peers[at].heard = link->known && peers_is_live(&worker->peers, peer);
         status->peers[at].feature_level =
             peers_ignores_probes(peer) ? LEAT_FEATURE_LEVEL_FIRST : peer->feature_level;
+        status->peers[at].oldest_library = peer->oldest_library;
         status->peers[at].worker_count = peer->worker_count;
         status->peers[at].incarnation = link->incarnation;
         status->peers[at].heard_ago_ns = worker->env.now_ns - link->heard_ns;
@@ -199,6 +200,8 @@ static void status_fill_node(struct node_worker *worker, struct node_status *sta
     status->disk = usage_disk(&worker->logs, status->node_id);
     if (status->cluster)
         usage_space(&worker->logs, &status->catalogue, &status->space);
+    status->oldest_library = handover_oldest_library(&worker->clients);
+    status->is_founding = worker->requests.admin && worker->requests.admin->is_founding;
     status_fill_peers(worker, status);
     status_fill_encryption(worker->env.keyring, status);
 }

@@ -95,6 +95,7 @@ static inline void worker_join_parts(struct node_worker *worker)
     worker->clients.env = &worker->env;
     worker->clients.logs = &worker->logs;
     worker->requests.env = &worker->env;
+    worker->requests.clients = &worker->clients;
     worker->requests.logs = &worker->logs;
     worker->cuts.logs = &worker->logs;
 }

@@ -386,8 +386,11 @@ static int format_identity(struct format *format)
     char path[LEAT_PATH_BYTES];
     snprintf(path, sizeof(path), "%s/identity", config->directory);
     format->identity.crc = leat_crc32c(0, &format->identity, sizeof(format->identity));
-    int rc =
-        format_file(format, path, LEAT_BLOCK_BYTES, &format->identity, sizeof(format->identity), 0);
+    struct leat_identity_block block = {format->identity, {config->founding_level, 0}};
+    if (config->founding_level != 0)
+        block.founding.crc =
+            leat_crc32c(block.identity.crc, &config->founding_level, sizeof(uint32_t));
+    int rc = format_file(format, path, LEAT_BLOCK_BYTES, &block, sizeof(block), 0);
     if (rc == LEAT_OK && leat_path_flush(config->directory) != LEAT_OK)
         rc = format_failed(format, config->directory);
     return rc;

@@ -97,6 +97,7 @@ struct leat_storage {
     char worker_path[LEAT_PATH_BYTES];
     struct leat_storage_config config;
     struct leat_identity identity;
+    uint32_t founding_level;
     uint64_t doubt_again_ns; /* the worker's: no reader's doubt is passed on before */
     int lock_fd;
     int journal_fd;

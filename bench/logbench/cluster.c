@@ -149,12 +149,14 @@ static int write_config(const struct bench_options *options, const struct bench_
         fprintf(file,
                 "security: {ca: ca.crt, certificate: node%u.crt, key: node%u.key, rekey: %s}\n",
                 index + 1, index + 1, options->rekey ? options->rekey : "600s");
-    if (options->election_ms > 0) /* the measurement counts in them, and chooses leaders */
-        fprintf(file, "raft: {election_timeout: [%ums, %ums]}\nplacement: {balance_after: 0}\n",
-                options->election_ms, 2 * options->election_ms);
+    if (options->election_ms > 0) /* the measurement counts in them */
+        fprintf(file, "raft: {election_timeout: [%ums, %ums]}\n", options->election_ms,
+                2 * options->election_ms);
     if (options->founders > 0) /* the measurement chooses leaders, and wants empty nodes */
         fprintf(file, "placement: {rebuild_rate: %uMiB, balance_after: 0, mirror_idle: 100ms}\n",
                 options->throttle_mib);
+    else
+        fputs("placement: {balance_after: 0}\n", file);
     return fclose(file) != 0;
 }
 

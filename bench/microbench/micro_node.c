@@ -113,7 +113,8 @@ static void configure(unsigned index)
     LEAT_ASSERT(fclose(file) == 0);
     int rc = leat_config_read(path, &node.configs[index], error, sizeof(error));
     must(rc, error);
-    must(leat_node_format(&node.configs[index], error, sizeof(error)), error);
+    must(leat_node_format(&node.configs[index], (struct leat_new_cluster){0}, error, sizeof(error)),
+         error);
 }
 
 static void boot(unsigned index)

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/library_level.h"
 #include "client_private.h"
 #include "include/client/catalogue.h"
 
@@ -181,10 +182,11 @@ int leat_cluster_revoke(const char *socket, uint32_t node, uint64_t below_serial
     return operate(socket, &request, NULL, explanation, explanation_bytes);
 }
 
-int client_raise_level(const char *socket, uint32_t level, uint32_t *ret_level, char *explanation,
-                       size_t explanation_bytes)
+int client_upgrade(const char *socket, uint32_t level, bool is_forced, uint32_t *ret_level,
+                   char *explanation, size_t explanation_bytes)
 {
     struct leat_cluster_request request = {.operation = LEAT_CLUSTER_UPGRADE,
+                                           .count = is_forced ? LEAT_UPGRADE_FORCED : 0,
                                            .version =
                                                level >= LEAT_FEATURE_LEVEL_TOPICS ? level : 0};
     uint32_t reached = 0;
@@ -199,17 +201,27 @@ int client_raise_level(const char *socket, uint32_t level, uint32_t *ret_level, 
     return rc;
 }
 
+int client_raise_level(const char *socket, uint32_t level, uint32_t *ret_level, char *explanation,
+                       size_t explanation_bytes)
+{
+    return client_upgrade(socket, level, false, ret_level, explanation, explanation_bytes);
+}
+
+static bool may_try_lower(int rc)
+{
+    return rc == LEAT_EINVAL || rc == LEAT_EPERM || rc == LEAT_EINUSE;
+}
+
 int leat_cluster_upgrade(const char *socket, uint32_t *ret_level, char *explanation,
                          size_t explanation_bytes)
 {
     char why[512] = "";
     int rc = client_raise_level(socket, LEAT_FEATURE_LEVEL_MAX, ret_level, explanation,
                                 explanation_bytes);
-    if (rc != LEAT_EINVAL && rc != LEAT_EPERM)
+    if (!may_try_lower(rc))
         return rc;
     for (uint32_t level = LEAT_FEATURE_LEVEL_MAX - 1;
-         level >= LEAT_FEATURE_LEVEL_TRANSACTIONS && (rc == LEAT_EINVAL || rc == LEAT_EPERM);
-         level--)
+         level >= LEAT_FEATURE_LEVEL_TRANSACTIONS && may_try_lower(rc); level--)
         rc = client_raise_level(socket, level, ret_level, why, sizeof(why));
     if (rc != LEAT_OK && explanation && explanation_bytes > 0)
         (void)snprintf(explanation, explanation_bytes, "%s", why);

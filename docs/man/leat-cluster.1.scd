@@ -111,6 +111,9 @@ A *leat-keeper*(8) starts and stops with each node, if it is installed beside *l
 	The port beside node 1. Node N takes _PORT_ + N - 1. The defaults are 3306, 6379 and 9092. With
 	0, each gateway takes a free port at each start. A running gateway keeps its port.
 
+*--feature-level* _N_
+	Starts a new cluster below the newest feature level, for programs with an older libleat.
+
 *--no-start*
 	Writes and formats the nodes without starting them. You can then edit the configuration files,
 	except for what the format has fixed: the node ids, *worker.count*, *storage.journal* and

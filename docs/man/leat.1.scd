@@ -417,9 +417,10 @@ resumes the wait.
 *node drain* _NODE_ [*--end*]
 	Transfers the leadership of all logs away from the node, or lets it lead again.
 
-*node upgrade* [*--level* _N_]
+*node upgrade* [*--level* _N_] [*--force*]
 	Raises the cluster's feature level to _N_, by default the highest.
-	Older versions cannot run in the cluster afterwards.
+	Older versions cannot run in the cluster afterwards. Without *--force*, it refuses while a
+	program is attached whose libleat could not read that level, and names the process.
 
 *health*
 	Exits with 0 if every log takes appends and would survive the losses that its replicas and the
@@ -558,9 +559,10 @@ If a failed log makes the command fail, the object also has _error_ and _text_.
 
 These commands work on the data directory of a stopped node.
 
-*format* *--config* _FILE_ [*--join* _TOKEN_]
+*format* *--config* _FILE_ [*--join* _TOKEN_ | *--feature-level* _N_]
 	Creates the data directory. With _TOKEN_, from *node add* or *node replace*, the node joins an
-	existing cluster. Without it, the nodes in _FILE_ found a new one.
+	existing cluster. Without it, the nodes in _FILE_ found a new one. It starts at the newest
+	feature level, unless its founders are given a lower _N_.
 
 *inspect* _DIR_ [*--identity*] [*--logs*] [*--votes*] [*--journal*] [*--segments*] [*--frames*]
 	Prints each item as a line, or with *--json* as an object with the same fields. The field _kind_
@@ -650,6 +652,9 @@ head*), the command ends quietly with 0. So do *tail* and *status --watch* on SI
 	whose outcome is unknown. Or a wait for a change was interrupted, and the change continues.
 
 # ENVIRONMENT
+
+*LEAT_FEATURE_LEVEL*
+	The default of *--feature-level*, for *format* and *cluster up*.
 
 *LEAT_SOCKET*
 	The node's socket, unless an option names one.

@@ -17,6 +17,7 @@
 
 #include "base/grants.h"
 #include "base/json.h"
+#include "base/library_level.h"
 #include "control_private.h"
 #include "leat/error.h"
 #include "node/audit.h"
@@ -249,12 +250,12 @@ static const char *action_of(const union leat_control_packet *request)
     return name_in(of_kind, COUNT_OF(of_kind), request->head.kind);
 }
 
-static bool is_administrative(const struct control_connection *connection)
+static bool is_administrative(const struct control_connection *connection, int error)
 {
     switch (connection->request.head.kind) {
-    case LEAT_CONTROL_CLUSTER: /* other users only ask whether the level is reached */
+    case LEAT_CONTROL_CLUSTER: /* a library learns the level by asking for an upgrade to it */
         return connection->request.of_cluster.cluster.operation != LEAT_CLUSTER_UPGRADE ||
-               connection->user.operates;
+               (error == LEAT_OK ? connection->command.was_written : connection->user.operates);
     case LEAT_CONTROL_CHANGE:
     case LEAT_CONTROL_TOPIC:
     case LEAT_CONTROL_TRIM:
@@ -328,6 +329,10 @@ static void add_cluster(cJSON *line, const struct leat_cluster_request *request,
         add_untrusted(line, "address", address->host, sizeof(address->host));
     if (adds && leat_node_is_client(&request->node))
         cJSON_AddTrueToObject(line, "client_node");
+    if (request->operation == LEAT_CLUSTER_UPGRADE)
+        leat_json_add_integer(line, "feature_level", leat_upgrade_level(request));
+    if (request->operation == LEAT_CLUSTER_UPGRADE && request->count == LEAT_UPGRADE_FORCED)
+        cJSON_AddTrueToObject(line, "forced");
     if (request->operation == LEAT_CLUSTER_DRAIN)
         cJSON_AddBoolToObject(line, "drained", (request->node.flags & LEAT_NODE_DRAINED) != 0);
     if (request->operation == LEAT_CLUSTER_REVOKE)
@@ -392,7 +397,7 @@ void audit_request(struct node_control *control, const struct control_connection
                    int error, uint64_t result)
 {
     bool is_refused = error == LEAT_EPERM || error == LEAT_EACCESS;
-    if (!is_refused && (error == LEAT_EAGAIN || !is_administrative(connection)))
+    if (!is_refused && (error == LEAT_EAGAIN || !is_administrative(connection, error)))
         return;
     if (error != LEAT_OK && !connection->user.operates &&
         !budget_take(control, connection->user.uid))

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A reply that is too long for a packet goes out as a sealed file in memory. Control thread.
+ * The descriptors that replies carry. A reply that is too long for a packet goes out as a sealed
+ * file in memory. Control thread.
  */
 #include <fcntl.h>
+#include <stdio.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -31,4 +33,16 @@ int control_memfd(const struct iovec *parts, unsigned count)
     if (descriptor >= 0)
         close(descriptor);
     return -1;
+}
+
+int control_read_only(int descriptor)
+{
+    char path[64];
+    int flags = fcntl(descriptor, F_GETFL);
+    if (flags >= 0 && (flags & O_ACCMODE) == O_RDONLY)
+        return descriptor;
+    (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", descriptor);
+    int read_only = open(path, O_RDONLY | O_CLOEXEC);
+    close(descriptor);
+    return read_only;
 }

@@ -171,6 +171,8 @@ void control_cut_end(struct node_command *command);
 
 /* control_memfd.c: a descriptor of the parts, or -1. */
 int control_memfd(const struct iovec *parts, unsigned count);
+/* A reader's descriptor must not open the file for writing, whatever the worker duplicated. */
+int control_read_only(int descriptor);
 
 /* control_serve.c: reads one request and answers it or hands it to the worker. False: hang up. */
 bool serve_request(struct node_control *control, struct control_connection *connection);

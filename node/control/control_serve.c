@@ -18,6 +18,7 @@
 
 #include "base/assert.h"
 #include "base/control_version.h"
+#include "base/library_level.h"
 #include "catalogue.h"
 #include "control_private.h"
 #include "leat/error.h"
@@ -170,6 +171,7 @@ static bool serve_attach(struct node_control *control, struct control_connection
     if (rc != LEAT_OK)
         return reply_error(control, connection, rc, "the rings could not be created");
     connection->rings->connection = (uint32_t)(connection - control->connections);
+    connection->rings->pid = (uint32_t)connection->pid;
     connection->client_region = descriptors.client_region;
     connection->ring_memory_bytes = memory;
     connection->worker = request->log_id % control->config->worker_count;
@@ -439,23 +441,13 @@ bool serve_request(struct node_control *control, struct control_connection *conn
     if (request->kind == 0 || request->kind > LEAT_CONTROL_KIND_LAST)
         return refuse(control, connection, LEAT_EINVAL, "unknown request kind");
     connection->request = packet.request;
-    return serve_checked(control, connection, request);
+    bool stays = serve_checked(control, connection, request);
+    if (connection->rings && atomic_load(&connection->rings->library_level) == 0)
+        atomic_store(&connection->rings->library_level, leat_library_level(request));
+    return stays;
 }
 
 /* ---- what the worker answered ---- */
-
-/* A reader's descriptor must not open the file for writing, whatever the worker duplicated. */
-static int make_read_only(int descriptor)
-{
-    char path[64];
-    int flags = fcntl(descriptor, F_GETFL);
-    if (flags >= 0 && (flags & O_ACCMODE) == O_RDONLY)
-        return descriptor;
-    snprintf(path, sizeof(path), "/proc/self/fd/%d", descriptor);
-    int read_only = open(path, O_RDONLY | O_CLOEXEC);
-    close(descriptor);
-    return read_only;
-}
 
 /* Adds what this thread counts to the workers' JSON object. Takes `text` over; NULL: no memory. */
 static char *add_counters(const struct node_control *control, char *text)
@@ -602,7 +594,7 @@ bool serve_done(struct node_control *control, struct control_connection *connect
     struct reply reply = {
         .error = command->error, .position = command->ret_position, .offset = command->ret_offset};
     if (command->descriptor >= 0) {
-        reply.descriptors[0] = make_read_only(command->descriptor);
+        reply.descriptors[0] = control_read_only(command->descriptor);
         reply.descriptor_count = reply.descriptors[0] >= 0;
         if (reply.descriptor_count == 0)
             reply.error = LEAT_ESYSTEM;

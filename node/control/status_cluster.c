@@ -234,11 +234,13 @@ static cJSON *view_node_json(const struct node_status *status, unsigned index,
     const struct leat_node_row *row = &status->catalogue.nodes[index];
     bool up = row->node_id == status->node_id;
     uint32_t feature_level = up ? LEAT_FEATURE_LEVEL_MAX : 0;
+    struct node_library oldest = status->oldest_library;
     for (uint32_t i = 0; i < status->peer_count; i++) {
         if (status->peers[i].node_id != row->node_id)
             continue;
         up = status->peers[i].heard;
         feature_level = status->peers[i].feature_level;
+        oldest = status->peers[i].oldest_library;
     }
     cJSON *object = cJSON_CreateObject();
     add(object, "id", row->node_id);
@@ -248,6 +250,11 @@ static cJSON *view_node_json(const struct node_status *status, unsigned index,
     cJSON_AddBoolToObject(object, "up", up);
     add_address(object, status->config, row);
     add(object, "feature_level", feature_level);
+    if (up && oldest.level != 0 && oldest.level < LEAT_FEATURE_LEVEL_MAX) {
+        cJSON *client = cJSON_AddObjectToObject(object, "old_client");
+        add(client, "pid", oldest.pid);
+        add(client, "feature_level", oldest.level);
+    }
     add(object, "serial_min", row->serial_min);
     add(object, "replaces", row->replaces);
     add(object, "replicas", counts->replicas[index]);
@@ -322,6 +329,8 @@ char *status_cluster_json(struct node_status *status)
     cJSON_AddStringToObject(root, "cluster", cluster);
     add(root, "node_id", status->node_id);
     add(root, "feature_level", has_nodes ? catalogue->feature_level : LEAT_FEATURE_LEVEL_FIRST);
+    if (status->is_founding)
+        cJSON_AddTrueToObject(root, "founding");
     add(root, "last_node_id", catalogue->last_node_id);
     add(root, "last_log_id", catalogue_last_id(catalogue));
     cJSON *nodes = cJSON_AddArrayToObject(root, "nodes");

@@ -115,15 +115,18 @@ struct node_peer {
     uint64_t short_until_ns; /* short ones go until then, or went */
     uint64_t short_ns;       /* for how long */
     struct node_forwarding forwarding;
-    struct leat_presence presence; /* its attached clients */
-    bool probes;                   /* it has sent a probe or a reply */
-    uint64_t mute_ns;              /* until then: for how long it has been heard (probe.c), */
-    uint64_t mute_heard_ns;        /* and when last */
-    uint16_t feature_level;        /* the highest that it supports; 0: not announced */
-    uint16_t wire_version;         /* likewise */
-    uint8_t address;               /* enum peer_address: the one in use, */
-    uint64_t address_ns;           /* and since when */
-    bool unreachable;              /* the port refused an address of it */
+    struct leat_presence presence;      /* its attached clients */
+    bool probes;                        /* it has sent a probe or a reply */
+    uint64_t mute_ns;                   /* until then: for how long it has been heard (probe.c), */
+    uint64_t mute_heard_ns;             /* and when last */
+    uint16_t feature_level;             /* the highest that it supports; 0: not announced */
+    uint16_t founding_level;            /* valid if it `probes` */
+    struct node_library oldest_library; /* of its clients, */
+    uint64_t oldest_asked_ns;           /* in its reply to the probe of this time */
+    uint16_t wire_version;              /* likewise */
+    uint8_t address;                    /* enum peer_address: the one in use, */
+    uint64_t address_ns;                /* and since when */
+    bool unreachable;                   /* the port refused an address of it */
     uint32_t heard_ipv4; /* where its last HELLO as a stranger came from; 0: there was none */
     uint16_t heard_port;
     uint8_t heard_workers;
@@ -161,6 +164,8 @@ struct peer_table {
     uint64_t has_items;                /* a bit for each index */
     struct node_transport transport;
     uint64_t probe_due_ns;
+    uint32_t founding_level;            /* this node's */
+    struct node_library oldest_library; /* of this node's clients, for the replies to probes */
     uint64_t probed_ns;
     bool wall_is_off;     /* the wall clock disagrees with cluster time, as logged last */
     uint64_t short_paths; /* how often long datagrams seemed not to arrive (path.c) */
@@ -322,6 +327,17 @@ bool peers_ignores_probes(const struct node_peer *peer);
 void peers_begin_clock(struct peer_table *peers, uint64_t floor_ns);
 /* Updates cluster time and probes the peers. Due at probe_due_ns. */
 void peers_probe(struct peer_table *peers, uint64_t wall_ns);
+/* founding.c: what a cluster at `present_level` still lacks of the level that it was founded for.
+ */
+struct founding {
+    uint32_t level;     /* 0: nothing */
+    bool awaits_probes; /* `level` may yet fall */
+};
+struct founding founding_survey(const struct peer_table *peers, uint32_t present_level);
+
+/* NULL for this node, and for one that is no peer. */
+const struct node_peer *peers_other(const struct peer_table *peers, uint32_t node_id);
+
 /* `fingerprints` are those of this node's attached clients, for the answer. */
 void peers_take_probe(struct peer_table *peers, unsigned index, const struct leat_wire_view *view,
                       const uint32_t *fingerprints, uint32_t fingerprint_count);

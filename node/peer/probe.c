@@ -11,7 +11,9 @@
 #define PROBE_INTERVAL_NS 250000000u
 #define PROBE_EAGER_NS    10000000u /* while cluster time is not set */
 /* A peer that is heard for this long, and sends no probe or reply, ignores probes. */
-#define PROBE_MUTE_NS 750000000u
+#define PROBE_MUTE_NS    750000000u
+#define PROBE_LEVEL_MASK ((1u << LEAT_PROBE_LEVEL_BITS) - 1)
+_Static_assert(LEAT_FEATURE_LEVEL_MAX <= PROBE_LEVEL_MASK, "a probe holds every level");
 _Static_assert(NODE_CLIENTS_MAX == LEAT_WIRE_CLIENTS_MAX, "a probe's reply lists all clients");
 _Static_assert(NODE_CLIENTS_MAX == LEAT_PRESENCE_MAX, "a peer's presence holds all its clients");
 
@@ -21,6 +23,7 @@ static void probe_send(struct peer_table *peers, unsigned index, unsigned other,
     struct leat_wire_header header;
     probe->to_incarnation = peers->all[index].links[other].incarnation;
     probe->feature_level = LEAT_FEATURE_LEVEL_MAX;
+    probe->levels |= peers->founding_level;
     probe->wire_version = LEAT_WIRE_VERSION_MAX;
     peers_header(peers, index, LEAT_WIRE_PROBE, &header);
     peers_send_link(peers, index, other, &header, probe, sizeof(*probe), fingerprints,
@@ -40,6 +43,8 @@ static void probe_answer(struct peer_table *peers, unsigned index, unsigned othe
         .flags =
             LEAT_PROBE_REPLY | (clock->state == LEAT_CLOCK_CONFIRMED ? LEAT_PROBE_CONFIRMED : 0u),
         .client_total = (uint16_t)total,
+        .levels = (peers->oldest_library.pid << LEAT_PROBE_LEVEL_BITS | peers->oldest_library.level)
+                  << LEAT_PROBE_LEVEL_BITS,
     };
     uint32_t room = (path_datagram_bytes(peers, index) -
                      (uint32_t)(sizeof(struct leat_wire_header) + sizeof(reply))) /
@@ -64,6 +69,7 @@ void peers_take_probe(struct peer_table *peers, unsigned index, const struct lea
         return;
     peer->probes = true;
     peer->feature_level = probe->feature_level;
+    peer->founding_level = probe->levels & PROBE_LEVEL_MASK;
     peer->wire_version = probe->wire_version;
     for (unsigned other = 0; other < peer->worker_count; other++) {
         struct node_link *link = &peer->links[other];
@@ -78,6 +84,11 @@ void peers_take_probe(struct peer_table *peers, unsigned index, const struct lea
     if (probe->asked_ns > peers->env->now_ns) {
         peers->env->drops[LEAT_WIRE_DROP_BODY]++;
         return;
+    }
+    if (probe->asked_ns > peer->oldest_asked_ns) {
+        peer->oldest_asked_ns = probe->asked_ns;
+        peer->oldest_library.level = probe->levels >> LEAT_PROBE_LEVEL_BITS & PROBE_LEVEL_MASK;
+        peer->oldest_library.pid = probe->levels >> 2 * LEAT_PROBE_LEVEL_BITS;
     }
     const struct leat_clock_reading reading = {
         .wall_ns = probe->wall_ns,

@@ -56,6 +56,12 @@ const struct leat_uuid *peers_known_disk(const struct peer_table *peers, uint32_
     return pin ? &pin->node : NULL;
 }
 
+const struct node_peer *peers_other(const struct peer_table *peers, uint32_t node_id)
+{
+    int member = peers_member_of(peers, node_id);
+    return member < 0 || member == peers->env->self ? NULL : &peers->all[peers->of_member[member]];
+}
+
 bool peers_is_retired(const struct peer_table *peers, uint32_t node_id)
 {
     return recovery_bans(peers->env->recovery, node_id) ||

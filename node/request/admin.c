@@ -199,6 +199,8 @@ static int admin_write(struct request_table *requests, const struct admin_asked 
         return LEAT_EAGAIN; /* before its TERM frame is committed it does not know what was done */
     if (!recovery_is_applied(requests->env->recovery, requests->logs->catalogue->tail))
         return LEAT_EAGAIN;
+    if (!cluster_found(requests))
+        return LEAT_EAGAIN;
     if (catalogue_has_request(log->table->catalogue, log->core.term, &asked->request))
         return LEAT_OK;
     if (cluster->operation != 0 && cluster->operation != LEAT_CLUSTER_CREATE)
@@ -395,8 +397,10 @@ void admin_applied(struct request_table *requests, const struct leat_uuid *reque
     struct node_admin *admin = requests->admin;
     for (uint32_t i = 0; i < NODE_ADMIN_REQUESTS; i++) {
         struct node_command *command = admin->requests[i].command;
-        if (command && leat_uuid_equal(&command->change.request, request))
-            admin_finish(&admin->requests[i], LEAT_OK, "", result);
+        if (!command || !leat_uuid_equal(&command->change.request, request))
+            continue;
+        command->was_written = true;
+        admin_finish(&admin->requests[i], LEAT_OK, "", result);
     }
 }
 

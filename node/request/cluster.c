@@ -1,28 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The leader of log 0 writes CLUSTER frames: for requests, which admin.c brings, and for the
- * planner. It raises the feature level when a request first needs it.
+ * planner. It raises the feature level of a new cluster, and when a request first needs it.
  * Worker 0's thread. Tests: tests/sim/, tests/system/test_membership.py.
  */
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/library_level.h"
 #include "requests.h"
 #include "seal.h"
 
 #define PLAN_INTERVAL_NS 250000000u
 #define PLAN_AGAIN_NS    1000000u    /* after a change: the next one may be due */
+#define PLAN_FOUND_NS    5000000u    /* until a new cluster has its feature level */
 #define PLAN_SETTLE_NS   2000000000u /* a new leader may have been the one that was cut off */
-
-static const struct node_peer *cluster_peer(const struct peer_table *peers, uint32_t node_id)
-{
-    int member = peers_member_of(peers, node_id);
-    return member < 0 || member == peers->env->self ? NULL : &peers->all[peers->of_member[member]];
-}
 
 static bool cluster_hears(const struct peer_table *peers, uint32_t node_id)
 {
-    const struct node_peer *peer = node_id != 0 ? cluster_peer(peers, node_id) : NULL;
+    const struct node_peer *peer = node_id != 0 ? peers_other(peers, node_id) : NULL;
     return node_id == peers->env->config->node_id || (peer && peers_is_live(peers, peer));
 }
 
@@ -31,7 +27,7 @@ static void health_add_certificate(struct node_health *health, struct peer_table
                                    const struct leat_node_row *row, unsigned index)
 {
     const struct keyring *keyring = peers->env->keyring;
-    const struct node_peer *peer = cluster_peer(peers, row->node_id);
+    const struct node_peer *peer = peers_other(peers, row->node_id);
     const struct keyring_peer *keys = peer ? seal_keys(peers, (unsigned)(peer - peers->all)) : NULL;
     uint64_t serial = !peer  ? atomic_load(&keyring->own_serial)
                       : keys ? atomic_load(&keys->serial)
@@ -70,7 +66,7 @@ struct node_health cluster_health(const struct request_table *requests,
     for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
         uint32_t node_id = catalogue->nodes[i].node_id;
         if (!cluster_hears(peers, node_id)) {
-            const struct node_peer *peer = cluster_peer(peers, node_id);
+            const struct node_peer *peer = peers_other(peers, node_id);
             if (peer && dead_ns != 0 && has_settled && peers_silent_ns(peers, peer) >= dead_ns)
                 health.dead |= node_bit(i);
             continue;
@@ -100,7 +96,7 @@ static struct leat_cluster_payload raise_step(const struct request_table *reques
     for (uint32_t i = 0; i < identity->member_count; i++) {
         uint32_t node_id = identity->member_ids[i];
         struct leat_cluster_payload payload = {.effect = LEAT_EFFECT_NODE, .index = (uint16_t)i};
-        const struct node_peer *peer = cluster_peer(peers, node_id);
+        const struct node_peer *peer = peers_other(peers, node_id);
         const struct leat_uuid *disk =
             peer ? peers_known_disk(peers, node_id) : &requests->env->node;
         if (catalogue->nodes[i].node_id == node_id)
@@ -132,7 +128,7 @@ static int raise_check(struct request_table *requests, uint32_t leaves, char *wh
         requests->admin->given_up |= (uint32_t)(identity->member_ids[i] == leaves) << i;
     for (uint32_t i = 0; i < identity->member_count; i++) {
         uint32_t node_id = identity->member_ids[i];
-        const struct node_peer *peer = cluster_peer(peers, node_id);
+        const struct node_peer *peer = peers_other(peers, node_id);
         if (node_id == identity->node_id || node_id == leaves ||
             (peer && peer->feature_level >= LEAT_FEATURE_LEVEL_MEMBERSHIP))
             continue;
@@ -160,7 +156,7 @@ static int upgrade_check(const struct request_table *requests,
     const struct peer_table *peers = requests->logs->peers;
     for (unsigned i = 0; i < LEAT_NODES_MAX && level > catalogue->feature_level; i++) {
         uint32_t node_id = catalogue->nodes[i].node_id;
-        const struct node_peer *peer = node_id ? cluster_peer(peers, node_id) : NULL;
+        const struct node_peer *peer = node_id ? peers_other(peers, node_id) : NULL;
         bool is_unknown = !peer || peer->feature_level == 0;
         bool is_live = peer && peers_is_live(peers, peer);
         if (node_id == requests->env->config->node_id ||
@@ -219,6 +215,21 @@ int cluster_append(struct request_table *requests, const struct leat_cluster_pay
     return rc;
 }
 
+bool cluster_found(struct request_table *requests)
+{
+    const struct node_catalogue *tail = requests->logs->catalogue->tail;
+    struct founding founding = founding_survey(requests->logs->peers, tail->feature_level);
+    if (founding.level == 0 || founding.awaits_probes)
+        return founding.level == 0;
+    const struct leat_cluster_payload payload = {
+        .effect = LEAT_EFFECT_LEVEL, .result = founding.level, .request = requests->env->instance};
+    if (cluster_append(requests, &payload) != LEAT_OK)
+        return false;
+    logger_line(requests->env->out, LEAT_LOG_INFO, "the new cluster has feature level %" PRIu32,
+                founding.level);
+    return true;
+}
+
 /* ---- requests ---- */
 
 static void cluster_audit(const struct request_table *requests,
@@ -266,16 +277,18 @@ int cluster_write(struct request_table *requests, const struct leat_uuid *id,
                       : request->operation == LEAT_CLUSTER_REVOKE ? request->node.node_id
                                                                   : 0;
     bool upgrades = request->operation == LEAT_CLUSTER_UPGRADE;
+    if (upgrades && requests->logs->catalogue->tail->feature_level >= leat_upgrade_level(request))
+        return LEAT_EAGAIN; /* the asker's node will apply the level, and then answer itself */
     if (uid != NODE_ADMIN_OPERATOR) {
-        if (upgrades &&
-            requests->logs->catalogue->tail->feature_level >= leat_upgrade_level(request))
-            return LEAT_EAGAIN; /* the asker's node will apply the level, and then answer itself */
         snprintf(why, why_bytes, "only the node's user or root may do this");
         return LEAT_EPERM;
     }
     int rc = cluster_catalogue(requests, leaves, &catalogue, why, why_bytes);
     if (rc == LEAT_OK && upgrades)
         rc = upgrade_check(requests, catalogue, leat_upgrade_level(request), why, why_bytes);
+    if (rc == LEAT_OK && upgrades && request->count != LEAT_UPGRADE_FORCED)
+        rc = libraries_check(requests, catalogue->feature_level, leat_upgrade_level(request), why,
+                             why_bytes);
     if (rc != LEAT_OK)
         return rc;
     struct node_health health = cluster_health(requests, catalogue);
@@ -356,7 +369,11 @@ void cluster_plan(struct request_table *requests)
     struct node_log *log = worker_log(requests->logs, 0);
     const struct node_catalogue *tail = requests->logs->catalogue->tail;
     struct leat_cluster_payload payload;
-    admin->plan_due_ns = requests->env->now_ns + PLAN_INTERVAL_NS;
+    admin->is_founding =
+        founding_survey(requests->logs->peers, requests->logs->catalogue->committed->feature_level)
+            .level != 0;
+    admin->plan_due_ns =
+        requests->env->now_ns + (admin->is_founding ? PLAN_FOUND_NS : PLAN_INTERVAL_NS);
     cluster_note_steady(requests);
     if (!log_rules(log) || admin->led_term != log->core.term) {
         admin->led_since_ns = requests->env->now_ns;
@@ -368,7 +385,7 @@ void cluster_plan(struct request_table *requests)
         cluster_recover(requests);
         return;
     }
-    if (!catalogue_has_nodes(tail))
+    if (!cluster_found(requests) || !catalogue_has_nodes(tail))
         return;
     struct node_health health = cluster_health(requests, tail);
     if (!planner_next(tail, &health, &payload))

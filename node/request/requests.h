@@ -6,6 +6,7 @@
  *   operate.c  trims, transfers and closes of sessions
  *   admin.c    changes of the catalogue
  *   cluster.c  those that concern nodes and placements, at the leader
+ *   libraries.c  whether the attached clients can read a higher feature level
  *   topics.c   those that concern topics and labels, at the leader
  */
 #ifndef LEAT_NODE_REQUESTS_H
@@ -75,6 +76,9 @@ struct node_admin {
     uint64_t plan_due_ns;
     uint64_t led_since_ns; /* log 0, in this term */
     uint32_t led_term;
+    bool is_founding;   /* the cluster is about to get its first feature level */
+    uint64_t census_ns; /* since when the peers are asked for their clients; 0: they are not */
+    uint64_t census_judged_ns;
     uint32_t given_up; /* founders, by index, that a request has removed or replaced */
     uint64_t steady_since_ns[LEAT_NODES_MAX]; /* by row: heard, with a sound disk; 0: it is not */
     struct node_space space;                  /* scratch */
@@ -88,6 +92,7 @@ struct request_table {
     struct node_env *env;
     struct log_table *logs;
     struct txn_table *txns;
+    const struct client_table *clients;
     struct node_admin *admin; /* worker 0 only */
     uint32_t operation_count;
     uint64_t operation_request;
@@ -126,8 +131,14 @@ struct node_health cluster_health(const struct request_table *requests,
                                   const struct node_catalogue *catalogue);
 /* Raises the feature level first, if necessary. */
 int cluster_append(struct request_table *requests, const struct leat_cluster_payload *payload);
+/* Gives a new cluster its feature level. False: other changes must wait for that. */
+bool cluster_found(struct request_table *requests);
 /* Due at plan_due_ns, on any node's worker 0. */
 void cluster_plan(struct request_table *requests);
+
+/* libraries.c; at the leader of log 0. LEAT_EINUSE: a client could not read `level`. */
+int libraries_check(struct request_table *requests, uint32_t present_level, uint32_t level,
+                    char *why, unsigned why_bytes);
 
 /* topics.c; at the leader of log 0. topics_append() writes what topics_judge() has just accepted.
  */

@@ -31,49 +31,6 @@ struct refusal {
     unsigned bytes;
 };
 
-int identity_read(const char *directory, struct leat_identity *ret_identity, char *error,
-                  unsigned error_bytes)
-{
-    char path[LEAT_PATH_BYTES];
-    struct leat_identity identity, blank;
-    snprintf(path, sizeof(path), "%s/identity", directory);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0 && errno == ENOENT) {
-        if (lock_look_for_loss(directory, error, error_bytes) != LEAT_OK)
-            return LEAT_ECORRUPT;
-        return leat_refuse(error, error_bytes, LEAT_EUNFORMATTED, "%s %s", directory,
-                           access(directory, F_OK) == 0
-                               ? "is not formatted: run 'leat format'"
-                               : "does not exist: check its name, or run 'leat format' first");
-    }
-    if (fd < 0)
-        return leat_refuse(error, error_bytes, LEAT_ESYSTEM, "cannot read %s: %s%s", path,
-                           strerror(errno),
-                           errno == EACCES ? ": run this as the user who formatted it" : "");
-    ssize_t got = pread(fd, &identity, sizeof(identity), 0);
-    close(fd);
-    blank = identity;
-    blank.crc = 0;
-    if (got != (ssize_t)sizeof(identity) || identity.magic != LEAT_IDENTITY_MAGIC)
-        return leat_refuse(error, error_bytes, LEAT_ECORRUPT, "%s is not an identity file", path);
-    if (identity.version != LEAT_STORAGE_VERSION)
-        return leat_refuse(error, error_bytes, LEAT_EVERSION,
-                           "%s has format %u, this build reads %u: run the build that wrote it",
-                           directory, identity.version, LEAT_STORAGE_VERSION);
-    if (leat_crc32c(0, &blank, sizeof(blank)) != identity.crc)
-        return leat_refuse(error, error_bytes, LEAT_ECORRUPT, "%s is damaged", path);
-    if (identity.member_count < 1 || identity.member_count > LEAT_MEMBERS_MAX ||
-        identity.worker_count < 1 || identity.worker_count > LEAT_WORKERS_MAX)
-        return leat_refuse(error, error_bytes, LEAT_ECORRUPT,
-                           "%s is invalid: it lists %u members and %u workers", path,
-                           identity.member_count, identity.worker_count);
-    if (identity.journal_doublings > LEAT_JOURNAL_DOUBLINGS_MAX)
-        return leat_refuse(error, error_bytes, LEAT_ECORRUPT,
-                           "%s is invalid: its journal size is too large", path);
-    *ret_identity = identity;
-    return LEAT_OK;
-}
-
 /* A node that joins has a higher id than every founder (MB10). Any lower id must be a founder's. */
 static bool open_knows_nodes(const struct leat_storage_config *config,
                              const struct leat_identity *identity)
@@ -482,7 +439,7 @@ static int open_steps(struct leat_storage *storage, struct refusal refusal)
     LEAT_ASSERT(length > 0 && length < (int)sizeof(lock_path));
     int rc = lock_take(lock_path, config, &storage->lock_fd, refusal.error, refusal.bytes);
     if (rc == LEAT_OK)
-        rc = identity_read(storage->path, &storage->identity, refusal.error, refusal.bytes);
+        rc = identity_open(storage, refusal.error, refusal.bytes);
     if (rc == LEAT_OK)
         rc = open_check_identity(storage, refusal);
     if (rc == LEAT_OK)
@@ -600,9 +557,4 @@ void leat_storage_close(struct leat_storage *storage)
         pass_reap_and_drop(storage);
     }
     storage_free(storage);
-}
-
-const struct leat_identity *leat_storage_identity(const struct leat_storage *storage)
-{
-    return &storage->identity;
 }

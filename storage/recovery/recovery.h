@@ -25,9 +25,12 @@ void lock_release(int fd);
 int tidy_check(struct leat_storage *storage, char *error, unsigned error_bytes);
 int tidy(struct leat_storage *storage, char *error, unsigned error_bytes);
 
-/* open.c */
+/* identity.c */
+int identity_open(struct leat_storage *storage, char *error, unsigned error_bytes);
 int identity_read(const char *directory, struct leat_identity *ret_identity, char *error,
                   unsigned error_bytes);
+
+/* open.c */
 void storage_free(struct leat_storage *storage);
 /* Takes the log's sizes from a verified BASE frame. */
 void log_take_shape(struct log *log, const uint8_t *base_frame);

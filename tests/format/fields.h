@@ -123,6 +123,11 @@ static const struct field leat_session_row_fields[] = {
     F(leat_session_row, last_error, "0, or why last_sequence was refused"),
 };
 
+static const struct field leat_founding_record_fields[] = {
+    F(leat_founding_record, feature_level, "at which the cluster should start"),
+    F(leat_founding_record, crc, "of `feature_level`, seeded with the identity's `crc`"),
+};
+
 static const struct field leat_identity_fields[] = {
     F(leat_identity, magic, "magic"),
     F(leat_identity, version, "version"),
@@ -553,5 +558,5 @@ static const struct field leat_wire_probe_fields[] = {
     F(leat_wire_probe, client_total, "reply: clients attached to the sender, at most 256"),
     F(leat_wire_probe, feature_level, "the highest that the sender supports"),
     F(leat_wire_probe, wire_version, "the highest that the sender reads"),
-    F(leat_wire_probe, reserved, "zero"),
+    F(leat_wire_probe, levels, "see below"),
 };

@@ -68,6 +68,7 @@ static const struct table tables[] = {
     TABLE(leat_session_closed),
     TABLE(leat_catalogue_row),
     TABLE(leat_identity),
+    TABLE(leat_founding_record),
     TABLE(leat_journal_record),
     TABLE(leat_journal_entry),
     TABLE(leat_vote_slot),

@@ -136,8 +136,13 @@ static void *format_main(void *context)
     struct sim_node *node = context;
     char error[512];
     bool may_fail = faults_are_on();
-    int rc = node->host.number < draw.nodes ? leat_node_format(&node->config, error, sizeof(error))
-                                            : format_joiner(&node->config, error, sizeof(error));
+    const struct leat_new_cluster founding = {
+        .feature_level = node->host.number < draw.new_founders && draw.upgrade_ms <= 1
+                             ? LEAT_FEATURE_LEVEL_MAX
+                             : 0};
+    int rc = node->host.number < draw.nodes
+                 ? leat_node_format(&node->config, founding, error, sizeof(error))
+                 : format_joiner(&node->config, error, sizeof(error));
     if (rc != LEAT_OK && !may_fail)
         world_fail("SIM", "node %u cannot be formatted: %s", node->host.number + 1, error);
     return (void *)(intptr_t)rc;

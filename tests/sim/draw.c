@@ -153,6 +153,15 @@ static void draw_disk(void)
 
 static bool spares; /* a scene, if one is played, has neither ambushes nor garbage but its own */
 
+/* A third of the clusters that get the highest feature level are founded at it. */
+static void draw_founders(void)
+{
+    if (draw.upgrade_ms % 3 != 1)
+        return;
+    draw.new_founders = LEAT_MEMBERS_MAX;
+    draw.upgrade_ms = 1;
+}
+
 static void draw_processes(void)
 {
     draw.crash_ms = maybe(200, 5000);
@@ -364,6 +373,7 @@ void draw_make(const struct sim_overrides *overrides)
         draw.owner_ppm = maybe_of(STREAM_OWNERS, true, 20000, 500000);
     if (draw_reshapes() && !scene_is_strict()) {
         draw.upgrade_ms = maybe_of(STREAM_OWNERS, true, 1, 3000);
+        draw_founders();
         draw.idle_after_ms = maybe_of(STREAM_PAGES, true, 5, 500);
         draw.no_pages_ppm = maybe_of(STREAM_PAGES, draw.idle_after_ms > 0, 10000, 500000);
     }

@@ -98,6 +98,7 @@
     X(condition_ppm, "appends under a condition")                                                  \
     X(restore_ppm, "single appends that restore a record; even logs then get an origin")           \
     X(txn_ppm, "appends that are a transaction over up to four logs")                              \
+    X(new_founders, "formatted for the highest feature level, unless upgrade_ms > 1")              \
     X(upgrade_ms, "until an operator raises the feature level to the highest")                     \
     X(compress_early, "clients compress batches before that")                                      \
     X(owner_ppm, "appends that are owned batches")                                                 \

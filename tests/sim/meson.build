@@ -83,6 +83,7 @@ foreach name, run : {'seeds': [16, 48, []], 'beyond the atlas': [2, 8, ['--profi
     'compressed batches': [2, 20, ['--profile', 'membership', '--set', 'upgrade_ms=1', '--set', 'batch_ppm=500000',
       '--set', 'restore_ppm=200000']],
     'holds': [1, 10, ['--profile', 'holds']],
+    'founding': [1, 20, ['--profile', 'membership', '--set', 'upgrade_ms=1', '--set', 'new_founders=7']],
     'service topics': [1, 10, ['--scene', 'topics', '--set', 'upgrade_ms=1', '--set', 'safety_ms=2000']],
     'topics': [2, 2, ['--scene', 'topics']]}
   args = sim_args + run[2] + ['--seeds']

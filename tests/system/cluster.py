@@ -123,7 +123,9 @@ class Node:
         self.process, self.enter, self.program = None, [], LEATD  # enter: what leatd is started through
 
     def format(self):
-        done = subprocess.run([LEAT, "format", "--config", self.config], capture_output=True, text=True)
+        """At level 1 unless a test asks, so that each feature also raises the level as in an upgraded cluster."""
+        environment = {**os.environ, "LEAT_FEATURE_LEVEL": str(self.cluster.settings.get("feature_level", 1))}
+        done = subprocess.run([LEAT, "format", "--config", self.config], capture_output=True, text=True, env=environment)
         check(done.returncode == 0, f"format: {done.stdout}{done.stderr}")
 
     def start(self):

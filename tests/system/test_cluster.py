@@ -344,7 +344,7 @@ def small_arenas(scratch):
             check(local.leat("tail", "--log", log, "-n", "99") == text, f"the records of {log}")
 
     with in_container(scratch) as local:
-        says(local.cluster("up", "--net", "udp", "--replicated"), "small arenas")
+        says(local.cluster("up", "--net", "udp", "--replicated", "--feature-level", "1"), "small arenas")
         local.leat("log", "create", "second")  # at feature level 1
         says(local.leat("log", "create", "large", "--segment", "16MiB", code=1), "smaller --arena")
         local.leat("topic", "create", "events", "--partitions", "2")

@@ -36,6 +36,9 @@ const struct leat_title_row *client_catalogue_title(const struct client_catalogu
 /* LEAT_EINVAL if the cluster is below the level that `feature` needs. */
 int client_check_level(const char *socket, uint32_t level, const char *feature, char *explanation,
                        size_t explanation_bytes);
+/* client_raise_level(), which old clients do not prevent if it `is_forced`. */
+int client_upgrade(const char *socket, uint32_t level, bool is_forced, uint32_t *ret_level,
+                   char *explanation, size_t explanation_bytes);
 /* Raises the feature level to `level`, from 3 on. Errors: as leat_cluster_upgrade. */
 int client_raise_level(const char *socket, uint32_t level, uint32_t *ret_level, char *explanation,
                        size_t explanation_bytes);

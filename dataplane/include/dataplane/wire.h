@@ -353,9 +353,13 @@ struct leat_wire_probe {
     uint16_t client_total;
     uint16_t feature_level; /* the highest that the sender supports */
     uint16_t wire_version;  /* the highest that it reads */
-    uint32_t reserved;
+    /* From the lowest bit: the sender's founding level, and in a reply the level and the process id
+     * of its client with the oldest library. Zero before release 0.5. */
+    uint32_t levels;
 };
 _Static_assert(sizeof(struct leat_wire_probe) == 64, "no padding");
+
+#define LEAT_PROBE_LEVEL_BITS 5u /* which leaves the 22 bits of a process id */
 
 /* Damaged and new replicas, for the cluster view. A long list is sent in parts, in order. */
 struct leat_wire_report {

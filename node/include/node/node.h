@@ -30,10 +30,15 @@ struct leat_port;
 int leat_node_open_port(const struct leat_config *config, uint32_t peer_index,
                         struct leat_port **ret_port, char *error, unsigned error_bytes);
 
+/* All founders must be formatted alike. */
+struct leat_new_cluster {
+    uint32_t feature_level; /* 0: level 1 */
+    bool small_arenas;      /* base/small_arenas.h */
+};
+
 /* Makes the node's data directory and logs (leat format). One line on failure. */
-int leat_node_format(const struct leat_config *config, char *error, unsigned error_bytes);
-/* The same with small arenas (base/small_arenas.h). All founders must be formatted alike. */
-int leat_node_format_small(const struct leat_config *config, char *error, unsigned error_bytes);
+int leat_node_format(const struct leat_config *config, struct leat_new_cluster founding,
+                     char *error, unsigned error_bytes);
 
 /* The same for a node that joins a running cluster (leat format --join). LEAT_EINVAL, LEAT_ECLUSTER
  * or LEAT_ENODE: the token is damaged, of another cluster or for another node; nothing is made. */

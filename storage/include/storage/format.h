@@ -50,6 +50,18 @@ struct leat_identity {
 };
 _Static_assert(sizeof(struct leat_identity) == 104, "no padding");
 
+/* Follows the identity in its block. Releases before 0.5 leave it zero, and do not read it. */
+struct leat_founding_record {
+    uint32_t feature_level; /* at which this founder wants the cluster to start; 0: level 1 */
+    uint32_t crc;           /* of feature_level, seeded with the identity's */
+};
+_Static_assert(sizeof(struct leat_founding_record) == 8, "no padding");
+
+struct leat_identity_block {
+    struct leat_identity identity;
+    struct leat_founding_record founding;
+};
+
 /* ---- journal ---- */
 
 static inline uint32_t leat_journal_bytes(const struct leat_identity *identity)

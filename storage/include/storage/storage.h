@@ -56,6 +56,7 @@ struct leat_format_config {
     uint32_t member_ids[LEAT_MEMBERS_MAX]; /* sorted */
     uint64_t
         journal_bytes; /* of each worker, rounded up to a size that there is; 0: the smallest */
+    uint32_t founding_level; /* struct leat_founding_record */
     uint32_t log_count;
     bool joins;                     /* the node is no founder: it gets only a mirror of log 0 */
     struct leat_format_log logs[2]; /* 0: catalogue, 1: default */
@@ -117,6 +118,8 @@ int leat_storage_open(const struct leat_storage_config *config, struct leat_stor
 void leat_storage_close(struct leat_storage *storage);
 
 const struct leat_identity *leat_storage_identity(const struct leat_storage *storage);
+/* As it was formatted; 0 if the directory has none. */
+uint32_t leat_storage_founding_level(const struct leat_storage *storage);
 
 /* The earlier incarnations of this directory, as open found them. Any thread. */
 const struct leat_lineage *leat_storage_lineage(const struct leat_storage *storage);

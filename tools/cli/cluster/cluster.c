@@ -11,6 +11,8 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "common/founding_level.h"
+
 #define TIMEOUT_NS 60000000000u
 /* A node's part of /dev/shm with the usual sizes: 34 MiB for logs 0 and 1, 32 each for three
  * further logs or gateways, and 64 for a service. */
@@ -36,6 +38,8 @@ static const char up_help[] =
     "  --kafka         run leat-kafka (Kafka protocol) beside each node\n"
     "  --sql-port N, --kv-port N, --kafka-port N\n"
     "                  of node 1; each next node takes the next; 0: any [3306, 6379, 9092]\n"
+    "  --feature-level N\n"
+    "                  start below the newest level, for programs with an older libleat\n"
     "  --no-start      only write and format the nodes, so that you can edit DIR/nodeN.yaml;\n"
     "                  worker.count, storage.journal and default_log are fixed by "
     "then\n" TIMEOUT_HELP "\n"
@@ -188,6 +192,8 @@ struct wish {
     const char *net;
     bool replicated;
     bool encrypt;
+    const char *level_option;
+    uint32_t feature_level;
 };
 
 static int wish_check(const struct cli_common *common, const struct wish *wish)
@@ -218,6 +224,8 @@ static int wish_compare(const struct cluster *cluster, const struct wish *wish)
         snprintf(made, sizeof(made), "without --replicated");
     else if (wish->encrypt && !cluster->encrypted)
         snprintf(made, sizeof(made), "without --encrypt");
+    else if (wish->level_option && wish->feature_level != cluster->founding_level)
+        snprintf(made, sizeof(made), "with --feature-level %" PRIu32, cluster->founding_level);
     if (!made[0])
         return CLI_OK;
     return cli_fail(CLI_USAGE, LEAT_EINVAL,
@@ -239,6 +247,7 @@ static int up_create(struct cluster *cluster, const struct wish *wish)
              is_large || (wish->net && strcasecmp(wish->net, "udp") == 0) ? "udp" : "memif");
     cluster->replicated = wish->replicated;
     cluster->encrypted = wish->encrypt;
+    cluster->founding_level = wish->feature_level;
     cluster->small_arenas = launch_memory_share(cluster->node_count).free_mib < USUAL_ARENAS_MIB;
     int exit_code = cluster_create(cluster);
     if (exit_code != CLI_OK && cluster->made_dir)
@@ -369,6 +378,7 @@ int cli_cluster_up(int count, char **arguments)
         {"kafka", CLI_FLAG, &gateways[CLUSTER_KAFKA].is_on, NULL},
         {"kafka-port", CLI_NUMBER, &gateways[CLUSTER_KAFKA].port,
          &gateways[CLUSTER_KAFKA].has_port},
+        {"feature-level", CLI_TEXT, &wish.level_option, NULL},
         {"no-start", CLI_FLAG, &no_start, NULL},
         {"timeout", CLI_SECONDS, &request.timeout_ns, NULL},
     };
@@ -377,6 +387,8 @@ int cli_cluster_up(int count, char **arguments)
     if (request.common.done)
         return exit_code;
     exit_code = wish_check(&request.common, &wish);
+    if (exit_code == CLI_OK)
+        exit_code = cli_founding_level(&request.common, wish.level_option, &wish.feature_level);
     if (exit_code == CLI_OK)
         exit_code = cluster_gateways_check(&request.common, gateways);
     if (exit_code == CLI_OK)

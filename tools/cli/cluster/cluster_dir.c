@@ -184,6 +184,8 @@ static bool state_parse(struct cluster *cluster, const cJSON *root)
     cluster->replicated = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "replicated"));
     cluster->encrypted = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "encrypted"));
     cluster->small_arenas = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "small_arenas"));
+    uint32_t level = (uint32_t)cli_json_number(root, "founding_level");
+    cluster->founding_level = level != 0 ? level : LEAT_FEATURE_LEVEL_FIRST;
     cluster->made_dir = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "made_dir"));
     cluster->complete = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(root, "complete"));
     cluster->grow_to = (unsigned)cli_json_number(root, "grow_to");
@@ -240,6 +242,7 @@ static char *state_print(const struct cluster *cluster)
     cJSON_AddBoolToObject(root, "replicated", cluster->replicated);
     cJSON_AddBoolToObject(root, "encrypted", cluster->encrypted);
     cJSON_AddBoolToObject(root, "small_arenas", cluster->small_arenas);
+    cJSON_AddNumberToObject(root, "founding_level", cluster->founding_level);
     cJSON_AddBoolToObject(root, "made_dir", cluster->made_dir);
     cJSON_AddBoolToObject(root, "complete", cluster->complete);
     cli_add_number(root, "grow_to", cluster->grow_to);

@@ -190,6 +190,8 @@ static bool cluster_serves(const struct cluster *cluster, struct snapshot *goal)
         serves = false; /* the view's placements are about to change */
     bool has_quorum =
         snapshot_leader(&now, 0) || majority_runs(replica_set(cluster, view, 0), running);
+    if (has_quorum && cli_json_number(view, "founding"))
+        serves = false;
     for (unsigned i = 0; i < cluster->node_count && serves && has_quorum; i++)
         serves = !(running >> i & 1) || node_serves(cluster, i, running, view, &now, goal);
     cJSON_Delete(view);

@@ -9,6 +9,7 @@
 #include "base/membership.h"
 #include "client/catalogue.h"
 #include "common/leat_view.h"
+#include "base/library_level.h"
 
 #define COMMON_USAGE "[--json] [--socket PATH | --config FILE]\n"
 
@@ -52,13 +53,15 @@ static const char drain_help[] =
     "  leat node drain 2 --end\n";
 
 static const char upgrade_help[] =
-    "usage: leat node upgrade [--level N] " COMMON_USAGE "\n"
+    "usage: leat node upgrade [--level N] [--force] " COMMON_USAGE "\n"
     "Raises the cluster's feature level, after every node has been restarted with the new "
     "version.\n"
     "Older versions cannot run in the cluster afterwards. The first command that changes nodes or\n"
-    "placement raises the level too.\n"
+    "placement raises the level too. Refuses while a program is attached whose libleat could not\n"
+    "read the new level.\n"
     "\n"
-    "  --level N  raise it only to N, for programs that link an older libleat statically\n"
+    "  --level N  raise it only to N, for programs with an older libleat\n"
+    "  --force    raise it although such a program is attached; its appends go on, its reads fail\n"
     "\n"
     "example:\n"
     "  leat node upgrade\n";
@@ -88,6 +91,10 @@ static void ls_put_notes(const cJSON *view, const cJSON *node)
         printf("  disk stuck");
     if (cli_view_node(view, cli_json_number(node, "replaces")))
         printf("  replaces %" PRIu64, cli_json_number(node, "replaces"));
+    const cJSON *old = cJSON_GetObjectItemCaseSensitive(node, "old_client");
+    if (old)
+        printf("  process %" PRIu64 " uses libleat %s", cli_json_number(old, "pid"),
+               leat_library_release((uint32_t)cli_json_number(old, "feature_level")));
     putchar('\n');
 }
 
@@ -286,8 +293,10 @@ int cli_node_upgrade(int count, char **arguments)
     uint32_t level = 0;
     uint64_t wanted = LEAT_FEATURE_LEVEL_MAX;
     bool is_given = false;
-    const struct cli_option option = {"level", CLI_NUMBER, &wanted, &is_given};
-    int exit_code = cli_read(&common, &option, 1, count, arguments);
+    bool is_forced = false;
+    const struct cli_option options[] = {{"level", CLI_NUMBER, &wanted, &is_given},
+                                         {"force", CLI_FLAG, &is_forced, NULL}};
+    int exit_code = cli_read(&common, options, 2, count, arguments);
     if (common.done)
         return exit_code;
     if (common.operand_count != 0)
@@ -295,10 +304,10 @@ int cli_node_upgrade(int count, char **arguments)
     if (wanted < LEAT_FEATURE_LEVEL_TRANSACTIONS || wanted > LEAT_FEATURE_LEVEL_MAX)
         return cli_usage(&common, "--level %" PRIu64 ": expected %u to %u", wanted,
                          LEAT_FEATURE_LEVEL_TRANSACTIONS, LEAT_FEATURE_LEVEL_MAX);
-    int rc = is_given
-                 ? client_raise_level(common.socket, (uint32_t)wanted, &level, explanation,
-                                      sizeof(explanation))
-                 : leat_cluster_upgrade(common.socket, &level, explanation, sizeof(explanation));
+    int rc = client_upgrade(common.socket, (uint32_t)wanted, is_forced, &level, explanation,
+                            sizeof(explanation));
+    if (!is_given && (rc == LEAT_EINVAL || rc == LEAT_EPERM)) /* a lower level may be possible */
+        rc = leat_cluster_upgrade(common.socket, &level, explanation, sizeof(explanation));
     if (rc != LEAT_OK)
         return cli_changed(&common, rc, explanation);
     if (is_given && level > wanted)

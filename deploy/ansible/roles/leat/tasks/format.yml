@@ -11,3 +11,4 @@
          (['--join', leat_token] if leat_token is defined else []) }}
     chdir: /
     creates: "{{ leat_data_dir }}/identity"
+  environment: {LEAT_FEATURE_LEVEL: "{{ leat_feature_level }}"}
