@@ -7,8 +7,8 @@ export JAVA_HOME=$LEAT_TOOLCHAIN MAVEN_OPTS="${MAVEN_OPTS:-} ${brief[*]}"
 runtime=${LEAT_RUNTIME:-$JAVA_HOME}
 java=("$runtime/bin/java" --enable-native-access=ALL-UNNAMED)
 tools=${XDG_CACHE_HOME:-$HOME/.cache}/leat/java-tools-$(cksum <pom.xml | cut -d' ' -f1)
-programs=(src/test/java/*.java src/test/java/leat/{Buffer,Service}IT.java src/test/java/leat/driver/*.java
-  examples/*.java)
+programs=(src/test/java/*.java src/test/java/leat/{Buffer,Client,Library,Service}IT.java
+  src/test/java/leat/driver/*.java examples/*.java)
 
 maven() { mvn --batch-mode --quiet "$@"; }
 
@@ -36,7 +36,7 @@ step_build() {
   compile 17 "$LEAT_OUT/classes" src/main/java/{leat,java/lang/foreign}/*.java
   rm -r "$LEAT_OUT/classes/java"
   compile "${LEAT_PROGRAMS_JAVA:-17}" "$LEAT_OUT/classes" "${programs[@]}"
-  compile 22 "$LEAT_OUT/classes" src/main/java22/leat/*.java src/test/java/leat/{Client,Library}IT.java
+  compile 22 "$LEAT_OUT/classes" src/main/java22/leat/*.java src/test/java/leat/Java22IT.java
   launchers "$LEAT_OUT/classes"
 }
 
@@ -61,7 +61,9 @@ step_lint() {
 }
 
 step_test() {
-  "$LEAT_OUT/junit" leat.ClientIT leat.LibraryIT
+  local classes=(leat.ClientIT leat.LibraryIT)
+  [ -n "${LEAT_RUNTIME:-}" ] || classes+=(leat.Java22IT)
+  "$LEAT_OUT/junit" "${classes[@]}"
 }
 
 install_package() {

@@ -474,7 +474,7 @@ SETTINGS = {nodes_that_poll_wake_it_too: {"idle": "yield", **SMALL}, **CROSSINGS
      the_example_runs_from_a_git_url, a_build_without_libleat_says_how_to_install_it), {"count": 1})}
 OF_SOURCE = [its_linters_pass, its_released_interface_is_kept]  # one compiler is enough for these
 # The runtimes of Java leave these to "java".
-ONCE = [*OF_SOURCE, its_own_tests_pass, the_example_runs_from_a_git_url]
+ONCE = [*OF_SOURCE, the_example_runs_from_a_git_url]
 OWN_SHORT = {"java": [buffers_allocate_nothing_on_java_17], **dict.fromkeys(RUNTIMES, [buffers_allocate_nothing])}
 # Slow scenarios of one language.
 OWN = {"go": [its_own_tests_have_no_data_race, a_build_without_libleat_says_how_to_install_it],

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertFalse;
 import static org.junit.Assert.assertNull;
@@ -9,17 +8,16 @@ import static org.junit.Assert.assertThrows;
 import static org.junit.Assert.assertTrue;
 import static org.junit.Assert.fail;
 
-import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
-import java.lang.management.ManagementFactory;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
-import java.util.function.Consumer;
+import java.util.concurrent.ThreadFactory;
 import leat.LeatException.Reason;
 import org.junit.After;
 import org.junit.Test;
@@ -63,14 +61,11 @@ public final class ClientIT {
     public void misuseAppendsNothing() {
         long end = log.end();
         Appender appender = log.appender(1, (token, partition, offset, error) -> fail());
-        MemorySegment freed;
-        try (Arena arena = Arena.ofConfined(); Client other = Client.attach()) {
-            freed = arena.allocate(8);
+        try (Client other = Client.attach()) {
             assertThrows(IllegalArgumentException.class, () -> other.transaction().append(log, SAMPLE));
         }
-        assertThrows(IllegalStateException.class, () -> appender.append(0, freed, 0, 8));
-        assertThrows(IndexOutOfBoundsException.class, () -> appender.append(0, freed, 0, -1));
-        assertTrue(failure(CompletableFuture.runAsync(appender::flush)) instanceof WrongThreadException);
+        assertEquals(Runtime.version().feature() >= 19 ? "WrongThreadException" : "IllegalStateException",
+            failure(CompletableFuture.runAsync(appender::flush)).getClass().getSimpleName());
         assertThrows(IllegalArgumentException.class, () -> log.appendBatch(List.of()));
         assertThrows(IllegalArgumentException.class, () -> log.appendAt(-1, SAMPLE));
         assertThrows(IllegalArgumentException.class, () -> client.log("default\0x"));
@@ -113,25 +108,27 @@ public final class ClientIT {
         try (Client other = Client.attach()) {
             Log own = other.log("default");
             own.appendAsync(SAMPLE);
-            own.appender(8, (token, partition, offset, error) -> { }).queue(0, MemorySegment.NULL, 0, 0);
+            own.appender(8, (token, partition, offset, error) -> { }).queue(0, ByteBuffer.allocate(0));
             Thread.currentThread().interrupt();
         }
         assertTrue(Thread.interrupted());
         assertEquals(end + 2, log.end());
     }
 
-    @Test(timeout = 60_000)
-    public void anIdleFollowerParks() throws InterruptedException {
-        for (Thread.Builder kind : List.of(Thread.ofVirtual(), Thread.ofPlatform())) {
-            var waiting = new FutureTask<>(log.follow(Start.offset(log.end())).iterator()::hasNext);
-            Thread thread = kind.start(waiting);
-            while (thread.getState() != Thread.State.TIMED_WAITING) {
-                Thread.sleep(1);
-            }
-            log.append(SAMPLE);
-            thread.join();
-            assertTrue(waiting.resultNow());
+    static void followerParks(Log followed, ThreadFactory kind) throws Exception {
+        var waiting = new FutureTask<>(followed.follow(Start.offset(followed.end())).iterator()::hasNext);
+        Thread thread = kind.newThread(waiting);
+        thread.start();
+        while (thread.getState() != Thread.State.TIMED_WAITING) {
+            Thread.sleep(1);
         }
+        followed.append(SAMPLE);
+        assertTrue(waiting.get());
+    }
+
+    @Test(timeout = 60_000)
+    public void anIdleFollowerParks() throws Exception {
+        followerParks(log, Thread::new);
     }
 
     @Test
@@ -165,7 +162,7 @@ public final class ClientIT {
         for (Runnable later : List.<Runnable>of(client.transaction().append(log, SAMPLE)::commit,
                 () -> log.append(SAMPLE))) {
             try (Appender appender = log.appender(8, (end, partition, offset, error) -> assertEquals(end, offset))) {
-                appender.queue(log.end(), MemorySegment.NULL, 0, 0);
+                appender.queue(log.end(), ByteBuffer.allocate(0));
                 later.run();
             }
         }
@@ -182,14 +179,16 @@ public final class ClientIT {
         for (int way = 0; way < 3; way++) {
             Reader reader = log.follow(Start.offset(1L << 40));
             var waiting = new FutureTask<>(reader.iterator()::hasNext);
-            Thread thread = Thread.ofPlatform().start(waiting);
+            Thread thread = new Thread(waiting);
+            thread.start();
             while (!Arrays.toString(thread.getStackTrace()).contains("Connection.sleep")) {
                 Thread.sleep(1);
             }
             assertThrows(IllegalStateException.class, reader.iterator()::hasNext);
             List.<Runnable>of(thread::interrupt, reader::close, client::close).get(way).run();
             thread.join();
-            assertTrue(((LeatException) waiting.exceptionNow()).is(way == 0 ? Reason.TIMEOUT : Reason.CLOSED));
+            var error = (LeatException) assertThrows(ExecutionException.class, waiting::get).getCause();
+            assertTrue(error.is(way == 0 ? Reason.TIMEOUT : Reason.CLOSED));
         }
     }
 
@@ -218,42 +217,9 @@ public final class ClientIT {
         try (Client narrow = Client.attach(null, 2); Appender appender = narrow.log("default").appender(100,
             (token, partition, offset, error) -> outcomes.add(error == null ? offset - first : -token))) {
             for (int i = 0; i < 7; i++) {
-                appender.queue(i, MemorySegment.ofArray(new byte[2 << 20]), 0, i == 5 ? 2 << 20 : i);
+                appender.queue(i, ByteBuffer.allocate(i == 5 ? 2 << 20 : i));
             }
         }
         assertEquals(List.of(0L, 1L, 2L, 3L, 4L, -5L, 5L), outcomes);
-    }
-
-    @Test
-    public void anAppenderAndAViewAllocateNothingForARecord() {
-        var threads = (com.sun.management.ThreadMXBean) ManagementFactory.getThreadMXBean();
-        int count = 100_000;
-        long first = log.append(SAMPLE).offset() + 1;
-        long[] reported = {first};
-        MemorySegment value = MemorySegment.ofArray(new long[1]);
-        Appender appender = log.appender(3000, (token, partition, offset, error) ->
-            assertTrue(error == null && offset == token && offset == reported[0]++));
-        Consumer<RecordView> check = view -> assertEquals(view.offset(), view.buffer().get(JAVA_LONG, view.valueAt()));
-        Reader reader = log.follow(Start.offset(first));
-        long allocated = 0;
-        for (int round = 0; round < 3; round++, first += count) { // the first ones link the method handles
-            allocated = -threads.getCurrentThreadAllocatedBytes();
-            for (long offset = first; offset < first + count; offset++) {
-                value.set(JAVA_LONG, 0, offset);
-                if (offset % 500 < 250) {
-                    appender.queue(offset, value, 0, 8);
-                } else {
-                    appender.append(offset, value, 0, 8);
-                }
-            }
-            appender.flush();
-            for (int left = count; left > 0;) {
-                left -= reader.poll(left, Duration.ZERO, check);
-            }
-            allocated += threads.getCurrentThreadAllocatedBytes();
-        }
-        assertEquals(0, appender.poll());
-        assertEquals(first, reported[0]);
-        assertTrue(allocated + " bytes", allocated < count);
     }
 }
