@@ -99,6 +99,7 @@ TEST_INPUTS = {
     **{f"apps kafka {name}": ("apps/kafka/", "apps/gateway/", "tests/apps/kafka/") for name in ("clients", "suites")},
     "bindings *": (*NODES, "bindings/", "tests/bindings/", *(f"docs/{name}.md" for name in BINDINGS)),
     "apps planted bugs": (*NODES, "apps/", "tests/apps/", "tests/sim/"),
+    "apps * released": (*NODES, "apps/", "examples/", "tests/apps/test_released.py"),
     "apps sql*": SQL,
     "apps kv*": KV,
     "apps kafka*": (*GATEWAYS, "apps/kafka/", "tests/apps/kafka/", "docs/kafka-migration.md", "apps/keeper/"),

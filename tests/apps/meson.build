@@ -42,6 +42,11 @@ foreach name : ['guard', 'cli', 'backup']
   endforeach
 endforeach
 
+foreach gateway : ['kafka', 'kv', 'sql']
+  test('apps ' + gateway + ' released', python, args: [files('test_released.py'), gateway],
+    depends: [kafka_depends, leat_kv, leat_sql, example_counter], env: apps_env, protocol: 'tap', timeout: 1800,
+    suite: ['apps', 'unsanitized', 'slow'])
+endforeach
 test('apps planted bugs', python, args: [files('../sim/planted'), '--scripts', '--no-rebuild', '--jobs', '3'],
   depends: [kafka_depends, service_adder, leat_sql, tally_depends], env: apps_env, timeout: 900, suite: ['apps', 'unsanitized', 'slow'])
 test('apps in a local cluster', python, args: files('test_local.py'), depends: [apps_depends, leat_kv, leat_kafka, leat_sql],

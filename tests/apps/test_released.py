@@ -1,0 +1,87 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The previous release's short tests of a gateway pass on today's programs (TAP).
+
+Usage: test_released.py kafka|kv|sql [WORD...]
+
+The tests and their harness come from the git history. With words, only the files whose names contain one."""
+import os
+import re
+import subprocess
+import sys
+from functools import partial
+from pathlib import Path
+
+from gateways import BUILD, check
+import tap
+from build_cache import cached
+
+RELEASE = "03b9be44"
+ROOT = Path(__file__).resolve().parents[2]
+# The commands of its short jobs, in tests/apps.
+JOBS = {
+    "kafka": ["kafka/test_compressed.py cb5 cb3 kf6", *(f"kafka/test_{name}.py" for name in (
+        "protocol", "rules", "format", "cut", "admin", "settings", "logins", "format2", "compare"))],
+    "kv": [f"test_{name}.py" for name in (
+        "kv", "kv_backup", "kv_features", "kv_sets", "gateway", "service_limit", "local")],
+    "sql": ["sql/compare.py", *(f"sql/test_{name}.py" for name in (
+        "sql", "sql_formats", "sql_waits", "sql_plans", "sql_schema"))],
+}
+# Its assertions of a refusal or a wrong result that was corrected since. Only these are replaced, so the rest of their
+# subtests runs. Each row has the reason, the file, the old text and the new one.
+CORRECTED = [
+    ("max.message.bytes can be raised", "kafka/test_rules.py", ', "max.message.bytes": "2000000"', ""),
+    ("max.message.bytes can be raised", "kafka/test_settings.py",
+     '("MESSAGE_TOO_LARGE", "INVALID_CONFIG")', '("MESSAGE_TOO_LARGE", "OK")'),
+    ("a consumer reads on after a purged tombstone, as with Kafka", "kafka/test_rules.py",
+     'fetch(2, is_committed=True).error, "OFFSET_OUT_OF_RANGE"', 'fetch(2, is_committed=True).error, "OK"'),
+    ("an even replication factor is accepted", "kafka/test_settings.py", '"b", replicas=2', '"b", replicas=9'),
+    ("a text that is bound in a sum takes the other operand's type, as in MySQL", "sql/expressions.py",
+     "{self.literal(self.pick('12', '1.50', '-3', '1e2'))}", "'{self.pick('12', '1.50', '-3', '1e2')}'"),
+    ("SKIP LOCKED waits like any writer", "sql/test_sql_waits.py", ' ("SKIP LOCKED", 1205)', ""),
+    ("ALGORITHM on a large table gives a warning", "sql/test_sql_plans.py",
+     'ALGORITHM=INSTANT", None, 1846', 'ALGORITHM=INSTANT", None, None'),
+    ("LOCK=NONE on a large table gives a warning", "sql/test_sql_plans.py",
+     'LOCK=NONE", None, 1846', 'LOCK=NONE", None, None'),
+]
+
+
+def unpack(folder: Path) -> None:
+    if subprocess.run(["git", "cat-file", "-e", RELEASE], cwd=ROOT, capture_output=True, check=False).returncode != 0:
+        raise tap.Skip(f"needs commit {RELEASE} in the git history")
+    subprocess.run(["bash", "-o", "pipefail", "-c", 'git archive "$0" | tar -x -C "$1"', RELEASE, folder], cwd=ROOT,
+                   check=True)
+    for reason, name, old, new in CORRECTED:
+        text = (file := folder / "tests/apps" / name).read_text(encoding="utf-8")
+        check(text.count(old) == 1, f"{reason}: {name} must have this once: {old}")
+        file.write_text(text.replace(old, new), encoding="utf-8")
+
+
+def output_of(job: str) -> tuple[int, str]:
+    source, (script, *words) = cached(f"source-{RELEASE}", [repr(CORRECTED)], unpack), job.split()
+    variables = {**os.environ, "LEAT_BUILD": os.path.abspath(BUILD), "LEAT_TEST_STAGE": "short"}
+    with subprocess.Popen([sys.executable, "-B", source / "tests/apps" / script, *words], env=variables, text=True,
+                          errors="replace", stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
+        try:
+            said = process.communicate()[0]
+        finally:
+            process.terminate()  # so that it ends its nodes
+    print(re.sub(r"(?m)^", "# ", said), file=sys.stderr, flush=True)
+    return process.returncode, said
+
+
+def passes(job: str, _folder: str) -> None:
+    code, said = output_of(job)
+    rows = re.findall(r"(?m)^(not )?ok \d+ - (.*?)(?: # SKIP (.*))?$", said)
+    failed = [name for has_failed, name, _ in rows if has_failed]
+    check(code == 0 and not failed and rows and f"1..{len(rows)}" in said.splitlines(),
+          f"it ended with {code} after {len(rows)} subtests, and these failed: {failed}")
+    if lacks := [lack for _, _, lack in rows if lack]:
+        raise tap.Skip(lacks[0])
+
+
+if __name__ == "__main__":
+    if len(sys.argv) < 2 or sys.argv[1] not in JOBS:
+        sys.exit(__doc__)
+    sys.exit(tap.run_tests([(job, partial(passes, job)) for job in JOBS[sys.argv[1]]
+                            if any(word in job for word in sys.argv[2:] or [""])]))
