@@ -260,7 +260,7 @@ class Tasks(unittest.IsolatedAsyncioTestCase):
         self.assertEqual(offsets, list(range(end, end + 500)))
         self.assertEqual(await self.log.end(), end + 501)
 
-    def commit(self, value: bytes, member: leat.aio.Member | None = None) -> "asyncio.Task[None]":
+    def commit(self, value: bytes, member: leat.aio.Member | None = None) -> "asyncio.Task[Any]":
         transaction = self.client.transaction(member)
         transaction.append(self.log, value)
         return asyncio.create_task(transaction.commit())
