@@ -27,6 +27,8 @@ JOBS = {
     "sql": ["sql/compare.py", *(f"sql/test_{name}.py" for name in (
         "sql", "sql_formats", "sql_waits", "sql_plans", "sql_schema"))],
 }
+# It asserts a refusal before `leat node upgrade`, and a new cluster no longer starts at level 1.
+VARIABLES = {"test_service_limit.py": {"LEAT_FEATURE_LEVEL": "1"}}
 # Its assertions of a refusal or a wrong result that was corrected since. Only these are replaced, so the rest of their
 # subtests runs. Each row has the reason, the file, the old text and the new one.
 CORRECTED = [
@@ -59,7 +61,8 @@ def unpack(folder: Path) -> None:
 
 def output_of(job: str) -> tuple[int, str]:
     source, (script, *words) = cached(f"source-{RELEASE}", [repr(CORRECTED)], unpack), job.split()
-    variables = {**os.environ, "LEAT_BUILD": os.path.abspath(BUILD), "LEAT_TEST_STAGE": "short"}
+    variables = {**os.environ, "LEAT_BUILD": os.path.abspath(BUILD), "LEAT_TEST_STAGE": "short",
+                 **VARIABLES.get(script, {})}
     with subprocess.Popen([sys.executable, "-B", source / "tests/apps" / script, *words], env=variables, text=True,
                           errors="replace", stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
         try:
