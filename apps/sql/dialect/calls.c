@@ -4,14 +4,125 @@
  */
 #include <string.h>
 
-#include "dialect/translate.h"
+#include "dialect/select.h"
 
 #define ARGUMENTS_MAX    96u /* of what becomes a function of SQLite */
 #define JSON_AGGREGATES  "|JSON_ARRAYAGG|JSON_OBJECTAGG|"
 #define SPREADS          "|STD|STDDEV|STDDEV_POP|STDDEV_SAMP|VARIANCE|VAR_POP|VAR_SAMP|"
 #define CONCAT_BYTES_MIN 4 /* of group_concat_max_len */
 
-/* ---- aggregates and windows ---- */
+/* ---- windows ---- */
+
+/* Whether the frame is a RANGE with a distance. */
+static bool has_distance(const struct token *frame)
+{
+    if (!frame || !token_is(frame, "RANGE"))
+        return false;
+    while (frame->kind == TOKEN_WORD)
+        frame++;
+    return frame->kind == TOKEN_NUMBER;
+}
+
+/* SQLite adds a distance only to its own numbers, so a DECIMAL is scaled to an integer. */
+static const char *distance_order(struct translator *translator, const char **ret_exponent)
+{
+    struct parser *parser = translator->parser;
+    expect(parser, "ORDER BY");
+    struct expression term = as_shown(translator, translate_expression(translator));
+    if (!kind_is_number(term.type.kind))
+        parser_refuse(parser, "a RANGE with a distance over values other than numbers");
+    if (term.type.kind == KIND_DECIMAL || type_is_wide(&term.type)) {
+        *ret_exponent = term.type.scale ? format(parser, "e%u", term.type.scale) : "";
+        struct value unit = value_text(format(parser, "1%s", *ret_exponent));
+        unit.type = VALUE_DECIMAL;
+        term = expression_arithmetic(translator, "*", term, expression_inline(parser, unit));
+        term.sql = as_type(translator, term, (struct type){.kind = KIND_INTEGER});
+    }
+    return format(parser, " ORDER BY %s %s", term.sql, take_any(parser, "|ASC|DESC|"));
+}
+
+static void expect_clause_end(struct parser *parser, struct window window)
+{
+    if (parser->token != window.order && parser->token != window.frame)
+        expect(parser, ")");
+}
+
+static const char *print_partition(struct translator *translator, struct window window)
+{
+    struct parser *parser = translator->parser;
+    struct string sql = {0};
+    parser->token = window.partition;
+    expect(parser, "PARTITION BY");
+    do
+        string_add(parser, &sql, sql.length ? ", %s" : "PARTITION BY %s",
+                   collated(translator, as_shown(translator, translate_expression(translator))));
+    while (take(parser, ","));
+    expect_clause_end(parser, window);
+    return sql.text;
+}
+
+static const char *print_order(struct translator *translator, struct window window,
+                               const char **ret_exponent)
+{
+    const struct table *result = translator->scope ? translator->scope->result : NULL;
+    translator->parser->token = window.order;
+    if (result)
+        translator->scope->result = NULL;
+    const char *sql = has_distance(window.frame) ? distance_order(translator, ret_exponent)
+                                                 : translate_order(translator);
+    if (result)
+        translator->scope->result = result;
+    expect_clause_end(translator->parser, window);
+    return sql;
+}
+
+static const char *print_frame(struct parser *parser, struct window window, const char *exponent)
+{
+    struct string sql = {0};
+    for (parser->token = window.frame;
+         peek_any(parser, "|ROWS|RANGE|BETWEEN|AND|UNBOUNDED|PRECEDING|FOLLOWING|CURRENT|ROW|") ||
+         parser->token->kind == TOKEN_NUMBER;
+         parser->token++)
+        string_add(parser, &sql, " %s%s", parser->token->text,
+                   parser->token->kind == TOKEN_NUMBER ? exponent : "");
+    expect(parser, ")");
+    return sql.text;
+}
+
+static const char *print_window(struct translator *translator)
+{
+    struct parser *parser = translator->parser;
+    struct window window = window_parse(translator);
+    const struct token *end = parser->token;
+    const char *exponent = "";
+    const char *partition = window.partition ? print_partition(translator, window) : "";
+    const char *order = window.order ? print_order(translator, window, &exponent) : "";
+    const char *frame = window.frame ? print_frame(parser, window, exponent) : "";
+    parser->token = end;
+    return format(parser, " OVER (%s%s%s)", partition, order, frame);
+}
+
+static const char *translate_window(struct translator *translator)
+{
+    return take(translator->parser, "OVER") ? print_window(translator) : "";
+}
+
+void windows_check(struct translator *translator)
+{
+    struct scope *scope = translator->scope;
+    bool noted = scope->notes_columns;
+    if (!scope->window_count)
+        return;
+    expect(translator->parser, "WINDOW");
+    scope->notes_columns = false;
+    for (unsigned i = 0; i < scope->window_count; i++) {
+        translator->parser->token = scope->windows[i] + 2;
+        print_window(translator);
+    }
+    scope->notes_columns = noted;
+}
+
+/* ---- aggregates ---- */
 
 /* Whether OVER follows the arguments that begin at the token. */
 static bool has_window(const struct token *token)

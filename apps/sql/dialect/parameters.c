@@ -59,7 +59,8 @@ static struct expression number_of(struct translator *translator, struct express
         return parameter;
     if (context == CONTEXT_REAL || digits.point > (int)DECIMAL_DIGITS_MAX ||
         digits.point < -(int)DECIMAL_DIGITS_MAX)
-        return as_real(translator, parameter);
+        return expression_of(
+            format(translator->parser, "leat_real(CAST(%s AS TEXT))", parameter.sql), KIND_REAL);
     /* MySQL takes a negative integer for a DECIMAL too. */
     if (context == CONTEXT_DECIMAL || has_any(&value, "-.eE") ||
         !wide_fits(digits_wide(&digits), context == CONTEXT_UNSIGNED)) {

@@ -55,4 +55,12 @@ const struct token *select_find(const struct token *token, const char *keyword);
 /* The caller makes a transaction that locks rows the writer. */
 void select_parse_locks(struct parser *parser, const struct scope *scope);
 
+/* The first token of each clause, or NULL. */
+struct window {
+    const struct token *partition, *order, *frame;
+};
+
+/* Parses a name or a definition. */
+struct window window_parse(struct translator *translator);
+
 #endif

@@ -402,8 +402,6 @@ bool expression_call(struct translator *translator, struct expression *ret_expre
 const char *translate_tables(struct translator *translator);
 const char *translate_where(struct translator *translator);
 const char *translate_order(struct translator *translator);
-/* Parses an optional OVER clause. */
-const char *translate_window(struct translator *translator);
 
 /* ---- assign.c and insert.c ---- */
 

@@ -1,18 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * OVER and the WINDOW clause. A named window is written out at each use, because the translation of
- * its order depends on the frame that the use adds.
+ * Finds the clauses of a window, also through the names of the WINDOW clause. calls.c writes a
+ * named window out at each use, because the translation of its order depends on the frame that the
+ * use adds.
  */
 #include <string.h>
 
 #include "dialect/select.h"
 
 #define WINDOWS_MAX 127u /* as in MySQL */
-
-/* The first token of each clause, or NULL. */
-struct window {
-    const struct token *partition, *order, *frame;
-};
 
 /* Parses the parentheses of a window, without translating them. */
 static struct window find_clauses(struct parser *parser, const char **ret_base)
@@ -77,98 +73,9 @@ static struct window resolve(struct translator *translator, unsigned depth)
     return (struct window){base.partition, own.order ? own.order : base.order, own.frame};
 }
 
-/* Whether the frame is a RANGE with a distance. */
-static bool has_distance(const struct token *frame)
+struct window window_parse(struct translator *translator)
 {
-    if (!frame || !token_is(frame, "RANGE"))
-        return false;
-    while (frame->kind == TOKEN_WORD)
-        frame++;
-    return frame->kind == TOKEN_NUMBER;
-}
-
-/* SQLite adds a distance only to its own numbers, so a DECIMAL is scaled to an integer. */
-static const char *distance_order(struct translator *translator, const char **ret_exponent)
-{
-    struct parser *parser = translator->parser;
-    expect(parser, "ORDER BY");
-    struct expression term = as_shown(translator, translate_expression(translator));
-    if (!kind_is_number(term.type.kind))
-        parser_refuse(parser, "a RANGE with a distance over values other than numbers");
-    if (term.type.kind == KIND_DECIMAL || type_is_wide(&term.type)) {
-        *ret_exponent = term.type.scale ? format(parser, "e%u", term.type.scale) : "";
-        struct value unit = value_text(format(parser, "1%s", *ret_exponent));
-        unit.type = VALUE_DECIMAL;
-        term = expression_arithmetic(translator, "*", term, expression_inline(parser, unit));
-        term.sql = as_type(translator, term, (struct type){.kind = KIND_INTEGER});
-    }
-    return format(parser, " ORDER BY %s %s", term.sql, take_any(parser, "|ASC|DESC|"));
-}
-
-static void expect_clause_end(struct parser *parser, struct window window)
-{
-    if (parser->token != window.order && parser->token != window.frame)
-        expect(parser, ")");
-}
-
-static const char *print_partition(struct translator *translator, struct window window)
-{
-    struct parser *parser = translator->parser;
-    struct string sql = {0};
-    parser->token = window.partition;
-    expect(parser, "PARTITION BY");
-    do
-        string_add(parser, &sql, sql.length ? ", %s" : "PARTITION BY %s",
-                   collated(translator, as_shown(translator, translate_expression(translator))));
-    while (take(parser, ","));
-    expect_clause_end(parser, window);
-    return sql.text;
-}
-
-static const char *print_order(struct translator *translator, struct window window,
-                               const char **ret_exponent)
-{
-    const struct table *result = translator->scope ? translator->scope->result : NULL;
-    translator->parser->token = window.order;
-    if (result)
-        translator->scope->result = NULL;
-    const char *sql = has_distance(window.frame) ? distance_order(translator, ret_exponent)
-                                                 : translate_order(translator);
-    if (result)
-        translator->scope->result = result;
-    expect_clause_end(translator->parser, window);
-    return sql;
-}
-
-static const char *print_frame(struct parser *parser, struct window window, const char *exponent)
-{
-    struct string sql = {0};
-    for (parser->token = window.frame;
-         peek_any(parser, "|ROWS|RANGE|BETWEEN|AND|UNBOUNDED|PRECEDING|FOLLOWING|CURRENT|ROW|") ||
-         parser->token->kind == TOKEN_NUMBER;
-         parser->token++)
-        string_add(parser, &sql, " %s%s", parser->token->text,
-                   parser->token->kind == TOKEN_NUMBER ? exponent : "");
-    expect(parser, ")");
-    return sql.text;
-}
-
-static const char *print_window(struct translator *translator)
-{
-    struct parser *parser = translator->parser;
-    struct window window = resolve(translator, 0);
-    const struct token *end = parser->token;
-    const char *exponent = "";
-    const char *partition = window.partition ? print_partition(translator, window) : "";
-    const char *order = window.order ? print_order(translator, window, &exponent) : "";
-    const char *frame = window.frame ? print_frame(parser, window, exponent) : "";
-    parser->token = end;
-    return format(parser, " OVER (%s%s%s)", partition, order, frame);
-}
-
-const char *translate_window(struct translator *translator)
-{
-    return take(translator->parser, "OVER") ? print_window(translator) : "";
+    return resolve(translator, 0);
 }
 
 void windows_declare(struct translator *translator)
@@ -191,19 +98,4 @@ void windows_declare(struct translator *translator)
         parser->token = token_skip(parser->token - 1);
     } while (take(parser, ","));
     parser->token = list;
-}
-
-void windows_check(struct translator *translator)
-{
-    struct scope *scope = translator->scope;
-    bool noted = scope->notes_columns;
-    if (!scope->window_count)
-        return;
-    expect(translator->parser, "WINDOW");
-    scope->notes_columns = false;
-    for (unsigned i = 0; i < scope->window_count; i++) {
-        translator->parser->token = scope->windows[i] + 2;
-        print_window(translator);
-    }
-    scope->notes_columns = noted;
 }
