@@ -51,6 +51,8 @@ const char *store_prepare(struct translator *translator, const struct column *co
     if (from == KIND_BLOB && kind_has_collation(kind) &&
         collation_is_latin1(column->type.collation))
         return as_decoded(translator, value.sql, column->type.collation);
+    if (from == KIND_DECIMAL && value.type.is_padded && value.type.kept_scale < value.type.scale)
+        value.type.scale = value.type.kept_scale; /* MySQL pads only what it shows */
     value = as_text(translator, value);
     return kind == KIND_BLOB ? as_encoded(translator, value).sql : value.sql;
 }

@@ -42,7 +42,8 @@ SETTINGS = [
 def parameters() -> Iterator[Request]:
     queries = [f"SELECT {items} FROM n" for items in CONTEXTS]
     changes = ["UPDATE n SET w = w + ?, b = ? + ?, s = IF(i, ?, 0)", "INSERT INTO n (w) VALUES (? * ?)",
-               "INSERT INTO n (w) SELECT ? + ? + ?", "SELECT * FROM n ORDER BY w, i"]
+               "INSERT INTO n (w) SELECT ? + ? + ?", "SELECT * FROM n ORDER BY w, i",
+               "UPDATE n SET s = d + ?", "SELECT s FROM n ORDER BY w, i"]
     for sql in queries + changes:
         for number in NUMBERS:
             yield sql, [number, "0.1"] if "VALUES" in sql else [number] * sql.count("?")
