@@ -12,6 +12,7 @@ from gateways import run_gateway_tests
 from cluster import CALM, Cluster
 from control_relay import Relay
 from members import ask, lead, run, until
+from test_recover import lose, recover_all
 
 
 def visible(node, topic, partitions=2):
@@ -64,6 +65,41 @@ def a_missing_marker(cluster):
         markers_restore(new.start(), dest)
 
 
+def after_a_recovery(cluster: Cluster, commits: bool) -> None:
+    """The survivor has all records of partition 1, and no marker. Partition 0 is restored with its marker."""
+    cluster.start()
+    node, dest = cluster.nodes[0], cluster.dir + "/backup"
+    run(node, "log", "create", "kafka-state", "--segment", "1MiB")
+    run(node, "topic", "create", "t", "--partitions", 2, "--segment", "1MiB")
+    for index in 0, 1:
+        lead(cluster.nodes[index], ask(node, "log", "info", f"t.{index}")["log"])
+    for log in 0, ask(node, "log", "info", "kafka-state")["log"]:
+        lead(node, log)
+    brokers, survivor = leat(cluster), cluster.nodes[2]
+    until(lambda: [brokers.leader("t", index).port for index in (0, 1)] == brokers.ports[:2], "the owners")
+    both = [brokers.leader("t", index) for index in (0, 1)]
+    producer = until(lambda: (each := Producer(brokers)).connection.socket.getpeername()[1] == both[0].port and each,
+                     "a producer of the first coordinator")
+    producer.write(both[1], b"a")
+    run(survivor, "tail-position", "t.1")
+    survivor.stop()
+    producer.write(both[0], b"a")
+    brokers.gateways[1].process.send_signal(signal.SIGSTOP)
+    if commits:
+        equal(producer.end(True), "OK")
+        both[0].await_stable()
+    run(node, "backup", dest, "--topic", "t")
+    for gateway in brokers.gateways:
+        gateway.kill()
+    lose(cluster, 1, 2)
+    recover_all([survivor], "1,2")
+    for _ in range(2):
+        run(survivor, "restore", dest, "--topic", "t")
+    if commits:  # its kafka-state has lost the decision
+        leat(cluster).leader("t", 1).await_stable()
+    equal(visible(survivor, "t"), ["a." if commits else "."] * 2)
+
+
 def format_5(cluster):
     shutil.unpack_archive(ROOT + "/tests/compat/backup5/decisions.tar.xz", cluster.dir)
     markers_restore(cluster.start(), cluster.dir + "/backup")
@@ -106,6 +142,8 @@ def until_keeps_commits(cluster):
 
 TESTS = [
     ("bk7 a cut lies between two markers", a_missing_marker, nodes() | CALM),
+    ("bk7 a commit stays whole after a recovery", lambda cluster: after_a_recovery(cluster, True), nodes() | CALM),
+    ("bk7 an abort stays whole after a recovery", lambda cluster: after_a_recovery(cluster, False), nodes() | CALM),
     ("bk7 an open transaction never joins a later one", an_open_transaction, nodes(1)),
     ("the same after a run without a cut", lambda cluster: an_open_transaction(cluster, True), nodes(1)),
     ("the decisions of backup format 5 restore", format_5, nodes(1)),

@@ -190,7 +190,7 @@ struct backup_log {
         struct leat_log_entry entry; /* before the restore; id 0: the cluster lacked the log */
         struct leat_title_row title;
         struct leat_uuid uuid;
-        uint64_t fence_epoch;
+        uint64_t fence_epoch, next_offset;
         bool is_incomplete;     /* it is missing, or lacks records */
         bool has_other_commits; /* see RESTORE_DIFFERS */
         bool is_changed;        /* its settings may differ from `entry` now */

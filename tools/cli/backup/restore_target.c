@@ -176,15 +176,71 @@ static int log_find(struct backup *backup, const struct restore_target *target,
         log->found.has_other_commits = true;
         log->keeps_settings = true;
         log->found.fence_epoch = log->fence_epoch;
-        return CLI_OK;
     }
-    if (log->markers.count > 0 && next_offset == log->markers.first_offset &&
-        !leat_is_restoring(found.retention_ns)) /* its producers may still commit */
-        log->end_offset = next_offset;
+    log->found.next_offset = next_offset;
+    return exit_code;
+}
+
+static int log_check(struct backup *backup, const struct restore_target *target,
+                     struct backup_log *log)
+{
+    uint64_t next_offset = log->found.next_offset;
     log->found.is_incomplete = next_offset < log->end_offset;
-    if (exit_code == CLI_OK)
-        exit_code = log_check_state(backup, log, next_offset);
-    return exit_code == CLI_OK ? log_judge(common, target, log, next_offset) : exit_code;
+    int exit_code = log_check_state(backup, log, next_offset);
+    return exit_code == CLI_OK ? log_judge(backup->common, target, log, next_offset) : exit_code;
+}
+
+/* ---- Kafka's open transactions (BK7) ---- */
+
+static bool gets_markers(const struct backup_log *log)
+{
+    return log->markers.count > 0 && log->end_offset > log->markers.first_offset;
+}
+
+static bool is_aborted_anywhere(const struct backup *backup, const struct leat_stamp *marker)
+{
+    for (size_t i = 0; i < backup->log_count; i++) {
+        const struct backup_log *log = &backup->logs[i];
+        for (size_t j = 0; gets_markers(log) && j < log->markers.count; j++) {
+            const struct leat_stamp *other = &log->markers.all[j];
+            if (other->flags == LEAT_STAMP_ABORT && other->producer == marker->producer)
+                return true;
+        }
+    }
+    return false;
+}
+
+/* After a forced recovery, a gateway could give these transactions the opposite outcome. */
+static bool needs_markers(const struct backup *backup, const struct backup_log *log)
+{
+    for (size_t i = 0; i < log->markers.count; i++) {
+        const struct leat_stamp *marker = &log->markers.all[i];
+        if (marker->flags == LEAT_STAMP_COMMIT ||
+            (marker->flags == LEAT_STAMP_ABORT && is_aborted_anywhere(backup, marker)))
+            return true;
+    }
+    return false;
+}
+
+/* The producers of a log that has all its records may still commit. So it gets its markers only if
+ * one of its transactions has an outcome elsewhere. They can in turn end others. */
+static void markers_withhold(struct backup *backup)
+{
+    struct backup_log *end = backup->logs + backup->log_count;
+    for (struct backup_log *log = backup->logs; log < end; log++) {
+        if (gets_markers(log) && log->found.next_offset == log->markers.first_offset &&
+            !leat_is_restoring(log->found.entry.retention_ns))
+            log->end_offset = log->markers.first_offset;
+    }
+    for (bool has_added = true; has_added;) {
+        has_added = false;
+        for (struct backup_log *log = backup->logs; log < end; log++) {
+            if (gets_markers(log) || !needs_markers(backup, log))
+                continue;
+            log->end_offset = log->markers.first_offset + log->markers.count;
+            has_added = true;
+        }
+    }
 }
 
 /* ---- topics ---- */
@@ -241,6 +297,12 @@ int restore_survey(struct backup *backup, const struct restore_target *target)
     for (size_t i = 0; i < backup->log_count && exit_code == CLI_OK; i++) {
         if (backup->logs[i].selected)
             exit_code = log_find(backup, target, &backup->logs[i]);
+    }
+    markers_withhold(backup);
+    for (size_t i = 0; i < backup->log_count && exit_code == CLI_OK; i++) {
+        struct backup_log *log = &backup->logs[i];
+        if (log->found.entry.log != 0 && !log->found.has_other_commits)
+            exit_code = log_check(backup, target, log);
     }
     for (size_t i = 0; i < backup->log_count && exit_code == CLI_OK; i++) {
         if (backup->logs[i].selected)
