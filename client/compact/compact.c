@@ -358,10 +358,16 @@ static int image_make(struct compaction *compaction, const struct place *first,
     run->total_bytes = compaction->view.manifest.chunk_bytes +
                        16 * compaction->view.manifest.record_count +
                        2 * (cut->position - first->position);
-    int rc = key_table_open(&compaction->keys, cut->offset - first->offset,
-                            run->memory_bytes != 0 ? run->memory_bytes : MEMORY_BYTES);
+    bool checks_expiry =
+        compaction->keeps_tombstones &&
+        (compaction->excess_bytes > 0 || compaction->settings.settings.retention_ns != 0);
+    uint64_t table_bytes =
+        (run->memory_bytes != 0 ? run->memory_bytes : MEMORY_BYTES) / (checks_expiry ? 2 : 1);
+    int rc = key_table_open(&compaction->keys, cut->offset - first->offset, table_bytes);
     if (rc == LEAT_OK)
         rc = merge_survey(compaction);
+    if (rc == LEAT_OK && checks_expiry)
+        rc = merge_find_expiring(compaction, table_bytes);
     if (rc == LEAT_OK)
         rc = merge_write(compaction);
     if (rc == LEAT_OK && compaction->cut > 0)
@@ -508,6 +514,7 @@ int leat_topic_compact(struct leat_topic *topic, uint32_t partition, struct leat
         rc = compact(&compaction);
     topic->spared_bytes[partition] = compaction.spared_bytes;
     key_table_close(&compaction.keys);
+    key_table_close(&compaction.expiring.keys);
     free(compaction.newest);
     image_writer_close(&compaction.writer);
     while (leat_in_flight(topic->client) > 0) /* each ends by its own deadline */

@@ -42,6 +42,8 @@ bool key_table_put(struct key_table *table, const void *key, size_t length, uint
 /* Ends the puts. Sets a bit for each key's newest record; bit 0 stands for the offset `first`. */
 void key_table_finish(struct key_table *table, uint64_t first, uint64_t *bits);
 bool key_table_has(const struct key_table *table, const void *key, size_t length);
+/* The key's `end_offset`, which the caller may change to any value but 0. NULL: it was not put. */
+uint64_t *key_table_find(struct key_table *table, const void *key, size_t length);
 
 /* ---- image_write.c ---- */
 
@@ -81,7 +83,7 @@ struct compaction {
     uint64_t patience_ns;
     struct leat_topic_info settings;
     bool keeps_tombstones;  /* CP6 */
-    uint64_t spared_bytes;  /* of the tombstones that only CP6 has kept beyond retention_bytes */
+    uint64_t spared_bytes;  /* that only CP6 and CP7 have kept beyond retention_bytes */
     struct image_view view; /* without a manifest if its image is of no use */
     uint64_t first;         /* the first record that the previous image does not stand for */
     uint64_t cut;
@@ -91,7 +93,11 @@ struct compaction {
         new_frame_bytes; /* of the new records, and of the payloads that hold them */
     bool is_held;        /* the record at the cut has no verdict yet */
     struct key_table keys;
-    uint64_t *newest; /* a bit for each new record: it is its key's newest */
+    uint64_t *newest;          /* a bit for each new record: it is its key's newest */
+    struct {                   /* CP7: the values that a retention may drop from a grown topic */
+        struct key_table keys; /* with times as offsets */
+        uint64_t bytes, last_ns;
+    } expiring;
     struct image_writer writer;
     uint64_t began_ns, told_ns, looked_bytes; /* for the pace and the progress */
     uint64_t rested_ns;
@@ -106,6 +112,8 @@ static inline uint64_t compaction_tombstone_ns(const struct compaction *compacti
 /* Fills the table from `first` on, and lowers the cut to where it is full or a verdict is missing.
  */
 int merge_survey(struct compaction *compaction);
+/* CP7: after merge_survey, fills `expiring` with as many keys as fit `bytes_max`. */
+int merge_find_expiring(struct compaction *compaction, uint64_t bytes_max);
 /* Adds the next image's entries to the writer. */
 int merge_write(struct compaction *compaction);
 

@@ -104,3 +104,11 @@ bool key_table_has(const struct key_table *table, const void *key, size_t length
     const struct key_slot hashed = key_hash(table, key, length);
     return slot_of(table, &hashed)->end_offset != 0;
 }
+
+uint64_t *key_table_find(struct key_table *table, const void *key, size_t length)
+{
+    const struct key_slot hashed = key_hash(table, key, length);
+    waiting_store(table, 0);
+    struct key_slot *slot = slot_of(table, &hashed);
+    return slot->end_offset != 0 ? &slot->end_offset : NULL;
+}

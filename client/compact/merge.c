@@ -2,6 +2,7 @@
  *
  * The two passes of a compaction (compact_private.h). The first finds each new key's newest record.
  * The second keeps the previous image's entries whose keys are not new, and then those records.
+ * Between them, a grown topic with a retention checks which values may expire (CP7).
  */
 #include <stdlib.h>
 #include <time.h>
@@ -17,6 +18,7 @@
 #define TELL_NS      (100 * CLIENT_MS)
 #define REST_SHARE   9u /* times as long as it has worked */
 #define REST_NS_MAX  (200 * CLIENT_MS)
+#define HIDES_OLDER  1u /* in the place of an expiring value's time */
 
 /* Leaves most of the disk and the processor to appends, unless the partition outgrows the run. The
  * time of its work includes that of the nodes, so it first waits for its own appends. */
@@ -196,7 +198,7 @@ static bool excess_takes(struct compaction *compaction, const struct image_entry
     return takes;
 }
 
-/* CP6: the tombstone stays, but counts as given up, so that no newer record goes in its place. */
+/* CP6, CP7: the entry stays, but counts as given up, so that no newer record goes in its place. */
 static int excess_spare(struct compaction *compaction, const struct image_entry *entry)
 {
     struct image_writer *writer = &compaction->writer;
@@ -207,6 +209,14 @@ static int excess_spare(struct compaction *compaction, const struct image_entry 
     compaction->excess_bytes -= bytes;
     compaction->spared_bytes += bytes;
     return rc;
+}
+
+static bool may_expire(struct compaction *compaction, const struct image_entry *entry,
+                       const uint8_t *key, size_t key_bytes)
+{
+    LEAT_ASSERT(compaction->expiring.keys.slots);
+    const uint64_t *end_ns = key_table_find(&compaction->expiring.keys, key, key_bytes);
+    return end_ns && *end_ns == entry->time_ns + 1;
 }
 
 static int keep_newest(struct compaction *compaction, struct image_entry *entry)
@@ -226,8 +236,15 @@ static int keep_newest(struct compaction *compaction, struct image_entry *entry)
     bool is_newest = !has_key || !is_overwritten(compaction, entry->offset, key, prefix.key_bytes);
     bool must_stay =
         compaction->keeps_tombstones && is_newest && (entry->flags & IMAGE_ENTRY_TOMBSTONE);
+    uint64_t excess_bytes = compaction->excess_bytes;
     is_due |= !must_stay && excess_takes(compaction, entry);
     LEAT_ASSERT(!(must_stay && is_due)); /* CP6 */
+    if (is_due && is_newest && has_key && compaction->keeps_tombstones &&
+        !may_expire(compaction, entry, key, prefix.key_bytes)) { /* CP7 */
+        compaction->excess_bytes = excess_bytes;
+        must_stay = true;
+        is_due = false;
+    }
     if (is_due && is_newest && (entry->flags & IMAGE_ENTRY_TOMBSTONE) &&
         entry->offset >= manifest->purged_end) { /* CR2 */
         manifest->purged_end = entry->offset + 1;
@@ -245,8 +262,10 @@ static int keep_newest(struct compaction *compaction, struct image_entry *entry)
                      : image_writer_add(&compaction->writer, entry);
 }
 
-static int previous_merge(struct compaction *compaction)
+static int previous_visit(struct compaction *compaction, entry_visit *visit)
 {
+    if (compaction->view.manifest_offset == IMAGE_NO_MANIFEST)
+        return LEAT_OK;
     struct image_cursor *cursor = NULL;
     struct image_entry entry;
     uint64_t deadline_ns = client_deadline(client_now_ns(), compaction->patience_ns);
@@ -259,7 +278,7 @@ static int previous_merge(struct compaction *compaction)
         while (rc < 0 && topic_retries(compaction->client, rc, deadline_ns))
             rc = image_cursor_next(cursor, &entry);
         if (rc == LEAT_OK)
-            rc = keep_newest(compaction, &entry);
+            rc = visit(compaction, &entry);
         if (rc == LEAT_OK)
             rc = count_read(compaction, entry.length);
     }
@@ -283,11 +302,99 @@ static uint32_t expansion_percent(const struct compaction *compaction, uint64_t 
 int merge_write(struct compaction *compaction)
 {
     LEAT_ASSERT(compaction->newest && compaction->keys.put_count == compaction->keys.stored_count);
-    int rc = compaction->view.manifest_offset == IMAGE_NO_MANIFEST ? LEAT_OK
-                                                                   : previous_merge(compaction);
+    int rc = previous_visit(compaction, keep_newest);
     uint64_t old_bytes = compaction->run->kept_bytes;
     if (rc == LEAT_OK)
         rc = records_visit(compaction, keep_newest);
     compaction->writer.manifest.expansion_percent = expansion_percent(compaction, old_bytes);
+    return rc;
+}
+
+/* ---- values that expire in a grown topic (CP7) ---- */
+
+#define EXPIRING_END (IMAGE_END + 1) /* ends a visit, and leaves the cut as it is */
+
+/* Entries come oldest first. It counts fewer bytes than keep_newest(), so it misses none. */
+static int note_expiring(struct compaction *compaction, struct image_entry *entry)
+{
+    struct leat_keyed_prefix prefix;
+    const uint8_t *key;
+    compaction->expiring.bytes += entry->length;
+    if (!key_of(entry, &prefix, &key) || (prefix.flags & LEAT_KEYED_NULL))
+        return LEAT_OK;
+    if (compaction->expiring.bytes > compaction->excess_bytes &&
+        drop_time(compaction, entry) > compaction->writer.manifest.made_ns)
+        return EXPIRING_END;
+    if (is_overwritten(compaction, entry->offset, key, prefix.key_bytes))
+        return LEAT_OK;
+    if (!key_table_put(&compaction->expiring.keys, key, prefix.key_bytes, entry->time_ns))
+        return EXPIRING_END;
+    compaction->expiring.last_ns = entry->time_ns;
+    return LEAT_OK;
+}
+
+static int note_older(struct compaction *compaction, const struct leat_reader *reader,
+                      const struct leat_record *record)
+{
+    const void *key = NULL;
+    size_t key_bytes = 0;
+    if (record->time_ns >= compaction->expiring.last_ns)
+        return EXPIRING_END;
+    if (leat_reader_key(reader, &key, &key_bytes) == 1 &&
+        !(reader->prefix.flags & LEAT_KEYED_NULL)) {
+        uint64_t *end_ns = key_table_find(&compaction->expiring.keys, key, key_bytes);
+        if (end_ns && record->time_ns + 1 < *end_ns)
+            *end_ns = HIDES_OLDER;
+    }
+    return count_read(compaction, key_bytes + record->length);
+}
+
+/* Reads as a new reader does, which also gets dropped records until their segment is trimmed. */
+static int older_find(struct compaction *compaction, struct leat_topic *topic, uint32_t partition)
+{
+    struct leat_topic_reader *reader = NULL;
+    struct leat_record record;
+    uint64_t end = 0, deadline_ns = client_deadline(client_now_ns(), compaction->patience_ns);
+    int rc = topic_log_end(compaction->client, topic->logs[partition], deadline_ns, NULL, &end);
+    if (rc == LEAT_OK)
+        rc = leat_partition_reader_open(topic, partition, 0, LEAT_PARTITION_UNCOMMITTED, &reader);
+    for (deadline_ns = 0; rc == LEAT_OK;) {
+        const struct leat_reader *lane = leat_topic_reader_of(reader, partition);
+        rc = leat_topic_reader_next(reader, &record, NULL);
+        if (rc == LEAT_OK) {
+            deadline_ns = 0;
+            rc = note_older(compaction, lane, &record);
+            continue;
+        }
+        if (deadline_ns == 0)
+            deadline_ns = client_deadline(client_now_ns(), compaction->patience_ns);
+        if (rc == LEAT_EAGAIN && leat_reader_offset(lane) >= end)
+            rc = EXPIRING_END;
+        else if (rc == LEAT_ETRIMMED || rc == LEAT_EMALFORMED || /* no reader gets those records */
+                 topic_retries(compaction->client, rc, deadline_ns))
+            rc = LEAT_OK;
+    }
+    leat_topic_reader_close(reader);
+    return rc == EXPIRING_END ? LEAT_OK : rc;
+}
+
+int merge_find_expiring(struct compaction *compaction, uint64_t bytes_max)
+{
+    struct leat_topic *topic = NULL; /* the caller's handle may lack added partitions */
+    uint64_t keys = compaction->view.manifest.record_count + compaction->cut - compaction->first;
+    uint64_t read_bytes = compaction->run->read_bytes;
+    LEAT_ASSERT(compaction->newest && compaction->keeps_tombstones);
+    int rc = key_table_open(&compaction->expiring.keys, keys, bytes_max);
+    if (rc == LEAT_OK)
+        rc = previous_visit(compaction, note_expiring);
+    if (rc == LEAT_OK)
+        rc = records_visit(compaction, note_expiring);
+    rc = rc == EXPIRING_END ? LEAT_OK : rc;
+    if (rc == LEAT_OK && compaction->expiring.last_ns != 0)
+        rc = leat_topic_open(compaction->client, compaction->settings.name, &topic);
+    for (uint32_t i = 0; rc == LEAT_OK && topic && i < topic->count; i++)
+        rc = topic->logs[i] != compaction->log ? older_find(compaction, topic, i) : LEAT_OK;
+    leat_topic_close(topic);
+    compaction->run->total_bytes += compaction->run->read_bytes - read_bytes;
     return rc;
 }

@@ -44,7 +44,8 @@ the option's name. An address may be :_PORT_ for every IPv4 address.
 	The time between two looks at the topics. The default is 5000.
 
 *--memory-mib* _N_
-	The memory for one compaction's new keys, 32 bytes each. More keys take further runs. The
+	The memory for one compaction's new keys, 32 bytes each, or 64 in a grown topic with a
+	retention. More keys take further runs. The
 	default is 384.
 
 *--rate-mib* _N_

@@ -236,6 +236,33 @@ def grown_topic(cluster: Cluster) -> None:
     check(table.compact(node)["kept_records"] == len(keys) + 20, "live keys gave way to tombstones")
 
 
+def grown_topic_expires(cluster: Cluster) -> None:
+    """CP7. The keys move from a quiet partition to a busy one."""
+    node = cluster.start()
+
+    def put(log: str, *lines: str) -> None:
+        run(node, "append", "--log", log, *KEYED, data="".join(f"{line}\n" for line in lines).encode())
+
+    def left_after_filling(table: Table, partition: int) -> list[str]:
+        log = f"{table.name}.{partition}"
+        put(log, *(f"{log}-{number}:{0:026000}" for number in range(120)))
+        for _ in range(3):
+            table.compact(node)
+        until(lambda: is_trimmed(node, log), "the trim")
+        return sorted(line for line in run(node, "tail", "--topic", table.name, *KEYED).stdout.decode().split()
+                      if len(line) < 100)
+    for name, limit in ("bytes", "2MiB"), ("age", "1ms"):
+        table = Table(node, f"--retention-{name}", limit, name=name)
+        put(f"{name}.0", "changed:old", "deleted:old")
+        run(node, "topic", "grow", name, "--partitions", 2)
+        put(f"{name}.1", "changed:new", "deleted:-", "deleted:new", "other:new")
+        left = left_after_filling(table, 1)
+        check(left == ["changed:new", "changed:old", "deleted:new", "deleted:old"], f"{name}: {left}")
+        left_after_filling(table, 0)
+        left = left_after_filling(table, 1)
+        check(not left, f"{name}: {left} outlast the older values")
+
+
 def another_partitions_image(cluster):
     """CP5: records of one image log are copied into another."""
     node = cluster.start()
@@ -320,6 +347,7 @@ TESTS = [
     ("the keeper compacts, and reports a loss", the_keeper_works_by_itself, settings(1)),
     ("a size limit and a longest lag make a compaction due", limits_make_a_compaction_due, settings(1)),
     ("a grown topic keeps its tombstones under any settings", grown_topic, settings(1)),
+    ("a retention uncovers no older value in a grown topic", grown_topic_expires, settings(1)),
     ("backups hold the table", backups_hold_the_table, settings(1)),
     ("another partition's image is ignored", another_partitions_image, settings(1)),
     ("a partition that a recovery emptied goes on at the cut", a_recovery_empties_the_partition, settings()),
