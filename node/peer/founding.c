@@ -5,8 +5,20 @@
  * the level of a cluster that an older release has founded (FL1).
  * Worker's thread. Tests: tests/system/test_levels.py, tests/sim/.
  */
+#include "base/library_level.h"
 #include "peers.h"
 #include "replication/quorum.h"
+
+/* A cluster serves at level 1 while it waits for a founder, so it may have old clients (FL2). */
+static bool has_old_client(const struct peer_table *peers, uint32_t level)
+{
+    const struct node_library needed = {.level = leat_library_level_needed(level)};
+    bool has_one = node_library_is_older(peers->oldest_library, needed);
+    for (unsigned i = 0; i < peers->count; i++)
+        has_one |= peers->all[i].node_id != 0 &&
+                   node_library_is_older(peers->all[i].oldest_library, needed);
+    return has_one && needed.level != 0;
+}
 
 struct founding founding_survey(const struct peer_table *peers, uint32_t present_level)
 {
@@ -18,7 +30,7 @@ struct founding founding_survey(const struct peer_table *peers, uint32_t present
         const struct node_peer *peer = peers_other(peers, node_id);
         if (node_id == identity->node_id)
             continue;
-        if (peer && peer->probes) {
+        if (peer && peer->probes && peer->oldest_asked_ns != 0) { /* it has listed its clients */
             announced++;
             if (peer->founding_level < founding.level)
                 founding.level = peer->founding_level;
@@ -28,7 +40,8 @@ struct founding founding_survey(const struct peer_table *peers, uint32_t present
             founding.level = 0; /* it has run, perhaps with an older release */
         }
     }
-    if (founding.level <= present_level || founding.level < LEAT_FEATURE_LEVEL_MEMBERSHIP)
+    if (founding.level <= present_level || founding.level < LEAT_FEATURE_LEVEL_MEMBERSHIP ||
+        has_old_client(peers, founding.level))
         return (struct founding){0};
     founding.awaits_probes |= announced < leat_quorum_size(identity->member_count);
     return founding;

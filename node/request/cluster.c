@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "base/library_level.h"
+#include "clients.h"
 #include "requests.h"
 #include "seal.h"
 
@@ -218,6 +219,7 @@ int cluster_append(struct request_table *requests, const struct leat_cluster_pay
 bool cluster_found(struct request_table *requests)
 {
     const struct node_catalogue *tail = requests->logs->catalogue->tail;
+    requests->logs->peers->oldest_library = handover_oldest_library(requests->clients);
     struct founding founding = founding_survey(requests->logs->peers, tail->feature_level);
     if (founding.level == 0 || founding.awaits_probes)
         return founding.level == 0;

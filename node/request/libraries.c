@@ -45,10 +45,10 @@ int libraries_check(struct request_table *requests, uint32_t present_level, uint
         return LEAT_EAGAIN;
     struct node_library oldest = handover_oldest_library(requests->clients);
     uint32_t node_id = requests->env->config->node_id;
+    /* A silent node counts with its last reply, because its clients wait for its return. */
     for (unsigned i = 0; i < peers->count; i++) {
         const struct node_peer *peer = &peers->all[i];
-        if (peer->node_id == 0 || !peers_is_live(peers, peer) ||
-            !node_library_is_older(peer->oldest_library, oldest))
+        if (peer->node_id == 0 || !node_library_is_older(peer->oldest_library, oldest))
             continue;
         oldest = peer->oldest_library;
         node_id = peer->node_id;

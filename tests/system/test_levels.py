@@ -59,6 +59,16 @@ def a_majority_founds(cluster):
     run(three, "append", "--key", "k", data=b"v\n")
 
 
+def an_old_client_delays_the_founding(cluster):
+    one, two, _ = cluster.nodes
+    found(one)
+    with attach_as(one, "0.3"):
+        found(two)
+        run(two, "log", "create", "first")
+        check(level(two) == 1, "the level beside an old client")
+    until(lambda: level(two) == newest(two), "the newest level")
+
+
 def the_lowest_wish_counts(cluster):
     one, two, three = cluster.nodes
     found(one, "--feature-level", "5")
@@ -91,6 +101,11 @@ def old_clients_prevent_an_upgrade(cluster):
     check(level(one) == 1, "a refusal changes nothing")
     with attach_as(three, "0.3"):
         run(two, "node", "upgrade", "--level", 5)
+        until(lambda: "old_client" in view(one)["nodes"][2], "node 3 to report its client")
+        three.pause()
+        refused(two, "node", "upgrade", saying=["on node 3"])
+        three.go_on()
+        until(lambda: view(one)["nodes"][2]["up"], "node 3 to return")
     detached(three)
     with attach_as(three, "0.4"):
         check(ask(two, "node", "upgrade")["feature_level"] == newest(two), "the library of 0.4 reads every level")
@@ -112,6 +127,7 @@ def only_upgrades_are_audited(cluster):
 if __name__ == "__main__":
     sys.exit(run_tests([
         ("a majority founds a cluster at the newest level", a_majority_founds, settings()),
+        ("an old client delays the founding", an_old_client_delays_the_founding, settings()),
         ("the lowest level of the founders counts", the_lowest_wish_counts, settings()),
         ("old clients prevent an upgrade", old_clients_prevent_an_upgrade, settings(workers=2)),
         ("only real upgrades are audited", only_upgrades_are_audited, settings(1))]))
