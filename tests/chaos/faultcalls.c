@@ -173,7 +173,7 @@ static int flags_harm(int flags)
 /* Waits a while for another thread's write to return first. */
 static void write_swap(void)
 {
-    static _Atomic uint64_t returned;
+    static atomic_ulong returned;
     uint64_t before = returned;
     if (calls_chance(&page->swap_share)) {
         for (unsigned i = 0; i < 20 && returned == before; i++)

@@ -22,6 +22,7 @@ static const struct sim_bounds table[] = {
     {"reshapes", 0, RESHAPE_ALL, SIM_ANY},
     {"voters_least", 1, 5, SIM_ODD},
     {"nodes_most", 1, LEAT_NODES_MAX - 1, SIM_ANY},
+    {"new_founders", 0, LEAT_MEMBERS_MAX, SIM_ANY},
     {"joiners", 0, LEAT_NODES_MAX - 1, SIM_ANY},
     {"idle_logs", 0, 1000, SIM_ANY},
     {"disaster", 0, 1, SIM_ANY},

@@ -265,10 +265,12 @@ class Tasks(unittest.IsolatedAsyncioTestCase):
         transaction.append(self.log, value)
         return asyncio.create_task(transaction.commit())
 
+    def append(self, value: bytes) -> "asyncio.Task[Any]":
+        return asyncio.create_task(self.log.append(value))
+
     async def test_commits_and_appends_keep_the_order_of_their_calls(self) -> None:
         end, values = await self.log.end(), [b"%d" % i for i in range(90)]
-        tasks = [self.commit(value) if i % 5 < 2 else asyncio.create_task(self.log.append(value))
-                 for i, value in enumerate(values)]
+        tasks = [self.commit(value) if i % 5 < 2 else self.append(value) for i, value in enumerate(values)]
         await asyncio.sleep(0)
         tasks.pop(80).cancel()
         await asyncio.gather(*tasks)
