@@ -147,7 +147,7 @@ def upgrades(release, secure, cluster):
         load.add(node, "new", LEDGER, PROGRAMS)
         mix_leaders(load, node, other)
     if members.view(two)["feature_level"] < 6:  # the release's clients only append, which the nodes cannot know
-        members.refused(two, "node", "upgrade", saying=["libleat 0.2" if release == WITH_MIRRORS else "libleat 0.3"])
+        members.refused(two, "node", "upgrade", saying=["uses libleat 0.3 or older"])
     leat(two, "node", "upgrade", *["--force"] * (release != RELEASES[-1]))
     load.advances_at(two)
     load.stop()

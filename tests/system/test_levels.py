@@ -12,7 +12,7 @@ from cluster import LEAT, check, must_run, run_tests
 from members import ask, healthy, lead, refused, run, settings, until, view
 
 ATTACH, LOG, READY = 1, 2, 8
-OPENS_A_LOG_WITH = {"0.2 or older": (0, 0), "0.3": (1, 0), "0.4": (1, 2)}
+OPENS_A_LOG_WITH = {"0.2": (0, 0), "0.3": (1, 0), "0.4": (1, 2)}
 
 
 def found(node, *words):
@@ -91,12 +91,12 @@ def old_clients_prevent_an_upgrade(cluster):
     one, two, three = cluster.nodes
     healthy(one)
     lead(one, 0)
-    for node, release in (one, "0.2 or older"), (three, "0.3"):
+    for node, release in (one, "0.2"), (three, "0.3"):
         with attach_as(node, release):
-            saying = [f"process {os.getpid()} on node {node.id} uses libleat {release}", "--force"]
+            saying = [f"process {os.getpid()} on node {node.id} uses libleat 0.3 or older", "--force"]
             refused(two, "node", "upgrade", saying=saying)
             refused(two, "service", "create", "s", saying=saying)
-            check(f"uses libleat {release}" in run(one, "node", "ls").stdout.decode(), "the list names it")
+            check("uses libleat 0.3 or older" in run(one, "node", "ls").stdout.decode(), "the list names it")
         detached(node)
     check(level(one) == 1, "a refusal changes nothing")
     with attach_as(three, "0.3"):

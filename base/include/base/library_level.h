@@ -11,8 +11,8 @@
 /* As the `count` of LEAT_CLUSTER_UPGRADE: old clients do not prevent it. */
 #define LEAT_UPGRADE_FORCED 1u
 
-/* A library states its level as the position of its ATTACH. Those before 0.5 leave that 0, and
- * differ in how they open a log. 0: this request does not tell. */
+/* A library states its level as the position of its ATTACH. Those before 0.5 leave that 0. That of
+ * 0.4 differs from all older ones in how it opens a log. 0: this request does not tell. */
 static inline uint32_t leat_library_level(const struct leat_control_request *request)
 {
     if (request->kind == LEAT_CONTROL_ATTACH)
@@ -20,10 +20,8 @@ static inline uint32_t leat_library_level(const struct leat_control_request *req
                                                           : LEAT_FEATURE_LEVEL_MAX;
     if (request->kind != LEAT_CONTROL_LOG)
         return 0;
-    if (request->ring_bytes == LEAT_CONTROL_READS_FOLDED)
-        return LEAT_FEATURE_LEVEL_PACKED;
-    return request->position == LEAT_CONTROL_READS_ACTIVE ? LEAT_FEATURE_LEVEL_TOPICS
-                                                          : LEAT_FEATURE_LEVEL_TRANSACTIONS;
+    return request->ring_bytes == LEAT_CONTROL_READS_FOLDED ? LEAT_FEATURE_LEVEL_PACKED
+                                                            : LEAT_FEATURE_LEVEL_TOPICS;
 }
 
 /* What a running reader needs in a cluster at `level`. Level 6 changes the frames of ordinary
@@ -35,9 +33,7 @@ static inline uint32_t leat_library_level_needed(uint32_t level)
 
 static inline const char *leat_library_release(uint32_t level)
 {
-    if (level < LEAT_FEATURE_LEVEL_TOPICS)
-        return "0.2 or older";
-    return level < LEAT_FEATURE_LEVEL_PACKED ? "0.3" : "0.4";
+    return level < LEAT_FEATURE_LEVEL_PACKED ? "0.3 or older" : "0.4";
 }
 
 #endif
