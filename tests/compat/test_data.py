@@ -153,6 +153,12 @@ def further_grants_open(cluster: Cluster) -> None:
         check(members.ask(node, "log", "info", log)["allowed"] == grants, f"the grants of {log}")
 
 
+def founding_record_opens(cluster: Cluster) -> None:
+    unpack_nodes(cluster, "founding")
+    node, = start(cluster)
+    members.until(lambda: members.view(node)["feature_level"] == 5, "the level that it was formatted for")
+
+
 def check_format11(node, manifest, owner_epoch=0):
     owners.same(owners.values(node), "abc")
     owners.put(node, owners.record(owners.COMMIT), epoch=owner_epoch)
@@ -304,6 +310,7 @@ sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
     ("backup format 4 restores", backup4_restores, members.settings(1)),
     ("backup format 5 restores", backup5_restores, members.settings(1)),
     ("an image with a purged tombstone restores", purged_restores, members.settings(1)),
+    ("a founding record opens", founding_record_opens, members.settings(0)),
     ("arena version 4 opens", arena4_opens, members.settings(0)),
     ("storage format 11 opens", format11_opens, members.settings(0)),
     ("storage format 11's tiered log opens", format11_tier_opens, members.settings(0)),
