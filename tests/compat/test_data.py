@@ -156,6 +156,7 @@ def further_grants_open(cluster: Cluster) -> None:
 def founding_record_opens(cluster: Cluster) -> None:
     unpack_nodes(cluster, "founding")
     node, = start(cluster)
+    node.answer()
     members.until(lambda: members.view(node)["feature_level"] == 5, "the level that it was formatted for")
 
 
