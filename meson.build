@@ -58,7 +58,8 @@ inc_leat = include_directories('include')
 
 subdir('base')
 fs = import('fs')
-foreach folder : ['crypto', 'dataplane', 'replication', 'storage', 'client', 'node', 'apps', 'tools', 'bench', 'docs']
+foreach folder : ['crypto', 'dataplane', 'replication', 'storage', 'client', 'node', 'service', 'apps', 'tools',
+    'bench', 'docs']
   if fs.is_file(folder / 'meson.build')
     subdir(folder)
   endif

@@ -56,7 +56,7 @@ if [ -z "${LEAT_BUILD:-}" ]; then
 fi
 quietly javac --release 17 -d "$work/classes" "$root"/bindings/java/src/main/java/{leat,java/lang/foreign}/*.java \
   "$root"/bindings/java/examples/{Exchange,Trader}.java
-java=(env "LD_LIBRARY_PATH=$build/client:$build/apps" java --enable-native-access=ALL-UNNAMED -cp "$work/classes")
+java=(env "LD_LIBRARY_PATH=$build/client:$build/service" java --enable-native-access=ALL-UNNAMED -cp "$work/classes")
 
 quietly "$leat" cluster up --dir "$cluster" --net udp --kafka --kafka-port 0
 LEAT_SOCKET=$(node 1 socket)

@@ -46,6 +46,7 @@ TESTS_BY_PREFIX = {
     "apps/kafka/": ["layers", "apps kafka*", "fuzz kafka", "apps in a local cluster"],
     "apps/kv/": ["layers", "apps kv*", "fuzz resp", "fuzz lua", "compat gateways"],
     "apps/keeper/": ["layers", "system compaction"],
+    "service/": ["layers", "apps *", "service *", "compat gateways"],
     "apps/": ["layers", "apps *", "compat gateways"],
     "tools/cli/backup/": ["layers", "system backup*", "compat data"],
     "tools/cli/doctor/": ["layers", "system setup", "system encryption", "compat interfaces"],
@@ -66,18 +67,19 @@ TESTS_BY_PREFIX = {
 }
 
 BASE = ("meson", "base/", "include/", "tests/unit_test.h", "tests/meson.build", "tools/meson.build", "tools/deps.sh")
+APPS = "apps/", "service/"
 ENGINE = (*BASE, "client/", "crypto/", "dataplane/", "node/", "replication/", "storage/")
 EVERY_STAGE = ("meson", "tests/meson.build", "tests/expected-", "tools/deps.sh", "tools/gates.py", "tools/test")
 STAGE_INPUTS = {
-    "sanitized": (*ENGINE, "apps/", "bench/", "examples/", "tests/", "tools/cli/", "tools/daemon/"),
+    "sanitized": (*ENGINE, *APPS, "bench/", "examples/", "tests/", "tools/cli/", "tools/daemon/"),
     "sim": (*ENGINE, "tests/sim/", "tests/limits/"),
     "planted": (*ENGINE, "tests/sim/", "tests/limits/", "tests/replication/", "tests/traces/", "tests/node/",
                 "tests/storage/", "tests/client/", "tests/dataplane/", "tests/unit/"),
     "chaos": (*ENGINE, "tools/cli/", "tools/daemon/", "tests/chaos/", "tests/system/"),
-    "fuzz": (*ENGINE, "apps/", "tests/fuzz/", "tests/limits/", "tests/client/", "tests/node/", "tests/storage/"),
+    "fuzz": (*ENGINE, *APPS, "tests/fuzz/", "tests/limits/", "tests/client/", "tests/node/", "tests/storage/"),
 }
 NODES = (*ENGINE, "apps/keeper/", "tools/cli/", "tools/daemon/", "tools/launch/", "tests/system/")
-GATEWAYS = (*NODES, "apps/gateway/", "apps/service/", "apps/meson.build", "examples/", "tests/apps/*.*")
+GATEWAYS = (*NODES, "apps/gateway/", "service/", "apps/meson.build", "examples/", "tests/apps/*.*")
 SQL = (*GATEWAYS, "apps/sql/", "tests/apps/sql/")
 KV = (*GATEWAYS, "apps/kv/", "tests/apps/kv_clients/")
 # What a test depends on, by the first pattern that matches its name. Any other test depends on every file.
@@ -86,7 +88,7 @@ TEST_INPUTS = {
     "* on Kafka": ("tests/apps/kafka/",),
     "pci-guest*": ("dataplane/", "tools/daemon/", "tools/cli/doctor/", "tests/pci/", "tests/dataplane/",
                    "docs/leat.rack.yaml"),
-    "deploy, from *": (*NODES, "apps/", "deploy/", "debian/", "docs/deployment.md", "tests/deploy/",
+    "deploy, from *": (*NODES, *APPS, "deploy/", "debian/", "docs/deployment.md", "tests/deploy/",
                        "tools/package.sh"),
     "deploy*": ("deploy/", "debian/", "docs/deployment.md", "tests/deploy/", "tools/package.sh", "tools/daemon/"),
     "bench budget": (*ENGINE, "bench/", "tests/bench/"),
@@ -98,17 +100,17 @@ TEST_INPUTS = {
     **{f"apps kv_{name}": ("apps/kv/", "apps/gateway/", "tests/apps/kv_clients/") for name in ("libraries", "oracle")},
     **{f"apps kafka {name}": ("apps/kafka/", "apps/gateway/", "tests/apps/kafka/") for name in ("clients", "suites")},
     "bindings *": (*NODES, "bindings/", "tests/bindings/", *(f"docs/{name}.md" for name in BINDINGS)),
-    "apps planted bugs": (*NODES, "apps/", "tests/apps/", "tests/sim/"),
-    "apps * released": (*NODES, "apps/", "examples/", "tests/apps/test_released.py"),
+    "apps planted bugs": (*NODES, *APPS, "tests/apps/", "tests/sim/"),
+    "apps * released": (*NODES, *APPS, "examples/", "tests/apps/test_released.py"),
     "apps sql*": SQL,
     "apps kv*": KV,
     "apps kafka*": (*GATEWAYS, "apps/kafka/", "tests/apps/kafka/", "docs/kafka-migration.md", "apps/keeper/"),
     "system demo*": (*NODES, "tools/demo.sh"),
     "system *": (*NODES, "bench/logbench/", "bench/cpu.", "bench/meson.build", "deploy/", "examples/", "tests/chaos/"),
-    "sanitized *": (*NODES, "apps/", "examples/", "tests/apps/"),
-    "operations*": (*NODES, "apps/", "tests/apps/", "tests/chaos/", "tests/operations/"),
+    "sanitized *": (*NODES, *APPS, "examples/", "tests/apps/"),
+    "operations*": (*NODES, *APPS, "tests/apps/", "tests/chaos/", "tests/operations/"),
     "chaos harness": (*NODES, "tests/chaos/"),
-    "compat *": (*NODES, "apps/", "tests/compat/"),
+    "compat *": (*NODES, *APPS, "tests/compat/"),
     "sim *": STAGE_INPUTS["sim"],
     "fuzz *": (*STAGE_INPUTS["fuzz"], "docs/leat.example.yaml"),
     "unit_*": (*ENGINE, "tests/unit/"),

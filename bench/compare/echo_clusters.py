@@ -74,7 +74,7 @@ class LeatEcho(Echo, LeatOnRam):
     durability = "a majority has flushed the command, and has the reply in memory"
 
     def java(self, *words: str) -> list[str]:
-        return ["env", f"LD_LIBRARY_PATH={self.build}/client:{self.build}/apps",
+        return ["env", f"LD_LIBRARY_PATH={self.build}/client:{self.build}/service",
                 *super().java("--enable-native-access=ALL-UNNAMED", *words)]
 
     def service(self, verb: str, *words: object) -> str:

@@ -18,7 +18,7 @@ struct reserved_header {
     char name[4];
 };
 
-/* struct tagged of apps/service/machine/record.h */
+/* struct tagged of service/machine/record.h */
 struct tagged {
     struct leat_keyed_prefix prefix;
     struct reserved_header header;

@@ -29,19 +29,24 @@ BRIEF = {"JDK_JAVA_OPTIONS": "-XX:TieredStopAtLevel=1", "MALLOC_ARENA_MAX": "1"}
 TOOLS = {"python": ("cc", "flake8", sys.executable), "go": ("gcc", "go"), "java": ("javac",), "rust": ("cc",)}
 
 
+def service_folder(root):
+    """Of a checkout or a build. Up to 0.4, libleat-service was a part of apps/."""
+    return root / ("service" if (root / "service").exists() else "apps/service" if root == SOURCE else "apps")
+
+
 @functools.cache
 def library_environment():
     """As if the build's libleat were installed in a prefix of its own."""
     libraries, include = Path(BUILD).resolve() / "client", SOURCE / "include"
     text = (f"includedir={include}\nlibdir={libraries}\nName: leat\nDescription: libleat\nVersion: 0.4.0\n"
             "Cflags: -I${includedir}\nLibs: -L${libdir} -lleat\n")
-    apps, headers = libraries.parent / "apps", SOURCE / "apps/service/include"
+    service, headers = service_folder(libraries.parent), service_folder(SOURCE) / "include"
     files = {"leat.pc": text, "leat-service.pc": (
-        f"includedir={headers}\nlibdir={apps}\nName: leat-service\nDescription: libleat-service\nVersion: 0.4.0\n"
+        f"includedir={headers}\nlibdir={service}\nName: leat-service\nDescription: libleat-service\nVersion: 0.4.0\n"
         "Requires: leat\nCflags: -I${includedir}\nLibs: -L${libdir} -lleat-service\n")}
     folder = cached("pkgconfig", list(files.values()),
                     lambda out: [(out / name).write_text(files[name], encoding="utf-8") for name in files])
-    return {**os.environ, "PKG_CONFIG_PATH": str(folder), "LD_LIBRARY_PATH": f"{libraries}:{apps}",
+    return {**os.environ, "PKG_CONFIG_PATH": str(folder), "LD_LIBRARY_PATH": f"{libraries}:{service}",
             "LEAT_INCLUDE": str(include), "LEAT_SERVICE_INCLUDE": str(headers)}
 
 
@@ -84,7 +89,7 @@ def built(language):
     inputs = [SOURCE / "bindings" / name, SOURCE / "bindings/common.sh",
               installed(*TOOLS[name], path=toolchain(language).get("PATH"))]
     inputs += [SOURCE / "client/libleat.map"] * (name != "java")
-    inputs += [SOURCE / "include", SOURCE / "apps/service/include"] * (name in ("go", "python"))
+    inputs += [SOURCE / "include", service_folder(SOURCE) / "include"] * (name in ("go", "python"))
     if name == "rust":  # rustup replaces the compiler behind this program
         inputs.append(run("rustc", "--version", **toolchain(language)))
     return cached(f"binding-{language}", inputs, lambda out: dev(language, "build", out=out))

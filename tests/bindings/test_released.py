@@ -25,7 +25,8 @@ def unpack(folder, *paths):
 
 def source_of(language, is_upgraded):
     """A partial checkout with the release's programs and scenarios."""
-    library = [f"bindings/{language}", "bindings/common.sh", "include", "apps/service/include", "client/libleat.map"]
+    headers = "service/include" if is_upgraded else "apps/service/include"
+    library = [f"bindings/{language}", "bindings/common.sh", "include", headers, "client/libleat.map"]
 
     def make(folder):
         if is_upgraded:

@@ -41,10 +41,10 @@ def link(objects, version_script, library):
 def build_service(root, folder, libleat, include=None):
     """libleat-service. `include` replaces its header."""
     library = Path(folder, "libleat-service.so")
-    sources = sorted(str(path.relative_to(root)) for path in root.glob("apps/service/**/*.c"))
-    headers = Path(include or "apps/service/include")
+    sources = sorted(str(path.relative_to(root)) for path in root.glob("service/**/*.c"))
+    headers = Path(include or "service/include")
     headers = headers.relative_to(root) if headers.is_relative_to(root) else headers
-    objects = compile_sources(root, sources, folder, more=[f"-I{headers}", "-Iapps/service"])
+    objects = compile_sources(root, sources, folder, more=[f"-I{headers}", "-Iservice"])
     subprocess.run(["gcc", "-shared", "-Wl,-soname,libleat-service.so.0", *objects.values(), libleat, "-lcrypto",
                     "-o", library], check=True)
     return library

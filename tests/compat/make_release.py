@@ -153,7 +153,7 @@ def record_gateways(release):
 def main():
     release, source = HERE / sys.argv[1], Path(sys.argv[2]).resolve()
     shutil.copytree(source / "include", release / "include", dirs_exist_ok=True)
-    shutil.copytree(source / "apps/service/include", release / "service", dirs_exist_ok=True)
+    shutil.copytree(source / "service/include", release / "service", dirs_exist_ok=True)
     for program in source / "examples/counter.c", *source.glob("tests/apps/service/tally*.[ch]"):
         shutil.copy(program, release)
     (release / "config").mkdir(exist_ok=True)
@@ -162,7 +162,7 @@ def main():
     with tempfile.TemporaryDirectory() as folder:
         library = abi.link(abi.compile_library(source, folder), source / "client/libleat.map", f"{folder}/libleat.so")
         abi.describe(library, source / "include", release / "libleat.abi")
-        abi.describe(abi.build_service(source, folder, library), source / "apps/service/include",
+        abi.describe(abi.build_service(source, folder, library), source / "service/include",
                      release / "libleat-service.abi")
         preload = f"{folder}/boot_id.so"
         subprocess.run(["gcc", "-shared", "-fPIC", "-D_GNU_SOURCE", HERE / "boot_id.c", "-o", preload], check=True)

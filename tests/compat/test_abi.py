@@ -15,7 +15,7 @@ from tap import run_tests
 
 ROOT = HERE.parent.parent
 MAP = ROOT / "client/libleat.map"
-SERVICE = ROOT / "apps/service/include"
+SERVICE = ROOT / "service/include"
 SERVICE_RELEASES = [release for release in RELEASES if (release / "libleat-service.abi").exists()]
 FIRST, FIRST_WITH_SERVICE = HERE / "b7d519a", HERE / "5ebc2217"
 
@@ -52,7 +52,7 @@ def service_differences(objects, release, folder, include=SERVICE):
 def service_is_kept(objects, release, folder):
     report = service_differences(objects, release, folder)
     check(not report, report)
-    other = symbols(Path(folder, "libleat-service.so")) ^ symbols(Path(BUILD, "apps/libleat-service.so"))
+    other = symbols(Path(folder, "libleat-service.so")) ^ symbols(Path(BUILD, "service/libleat-service.so"))
     check(not other, f"the library that meson built differs from the one checked in {other}")
     old = release / "service"
     released = abi.constants(old, old, folder, release / "include")
@@ -114,10 +114,10 @@ def changed_string_is_caught(folder):
 
 @cache
 def inputs():
-    return digest([*(ROOT / part for part in ("include", "base", "client", "apps/service")), *RELEASES,
+    return digest([*(ROOT / part for part in ("include", "base", "client", "service")), *RELEASES,
                    *(HERE / name for name in ("abi.py", "test_abi.py", "libleat.suppr")), installed("gcc", "abidiff"),
                    *(str(sorted(symbols(Path(BUILD, name))))
-                     for name in ("client/libleat.so", "apps/libleat-service.so"))])
+                     for name in ("client/libleat.so", "service/libleat-service.so"))])
 
 
 def once(name, test, folder):

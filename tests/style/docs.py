@@ -10,7 +10,7 @@ sys.path.insert(0, str(ROOT / "tests"))
 import tap  # noqa: E402
 
 FOLDERS = ("apps", "base", "bench", "bindings", "client", "dataplane", "docs", "examples", "include", "node",
-           "crypto", "replication", "storage", "tests", "tools")
+           "crypto", "replication", "service", "storage", "tests", "tools")
 SUFFIXES = (".c", ".h", ".py", ".sh", ".md", ".scd", ".toml", ".trace", ".yaml", ".build")
 # The releases' files, which never change.
 FROZEN = tuple(f"tests/compat/{name}/" for name in ("b7d519a", "5ebc2217", "ac792840", "2d2b54e3", "c865fc31"))

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * leat service replay: runs the user's program, and shows what libleat-service has written to the
- * report (apps/service/server/report.h).
+ * report (service/server/report.h).
  */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * leat service snapshot, discard, skip, upgrade and resume. apps/service/store/steps.c does them.
+ * leat service snapshot, discard, skip, upgrade and resume. service/store/steps.c does them.
  */
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,0 +1,33 @@
+# SPDX-License-Identifier: Apache-2.0
+# libleat-service sees only libleat's public headers.
+apps_crypto_dep = dependency('libcrypto')
+public_client_dep = declare_dependency(link_with: libleat.get_static_lib(), include_directories: inc_leat,
+  dependencies: base_dep.partial_dependency(link_args: true, links: true))
+
+inc_service = include_directories('include')
+inc_service_private = include_directories('.')
+service_sources = files('single_log/append.c', 'single_log/barrier.c', 'single_log/host.c', 'single_log/inquiry.c',
+  'single_log/limit.c', 'single_log/replay.c', 'single_log/snapshot.c', 'single_log/witness.c',
+  'caller/call.c', 'caller/inbox.c', 'caller/session.c',
+  'machine/fault.c', 'machine/image.c', 'machine/machine.c',
+  'machine/sessions.c', 'machine/timers.c',
+  'server/file.c', 'server/live.c', 'server/load.c', 'server/membership.c',
+  'server/publish.c', 'server/reads.c', 'server/rehearsal.c', 'server/replay.c',
+  'server/server.c', 'server/steward.c', 'server/take.c', 'server/tick.c',
+  'store/register.c', 'store/snapshots.c', 'store/steps.c', 'store/store.c',
+  'store/survey.c', 'store/system.c')
+service_objects = static_library('service', service_sources, pic: true, gnu_symbol_visibility: 'hidden',
+  include_directories: [inc_leat, inc_service, inc_service_private], dependencies: [apps_crypto_dep, threads_dep])
+libservice = shared_library('leat-service', objects: service_objects.extract_all_objects(recursive: false),
+  link_with: libleat.get_shared_lib(), dependencies: [apps_crypto_dep, threads_dep],
+  version: '0.1.0', soversion: '0', install: true)
+install_headers('include/leat/service.h', 'include/leat/server.h',
+  'include/leat/caller.h', subdir: 'leat')
+import('pkgconfig').generate(libservice, name: 'leat-service', filebase: 'leat-service', requires: 'leat',
+  description: 'replicated state machines on a Leat log')
+service_dep = declare_dependency(include_directories: inc_service,
+  link_with: service_objects,
+  dependencies: [public_client_dep, apps_crypto_dep, threads_dep])
+
+libjni = shared_library('leat-jni', '../bindings/java/native/jni.c', dependencies: dependency('dl'),
+  version: '0.1.0', soversion: '0', install: true)
