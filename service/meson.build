@@ -12,8 +12,8 @@ service_sources = files('single_log/append.c', 'single_log/barrier.c', 'single_l
   'machine/fault.c', 'machine/image.c', 'machine/machine.c',
   'machine/sessions.c', 'machine/timers.c',
   'server/file.c', 'server/live.c', 'server/load.c', 'server/membership.c',
-  'server/publish.c', 'server/reads.c', 'server/rehearsal.c', 'server/replay.c',
-  'server/server.c', 'server/steward.c', 'server/take.c', 'server/tick.c',
+  'server/publish.c', 'server/reads.c', 'server/harness.c', 'server/replay.c',
+  'server/server.c', 'server/agent.c', 'server/take.c', 'server/tick.c',
   'store/register.c', 'store/snapshots.c', 'store/steps.c', 'store/store.c',
   'store/survey.c', 'store/system.c')
 service_objects = static_library('service', service_sources, pic: true, gnu_symbol_visibility: 'hidden',

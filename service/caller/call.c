@@ -167,20 +167,20 @@ int leat_caller_claim(struct leat_caller *caller, size_t length, void **ret_byte
 
 /* ---- replies ---- */
 
-static struct leat_reply take_letter(struct leat_caller *caller, struct queue *queue)
+static struct leat_reply take_reply(struct leat_caller *caller, struct queue *queue)
 {
-    const struct letter *letter = queue_at(queue, queue->head_pos);
-    const uint8_t *key = (const uint8_t *)(letter + 1);
-    queue->head_pos += queue_extent(sizeof(*letter) + letter->key_length + letter->length);
-    caller->taken += letter->kind == LEAT_REPLY_CALL;
-    return (struct leat_reply){.kind = letter->kind,
-                               .error = letter->error,
-                               .number = letter->number,
-                               .offset = letter->offset,
-                               .data = key + letter->key_length,
-                               .length = letter->length,
-                               .key = letter->has_key ? key : NULL,
-                               .key_length = letter->key_length};
+    const struct queued_reply *reply = queue_at(queue, queue->head_pos);
+    const uint8_t *key = (const uint8_t *)(reply + 1);
+    queue->head_pos += queue_extent(sizeof(*reply) + reply->key_length + reply->length);
+    caller->taken += reply->kind == LEAT_REPLY_CALL;
+    return (struct leat_reply){.kind = reply->kind,
+                               .error = reply->error,
+                               .number = reply->number,
+                               .offset = reply->offset,
+                               .data = key + reply->key_length,
+                               .length = reply->length,
+                               .key = reply->has_key ? key : NULL,
+                               .key_length = reply->key_length};
 }
 
 static struct leat_reply reply_of_error(const struct leat_caller *caller, int error,
@@ -195,23 +195,23 @@ static struct leat_reply reply_of_error(const struct leat_caller *caller, int er
                                .length = strlen(why)};
 }
 
-static bool has_letters(const struct leat_caller *caller)
+static bool has_replies(const struct leat_caller *caller)
 {
     return queue_bytes(&caller->inbox) > 0 || caller->error != LEAT_OK;
 }
 
-static int poll_letters(struct leat_caller *caller, struct leat_reply *replies, unsigned max,
+static int poll_replies(struct leat_caller *caller, struct leat_reply *replies, unsigned max,
                         uint64_t timeout_ns)
 {
     int count = 0;
     if (queue_bytes(&caller->given) == 0) {
-        caller_await(caller, has_letters, timeout_ns);
+        caller_await(caller, has_replies, timeout_ns);
         const struct queue empty = caller->given;
         caller->given = caller->inbox;
         caller->inbox = empty;
     }
     while ((unsigned)count < max && queue_bytes(&caller->given) > 0)
-        replies[count++] = take_letter(caller, &caller->given);
+        replies[count++] = take_reply(caller, &caller->given);
     if (count > 0 || caller->error == LEAT_OK)
         return count;
     replies[0] =
@@ -225,7 +225,7 @@ int leat_caller_poll(struct leat_caller *caller, struct leat_reply *replies, uns
     if (!caller_lock(caller))
         return LEAT_EFORK;
     int rc = max == 0 || caller->is_sleeping ? LEAT_EINVAL
-                                             : poll_letters(caller, replies, max, timeout_ns);
+                                             : poll_replies(caller, replies, max, timeout_ns);
     pthread_mutex_unlock(&caller->lock);
     return rc;
 }
@@ -250,7 +250,7 @@ static struct leat_reply call_and_wait(struct leat_caller *caller, const void *d
         caller_await(caller, awaited_has_ended, UINT64_MAX);
     caller->awaited = 0;
     return queue_bytes(&caller->reply) > 0
-               ? take_letter(caller, &caller->reply)
+               ? take_reply(caller, &caller->reply)
                : reply_of_error(caller, LEAT_ENOSESSION, (uint64_t)number);
 }
 

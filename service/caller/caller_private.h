@@ -18,7 +18,7 @@
 #include "store/system.h"
 
 /* An entry of the inbox. Its key and its value follow. */
-struct letter {
+struct queued_reply {
     uint16_t kind, has_key;
     int32_t error;
     uint32_t key_length, length;
@@ -46,10 +46,10 @@ struct leat_caller {
     uint64_t reopen_ns, misses;
     uint64_t output_offset; /* everything below it was seen, and is not given again */
     uint64_t command_hash;  /* of the last output */
-    /* The program holds pointers into `given`, so letters are added to `inbox`. */
+    /* The program holds pointers into `given`, so replies are added to `inbox`. */
     struct queue inbox, given, reply;
-    uint64_t awaited; /* the call whose letter goes to `reply` */
-    bool is_open, is_sleeping, has_lost_letter;
+    uint64_t awaited; /* the call whose reply goes to `reply` */
+    bool is_open, is_sleeping, has_lost_reply;
     bool is_close_sent;
     int connection; /* as in LEAT_REPLY_CONNECTION */
     int error;      /* the session has ended */

@@ -15,26 +15,27 @@
 #define MISSES_MAX   20u         /* of the output log in a row; they take about 2 s */
 #define INBOX_BYTES  (16u << 20) /* above it, the output waits in its log */
 
-static void post(struct leat_caller *caller, struct letter head, struct span key, struct span value)
+static void post(struct leat_caller *caller, struct queued_reply head, struct span key,
+                 struct span value)
 {
     bool is_awaited = head.kind == LEAT_REPLY_CALL && head.number == caller->awaited;
-    struct letter *letter = queue_add(is_awaited ? &caller->reply : &caller->inbox,
-                                      sizeof(head) + key.length + value.length);
-    if (!letter) {
-        caller->has_lost_letter = true;
+    struct queued_reply *reply = queue_add(is_awaited ? &caller->reply : &caller->inbox,
+                                           sizeof(head) + key.length + value.length);
+    if (!reply) {
+        caller->has_lost_reply = true;
         return;
     }
     head.has_key = key.data != NULL;
     head.key_length = (uint32_t)key.length;
     head.length = (uint32_t)value.length;
-    *letter = head;
-    span_put(span_put((uint8_t *)(letter + 1), key), value);
+    *reply = head;
+    span_put(span_put((uint8_t *)(reply + 1), key), value);
 }
 
 static void end_call(struct leat_caller *caller, int error, uint64_t offset, struct span value)
 {
     assert(caller->ended < caller->sent);
-    const struct letter head = {
+    const struct queued_reply head = {
         .kind = LEAT_REPLY_CALL, .error = error, .number = ++caller->ended, .offset = offset};
     post(caller, head, (struct span){0}, value);
 }
@@ -81,7 +82,7 @@ static void take_output(struct leat_caller *caller, const struct output *output,
         else
             caller_end(caller, LEAT_ENOSESSION, "replies were lost");
     } else if (tag->kind == TAG_EVENT && caller->wants_events) {
-        post(caller, (struct letter){.kind = LEAT_REPLY_EVENT, .offset = offset}, output->key,
+        post(caller, (struct queued_reply){.kind = LEAT_REPLY_EVENT, .offset = offset}, output->key,
              output->value);
     } else if (tag->kind == TAG_OPENED) {
         caller->is_open = true;
@@ -118,7 +119,7 @@ static int read_output(struct leat_caller *caller)
         rc = leat_reader_open(caller->client, caller->store.logs[STORE_OUT], LEAT_FROM_OFFSET,
                               caller->output_offset, LEAT_ACK_REPLICATED, &caller->reader);
     for (unsigned i = 0; i < PUMP_RECORDS && rc == LEAT_OK; i++) {
-        if (caller->error != LEAT_OK || caller->has_lost_letter ||
+        if (caller->error != LEAT_OK || caller->has_lost_reply ||
             (queue_bytes(&caller->inbox) > INBOX_BYTES && caller->awaited == 0))
             return LEAT_EBUSY;
         rc = leat_reader_next(caller->reader, &record);
@@ -162,7 +163,7 @@ static void watch_connection(struct leat_caller *caller)
     if (leat_state(caller->client, LEAT_STATE_ATTACHED) &&
         leat_log_info(caller->client, caller->store.logs[STORE_IN], &log) == LEAT_OK)
         connection = log.leader_node != 0 ? LEAT_OK : LEAT_ENOLEADER;
-    const struct letter head = {
+    const struct queued_reply head = {
         .kind = LEAT_REPLY_CONNECTION, .error = connection, .offset = UINT64_MAX};
     if (connection != caller->connection)
         post(caller, head, (struct span){0}, (struct span){0});
@@ -193,7 +194,7 @@ bool caller_pump(struct leat_caller *caller)
         end_call(caller, LEAT_EDEADLINE, UINT64_MAX, (struct span){late, sizeof(late) - 1});
     if (caller->wants_events && caller->is_open && caller->error == LEAT_OK)
         watch_connection(caller);
-    if (caller->has_lost_letter)
+    if (caller->has_lost_reply)
         caller_end(caller, LEAT_ENOMEM, leat_error_text(LEAT_ENOMEM));
     /* This thread has consumed the sleeper's wake-up. */
     if (caller->is_sleeping &&

@@ -26,14 +26,14 @@ static int live_open(struct leat_server *server, const struct leat_server_option
     pthread_mutex_init(&live->reads.adding, NULL);
     live->spin_ns = options->spin_ns;
     live->told_role = live->base_file = -1;
-    int rc = steward_open(&live->steward, server, options);
+    int rc = agent_open(&live->agent, server, options);
     if (rc == LEAT_OK)
         rc = leat_attach(&attach, &live->client);
     if (rc != LEAT_OK)
         return rc;
     server->fault.text[0] = 0;
-    live->command_log = live->steward.store.logs[STORE_IN];
-    live->output_log = live->steward.store.logs[STORE_OUT];
+    live->command_log = live->agent.store.logs[STORE_IN];
+    live->output_log = live->agent.store.logs[STORE_OUT];
     live->descriptor = leat_nonblocking(live->client);
     return live->descriptor < 0 ? live->descriptor : LEAT_OK;
 }
@@ -48,7 +48,7 @@ static void close_commands(struct live *live)
 static void live_close(struct leat_server *server)
 {
     struct live *live = (struct live *)server;
-    steward_close(&live->steward);
+    agent_close(&live->agent);
     close_commands(live);
     publisher_reset(live);
     leat_detach(live->client);
@@ -56,11 +56,11 @@ static void live_close(struct leat_server *server)
         close(live->base_file);
 }
 
-/* ---- the steward ---- */
+/* ---- the agent ---- */
 
 static uint32_t role_now(const struct live *live)
 {
-    if (live->orders.halt.kind != FAULT_NONE)
+    if (live->instructions.halt.kind != FAULT_NONE)
         return LEAT_SERVER_HALTED;
     if (!live->is_caught_up)
         return LEAT_SERVER_LOADING;
@@ -71,49 +71,49 @@ static void describe(struct live *live)
 {
     const struct machine *machine = &live->server.first;
     const struct leat_log_info *log = &live->publisher.log;
-    struct standing *standing = &live->standing;
-    standing->role = role_now(live);
-    standing->leader_node = log->role == LEAT_ROLE_LEADER ? log->leader_node : 0;
+    struct status *status = &live->status;
+    status->role = role_now(live);
+    status->leader_node = log->role == LEAT_ROLE_LEADER ? log->leader_node : 0;
     if (!live->is_running || machine->error != LEAT_OK)
         return;
-    standing->progress = machine->progress;
-    standing->confirmed_offset = outbox_offset(machine);
-    standing->sessions = machine->sessions.count;
-    standing->timers = machine->timers.count;
+    status->progress = machine->progress;
+    status->confirmed_offset = outbox_offset(machine);
+    status->sessions = machine->sessions.count;
+    status->timers = machine->timers.count;
 }
 
 /* Returns true if it has taken the state of a new generation. */
 static bool exchange(struct live *live)
 {
-    struct steward *steward = &live->steward;
+    struct agent *agent = &live->agent;
     bool is_urgent = live->exchange_ns == 0;
     live->exchange_ns = live->now_ns + EXCHANGE_NS;
     describe(live);
-    atomic_store(&steward->has_orders, false);
-    pthread_mutex_lock(&steward->lock);
-    steward->told = live->standing;
-    live->orders = steward->given;
-    bool is_new = live->orders.generation != live->standing.generation;
-    if (is_new && live->orders.has_base) {
-        live->base_file = steward->base_file;
-        steward->base_file = -1;
-        live->server.first.amendments = steward->amendments;
+    atomic_store(&agent->has_instructions, false);
+    pthread_mutex_lock(&agent->lock);
+    agent->told = live->status;
+    live->instructions = agent->given;
+    bool is_new = live->instructions.generation != live->status.generation;
+    if (is_new && live->instructions.has_base) {
+        live->base_file = agent->base_file;
+        agent->base_file = -1;
+        live->server.first.amendments = agent->amendments;
     }
-    pthread_mutex_unlock(&steward->lock);
+    pthread_mutex_unlock(&agent->lock);
     if (is_urgent)
-        system_signal(steward->wake);
-    if (live->is_running && (is_new || live->orders.halt.kind != FAULT_NONE))
+        system_signal(agent->wake);
+    if (live->is_running && (is_new || live->instructions.halt.kind != FAULT_NONE))
         live_abandon(live, NULL);
-    return is_new && live->orders.has_base;
+    return is_new && live->instructions.has_base;
 }
 
 static int give_base(struct live *live, struct leat_input *input)
 {
     int file = live->base_file;
     live->base_file = -1;
-    live->standing = (struct standing){.generation = live->orders.generation};
-    live->goal_offset = live->orders.command_end;
-    live->goal_output_offset = live->orders.output_end;
+    live->status = (struct status){.generation = live->instructions.generation};
+    live->goal_offset = live->instructions.command_end;
+    live->goal_output_offset = live->instructions.output_end;
     close_commands(live);
     publisher_reset(live);
     return server_give_restore(&live->server, file, input);
@@ -122,17 +122,17 @@ static int give_base(struct live *live, struct leat_input *input)
 static void hand_over_snapshot(struct live *live, const struct fault *fault)
 {
     struct leat_server *server = &live->server;
-    struct steward *steward = &live->steward;
-    live->standing.snapshots++;
-    pthread_mutex_lock(&steward->lock);
-    bool is_wanted = steward->given.generation == live->standing.generation;
+    struct agent *agent = &live->agent;
+    live->status.snapshots++;
+    pthread_mutex_lock(&agent->lock);
+    bool is_wanted = agent->given.generation == live->status.generation;
     if (is_wanted && fault) {
-        steward->taken = (struct taken){.file = -1, .fault = *fault};
+        agent->taken = (struct taken){.file = -1, .fault = *fault};
     } else if (is_wanted) {
-        steward->taken = (struct taken){.file = server->file, .progress = server->first.progress};
+        agent->taken = (struct taken){.file = server->file, .progress = server->first.progress};
         server->file = -1;
     }
-    pthread_mutex_unlock(&steward->lock);
+    pthread_mutex_unlock(&agent->lock);
 }
 
 static int live_file_done(struct leat_server *server, uint32_t kind, const struct fault *fault)
@@ -146,7 +146,7 @@ static int live_file_done(struct leat_server *server, uint32_t kind, const struc
     else if (fault)
         live_abandon(live, fault);
     else
-        live->is_running = live->standing.is_restored = true;
+        live->is_running = live->status.is_restored = true;
     return LEAT_OK;
 }
 
@@ -249,7 +249,7 @@ static int give_notice(struct live *live, struct leat_input *input)
     live->exchange_ns = 0;
     *input = machine_input(machine, LEAT_INPUT_ROLE);
     input->code = live->told_role = (int)role_now(live);
-    input->data = live->orders.halt.text;
+    input->data = live->instructions.halt.text;
     input->length = strlen(input->data);
     return 1;
 }
@@ -263,12 +263,13 @@ static int upkeep(struct live *live, struct leat_input *input)
         live->worked_offset = live->server.first.progress.offset;
         live->worked_ns = live->now_ns;
     }
-    if ((live->now_ns >= live->exchange_ns || atomic_load(&live->steward.has_orders)) &&
+    if ((live->now_ns >= live->exchange_ns || atomic_load(&live->agent.has_instructions)) &&
         exchange(live))
         return give_base(live, input);
-    if (live->orders.error != LEAT_OK)
-        return server_explain(&live->server, live->orders.error, live->orders.halt.text);
-    if (live->is_running && live->standing.snapshots != live->orders.snapshots)
+    if (live->instructions.error != LEAT_OK)
+        return server_explain(&live->server, live->instructions.error,
+                              live->instructions.halt.text);
+    if (live->is_running && live->status.snapshots != live->instructions.snapshots)
         return server_give_snapshot(&live->server, input);
     ticker_step(live);
     reads_query(live);
@@ -282,8 +283,8 @@ static bool live_sleep(struct live *live)
     bool is_needed =
         live->publisher.state != PUBLISHER_OFF || reads_are_waiting(live) || !live->is_caught_up;
     bool naps = !is_needed && live->is_at_end && idle_ns < NAP_NS;
-    if (live->is_running && (live->standing.progress.offset != machine->progress.offset ||
-                             live->standing.confirmed_offset != outbox_offset(machine)))
+    if (live->is_running && (live->status.progress.offset != machine->progress.offset ||
+                             live->status.confirmed_offset != outbox_offset(machine)))
         live_wake_at(live, live->exchange_ns);
     uint64_t until_ns = greater(lesser(live->due_ns, live->server.deadline_ns), live->now_ns);
     uint64_t most_ns =
@@ -296,8 +297,7 @@ static bool live_sleep(struct live *live)
 static int live_next(struct leat_server *server, struct leat_input *input)
 {
     struct live *live = (struct live *)server;
-    atomic_store_explicit(&live->steward.offset, server->first.progress.offset,
-                          memory_order_relaxed);
+    atomic_store_explicit(&live->agent.offset, server->first.progress.offset, memory_order_relaxed);
     for (bool is_armed = false;;) {
         int rc = slice_goes_on(live) ? take_command(live) : 0;
         live->budget = rc == DRIVER_BEGAN ? live->budget - 1 : 0;
@@ -333,14 +333,14 @@ static void live_stopping(struct leat_server *server)
     while (server->error != LEAT_ENOMEM && pump(live) == LEAT_OK && live->is_running &&
            live->is_connected && outbox_first(&server->first) && live->now_ns < deadline_ns)
         system_sleep(live->descriptor, -1, MILLISECOND);
-    if (live->standing.fault.kind == FAULT_NONE)
-        live->standing.fault = fault;
+    if (live->status.fault.kind == FAULT_NONE)
+        live->status.fault = fault;
     exchange(live);
-    steward_close(&live->steward);
+    agent_close(&live->agent);
     if (fault.kind == FAULT_INPUT)
         fault_write(&server->fault, FAULT_INPUT, fault.offset,
                     "%s. Correct the program, or run 'leat service skip %s %" PRIu64 "'",
-                    fault.text, live->steward.store.name, fault.offset);
+                    fault.text, live->agent.store.name, fault.offset);
 }
 
 const struct driver live_driver = {.server_bytes = sizeof(struct live),

@@ -5,7 +5,7 @@
 #ifndef LEAT_SERVICE_LIVE_H
 #define LEAT_SERVICE_LIVE_H
 
-#include "server/steward.h"
+#include "server/agent.h"
 
 #define READS_MAX 4096u
 
@@ -67,12 +67,12 @@ struct live {
     uint64_t goal_offset, goal_output_offset; /* for catching up */
     int told_role;
     int base_file;
-    struct standing standing;
-    struct orders orders;
+    struct status status;
+    struct instructions instructions;
     struct publisher publisher;
     struct ticker ticker;
     struct reads reads;
-    struct steward steward;
+    struct agent agent;
 };
 
 static inline void live_wake_at(struct live *live, uint64_t due_ns)
@@ -80,12 +80,12 @@ static inline void live_wake_at(struct live *live, uint64_t due_ns)
     live->due_ns = lesser(live->due_ns, due_ns);
 }
 
-/* Gives up the state. The steward reports `fault`, which may be NULL, and loads another. */
+/* Gives up the state. The agent reports `fault`, which may be NULL, and loads another. */
 static inline void live_abandon(struct live *live, const struct fault *fault)
 {
     if (fault)
-        live->standing.fault = *fault;
-    live->standing.wants_load = live->has_worked = true;
+        live->status.fault = *fault;
+    live->status.wants_load = live->has_worked = true;
     live->is_running = live->is_caught_up = false;
     live->exchange_ns = 0;
 }

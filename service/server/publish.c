@@ -142,8 +142,9 @@ static void found_mismatch(struct live *live, struct span published)
 static bool has_surplus(const struct live *live)
 {
     const struct machine *machine = &live->server.first;
-    return machine->error == LEAT_OK && machine->progress.offset >= live->orders.command_end &&
-           machine->progress.output_offset < live->orders.output_end;
+    return machine->error == LEAT_OK &&
+           machine->progress.offset >= live->instructions.command_end &&
+           machine->progress.output_offset < live->instructions.output_end;
 }
 
 static int compare_output(struct live *live)
@@ -204,7 +205,7 @@ static bool should_yield(const struct live *live)
     const struct publisher *publisher = &live->publisher;
     return publisher->state == PUBLISHER_ON && publisher->log.role != LEAT_ROLE_LEADER &&
            publisher->log.leader_node != 0 &&
-           live->orders.successor_node == publisher->log.leader_node &&
+           live->instructions.successor_node == publisher->log.leader_node &&
            live->now_ns >= publisher->yield_ns && outbox_first(&live->server.first);
 }
 
@@ -225,7 +226,7 @@ int publisher_watch(struct live *live)
         return rc;
     uint64_t due_ns = takeover_ns(live);
     if (publisher->is_at_end && publisher->in_flight == 0 && live->is_verified &&
-        !live->orders.is_held) {
+        !live->instructions.is_held) {
         if (live->now_ns < due_ns) {
             live_wake_at(live, due_ns);
         } else {

@@ -44,7 +44,7 @@ int reads_give(struct live *live, struct leat_input *input)
 {
     struct reads *reads = &live->reads;
     const struct machine *machine = &live->server.first;
-    bool is_halted = live->orders.halt.kind != FAULT_NONE;
+    bool is_halted = live->instructions.halt.kind != FAULT_NONE;
     for (uint64_t i = reads->first, end = reads->end; i < end; i++) {
         struct waiting_read *read = &reads->items[i % READS_MAX];
         bool is_ready =

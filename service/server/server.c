@@ -19,7 +19,7 @@ int leat_server_open(const struct leat_server_options *options, struct leat_serv
     if (!options || options->size < sizeof(*options) ||
         (options->flags & ~(uint32_t)(LEAT_SERVER_NO_SNAPSHOTS | LEAT_SERVER_TEST)))
         return LEAT_EINVAL;
-    const struct driver *driver = options->flags & LEAT_SERVER_TEST ? &rehearsal_driver
+    const struct driver *driver = options->flags & LEAT_SERVER_TEST ? &harness_driver
                                   : secure_getenv(REPORT_VARIABLE)  ? &replay_driver
                                                                     : &live_driver;
     struct leat_server *server = calloc(1, driver->server_bytes);

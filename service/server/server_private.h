@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A server is a machine and a driver. server.c gives the program the machine's inputs. Between two
- * records it asks the driver, which is live.c, replay.c or rehearsal.c.
+ * records it asks the driver, which is live.c, replay.c or harness.c.
  */
 #ifndef LEAT_SERVER_PRIVATE_H
 #define LEAT_SERVER_PRIVATE_H
@@ -46,7 +46,7 @@ struct leat_server {
     struct machine first;
 };
 
-extern const struct driver live_driver, replay_driver, rehearsal_driver;
+extern const struct driver live_driver, replay_driver, harness_driver;
 
 /* ---- file.c ---- */
 

@@ -13,7 +13,7 @@
 
 enum stage { STAGE_NEW, STAGE_RESTORE, STAGE_FIRST, STAGE_SECOND, STAGE_COMPARE };
 
-struct rehearsal {
+struct harness {
     struct leat_server server;
     enum stage stage;
     int file; /* for the second instance's next restore */
@@ -23,53 +23,53 @@ struct rehearsal {
     struct machine second;
 };
 
-static int rehearsal_open(struct leat_server *server, const struct leat_server_options *options)
+static int harness_open(struct leat_server *server, const struct leat_server_options *options)
 {
-    struct rehearsal *rehearsal = (struct rehearsal *)server;
+    struct harness *harness = (struct harness *)server;
     (void)options;
-    rehearsal->file = -1;
-    rehearsal->second.version_max = server->first.version_max;
-    rehearsal->second.has_lasting_sessions = server->first.has_lasting_sessions = true;
+    harness->file = -1;
+    harness->second.version_max = server->first.version_max;
+    harness->second.has_lasting_sessions = server->first.has_lasting_sessions = true;
     return LEAT_OK;
 }
 
-static void rehearsal_close(struct leat_server *server)
+static void harness_close(struct leat_server *server)
 {
-    struct rehearsal *rehearsal = (struct rehearsal *)server;
-    if (rehearsal->file >= 0)
-        close(rehearsal->file);
-    machine_release(&rehearsal->second);
-    free(rehearsal->copy.bytes);
+    struct harness *harness = (struct harness *)server;
+    if (harness->file >= 0)
+        close(harness->file);
+    machine_release(&harness->second);
+    free(harness->copy.bytes);
 }
 
-static void turn_to(struct rehearsal *rehearsal, uint32_t instance, enum stage next)
+static void turn_to(struct harness *harness, uint32_t instance, enum stage next)
 {
-    rehearsal->server.instance = instance;
-    rehearsal->server.machine = instance == 0 ? &rehearsal->server.first : &rehearsal->second;
-    rehearsal->stage = next;
+    harness->server.instance = instance;
+    harness->server.machine = instance == 0 ? &harness->server.first : &harness->second;
+    harness->stage = next;
 }
 
 /* A tick for the next timer before the fed record, or else that record. */
-static struct command next_record(struct rehearsal *rehearsal)
+static struct command next_record(struct harness *harness)
 {
-    const struct machine *machine = &rehearsal->server.first;
-    struct command command = rehearsal->fed;
+    const struct machine *machine = &harness->server.first;
+    struct command command = harness->fed;
     uint64_t now_ns = machine->progress.time_ns, due_ns = timers_due_ns(&machine->timers);
     if (due_ns <= now_ns + 1) /* as on a real log, a tick takes time */
         due_ns = now_ns + MILLISECOND;
-    rehearsal->is_fed = due_ns < command.time_ns;
-    if (rehearsal->is_fed)
+    harness->is_fed = due_ns < command.time_ns;
+    if (harness->is_fed)
         command = (struct command){.tag.kind = TAG_TICK, .time_ns = due_ns};
     command.offset = machine->progress.offset;
     return command;
 }
 
-static int give_output(struct rehearsal *rehearsal, struct leat_input *input)
+static int give_output(struct harness *harness, struct leat_input *input)
 {
-    struct leat_server *server = &rehearsal->server;
-    while (outbox_first(&server->first) || outbox_first(&rehearsal->second)) {
+    struct leat_server *server = &harness->server;
+    while (outbox_first(&server->first) || outbox_first(&harness->second)) {
         struct span stored = produced_span(outbox_first(&server->first));
-        struct span other = produced_span(outbox_first(&rehearsal->second));
+        struct span other = produced_span(outbox_first(&harness->second));
         if (!span_equals(stored, other)) {
             fault_of_mismatch(&server->fault, &server->first, other,
                               "in a second instance. The service is not deterministic, or its "
@@ -79,10 +79,10 @@ static int give_output(struct rehearsal *rehearsal, struct leat_input *input)
         const struct output output = output_decode(stored);
         const struct tag *tag = &output.head.tag;
         outbox_drop_first(&server->first);
-        outbox_drop_first(&rehearsal->second);
+        outbox_drop_first(&harness->second);
         if (tag->kind != TAG_REPLY && tag->kind != TAG_EVENT)
             continue;
-        turn_to(rehearsal, 0, STAGE_COMPARE);
+        turn_to(harness, 0, STAGE_COMPARE);
         *input = machine_input(&server->first,
                                tag->kind == TAG_REPLY ? LEAT_INPUT_REPLY : LEAT_INPUT_EVENT);
         input->code = tag->error;
@@ -96,45 +96,45 @@ static int give_output(struct rehearsal *rehearsal, struct leat_input *input)
     return 0;
 }
 
-static int rehearsal_next(struct leat_server *server, struct leat_input *input)
+static int harness_next(struct leat_server *server, struct leat_input *input)
 {
-    struct rehearsal *rehearsal = (struct rehearsal *)server;
-    int rc, file = rehearsal->file;
-    switch (rehearsal->stage) {
+    struct harness *harness = (struct harness *)server;
+    int rc, file = harness->file;
+    switch (harness->stage) {
     case STAGE_NEW:
-        turn_to(rehearsal, 0, STAGE_RESTORE);
+        turn_to(harness, 0, STAGE_RESTORE);
         return server_give_restore(server, -1, input);
     case STAGE_RESTORE:
-        turn_to(rehearsal, 1, STAGE_FIRST);
-        rehearsal->file = -1;
+        turn_to(harness, 1, STAGE_FIRST);
+        harness->file = -1;
         return server_give_restore(server, file, input);
     case STAGE_SECOND:
-        turn_to(rehearsal, 1, STAGE_COMPARE);
-        rehearsal->second.command = server->first.command;
+        turn_to(harness, 1, STAGE_COMPARE);
+        harness->second.command = server->first.command;
         machine_begin(server->machine);
         return DRIVER_BEGAN;
     case STAGE_COMPARE:
-        if ((rc = give_output(rehearsal, input)) != 0)
+        if ((rc = give_output(harness, input)) != 0)
             return rc;
         if (!server->has_snapshots)
             break;
-        turn_to(rehearsal, 1, STAGE_RESTORE);
+        turn_to(harness, 1, STAGE_RESTORE);
         return server_give_snapshot(server, input);
     case STAGE_FIRST:
         break;
     }
-    turn_to(rehearsal, 0, rehearsal->is_fed ? STAGE_SECOND : STAGE_FIRST);
-    if (!rehearsal->is_fed)
+    turn_to(harness, 0, harness->is_fed ? STAGE_SECOND : STAGE_FIRST);
+    if (!harness->is_fed)
         return 0;
-    server->first.command = next_record(rehearsal);
+    server->first.command = next_record(harness);
     machine_begin(server->machine);
     return DRIVER_BEGAN;
 }
 
-static int rehearsal_file_done(struct leat_server *server, uint32_t kind, const struct fault *fault)
+static int harness_file_done(struct leat_server *server, uint32_t kind, const struct fault *fault)
 {
     if (kind == LEAT_INPUT_SNAPSHOT) {
-        ((struct rehearsal *)server)->file = server->file;
+        ((struct harness *)server)->file = server->file;
         server->file = -1;
     }
     return fault ? LEAT_EREJECTED : LEAT_OK;
@@ -172,30 +172,30 @@ static int tag_of_input(struct machine *machine, const struct leat_input *input,
 
 int leat_server_feed(struct leat_server *server, const struct leat_input *input)
 {
-    struct rehearsal *rehearsal = (struct rehearsal *)server;
+    struct harness *harness = (struct harness *)server;
     uint64_t now_ns = server->first.progress.time_ns;
     struct command fed = {.time_ns = input->time_ns != 0 ? input->time_ns : now_ns};
-    if (server->driver != &rehearsal_driver || rehearsal->stage != STAGE_FIRST ||
-        rehearsal->is_fed || server->error != LEAT_OK || fed.time_ns < now_ns ||
-        fed.time_ns > INT64_MAX || (input->length > 0 && !input->data) ||
-        (input->key_length > 0 && !input->key) || (input->length | input->key_length) > INT32_MAX)
+    if (server->driver != &harness_driver || harness->stage != STAGE_FIRST || harness->is_fed ||
+        server->error != LEAT_OK || fed.time_ns < now_ns || fed.time_ns > INT64_MAX ||
+        (input->length > 0 && !input->data) || (input->key_length > 0 && !input->key) ||
+        (input->length | input->key_length) > INT32_MAX)
         return LEAT_EINVAL;
     int rc = tag_of_input(&server->first, input, &fed.tag);
     if (rc != LEAT_OK)
         return rc;
-    if (!queue_make_room(&rehearsal->copy, input->key_length + input->length + 1))
+    if (!queue_make_room(&harness->copy, input->key_length + input->length + 1))
         return LEAT_ENOMEM;
-    uint8_t *value = span_put(rehearsal->copy.bytes, (struct span){input->key, input->key_length});
+    uint8_t *value = span_put(harness->copy.bytes, (struct span){input->key, input->key_length});
     span_put(value, (struct span){input->data, input->length});
-    fed.key = (struct span){input->key ? rehearsal->copy.bytes : NULL, input->key_length};
+    fed.key = (struct span){input->key ? harness->copy.bytes : NULL, input->key_length};
     fed.value = (struct span){value, input->length};
-    rehearsal->fed = fed;
-    rehearsal->is_fed = true;
+    harness->fed = fed;
+    harness->is_fed = true;
     return LEAT_OK;
 }
 
-const struct driver rehearsal_driver = {.server_bytes = sizeof(struct rehearsal),
-                                        .open = rehearsal_open,
-                                        .next = rehearsal_next,
-                                        .file_done = rehearsal_file_done,
-                                        .close = rehearsal_close};
+const struct driver harness_driver = {.server_bytes = sizeof(struct harness),
+                                      .open = harness_open,
+                                      .next = harness_next,
+                                      .file_done = harness_file_done,
+                                      .close = harness_close};

@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The agent's thread. See agent.h. Tests: tests/apps/service/.
+ */
+#include "server/agent.h"
+
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#define ROUND_NS   (25 * MILLISECOND)
+#define STEP_NS    (2 * SECOND)
+#define TRIM_NS    (5 * SECOND)
+#define RING_BYTES (2u << 20)
+
+static bool is_within_jump(const struct amendments *amendments, uint64_t offset, uint64_t *ret_end)
+{
+    for (uint64_t i = 0; i < amendments->count; i++) {
+        const struct amendment *jump = &amendments->items[i];
+        if (jump->kind == AMEND_JUMP && jump->offset <= offset && offset < jump->value) {
+            *ret_end = jump->value;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Measures the lag, and notices a log that a forced recovery has cut below this process. */
+static int survey(struct agent *agent)
+{
+    struct store *store = &agent->store;
+    uint64_t output_end, command_end, needed_offset, now_ns = system_now_ns();
+    agent->survey_ns = now_ns + MEMBER_BEAT_NS;
+    int rc = store_end(store, STORE_OUT, &output_end);
+    if (rc == LEAT_OK)
+        rc = store_end(store, STORE_IN, &command_end);
+    if (rc != LEAT_OK)
+        return rc;
+    agent->instructions.output_end = output_end;
+    agent->instructions.command_end = command_end;
+    if (atomic_load(&agent->offset) >= agent->lag_offset) {
+        agent->lag_offset = command_end;
+        agent->lag_since_ns = now_ns;
+    }
+    agent->member.lag_ns = now_ns - agent->lag_since_ns;
+    if (is_within_jump(&store->control.amendments, output_end, &needed_offset))
+        fault_of_lost_output(&agent->unreported, output_end, needed_offset);
+    else if (command_end < agent->status.progress.offset ||
+             output_end < agent->status.confirmed_offset)
+        agent_unload(agent);
+    return LEAT_OK;
+}
+
+static int agent_round(struct agent *agent)
+{
+    const struct control *control = &agent->store.control;
+    const struct status *status = &agent->status;
+    int rc = agent_attend(agent);
+    if (rc != LEAT_OK || agent->unreported.kind != FAULT_NONE || control->halt.kind != FAULT_NONE)
+        return rc;
+    if (status->fault.kind == FAULT_RESTORE)
+        agent->unusable[agent->unusable_count++ % CONTROL_SNAPSHOTS] = agent->base.id;
+    if (control->epoch != agent->epoch || status->wants_load) {
+        agent->epoch = control->epoch;
+        agent_unload(agent);
+    }
+    if (!agent->instructions.has_base)
+        return agent_load(agent);
+    if (system_now_ns() >= agent->survey_ns &&
+        store_error_is_final(&agent->store, rc = survey(agent)))
+        return rc;
+    rc = agent_take(agent);
+    if (agent->member.role != LEAT_SERVER_LOADING && status->role != LEAT_SERVER_LOADING &&
+        system_now_ns() >= agent->trim_ns) {
+        agent->trim_ns = system_now_ns() + TRIM_NS;
+        (void)store_trim(&agent->store); /* every process tries again */
+    }
+    return rc;
+}
+
+static void *agent_run(void *context)
+{
+    struct agent *agent = context;
+    struct store *store = &agent->store;
+    while (!atomic_load(&agent->is_closing) && agent->instructions.error == LEAT_OK) {
+        store->why[0] = 0;
+        int rc = agent_round(agent);
+        if (store_error_is_final(store, rc)) {
+            agent->instructions.error = rc == LEAT_EDELETED ? LEAT_ENOLOG : rc;
+            fault_write(&agent->instructions.halt, FAULT_NONE, 0, "%s", store_why(store, rc));
+        }
+        agent_exchange(agent);
+        system_sleep(-1, agent->wake, ROUND_NS);
+    }
+    atomic_store(&agent->is_closing, true);
+    agent_exchange(agent);
+    if (leat_state(store->client, LEAT_STATE_ATTACHED))
+        (void)agent_report(agent);
+    return NULL;
+}
+
+int agent_open(struct agent *agent, struct leat_server *server,
+               const struct leat_server_options *options)
+{
+    struct store *store = &agent->store;
+    const struct leat_options attach = {.socket = options->socket, .ring_bytes = RING_BYTES};
+    pthread_mutex_init(&agent->lock, NULL);
+    agent->base_file = agent->taken.file = -1;
+    agent->program_wake = server->wake;
+    agent->instructions.generation = 1;
+    agent->member = (struct member){.id = system_random_id(),
+                                    .version_max = server->first.version_max,
+                                    .pid = (uint32_t)getpid(),
+                                    .takes_snapshots = server->has_snapshots};
+    (void)gethostname(agent->member.host, sizeof(agent->member.host) - 1);
+    agent->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    int rc = agent->wake >= 0 ? store_open(store, &attach, options->name, STEP_NS) : LEAT_ESYSTEM;
+    if (rc == LEAT_OK && !store_error_is_final(store, rc = agent_report(agent)))
+        rc = system_thread(&agent->thread, agent_run, agent); /* it waits for a quorum */
+    if (rc == LEAT_EACCESS)
+        store_explain(store, rc, "this user may not serve '%s': see 'leat service allow'",
+                      store->name);
+    if (rc != LEAT_OK)
+        return server_explain(server, rc, store_why(store, rc));
+    agent->pid = getpid();
+    return LEAT_OK;
+}
+
+void agent_close(struct agent *agent)
+{
+    if (agent->pid == getpid()) {
+        atomic_store(&agent->is_closing, true);
+        system_signal(agent->wake);
+        pthread_join(agent->thread, NULL);
+        agent_unload(agent);
+    } else if (agent->pid != 0) {
+        return; /* after fork(), the thread's state may be half changed */
+    }
+    agent->pid = 0;
+    store_close(&agent->store);
+    if (agent->wake >= 0)
+        close(agent->wake);
+    agent->wake = -1;
+}
