@@ -363,7 +363,7 @@ service-operations.md has the procedures.
 *service discard* _NAME_ _OFFSET_ [*--timeout* _TIME_]
 	Discards a snapshot. Every process loads its state again.
 
-*service skip* _NAME_ _OFFSET_ [*--timeout* _TIME_]
+*service skip* _NAME_ _OFFSET_ [*--timer* _ID_ | *--session* _ID_] [*--timeout* _TIME_]
 	Skips the input that stops the processes, for good.
 
 *service upgrade* _NAME_ _VERSION_ [*--force*] [*--timeout* _TIME_]

@@ -55,6 +55,7 @@ static int replay_open(struct leat_server *server, const struct leat_server_opti
     if (rc != LEAT_OK)
         return server_explain(server, rc, store_why(&replay->store, rc));
     report->state = REPORT_RUNNING;
+    server->trace = &report->fault;
     return LEAT_OK;
 }
 

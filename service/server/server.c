@@ -67,6 +67,10 @@ static int server_step(struct leat_server *server, struct leat_input *input)
         return rc;
     do {
         rc = machine_next(server->machine, input);
+        if (server->trace) {
+            server->trace->input_kind = server->machine->input_kind;
+            server->trace->input_id = server->machine->input_id;
+        }
         if (rc < 0)
             server->fault = server->machine->fault;
         else if (rc == 0 && atomic_load_explicit(&server->is_asked_to_stop, memory_order_relaxed))

@@ -39,7 +39,8 @@ struct leat_server {
     uint64_t timeout_ns;  /* of this leat_server_next */
     uint64_t deadline_ns; /* 0: not computed yet */
     int error;
-    struct fault fault; /* explains `error`, or the failure of the open file */
+    struct fault fault;  /* explains `error`, or the failure of the open file */
+    struct fault *trace; /* gets the current input, in memory that outlives a crash; may be NULL */
     int file;
     uint32_t file_kind; /* the input that has the file; 0: none */
     char path[32];

@@ -18,10 +18,10 @@ struct census {
     const struct member *oldest;
 };
 
-static struct census census_of(const struct store *store)
+static struct census census_of(struct store *store)
 {
     struct census census = {0};
-    uint64_t now_ns = greater(store->control_time_ns, system_clock_ns(CLOCK_REALTIME));
+    uint64_t now_ns = store_now_ns(store);
     for (unsigned i = 0; i < CONTROL_MEMBERS; i++) {
         const struct member *member = &store->control.members[i];
         if (!member_is_alive(member, now_ns))
@@ -209,12 +209,19 @@ static int output_is_past(struct store *store, uint64_t offset, bool has_failed)
     return rc == LEAT_ETRIMMED ? 0 : rc;
 }
 
+struct skipping {
+    struct amendment amendment;
+    bool has_own_input; /* the record is no tick or keepalive */
+};
+
 static int skip(struct store *store, struct control *draft, void *context)
 {
-    struct amendment amendment = *(struct amendment *)context;
+    const struct skipping *skipping = context;
+    struct amendment amendment = skipping->amendment;
+    bool is_named = amendment.input_kind != 0;
     const struct fault *failure = &draft->failure;
     bool has_failed = failure->kind != FAULT_NONE && failure->offset == amendment.offset;
-    int rc = output_is_past(store, amendment.offset, has_failed);
+    int rc = output_is_past(store, amendment.offset, has_failed || is_named);
     if (rc < 0)
         return rc;
     if (rc == 1 ||
@@ -222,6 +229,15 @@ static int skip(struct store *store, struct control *draft, void *context)
         return store_explain(store, LEAT_EINVAL,
                              "a process has got past offset %" PRIu64 ", so it cannot be skipped",
                              amendment.offset);
+    if (!has_failed && !is_named && !skipping->has_own_input)
+        return store_explain(
+            store, LEAT_EINVAL,
+            "offset %" PRIu64
+            " holds no command: give --timer or --session, as 'leat service replay' advises",
+            amendment.offset);
+    if (is_named) /* the failure of another input stays on record */
+        has_failed &=
+            failure->input_kind == amendment.input_kind && failure->input_id == amendment.input_id;
     if (has_failed && (failure->input_kind == LEAT_INPUT_TIMER ||
                        failure->input_kind == LEAT_INPUT_SESSION_CLOSE)) {
         amendment.input_kind = failure->input_kind;
@@ -233,8 +249,9 @@ static int skip(struct store *store, struct control *draft, void *context)
     return amend(store, draft, amendment);
 }
 
-int step_skip(struct store *store, uint64_t offset)
+int step_skip(struct store *store, uint64_t offset, uint32_t input_kind, uint64_t input_id)
 {
+    struct command command;
     struct leat_reader *reader;
     struct leat_record record;
     uint64_t end;
@@ -246,11 +263,14 @@ int step_skip(struct store *store, uint64_t offset)
                              "the offset is %" PRIu64 ", but %s.in ends at %" PRIu64, offset,
                              store->name, end);
     rc = store_seek(store, STORE_IN, LEAT_FROM_OFFSET, offset, &reader, &record);
+    if (rc == LEAT_OK)
+        command_read(reader, &record, &command);
     leat_reader_close(reader);
     if (rc != LEAT_OK)
         return rc;
-    struct amendment amendment = {.kind = AMEND_SKIP, .offset = offset, .value = record.time_ns};
-    return control_change(store, skip, &amendment);
+    struct skipping skipping = {{AMEND_SKIP, input_kind, input_id, offset, command.time_ns},
+                                command.tag.kind != TAG_TICK && command.tag.kind != TAG_KEEPALIVE};
+    return control_change(store, skip, &skipping);
 }
 
 /* ---- versions (SV10) ---- */

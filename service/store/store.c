@@ -107,6 +107,20 @@ bool store_error_is_final(struct store *store, int error)
     return false;
 }
 
+uint64_t store_now_ns(struct store *store)
+{
+    static const char key[] = "\"cluster_time_ns\":";
+    char *status = NULL;
+    if (store->cluster_ns == 0 && leat_status_log(store->socket, 0, &status) == LEAT_OK) {
+        const char *found = strstr(status, key);
+        store->cluster_ns = found ? strtoull(found + strlen(key), NULL, 10) : 0;
+        store->cluster_asked_ns = system_now_ns();
+    }
+    free(status);
+    uint64_t passed_ns = store->cluster_ns != 0 ? system_now_ns() - store->cluster_asked_ns : 0;
+    return greater(store->control_time_ns, store->cluster_ns + passed_ns);
+}
+
 /* After an error: pauses and returns true, if another attempt makes sense. */
 static bool may_retry(struct store *store, int error, uint64_t deadline_ns)
 {

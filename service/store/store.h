@@ -21,8 +21,9 @@ struct store {
     uint32_t logs[STORE_LOGS];
     uint64_t timeout_ns; /* of one step */
     struct leat_reader *control_reader;
-    uint64_t control_end;     /* the offset behind `control` */
-    uint64_t control_time_ns; /* its log time */
+    uint64_t control_end;                  /* the offset behind `control` */
+    uint64_t control_time_ns;              /* its log time */
+    uint64_t cluster_ns, cluster_asked_ns; /* the cluster's time, and the local one then */
     struct control control, draft;
     char why[2 * CONTROL_TEXT_BYTES]; /* explains the last error, or is empty */
 };
@@ -45,6 +46,8 @@ bool client_error_is_final(int error);
 /* The same, but it asks the node to tell a removed service from a replica that has moved. */
 bool store_error_is_final(struct store *store, int error);
 
+/* The cluster's time, or else that of the control record. This host's wall clock may be wrong. */
+uint64_t store_now_ns(struct store *store);
 /* The log's next offset, linearizable at the durable level. */
 int store_end(struct store *store, enum store_log log, uint64_t *ret_offset);
 /* Opens a durable reader and waits for its first record. Close *reader also after an error. */
@@ -93,8 +96,9 @@ int store_trim(struct store *store);
 /* Waits until a snapshot includes every command so far. */
 int step_snapshot(struct store *store, struct snapshot *ret_snapshot);
 int step_discard(struct store *store, uint64_t snapshot_offset);
-/* Skips the input that has failed at `offset`, or else that record's own. */
-int step_skip(struct store *store, uint64_t offset);
+/* Skips a timer or a session's end at `offset`. With `input_kind` 0, it skips the input that has
+ * failed there, or else that record's own. */
+int step_skip(struct store *store, uint64_t offset, uint32_t input_kind, uint64_t input_id);
 /* Appends a version record. Unless forced, it refuses if no process runs or one is too old, and it
  * waits until a process has applied the record. */
 int step_upgrade(struct store *store, uint64_t version, bool force, uint64_t *ret_offset);

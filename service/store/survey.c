@@ -8,8 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "store/system.h"
-
 #define NOTE(survey, problem, ...)                                                                 \
     (void)snprintf((survey)->problems[problem], sizeof((survey)->problems[0]), __VA_ARGS__)
 
@@ -69,7 +67,7 @@ static void control_judge(struct survey *survey)
 {
     const struct control *control = &survey->store.control;
     const struct progress newest = control_newest(control).progress;
-    survey->now_ns = greater(survey->store.control_time_ns, system_clock_ns(CLOCK_REALTIME));
+    survey->now_ns = store_now_ns(&survey->store);
     survey->offset = newest.offset;
     survey->version = greater(newest.version, 1);
     if (control->snapshot_count > 0)

@@ -180,8 +180,9 @@ class Service:
         with self.log("in") as log:
             return next(iter(log.read("first"))).offset
 
-    def replay(self, version=1, code=0):
-        enter = ["env", f"LD_LIBRARY_PATH={library_environment()['LD_LIBRARY_PATH']}", "sh", "-c",
+    def replay(self, version=1, code=0, fault=""):
+        enter = ["env", f"TALLY_FAULT={fault}",
+                 f"LD_LIBRARY_PATH={library_environment()['LD_LIBRARY_PATH']}", "sh", "-c",
                  f'exec "$@" -- {program(self.language)} {self.name} {version}', "sh"]
         done = run(self.node, "service", "replay", self.name, code=code, enter=enter)
         return (done.stdout + done.stderr).decode()

@@ -91,12 +91,16 @@ void tally_take(struct leat_server *server, struct tally *tally, const struct le
         break;
     case LEAT_INPUT_TIMER:
         say(server, LEAT_ACT_EMIT, "timer", "%lu@%lu", in->id, in->deadline_ns);
+        if (has_fault("fatal") && in->id == 13)
+            _exit(9);
         fails = has_fault("timer") && in->id == 13;
         break;
     case LEAT_INPUT_SESSION_OPEN:
         say(server, LEAT_ACT_EMIT, "open", "%.*s", (int)in->length, (const char *)in->data);
         break;
     case LEAT_INPUT_SESSION_CLOSE:
+        if (has_fault("fatal"))
+            _exit(9);
         say(server, LEAT_ACT_EMIT, in->code == LEAT_CLOSED_EXPIRED ? "expired" : "closed", "%lu",
             in->session);
         break;

@@ -1,7 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Programs that differ, fail or are too old, and the operator's steps for them."""
-from rig import REPLY, VOID, WAIT_MS, Service, Tally, check, main, nodes, run, same, until
+import sys
+
+from rig import CLOSE, OPEN, REPLY, TICK, VOID, WAIT_MS, Service, Tally, ask, check, main, nodes, run, same, until
+from binding import ROOT
 from members import spawn
+
+sys.path.append(str(ROOT / "tests/chaos"))
+from faultcalls import FaultCalls  # noqa: E402
 
 
 def sv4_the_wall_clock_halts_every_process(cluster):
@@ -68,6 +74,33 @@ def a_skipped_timer_spares_its_record(cluster):
     same(service.serve(fault="timer")("read", WAIT_MS), ["1"], "the total")
 
 
+def inputs_that_kill_are_named_and_skipped(cluster):
+    service = Service(cluster)
+    service.append(kind=OPEN, session=2 ** 62, number=3600 * 10 ** 9)
+    service.append(b"timer 13 0")
+    tick, close = service.append(kind=TICK), service.append(kind=CLOSE, session=2 ** 62)
+    service.append(b"add 1")
+    service.refuses("skip", tick, saying="holds no command")
+    for advice in f"{tick} --timer 13", f"{close} --session {2 ** 62}":
+        said = service.replay(code=1, fault="fatal")
+        check(f"leat service skip {service.name} {advice}" in said, said)
+        service.do("skip", *advice.split())
+    same(service.serve(fault="fatal").total(), 1, "the total")
+
+
+def the_clock_of_the_tool_hides_no_process(cluster):
+    service = Service(cluster)
+    process, calls = service.serve(), FaultCalls(cluster.dir, service.node)
+
+    def count(hours):
+        calls.set(realtime_ns=hours * 3600 * 10 ** 9)
+        return ask(service.node, "service", "info", service.name, enter=calls.environment)["process_count"]
+    same(count(1), 1, "the processes, by a clock that is ahead")
+    run(service.node, "service", "snapshot", service.name, enter=calls.environment)
+    process.kill()
+    until(lambda: count(-1) == 0, "the dead process to go, by a clock that is behind")
+
+
 def a_failed_resume_publishes_nothing(cluster):
     """Only a process that loads the snapshot differs."""
     service = Service(cluster)
@@ -108,4 +141,5 @@ if __name__ == "__main__":
     main(*((test, nodes(1)) for test in (
         sv4_the_wall_clock_halts_every_process, sv10_a_version_holds_from_one_offset,
         sv11_a_failed_command_is_named_and_skipped, a_skipped_timer_spares_its_record,
+        inputs_that_kill_are_named_and_skipped, the_clock_of_the_tool_hides_no_process,
         a_failed_resume_publishes_nothing, a_crash_loop_is_unhealthy)))

@@ -159,6 +159,15 @@ static int report_show(bool is_json, const struct replay_report *report, int sta
     if (has_ended)
         (void)snprintf(text, sizeof(text), "service replay: %.*s", (int)CONTROL_TEXT_BYTES,
                        report->fault.text);
+    else if (report->fault.input_kind == LEAT_INPUT_TIMER ||
+             report->fault.input_kind == LEAT_INPUT_SESSION_CLOSE)
+        (void)snprintf(text, sizeof(text),
+                       "service replay: the program %s at offset %" PRIu64
+                       ". To skip that input, run 'leat service skip %.249s %" PRIu64
+                       " --%s %" PRIu64 "'",
+                       ending, offset, report->name, offset,
+                       report->fault.input_kind == LEAT_INPUT_TIMER ? "timer" : "session",
+                       report->fault.input_id);
     else
         (void)snprintf(text, sizeof(text), "service replay: the program %s at offset %" PRIu64,
                        ending, offset);

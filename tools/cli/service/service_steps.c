@@ -25,10 +25,13 @@ static const char discard_help[] =
     "  leat service discard exchange 1048576\n";
 
 static const char skip_help[] =
-    "usage: leat service skip NAME OFFSET [--timeout TIME] [--json]\n"
+    "usage: leat service skip NAME OFFSET [--timer ID | --session ID] [--timeout TIME] [--json]\n"
     "\n"
     "Skips the command at OFFSET for good, or the timer or session end that has failed there. Its\n"
     "caller gets a rejection. The command refuses if a process has got past OFFSET.\n"
+    "\n"
+    "  --timer ID, --session ID  skip this timer, or the end of this session, which kills the\n"
+    "                            process at OFFSET. leat service replay prints the option\n"
     "\n"
     "example:\n"
     "  leat service skip exchange 4711\n";
@@ -65,6 +68,9 @@ struct step {
     int (*run)(struct step *step); /* returns a library's error */
     uint64_t number;
     bool flag;
+    bool names_input; /* it takes --timer and --session */
+    bool has_timer, has_session;
+    uint64_t input_id;
     cJSON *result;
     char text[320];
 };
@@ -74,6 +80,8 @@ struct step {
 static int operands_read(struct step *step)
 {
     const struct cli_common *common = &step->common;
+    if (step->has_timer && step->has_session)
+        return cli_usage(common, "expected --timer or --session, but not both");
     if (!step->number_name)
         return cli_name_operand(common);
     if (common->operand_count != 2)
@@ -90,7 +98,13 @@ static int step_main(struct step *step, int count, char **arguments)
     uint64_t timeout_ns = 120 * SECOND;
     const struct cli_option options[] = {{"timeout", CLI_SECONDS, &timeout_ns, NULL},
                                          {step->flag_name, CLI_FLAG, &step->flag, NULL}};
-    int exit_code = cli_read(common, options, step->flag_name ? 2 : 1, count, arguments);
+    const struct cli_option of_input[] = {
+        options[0],
+        {"timer", CLI_NUMBER, &step->input_id, &step->has_timer},
+        {"session", CLI_NUMBER, &step->input_id, &step->has_session}};
+    int exit_code = step->names_input
+                        ? cli_read(common, of_input, COUNT(of_input), count, arguments)
+                        : cli_read(common, options, step->flag_name ? 2 : 1, count, arguments);
     if (common->done || (exit_code = operands_read(step)) != CLI_OK)
         return exit_code;
     step->result = cJSON_CreateObject();
@@ -129,7 +143,10 @@ static int skip_run(struct step *step)
 {
     SAY(step, "offset %" PRIu64 " is skipped: restart the processes that stopped there",
         step->number);
-    return step_skip(&store, step->number);
+    uint32_t kind = step->has_timer     ? LEAT_INPUT_TIMER
+                    : step->has_session ? LEAT_INPUT_SESSION_CLOSE
+                                        : 0;
+    return step_skip(&store, step->number, kind, step->input_id);
 }
 
 static int upgrade_run(struct step *step)
@@ -180,6 +197,7 @@ int cli_service_skip(int count, char **arguments)
 {
     struct step step = {.common = {.name = "service skip", .help = skip_help},
                         .number_name = "OFFSET",
+                        .names_input = true,
                         .run = skip_run};
     return step_main(&step, count, arguments);
 }
