@@ -34,8 +34,16 @@ def takes_seed_option(job: Job) -> bool:
     return Path(job.command[0]).name.startswith("leat-sim") and "--seed" not in job.command
 
 
+def shrink_ramdisk() -> None:
+    """The blocks of deleted files stay in memory until they are discarded, and a measurement needs that memory."""
+    if folder := os.environ.get("LEAT_TEST_RAMDISK"):
+        subprocess.run(["/sbin/fstrim", folder], check=False)
+
+
 class Process:
     def __init__(self, job: Job) -> None:
+        if job.kind == Kind.QUIET:
+            shrink_ramdisk()
         self.job, self.began, self.was_ended = job, time.monotonic(), False
         patience = float(os.environ.get("LEAT_TEST_PATIENCE", "1"))
         self.deadline = self.began + job.timeout * patience if job.timeout > 0 else float("inf")
