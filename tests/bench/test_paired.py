@@ -18,6 +18,9 @@ import paired  # noqa: E402
 import ramdisk  # noqa: E402
 import tap  # noqa: E402
 
+PAIRED_BYTES, ECHO_BYTES = (6 * part.DISK_BYTES + part.NODES_BYTES for part in (paired, echo))
+ECHO_OBSTACLE = ramdisk.obstacle(ECHO_BYTES)  # before any run, because the kernel frees a run's disks after its end
+
 
 def command(folder: str, *words: str) -> list[str]:
     return [str(COMPARE / "compare.py"), "--build", os.path.abspath(sys.argv[1]), "--set", "paired", "--jvm-warm", "1",
@@ -53,8 +56,9 @@ def a_run_has_figures_and_a_chart(folder: str) -> None:
 
 
 def the_echo_set_measures_each_target(folder: str) -> None:
-    if reason := ramdisk.obstacle(6 * echo.DISK_BYTES + echo.NODES_BYTES):
-        raise tap.Skip(reason)
+    if ECHO_OBSTACLE:
+        raise tap.Skip(ECHO_OBSTACLE)
+    wait(lambda: not ramdisk.obstacle(ECHO_BYTES))
     subprocess.run(command(folder, "--set", "echo", "--pairs", "1", "--json", f"{folder}/json"), stdout=sys.stderr,
                    check=True)
     sides = {row["row"]: row["sides"] for row in json.loads(Path(folder, "json").read_bytes())["rows"]}
@@ -64,6 +68,7 @@ def the_echo_set_measures_each_target(folder: str) -> None:
 
 def a_signal_leaves_no_process_or_device(folder: str) -> None:
     for number in (signal.SIGTERM, signal.SIGKILL):
+        wait(lambda: not ramdisk.obstacle(PAIRED_BYTES))
         with subprocess.Popen(command(folder), stdout=sys.stderr) as run:
             try:
                 wait(lambda: len(users_of(folder)) >= 12)  # six disks and their nodes
@@ -75,6 +80,6 @@ def a_signal_leaves_no_process_or_device(folder: str) -> None:
 
 
 if __name__ == "__main__":
-    lacking = "needs root" if os.geteuid() else ramdisk.obstacle(6 * paired.DISK_BYTES + paired.NODES_BYTES)
+    lacking = "needs root" if os.geteuid() else ramdisk.obstacle(PAIRED_BYTES)
     sys.exit(tap.run_tests([a_run_has_figures_and_a_chart, the_echo_set_measures_each_target,
                             a_signal_leaves_no_process_or_device], lacking=lacking))
