@@ -9,6 +9,7 @@
 #include "server/session.h"
 
 #define FEATURE_LEVEL    4u
+#define USEFUL_LEVEL     6u         /* the highest of which the gateway uses a feature */
 #define PASSES_MAX       4          /* before the loop looks at the network again */
 #define HEAP_BLOCK_BYTES (16 << 20) /* smaller buffers are reused, not mapped each time */
 #define HEAP_TRIM_MS     5000
@@ -90,7 +91,8 @@ static int level_raise(void)
         if (rc == LEAT_OK && leat_log_label(gateway_socket(), 0, &label) == LEAT_OK &&
             label.history != 0)
             return LEAT_OK; /* it has that level, and a higher one is the operator's choice */
-        rc = leat_cluster_upgrade(gateway_socket(), &level, explanation, sizeof(explanation));
+        rc = leat_cluster_upgrade_to(gateway_socket(), USEFUL_LEVEL, &level, explanation,
+                                     sizeof(explanation));
         if (rc == LEAT_OK && level >= FEATURE_LEVEL)
             return LEAT_OK;
     }

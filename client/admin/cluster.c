@@ -212,20 +212,38 @@ static bool may_try_lower(int rc)
     return rc == LEAT_EINVAL || rc == LEAT_EPERM || rc == LEAT_EINUSE;
 }
 
-int leat_cluster_upgrade(const char *socket, uint32_t *ret_level, char *explanation,
-                         size_t explanation_bytes)
+int client_upgrade_up_to(const char *socket, uint32_t level_max, bool is_forced,
+                         uint32_t *ret_level, char *explanation, size_t explanation_bytes)
 {
     char why[512] = "";
-    int rc = client_raise_level(socket, LEAT_FEATURE_LEVEL_MAX, ret_level, explanation,
-                                explanation_bytes);
-    if (!may_try_lower(rc))
+    int rc =
+        client_upgrade(socket, level_max, is_forced, ret_level, explanation, explanation_bytes);
+    if (!may_try_lower(rc) || level_max == LEAT_FEATURE_LEVEL_TRANSACTIONS)
         return rc;
-    for (uint32_t level = LEAT_FEATURE_LEVEL_MAX - 1;
+    for (uint32_t level = level_max - 1;
          level >= LEAT_FEATURE_LEVEL_TRANSACTIONS && may_try_lower(rc); level--)
-        rc = client_raise_level(socket, level, ret_level, why, sizeof(why));
+        rc = client_upgrade(socket, level, is_forced, ret_level, why, sizeof(why));
     if (rc != LEAT_OK && explanation && explanation_bytes > 0)
         (void)snprintf(explanation, explanation_bytes, "%s", why);
     return rc;
+}
+
+int leat_cluster_upgrade_to(const char *socket, uint32_t level_max, uint32_t *ret_level,
+                            char *explanation, size_t explanation_bytes)
+{
+    if (level_max < LEAT_FEATURE_LEVEL_TRANSACTIONS || level_max > LEAT_FEATURE_LEVEL_MAX)
+        return client_invalid(explanation, explanation_bytes,
+                              "feature level %u is given, expected %u to %u", level_max,
+                              LEAT_FEATURE_LEVEL_TRANSACTIONS, LEAT_FEATURE_LEVEL_MAX);
+    return client_upgrade_up_to(socket, level_max, false, ret_level, explanation,
+                                explanation_bytes);
+}
+
+int leat_cluster_upgrade(const char *socket, uint32_t *ret_level, char *explanation,
+                         size_t explanation_bytes)
+{
+    return leat_cluster_upgrade_to(socket, LEAT_FEATURE_LEVEL_MAX, ret_level, explanation,
+                                   explanation_bytes);
 }
 
 /* ---- logs ---- */

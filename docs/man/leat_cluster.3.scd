@@ -24,6 +24,8 @@ int leat_cluster_revoke(const char *socket, uint32_t node, uint64_t below_serial
         char *explanation, size_t explanation_bytes);
 int leat_cluster_upgrade(const char *socket, uint32_t *ret_level, char *explanation,
         size_t explanation_bytes);
+int leat_cluster_upgrade_to(const char *socket, uint32_t level_max, uint32_t *ret_level,
+        char *explanation, size_t explanation_bytes);
 int leat_log_move(const char *socket, uint32_t log, const uint32_t *nodes, unsigned count,
         char *explanation, size_t explanation_bytes);
 int leat_log_move_cancel(const char *socket, uint32_t log, char *explanation,
@@ -37,6 +39,7 @@ Any node accepts these requests. A change needs the node's user or root. It retu
 committed it, or after 12 s. The data moves afterwards, and *leat_cluster_status* shows the
 progress. The first change raises the cluster's feature level to 2, which release 0.1.0 cannot read.
 *leat_cluster_upgrade* raises it to the highest that all nodes support, which must be 3 at least.
+*leat_cluster_upgrade_to* does the same, but stops at _level_max_.
 
 *leat_cluster_add* registers a node and returns its id. The node's *token* in the cluster view is
 the argument of *leat format --join*. If _replaces_ is set, the new node takes over that node's

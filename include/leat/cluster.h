@@ -62,6 +62,10 @@ LEAT_API int leat_cluster_revoke(const char *socket, uint32_t node, uint64_t bel
 LEAT_API int leat_cluster_upgrade(const char *socket, uint32_t *ret_level, char *explanation,
                                   size_t explanation_bytes);
 
+/* The same, but not above `level_max`. */
+LEAT_API int leat_cluster_upgrade_to(const char *socket, uint32_t level_max, uint32_t *ret_level,
+                                     char *explanation, size_t explanation_bytes);
+
 /* Makes `count` nodes (at most LEAT_REPLICAS_MAX) the log's replicas, and pins it there. */
 LEAT_API int leat_log_move(const char *socket, uint32_t log, const uint32_t *nodes, unsigned count,
                            char *explanation, size_t explanation_bytes);

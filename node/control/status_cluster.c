@@ -7,6 +7,7 @@
 #include <cjson/cJSON.h>
 #include <stdlib.h>
 
+#include "base/library_level.h"
 #include "conflicts.h"
 #include "base/json.h"
 #include "base/tier_control.h"
@@ -250,7 +251,8 @@ static cJSON *view_node_json(const struct node_status *status, unsigned index,
     cJSON_AddBoolToObject(object, "up", up);
     add_address(object, status->config, row);
     add(object, "feature_level", feature_level);
-    if (up && oldest.level != 0 && oldest.level < LEAT_FEATURE_LEVEL_MAX) {
+    if (up && oldest.level != 0 &&
+        oldest.level < leat_library_level_needed(LEAT_FEATURE_LEVEL_MAX)) {
         cJSON *client = cJSON_AddObjectToObject(object, "old_client");
         add(client, "pid", oldest.pid);
         add(client, "feature_level", oldest.level);

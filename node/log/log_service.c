@@ -29,9 +29,19 @@ struct tagged {
 };
 _Static_assert(sizeof(struct tagged) == 48, "a stored format");
 
-static const struct tagged form = {
-    .prefix = {.value_at = sizeof(form), .header_count = 1},
-    .header = {{4, sizeof(form) - offsetof(struct tagged, kind)}, {'l', 'e', 'a', 't'}}};
+#define TAG_AT         offsetof(struct tagged, kind)
+#define DEADLINE_BYTES 8u /* may follow the tag in service format 2 */
+
+static const struct tagged form = {.prefix = {.value_at = sizeof(form), .header_count = 1},
+                                   .header = {{4, sizeof(form) - TAG_AT}, {'l', 'e', 'a', 't'}}};
+static const struct tagged form_with_deadline = {
+    .prefix = {.value_at = sizeof(form) + DEADLINE_BYTES, .header_count = 1},
+    .header = {{4, sizeof(form) + DEADLINE_BYTES - TAG_AT}, {'l', 'e', 'a', 't'}}};
+
+static bool has_form(const uint8_t *record, uint32_t length, const struct tagged *expected)
+{
+    return length >= expected->prefix.value_at && memcmp(record, expected, TAG_AT) == 0;
+}
 
 static uint32_t uid_of(const struct node_log *log, uint32_t session)
 {
@@ -60,7 +70,7 @@ void log_service_stamp(const struct node_log *log, uint32_t session, uint8_t *pa
         if (count > 1)
             memcpy(&listed, payload + i * sizeof(listed), sizeof(listed));
         uint32_t length = count > 1 ? listed : payload_bytes;
-        if (length >= sizeof(form) && memcmp(record, &form, offsetof(struct tagged, kind)) == 0) {
+        if (has_form(record, length, &form) || has_form(record, length, &form_with_deadline)) {
             record[offsetof(struct tagged, flags)] = flags;
             memcpy(record + offsetof(struct tagged, user), &user, sizeof(user));
         }

@@ -15,6 +15,7 @@ from test_topics import records  # noqa: E402
 CALLER, ADMIN = 65531, 65532
 USERS = f"clients: {{uids: [{CALLER}, {ADMIN}]}}\n"
 TAG = "--header", "leat=" + "x" * 24
+TAG_WITH_DEADLINE = "--header", "leat=" + "x" * 32
 FORGED = 0x78, 0x78787878
 OWN = ["belongs to a service"]
 
@@ -42,9 +43,10 @@ def tags_name_their_writer(cluster: Cluster) -> None:
         run(node, "tail-position", 0)
         for uid in 0, CALLER, ADMIN:
             for count, size, options in (1, 1, ()), (200, 9, ()), (1, 90000, ()), (99, 999, ("--batch",)):
-                run(node, "append", "--log", "s.in.0", *TAG, *options, data=(b"v" * size + b"\n") * count,
-                    enter=as_user(uid))
-                equal(stamps(node, count), [(uid != CALLER, uid)] * count)
+                for tag in TAG, TAG_WITH_DEADLINE:
+                    run(node, "append", "--log", "s.in.0", *tag, *options, data=(b"v" * size + b"\n") * count,
+                        enter=as_user(uid))
+                    equal(stamps(node, count), [(uid != CALLER, uid)] * count)
         run(node, "append", "--log", "s.in.0", "--key", "k", *TAG, data=b"plain")
         equal(stamps(node, 1), [FORGED])
         refused(node, "append", "--topic", "s.out", *TAG, data=b"x\n" * 99, enter=as_user(CALLER), saying=OWN)

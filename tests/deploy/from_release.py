@@ -106,7 +106,7 @@ def follow_changelog(books, hosts):
     first.shell("leat backup --verify /var/tmp/backup")
     check(kv(first, "LEAT.UPGRADE") == "2", "the keyspace's version")
     first.shell("leat verify --transactions")
-    check("feature level 6" in first.shell("leat node upgrade").stdout, "the feature level")
+    check("feature level 7" in first.shell("leat node upgrade").stdout, "the feature level")
     check(kv(first, "LEAT.UPGRADE", "3") == "3" and kv(first, "SADD", "tags", "tea") == "1", "sets")
     first.shell("leat backup /var/tmp/later && leat backup --verify /var/tmp/later")
     if not books.variables["leat_kafka"]:

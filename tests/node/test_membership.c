@@ -75,7 +75,6 @@ static void mb12_a_silent_peer_is_greeted(void **state)
     assert_int_equal(hellos, 1);
 }
 
-/* No release has client nodes below its highest level yet, so only this table shows the rule. */
 static void cn2_an_upgrade_does_not_wait_for_a_client_node(void **state)
 {
     (void)state;

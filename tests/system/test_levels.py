@@ -108,7 +108,10 @@ def old_clients_prevent_an_upgrade(cluster):
         until(lambda: view(one)["nodes"][2]["up"], "node 3 to return")
     detached(three)
     with attach_as(three, "0.4"):
-        check(ask(two, "node", "upgrade")["feature_level"] == newest(two), "the library of 0.4 reads every level")
+        run(two, "service", "create", "s", "--segment", "4MiB")
+        check(level(two) == 6, "a new service raises the level no further than it needs")
+        check(ask(two, "node", "upgrade")["feature_level"] == 7, "the library of 0.4 reads every level")
+        check("old_client" not in view(three)["nodes"][2], "the list does not name it")
 
 
 def only_upgrades_are_audited(cluster):
@@ -129,5 +132,6 @@ if __name__ == "__main__":
         ("a majority founds a cluster at the newest level", a_majority_founds, settings()),
         ("an old client delays the founding", an_old_client_delays_the_founding, settings()),
         ("the lowest level of the founders counts", the_lowest_wish_counts, settings()),
-        ("old clients prevent an upgrade", old_clients_prevent_an_upgrade, settings(workers=2)),
+        ("old clients prevent an upgrade", old_clients_prevent_an_upgrade,
+         settings(workers=2) | {"window": "4MiB", "arena": "16MiB"}),
         ("only real upgrades are audited", only_upgrades_are_audited, settings(1))]))

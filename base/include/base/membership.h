@@ -16,15 +16,17 @@
 #define LEAT_HOLDERS_MAX 12u /* replicas of a log while it moves */
 
 /* Level 1 writes what release 0.1.0 reads. Level 2 adds CONFIG and CLUSTER frames. Level 3 adds
- * transactions and keys. Level 4 adds labels and TOPIC frames. */
-#define LEAT_FEATURE_LEVEL_FIRST        1u
-#define LEAT_FEATURE_LEVEL_MEMBERSHIP   2u
-#define LEAT_FEATURE_LEVEL_TRANSACTIONS 3u
-#define LEAT_FEATURE_LEVEL_TOPICS       4u
-#define LEAT_FEATURE_LEVEL_SERVICES     5u
-#define LEAT_FEATURE_LEVEL_PACKED       6u
-#define LEAT_FEATURE_LEVEL_CLIENT_NODES 6u
-#define LEAT_FEATURE_LEVEL_MAX          LEAT_FEATURE_LEVEL_PACKED
+ * transactions and keys. Level 4 adds labels and TOPIC frames. Level 7 adds no frame: it allows a
+ * service to take format 2, whose commands only nodes of that level stamp (SV7). */
+#define LEAT_FEATURE_LEVEL_FIRST            1u
+#define LEAT_FEATURE_LEVEL_MEMBERSHIP       2u
+#define LEAT_FEATURE_LEVEL_TRANSACTIONS     3u
+#define LEAT_FEATURE_LEVEL_TOPICS           4u
+#define LEAT_FEATURE_LEVEL_SERVICES         5u
+#define LEAT_FEATURE_LEVEL_PACKED           6u
+#define LEAT_FEATURE_LEVEL_CLIENT_NODES     6u
+#define LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2 7u
+#define LEAT_FEATURE_LEVEL_MAX              LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2
 
 /* A replica's name is the placement version that added it (MB6). A mirror is a copy for the clients
  * of one node: it follows the leader, never votes, and is in no configuration. */

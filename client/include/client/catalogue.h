@@ -39,6 +39,9 @@ int client_check_level(const char *socket, uint32_t level, const char *feature, 
 /* client_raise_level(), which old clients do not prevent if it `is_forced`. */
 int client_upgrade(const char *socket, uint32_t level, bool is_forced, uint32_t *ret_level,
                    char *explanation, size_t explanation_bytes);
+/* client_upgrade() to the highest level up to `level_max` that the cluster accepts. */
+int client_upgrade_up_to(const char *socket, uint32_t level_max, bool is_forced,
+                         uint32_t *ret_level, char *explanation, size_t explanation_bytes);
 /* Raises the feature level to `level`, from 3 on. Errors: as leat_cluster_upgrade. */
 int client_raise_level(const char *socket, uint32_t level, uint32_t *ret_level, char *explanation,
                        size_t explanation_bytes);

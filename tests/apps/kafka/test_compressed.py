@@ -235,6 +235,12 @@ def below_level_6(cluster: Cluster) -> None:
     until(lambda: growth() < 5000, "the gateway to notice the upgrade")
 
 
+def a_start_raises_to_level_6(cluster: Cluster) -> None:
+    node = cluster.start()
+    leat(cluster)
+    equal(ask(node, "node", "ls")["feature_level"], 6)
+
+
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([
         ("cb5 readers see the same records as without compression", readers_see_the_same_records, nodes(1)),
@@ -246,4 +252,5 @@ if __name__ == "__main__":
         ("kf6 several frames of a codec become one", several_frames_become_one, nodes(1)),
         ("tiered batches are read", tiered_batches_are_read, nodes(1)),
         ("cb6 a restored topic is no larger", backups_keep_the_size, nodes(1)),
+        ("cb1 a start raises the feature level to 6, and no further", a_start_raises_to_level_6, nodes(1)),
         ("cb1 the gateway waits for feature level 6", below_level_6, nodes(1))]))

@@ -48,8 +48,9 @@ static bool is_allowed(bool is_output, uint32_t uid, uint64_t form)
 
 static void record_put(const struct user *user, enum form form, void *to, size_t bytes)
 {
-    const struct record record = {.prefix = {sizeof(record), 1u << 16, 0},
-                                  .lengths = {4, 24},
+    uint32_t deadline_bytes = bytes >= sizeof(struct record) + 8 && stream_any(2) == 0 ? 8 : 0;
+    const struct record record = {.prefix = {sizeof(record) + deadline_bytes, 1u << 16, 0},
+                                  .lengths = {4, 24 + deadline_bytes},
                                   .name = {form == FORM_OTHER_HEADER ? 'm' : 'l', 'e', 'a', 't'},
                                   .flags = FORGED,
                                   .user = FORGED,

@@ -307,7 +307,8 @@ int cli_node_upgrade(int count, char **arguments)
     int rc = client_upgrade(common.socket, (uint32_t)wanted, is_forced, &level, explanation,
                             sizeof(explanation));
     if (!is_given && (rc == LEAT_EINVAL || rc == LEAT_EPERM)) /* a lower level may be possible */
-        rc = leat_cluster_upgrade(common.socket, &level, explanation, sizeof(explanation));
+        rc = client_upgrade_up_to(common.socket, LEAT_FEATURE_LEVEL_MAX, is_forced, &level,
+                                  explanation, sizeof(explanation));
     if (rc != LEAT_OK)
         return cli_changed(&common, rc, explanation);
     if (is_given && level > wanted)
