@@ -6,16 +6,20 @@ public_client_dep = declare_dependency(link_with: libleat.get_static_lib(), incl
 
 inc_service = include_directories('include')
 inc_service_private = include_directories('.')
-service_sources = files('single_log/append.c', 'single_log/barrier.c', 'single_log/host.c', 'single_log/inquiry.c',
-  'single_log/limit.c', 'single_log/replay.c', 'single_log/snapshot.c', 'single_log/witness.c',
+single_log_sources = files('single_log/append.c', 'single_log/barrier.c', 'single_log/host.c', 'single_log/inquiry.c',
+  'single_log/limit.c', 'single_log/replay.c', 'single_log/snapshot.c', 'single_log/witness.c')
+# tests/service_sim builds these again, over a model of libleat and of the system.
+service_runtime_sources = files(
   'caller/call.c', 'caller/inbox.c', 'caller/session.c',
-  'machine/fault.c', 'machine/image.c', 'machine/machine.c',
-  'machine/sessions.c', 'machine/timers.c',
-  'server/file.c', 'server/live.c', 'server/load.c', 'server/membership.c',
-  'server/publish.c', 'server/reads.c', 'server/harness.c', 'server/replay.c',
-  'server/server.c', 'server/agent.c', 'server/take.c', 'server/tick.c',
-  'store/register.c', 'store/snapshots.c', 'store/steps.c', 'store/store.c',
-  'store/survey.c', 'store/system.c')
+  'machine/fault.c', 'machine/image.c', 'machine/machine.c', 'machine/sessions.c', 'machine/timers.c',
+  'protocol/calls.c', 'protocol/codec.c', 'protocol/members.c', 'protocol/publisher.c', 'protocol/snapshots.c',
+  'protocol/states.c',
+  'server/agent.c', 'server/dispute.c', 'server/file.c', 'server/harness.c', 'server/live.c', 'server/load.c',
+  'server/membership.c', 'server/publish.c', 'server/reads.c', 'server/replay.c', 'server/server.c', 'server/take.c',
+  'server/tick.c',
+  'store/register.c', 'store/resume.c', 'store/session_steps.c', 'store/snapshots.c', 'store/step_common.c',
+  'store/steps.c', 'store/store.c', 'store/survey.c', 'store/trim.c')
+service_sources = single_log_sources + service_runtime_sources + files('store/files.c', 'store/system.c')
 service_objects = static_library('service', service_sources, pic: true, gnu_symbol_visibility: 'hidden',
   include_directories: [inc_leat, inc_service, inc_service_private], dependencies: [apps_crypto_dep, threads_dep])
 libservice = shared_library('leat-service', objects: service_objects.extract_all_objects(recursive: false),

@@ -7,8 +7,8 @@
 
 #include "caller/caller_private.h"
 
-#define BURST_CALLS   32u /* without a pump; further ones go in batches */
-#define BATCH_CALLS   256u
+#define BURST_CALLS   SERVICE_LIMIT(32u, 2u) /* without a pump; further ones go in batches */
+#define BATCH_CALLS   SERVICE_LIMIT(256u, 4u)
 #define BATCH_BYTES   (32u << 10)
 #define COARSE_LAG_NS (10 * MILLISECOND) /* so that no call ends early */
 
@@ -19,6 +19,7 @@ static bool caller_lock(struct leat_caller *caller)
            (caller->pid == getpid() && pthread_mutex_lock(&caller->lock) == 0);
 }
 
+/* `length` includes a deadline's bytes. */
 static int claim_begin(struct leat_caller *caller, size_t length)
 {
     void *bytes;
@@ -41,11 +42,28 @@ static void claim_abort(struct leat_caller *caller)
     caller->claim = NULL;
 }
 
-static int claim_publish(struct leat_caller *caller, uint8_t kind, uint64_t number)
+/* What precedes a record's value. */
+static size_t head_bytes(uint64_t deadline_ns)
 {
-    const struct tagged head =
-        tagged_of((struct tag){.kind = kind, .session = caller->session, .number = number});
-    memcpy(caller->claim, &head, sizeof(head));
+    return deadline_ns != 0 ? sizeof(struct timed) : sizeof(struct tagged);
+}
+
+static uint8_t *head_put(uint8_t *to, struct tag tag, uint64_t deadline_ns)
+{
+    if (deadline_ns != 0) {
+        const struct timed timed = timed_of(tag, deadline_ns);
+        return span_put(to, (struct span){&timed, sizeof(timed)});
+    }
+    const struct tagged tagged = tagged_of(tag);
+    return span_put(to, (struct span){&tagged, sizeof(tagged)});
+}
+
+static int claim_publish(struct leat_caller *caller, uint8_t kind, uint64_t number,
+                         uint64_t deadline_ns)
+{
+    head_put(caller->claim,
+             (struct tag){.kind = kind, .session = caller->calls.session, .number = number},
+             deadline_ns);
     caller->claim = NULL;
     int rc = leat_publish(caller->client, LEAT_ACK_DURABLE | LEAT_STORED, UINT64_MAX, 0, NULL);
     if (rc == LEAT_OK)
@@ -64,7 +82,7 @@ static int refusal_of(struct leat_caller *caller, int error)
         caller_end(caller, error,
                    error == LEAT_ENOLOG ? "the service was removed" : leat_error_text(error));
     (void)caller_pump(caller); /* a program may only repeat its offer */
-    return caller->error != LEAT_OK ? LEAT_ENOSESSION : LEAT_EAGAIN;
+    return caller->calls.error != LEAT_OK ? LEAT_ENOSESSION : LEAT_EAGAIN;
 }
 
 int caller_send(struct leat_caller *caller, uint8_t kind, uint64_t number, struct span value)
@@ -72,29 +90,29 @@ int caller_send(struct leat_caller *caller, uint8_t kind, uint64_t number, struc
     int rc = claim_begin(caller, value.length);
     if (rc == LEAT_OK) {
         span_put(caller->claim + sizeof(struct tagged), value);
-        rc = claim_publish(caller, kind, number);
+        rc = claim_publish(caller, kind, number, 0);
     }
     return refusal_of(caller, rc);
 }
 
 static int call_claim(struct leat_caller *caller, size_t length)
 {
-    if (caller->error != LEAT_OK)
-        return caller->error == LEAT_EFORK ? LEAT_EFORK : LEAT_ENOSESSION;
-    if (caller->sent - caller->taken >= caller->in_flight_max)
+    if (caller->calls.error != LEAT_OK)
+        return caller->calls.error == LEAT_EFORK ? LEAT_EFORK : LEAT_ENOSESSION;
+    if (caller->calls.sent - caller->taken >= caller->in_flight_max)
         return LEAT_EAGAIN;
     return refusal_of(caller, claim_begin(caller, length));
 }
 
 /* A batch costs the client and the node one append. The next pump sends it at the latest. */
-static bool call_join_batch(struct leat_caller *caller, struct span value)
+static bool call_join_batch(struct leat_caller *caller, struct span value, uint64_t deadline_ns)
 {
-    const struct tagged head = tagged_of(
-        (struct tag){.kind = TAG_CALL, .session = caller->session, .number = caller->sent + 1});
+    const struct tag tag = {
+        .kind = TAG_CALL, .session = caller->calls.session, .number = caller->calls.sent + 1};
     void *room;
-    if (caller->sent - caller->pumped < BURST_CALLS || value.length > BATCH_BYTES / 8 ||
-        caller->claim || caller->error != LEAT_OK ||
-        caller->sent - caller->taken >= caller->in_flight_max)
+    if (caller->calls.sent - caller->pumped < BURST_CALLS || value.length > BATCH_BYTES / 8 ||
+        caller->claim || caller->calls.error != LEAT_OK ||
+        caller->calls.sent - caller->taken >= caller->in_flight_max)
         return false;
     if (caller->batched == 0) {
         if (leat_batch_begin(caller->client, caller->store.logs[STORE_IN], BATCH_CALLS,
@@ -102,54 +120,77 @@ static bool call_join_batch(struct leat_caller *caller, struct span value)
             return false;
         caller->sent_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE);
     }
-    if (leat_batch_reserve(caller->client, sizeof(head) + value.length, &room) != LEAT_OK) {
+    if (leat_batch_reserve(caller->client, head_bytes(deadline_ns) + value.length, &room) !=
+        LEAT_OK) {
         if (caller->batched == 0)
             leat_batch_abort(caller->client);
         return false;
     }
-    span_put(span_put(room, (struct span){&head, sizeof(head)}), value);
+    span_put(head_put(room, tag, deadline_ns), value);
     if (++caller->batched >= BATCH_CALLS)
         (void)caller_flush(caller);
     return true;
 }
 
-static int call_send(struct leat_caller *caller, const void *data, size_t length)
+static bool is_claimed(const struct leat_caller *caller, struct span value)
 {
-    int rc;
-    if (!caller->claim || data != caller->claim + sizeof(struct tagged)) {
-        if ((rc = call_claim(caller, length)) != LEAT_OK)
-            return rc;
-        span_put(caller->claim + sizeof(struct tagged), (struct span){data, length});
-    } else if (length != caller->claim_length || caller->error != LEAT_OK) {
-        claim_abort(caller);
-        return caller->error != LEAT_OK ? LEAT_ENOSESSION : LEAT_EINVAL;
-    }
-    return refusal_of(caller, claim_publish(caller, TAG_CALL, caller->sent + 1));
+    return caller->claim && value.data == caller->claim + sizeof(struct tagged);
 }
 
-static int64_t call_offer(struct leat_caller *caller, const void *data, size_t length)
+static int call_send(struct leat_caller *caller, struct span value, uint64_t deadline_ns)
 {
-    if (length > 0 && !data)
+    if (!is_claimed(caller, value)) {
+        size_t deadline_bytes = head_bytes(deadline_ns) - sizeof(struct tagged);
+        int rc = call_claim(caller, lesser(value.length, SIZE_MAX / 2) + deadline_bytes);
+        if (rc != LEAT_OK)
+            return rc;
+        span_put(caller->claim + head_bytes(deadline_ns), value);
+    } else if (value.length != caller->claim_length || deadline_ns != 0 ||
+               caller->calls.error != LEAT_OK) {
+        claim_abort(caller);
+        return caller->calls.error != LEAT_OK ? LEAT_ENOSESSION : LEAT_EINVAL;
+    }
+    return refusal_of(caller, claim_publish(caller, TAG_CALL, caller->calls.sent + 1, deadline_ns));
+}
+
+/* A process of format 1 would apply such a call whatever its deadline. */
+static bool takes_deadlines(struct leat_caller *caller)
+{
+    while (caller->calls.format < 2 && caller_pump(caller))
+        continue;
+    return caller->calls.format >= 2 || caller->calls.error != LEAT_OK;
+}
+
+static int64_t call_offer(struct leat_caller *caller, struct span value, uint64_t deadline_ns)
+{
+    if (value.length > 0 && !value.data)
         return LEAT_EINVAL;
-    int rc = call_join_batch(caller, (struct span){data, length}) ? LEAT_OK
-                                                                  : call_send(caller, data, length);
+    if (deadline_ns != 0 && !is_claimed(caller, value) && !takes_deadlines(caller))
+        return LEAT_EVERSION;
+    int rc = call_join_batch(caller, value, deadline_ns) ? LEAT_OK
+                                                         : call_send(caller, value, deadline_ns);
     if (rc != LEAT_OK)
         return rc;
-    caller->sent++;
+    caller->calls.sent++;
     caller_note(caller, CALLER_SENT);
-    assert(caller->sent - caller->ended <= caller->deadline_mask + 1ull);
-    caller->deadlines_ns[caller->sent & caller->deadline_mask] =
+    assert(caller->calls.sent - caller->calls.ended <= caller->deadline_mask + 1ull);
+    caller->deadlines_ns[caller->calls.sent & caller->deadline_mask] =
         time_after(caller->sent_ns + COARSE_LAG_NS, caller->timeout_ns);
-    return (int64_t)caller->sent;
+    return (int64_t)caller->calls.sent;
+}
+
+static int64_t lock_and_offer(struct leat_caller *caller, struct span value, uint64_t deadline_ns)
+{
+    if (!caller_lock(caller))
+        return LEAT_EFORK;
+    int64_t number = call_offer(caller, value, deadline_ns);
+    pthread_mutex_unlock(&caller->lock);
+    return number;
 }
 
 int64_t leat_caller_offer(struct leat_caller *caller, const void *data, size_t length)
 {
-    if (!caller_lock(caller))
-        return LEAT_EFORK;
-    int64_t number = call_offer(caller, data, length);
-    pthread_mutex_unlock(&caller->lock);
-    return number;
+    return lock_and_offer(caller, (struct span){data, length}, 0);
 }
 
 int leat_caller_claim(struct leat_caller *caller, size_t length, void **ret_bytes)
@@ -186,7 +227,10 @@ static struct leat_reply take_reply(struct leat_caller *caller, struct queue *qu
 static struct leat_reply reply_of_error(const struct leat_caller *caller, int error,
                                         uint64_t number)
 {
-    const char *why = error == LEAT_ENOSESSION ? caller->why : leat_error_text(error);
+    const char *why = error == LEAT_ENOSESSION ? caller->why
+                      : error == LEAT_EVERSION
+                          ? "a deadline needs the service's format 2: see 'leat service upgrade'"
+                          : leat_error_text(error);
     return (struct leat_reply){.kind = LEAT_REPLY_CALL,
                                .error = error,
                                .number = number,
@@ -197,7 +241,7 @@ static struct leat_reply reply_of_error(const struct leat_caller *caller, int er
 
 static bool has_replies(const struct leat_caller *caller)
 {
-    return queue_bytes(&caller->inbox) > 0 || caller->error != LEAT_OK;
+    return queue_bytes(&caller->inbox) > 0 || caller->calls.error != LEAT_OK;
 }
 
 static int poll_replies(struct leat_caller *caller, struct leat_reply *replies, unsigned max,
@@ -212,10 +256,10 @@ static int poll_replies(struct leat_caller *caller, struct leat_reply *replies, 
     }
     while ((unsigned)count < max && queue_bytes(&caller->given) > 0)
         replies[count++] = take_reply(caller, &caller->given);
-    if (count > 0 || caller->error == LEAT_OK)
+    if (count > 0 || caller->calls.error == LEAT_OK)
         return count;
     replies[0] =
-        reply_of_error(caller, caller->error == LEAT_EFORK ? LEAT_EFORK : LEAT_ENOSESSION, 0);
+        reply_of_error(caller, caller->calls.error == LEAT_EFORK ? LEAT_EFORK : LEAT_ENOSESSION, 0);
     return replies[0].error;
 }
 
@@ -232,16 +276,17 @@ int leat_caller_poll(struct leat_caller *caller, struct leat_reply *replies, uns
 
 static bool awaited_has_ended(const struct leat_caller *caller)
 {
-    return caller->ended >= caller->awaited;
+    return caller->calls.ended >= caller->awaited;
 }
 
-static struct leat_reply call_and_wait(struct leat_caller *caller, const void *data, size_t length)
+static struct leat_reply call_and_wait(struct leat_caller *caller, struct span value,
+                                       uint64_t deadline_ns)
 {
-    uint64_t deadline_ns = time_after(system_now_ns(), caller->timeout_ns);
-    bool is_claimed = caller->claim && data == caller->claim + sizeof(struct tagged);
+    uint64_t until_ns = time_after(system_now_ns(), caller->timeout_ns);
+    bool may_repeat = !is_claimed(caller, value);
     int64_t number;
-    while ((number = call_offer(caller, data, length)) == LEAT_EAGAIN && !is_claimed &&
-           caller->sent - caller->taken < caller->in_flight_max && system_now_ns() < deadline_ns)
+    while ((number = call_offer(caller, value, deadline_ns)) == LEAT_EAGAIN && may_repeat &&
+           caller->calls.sent - caller->taken < caller->in_flight_max && system_now_ns() < until_ns)
         caller_await(caller, caller_has_ended, MILLISECOND);
     if (number < 0)
         return reply_of_error(caller, (int)number, 0);
@@ -254,15 +299,34 @@ static struct leat_reply call_and_wait(struct leat_caller *caller, const void *d
                : reply_of_error(caller, LEAT_ENOSESSION, (uint64_t)number);
 }
 
-int leat_caller_call(struct leat_caller *caller, const void *data, size_t length,
-                     struct leat_reply *reply)
+static int lock_and_call(struct leat_caller *caller, struct span value, uint64_t deadline_ns,
+                         struct leat_reply *reply)
 {
     if (!caller_lock(caller)) {
         *reply = reply_of_error(caller, LEAT_EFORK, 0);
         return LEAT_EFORK;
     }
     *reply = caller->is_sleeping ? reply_of_error(caller, LEAT_EINVAL, 0)
-                                 : call_and_wait(caller, data, length);
+                                 : call_and_wait(caller, value, deadline_ns);
     pthread_mutex_unlock(&caller->lock);
     return reply->error;
+}
+
+int leat_caller_call(struct leat_caller *caller, const void *data, size_t length,
+                     struct leat_reply *reply)
+{
+    return lock_and_call(caller, (struct span){data, length}, 0, reply);
+}
+
+int64_t leat_caller_submit(struct leat_caller *caller, const struct leat_request *request,
+                           struct leat_reply *reply)
+{
+    if (!request || request->size < sizeof(*request) || request->flags != 0) {
+        if (reply)
+            *reply = reply_of_error(caller, LEAT_EINVAL, 0);
+        return LEAT_EINVAL;
+    }
+    const struct span value = {request->data, request->length};
+    return reply ? lock_and_call(caller, value, request->deadline_ns, reply)
+                 : lock_and_offer(caller, value, request->deadline_ns);
 }

@@ -14,6 +14,7 @@
 
 #include "leat/caller.h"
 #include "machine/queue.h"
+#include "protocol/calls.h"
 #include "store/store.h"
 #include "store/system.h"
 
@@ -29,14 +30,14 @@ struct leat_caller {
     pthread_mutex_t lock;
     struct leat_client *client;
     int descriptor;
-    uint64_t session;
+    struct calls calls;
     uint64_t timeout_ns, session_timeout_ns, spin_ns;
     uint32_t in_flight_max, deadline_mask;
     bool wants_events;
 
-    uint64_t sent, ended, taken; /* counts of calls */
-    uint64_t *deadlines_ns;      /* by number */
-    uint8_t *claim;              /* its tag */
+    uint64_t taken;         /* calls whose reply the program has */
+    uint64_t *deadlines_ns; /* by number */
+    uint8_t *claim;         /* its tag */
     size_t claim_length;
     uint64_t pumped;  /* `sent` at the last pump */
     uint32_t batched; /* calls in the client's open batch */
@@ -44,15 +45,11 @@ struct leat_caller {
 
     struct leat_reader *reader;
     uint64_t reopen_ns, misses;
-    uint64_t output_offset; /* everything below it was seen, and is not given again */
-    uint64_t command_hash;  /* of the last output */
     /* The program holds pointers into `given`, so replies are added to `inbox`. */
     struct queue inbox, given, reply;
     uint64_t awaited; /* the call whose reply goes to `reply` */
-    bool is_open, is_sleeping, has_lost_reply;
-    bool is_close_sent;
+    bool is_sleeping, has_lost_reply;
     int connection; /* as in LEAT_REPLY_CONNECTION */
-    int error;      /* the session has ended */
     char why[320];
 
     pid_t pid; /* 0: the keeper does not run */
@@ -73,7 +70,7 @@ static inline void caller_note(struct leat_caller *caller, enum caller_activity 
 
 static inline bool caller_has_ended(const struct leat_caller *caller)
 {
-    return caller->error != LEAT_OK;
+    return caller->calls.error != LEAT_OK;
 }
 
 /* Hands the open batch to the node. False: it stays open for a later attempt. */
@@ -87,7 +84,7 @@ static inline bool caller_flush(struct leat_caller *caller)
 
 /* ---- inbox.c ---- */
 
-/* Ends the session, and its pending calls as unknown. */
+/* Ends the session, and its pending calls as unknown. `why` is a static text. */
 void caller_end(struct leat_caller *caller, int error, const char *why);
 /* Takes results and output, and keeps the deadlines. Returns true if more output is waiting.
  * Otherwise the descriptor is armed. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Reads the output at the replicated level (SV8), and copies this session's part to the inbox.
- * Output that is rolled back comes again at the same offsets. Tests: tests/apps/service/.
+ * Tests: tests/apps/service/.
  */
 #include <assert.h>
 #include <stdio.h>
@@ -9,11 +9,11 @@
 #include "caller/caller_private.h"
 #include "leat/async.h"
 
-#define PUMP_RECORDS 4096u
+#define PUMP_RECORDS SERVICE_LIMIT(4096u, 16u)
 #define RESULTS      64u
 #define REOPEN_NS    (10 * MILLISECOND)
-#define MISSES_MAX   20u         /* of the output log in a row; they take about 2 s */
-#define INBOX_BYTES  (16u << 20) /* above it, the output waits in its log */
+#define MISSES_MAX   20u /* of the output log in a row; they take about 2 s */
+#define INBOX_BYTES  SERVICE_LIMIT(16u << 20, 512u) /* above it, the output waits in its log */
 
 static void post(struct leat_caller *caller, struct queued_reply head, struct span key,
                  struct span value)
@@ -34,66 +34,49 @@ static void post(struct leat_caller *caller, struct queued_reply head, struct sp
 
 static void end_call(struct leat_caller *caller, int error, uint64_t offset, struct span value)
 {
-    assert(caller->ended < caller->sent);
+    assert(caller->calls.ended < caller->calls.sent);
     const struct queued_reply head = {
-        .kind = LEAT_REPLY_CALL, .error = error, .number = ++caller->ended, .offset = offset};
+        .kind = LEAT_REPLY_CALL, .error = error, .number = ++caller->calls.ended, .offset = offset};
     post(caller, head, (struct span){0}, value);
 }
 
-void caller_end(struct leat_caller *caller, int error, const char *why)
+/* Once the session has ended, so do its pending calls. */
+static void settle_end(struct leat_caller *caller)
 {
-    if (caller->error != LEAT_OK)
+    struct calls *calls = &caller->calls;
+    if (calls->error == LEAT_OK || caller->why[0])
         return;
-    caller->error = error;
     if (caller->batched > 0)
         leat_batch_abort(caller->client);
     caller->batched = 0;
     snprintf(caller->why, sizeof(caller->why), "the session %s: %.280s",
-             caller->is_open ? "has ended" : "was not opened", why);
-    while (caller->ended < caller->sent)
+             calls->format != 0 ? "has ended" : "was not opened", calls->why);
+    while (calls->ended < calls->sent)
         end_call(caller, LEAT_ENOSESSION, UINT64_MAX,
                  (struct span){caller->why, strlen(caller->why)});
 }
 
-static void take_closed(struct leat_caller *caller, int error)
+void caller_end(struct leat_caller *caller, int error, const char *why)
 {
-    caller->is_close_sent = true;
-    if (error == LEAT_ESESSIONS)
-        caller_end(caller, error, "the service has too many sessions");
-    else if (error == LEAT_EREJECTED)
-        caller_end(caller, error, "an operator has skipped it");
-    else if (error == LEAT_EDEADLINE)
-        caller_end(caller, LEAT_ENOSESSION,
-                   "it expired, because the service heard nothing for its timeout");
-    else
-        caller_end(caller, LEAT_ENOSESSION, "the service has lost it, or some of its calls");
+    calls_fail(&caller->calls, error, why);
+    settle_end(caller);
 }
 
 static void take_output(struct leat_caller *caller, const struct output *output, uint64_t offset)
 {
-    const struct tag *tag = &output->head.tag;
-    if (tag->kind == TAG_VOID && caller->is_open)
-        caller_end(caller, LEAT_ENOSESSION, "an operator has accepted a loss");
-    if (tag->session != caller->session)
-        return;
-    if (tag->kind == TAG_REPLY && tag->number > caller->ended) {
-        if (tag->number == caller->ended + 1 && tag->number <= caller->sent)
-            end_call(caller, tag->error, offset, output->value);
-        else
-            caller_end(caller, LEAT_ENOSESSION, "replies were lost");
-    } else if (tag->kind == TAG_EVENT && caller->wants_events) {
+    enum delivery delivery = calls_take_output(&caller->calls, output, offset);
+    if (delivery == DELIVER_REPLY)
+        end_call(caller, output->head.tag.error, offset, output->value);
+    else if (delivery == DELIVER_EVENT && caller->wants_events)
         post(caller, (struct queued_reply){.kind = LEAT_REPLY_EVENT, .offset = offset}, output->key,
              output->value);
-    } else if (tag->kind == TAG_OPENED) {
-        caller->is_open = true;
-    } else if (tag->kind == TAG_CLOSED) {
-        take_closed(caller, tag->error);
-    }
+    settle_end(caller);
 }
 
 static void reader_failed(struct leat_caller *caller, int error)
 {
-    if (error == LEAT_ETRIMMED && (caller->wants_events || caller->ended < caller->sent)) {
+    if (error == LEAT_ETRIMMED &&
+        (caller->wants_events || caller->calls.ended < caller->calls.sent)) {
         caller_end(caller, LEAT_ENOSESSION, "the output was trimmed before this caller read it");
     } else if (client_error_is_final(error)) {
         caller_end(caller, error, leat_error_text(error));
@@ -113,30 +96,20 @@ static int read_output(struct leat_caller *caller)
 {
     struct leat_record record;
     int rc = LEAT_OK;
-    if (!caller->reader && (caller->error != LEAT_OK || system_now_ns() < caller->reopen_ns))
+    if (!caller->reader && (caller->calls.error != LEAT_OK || system_now_ns() < caller->reopen_ns))
         return LEAT_EAGAIN;
     if (!caller->reader)
         rc = leat_reader_open(caller->client, caller->store.logs[STORE_OUT], LEAT_FROM_OFFSET,
-                              caller->output_offset, LEAT_ACK_REPLICATED, &caller->reader);
+                              caller->calls.output_offset, LEAT_ACK_REPLICATED, &caller->reader);
     for (unsigned i = 0; i < PUMP_RECORDS && rc == LEAT_OK; i++) {
-        if (caller->error != LEAT_OK || caller->has_lost_reply ||
+        if (caller->calls.error != LEAT_OK || caller->has_lost_reply ||
             (queue_bytes(&caller->inbox) > INBOX_BYTES && caller->awaited == 0))
             return LEAT_EBUSY;
         rc = leat_reader_next(caller->reader, &record);
         if (rc != LEAT_OK)
             break;
         const struct output output = output_decode(stored_message(caller->reader));
-        bool is_new = record.offset >= caller->output_offset;
-        if (is_new)
-            caller->output_offset = record.offset + 1;
-        /* After a forced recovery, other output can lie at a known offset. */
-        if (is_new || output.head.tag.kind != TAG_EVENT)
-            take_output(caller, &output, record.offset);
-        if (is_new)
-            caller->command_hash = output.head.command_hash;
-        else if (record.offset + 1 == caller->output_offset && caller->is_open &&
-                 output.head.command_hash != caller->command_hash)
-            caller_end(caller, LEAT_ENOSESSION, "the service has lost commands");
+        take_output(caller, &output, record.offset);
     }
     reader_failed(caller, rc);
     return rc == LEAT_EROLLBACK || rc == LEAT_ETRIMMED ? LEAT_OK : rc;
@@ -172,8 +145,8 @@ static void watch_connection(struct leat_caller *caller)
 
 static uint64_t next_deadline_ns(const struct leat_caller *caller)
 {
-    return caller->ended < caller->sent
-               ? caller->deadlines_ns[(caller->ended + 1) & caller->deadline_mask]
+    return caller->calls.ended < caller->calls.sent
+               ? caller->deadlines_ns[(caller->calls.ended + 1) & caller->deadline_mask]
                : UINT64_MAX;
 }
 
@@ -181,25 +154,25 @@ bool caller_pump(struct leat_caller *caller)
 {
     static const char late[] = "no reply came in time: see 'leat service info'";
     uint64_t now_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE), inbox_pos = caller->inbox.tail_pos;
-    uint64_t ended = caller->ended;
-    bool was_open = caller->is_open;
+    uint64_t ended = caller->calls.ended;
+    enum caller_state state = caller->calls.state;
     bool is_flushed = caller_flush(caller);
     take_results(caller);
     if (!is_flushed) /* the client may have attached again */
         (void)caller_flush(caller);
-    caller->pumped = caller->sent;
+    caller->pumped = caller->calls.sent;
     int rc = read_output(caller);
     /* A reply that this caller was too slow to read is not late. */
     while (rc != LEAT_OK && rc != LEAT_EBUSY && next_deadline_ns(caller) < now_ns)
         end_call(caller, LEAT_EDEADLINE, UINT64_MAX, (struct span){late, sizeof(late) - 1});
-    if (caller->wants_events && caller->is_open && caller->error == LEAT_OK)
+    if (caller->wants_events && caller->calls.state == CALLER_OPEN)
         watch_connection(caller);
     if (caller->has_lost_reply)
         caller_end(caller, LEAT_ENOMEM, leat_error_text(LEAT_ENOMEM));
     /* This thread has consumed the sleeper's wake-up. */
     if (caller->is_sleeping &&
-        (rc == LEAT_OK || caller->error != LEAT_OK || caller->ended != ended ||
-         caller->is_open != was_open || caller->inbox.tail_pos != inbox_pos))
+        (rc == LEAT_OK || caller->calls.error != LEAT_OK || caller->calls.ended != ended ||
+         caller->calls.state != state || caller->inbox.tail_pos != inbox_pos))
         system_signal(caller->sleeper_wake);
     return rc == LEAT_OK;
 }
@@ -219,7 +192,7 @@ void caller_await(struct leat_caller *caller, bool (*is_done)(const struct leat_
         if (waited_ns >= timeout_ns)
             return;
         /* Another thread may offer meanwhile, so an idle caller stays alert for a while. */
-        uint64_t idle_ns = caller->ended < caller->sent && waited_ns < SECOND
+        uint64_t idle_ns = caller->calls.ended < caller->calls.sent && waited_ns < SECOND
                                ? waited_ns
                                : now_ns - caller->sent_ns;
         uint64_t sleep_ns = lesser(system_patience_ns(caller->client, idle_ns, caller->spin_ns),

@@ -15,15 +15,15 @@
 #define SESSION_TIMEOUT_NS (10 * SECOND)
 #define IN_FLIGHT          4096u
 #define IN_FLIGHT_MAX      32768u
-#define LABEL_BYTES        255u
 #define KEEPER_NS          (25 * MILLISECOND)
 #define CLOSE_NS           (2 * SECOND)
 
 static void send_close(struct leat_caller *caller)
 {
-    uint64_t reason = caller->error == LEAT_OK ? LEAT_CLOSED_BY_CALLER : LEAT_CLOSED_EXPIRED;
-    if (!caller->is_close_sent)
-        caller->is_close_sent = caller_send(caller, TAG_CLOSE, reason, (struct span){0}) == LEAT_OK;
+    uint64_t reason = caller->calls.error == LEAT_OK ? LEAT_CLOSED_BY_CALLER : LEAT_CLOSED_EXPIRED;
+    if (calls_owe_close(&caller->calls) &&
+        caller_send(caller, TAG_CLOSE, reason, (struct span){0}) == LEAT_OK)
+        calls_note_close(&caller->calls);
 }
 
 /* An idle caller also reads on, so that its next reply is not behind hours of others' output. */
@@ -31,11 +31,12 @@ static bool keep(struct leat_caller *caller)
 {
     bool has_more = caller_pump(caller);
     uint64_t silent_ns = system_now_ns() - caller->sent_ns;
-    if (caller->error != LEAT_OK)
+    if (caller->calls.error != LEAT_OK)
         send_close(caller);
-    else if (silent_ns + KEEPER_NS >= caller->session_timeout_ns / SESSION_KEEPALIVE_SHARE &&
+    else if (calls_need_keepalive(&caller->calls, silent_ns + KEEPER_NS,
+                                  caller->session_timeout_ns) &&
              leat_in_flight(caller->client) == 0)
-        (void)caller_send(caller, TAG_KEEPALIVE, caller->sent, (struct span){0});
+        (void)caller_send(caller, TAG_KEEPALIVE, caller->calls.sent, (struct span){0});
     return has_more;
 }
 
@@ -57,7 +58,7 @@ static void *keeper_run(void *context)
 
 static int take_options(struct leat_caller *caller, const struct leat_caller_options *options)
 {
-    caller->session = system_random_id();
+    caller->calls.session = system_random_id();
     caller->timeout_ns = options->timeout_ns != 0 ? options->timeout_ns : TIMEOUT_NS;
     caller->session_timeout_ns =
         options->session_timeout_ns != 0 ? options->session_timeout_ns : SESSION_TIMEOUT_NS;
@@ -73,9 +74,9 @@ static int take_options(struct leat_caller *caller, const struct leat_caller_opt
         return store_explain(&caller->store, LEAT_EINVAL,
                              "the limit of calls in flight is %u, expected at most %u",
                              caller->in_flight_max, IN_FLIGHT_MAX);
-    if (options->label && strlen(options->label) > LABEL_BYTES)
+    if (options->label && strlen(options->label) > SESSION_LABEL_BYTES)
         return store_explain(&caller->store, LEAT_EINVAL, "the label has more than %u bytes",
-                             LABEL_BYTES);
+                             SESSION_LABEL_BYTES);
     while (caller->deadline_mask + 1 < caller->in_flight_max)
         caller->deadline_mask = 2 * caller->deadline_mask + 1;
     caller->deadlines_ns = calloc(caller->deadline_mask + 1, sizeof(uint64_t));
@@ -84,7 +85,7 @@ static int take_options(struct leat_caller *caller, const struct leat_caller_opt
 
 static bool is_answered(const struct leat_caller *caller)
 {
-    return caller->is_open || caller->error != LEAT_OK;
+    return caller->calls.state != CALLER_NEW && caller->calls.state != CALLER_OPENING;
 }
 
 /* The caller's own client may not wait any more, so another one reads the control record. */
@@ -112,20 +113,21 @@ static int explain_silence(struct store *own)
 static int session_begin(struct leat_caller *caller, const char *label, uint64_t deadline_ns)
 {
     for (uint64_t now_ns; !is_answered(caller) && (now_ns = system_now_ns()) < deadline_ns;) {
-        if (caller->pid != 0) {
+        if (caller->calls.state == CALLER_OPENING) {
             caller_await(caller, is_answered, deadline_ns - now_ns);
         } else if (caller_send(caller, TAG_OPEN, caller->session_timeout_ns,
                                (struct span){label, strlen(label)}) != LEAT_OK) {
             caller_await(caller, is_answered, MILLISECOND);
-        } else if (system_thread(&caller->keeper, keeper_run, caller) == LEAT_OK) {
-            caller->pid = getpid();
         } else {
-            return LEAT_ESYSTEM;
+            caller_move(&caller->calls.state, CALLER_OPENING);
+            if (system_thread(&caller->keeper, keeper_run, caller) != LEAT_OK)
+                return LEAT_ESYSTEM;
+            caller->pid = getpid();
         }
     }
-    if (caller->error != LEAT_OK)
-        return store_explain(&caller->store, caller->error, "%s", caller->why);
-    return caller->is_open ? LEAT_OK : explain_silence(&caller->store);
+    if (caller->calls.error != LEAT_OK)
+        return store_explain(&caller->store, caller->calls.error, "%s", caller->why);
+    return caller->calls.state == CALLER_OPEN ? LEAT_OK : explain_silence(&caller->store);
 }
 
 static int caller_connect(struct leat_caller *caller, const struct leat_caller_options *options)
@@ -140,7 +142,7 @@ static int caller_connect(struct leat_caller *caller, const struct leat_caller_o
         return LEAT_ESYSTEM;
     int rc = store_open(store, &attach, options->name, caller->timeout_ns);
     if (rc == LEAT_OK)
-        rc = store_end(store, STORE_OUT, &caller->output_offset);
+        rc = store_end(store, STORE_OUT, &caller->calls.output_offset);
     caller->client = store->client;
     if (rc == LEAT_OK && (caller->descriptor = leat_nonblocking(caller->client)) < 0)
         rc = caller->descriptor;
@@ -178,13 +180,13 @@ int leat_caller_open(const struct leat_caller_options *options, struct leat_call
     }
     *ret_caller = caller;
     if (ret_session)
-        *ret_session = caller->session;
+        *ret_session = caller->calls.session;
     return LEAT_OK;
 }
 
 static bool is_flushed(const struct leat_caller *caller)
 {
-    return (caller->is_close_sent || caller->error != LEAT_OK) &&
+    return (!calls_owe_close(&caller->calls) || caller->calls.error != LEAT_OK) &&
            leat_in_flight(caller->client) == 0;
 }
 
@@ -209,7 +211,7 @@ unsigned leat_caller_close(struct leat_caller *caller)
         return 0; /* after fork(), the keeper's changes may be half made */
     if (caller->pid != 0)
         session_end(caller);
-    unsigned unknown = (unsigned)(caller->sent - caller->taken);
+    unsigned unknown = (unsigned)(caller->calls.sent - caller->taken);
     leat_reader_close(caller->reader);
     store_close(&caller->store);
     if (caller->keeper_wake >= 0)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What a service's processes and operators agree on beside the commands. The last record of
- * NAME.ctl holds all of it, and a conditional append replaces it. An empty log stands for zeros.
+ * What a service's processes and operators agree on beside the commands. A conditional append to
+ * NAME.ctl changes it. An empty log stands for zeros. The structs have the layout of format 2. The
+ * fields that format 1 lacks read as zero there, which turns off the rules that need them.
  */
 #ifndef LEAT_SERVICE_CONTROL_H
 #define LEAT_SERVICE_CONTROL_H
@@ -9,14 +10,16 @@
 #include "leat/server.h"
 #include "machine/record.h"
 
-#define CONTROL_FORMAT     1u
-#define CONTROL_MEMBERS    16u
-#define CONTROL_SNAPSHOTS  3u
-#define CONTROL_AMENDMENTS 1024u
-#define CONTROL_TEXT_BYTES 400u
-#define MEMBER_BEAT_NS     SECOND
-#define MEMBER_LIFE_NS     (5 * SECOND)
-#define SNAPSHOT_BYTES     (64ull << 20) /* the default of control.snapshot_bytes */
+#define CONTROL_MEMBERS         16u
+#define CONTROL_LISTED          SERVICE_LIMIT(CONTROL_MEMBERS, 5u) /* slots that are given out */
+#define CONTROL_SNAPSHOTS       3u
+#define CONTROL_AMENDMENTS      1024u
+#define CONTROL_TEXT_BYTES      400u
+#define MEMBER_BEAT_NS          SECOND
+#define MEMBER_LIFE_NS          (5 * SECOND)
+#define MEMBER_OF_FORMAT_2      (1ull << 63)  /* in an id: the process can read format 2 */
+#define SNAPSHOT_BYTES          (64ull << 20) /* the default of control.snapshot_bytes */
+#define SNAPSHOTS_PER_RETENTION 4
 
 /* How far a state has come. */
 struct progress {
@@ -27,7 +30,13 @@ struct progress {
     uint64_t command_bytes;
     uint64_t output_offset; /* of the next output */
     uint64_t version;
+    uint64_t format; /* of the commands and the output */
 };
+
+#define PROGRESS_1_BYTES offsetof(struct progress, format)
+
+/* Work that can kill a process, for example by a memory limit (SC3). */
+enum attempt { ATTEMPT_NONE, ATTEMPT_TAKE, ATTEMPT_LOAD };
 
 struct member {
     uint64_t id;      /* 0: the slot is free */
@@ -41,6 +50,20 @@ struct member {
     uint8_t role;         /* enum leat_server_role */
     uint8_t takes_snapshots;
     char host[32];
+    /* Format 2: */
+    struct progress progress;
+    uint64_t compared_begin, compared_end; /* it has found these outputs equal to its own (SC2) */
+    uint64_t since; /* 1 + the offset of its first report as caught up with this state, or 0 */
+    uint64_t base_offset; /* of the snapshot that it loads or has loaded; 0: the empty state */
+    uint8_t attempt;      /* enum attempt */
+    uint8_t is_disputing; /* its output differs, and it waits for the others' reports (SC2) */
+    uint8_t reserved[62];
+};
+
+enum suspicion {
+    SUSPICION_NONE,
+    SUSPICION_FAILED, /* a load has failed, so nobody loads it merely to check it */
+    SUSPICION_KILLED, /* a process has died while loading it, so it is loaded last (SC3) */
 };
 
 struct snapshot {
@@ -49,11 +72,14 @@ struct snapshot {
     uint64_t piece_offset; /* in NAME.snap; no piece lies below it */
     uint64_t bytes, hash;
     uint64_t was_loaded; /* SV6 */
+    /* Format 2: */
+    uint64_t suspicion;
+    uint64_t reserved[2];
 };
 
 enum fault_kind {
     FAULT_NONE = 0,
-    /* control.halt: no process goes on. */
+    /* control.halt: no process goes on. In control.dissent, only one process has stopped. */
     FAULT_DIFFERENCE = 1,     /* the same commands gave another output (SV4) */
     FAULT_LOST_COMMANDS = 2,  /* an output stems from commands that are gone (SV9) */
     FAULT_LOST_OUTPUT = 3,    /* output below output_offset is gone, and cannot be produced again */
@@ -61,7 +87,8 @@ enum fault_kind {
     /* control.failure: a process has stopped. It is cleared when one gets past `offset`. */
     FAULT_INPUT = 5, /* SV11 */
     FAULT_TOO_OLD = 6,
-    /* control.trouble: it is cleared by the next snapshot, or when this one is discarded. */
+    /* control.trouble: it is cleared by the next snapshot, or when this one is discarded. Also
+     * control.fatal_take and control.fatal_load. */
     FAULT_SNAPSHOT = 7,
     FAULT_RESTORE = 8,
 };
@@ -69,8 +96,8 @@ enum fault_kind {
 struct fault {
     uint32_t kind;
     uint32_t input_kind; /* FAULT_INPUT: enum leat_input_kind */
-    uint64_t input_id;   /* FAULT_INPUT: the timer, or the session that closes */
-    uint64_t offset;     /* in NAME.in */
+    uint64_t input_id; /* FAULT_INPUT: the timer, or the session that closes. A death: the member */
+    uint64_t offset;   /* in NAME.in */
     uint64_t output_offset;
     char text[CONTROL_TEXT_BYTES]; /* one line that names the process and the offsets */
 };
@@ -101,20 +128,43 @@ struct control {
     uint64_t floor_offset;   /* a state below it may lack its commands */
     uint64_t taker;          /* the member that is taking a snapshot */
     uint64_t snapshot_count;
+    /* Format 2: */
+    uint64_t format;          /* of NAME.ctl; 0 stands for 1 */
+    uint64_t first_format;    /* of the commands at offset 0; likewise */
+    uint64_t snapshot_age_ns; /* after which new commands get a snapshot; 0: the default */
+    uint64_t claim_ns;        /* a report after this time has seen the taker's claim */
+    uint64_t due_ns;          /* a snapshot or its check has been due since then; 0: none is */
+    uint64_t rest_ns;         /* after a death, no snapshot is taken unasked until then */
+    uint64_t spared_since, spared_epoch; /* this state of the previous epoch is kept (SC1) */
+    uint64_t timer_offset, timer_ns;     /* the first deadline before that command; 0: none */
+    uint64_t reserved[14];
+
     struct snapshot snapshots[CONTROL_SNAPSHOTS]; /* oldest first */
     struct fault halt, failure, trouble;
+    /* Format 2: */
+    struct fault dissent;                /* until `leat service resume` (SC2) */
+    struct fault fatal_take, fatal_load; /* until such an attempt succeeds (SC3) */
+
     struct member members[CONTROL_MEMBERS];
     struct amendments amendments;
 };
 
-_Static_assert(sizeof(struct member) == 96 && sizeof(struct snapshot) == 96 &&
+_Static_assert(sizeof(struct member) == 256 && sizeof(struct snapshot) == 128 &&
                    sizeof(struct fault) == 432 && sizeof(struct amendment) == 32 &&
-                   offsetof(struct control, amendments) == 3184,
+                   offsetof(struct control, snapshots) == 256 &&
+                   offsetof(struct control, amendments) == 7328,
                "stored formats");
 
 static inline bool member_is_alive(const struct member *member, uint64_t now_ns)
 {
     return member->id != 0 && (member->seen_ns == 0 || member->seen_ns + MEMBER_LIFE_NS > now_ns);
+}
+
+/* It has caught up, and takes part. */
+static inline bool member_serves(const struct member *member, uint64_t now_ns)
+{
+    return member_is_alive(member, now_ns) &&
+           (member->role == LEAT_SERVER_STANDBY || member->role == LEAT_SERVER_PUBLISHER);
 }
 
 /* A standby that keeps up. */
@@ -135,6 +185,13 @@ static inline struct snapshot control_newest(const struct control *control)
 static inline bool control_needs_loads(const struct control *control)
 {
     return control->retention_bytes != 0 || control->retention_ns != 0 || control->floor_offset > 0;
+}
+
+/* After how long new commands get a snapshot (SC5). 0: their age does not matter. */
+static inline uint64_t control_snapshot_age_ns(const struct control *control)
+{
+    return control->snapshot_age_ns != 0 ? control->snapshot_age_ns
+                                         : control->retention_ns / SNAPSHOTS_PER_RETENTION;
 }
 
 static inline void control_drop_snapshot(struct control *control, uint64_t index)

@@ -35,6 +35,15 @@ void fault_of_lost_output(struct fault *fault, uint64_t begin_offset, uint64_t e
     fault->output_offset = end_offset;
 }
 
+struct fault fault_by_member(const struct fault *fault, const struct member *member)
+{
+    struct fault named = *fault, words;
+    fault_write(&words, FAULT_NONE, 0, "process %" PRIu32 " on %s: %s", member->pid, member->host,
+                fault->text);
+    memcpy(named.text, words.text, sizeof(named.text));
+    return named;
+}
+
 struct quote {
     char text[QUOTE_BYTES + 32];
 };

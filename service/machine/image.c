@@ -1,39 +1,40 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A snapshot as a file in memory: the program's bytes, the timers, the sessions, and a trailer
- * (SV5). Tests: tests/apps/service/test_service_snapshots.py.
+ * A snapshot's file: the program's bytes, the timers, the sessions, and a trailer (SV5). It has the
+ * format that was in force at its offset. Tests: tests/apps/service/test_service_snapshots.py.
  */
 #include <assert.h>
 #include <errno.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include "machine/machine.h"
 
-#define IMAGE_FORMAT 1u
+#define TIMERS_AT_ONCE   SERVICE_LIMIT(1024u, 3u)
+#define SESSIONS_AT_ONCE SERVICE_LIMIT(64u, 2u)
 
+/* Format 1 has only the part from `progress` on, and shorter sessions. */
 struct trailer {
-    struct progress progress;
+    uint64_t session_bytes; /* of each one. The fields that it lacks are zero */
+    uint8_t progress[PROGRESS_1_BYTES];
     uint32_t timer_count, session_count;
     uint64_t format;
 };
 
-_Static_assert(sizeof(struct trailer) == 72 && sizeof(struct session) == 40 &&
-                   sizeof(struct timer) == 16,
-               "stored formats");
+#define TRAILER_1_AT    offsetof(struct trailer, progress)
+#define SESSION_1_BYTES offsetof(struct session, opened_ns)
 
-int image_create(void)
-{
-    int file = memfd_create("leat-snapshot", MFD_CLOEXEC);
-    return file >= 0 ? file : LEAT_ESYSTEM;
-}
+_Static_assert(sizeof(struct trailer) == 80 && SESSION_1_BYTES == 40 &&
+                   sizeof(struct session) == 304 && sizeof(struct timer) == 16,
+               "stored formats");
 
 int image_write(int file, struct span bytes)
 {
     for (size_t done = 0; done < bytes.length;) {
         ssize_t count = write(file, (const uint8_t *)bytes.data + done, bytes.length - done);
         if (count < 0 && errno != EINTR)
-            return errno == EBADF ? LEAT_EIO : LEAT_ENOMEM;
+            return errno == ENOSPC || errno == EDQUOT ? LEAT_ENOSPACE
+                   : errno == ENOMEM                  ? LEAT_ENOMEM
+                                                      : LEAT_EIO;
         done += count > 0 ? (size_t)count : 0;
     }
     return LEAT_OK;
@@ -44,61 +45,109 @@ int image_read(int file, uint64_t at, void *bytes, size_t length)
     return pread(file, bytes, length, (off_t)at) == (ssize_t)length ? LEAT_OK : LEAT_EIO;
 }
 
-int machine_save(const struct machine *machine, int file)
+static int sessions_write(const struct sessions *sessions, int file, size_t session_bytes)
 {
-    const struct trailer trailer = {machine->progress, machine->timers.count,
-                                    machine->sessions.count, IMAGE_FORMAT};
-    const struct span parts[] = {
-        {machine->timers.heap, trailer.timer_count * sizeof(struct timer)},
-        {machine->sessions.items, trailer.session_count * sizeof(struct session)},
-        {&trailer, sizeof(trailer)}};
-    assert(machine->phase == MACHINE_IDLE);
-    int rc = lseek(file, 0, SEEK_END) < 0 ? LEAT_EIO : LEAT_OK;
-    for (unsigned i = 0; i < 3 && rc == LEAT_OK; i++)
-        rc = image_write(file, parts[i]);
+    uint8_t some[SESSIONS_AT_ONCE * sizeof(struct session)], *to = some;
+    int rc = LEAT_OK;
+    for (uint32_t i = 1; i <= sessions->count && rc == LEAT_OK; i++) {
+        to = span_put(to, (struct span){&sessions->items[i - 1], session_bytes});
+        if (i % SESSIONS_AT_ONCE == 0 || i == sessions->count) {
+            rc = image_write(file, (struct span){some, (size_t)(to - some)});
+            to = some;
+        }
+    }
     return rc;
 }
 
-/* Returns how many bytes are the program's. */
-static int64_t image_parse(struct machine *machine, const uint8_t *bytes, size_t length)
+int machine_save(const struct machine *machine, int file)
 {
-    struct trailer trailer;
-    struct timer timer;
-    struct session session;
-    memcpy(&trailer, bytes + length - sizeof(trailer), sizeof(trailer));
-    size_t own_bytes = trailer.timer_count * sizeof(timer) +
-                       trailer.session_count * sizeof(session) + sizeof(trailer);
-    if (trailer.format != IMAGE_FORMAT)
-        return LEAT_EVERSION;
-    if (own_bytes > length || trailer.session_count > SESSIONS_MAX)
+    bool is_first = machine->progress.format == 1;
+    size_t trailer_at = is_first ? TRAILER_1_AT : 0;
+    struct trailer trailer = {.session_bytes = is_first ? SESSION_1_BYTES : sizeof(struct session),
+                              .timer_count = machine->timers.count,
+                              .session_count = machine->sessions.count,
+                              .format = machine->progress.format};
+    assert(machine->phase == MACHINE_IDLE && queue_bytes(&machine->closing) == 0);
+    memcpy(trailer.progress, &machine->progress, sizeof(trailer.progress));
+    int rc = lseek(file, 0, SEEK_END) < 0
+                 ? LEAT_EIO
+                 : image_write(file, (struct span){machine->timers.heap,
+                                                   trailer.timer_count * sizeof(struct timer)});
+    if (rc == LEAT_OK)
+        rc = sessions_write(&machine->sessions, file, trailer.session_bytes);
+    return rc != LEAT_OK ? rc
+                         : image_write(file, (struct span){(const uint8_t *)&trailer + trailer_at,
+                                                           sizeof(trailer) - trailer_at});
+}
+
+/* Returns the trailer's length. */
+static int trailer_read(int file, uint64_t length, struct trailer *trailer)
+{
+    size_t bytes = lesser(length, sizeof(*trailer));
+    if (bytes < sizeof(*trailer) - TRAILER_1_AT)
         return LEAT_ECORRUPT;
-    machine_reset(machine, &trailer.progress);
-    const uint8_t *at = bytes + length - own_bytes;
-    for (uint32_t i = 0; i < trailer.timer_count; i++, at += sizeof(timer)) {
-        memcpy(&timer, at, sizeof(timer));
-        if (timers_set(&machine->timers, timer) < 0)
+    int rc = image_read(file, length - bytes, (uint8_t *)(trailer + 1) - bytes, bytes);
+    if (rc != LEAT_OK)
+        return rc;
+    if (trailer->format == 1) {
+        trailer->session_bytes = SESSION_1_BYTES;
+        return sizeof(*trailer) - TRAILER_1_AT;
+    }
+    return trailer->format != SERVICE_FORMAT || trailer->session_bytes > sizeof(struct session)
+               ? LEAT_EVERSION
+               : (int)sizeof(*trailer);
+}
+
+static int timers_read(struct timers *timers, int file, uint64_t at, uint32_t count)
+{
+    struct timer some[TIMERS_AT_ONCE];
+    for (uint32_t i = 0; i < count; i++) {
+        if (i % TIMERS_AT_ONCE == 0 &&
+            image_read(file, at + i * sizeof(*some), some,
+                       lesser(count - i, TIMERS_AT_ONCE) * sizeof(*some)) != LEAT_OK)
+            return LEAT_EIO;
+        if (timers_set(timers, some[i % TIMERS_AT_ONCE]) < 0)
             return LEAT_ENOMEM;
     }
-    for (uint32_t i = 0; i < trailer.session_count; i++, at += sizeof(session)) {
-        memcpy(&session, at, sizeof(session));
-        if (sessions_find(&machine->sessions, session.id))
+    return LEAT_OK;
+}
+
+static int sessions_read(struct sessions *sessions, int file, uint64_t at,
+                         const struct trailer *trailer)
+{
+    uint8_t some[SESSIONS_AT_ONCE * sizeof(struct session)];
+    size_t bytes = trailer->session_bytes;
+    for (uint32_t i = 0; i < trailer->session_count; i++) {
+        struct session session = {0};
+        if (i % SESSIONS_AT_ONCE == 0 &&
+            image_read(file, at + i * bytes, some,
+                       lesser(trailer->session_count - i, SESSIONS_AT_ONCE) * bytes) != LEAT_OK)
+            return LEAT_EIO;
+        memcpy(&session, some + i % SESSIONS_AT_ONCE * bytes, bytes);
+        if (sessions_find(sessions, session.id))
             return LEAT_ECORRUPT;
-        sessions_insert(&machine->sessions, session);
+        sessions_insert(sessions, &session);
     }
-    return (int64_t)(length - own_bytes);
+    return LEAT_OK;
 }
 
 int machine_load(struct machine *machine, int file)
 {
+    struct trailer trailer = {0};
     off_t length = lseek(file, 0, SEEK_END);
-    if (length < (off_t)sizeof(struct trailer))
+    int rc = length < 0 ? LEAT_EIO : trailer_read(file, (uint64_t)length, &trailer);
+    if (rc < 0)
+        return rc;
+    uint64_t timer_bytes = trailer.timer_count * sizeof(struct timer);
+    uint64_t own_bytes = timer_bytes + trailer.session_count * trailer.session_bytes + (uint64_t)rc;
+    if (own_bytes > (uint64_t)length || trailer.session_count > SESSIONS_MAX)
         return LEAT_ECORRUPT;
-    void *bytes = mmap(NULL, (size_t)length, PROT_READ, MAP_SHARED, file, 0);
-    if (bytes == MAP_FAILED)
-        return LEAT_ENOMEM;
-    int64_t kept = image_parse(machine, bytes, (size_t)length);
-    munmap(bytes, (size_t)length);
-    if (kept < 0)
-        return (int)kept;
-    return ftruncate(file, kept) == 0 && lseek(file, 0, SEEK_SET) == 0 ? LEAT_OK : LEAT_EIO;
+    uint64_t kept = (uint64_t)length - own_bytes;
+    struct progress progress = {.format = trailer.format};
+    memcpy(&progress, trailer.progress, sizeof(trailer.progress));
+    machine_reset(machine, &progress);
+    if ((rc = timers_read(&machine->timers, file, kept, trailer.timer_count)) != LEAT_OK ||
+        (rc = sessions_read(&machine->sessions, file, kept + timer_bytes, &trailer)) != LEAT_OK)
+        return rc;
+    return ftruncate(file, (off_t)kept) == 0 && lseek(file, 0, SEEK_SET) == 0 ? LEAT_OK : LEAT_EIO;
 }

@@ -13,6 +13,7 @@
 #include <xxhash.h>
 
 static const char SKIPPED[] = "an operator has skipped the command";
+static const char LATE[] = "the call reached the log after its deadline";
 
 uint64_t command_hash(const struct command *command, uint64_t previous_hash)
 {
@@ -22,7 +23,9 @@ uint64_t command_hash(const struct command *command, uint64_t previous_hash)
     } parts = {previous_hash, command->time_ns,
                command->key.data ? XXH3_64bits(command->key.data, command->key.length) : 0,
                XXH3_64bits(command->value.data, command->value.length), command->tag};
-    return XXH3_64bits(&parts, sizeof(parts));
+    return command->deadline_ns == 0
+               ? XXH3_64bits(&parts, sizeof(parts))
+               : XXH3_64bits_withSeed(&parts, sizeof(parts), command->deadline_ns);
 }
 
 /* ---- amendments ---- */
@@ -68,7 +71,11 @@ void machine_reset(struct machine *machine, const struct progress *progress)
     timers_release(&machine->timers);
     machine->sessions.count = 0;
     machine->outbox.head_pos = machine->outbox.tail_pos;
-    machine->progress = progress ? *progress : (struct progress){.version = 1};
+    machine->closing.head_pos = machine->closing.tail_pos;
+    machine->progress =
+        progress ? *progress
+                 : (struct progress){.version = 1, .format = greater(machine->first_format, 1)};
+    machine->first_ns = 0;
     machine->start_offset = machine->progress.offset;
     machine->phase = MACHINE_IDLE;
     machine->input_kind = 0;
@@ -81,6 +88,7 @@ void machine_release(struct machine *machine)
     timers_release(&machine->timers);
     free(machine->outbox.bytes);
     free(machine->reply.bytes);
+    free(machine->closing.bytes);
 }
 
 /* ---- outputs ---- */
@@ -108,10 +116,14 @@ static int produce_output(struct machine *machine, struct tag tag, struct span k
     return LEAT_OK;
 }
 
-static int tell_session(struct machine *machine, uint8_t kind, uint64_t session, int16_t error)
+static int announce(struct machine *machine, struct tag tag)
 {
-    const struct tag tag = {.kind = kind, .error = error, .session = session};
     return produce_output(machine, tag, (struct span){0}, (struct span){0});
+}
+
+static int refuse_session(struct machine *machine, uint64_t session, int16_t error)
+{
+    return announce(machine, (struct tag){.kind = TAG_CLOSED, .error = error, .session = session});
 }
 
 static int answer(struct machine *machine, int16_t error, struct span value)
@@ -156,6 +168,9 @@ static int give_command(struct machine *machine, struct leat_input *input,
 {
     if (is_skipped(machine, 0, 0))
         return answer(machine, LEAT_EREJECTED, (struct span){SKIPPED, sizeof(SKIPPED) - 1});
+    if (machine->command.deadline_ns != 0 &&
+        machine->progress.time_ns > machine->command.deadline_ns)
+        return answer(machine, LEAT_EREJECTED, (struct span){LATE, sizeof(LATE) - 1});
     machine->has_reply = false;
     machine->reply_error = LEAT_OK;
     machine->reply_length = 0;
@@ -174,28 +189,63 @@ static int take_timer(struct machine *machine, struct leat_input *input)
     return 1;
 }
 
-/* `error` is what the caller learns: 0, EDEADLINE (silence) or ESESSION (lost calls). */
+enum ending { END_BY_CALLER, END_SILENT, END_LOST_CALLS, END_BY_SERVICE, END_BY_OPERATOR };
+
 static int take_close(struct machine *machine, struct leat_input *input, struct session *session,
-                      int16_t error)
+                      enum ending ending)
 {
+    /* What the caller learns, and what the program learns. */
+    static const struct {
+        int16_t error;
+        enum leat_close_reason reason;
+    } endings[] = {[END_BY_CALLER] = {LEAT_OK, LEAT_CLOSED_BY_CALLER},
+                   [END_SILENT] = {LEAT_EDEADLINE, LEAT_CLOSED_EXPIRED},
+                   [END_LOST_CALLS] = {LEAT_ESESSION, LEAT_CLOSED_EXPIRED},
+                   [END_BY_SERVICE] = {LEAT_ECLOSED, LEAT_CLOSED_BY_SERVICE},
+                   [END_BY_OPERATOR] = {LEAT_ECLOSED, LEAT_CLOSED_BY_OPERATOR}};
     const struct session closed = *session;
+    struct tag notice = {.kind = TAG_CLOSED, .error = endings[ending].error, .session = closed.id};
+    if (notice.error == LEAT_ECLOSED)
+        notice.number = endings[ending].reason;
     sessions_remove(&machine->sessions, session);
-    int rc = tell_session(machine, TAG_CLOSED, closed.id, error);
+    int rc = announce(machine, notice);
     if (rc != LEAT_OK || is_skipped(machine, LEAT_INPUT_SESSION_CLOSE, closed.id) ||
         (machine->phase == MACHINE_DONE && is_skipped(machine, 0, 0)))
         return rc;
     give(machine, input, LEAT_INPUT_SESSION_CLOSE, &closed);
-    input->code = error == LEAT_OK ? LEAT_CLOSED_BY_CALLER : LEAT_CLOSED_EXPIRED;
+    input->code = (int32_t)endings[ending].reason;
     return 1;
+}
+
+static bool is_closing(const struct machine *machine, uint64_t session)
+{
+    const struct queue *closing = &machine->closing;
+    for (uint64_t pos = closing->head_pos; pos < closing->tail_pos; pos += sizeof(session)) {
+        if (*(const uint64_t *)queue_at(closing, pos) == session)
+            return true;
+    }
+    return false;
+}
+
+/* The next session that the program has closed. */
+static int take_closing(struct machine *machine, struct leat_input *input)
+{
+    struct queue *closing = &machine->closing;
+    uint64_t id = *(const uint64_t *)queue_at(closing, closing->head_pos);
+    struct session *session = sessions_find(&machine->sessions, id);
+    assert(session);
+    closing->head_pos += sizeof(id);
+    return take_close(machine, input, session, END_BY_SERVICE);
 }
 
 static int take_open(struct machine *machine, struct leat_input *input, const struct tag *tag)
 {
+    const struct span label = machine->command.value;
     if (is_skipped(machine, 0, 0))
-        return tell_session(machine, TAG_CLOSED, tag->session, LEAT_EREJECTED);
+        return refuse_session(machine, tag->session, LEAT_EREJECTED);
     if (machine->sessions.count == SESSIONS_MAX)
-        return tell_session(machine, TAG_CLOSED, tag->session, LEAT_ESESSIONS);
-    const struct session session = {
+        return refuse_session(machine, tag->session, LEAT_ESESSIONS);
+    struct session session = {
         .id = tag->session,
         .heard_ns = machine->progress.time_ns,
         .timeout_ns =
@@ -203,8 +253,13 @@ static int take_open(struct machine *machine, struct leat_input *input, const st
                 ? UINT64_MAX
                 : lesser(greater(tag->number, SESSION_TIMEOUT_MIN_NS), SESSION_TIMEOUT_MAX_NS),
         .user = tag->user};
-    sessions_insert(&machine->sessions, session);
-    return give_record(machine, input, LEAT_INPUT_SESSION_OPEN, &session);
+    if (machine->progress.format >= 2) { /* a snapshot of format 1 has no place for these */
+        session.opened_ns = machine->progress.time_ns;
+        session.label_bytes = (uint8_t)lesser(label.length, SESSION_LABEL_BYTES);
+        span_put((uint8_t *)session.label, (struct span){label.data, session.label_bytes});
+    }
+    return give_record(machine, input, LEAT_INPUT_SESSION_OPEN,
+                       sessions_insert(&machine->sessions, &session));
 }
 
 /* SV7. */
@@ -217,19 +272,17 @@ static int take_session_record(struct machine *machine, struct leat_input *input
     if (tag->kind == TAG_OPEN)
         return session ? 0 : take_open(machine, input, tag);
     if (!session)
-        return tag->kind == TAG_CLOSE
-                   ? 0
-                   : tell_session(machine, TAG_CLOSED, tag->session, LEAT_ENOSESSION);
+        return tag->kind == TAG_CLOSE ? 0 : refuse_session(machine, tag->session, LEAT_ENOSESSION);
     if (session->user != tag->user)
         return 0;
     if (tag->kind == TAG_CLOSE)
         return take_close(machine, input, session,
-                          tag->number == LEAT_CLOSED_BY_CALLER ? LEAT_OK : LEAT_ESESSION);
+                          tag->number == LEAT_CLOSED_BY_CALLER ? END_BY_CALLER : END_LOST_CALLS);
     session->heard_ns = machine->progress.time_ns;
     if (tag->number <= session->number)
         return 0;
     if (tag->kind == TAG_KEEPALIVE || tag->number > session->number + 1)
-        return take_close(machine, input, session, LEAT_ESESSION);
+        return take_close(machine, input, session, END_LOST_CALLS);
     session->number = tag->number;
     return give_command(machine, input, session);
 }
@@ -251,6 +304,54 @@ static int take_version(struct machine *machine, struct leat_input *input, const
     return give(machine, input, LEAT_INPUT_VERSION, NULL);
 }
 
+static int take_format(struct machine *machine, const struct tag *tag)
+{
+    if (!(tag->flags & TAG_BY_OWNER) || tag->session <= machine->progress.format)
+        return 0;
+    if (tag->session > SERVICE_FORMAT) {
+        fault_write(&machine->fault, FAULT_TOO_OLD, machine->command.offset,
+                    "the service has format %" PRIu64 " from offset %" PRIu64
+                    " on, and this libleat-service has only format %u",
+                    tag->session, machine->command.offset, SERVICE_FORMAT);
+        return machine->error = LEAT_EVERSION;
+    }
+    machine->progress.format = tag->session;
+    return announce(machine, (struct tag){.kind = TAG_FORMAT, .number = tag->session});
+}
+
+static int list_sessions(struct machine *machine)
+{
+    int rc = LEAT_OK;
+    for (uint32_t i = 0; i < machine->sessions.count && rc == LEAT_OK; i++) {
+        const struct session *session = &machine->sessions.items[i];
+        const struct tag tag = {.kind = TAG_LISTED,
+                                .user = (uint32_t)session->user,
+                                .session = session->id,
+                                .number = session->number};
+        struct {
+            struct listed_session head;
+            char label[SESSION_LABEL_BYTES];
+        } row = {.head = {session->opened_ns, session->heard_ns, session->timeout_ns}};
+        memcpy(row.label, session->label, session->label_bytes);
+        rc = produce_output(machine, tag, (struct span){0},
+                            (struct span){&row, sizeof(row.head) + session->label_bytes});
+    }
+    return rc == LEAT_OK ? announce(machine, (struct tag){.kind = TAG_LIST_END}) : rc;
+}
+
+/* In format 1 these records are ticks, like every unknown kind. */
+static int take_operator_record(struct machine *machine, struct leat_input *input,
+                                const struct tag *tag)
+{
+    if (!(tag->flags & TAG_BY_OWNER) || machine->progress.format < 2)
+        return 0;
+    if (tag->kind == TAG_LIST)
+        return list_sessions(machine);
+    struct session *session = sessions_find(&machine->sessions, tag->session);
+    return session ? take_close(machine, input, session, END_BY_OPERATOR)
+                   : refuse_session(machine, tag->session, LEAT_ENOSESSION);
+}
+
 static int take_record(struct machine *machine, struct leat_input *input)
 {
     const struct tag *tag = &machine->command.tag;
@@ -263,7 +364,10 @@ static int take_record(struct machine *machine, struct leat_input *input)
     case TAG_KEEPALIVE:
         return take_session_record(machine, input, tag);
     case TAG_VERSION:
-        return take_version(machine, input, tag);
+        return tag_is_format(tag) ? take_format(machine, tag) : take_version(machine, input, tag);
+    case TAG_EVICT:
+    case TAG_LIST:
+        return take_operator_record(machine, input, tag);
     default:
         return 0;
     }
@@ -274,6 +378,8 @@ void machine_begin(struct machine *machine)
     const struct command *command = &machine->command;
     struct progress *progress = &machine->progress;
     assert(machine->phase == MACHINE_IDLE && command->offset >= progress->offset);
+    if (machine->first_ns == 0)
+        machine->first_ns = command->time_ns;
     if (command->time_ns > progress->time_ns) {
         sessions_pass_time(&machine->sessions, progress->time_ns, command->time_ns);
         progress->time_ns = command->time_ns;
@@ -295,8 +401,12 @@ static int end_input(struct machine *machine)
     if (kind == LEAT_INPUT_COMMAND && (machine->has_reply || machine->command.tag.kind == TAG_CALL))
         return answer(machine, machine->reply_error,
                       (struct span){machine->reply.bytes, machine->reply_length});
-    if (kind == LEAT_INPUT_SESSION_OPEN)
-        return tell_session(machine, TAG_OPENED, machine->input_id, LEAT_OK);
+    if (kind == LEAT_INPUT_SESSION_OPEN && !is_closing(machine, machine->input_id)) {
+        uint64_t format = machine->progress.format;
+        return announce(machine, (struct tag){.kind = TAG_OPENED,
+                                              .session = machine->input_id,
+                                              .number = format >= 2 ? format : 0});
+    }
     return LEAT_OK;
 }
 
@@ -304,6 +414,8 @@ int machine_next(struct machine *machine, struct leat_input *input)
 {
     uint64_t now_ns = machine->progress.time_ns;
     int rc = machine->error != LEAT_OK ? machine->error : end_input(machine);
+    while (rc == 0 && queue_bytes(&machine->closing) > 0)
+        rc = take_closing(machine, input);
     while (rc == 0 && machine->phase == MACHINE_TIMERS) {
         if (machine->timers.count > 0 && timers_due_ns(&machine->timers) <= now_ns)
             rc = take_timer(machine, input);
@@ -314,8 +426,8 @@ int machine_next(struct machine *machine, struct leat_input *input)
         struct session *expired = sessions_expired(&machine->sessions, now_ns);
         if (!expired)
             machine->phase = MACHINE_DONE;
-        rc = expired ? take_close(machine, input, expired, LEAT_EDEADLINE)
-                     : take_record(machine, input);
+        rc =
+            expired ? take_close(machine, input, expired, END_SILENT) : take_record(machine, input);
     }
     if (rc == 0)
         machine->phase = MACHINE_IDLE;
@@ -348,6 +460,17 @@ static int act_reply(struct machine *machine, struct span value, int16_t error)
     machine->reply_error = error;
     machine->reply_length = value.length;
     return LEAT_OK;
+}
+
+static int act_close(struct machine *machine, uint64_t session)
+{
+    if (!sessions_find(&machine->sessions, session) || is_closing(machine, session))
+        return 0;
+    uint64_t *entry = queue_add(&machine->closing, sizeof(session));
+    if (!entry)
+        return out_of_memory(machine);
+    *entry = session;
+    return 1;
 }
 
 /* SV11. */
@@ -397,6 +520,8 @@ int machine_act(struct machine *machine, const struct leat_action *action)
     }
     case LEAT_ACT_CANCEL:
         return timers_cancel(&machine->timers, action->id);
+    case LEAT_ACT_CLOSE:
+        return act_close(machine, action->id);
     case LEAT_ACT_FAIL:
         return act_fail(machine, value);
     default:

@@ -13,7 +13,7 @@
 #include "machine/sessions.h"
 #include "machine/timers.h"
 
-#define MACHINE_HASHES 16384u
+#define MACHINE_HASHES SERVICE_LIMIT(16384u, 64u)
 
 /* An entry of the outbox. */
 struct produced {
@@ -22,7 +22,8 @@ struct produced {
     uint8_t stored[];
 };
 
-/* A record gives its due timers, then the expired sessions, and then its own input. */
+/* A record gives its due timers, then the expired sessions, and then its own input. The sessions
+ * that the program closes during an input come directly after it. */
 enum machine_phase { MACHINE_IDLE, MACHINE_TIMERS, MACHINE_EXPIRY, MACHINE_DONE };
 
 struct machine {
@@ -30,6 +31,8 @@ struct machine {
     bool has_lasting_sessions; /* a test closes them itself */
     struct progress progress;  /* includes the current record */
     uint64_t start_offset;
+    uint64_t first_format; /* in force at offset 0 */
+    uint64_t first_ns;     /* of the first record since the reset */
     struct timers timers;
     struct queue outbox; /* what its owner has not taken yet */
     int error;           /* final; `fault` explains it */
@@ -43,6 +46,7 @@ struct machine {
     int16_t reply_error;
     size_t reply_length;
     struct queue reply;
+    struct queue closing; /* ids of the sessions that the program has closed */
 
     uint64_t skip_offset, jump_offset; /* of the next amendments */
     struct fault fault;
@@ -105,7 +109,6 @@ static inline uint64_t outbox_offset(const struct machine *machine)
 
 /* ---- image.c: a snapshot's file has the program's bytes, and then the machine's ---- */
 
-int image_create(void);
 int image_write(int file, struct span bytes);
 int image_read(int file, uint64_t at, void *bytes, size_t length);
 int machine_save(const struct machine *machine, int file);
@@ -117,6 +120,8 @@ int machine_load(struct machine *machine, int file);
 __attribute__((format(printf, 4, 5))) void fault_write(struct fault *fault, enum fault_kind kind,
                                                        uint64_t offset, const char *format, ...);
 void fault_of_lost_output(struct fault *fault, uint64_t begin_offset, uint64_t end_offset);
+/* The same fault, with the process's name before its text. */
+struct fault fault_by_member(const struct fault *fault, const struct member *member);
 /* Describes how the outbox's first entry differs from `other`. Either may be absent. */
 void fault_of_mismatch(struct fault *fault, const struct machine *machine, struct span other,
                        const char *other_place);

@@ -14,6 +14,15 @@
 #define MILLISECOND 1000000ull
 #define SECOND      (1000 * MILLISECOND)
 
+#define SERVICE_FORMAT 2u /* the newest */
+
+/* The deterministic test shrinks tables and queues, so that their overflows happen. */
+#ifdef SERVICE_SMALL_LIMITS
+#define SERVICE_LIMIT(normal, small) (small)
+#else
+#define SERVICE_LIMIT(normal, small) (normal)
+#endif
+
 static inline uint64_t lesser(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
@@ -37,16 +46,21 @@ enum tag_kind {
     TAG_CLOSE = 3,     /* number: enum leat_close_reason */
     TAG_KEEPALIVE = 4, /* number: of the last call */
     TAG_TICK = 5,
-    TAG_VERSION = 6, /* number: the version. Needs TAG_BY_OWNER */
+    TAG_VERSION = 6, /* number: the version. Needs TAG_BY_OWNER. See also tag_of_format */
+    TAG_EVICT = 7,   /* closes the session. Needs TAG_BY_OWNER and format 2 */
+    TAG_LIST = 8,    /* asks for the open sessions. Needs the same */
     /* NAME.out */
     TAG_REPLY = 16, /* number: of the call */
     TAG_EVENT = 17,
-    TAG_OPENED = 18,
-    TAG_CLOSED = 19,
-    TAG_VOID = 20, /* the outputs from the offset `number` up to this one do not count (SV9) */
+    TAG_OPENED = 18,   /* number: the format, or 0 for format 1 */
+    TAG_CLOSED = 19,   /* with LEAT_ECLOSED, number: enum leat_close_reason */
+    TAG_VOID = 20,     /* the outputs from the offset `number` up to this one do not count (SV9) */
+    TAG_LISTED = 21,   /* number: of the session's last call; value: struct listed_session */
+    TAG_LIST_END = 22, /* follows the last TAG_LISTED */
+    TAG_FORMAT = 23,   /* number: the format from here on */
     /* NAME.snap and NAME.ctl */
     TAG_PIECE = 32,   /* session: the snapshot's id; number: the piece's first byte */
-    TAG_CONTROL = 33, /* number: the format */
+    TAG_CONTROL = 33, /* number: the format; session: how far back the last whole record is */
 };
 
 #define TAG_BY_OWNER 1u /* the writer may administer NAME.in */
@@ -59,6 +73,25 @@ struct tag {
     uint32_t user;
     uint64_t session;
     uint64_t number;
+};
+
+/* The record that raises the format. A process of format 1 takes it for a version that its program
+ * lacks, and so stops at exactly this offset. */
+static inline struct tag tag_of_format(uint64_t format)
+{
+    return (struct tag){
+        .kind = TAG_VERSION, .flags = TAG_BY_OWNER, .session = format, .number = UINT64_MAX};
+}
+
+static inline bool tag_is_format(const struct tag *tag)
+{
+    return tag->kind == TAG_VERSION && tag->number == UINT64_MAX && tag->session != 0;
+}
+
+/* The session's label follows. */
+struct listed_session {
+    uint64_t opened_ns; /* 0: in format 1 */
+    uint64_t heard_ns, timeout_ns;
 };
 
 struct output_tag {
@@ -88,6 +121,12 @@ struct tagged {
     struct tag tag;
 };
 
+/* In format 2, a call's header can also hold a deadline. */
+struct timed {
+    struct tagged tagged;
+    uint64_t deadline_ns;
+};
+
 #define OUTPUT_OVERHEAD (offsetof(struct tagged, tag) + sizeof(struct output_tag))
 
 _Static_assert(sizeof(struct tagged) == 48 && OUTPUT_OVERHEAD == 64, "stored formats");
@@ -101,6 +140,7 @@ struct command {
     struct tag tag;
     struct span key, value;
     uint64_t offset, time_ns;
+    uint64_t deadline_ns; /* 0: none */
 };
 
 struct output {
@@ -126,6 +166,14 @@ static inline struct tagged tagged_of(struct tag tag)
         {sizeof(struct tagged), 0, 1, 0}, {4, sizeof(tag), {'l', 'e', 'a', 't'}}, tag};
 }
 
+static inline struct timed timed_of(struct tag tag, uint64_t deadline_ns)
+{
+    struct timed timed = {tagged_of(tag), deadline_ns};
+    timed.tagged.prefix.value_at += sizeof(deadline_ns);
+    timed.tagged.header.value_bytes += sizeof(deadline_ns);
+    return timed;
+}
+
 /* The record that the reader has just given, if it is a message. Otherwise the span is empty. */
 static inline struct span stored_message(const struct leat_reader *reader)
 {
@@ -134,20 +182,27 @@ static inline struct span stored_message(const struct leat_reader *reader)
                                                                          : (struct span){0};
 }
 
-/* Describes the record that the reader has just given. */
+/* Describes the record that the reader has just given, as a service of this format reads it. */
 static inline void command_read(const struct leat_reader *reader, const struct leat_record *record,
-                                struct command *command)
+                                uint64_t format, struct command *command)
 {
     const struct tagged form = tagged_of((struct tag){0});
+    const struct timed timed = timed_of((struct tag){0}, 0);
     const size_t tag_at = offsetof(struct tagged, tag);
     struct span stored = stored_message(reader);
+    const uint8_t *bytes = stored.data;
     *command = (struct command){.value = {record->data, record->length},
                                 .offset = record->offset,
                                 .time_ns = record->time_ns};
-    if (stored.length >= sizeof(form) && memcmp(stored.data, &form, tag_at) == 0)
-        memcpy(&command->tag, (const uint8_t *)stored.data + tag_at, sizeof(command->tag));
-    else if (stored.length > 0)
+    if (stored.length >= sizeof(form) && memcmp(bytes, &form, tag_at) == 0) {
+        memcpy(&command->tag, bytes + tag_at, sizeof(command->tag));
+    } else if (format >= 2 && stored.length >= sizeof(timed) &&
+               memcmp(bytes, &timed, tag_at) == 0) {
+        memcpy(&command->tag, bytes + tag_at, sizeof(command->tag));
+        memcpy(&command->deadline_ns, bytes + sizeof(form), sizeof(command->deadline_ns));
+    } else if (stored.length > 0) {
         (void)leat_reader_key(reader, &command->key.data, &command->key.length);
+    }
 }
 
 static inline size_t output_bytes(const struct output *output)

@@ -26,16 +26,17 @@ struct session *sessions_find(struct sessions *sessions, uint64_t id)
                                                                       : NULL;
 }
 
-void sessions_insert(struct sessions *sessions, struct session session)
+struct session *sessions_insert(struct sessions *sessions, const struct session *session)
 {
-    assert(sessions->count < SESSIONS_MAX && !sessions_find(sessions, session.id));
-    uint32_t place = sessions_place(sessions, session.id);
+    assert(sessions->count < SESSIONS_MAX && !sessions_find(sessions, session->id));
+    uint32_t place = sessions_place(sessions, session->id);
     memmove(&sessions->items[place + 1], &sessions->items[place],
-            (sessions->count++ - place) * sizeof(session));
-    sessions->items[place] = session;
+            (sessions->count++ - place) * sizeof(*session));
+    sessions->items[place] = *session;
     sessions->safe_ns = 0;
-    if (sessions->count == 1 || session.timeout_ns < sessions->shortest_ns)
-        sessions->shortest_ns = session.timeout_ns;
+    if (sessions->count == 1 || session->timeout_ns < sessions->shortest_ns)
+        sessions->shortest_ns = session->timeout_ns;
+    return &sessions->items[place];
 }
 
 void sessions_remove(struct sessions *sessions, struct session *session)

@@ -11,7 +11,8 @@
 
 #include "machine/record.h"
 
-#define SESSIONS_MAX            4096u
+#define SESSIONS_MAX            SERVICE_LIMIT(4096u, 6u)
+#define SESSION_LABEL_BYTES     255u
 #define SESSION_TIMEOUT_MIN_NS  SECOND
 #define SESSION_TIMEOUT_MAX_NS  (3600 * SECOND)
 #define SESSION_KEEPALIVE_SHARE 6
@@ -23,6 +24,10 @@ struct session {
     uint64_t number; /* of its last call */
     uint64_t heard_ns, timeout_ns;
     uint64_t user;
+    /* Format 2: */
+    uint64_t opened_ns;
+    uint8_t label_bytes;
+    char label[SESSION_LABEL_BYTES];
 };
 
 struct sessions {
@@ -33,7 +38,7 @@ struct sessions {
 };
 
 struct session *sessions_find(struct sessions *sessions, uint64_t id);
-void sessions_insert(struct sessions *sessions, struct session session);
+struct session *sessions_insert(struct sessions *sessions, const struct session *session);
 void sessions_remove(struct sessions *sessions, struct session *session);
 /* For each record, with the time of the one before it. */
 void sessions_pass_time(struct sessions *sessions, uint64_t before_ns, uint64_t now_ns);

@@ -41,40 +41,52 @@ static int survey(struct agent *agent)
         agent->lag_offset = command_end;
         agent->lag_since_ns = now_ns;
     }
-    agent->member.lag_ns = now_ns - agent->lag_since_ns;
+    agent->report.member.lag_ns = now_ns - agent->lag_since_ns;
     if (is_within_jump(&store->control.amendments, output_end, &needed_offset))
-        fault_of_lost_output(&agent->unreported, output_end, needed_offset);
+        fault_of_lost_output(&agent->report.fault, output_end, needed_offset);
     else if (command_end < agent->status.progress.offset ||
              output_end < agent->status.confirmed_offset)
         agent_unload(agent);
+    else
+        agent_tick(agent, command_end);
     return LEAT_OK;
+}
+
+static int agent_work(struct agent *agent)
+{
+    int rc;
+    if (system_now_ns() >= agent->survey_ns &&
+        store_error_is_final(&agent->store, rc = survey(agent)))
+        return rc;
+    if (agent->state == AGENT_LOADING)
+        agent_end_load(agent);
+    if (agent->state == AGENT_LOADING || agent->state == AGENT_UNLOADED)
+        return LEAT_OK;
+    rc = agent_take(agent);
+    if (agent->report.member.since != 0 && system_now_ns() >= agent->trim_ns) {
+        agent->trim_ns = system_now_ns() + TRIM_NS;
+        (void)store_trim(&agent->store); /* every process tries again */
+    }
+    return rc;
 }
 
 static int agent_round(struct agent *agent)
 {
     const struct control *control = &agent->store.control;
-    const struct status *status = &agent->status;
+    struct report *report = &agent->report;
     int rc = agent_attend(agent);
-    if (rc != LEAT_OK || agent->unreported.kind != FAULT_NONE || control->halt.kind != FAULT_NONE)
+    if (rc != LEAT_OK || report->fault.kind != FAULT_NONE || control->halt.kind != FAULT_NONE)
         return rc;
-    if (status->fault.kind == FAULT_RESTORE)
-        agent->unusable[agent->unusable_count++ % CONTROL_SNAPSHOTS] = agent->base.id;
-    if (control->epoch != agent->epoch || status->wants_load) {
-        agent->epoch = control->epoch;
+    if (agent->status.fault.kind == FAULT_RESTORE)
+        agent_shun_base(agent);
+    if (!control_keeps_state(control, &report->member, report->epoch) ||
+        (agent->status.state == PROCESS_DISCARDED && agent->difference.kind == FAULT_NONE))
         agent_unload(agent);
-    }
-    if (!agent->instructions.has_base)
-        return agent_load(agent);
-    if (system_now_ns() >= agent->survey_ns &&
-        store_error_is_final(&agent->store, rc = survey(agent)))
-        return rc;
-    rc = agent_take(agent);
-    if (agent->member.role != LEAT_SERVER_LOADING && status->role != LEAT_SERVER_LOADING &&
-        system_now_ns() >= agent->trim_ns) {
-        agent->trim_ns = system_now_ns() + TRIM_NS;
-        (void)store_trim(&agent->store); /* every process tries again */
-    }
-    return rc;
+    report->epoch = control->epoch;
+    if (agent->difference.kind == FAULT_NONE)
+        return agent->state == AGENT_UNLOADED ? agent_load(agent) : agent_work(agent);
+    agent_dispute(agent, false);
+    return LEAT_OK;
 }
 
 static void *agent_run(void *context)
@@ -93,6 +105,10 @@ static void *agent_run(void *context)
     }
     atomic_store(&agent->is_closing, true);
     agent_exchange(agent);
+    if (agent->difference.kind != FAULT_NONE && agent->instructions.error == LEAT_OK)
+        agent_dispute(agent, true);
+    agent->report.is_leaving = true;
+    agent_move(&agent->state, AGENT_STOPPED);
     if (leat_state(store->client, LEAT_STATE_ATTACHED))
         (void)agent_report(agent);
     return NULL;
@@ -107,11 +123,12 @@ int agent_open(struct agent *agent, struct leat_server *server,
     agent->base_file = agent->taken.file = -1;
     agent->program_wake = server->wake;
     agent->instructions.generation = 1;
-    agent->member = (struct member){.id = system_random_id(),
-                                    .version_max = server->first.version_max,
-                                    .pid = (uint32_t)getpid(),
-                                    .takes_snapshots = server->has_snapshots};
-    (void)gethostname(agent->member.host, sizeof(agent->member.host) - 1);
+    struct member *member = &agent->report.member;
+    *member = (struct member){.id = system_random_id() | MEMBER_OF_FORMAT_2,
+                              .version_max = server->first.version_max,
+                              .pid = (uint32_t)getpid(),
+                              .takes_snapshots = server->has_snapshots};
+    (void)gethostname(member->host, sizeof(member->host) - 1);
     agent->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     int rc = agent->wake >= 0 ? store_open(store, &attach, options->name, STEP_NS) : LEAT_ESYSTEM;
     if (rc == LEAT_OK && !store_error_is_final(store, rc = agent_report(agent)))
@@ -131,7 +148,7 @@ void agent_close(struct agent *agent)
         atomic_store(&agent->is_closing, true);
         system_signal(agent->wake);
         pthread_join(agent->thread, NULL);
-        agent_unload(agent);
+        agent_close_files(agent);
     } else if (agent->pid != 0) {
         return; /* after fork(), the thread's state may be half changed */
     }

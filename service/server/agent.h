@@ -9,28 +9,37 @@
 #ifndef LEAT_SERVICE_AGENT_H
 #define LEAT_SERVICE_AGENT_H
 
+#include "protocol/snapshots.h"
+#include "protocol/states.h"
 #include "server/server_private.h"
 
 struct status {
     uint64_t generation;
-    struct progress progress;
-    uint64_t confirmed_offset; /* all output below it is durable, and equals this process's */
+    enum process_state state;
     uint32_t role, leader_node, sessions, timers;
-    bool is_restored;
-    bool wants_load;
-    uint64_t snapshots; /* how many instructions for one it has ended */
-    struct fault fault; /* the generation has ended with it */
+    struct progress progress;
+    uint64_t compared_offset;  /* output below it was not compared: it was skipped or trimmed */
+    uint64_t confirmed_offset; /* all output below it is durable, and equals this process's */
+    uint64_t first_ns;         /* of the first command that it has applied */
+    uint64_t timer_ns;         /* the first deadline; 0: none */
+    uint64_t snapshots;        /* how many instructions for one it has ended */
+    struct fault fault;        /* the generation has ended with it */
+    bool is_extra;             /* that fault is an output which the log lacks */
 };
 
 struct instructions {
     uint64_t generation;
-    bool has_base;                    /* agent.base_file and agent.amendments are ready */
-    uint64_t output_end, command_end; /* asked for in this order */
-    uint64_t snapshots;
+    bool has_base;           /* agent.base_file and agent.amendments are ready */
+    bool may_run;            /* the end of the load is reported (SC3) */
     bool is_held;            /* after a halt, until the others have compared the output again */
+    bool is_relief;          /* the publisher has claimed a snapshot (SC4) */
     uint32_t successor_node; /* a standby there is ready to publish */
-    int error;               /* stop */
-    struct fault halt;       /* also explains `error` */
+    uint64_t output_end, command_end; /* asked for in this order */
+    uint64_t first_format;
+    struct progress reference;          /* how far the senior had come at the load, or zeros */
+    uint64_t snapshots, snapshot_bytes; /* how many were asked for, and the last one's size */
+    int error;                          /* stop */
+    struct fault halt;                  /* also explains `error` */
 };
 
 /* What the program has made of an instruction for a snapshot. */
@@ -55,18 +64,21 @@ struct agent {
     _Atomic uint64_t offset; /* of the command that the program applies now, or next */
 
     /* The thread's own: */
+    enum agent_state state;
     struct status status;
     struct instructions instructions;
-    struct member member;
-    struct fault unreported; /* for the next report */
+    struct report report;   /* its fault waits to be recorded */
+    struct member reported; /* in the last report */
+    uint64_t reported_timer_ns;
+    struct fault difference; /* it waits for the verdict (SC2) */
     bool is_fault_taken;
-    uint64_t epoch;
-    struct snapshot base;
+    bool is_check; /* the claim is for a check, and not for a new snapshot */
     uint64_t unusable[CONTROL_SNAPSHOTS], unusable_count; /* ids, a ring */
-    uint64_t report_ns, survey_ns, trim_ns, snapshot_ns;  /* when each is due */
-    uint64_t held_until_ns;
+    /* By the monotonic clock: */
+    uint64_t report_ns, survey_ns, trim_ns, snapshot_ns; /* when each is due */
+    uint64_t reported_ns, steady_ns;                     /* see view.is_steady */
+    uint64_t claimed_ns, disputed_until_ns, held_until_ns;
     uint64_t lag_offset, lag_since_ns;
-    bool is_taking;
     struct store store;
 };
 
@@ -86,17 +98,31 @@ int agent_attend(struct agent *agent);
 /* The same as a store_pulse. EAGAIN: the work in progress has become pointless. */
 int agent_pulse(void *agent);
 int agent_report(struct agent *agent);
-/* Begins a generation. */
+/* How the process sees the others, by `control`. */
+struct view agent_view(const struct agent *agent, const struct control *control);
+/* Gives up the state, and begins a generation. */
 void agent_unload(struct agent *agent);
+void agent_close_files(struct agent *agent);
+
+/* ---- dispute.c ---- */
+
+/* Does the next step for agent->difference. With `is_last`, no other will follow. */
+void agent_dispute(struct agent *agent, bool is_last);
 
 /* ---- load.c ---- */
 
 /* Finds the newest usable state, and gives it to the program's thread. */
 int agent_load(struct agent *agent);
+/* Lets the program go on, once it has restored the state. */
+void agent_end_load(struct agent *agent);
+/* The last state that it has given the program does not load. */
+void agent_shun_base(struct agent *agent);
 
 /* ---- take.c ---- */
 
-/* Does the next step towards a snapshot, if one is due. */
+/* Does the next step towards a snapshot or its check, if one is due. */
 int agent_take(struct agent *agent);
+/* For a quiet log that ends at `command_end`: appends the record that a trim needs (SC5). */
+void agent_tick(struct agent *agent, uint64_t command_end);
 
 #endif

@@ -23,9 +23,9 @@ static int give_file(struct leat_server *server, uint32_t kind, struct leat_inpu
     return 1;
 }
 
-int server_give_snapshot(struct leat_server *server, struct leat_input *input)
+int server_give_snapshot(struct leat_server *server, int file, struct leat_input *input)
 {
-    server->file = image_create();
+    server->file = file;
     if (server->file < 0)
         return server_explain(server, LEAT_ESYSTEM, "no file descriptor is left for a snapshot");
     return give_file(server, LEAT_INPUT_SNAPSHOT, input);

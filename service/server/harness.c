@@ -29,6 +29,7 @@ static int harness_open(struct leat_server *server, const struct leat_server_opt
     (void)options;
     harness->file = -1;
     harness->second.version_max = server->first.version_max;
+    harness->second.first_format = server->first.first_format = SERVICE_FORMAT;
     harness->second.has_lasting_sessions = server->first.has_lasting_sessions = true;
     return LEAT_OK;
 }
@@ -119,7 +120,7 @@ static int harness_next(struct leat_server *server, struct leat_input *input)
         if (!server->has_snapshots)
             break;
         turn_to(harness, 1, STAGE_RESTORE);
-        return server_give_snapshot(server, input);
+        return server_give_snapshot(server, system_memory_file(), input);
     case STAGE_FIRST:
         break;
     }
@@ -159,7 +160,8 @@ static int tag_of_input(struct machine *machine, const struct leat_input *input,
             return LEAT_EINVAL;
         return session ? LEAT_EEXISTS : LEAT_OK;
     case LEAT_INPUT_SESSION_CLOSE:
-        tag->kind = TAG_CLOSE;
+        tag->kind = input->code == LEAT_CLOSED_BY_OPERATOR ? TAG_EVICT : TAG_CLOSE;
+        tag->flags = tag->kind == TAG_EVICT ? TAG_BY_OWNER : 0;
         tag->number = (uint64_t)input->code;
         return session ? LEAT_OK : LEAT_ENOSESSION;
     case LEAT_INPUT_VERSION:
@@ -189,6 +191,7 @@ int leat_server_feed(struct leat_server *server, const struct leat_input *input)
     span_put(value, (struct span){input->data, input->length});
     fed.key = (struct span){input->key ? harness->copy.bytes : NULL, input->key_length};
     fed.value = (struct span){value, input->length};
+    fed.deadline_ns = fed.tag.kind == TAG_CALL ? input->deadline_ns : 0;
     harness->fed = fed;
     harness->is_fed = true;
     return LEAT_OK;

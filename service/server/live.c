@@ -10,12 +10,13 @@
 
 #include "leat/async.h"
 
-#define SLICE_RECORDS 512u
-#define OUTBOX_BYTES  (16u << 20) /* of unconfirmed output, above which commands wait */
-#define EXCHANGE_NS   (10 * MILLISECOND)
-#define NAP_NS        (2 * MILLISECOND) /* a busy standby works in batches */
-#define DRAIN_NS      SECOND
-#define RESULTS       32u
+#define SLICE_RECORDS SERVICE_LIMIT(512u, 8u)
+#define OUTBOX_BYTES                                                                               \
+    SERVICE_LIMIT(16u << 20, 2048u) /* of unconfirmed output, above which commands wait */
+#define EXCHANGE_NS (10 * MILLISECOND)
+#define NAP_NS      (2 * MILLISECOND) /* a busy standby works in batches */
+#define DRAIN_NS    SECOND
+#define RESULTS     32u
 
 static int live_open(struct leat_server *server, const struct leat_server_options *options)
 {
@@ -42,7 +43,7 @@ static void close_commands(struct live *live)
 {
     leat_reader_close(live->commands);
     live->commands = NULL;
-    live->is_verified = live->is_at_end = false;
+    live->reading = READING_UNVERIFIED;
 }
 
 static void live_close(struct leat_server *server)
@@ -50,7 +51,7 @@ static void live_close(struct leat_server *server)
     struct live *live = (struct live *)server;
     agent_close(&live->agent);
     close_commands(live);
-    publisher_reset(live);
+    output_reset(live);
     leat_detach(live->client);
     if (live->base_file >= 0)
         close(live->base_file);
@@ -62,7 +63,7 @@ static uint32_t role_now(const struct live *live)
 {
     if (live->instructions.halt.kind != FAULT_NONE)
         return LEAT_SERVER_HALTED;
-    if (!live->is_caught_up)
+    if (live->status.state != PROCESS_SERVING)
         return LEAT_SERVER_LOADING;
     return live->publisher.state == PUBLISHER_ON ? LEAT_SERVER_PUBLISHER : LEAT_SERVER_STANDBY;
 }
@@ -74,12 +75,14 @@ static void describe(struct live *live)
     struct status *status = &live->status;
     status->role = role_now(live);
     status->leader_node = log->role == LEAT_ROLE_LEADER ? log->leader_node : 0;
-    if (!live->is_running || machine->error != LEAT_OK)
+    if (!live_runs(live) || machine->error != LEAT_OK)
         return;
     status->progress = machine->progress;
     status->confirmed_offset = outbox_offset(machine);
     status->sessions = machine->sessions.count;
     status->timers = machine->timers.count;
+    status->first_ns = machine->first_ns;
+    status->timer_ns = machine->timers.count > 0 ? greater(timers_due_ns(&machine->timers), 1) : 0;
 }
 
 /* Returns true if it has taken the state of a new generation. */
@@ -98,12 +101,16 @@ static bool exchange(struct live *live)
         live->base_file = agent->base_file;
         agent->base_file = -1;
         live->server.first.amendments = agent->amendments;
+        live->server.first.first_format = live->instructions.first_format;
     }
     pthread_mutex_unlock(&agent->lock);
     if (is_urgent)
         system_signal(agent->wake);
-    if (live->is_running && (is_new || live->instructions.halt.kind != FAULT_NONE))
+    if ((live_runs(live) || live->status.state == PROCESS_RESTORED) &&
+        (is_new || live->instructions.halt.kind != FAULT_NONE))
         live_abandon(live, NULL);
+    if (live->status.state == PROCESS_RESTORED && live->instructions.may_run)
+        process_move(&live->status.state, PROCESS_REPLAYING);
     return is_new && live->instructions.has_base;
 }
 
@@ -111,18 +118,32 @@ static int give_base(struct live *live, struct leat_input *input)
 {
     int file = live->base_file;
     live->base_file = -1;
-    live->status = (struct status){.generation = live->instructions.generation};
+    live->status =
+        (struct status){.generation = live->instructions.generation, .state = live->status.state};
+    process_move(&live->status.state, PROCESS_RESTORING);
+    live->reference = live->instructions.reference;
     live->goal_offset = live->instructions.command_end;
     live->goal_output_offset = live->instructions.output_end;
     close_commands(live);
-    publisher_reset(live);
+    output_reset(live);
     return server_give_restore(&live->server, file, input);
+}
+
+/* SC5. The state may have doubled since the last snapshot. */
+static int snapshot_file(struct live *live)
+{
+    int file = live->is_disk_full ? -1 : system_disk_file(2 * live->instructions.snapshot_bytes);
+    live->is_disk_full = false;
+    return file >= 0 ? file : system_memory_file();
 }
 
 static void hand_over_snapshot(struct live *live, const struct fault *fault)
 {
     struct leat_server *server = &live->server;
     struct agent *agent = &live->agent;
+    live->is_disk_full = system_file_is_full(server->file);
+    if (live->is_disk_full)
+        return; /* the instruction stands, so the program writes again, into memory */
     live->status.snapshots++;
     pthread_mutex_lock(&agent->lock);
     bool is_wanted = agent->given.generation == live->status.generation;
@@ -138,21 +159,23 @@ static void hand_over_snapshot(struct live *live, const struct fault *fault)
 static int live_file_done(struct leat_server *server, uint32_t kind, const struct fault *fault)
 {
     struct live *live = (struct live *)server;
+    struct status *status = &live->status;
     live->exchange_ns = 0;
-    if (kind == LEAT_INPUT_SNAPSHOT)
+    if (kind == LEAT_INPUT_SNAPSHOT) {
         hand_over_snapshot(live, fault);
-    else if (fault && server->file < 0)
+    } else if (fault && server->file < 0) {
         return server_explain(server, LEAT_EREJECTED, fault->text);
-    else if (fault)
+    } else if (fault) {
         live_abandon(live, fault);
-    else
-        live->is_running = live->status.is_restored = true;
+    } else {
+        process_move(&status->state, PROCESS_RESTORED);
+        status->compared_offset = status->confirmed_offset = outbox_offset(&server->first);
+    }
     return LEAT_OK;
 }
 
 /* ---- commands ---- */
 
-/* A new reader starts at the last applied record, which a forced recovery may have replaced. */
 static int take_command(struct live *live)
 {
     struct machine *machine = &live->server.first;
@@ -162,28 +185,31 @@ static int take_command(struct live *live)
     if (!live->commands) {
         if (!leat_state(live->client, LEAT_STATE_ATTACHED))
             return LEAT_OK;
-        live->is_verified = progress->offset == 0;
+        live->reading = progress->offset == 0 ? READING_BEHIND : READING_UNVERIFIED;
         rc = leat_reader_open(live->client, live->command_log, LEAT_FROM_OFFSET,
-                              progress->offset - !live->is_verified, LEAT_ACK_DURABLE,
+                              progress->offset - (progress->offset > 0), LEAT_ACK_DURABLE,
                               &live->commands);
     }
     if (rc == LEAT_OK)
         rc = leat_reader_next(live->commands, &record);
+    bool is_verified = live->reading != READING_UNVERIFIED;
     if (rc != LEAT_OK) {
-        bool is_at_end = rc == LEAT_EAGAIN && live->is_verified;
-        live->has_worked |= is_at_end && !live->is_at_end; /* a tick may be due */
-        live->is_at_end = is_at_end;
+        enum reading now = rc == LEAT_EAGAIN ? READING_AT_END : READING_BEHIND;
+        if (is_verified) {
+            live->has_worked |=
+                now == READING_AT_END && live->reading != now; /* a tick may be due */
+            live->reading = now;
+        }
         return live_reader_failed(live, &live->commands, rc);
     }
     live->has_worked = true;
-    live->is_at_end = false;
-    command_read(live->commands, &record, &machine->command);
-    if (live->is_verified) {
+    live->reading = READING_BEHIND;
+    command_read(live->commands, &record, progress->format, &machine->command);
+    if (is_verified) {
         machine_begin(machine);
         return DRIVER_BEGAN;
     }
-    live->is_verified = command_hash(&machine->command, progress->previous_hash) == progress->hash;
-    if (!live->is_verified)
+    if (command_hash(&machine->command, progress->previous_hash) != progress->hash)
         live_abandon(live, NULL);
     return LEAT_OK;
 }
@@ -197,7 +223,7 @@ static void begin_slice(struct live *live)
 
 static bool slice_goes_on(const struct live *live)
 {
-    return live->is_running && queue_bytes(&live->server.first.outbox) < OUTBOX_BYTES &&
+    return live_runs(live) && queue_bytes(&live->server.first.outbox) < OUTBOX_BYTES &&
            (live->budget == SLICE_RECORDS ||
             (live->budget > 0 && system_clock_ns(CLOCK_MONOTONIC_COARSE) == live->slice_ns));
 }
@@ -210,23 +236,26 @@ static int pump(struct live *live)
     struct leat_result results[RESULTS];
     int count;
     live->due_ns = UINT64_MAX;
-    publisher_send(live);
+    output_send(live);
     live->now_ns = system_now_ns();
     do {
         count = leat_poll(live->client, results, RESULTS);
-        if (!leat_state(live->client, LEAT_STATE_ATTACHED))
+        if (!leat_state(live->client, LEAT_STATE_ATTACHED)) {
             close_commands(live);
+            live->reference = (struct progress){0}; /* a forced recovery may follow */
+        }
         for (int i = 0; i < count; i++) {
             if (client_error_is_final(results[i].error))
                 return results[i].error;
             if (results[i].log == live->output_log)
-                publisher_take_result(live, &results[i]);
+                publisher_take_result(&live->publisher, &live->server.first.outbox, &results[i],
+                                      live->now_ns);
             else
                 live->ticker.is_in_flight = false;
         }
     } while (count > 0);
     live->has_worked = false;
-    return count == 0 && live->is_running ? publisher_watch(live) : count;
+    return count == 0 && live_runs(live) ? output_watch(live) : count;
 }
 
 static int give_notice(struct live *live, struct leat_input *input)
@@ -236,9 +265,10 @@ static int give_notice(struct live *live, struct leat_input *input)
     bool is_connected = leat_state(live->client, LEAT_STATE_ATTACHED) &&
                         leat_log_info(live->client, live->command_log, &log) == LEAT_OK &&
                         log.leader_node != 0;
-    if (live->is_running && live->is_verified && machine->progress.offset >= live->goal_offset &&
+    if (live->status.state == PROCESS_REPLAYING && live->reading != READING_UNVERIFIED &&
+        machine->progress.offset >= live->goal_offset &&
         outbox_offset(machine) >= live->goal_output_offset)
-        live->is_caught_up = true;
+        process_move(&live->status.state, PROCESS_SERVING);
     if (live->is_connected != is_connected) {
         *input = machine_input(machine, LEAT_INPUT_CONNECTION);
         input->code = live->is_connected = is_connected;
@@ -269,8 +299,8 @@ static int upkeep(struct live *live, struct leat_input *input)
     if (live->instructions.error != LEAT_OK)
         return server_explain(&live->server, live->instructions.error,
                               live->instructions.halt.text);
-    if (live->is_running && live->status.snapshots != live->instructions.snapshots)
-        return server_give_snapshot(&live->server, input);
+    if (live_runs(live) && live->status.snapshots != live->instructions.snapshots)
+        return server_give_snapshot(&live->server, snapshot_file(live), input);
     ticker_step(live);
     reads_query(live);
     return give_notice(live, input);
@@ -280,11 +310,11 @@ static bool live_sleep(struct live *live)
 {
     const struct machine *machine = &live->server.first;
     uint64_t idle_ns = live->now_ns - live->worked_ns;
-    bool is_needed =
-        live->publisher.state != PUBLISHER_OFF || reads_are_waiting(live) || !live->is_caught_up;
-    bool naps = !is_needed && live->is_at_end && idle_ns < NAP_NS;
-    if (live->is_running && (live->status.progress.offset != machine->progress.offset ||
-                             live->status.confirmed_offset != outbox_offset(machine)))
+    bool is_needed = live->publisher.state != PUBLISHER_OFF || reads_are_waiting(live) ||
+                     live->status.state != PROCESS_SERVING;
+    bool naps = !is_needed && live->reading == READING_AT_END && idle_ns < NAP_NS;
+    if (live_runs(live) && (live->status.progress.offset != machine->progress.offset ||
+                            live->status.confirmed_offset != outbox_offset(machine)))
         live_wake_at(live, live->exchange_ns);
     uint64_t until_ns = greater(lesser(live->due_ns, live->server.deadline_ns), live->now_ns);
     uint64_t most_ns =
@@ -330,7 +360,7 @@ static void live_stopping(struct leat_server *server)
     uint64_t deadline_ns = system_now_ns() + DRAIN_NS;
     if (server->error == LEAT_EFORK)
         return;
-    while (server->error != LEAT_ENOMEM && pump(live) == LEAT_OK && live->is_running &&
+    while (server->error != LEAT_ENOMEM && pump(live) == LEAT_OK && live_runs(live) &&
            live->is_connected && outbox_first(&server->first) && live->now_ns < deadline_ns)
         system_sleep(live->descriptor, -1, MILLISECOND);
     if (live->status.fault.kind == FAULT_NONE)

@@ -5,36 +5,14 @@
 #ifndef LEAT_SERVICE_LIVE_H
 #define LEAT_SERVICE_LIVE_H
 
+#include "protocol/publisher.h"
 #include "server/agent.h"
 
-#define READS_MAX 4096u
+#define READS_MAX SERVICE_LIMIT(4096u, 4u)
 
-enum publisher_state {
-    PUBLISHER_OFF,
-    PUBLISHER_TRYING, /* one batch finds out whether the output is really missing */
-    PUBLISHER_ON,
-};
-
-struct publisher {
-    enum publisher_state state;
-    struct leat_reader *reader; /* of the durable output */
-    bool is_at_end;
-    uint64_t trimmed_offset;
-    uint64_t send_pos;    /* in the outbox */
-    uint64_t sent_offset; /* behind the last batch */
-    uint64_t attempt;     /* results of earlier ones are ignored */
-    uint32_t in_flight;
-    uint64_t missing_offset, missing_ns; /* output below that offset is missing since then */
-    uint64_t still_position, still_ns;   /* the log has not moved since then */
-    uint64_t yield_ns;
-    struct leat_log_info log;
-};
-
-struct ticker {
-    bool is_in_flight;
-    uint64_t guessed_ns; /* the last deadline for which the wall clock caused a tick */
-    uint64_t rest_ns;
-};
+/* The reader of the commands. A new one starts at the last applied record, which a forced recovery
+ * may have replaced. */
+enum reading { READING_UNVERIFIED, READING_BEHIND, READING_AT_END };
 
 struct waiting_read {
     uint64_t id, deadline_ns;
@@ -57,14 +35,17 @@ struct live {
     int descriptor;
     uint32_t command_log, output_log;
     struct leat_reader *commands;
-    bool is_running;  /* the machine has a state of the current generation */
-    bool is_verified; /* the reader continues the commands of that state */
-    bool is_at_end, is_caught_up, is_connected;
-    bool has_worked; /* since the descriptor was armed */
-    uint32_t budget; /* of records until the next upkeep */
+    enum reading reading;
+    struct leat_reader *outputs; /* at the durable level */
+    uint64_t trimmed_offset;     /* of the output */
+    bool is_connected;
+    bool is_disk_full; /* the next snapshot goes into memory */
+    bool has_worked;   /* since the descriptor was armed */
+    uint32_t budget;   /* of records until the next upkeep */
     uint64_t slice_ns, now_ns, exchange_ns, due_ns, spin_ns;
     uint64_t worked_offset, worked_ns; /* the machine reached that offset at that local time */
     uint64_t goal_offset, goal_output_offset; /* for catching up */
+    struct progress reference; /* see instructions.reference; zeros once it is passed */
     int told_role;
     int base_file;
     struct status status;
@@ -80,13 +61,18 @@ static inline void live_wake_at(struct live *live, uint64_t due_ns)
     live->due_ns = lesser(live->due_ns, due_ns);
 }
 
+static inline bool live_runs(const struct live *live)
+{
+    return process_runs(live->status.state);
+}
+
 /* Gives up the state. The agent reports `fault`, which may be NULL, and loads another. */
 static inline void live_abandon(struct live *live, const struct fault *fault)
 {
     if (fault)
         live->status.fault = *fault;
-    live->status.wants_load = live->has_worked = true;
-    live->is_running = live->is_caught_up = false;
+    process_move(&live->status.state, PROCESS_DISCARDED);
+    live->has_worked = true;
     live->exchange_ns = 0;
 }
 
@@ -105,13 +91,10 @@ static inline int live_reader_failed(struct live *live, struct leat_reader **rea
 
 /* ---- publish.c ---- */
 
-void publisher_reset(struct live *live);
-/* How long this process leaves missing output or a due tick to another one. */
-uint64_t publisher_patience_ns(const struct live *live);
-void publisher_send(struct live *live);
-void publisher_take_result(struct live *live, const struct leat_result *result);
+void output_reset(struct live *live);
+void output_send(struct live *live);
 /* Compares the durable output, and decides whether to publish. */
-int publisher_watch(struct live *live);
+int output_watch(struct live *live);
 
 /* ---- tick.c ---- */
 

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Chooses the state from which a process starts: the newest snapshot that loads and whose output is
- * in the log, or else the empty state. Tests: tests/apps/service/test_service_snapshots.py,
- * test_service_loss.py.
+ * in the log, or else the empty state, or else a snapshot that has killed a process (SC3).
+ * Tests: tests/service_sim, tests/apps/service/test_service_snapshots.py, test_service_loss.py.
  */
 #include <assert.h>
 #include <inttypes.h>
+#include <unistd.h>
 
 #include "server/agent.h"
 
@@ -15,34 +16,91 @@ static bool is_usable(const struct agent *agent, const struct snapshot *snapshot
         if (agent->unusable[i] == snapshot->id)
             return false;
     }
-    return agent->member.takes_snapshots;
+    return agent->report.member.takes_snapshots;
 }
 
-static int give_base(struct agent *agent, struct snapshot base)
+void agent_shun_base(struct agent *agent)
+{
+    agent->unusable[agent->unusable_count++ % CONTROL_SNAPSHOTS] = agent->report.base_id;
+}
+
+/* SC3. The load goes ahead also if this cannot be recorded, as on a full disk. */
+static int record_attempt(void *context)
+{
+    struct agent *agent = context;
+    struct member *member = &agent->report.member;
+    if (agent->store.control.format >= 2 && member->attempt != ATTEMPT_LOAD) {
+        member->attempt = ATTEMPT_LOAD;
+        (void)agent_report(agent);
+    }
+    return agent->store.control.epoch == agent->report.epoch ? LEAT_OK : LEAT_EAGAIN;
+}
+
+static int fetch_base(struct agent *agent, const struct snapshot *base)
+{
+    int file = snapshot_fetch(&agent->store, base, (struct store_pulse){agent_pulse, agent},
+                              (struct store_pulse){record_attempt, agent});
+    if (file >= 0 && record_attempt(agent) == LEAT_OK)
+        return file;
+    agent->report.member.attempt = ATTEMPT_NONE;
+    if (file == LEAT_ECORRUPT || file == LEAT_ETRIMMED) {
+        agent_shun_base(agent);
+        fault_write(&agent->report.fault, FAULT_RESTORE, base->progress.offset,
+                    "the snapshot at offset %" PRIu64 " is incomplete or damaged",
+                    base->progress.offset);
+    }
+    if (file < 0)
+        return file;
+    close(file);
+    return LEAT_EAGAIN;
+}
+
+/* The log cannot show that an output of this process is one too many. The senior's report can. */
+static struct progress reference_of(struct agent *agent)
 {
     struct store *store = &agent->store;
-    int file = -1;
-    if (base.id != 0)
-        file = snapshot_download(store, &base, (struct store_pulse){agent_pulse, agent});
-    if (file == LEAT_ECORRUPT || file == LEAT_ETRIMMED) {
-        agent->unusable[agent->unusable_count++ % CONTROL_SNAPSHOTS] = base.id;
-        fault_write(&agent->unreported, FAULT_RESTORE, base.progress.offset,
-                    "the snapshot at offset %" PRIu64 " is incomplete or damaged",
-                    base.progress.offset);
-    }
-    if (base.id != 0 && file < 0)
+    const struct member *senior = control_senior(&store->control, store->control_time_ns);
+    const struct progress progress =
+        senior && senior->id != agent->report.member.id ? senior->progress : (struct progress){0};
+    return progress.offset > 0 && store_has_history(store, &progress) == 1 ? progress
+                                                                           : (struct progress){0};
+}
+
+static int give_base(struct agent *agent, const struct snapshot *base)
+{
+    const struct control *control = &agent->store.control;
+    struct instructions *instructions = &agent->instructions;
+    agent->report.base_id = base->id;
+    agent->report.member.base_offset = base->progress.offset;
+    instructions->reference = reference_of(agent);
+    int file = base->id != 0 ? fetch_base(agent, base) : -1;
+    if (base->id != 0 && file < 0)
         return file;
     pthread_mutex_lock(&agent->lock);
-    assert(agent->base_file < 0 && store->control.epoch == agent->epoch);
+    assert(agent->base_file < 0 && control->epoch == agent->report.epoch);
     agent->base_file = file;
-    agent->amendments = store->control.amendments;
+    agent->amendments = control->amendments;
     pthread_mutex_unlock(&agent->lock);
-    agent->base = base;
-    agent->instructions.has_base = true;
+    instructions->first_format = control->first_format;
+    instructions->may_run = agent->report.member.attempt == ATTEMPT_NONE;
+    instructions->has_base = true;
+    agent_move(&agent->state, AGENT_LOADING);
     return LEAT_OK;
 }
 
-/* `needed_offset` is the output's end that the oldest usable snapshot needs, or 0. */
+void agent_end_load(struct agent *agent)
+{
+    if (agent->status.state != PROCESS_RESTORED && !process_runs(agent->status.state))
+        return;
+    if (agent->report.member.attempt != ATTEMPT_NONE) {
+        agent->report.member.attempt = ATTEMPT_NONE;
+        (void)agent_report(agent);
+    }
+    agent->instructions.may_run = true;
+    agent_move(&agent->state, AGENT_RUNNING);
+}
+
+/* `needed_offset` is the output's end that the oldest usable snapshot needs, or UINT64_MAX. */
 static int lack_base(struct agent *agent, uint64_t needed_offset)
 {
     struct store *store = &agent->store;
@@ -50,8 +108,8 @@ static int lack_base(struct agent *agent, uint64_t needed_offset)
     int rc = control_load(store);
     if (rc != LEAT_OK || control_newest(&store->control).id != newest_id)
         return rc; /* a trim may have overtaken the search */
-    if (needed_offset != 0) {
-        fault_of_lost_output(&agent->unreported, agent->instructions.output_end, needed_offset);
+    if (needed_offset != UINT64_MAX) {
+        fault_of_lost_output(&agent->report.fault, agent->instructions.output_end, needed_offset);
         return LEAT_OK;
     }
     fault_write(&agent->instructions.halt, FAULT_NONE, 0,
@@ -65,30 +123,33 @@ int agent_load(struct agent *agent)
 {
     struct store *store = &agent->store;
     const struct control *control = &store->control;
-    uint64_t needed_offset = 0;
+    struct snapshot bases[CONTROL_SNAPSHOTS + 1];
+    uint64_t needed_offset = UINT64_MAX;
     int rc = control_load(store);
     if (rc == LEAT_OK)
         rc = store_end(store, STORE_OUT, &agent->instructions.output_end);
     if (rc == LEAT_OK)
         rc = store_end(store, STORE_IN, &agent->instructions.command_end);
-    if (rc != LEAT_OK || control->halt.kind != FAULT_NONE || control->epoch != agent->epoch)
+    if (rc != LEAT_OK || control->halt.kind != FAULT_NONE || control->epoch != agent->report.epoch)
         return rc;
-    for (uint64_t i = control->snapshot_count + 1; i-- > 0;) {
-        const struct snapshot base = i > 0 ? control->snapshots[i - 1] : (struct snapshot){0};
-        if (i > 0 && !is_usable(agent, &base))
+    store->draft = *control; /* no report may have recorded the last death yet */
+    control_note_deaths(&store->draft, store->control_time_ns);
+    unsigned count = control_bases(&store->draft, bases);
+    for (const struct snapshot *base = bases; base < bases + count; base++) {
+        if (base->id != 0 && !is_usable(agent, base))
             continue;
-        rc = store_has_history(store, &base.progress);
+        rc = store_has_history(store, &base->progress);
         if (rc == LEAT_ETRIMMED)
-            break;
+            continue;
         if (rc == 0) /* SV9 */
-            fault_write(&agent->unreported, FAULT_STALE_SNAPSHOT, base.progress.offset,
+            fault_write(&agent->report.fault, FAULT_STALE_SNAPSHOT, base->progress.offset,
                         "the snapshot at offset %" PRIu64 " stems from commands that were lost",
-                        base.progress.offset);
+                        base->progress.offset);
         if (rc <= 0)
             return rc;
-        if (base.progress.output_offset <= agent->instructions.output_end)
+        if (base->progress.output_offset <= agent->instructions.output_end)
             return give_base(agent, base);
-        needed_offset = base.progress.output_offset;
+        needed_offset = lesser(needed_offset, base->progress.output_offset);
     }
     return lack_base(agent, needed_offset);
 }

@@ -2,13 +2,34 @@
  *
  * Passes news between the program's thread and the control record. See agent.h.
  */
-#include <inttypes.h>
+#include <assert.h>
 #include <unistd.h>
 
 #include "server/agent.h"
 
-#define HOLD_NS       (10 * SECOND)      /* so that a stuck process does not prolong a halt */
-#define REPORT_GAP_NS (20 * MILLISECOND) /* between two reports of a change */
+#define HOLD_NS       (10 * SECOND)        /* so that a stuck process does not prolong a halt */
+#define REPORT_GAP_NS (20 * MILLISECOND)   /* between two reports of a change */
+#define UNSTEADY_NS   (3 * MEMBER_BEAT_NS) /* between two reports that have succeeded */
+
+/* The role and the state take effect here at once, and for the others with the next report. */
+static void describe_member(struct agent *agent)
+{
+    const struct status *status = &agent->status;
+    struct member *member = &agent->report.member;
+    if (status->state != PROCESS_DISCARDED)
+        member->offset = status->state >= PROCESS_RESTORED ? atomic_load(&agent->offset) : 0;
+    member->progress = status->progress;
+    member->version = status->progress.version;
+    member->compared_begin = status->compared_offset;
+    member->compared_end = status->confirmed_offset;
+    member->sessions = status->sessions;
+    member->timers = status->timers;
+    member->leader_node = (uint16_t)status->leader_node;
+    member->role =
+        (uint8_t)(agent->instructions.halt.kind != FAULT_NONE ? LEAT_SERVER_HALTED : status->role);
+    member->is_disputing = agent->difference.kind != FAULT_NONE;
+    agent->report.timer_ns = status->timer_ns;
+}
 
 void agent_exchange(struct agent *agent)
 {
@@ -27,19 +48,15 @@ void agent_exchange(struct agent *agent)
     }
     if (agent->status.fault.kind != FAULT_NONE && !agent->is_fault_taken) {
         agent->is_fault_taken = true;
-        agent->unreported = agent->status.fault;
+        *(agent->status.fault.kind == FAULT_DIFFERENCE ? &agent->difference
+                                                       : &agent->report.fault) =
+            agent->status.fault;
     }
+    describe_member(agent);
 }
 
-void agent_unload(struct agent *agent)
+void agent_close_files(struct agent *agent)
 {
-    agent->instructions = (struct instructions){.generation = agent->instructions.generation + 1,
-                                                .is_held = agent->instructions.is_held,
-                                                .halt = agent->instructions.halt};
-    agent->status = (struct status){0};
-    agent->is_fault_taken = agent->is_taking = false;
-    agent->lag_offset = 0;
-    agent_exchange(agent);
     pthread_mutex_lock(&agent->lock);
     if (agent->base_file >= 0)
         close(agent->base_file);
@@ -49,94 +66,105 @@ void agent_unload(struct agent *agent)
     pthread_mutex_unlock(&agent->lock);
 }
 
-static void record_fault(const struct agent *agent, struct control *draft)
+void agent_unload(struct agent *agent)
 {
-    const struct fault *fault = &agent->unreported;
-    struct fault *slot = fault->kind <= FAULT_STALE_SNAPSHOT ? &draft->halt
-                         : fault->kind <= FAULT_TOO_OLD      ? &draft->failure
-                                                             : &draft->trouble;
-    struct fault named;
-    if (fault->kind == FAULT_NONE || (slot == &draft->halt && slot->kind != FAULT_NONE))
-        return;
-    fault_write(&named, FAULT_NONE, 0, "process %" PRIu32 " on %s: %s", agent->member.pid,
-                agent->member.host, fault->text);
-    *slot = *fault;
-    memcpy(slot->text, named.text, sizeof(slot->text));
-    if (fault->kind == FAULT_SNAPSHOT)
-        draft->wanted_offset = 0;
+    struct report *report = &agent->report;
+    /* One claim covers a check until the process has caught up again (SC4). */
+    report->holds_claim &= agent->is_check && agent->state != AGENT_DISPUTING;
+    agent_move(&agent->state, AGENT_UNLOADED);
+    agent->instructions = (struct instructions){.generation = agent->instructions.generation + 1,
+                                                .is_held = agent->instructions.is_held,
+                                                .halt = agent->instructions.halt};
+    agent->status = (struct status){0};
+    agent->difference = (struct fault){0};
+    agent->is_fault_taken = report->is_dissent = false;
+    agent->lag_offset = report->member.since = report->member.base_offset = report->base_id = 0;
+    report->member.attempt = ATTEMPT_NONE;
+    agent_exchange(agent);
+    agent_close_files(agent);
 }
 
-/* Its own slot, or else the one that has been silent for longest, if that is free or dead. */
-static struct member *member_slot(struct control *draft, uint64_t id, uint64_t now_ns)
+struct view agent_view(const struct agent *agent, const struct control *control)
 {
-    struct member *oldest = draft->members;
-    for (struct member *member = draft->members; member < draft->members + CONTROL_MEMBERS;
-         member++) {
-        if (member->id == id)
-            return member;
-        if (member->seen_ns < oldest->seen_ns)
-            oldest = member;
-    }
-    return member_is_alive(oldest, now_ns) ? NULL : oldest;
+    uint64_t now_ns = system_now_ns();
+    return (struct view){control, agent->store.control_time_ns, &agent->report.member,
+                         now_ns >= agent->steady_ns && now_ns < agent->reported_ns + UNSTEADY_NS};
 }
 
 static int report(struct store *store, struct control *draft, void *context)
 {
-    const struct agent *agent = context;
-    const struct member *own = &agent->member;
-    bool is_leaving = atomic_load(&agent->is_closing), is_current = draft->epoch == agent->epoch;
-    struct member *slot = member_slot(draft, own->id, store->control_time_ns);
-    if (slot) { /* a process without a slot works, but is not listed and takes no snapshots */
-        /* A free slot still tells leat health how far the commands were applied. */
-        *slot = is_leaving ? (struct member){.offset = own->offset, .version = own->version} : *own;
-        slot->role = is_current ? slot->role : LEAT_SERVER_LOADING;
-    }
-    if (draft->taker == own->id && (is_leaving || !agent->is_taking))
-        draft->taker = 0;
-    if (!is_current)
-        return LEAT_OK;
-    if (own->offset > draft->failure.offset)
-        draft->failure = (struct fault){0};
-    for (uint64_t i = 0; i < draft->snapshot_count; i++) {
-        if (agent->status.is_restored && draft->snapshots[i].id == agent->base.id)
-            draft->snapshots[i].was_loaded = true;
-    }
-    record_fault(agent, draft);
+    struct agent *agent = context;
+    const struct view view = agent_view(agent, draft);
+    agent->report.has_work_due =
+        view.own->takes_snapshots && (snapshot_is_wanted(&view) || check_is_due(draft) ||
+                                      snapshot_is_due(&view, agent->status.first_ns));
+    control_take_report(draft, &agent->report, store->control_time_ns, store->control_end);
     return LEAT_OK;
-}
-
-static uint8_t role_of(const struct agent *agent)
-{
-    return (uint8_t)(agent->instructions.halt.kind != FAULT_NONE ? LEAT_SERVER_HALTED
-                                                                 : agent->status.role);
 }
 
 int agent_report(struct agent *agent)
 {
-    const struct status *status = &agent->status;
-    struct member *member = &agent->member;
-    member->offset = status->is_restored ? atomic_load(&agent->offset) : 0;
-    member->version = status->progress.version;
-    member->sessions = status->sessions;
-    member->timers = status->timers;
-    member->leader_node = (uint16_t)status->leader_node;
-    member->role = role_of(agent);
-    int rc = control_change(&agent->store, report, agent);
-    agent->report_ns = system_now_ns() + MEMBER_BEAT_NS;
-    if (rc == LEAT_OK)
-        agent->unreported = (struct fault){0};
-    return rc;
+    struct store *store = &agent->store;
+    struct member *member = &agent->report.member;
+    describe_member(agent);
+    int rc = control_change(store, report, agent);
+    uint64_t now_ns = system_now_ns();
+    agent->report_ns = now_ns + MEMBER_BEAT_NS;
+    agent->reported = *member;
+    agent->reported_timer_ns = agent->report.timer_ns;
+    if (rc != LEAT_OK)
+        return rc;
+    if (agent->reported_ns == 0 || now_ns >= agent->reported_ns + UNSTEADY_NS)
+        agent->steady_ns = now_ns + MEMBER_LIFE_NS;
+    agent->reported_ns = now_ns;
+    agent->report.fault = (struct fault){0};
+    if (member->since == 0 && member_serves(member, 0) &&
+        store->control.epoch == agent->report.epoch)
+        member->since = store->control_end;
+    return LEAT_OK;
+}
+
+/* Health needs a timer's deadline soon, in case this process dies before its next beat. */
+static bool has_earlier_timer(const struct agent *agent)
+{
+    uint64_t timer_ns = agent->report.timer_ns, reported_ns = agent->reported_timer_ns;
+    return timer_ns != 0 &&
+           (reported_ns == 0 || time_after(timer_ns, MEMBER_LIFE_NS) < reported_ns);
+}
+
+/* Its own claim has ended, or another process waits to hear from this one (SC4). */
+static bool claim_needs_report(const struct agent *agent)
+{
+    const struct store *store = &agent->store;
+    const struct control *control = &store->control;
+    const struct member *listed =
+        control_member(control, agent->reported.id, store->control_time_ns);
+    if (control->taker == 0 || !listed)
+        return false;
+    return control->taker == listed->id ? !agent->report.holds_claim
+                                        : listed->seen_ns <= control->claim_ns;
 }
 
 static bool report_is_due(const struct agent *agent)
 {
-    const struct status *status = &agent->status;
-    const struct member *member = &agent->member;
-    bool has_changed = member->role != role_of(agent) ||
-                       member->version != status->progress.version ||
-                       member->leader_node != status->leader_node;
-    return agent->unreported.kind != FAULT_NONE ||
-           system_now_ns() + (has_changed ? MEMBER_BEAT_NS - REPORT_GAP_NS : 0) >= agent->report_ns;
+    const struct member *now = &agent->report.member, *then = &agent->reported;
+    bool has_changed = now->role != then->role || now->version != then->version ||
+                       now->progress.format != then->progress.format ||
+                       now->leader_node != then->leader_node || now->attempt != then->attempt ||
+                       now->is_disputing != then->is_disputing || has_earlier_timer(agent);
+    bool has_failed = agent->reported_ns + MEMBER_BEAT_NS < agent->report_ns;
+    bool is_urgent = has_changed || (!has_failed && claim_needs_report(agent));
+    return agent->report.fault.kind != FAULT_NONE ||
+           system_now_ns() + (is_urgent ? MEMBER_BEAT_NS - REPORT_GAP_NS : 0) >= agent->report_ns;
+}
+
+/* The publisher has claimed a snapshot, so the others take over at once. */
+static bool is_relief(const struct agent *agent)
+{
+    const struct store *store = &agent->store;
+    const struct member *taker =
+        control_member(&store->control, store->control.taker, store->control_time_ns);
+    return taker && taker->id != agent->report.member.id && taker->role == LEAT_SERVER_PUBLISHER;
 }
 
 static uint32_t successor_node(const struct store *store)
@@ -156,7 +184,7 @@ static void review_hold(struct agent *agent)
     bool is_disputed = false;
     for (unsigned i = 0; i < CONTROL_MEMBERS; i++) {
         const struct member *other = &store->control.members[i];
-        is_disputed |= other->id != agent->member.id &&
+        is_disputed |= other->id != agent->report.member.id &&
                        member_is_alive(other, store->control_time_ns) &&
                        (other->role == LEAT_SERVER_LOADING || other->role == LEAT_SERVER_HALTED);
     }
@@ -173,6 +201,7 @@ int agent_attend(struct agent *agent)
     int rc = report_is_due(agent) ? agent_report(agent) : control_follow(&agent->store);
     agent->instructions.halt = agent->store.control.halt;
     review_hold(agent);
+    agent->instructions.is_relief = is_relief(agent);
     agent->instructions.successor_node = successor_node(&agent->store);
     agent_exchange(agent);
     return rc;
@@ -185,8 +214,10 @@ int agent_pulse(void *context)
     int rc = agent_attend(agent);
     if (client_error_is_final(rc))
         return rc;
-    bool is_pointless = atomic_load(&agent->is_closing) || control->epoch != agent->epoch ||
-                        control->halt.kind != FAULT_NONE || agent->status.wants_load ||
-                        (agent->is_taking && control->taker != agent->member.id);
+    assert(agent->state == AGENT_UNLOADED || agent->state == AGENT_STORING);
+    bool is_pointless =
+        atomic_load(&agent->is_closing) || control->epoch != agent->report.epoch ||
+        control->halt.kind != FAULT_NONE || agent->status.state == PROCESS_DISCARDED ||
+        (agent->state == AGENT_STORING && control->taker != agent->report.member.id);
     return is_pointless ? LEAT_EAGAIN : LEAT_OK;
 }

@@ -47,8 +47,9 @@ int reads_give(struct live *live, struct leat_input *input)
     bool is_halted = live->instructions.halt.kind != FAULT_NONE;
     for (uint64_t i = reads->first, end = reads->end; i < end; i++) {
         struct waiting_read *read = &reads->items[i % READS_MAX];
-        bool is_ready =
-            live->is_caught_up && live->is_verified && machine->progress.offset >= read->offset;
+        bool is_ready = live->status.state == PROCESS_SERVING &&
+                        live->reading != READING_UNVERIFIED &&
+                        machine->progress.offset >= read->offset;
         if (read->is_done)
             continue;
         if (!is_ready && !is_halted && live->now_ns < read->deadline_ns) {

@@ -98,11 +98,12 @@ static int replay_begin(struct replay *replay, struct leat_input *input)
         rc = leat_reader_open(store->client, store->logs[STORE_OUT], LEAT_FROM_OFFSET,
                               base.progress.output_offset, LEAT_ACK_DURABLE, &replay->outputs);
     if (rc == LEAT_OK && base.id != 0)
-        rc = file = snapshot_download(store, &base, (struct store_pulse){0});
+        rc = file = snapshot_fetch(store, &base, (struct store_pulse){0}, (struct store_pulse){0});
     if (rc < 0)
         return server_explain(&replay->server, rc, store_why(store, rc));
     replay->report->begin_offset = replay->report->offset = base.progress.offset;
     replay->server.first.amendments = store->control.amendments;
+    replay->server.first.first_format = store->control.first_format;
     return server_give_restore(&replay->server, file, input);
 }
 
@@ -164,7 +165,7 @@ static int replay_next(struct leat_server *server, struct leat_input *input)
     }
     if ((rc = leat_reader_wait(replay->commands, REPLAY_STEP_NS, &record)) != LEAT_OK)
         return rc;
-    command_read(replay->commands, &record, &machine->command);
+    command_read(replay->commands, &record, machine->progress.format, &machine->command);
     machine_begin(machine);
     return DRIVER_BEGAN;
 }

@@ -51,8 +51,9 @@ extern const struct driver live_driver, replay_driver, harness_driver;
 
 /* ---- file.c ---- */
 
-/* Both return as leat_server_next. The restore takes `file`; -1 stands for the empty state. */
-int server_give_snapshot(struct leat_server *server, struct leat_input *input);
+/* Both return as leat_server_next. They take `file`. For a restore, -1 stands for the empty
+ * state. */
+int server_give_snapshot(struct leat_server *server, int file, struct leat_input *input);
 int server_give_restore(struct leat_server *server, int file, struct leat_input *input);
 void server_fail_file(struct leat_server *server, struct span reason);
 int server_end_file(struct leat_server *server);

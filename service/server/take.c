@@ -1,88 +1,141 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Takes a snapshot (SV5): claim the turn in the control record, let the program write, wait until
- * the output so far is confirmed, store the pieces, and list the snapshot.
- * Tests: tests/apps/service/test_service_snapshots.py.
+ * Takes a snapshot (SV5): claim the turn in the control record, wait for relief, record the
+ * attempt, let the program write, wait until the output so far is confirmed, store the pieces, and
+ * list the snapshot. Under a retention, the same claim then covers its check (SC4).
+ * protocol/snapshots.h decides who does that, and when.
+ * Tests: tests/service_sim, tests/apps/service/test_service_snapshots.py.
  */
+#include <assert.h>
 #include <inttypes.h>
 #include <unistd.h>
 
 #include "server/agent.h"
 
 #define FAILED_REST_NS (60 * SECOND)
-#define GROWTH_FACTOR  2 /* of commands between snapshots, over the last snapshot's size */
 
-static bool snapshot_is_due(const struct agent *agent, const struct control *control)
+static bool is_rested(const struct agent *agent, const struct view *view)
 {
-    const struct progress *own = &agent->status.progress;
-    const struct snapshot newest = control_newest(control);
-    uint64_t least = control->snapshot_bytes != 0 ? control->snapshot_bytes : SNAPSHOT_BYTES;
-    if (own->offset <= newest.progress.offset)
-        return false;
-    if (control->wanted_offset > newest.progress.offset && own->offset >= control->wanted_offset)
-        return true;
-    if (control->snapshot_bytes == 0 && control->retention_bytes != 0)
-        least = lesser(least, control->retention_bytes / 4);
-    return system_now_ns() >= agent->snapshot_ns &&
-           own->command_bytes - newest.progress.command_bytes >=
-               greater(least, GROWTH_FACTOR * newest.bytes);
+    return system_now_ns() >= agent->snapshot_ns && view->now_ns >= view->control->rest_ns;
 }
 
-/* The publisher leaves it to any standby, and its likely successor to any other standby. */
-static bool has_turn(const struct agent *agent, const struct control *control)
+static bool may_check(const struct agent *agent, const struct control *control)
 {
-    const struct status *status = &agent->status;
-    uint64_t now_ns = agent->store.control_time_ns;
-    bool is_listed = false, publishes = status->role == LEAT_SERVER_PUBLISHER;
-    for (unsigned i = 0; i < CONTROL_MEMBERS; i++) {
-        const struct member *other = &control->members[i];
-        bool is_better = publishes || (status->leader_node != 0 && other->leader_node == 0);
-        if (other->id == agent->member.id)
-            is_listed = true;
-        else if ((other->id == control->taker && member_is_alive(other, now_ns)) ||
-                 (is_better && other->takes_snapshots && member_is_spare(other, now_ns)))
-            return false;
-    }
-    return is_listed && (publishes || status->role == LEAT_SERVER_STANDBY);
+    const struct view view = agent_view(agent, control);
+    return control->epoch == agent->report.epoch && check_is_due(control) && check_has_turn(&view);
 }
 
-static bool is_current(const struct agent *agent, const struct control *control)
+static bool may_take(const struct agent *agent, const struct control *control)
 {
-    return control->epoch == agent->epoch && control->halt.kind == FAULT_NONE;
+    const struct view view = agent_view(agent, control);
+    return control->epoch == agent->report.epoch &&
+           (snapshot_is_wanted(&view) ||
+            (is_rested(agent, &view) && snapshot_is_due(&view, agent->status.first_ns))) &&
+           snapshot_has_turn(&view);
 }
 
-static bool may_begin(const struct agent *agent, const struct control *control)
+/* Chooses the work. A check comes first, or else steady load could postpone it for ever. */
+static bool may_begin(struct agent *agent, const struct control *control)
 {
-    return agent->member.takes_snapshots && is_current(agent, control) &&
-           snapshot_is_due(agent, control) && has_turn(agent, control);
+    const struct view view = agent_view(agent, control);
+    agent->is_check = is_rested(agent, &view) && may_check(agent, control);
+    return agent->report.member.since != 0 && (agent->is_check || may_take(agent, control));
+}
+
+static void claim(const struct agent *agent, struct control *draft)
+{
+    draft->taker = agent->report.member.id;
+    draft->claim_ns = agent->store.control_time_ns;
 }
 
 static int claim_turn(struct store *store, struct control *draft, void *context)
 {
-    const struct agent *agent = context;
-    (void)store;
+    struct agent *agent = context;
+    control_note_deaths(draft, store->control_time_ns);
     if (!may_begin(agent, draft))
         return LEAT_EAGAIN;
-    draft->taker = agent->member.id;
+    claim(agent, draft);
+    return LEAT_OK;
+}
+
+/* It rests for as long as the work took, so that a slow snapshot leaves time for the commands. */
+static void end_claim(struct agent *agent)
+{
+    uint64_t now_ns = system_now_ns();
+    agent->report.holds_claim = agent->is_check = false;
+    agent->snapshot_ns = greater(agent->snapshot_ns, now_ns + (now_ns - agent->claimed_ns));
+    agent->trim_ns = 0;
+    if (agent->state != AGENT_RUNNING)
+        agent_move(&agent->state, AGENT_RUNNING);
+}
+
+static int begin(struct agent *agent)
+{
+    if (agent->report.holds_claim && agent->report.member.since != 0)
+        end_claim(agent); /* it has caught up after the check */
+    if (agent->report.holds_claim || agent->store.control.taker == agent->report.member.id ||
+        !may_begin(agent, &agent->store.control))
+        return LEAT_OK;
+    int rc = control_change(&agent->store, claim_turn, agent);
+    if (rc == LEAT_OK) {
+        agent->report.holds_claim = true;
+        agent->claimed_ns = system_now_ns();
+        agent_move(&agent->state, AGENT_CLAIMED);
+    }
+    return rc;
+}
+
+/* SC3: no snapshot is taken unless the attempt is on record. */
+static int let_program_write(struct agent *agent)
+{
+    const struct control *control = &agent->store.control;
+    agent->report.member.attempt = ATTEMPT_TAKE;
+    int rc = control->format >= 2 ? agent_report(agent) : LEAT_OK;
+    if (rc != LEAT_OK) {
+        agent->report.member.attempt = ATTEMPT_NONE;
+        end_claim(agent);
+        return rc;
+    }
+    agent->instructions.snapshots++;
+    agent->instructions.snapshot_bytes = control_newest(control).bytes;
+    agent_move(&agent->state, AGENT_TAKING);
+    return LEAT_OK;
+}
+
+static int await_relief(struct agent *agent)
+{
+    const struct control *control = &agent->store.control;
+    const struct view view = agent_view(agent, control);
+    if (control->taker != view.own->id || !(agent->is_check ? may_check : may_take)(agent, control))
+        end_claim(agent);
+    else if (claim_is_relieved(&view) && agent->is_check)
+        agent_unload(agent);
+    else if (claim_is_relieved(&view))
+        return let_program_write(agent);
     return LEAT_OK;
 }
 
 struct listing {
-    const struct agent *agent;
+    struct agent *agent;
     struct snapshot snapshot;
 };
 
 static int list_snapshot(struct store *store, struct control *draft, void *context)
 {
     const struct listing *listing = context;
+    struct agent *agent = listing->agent;
     const struct progress *progress = &listing->snapshot.progress;
-    if (!is_current(listing->agent, draft) || draft->taker != listing->agent->member.id ||
+    if (draft->epoch != agent->report.epoch || draft->halt.kind != FAULT_NONE ||
+        draft->taker != agent->report.member.id ||
         progress->offset <= control_newest(draft).progress.offset ||
         store_has_history(store, progress) != 1)
         return LEAT_EAGAIN;
     control_add_snapshot(draft, &listing->snapshot);
-    draft->taker = 0;
-    draft->trouble = (struct fault){0};
+    agent->is_check = may_check(agent, draft);
+    if (agent->is_check)
+        claim(agent, draft);
+    else
+        draft->taker = 0;
     return LEAT_OK;
 }
 
@@ -90,6 +143,7 @@ static int store_taken(struct agent *agent, struct taken *taken)
 {
     struct store *store = &agent->store;
     struct listing listing = {agent, {.progress = taken->progress}};
+    agent_move(&agent->state, AGENT_STORING);
     int rc = snapshot_upload(store, taken->file, &listing.snapshot,
                              (struct store_pulse){agent_pulse, agent});
     close(taken->file);
@@ -103,28 +157,41 @@ static int store_taken(struct agent *agent, struct taken *taken)
     return rc;
 }
 
-int agent_take(struct agent *agent)
+static int await_program(struct agent *agent)
 {
     struct taken *taken = &agent->taken; /* the agent's, once the status has counted it */
-    if (!agent->is_taking) {
-        if (!may_begin(agent, &agent->store.control))
-            return LEAT_OK;
-        int rc = control_change(&agent->store, claim_turn, agent);
-        agent->is_taking = rc == LEAT_OK;
-        agent->instructions.snapshots += agent->is_taking;
-        return rc;
-    }
-    if (agent->status.snapshots != agent->instructions.snapshots ||
-        agent->status.confirmed_offset < taken->progress.output_offset)
+    if (agent->status.snapshots != agent->instructions.snapshots)
+        return LEAT_OK;
+    agent->report.member.attempt = ATTEMPT_NONE;
+    if (agent->status.confirmed_offset < taken->progress.output_offset)
         return LEAT_OK;
     int rc = taken->file >= 0 ? store_taken(agent, taken) : LEAT_EREJECTED;
-    agent->is_taking = false;
-    agent->trim_ns = 0;
-    if (taken->fault.kind != FAULT_NONE && agent->unreported.kind == FAULT_NONE) {
-        agent->unreported = taken->fault;
+    if (taken->fault.kind != FAULT_NONE && agent->report.fault.kind == FAULT_NONE) {
+        agent->report.fault = taken->fault;
         agent->snapshot_ns = system_now_ns() + FAILED_REST_NS;
     }
-    if (rc == LEAT_OK && control_needs_loads(&agent->store.control))
-        agent_unload(agent); /* SV6: it loads the snapshot, and is compared with the others */
+    if (rc == LEAT_OK && agent->is_check)
+        agent_move(&agent->state, AGENT_CLAIMED);
+    else
+        end_claim(agent);
     return rc;
+}
+
+int agent_take(struct agent *agent)
+{
+    assert(agent->state == AGENT_RUNNING || agent->report.holds_claim);
+    int rc = agent->state == AGENT_RUNNING ? begin(agent) : LEAT_OK;
+    if (rc == LEAT_OK && agent->state == AGENT_CLAIMED)
+        return await_relief(agent);
+    return agent->state == AGENT_TAKING ? await_program(agent) : rc;
+}
+
+void agent_tick(struct agent *agent, uint64_t command_end)
+{
+    const struct tag tick = {.kind = TAG_TICK};
+    const struct view view = agent_view(agent, &agent->store.control);
+    if (agent->state == AGENT_RUNNING && command_end == view.own->progress.offset &&
+        snapshot_needs_tick(&view) && snapshot_has_turn(&view))
+        (void)store_append(&agent->store, STORE_IN, STORE_ANYWHERE,
+                           (struct span){&tick, sizeof(tick)}, (struct span){0}, NULL);
 }

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Appends a tick when a timer or a session needs the time to move on a quiet log (SV2). The log's
- * time is at least its last record's, plus what has passed since that was read. The record may have
- * been old then, so the wall clock may cause one earlier tick for each deadline.
+ * Appends a tick when a timer or a session needs the time to move on a quiet log (SV2).
  * Tests: tests/apps/service/test_service_failover.py.
  */
 #include "server/live.h"
@@ -27,17 +25,12 @@ void ticker_step(struct live *live)
     struct ticker *ticker = &live->ticker;
     const struct machine *machine = &live->server.first;
     uint64_t deadline_ns = machine_tick_ns(machine);
-    if (deadline_ns == UINT64_MAX || ticker->is_in_flight || !live->is_at_end ||
-        !live->is_caught_up || !live->is_connected)
+    if (deadline_ns == UINT64_MAX || ticker->is_in_flight || live->reading != READING_AT_END ||
+        live->status.state != PROCESS_SERVING || !live->is_connected)
         return;
-    uint64_t patience_ns = live->publisher.state == PUBLISHER_ON ? 0 : publisher_patience_ns(live);
-    uint64_t wanted_ns = time_after(greater(deadline_ns, machine->progress.time_ns), patience_ns);
-    uint64_t log_ns = machine->progress.time_ns + (live->now_ns - live->worked_ns);
-    uint64_t timer_ns = timers_due_ns(&machine->timers);
-    if (deadline_ns == timer_ns && ticker->guessed_ns != timer_ns)
-        log_ns = greater(log_ns, system_clock_ns(CLOCK_REALTIME));
     uint64_t due_ns =
-        greater(time_after(live->now_ns, wanted_ns - lesser(wanted_ns, log_ns)), ticker->rest_ns);
+        ticker_due_ns(ticker, &live->publisher, machine, live->now_ns - live->worked_ns,
+                      live->now_ns, system_clock_ns(CLOCK_REALTIME));
     if (live->now_ns < due_ns) {
         live_wake_at(live, due_ns);
         return;

@@ -8,40 +8,35 @@
 #include "store/store.h"
 #include "store/system.h"
 
-#define FOLLOW_RECORDS 64u /* a reader that is further behind seeks instead */
+#define FOLLOW_RECORDS SERVICE_LIMIT(128u, 6u) /* a reader that is further behind seeks instead */
 
-static size_t control_bytes(const struct control *control)
+static struct command record_of(const struct store *store, const struct leat_record *record)
 {
-    return offsetof(struct control, amendments.items) +
-           control->amendments.count * sizeof(struct amendment);
+    struct command command;
+    command_read(store->control_reader, record, 1, &command);
+    return command;
 }
 
+/* An error leaves store->control as it was. */
 static int control_take(struct store *store, const struct leat_record *record)
 {
-    struct control *read = &store->draft;
-    struct command command;
-    command_read(store->control_reader, record, &command);
-    memcpy(read, record->data, lesser(record->length, sizeof(*read)));
-    if (command.tag.kind != TAG_CONTROL || command.tag.number != CONTROL_FORMAT ||
-        record->length < offsetof(struct control, amendments.items) ||
-        read->amendments.count > CONTROL_AMENDMENTS || record->length != control_bytes(read) ||
-        read->snapshot_count > CONTROL_SNAPSHOTS)
+    const struct command command = record_of(store, record);
+    uint64_t distance = control_distance(&command.tag);
+    if (distance != 0 &&
+        (record->offset != store->control_end || distance != store->control_distance + 1))
+        return store_explain(store, LEAT_EAGAIN,
+                             "record %" PRIu64 " of %s.ctl does not follow the one before it",
+                             record->offset, store->name);
+    store->draft = store->control;
+    if (!control_decode(&store->draft, &command.tag, command.value, record->time_ns))
         return store_explain(store, LEAT_EVERSION,
                              "record %" PRIu64
                              " of %s.ctl has a format that this release cannot read",
                              record->offset, store->name);
-    for (struct member *member = read->members; member < read->members + CONTROL_MEMBERS;
-         member++) {
-        member->host[sizeof(member->host) - 1] = 0;
-        member->role = (uint8_t)lesser(member->role, LEAT_SERVER_HALTED);
-        if (member->id != 0 && member->seen_ns == 0)
-            member->seen_ns = record->time_ns;
-    }
-    const size_t last = CONTROL_TEXT_BYTES - 1;
-    read->halt.text[last] = read->failure.text[last] = read->trouble.text[last] = 0;
-    memcpy(&store->control, read, record->length);
+    store->control = store->draft;
     store->control_end = record->offset + 1;
     store->control_time_ns = record->time_ns;
+    store->control_distance = distance;
     return LEAT_OK;
 }
 
@@ -52,6 +47,33 @@ static int control_forget(struct store *store, int error)
     return error;
 }
 
+/* A node that has restarted may have had a forced recovery, so what was read from it is no base
+ * for later patches. */
+void store_poll(struct store *store)
+{
+    (void)leat_poll(store->client, NULL, 0);
+    if (!leat_state(store->client, LEAT_STATE_ATTACHED))
+        control_forget(store, LEAT_OK);
+}
+
+/* Takes the last whole record at or below `offset`. */
+static int control_seek(struct store *store, uint64_t offset)
+{
+    struct leat_record record;
+    int rc =
+        store_seek(store, STORE_CTL, LEAT_FROM_OFFSET, offset, &store->control_reader, &record);
+    if (rc != LEAT_OK)
+        return rc;
+    const struct tag tag = record_of(store, &record).tag;
+    uint64_t distance = lesser(control_distance(&tag), offset);
+    if (distance > 0) {
+        control_forget(store, LEAT_OK);
+        rc = store_seek(store, STORE_CTL, LEAT_FROM_OFFSET, offset - distance,
+                        &store->control_reader, &record);
+    }
+    return rc == LEAT_OK ? control_take(store, &record) : rc;
+}
+
 static int control_reach(struct store *store, uint64_t end)
 {
     struct leat_record record;
@@ -60,13 +82,10 @@ static int control_reach(struct store *store, uint64_t end)
         control_forget(store, LEAT_OK);
         if (end == 0) {
             memset(&store->control, 0, sizeof(store->control));
-            store->control_end = 0;
+            store->control_end = store->control_distance = 0;
             return LEAT_OK;
         }
-        rc = store_seek(store, STORE_CTL, LEAT_FROM_OFFSET, end - 1, &store->control_reader,
-                        &record);
-        if (rc == LEAT_OK)
-            rc = control_take(store, &record);
+        rc = control_seek(store, end - 1);
     }
     while (rc == LEAT_OK && store->control_end < end) {
         rc = leat_reader_wait(store->control_reader, store->timeout_ns, &record);
@@ -87,7 +106,7 @@ int control_follow(struct store *store)
 {
     struct leat_record record;
     int rc = LEAT_OK;
-    (void)leat_poll(store->client, NULL, 0);
+    store_poll(store);
     if (!store->control_reader)
         return control_load(store);
     while (rc == LEAT_OK && (rc = leat_reader_next(store->control_reader, &record)) == LEAT_OK)
@@ -99,17 +118,19 @@ int control_change(struct store *store,
                    int (*change)(struct store *store, struct control *draft, void *context),
                    void *context)
 {
-    const struct tag tag = {.kind = TAG_CONTROL, .number = CONTROL_FORMAT};
+    struct tag tag;
     uint64_t deadline_ns = time_after(system_now_ns(), store->timeout_ns);
     do {
         int rc = control_load(store);
         if (rc != LEAT_OK)
             return rc;
-        memcpy(&store->draft, &store->control, control_bytes(&store->control));
+        store->draft = store->control;
         if ((rc = change(store, &store->draft, context)) != 0)
             return rc;
+        size_t length = control_encode(&store->control, store->control_distance, &store->draft,
+                                       &tag, store->encoded);
         rc = store_append(store, STORE_CTL, store->control_end, (struct span){&tag, sizeof(tag)},
-                          (struct span){&store->draft, control_bytes(&store->draft)}, NULL);
+                          (struct span){store->encoded, length}, NULL);
         if (rc != LEAT_ECONDITION)
             return rc == LEAT_OK ? control_reach(store, store->control_end + 1) : rc;
     } while (system_now_ns() < deadline_ns);

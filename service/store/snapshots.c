@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Stores and fetches snapshots, and trims what they make dispensable. See store.h.
+ * Stores and fetches snapshots. See store.h.
  * Tests: tests/apps/service/test_service_snapshots.py.
  */
-#include <assert.h>
 #include <unistd.h>
 
 #define XXH_INLINE_ALL
@@ -33,7 +32,7 @@ int store_has_history(struct store *store, const struct progress *progress)
     rc = store_seek(store, STORE_IN, LEAT_FROM_OFFSET, progress->offset - (progress->offset > 0),
                     &reader, &record);
     if (rc == LEAT_OK) {
-        command_read(reader, &record, &command);
+        command_read(reader, &record, progress->format, &command);
         rc = progress->offset == 0 ||
              command_hash(&command, progress->previous_hash) == progress->hash;
     }
@@ -75,8 +74,8 @@ int snapshot_upload(struct store *store, int file, struct snapshot *snapshot,
     return rc;
 }
 
-static int download_into(struct store *store, const struct snapshot *snapshot, int file,
-                         struct store_pulse pulse)
+int snapshot_download(struct store *store, const struct snapshot *snapshot, int file,
+                      struct store_pulse pulse)
 {
     struct leat_reader *reader;
     struct leat_record record;
@@ -87,12 +86,12 @@ static int download_into(struct store *store, const struct snapshot *snapshot, i
         return rc != LEAT_OK ? rc : LEAT_ECORRUPT;
     rc = store_seek(store, STORE_SNAP, LEAT_FROM_OFFSET, snapshot->piece_offset, &reader, &record);
     while (rc == LEAT_OK) {
-        command_read(reader, &record, &piece);
+        command_read(reader, &record, 1, &piece);
         if (piece.tag.kind == TAG_PIECE && piece.tag.session == snapshot->id &&
             piece.tag.number == bytes) {
             hash = XXH3_64bits_withSeed(record.data, record.length, hash);
             bytes += record.length;
-            rc = image_write(file, piece.value);
+            rc = file >= 0 ? image_write(file, piece.value) : LEAT_OK;
         }
         if (rc != LEAT_OK || bytes >= snapshot->bytes || record.offset + 1 >= end)
             break;
@@ -104,112 +103,21 @@ static int download_into(struct store *store, const struct snapshot *snapshot, i
                                                                                  : rc;
 }
 
-int snapshot_download(struct store *store, const struct snapshot *snapshot,
-                      struct store_pulse pulse)
+static int download_into(struct store *store, const struct snapshot *snapshot, int file,
+                         struct store_pulse pulse)
 {
-    int file = image_create();
-    if (file < 0)
+    int rc = file < 0 ? file : snapshot_download(store, snapshot, file, pulse);
+    if (rc != LEAT_OK && file >= 0)
+        close(file);
+    return rc == LEAT_OK ? file : rc;
+}
+
+int snapshot_fetch(struct store *store, const struct snapshot *snapshot, struct store_pulse pulse,
+                   struct store_pulse before_memory)
+{
+    int file = download_into(store, snapshot, system_disk_file(snapshot->bytes), pulse);
+    if (file != LEAT_ENOSPACE)
         return file;
-    int rc = download_into(store, snapshot, file, pulse);
-    if (rc == LEAT_OK)
-        return file;
-    close(file);
-    return rc;
-}
-
-/* The older of the two newest snapshots that a process has loaded (SV6), or NULL. */
-static const struct snapshot *older_loaded(const struct control *control)
-{
-    unsigned loaded = 0;
-    for (uint64_t i = control->snapshot_count; i-- > 0;) {
-        if (control->snapshots[i].was_loaded && ++loaded == 2)
-            return &control->snapshots[i];
-    }
-    return NULL;
-}
-
-void control_add_snapshot(struct control *draft, const struct snapshot *snapshot)
-{
-    assert(snapshot->progress.offset > control_newest(draft).progress.offset);
-    if (draft->snapshot_count == CONTROL_SNAPSHOTS) {
-        uint64_t victim = 0;
-        while (control_needs_loads(draft) && victim < CONTROL_SNAPSHOTS &&
-               draft->snapshots[victim].was_loaded)
-            victim++;
-        control_drop_snapshot(draft, victim % CONTROL_SNAPSHOTS);
-    }
-    draft->snapshots[draft->snapshot_count++] = *snapshot;
-}
-
-/* ---- trimming ---- */
-
-static int position_of(struct store *store, enum store_log log, enum leat_from from, uint64_t value,
-                       uint64_t *ret_position)
-{
-    struct leat_reader *reader;
-    struct leat_record record;
-    int rc = store_seek(store, log, from, value, &reader, &record);
-    leat_reader_close(reader);
-    if (rc == LEAT_OK)
-        *ret_position = record.position;
-    return rc;
-}
-
-static int trim_pieces(struct store *store)
-{
-    struct leat_log_info info;
-    uint64_t position;
-    int rc = position_of(store, STORE_SNAP, LEAT_FROM_OFFSET,
-                         store->control.snapshots[0].piece_offset, &position);
-    if (rc == LEAT_OK)
-        rc = leat_log_info(store->client, store->logs[STORE_SNAP], &info);
-    if (rc != LEAT_OK || position < info.begin_position + info.segment_bytes)
-        return rc;
-    return leat_trim(store->socket, info.log, position | LEAT_TRIM_OWN, NULL, 0);
-}
-
-static int raise_floor(struct store *store, struct control *draft, void *context)
-{
-    const struct snapshot *older = older_loaded(draft);
-    const struct progress *floor = context;
-    (void)store;
-    if (draft->halt.kind != FAULT_NONE || !older || older->progress.offset < floor->offset)
-        return LEAT_EAGAIN;
-    draft->floor_offset = greater(draft->floor_offset, floor->offset);
-    return LEAT_OK;
-}
-
-static int trim_commands(struct store *store, struct progress floor)
-{
-    const struct control *control = &store->control;
-    struct leat_log_info info;
-    uint64_t allowed, wanted = 0, now_ns = store->control_time_ns;
-    int rc = position_of(store, STORE_IN, LEAT_FROM_OFFSET, floor.offset - 1, &allowed);
-    if (rc == LEAT_OK)
-        rc = leat_log_info(store->client, store->logs[STORE_IN], &info);
-    if (rc == LEAT_OK && control->retention_ns != 0 && control->retention_ns < now_ns)
-        rc = position_of(store, STORE_IN, LEAT_FROM_TIME,
-                         lesser(now_ns - control->retention_ns, floor.time_ns), &wanted);
-    if (rc != LEAT_OK)
-        return rc;
-    if (control->retention_bytes != 0 && control->retention_bytes < info.commit_durable)
-        wanted = greater(wanted, info.commit_durable - control->retention_bytes);
-    uint64_t position = lesser(allowed, wanted);
-    if (position < info.begin_position + info.segment_bytes)
-        return LEAT_OK;
-    rc = control_change(store, raise_floor, &floor);
-    return rc == LEAT_OK ? leat_trim(store->socket, info.log, position | LEAT_TRIM_OWN, NULL, 0)
-                         : rc;
-}
-
-int store_trim(struct store *store)
-{
-    const struct control *control = &store->control;
-    const struct snapshot *older = older_loaded(control);
-    if (control->halt.kind != FAULT_NONE || control->snapshot_count == 0)
-        return LEAT_OK;
-    int rc = trim_pieces(store);
-    if (older && (control->retention_bytes != 0 || control->retention_ns != 0))
-        rc = trim_commands(store, older->progress);
-    return rc;
+    int rc = pulse_beat(before_memory);
+    return rc == LEAT_OK ? download_into(store, snapshot, system_memory_file(), pulse) : rc;
 }

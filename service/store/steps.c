@@ -5,119 +5,37 @@
  */
 #include <inttypes.h>
 
-#include "leat/server.h"
-#include "store/store.h"
-#include "store/system.h"
-
-#define APPEND_NS (20 * SECOND)
-#define LOOK_NS   (10 * MILLISECOND)
-
-struct census {
-    unsigned alive, ready, takers;
-    uint64_t offset, version; /* the highest */
-    const struct member *oldest;
-};
-
-static struct census census_of(struct store *store)
-{
-    struct census census = {0};
-    uint64_t now_ns = store_now_ns(store);
-    for (unsigned i = 0; i < CONTROL_MEMBERS; i++) {
-        const struct member *member = &store->control.members[i];
-        if (!member_is_alive(member, now_ns))
-            continue;
-        census.alive++;
-        census.ready +=
-            member->role == LEAT_SERVER_STANDBY || member->role == LEAT_SERVER_PUBLISHER;
-        census.takers += member->takes_snapshots;
-        census.offset = greater(census.offset, member->offset);
-        census.version = greater(census.version, member->version);
-        if (!census.oldest || member->version_max < census.oldest->version_max)
-            census.oldest = member;
-    }
-    return census;
-}
-
-static int refuse_if_halted(struct store *store)
-{
-    const struct fault *halt = &store->control.halt;
-    return halt->kind == FAULT_NONE
-               ? LEAT_OK
-               : store_explain(store, LEAT_EDIFFERS, "the service is halted: %s", halt->text);
-}
-
-static int refuse_if_unserved(struct store *store)
-{
-    const struct fault *failure = &store->control.failure;
-    if (census_of(store).alive > 0)
-        return refuse_if_halted(store);
-    return store_explain(store, LEAT_EAGAIN, "no process serves '%s'%s%s", store->name,
-                         failure->kind != FAULT_NONE ? ": " : "", failure->text);
-}
-
-/* Follows the control record until `is_done` returns 1 or an error. */
-static int await(struct store *store, int (*is_done)(struct store *, uint64_t), uint64_t goal,
-                 const char *what)
-{
-    uint64_t deadline_ns = time_after(system_now_ns(), store->timeout_ns);
-    do {
-        int rc = control_follow(store);
-        if (rc == LEAT_OK && (rc = is_done(store, goal)) != 0)
-            return rc < 0 ? rc : LEAT_OK;
-        if (store_error_is_final(store, rc))
-            return rc;
-        system_sleep(-1, -1, LOOK_NS);
-    } while (system_now_ns() < deadline_ns);
-    return store_explain(store, LEAT_EDEADLINE, "%s: see 'leat service info %s'", what,
-                         store->name);
-}
-
-static int append_tag(struct store *store, struct tag tag, uint64_t *ret_offset)
-{
-    uint64_t timeout_ns = store->timeout_ns;
-    store->timeout_ns = lesser(timeout_ns, APPEND_NS);
-    int rc = store_append(store, STORE_IN, STORE_ANYWHERE, (struct span){&tag, sizeof(tag)},
-                          (struct span){0}, ret_offset);
-    store->timeout_ns = timeout_ns;
-    if (rc == LEAT_EDEADLINE)
-        store_explain(store, rc, "%s.in has not taken the record yet: see 'leat health'",
-                      store->name);
-    return rc;
-}
-
-static void reload_all(struct control *draft)
-{
-    draft->epoch = system_random_id(); /* a count could repeat after a forced recovery */
-    draft->taker = 0;
-    for (unsigned i = 0; i < CONTROL_MEMBERS; i++)
-        draft->members[i].role = LEAT_SERVER_LOADING;
-}
-
-static int amend(struct store *store, struct control *draft, struct amendment amendment)
-{
-    struct amendments *all = &draft->amendments;
-    for (uint64_t i = 0; i < all->count; i++) {
-        if (memcmp(&all->items[i], &amendment, sizeof(amendment)) == 0)
-            return LEAT_OK;
-    }
-    if (all->count == CONTROL_AMENDMENTS)
-        return store_explain(store, LEAT_ETOOBIG,
-                             "the service has %u skips and accepted losses, "
-                             "which is the limit",
-                             CONTROL_AMENDMENTS);
-    all->items[all->count++] = amendment;
-    return LEAT_OK;
-}
+#include "store/step_common.h"
 
 /* ---- snapshots ---- */
 
-static int want_snapshot(struct store *store, struct control *draft, void *offset)
+struct wish {
+    uint64_t offset;
+    bool force;
+};
+
+/* SC3. */
+static int refuse_if_fatal(struct store *store, const struct control *control)
 {
-    (void)store;
-    draft->wanted_offset = *(uint64_t *)offset + 1;
+    if (control->fatal_take.kind == FAULT_NONE || census_of(store).ready > 1)
+        return LEAT_OK;
+    return store_explain(store, LEAT_EREJECTED,
+                         "%s. The last process does not risk that: start another, or add --force",
+                         control->fatal_take.text);
+}
+
+static int want_snapshot(struct store *store, struct control *draft, void *context)
+{
+    const struct wish *wish = context;
+    draft->wanted_offset = wish->offset + 1;
     if (draft->trouble.kind == FAULT_SNAPSHOT)
         draft->trouble = (struct fault){0};
-    return LEAT_OK;
+    if (wish->force) {
+        control_note_deaths(draft, store->control_time_ns);
+        draft->fatal_take = draft->fatal_load = (struct fault){0};
+        draft->rest_ns = 0;
+    }
+    return refuse_if_fatal(store, draft);
 }
 
 static int refuse_if_no_taker(struct store *store)
@@ -135,47 +53,44 @@ static int has_snapshot(struct store *store, uint64_t offset)
         return 1;
     if (store->control.trouble.kind == FAULT_SNAPSHOT)
         return store_explain(store, LEAT_EREJECTED, "%s", store->control.trouble.text);
+    if (store->control.wanted_offset == 0 && store->control.fatal_take.kind != FAULT_NONE)
+        return store_explain(store, LEAT_EREJECTED, "%s", store->control.fatal_take.text);
     return refuse_if_no_taker(store);
 }
 
-int step_snapshot(struct store *store, struct snapshot *ret_snapshot)
+int step_snapshot(struct store *store, bool force, struct snapshot *ret_snapshot)
 {
-    uint64_t offset = 0;
+    struct wish wish = {.force = force};
     int rc = control_load(store);
     if (rc == LEAT_OK)
         rc = refuse_if_no_taker(store);
     if (rc == LEAT_OK)
-        rc = append_tag(store, (struct tag){.kind = TAG_TICK}, &offset);
+        rc = step_append(store, (struct tag){.kind = TAG_TICK}, &wish.offset);
     if (rc == LEAT_OK)
-        rc = control_change(store, want_snapshot, &offset);
+        rc = control_change(store, want_snapshot, &wish);
     if (rc == LEAT_OK)
-        rc = await(store, has_snapshot, offset, "the snapshot is requested, but not complete yet");
+        rc = step_await(store, has_snapshot, wish.offset,
+                        "the snapshot is requested, but not complete yet");
     if (rc == LEAT_OK)
         *ret_snapshot = control_newest(&store->control);
     return rc;
 }
 
-static int refuse_if_baseless(struct store *store, const struct control *draft)
-{
-    if (control_newest(draft).progress.offset >= draft->floor_offset)
-        return LEAT_OK;
-    return store_explain(store, LEAT_ETRIMMED,
-                         "no usable snapshot would remain, and commands below offset %" PRIu64
-                         " are trimmed: restore the service from a backup",
-                         draft->floor_offset);
-}
-
+/* A senior whose state is older than the snapshot cannot have got anything from it (SC1). */
 static int discard(struct store *store, struct control *draft, void *context)
 {
     uint64_t offset = *(uint64_t *)context;
+    const struct member *senior = control_senior(draft, store->control_time_ns);
     for (uint64_t i = 0; i < draft->snapshot_count; i++) {
         if (draft->snapshots[i].progress.offset != offset)
             continue;
         control_drop_snapshot(draft, i);
         if (draft->trouble.offset == offset)
             draft->trouble = (struct fault){0};
+        if (draft->fatal_load.offset == offset)
+            draft->fatal_load = (struct fault){0};
         draft->wanted_offset = 0;
-        reload_all(draft);
+        step_reload(draft, senior && senior->base_offset < offset ? senior : NULL);
         return refuse_if_baseless(store, draft);
     }
     return store_explain(store, LEAT_ENOTFOUND, "'%s' has no snapshot at offset %" PRIu64,
@@ -189,8 +104,9 @@ int step_discard(struct store *store, uint64_t snapshot_offset)
 
 /* ---- skipping (SV11) ---- */
 
-/* Returns 1 if the last output shows that a process has got past the command. */
-static int output_is_past(struct store *store, uint64_t offset, bool has_failed)
+/* Returns 1 if the last output shows that a process has got past the input. `input_kind` is 0 if
+ * that is not known. A session that the program closes ends after the command's reply. */
+static int output_is_past(struct store *store, uint64_t offset, uint32_t input_kind)
 {
     struct leat_reader *reader;
     struct leat_record record;
@@ -201,8 +117,9 @@ static int output_is_past(struct store *store, uint64_t offset, bool has_failed)
     rc = store_seek(store, STORE_OUT, LEAT_FROM_OFFSET, end - 1, &reader, &record);
     if (rc == LEAT_OK) {
         const struct output_tag last = output_decode(stored_message(reader)).head;
-        bool is_own = last.tag.kind == TAG_REPLY || last.tag.kind == TAG_OPENED ||
-                      (last.tag.kind != TAG_VOID && !has_failed);
+        bool is_own = last.tag.kind == TAG_REPLY || last.tag.kind == TAG_OPENED
+                          ? input_kind != LEAT_INPUT_SESSION_CLOSE
+                          : last.tag.kind != TAG_VOID && input_kind == 0;
         rc = last.command_offset > offset || (last.command_offset == offset && is_own);
     }
     leat_reader_close(reader);
@@ -211,7 +128,8 @@ static int output_is_past(struct store *store, uint64_t offset, bool has_failed)
 
 struct skipping {
     struct amendment amendment;
-    bool has_own_input; /* the record is no tick or keepalive */
+    bool may_be_timer;  /* a timer fires at the record, and the operator has named no input */
+    bool has_own_input; /* the record can give the program an input */
 };
 
 static int skip(struct store *store, struct control *draft, void *context)
@@ -221,7 +139,10 @@ static int skip(struct store *store, struct control *draft, void *context)
     bool is_named = amendment.input_kind != 0;
     const struct fault *failure = &draft->failure;
     bool has_failed = failure->kind != FAULT_NONE && failure->offset == amendment.offset;
-    int rc = output_is_past(store, amendment.offset, has_failed || is_named);
+    int rc = output_is_past(store, amendment.offset,
+                            is_named     ? amendment.input_kind
+                            : has_failed ? failure->input_kind
+                                         : 0);
     if (rc < 0)
         return rc;
     if (rc == 1 ||
@@ -235,6 +156,12 @@ static int skip(struct store *store, struct control *draft, void *context)
             "offset %" PRIu64
             " holds no command: give --timer or --session, as 'leat service replay' advises",
             amendment.offset);
+    if (!has_failed && skipping->may_be_timer)
+        return store_explain(store, LEAT_EINVAL,
+                             "a timer fires at offset %" PRIu64 " before the command, and either "
+                             "may kill the process: 'leat service replay' tells which. Then give "
+                             "--timer ID or --command",
+                             amendment.offset);
     if (is_named) /* the failure of another input stays on record */
         has_failed &=
             failure->input_kind == amendment.input_kind && failure->input_id == amendment.input_id;
@@ -245,8 +172,25 @@ static int skip(struct store *store, struct control *draft, void *context)
     }
     if (has_failed)
         draft->failure = (struct fault){0};
-    reload_all(draft);
-    return amend(store, draft, amendment);
+    step_reload(draft, NULL);
+    return step_amend(store, draft, amendment);
+}
+
+/* Whether the timer that the processes have last reported fires at this command. */
+static bool timer_fires_at(struct store *store, const struct command *command)
+{
+    const struct control *control = &store->control;
+    struct leat_reader *reader = NULL;
+    struct leat_record before;
+    if (control->timer_ns == 0 || control->timer_ns > command->time_ns ||
+        control->timer_offset > command->offset)
+        return false;
+    bool fires = control->timer_offset == command->offset ||
+                 (store_seek(store, STORE_IN, LEAT_FROM_OFFSET, command->offset - 1, &reader,
+                             &before) == LEAT_OK &&
+                  before.time_ns < control->timer_ns);
+    leat_reader_close(reader);
+    return fires;
 }
 
 int step_skip(struct store *store, uint64_t offset, uint32_t input_kind, uint64_t input_id)
@@ -264,12 +208,15 @@ int step_skip(struct store *store, uint64_t offset, uint32_t input_kind, uint64_
                              store->name, end);
     rc = store_seek(store, STORE_IN, LEAT_FROM_OFFSET, offset, &reader, &record);
     if (rc == LEAT_OK)
-        command_read(reader, &record, &command);
+        command_read(reader, &record, SERVICE_FORMAT, &command);
     leat_reader_close(reader);
     if (rc != LEAT_OK)
         return rc;
-    struct skipping skipping = {{AMEND_SKIP, input_kind, input_id, offset, command.time_ns},
-                                command.tag.kind != TAG_TICK && command.tag.kind != TAG_KEEPALIVE};
+    struct skipping skipping = {{AMEND_SKIP, input_kind == LEAT_INPUT_COMMAND ? 0 : input_kind,
+                                 input_id, offset, command.time_ns},
+                                input_kind == 0 && timer_fires_at(store, &command),
+                                command.tag.kind != TAG_TICK && command.tag.kind != TAG_KEEPALIVE &&
+                                    command.tag.kind != TAG_LIST && !tag_is_format(&command.tag)};
     return control_change(store, skip, &skipping);
 }
 
@@ -309,147 +256,49 @@ int step_upgrade(struct store *store, uint64_t version, bool force, uint64_t *re
     const struct tag tag = {.kind = TAG_VERSION, .flags = TAG_BY_OWNER, .number = version};
     int rc = control_change(store, check_upgrade, &(struct upgrade){version, force});
     if (rc == LEAT_OK)
-        rc = append_tag(store, tag, ret_offset);
+        rc = step_append(store, tag, ret_offset);
     if (rc == LEAT_OK && !force)
-        rc = await(store, has_version, version, "the version is recorded, but not applied yet");
+        rc =
+            step_await(store, has_version, version, "the version is recorded, but not applied yet");
     return rc;
 }
 
-/* ---- resuming (SV4, SV9) ---- */
+/* ---- formats ---- */
 
-struct resume {
-    bool accepts_loss;
-    struct fault halt;
-    struct resumption done;
-};
-
-static bool voids_output(const struct fault *halt)
+/* This comes first, and stops a process of format 1 that was paused or is not listed. */
+static int raise_control(struct store *store, struct control *draft, void *unused)
 {
-    return halt->kind == FAULT_DIFFERENCE || halt->kind == FAULT_LOST_COMMANDS;
-}
-
-static int drop_contradicted(struct store *store, struct control *draft, struct resume *resume)
-{
-    resume->done.discarded_snapshots = 0;
-    for (uint64_t i = draft->snapshot_count; i-- > 0;) {
-        const struct progress *progress = &draft->snapshots[i].progress;
-        int rc =
-            voids_output(&resume->halt) && (progress->output_offset > resume->halt.output_offset ||
-                                            progress->offset > resume->halt.offset)
-                ? 0
-                : store_has_history(store, progress);
-        if (rc < 0 && rc != LEAT_ETRIMMED)
-            return rc;
-        if (rc == 0) {
-            control_drop_snapshot(draft, i);
-            resume->done.discarded_snapshots++;
-        }
+    uint64_t now_ns = store_now_ns(store);
+    (void)unused;
+    if (greater(greater(draft->first_format, census_of(store).format),
+                control_newest(draft).progress.format) >= SERVICE_FORMAT)
+        return store_explain(store, LEAT_EEXISTS, "'%s' has format %u already", store->name,
+                             SERVICE_FORMAT);
+    for (unsigned i = 0; i < CONTROL_MEMBERS; i++) {
+        const struct member *member = &draft->members[i];
+        if (member_is_alive(member, now_ns) && !(member->id & MEMBER_OF_FORMAT_2))
+            return store_explain(store, LEAT_EVERSION,
+                                 "process %" PRIu32 " on %s uses libleat-service 0.4, which cannot "
+                                 "read format 2: restart it with the new library",
+                                 member->pid, member->host);
     }
-    /* A forced recovery can also undo a trim. */
-    if (draft->floor_offset > 0 && store_has_history(store, &(struct progress){0}) == 1)
-        draft->floor_offset = 0;
-    return refuse_if_baseless(store, draft);
+    draft->format = SERVICE_FORMAT;
+    return refuse_if_halted(store);
 }
 
-static int append_voids(struct store *store, uint64_t at, uint64_t count, uint64_t void_begin)
-{
-    const struct output_tag head = {.tag = {.kind = TAG_VOID, .number = void_begin}};
-    const struct leat_header header = {"leat", 4, &head, sizeof(head)};
-    const struct leat_message message = {.headers = &header, .header_count = 1};
-    struct leat_result result;
-    int rc = leat_batch_begin(store->client, store->logs[STORE_OUT], (uint32_t)count,
-                              count * OUTPUT_OVERHEAD);
-    for (uint64_t i = 0; i < count && rc == LEAT_OK; i++)
-        rc = leat_batch_add_message(store->client, &message);
-    if (rc == LEAT_OK)
-        rc = leat_batch_commit_at(store->client, at, LEAT_ACK_DURABLE, store->timeout_ns, 0, NULL);
-    if (rc != LEAT_OK) {
-        leat_batch_abort(store->client);
-        return rc;
-    }
-    return leat_wait(store->client, &result, 1, UINT64_MAX) == 1 ? result.error : LEAT_EFORK;
-}
-
-/* Contradicted output gets one marker behind it, which also fails a late publisher's condition.
- * Lost output is replaced by markers, so that no offset has two meanings. */
-static int void_output(struct store *store, struct resume *resume)
-{
-    struct resumption *done = &resume->done;
-    uint64_t end, offset = resume->halt.output_offset;
-    int rc = store_end(store, STORE_OUT, &end);
-    if (rc != LEAT_OK)
-        return rc;
-    done->void_begin = voids_output(&resume->halt) ? lesser(offset, end) : end;
-    done->void_end = voids_output(&resume->halt) ? end + 1 : greater(offset, end);
-    for (uint64_t count; rc == LEAT_OK && end < done->void_end; end += count) {
-        count = lesser(done->void_end - end, LEAT_BATCH_RECORDS);
-        rc = append_voids(store, end, count, done->void_begin);
-    }
-    return rc;
-}
-
-static int end_halt(struct store *store, struct control *draft, void *context)
-{
-    struct resume *resume = context;
-    struct amendments *all = &draft->amendments;
-    if (memcmp(&draft->halt, &resume->halt, sizeof(draft->halt)) != 0)
-        return store_explain(store, LEAT_EAGAIN, "another operator has resumed '%s'", store->name);
-    draft->halt = (struct fault){0};
-    draft->wanted_offset = 0;
-    reload_all(draft);
-    int rc = resume->accepts_loss ? drop_contradicted(store, draft, resume) : LEAT_OK;
-    if (rc != LEAT_OK || !resume->accepts_loss || !voids_output(&resume->halt))
-        return rc;
-    for (uint64_t i = all->count; i-- > 0;) {
-        if (all->items[i].kind == AMEND_JUMP && all->items[i].offset >= resume->done.void_begin)
-            all->items[i] = all->items[--all->count];
-    }
-    return amend(store, draft,
-                 (struct amendment){.kind = AMEND_JUMP,
-                                    .offset = resume->done.void_begin,
-                                    .value = resume->done.void_end});
-}
-
-static int has_caught_up(struct store *store, uint64_t unused)
+static int has_format(struct store *store, uint64_t format)
 {
     const struct census census = census_of(store);
-    (void)unused;
-    int rc = refuse_if_halted(store);
-    return rc != LEAT_OK ? rc : census.ready == census.alive;
+    return census.format >= format || census.alive == 0 ? 1 : refuse_if_halted(store);
 }
 
-static int resume_once(struct store *store, struct resume *resume)
+int step_format(struct store *store)
 {
-    int rc = LEAT_OK;
-    resume->halt = store->control.halt;
-    if (resume->accepts_loss) { /* a refusal must come before the first marker */
-        store->draft = store->control;
-        rc = end_halt(store, &store->draft, resume);
-    }
-    if (rc == LEAT_OK && resume->accepts_loss && resume->halt.kind != FAULT_STALE_SNAPSHOT)
-        rc = void_output(store, resume);
+    int rc = control_change(store, raise_control, NULL);
     if (rc == LEAT_OK)
-        rc = control_change(store, end_halt, resume);
-    return rc == LEAT_OK ? await(store, has_caught_up, 0, "the processes are still loading") : rc;
-}
-
-int step_resume(struct store *store, bool accepts_loss, struct resumption *ret_resumption)
-{
-    struct resume resume = {.accepts_loss = accepts_loss};
-    int rc = control_load(store);
-    if (rc == LEAT_OK && store->control.halt.kind == FAULT_NONE)
-        return store_explain(store, LEAT_EINVAL, "'%s' is not halted", store->name);
+        rc = step_append(store, tag_of_format(SERVICE_FORMAT), NULL);
     if (rc == LEAT_OK)
-        rc = resume_once(store, &resume);
-    /* The same loss shows in the output only once the stale snapshot is gone. */
-    if (rc == LEAT_EDIFFERS && accepts_loss && resume.halt.kind == FAULT_STALE_SNAPSHOT) {
-        uint64_t discarded = resume.done.discarded_snapshots;
-        store->why[0] = 0;
-        rc = resume_once(store, &resume);
-        resume.done.discarded_snapshots += discarded;
-    }
-    resume.done.has_process = census_of(store).alive > 0;
-    if (rc == LEAT_OK)
-        *ret_resumption = resume.done;
+        rc = step_await(store, has_format, SERVICE_FORMAT,
+                        "the format is recorded, but not applied yet");
     return rc;
 }

@@ -127,7 +127,7 @@ static bool may_retry(struct store *store, int error, uint64_t deadline_ns)
     if (system_now_ns() >= deadline_ns || store_error_is_final(store, error))
         return false;
     system_sleep(-1, -1, RETRY_NS);
-    (void)leat_poll(store->client, NULL, 0);
+    store_poll(store);
     return true;
 }
 

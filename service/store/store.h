@@ -5,11 +5,11 @@
 #ifndef LEAT_SERVICE_STORE_H
 #define LEAT_SERVICE_STORE_H
 
-#include "machine/control.h"
+#include "protocol/codec.h"
 
 enum store_log { STORE_IN, STORE_OUT, STORE_SNAP, STORE_CTL, STORE_LOGS };
 
-#define STORE_PIECE_BYTES (256u << 10)
+#define STORE_PIECE_BYTES SERVICE_LIMIT(256u << 10, 256u)
 #define STORE_ANYWHERE    UINT64_MAX
 
 extern const char *const store_suffixes[STORE_LOGS]; /* ".in" and so on */
@@ -23,8 +23,10 @@ struct store {
     struct leat_reader *control_reader;
     uint64_t control_end;                  /* the offset behind `control` */
     uint64_t control_time_ns;              /* its log time */
+    uint64_t control_distance;             /* from the last whole record */
     uint64_t cluster_ns, cluster_asked_ns; /* the cluster's time, and the local one then */
     struct control control, draft;
+    uint8_t encoded[CONTROL_RECORD_BYTES];
     char why[2 * CONTROL_TEXT_BYTES]; /* explains the last error, or is empty */
 };
 
@@ -59,6 +61,8 @@ int store_append(struct store *store, enum store_log log, uint64_t at, struct sp
 
 /* ---- register.c ---- */
 
+/* Lets the client attach again after its node's restart. */
+void store_poll(struct store *store);
 /* Makes store->control current, linearizably. */
 int control_load(struct store *store);
 /* Takes the newer records that this node has, without waiting. */
@@ -83,34 +87,68 @@ int store_has_history(struct store *store, const struct progress *progress);
 /* Appends the file's pieces, and completes `snapshot`, whose progress is set. */
 int snapshot_upload(struct store *store, int file, struct snapshot *snapshot,
                     struct store_pulse pulse);
-/* Returns a new file with the snapshot. Errors: also ECORRUPT, ETRIMMED. */
-int snapshot_download(struct store *store, const struct snapshot *snapshot,
+/* Writes the snapshot to an empty file, and verifies it (SC5). With the file -1 it only verifies.
+ * Errors: also ECORRUPT, ETRIMMED, ENOSPACE. */
+int snapshot_download(struct store *store, const struct snapshot *snapshot, int file,
                       struct store_pulse pulse);
-/* Adds a snapshot to `draft`, and drops the oldest one that SV6 does not need. */
-void control_add_snapshot(struct control *draft, const struct snapshot *snapshot);
+/* Returns a new file with the snapshot: on a disk, or else in memory. `before_memory` runs before
+ * the latter. Errors: as snapshot_download. */
+int snapshot_fetch(struct store *store, const struct snapshot *snapshot, struct store_pulse pulse,
+                   struct store_pulse before_memory);
+
+/* ---- trim.c ---- */
+
 /* Trims the pieces of dropped snapshots, and the commands that the retention and SV6 allow. */
 int store_trim(struct store *store);
+/* Trims the commands below `position` although nothing can be appended (SC6). ETRIMMED: the
+ * snapshots have allowed only a part of that, or nothing. */
+int step_trim(struct store *store, uint64_t position);
 
 /* ---- steps.c: an operator's steps. Each explains a refusal in store->why. ---- */
 
-/* Waits until a snapshot includes every command so far. */
-int step_snapshot(struct store *store, struct snapshot *ret_snapshot);
+/* Waits until a snapshot includes every command so far. With `force`, even the last process tries
+ * what has killed another (SC3). */
+int step_snapshot(struct store *store, bool force, struct snapshot *ret_snapshot);
 int step_discard(struct store *store, uint64_t snapshot_offset);
 /* Skips a timer or a session's end at `offset`. With `input_kind` 0, it skips the input that has
- * failed there, or else that record's own. */
+ * failed there, or else that record's own. LEAT_INPUT_COMMAND is the same, also if a timer could be
+ * the cause. */
 int step_skip(struct store *store, uint64_t offset, uint32_t input_kind, uint64_t input_id);
 /* Appends a version record. Unless forced, it refuses if no process runs or one is too old, and it
  * waits until a process has applied the record. */
 int step_upgrade(struct store *store, uint64_t version, bool force, uint64_t *ret_offset);
+/* Raises the service to format 2. It refuses while a process that cannot read that is alive.
+ * EEXISTS: the service has it already. */
+int step_format(struct store *store);
+
+/* ---- session_steps.c: they need format 2, and a running process ---- */
+
+struct open_session {
+    uint64_t id, calls;
+    uint32_t user;
+    struct listed_session times;
+    struct span label;
+};
+
+/* Calls `take` for each open session, in the order of their ids. */
+int step_list_sessions(struct store *store,
+                       void (*take)(const struct open_session *session, void *context),
+                       void *context);
+/* ENOSESSION: it is not open. */
+int step_close_session(struct store *store, uint64_t session);
+
+/* ---- resume.c ---- */
 
 struct resumption {
     uint64_t void_begin, void_end; /* offsets of NAME.out that no longer count */
     uint64_t discarded_snapshots;
+    bool was_halted;  /* false: only single processes had stopped */
     bool has_process; /* one has caught up since. False: none is running */
 };
 
-/* Ends a halt, and waits until the running processes have caught up. EDIFFERS: they halted again.
- * With `accepts_loss`, what contradicts the commands becomes void first (SV9). */
+/* Ends a halt or clears a dissent, and waits until the running processes have caught up. EDIFFERS:
+ * they halted again. With `accepts_loss`, what contradicts the commands becomes void first (SV9).
+ */
 int step_resume(struct store *store, bool accepts_loss, struct resumption *ret_resumption);
 
 #endif

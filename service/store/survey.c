@@ -8,11 +8,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "protocol/snapshots.h"
+
 #define NOTE(survey, problem, ...)                                                                 \
     (void)snprintf((survey)->problems[problem], sizeof((survey)->problems[0]), __VA_ARGS__)
 
 const char *const survey_words[SURVEY_PROBLEMS] = {
-    "incomplete", "unreadable", "halted", "failed", "full", "unserved", "bad-snapshot", "lagging"};
+    "incomplete", "unreadable", "halted",       "failed",  "full",
+    "unserved",   "differed",   "bad-snapshot", "overdue", "lagging"};
 
 /* ---- listing ---- */
 
@@ -63,11 +66,43 @@ int survey_list(const char *socket, struct listed_service **ret_services, size_t
 
 /* ---- one service ---- */
 
+static void note_fault(struct survey *survey, enum survey_problem problem,
+                       const struct fault *fault, const char *advice)
+{
+    if (fault->kind == FAULT_NONE)
+        return;
+    survey->faults[problem] = fault;
+    NOTE(survey, problem, "%s%s", fault->text, advice);
+}
+
+/* When every process is dead, nobody has recorded the last death. */
+static void faults_judge(struct survey *survey)
+{
+    struct control *control = &survey->store.control;
+    control_note_deaths(control, survey->now_ns);
+    note_fault(survey, PROBLEM_HALTED, &control->halt, "");
+    note_fault(survey, PROBLEM_FAILED, &control->failure, "");
+    note_fault(survey, PROBLEM_DISSENT, &control->dissent,
+               ". It has stopped, and the others go on. Trims wait for leat service resume");
+    note_fault(survey, PROBLEM_SNAPSHOT, &control->trouble, "");
+    note_fault(survey, PROBLEM_SNAPSHOT, &control->fatal_load,
+               ". Check its memory limit, and run leat service snapshot --force");
+    note_fault(survey, PROBLEM_SNAPSHOT, &control->fatal_take,
+               ". Check its memory limit, and run leat service snapshot");
+    if (control->halt.kind == FAULT_NONE && snapshot_is_overdue(control, survey->now_ns))
+        NOTE(survey, PROBLEM_OVERDUE, "a snapshot or its check has been due for %llu s, and %s",
+             (survey->now_ns - control->due_ns) / SECOND,
+             control_member(control, control->taker, survey->now_ns)
+                 ? "the process that has begun it has not finished"
+                 : "no process can do it safely: see that a second one runs and keeps up");
+}
+
 static void control_judge(struct survey *survey)
 {
     const struct control *control = &survey->store.control;
     const struct progress newest = control_newest(control).progress;
     survey->now_ns = store_now_ns(&survey->store);
+    survey->format = greater(control->format, 1);
     survey->offset = newest.offset;
     survey->version = greater(newest.version, 1);
     if (control->snapshot_count > 0)
@@ -78,6 +113,8 @@ static void control_judge(struct survey *survey)
         survey->version = greater(survey->version, member->version);
         if (!member_is_alive(member, survey->now_ns))
             continue;
+        if (member->progress.format != 0) /* the step to format 2 may have been interrupted */
+            survey->format = member->progress.format;
         survey->processes++;
         survey->loading += member->role == LEAT_SERVER_LOADING;
         if (member->lag_ns >= greater(survey->lag_ns, SURVEY_LAG_NS))
@@ -86,9 +123,7 @@ static void control_judge(struct survey *survey)
                  member->pid, member->host, member->offset, member->lag_ns / SECOND);
         survey->lag_ns = greater(survey->lag_ns, member->lag_ns);
     }
-    NOTE(survey, PROBLEM_HALTED, "%s", control->halt.text);
-    NOTE(survey, PROBLEM_FAILED, "%s", control->failure.text);
-    NOTE(survey, PROBLEM_SNAPSHOT, "%s", control->trouble.text);
+    faults_judge(survey);
 }
 
 /* A process that crashes reports nothing, but its output shows how far it has come. */
@@ -108,6 +143,25 @@ static void offset_follow_output(struct survey *survey)
     leat_reader_close(reader);
 }
 
+/* The reported timer cannot have fired unless a record has reached its deadline. */
+static void timer_judge(struct survey *survey, uint64_t command_end)
+{
+    const struct control *control = &survey->store.control;
+    struct leat_reader *reader = NULL;
+    struct leat_record last;
+    if (control->timer_ns == 0 || time_after(control->timer_ns, SURVEY_LAG_NS) >= survey->now_ns)
+        return;
+    if (command_end == control->timer_offset ||
+        (command_end > control->timer_offset &&
+         store_seek(&survey->store, STORE_IN, LEAT_FROM_OFFSET, command_end - 1, &reader, &last) ==
+             LEAT_OK &&
+         last.time_ns < control->timer_ns))
+        NOTE(survey, PROBLEM_UNSERVED, "no process %s, and a timer has been due for %llu s",
+             survey->processes == 0 ? "runs" : "has caught up",
+             (survey->now_ns - control->timer_ns) / SECOND);
+    leat_reader_close(reader);
+}
+
 static int backlog_judge(struct survey *survey)
 {
     struct leat_reader *reader = NULL;
@@ -115,6 +169,8 @@ static int backlog_judge(struct survey *survey)
     uint64_t end;
     offset_follow_output(survey);
     int rc = store_end(&survey->store, STORE_IN, &end);
+    if (rc == LEAT_OK)
+        timer_judge(survey, end);
     if (rc != LEAT_OK || end <= survey->offset)
         return rc;
     if (survey->processes == 0 || (store_seek(&survey->store, STORE_IN, LEAT_FROM_OFFSET,

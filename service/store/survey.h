@@ -24,7 +24,9 @@ enum survey_problem {
     PROBLEM_FAILED,
     PROBLEM_FULL,
     PROBLEM_UNSERVED,
+    PROBLEM_DISSENT,
     PROBLEM_SNAPSHOT,
+    PROBLEM_OVERDUE,
     PROBLEM_LAGGING,
     SURVEY_PROBLEMS,
 };
@@ -38,6 +40,8 @@ struct survey {
     uint64_t offset; /* the highest that any process has reported */
     uint64_t lag_ns; /* of the slowest running process */
     uint64_t snapshot_age_ns;
+    uint64_t format;                                        /* that is in force */
+    const struct fault *faults[SURVEY_PROBLEMS];            /* behind a problem, or NULL */
     char problems[SURVEY_PROBLEMS][2 * CONTROL_TEXT_BYTES]; /* each is empty, or explains */
 };
 

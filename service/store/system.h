@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Clocks, ids, threads and waiting, for servers and callers.
+ * Clocks, ids, threads, waiting and temporary files, for servers and callers.
  */
 #ifndef LEAT_SERVICE_SYSTEM_H
 #define LEAT_SERVICE_SYSTEM_H
@@ -34,5 +34,12 @@ bool system_sleep(int descriptor, int event, uint64_t timeout_ns);
 /* How long a loop that has had no work for `idle_ns` may sleep on its client's descriptor. With 0,
  * system_sleep only yields. */
 uint64_t system_patience_ns(const struct leat_client *client, uint64_t idle_ns, uint64_t spin_ns);
+
+/* An empty file without a name, or LEAT_ESYSTEM. */
+int system_memory_file(void);
+/* The same on a disk that has room for `bytes`, or LEAT_ENOSPACE if there is no such disk (SC5). */
+int system_disk_file(uint64_t bytes);
+/* True if the file cannot grow, so that a write to it may have failed. */
+bool system_file_is_full(int file);
 
 #endif

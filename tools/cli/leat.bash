@@ -44,7 +44,7 @@ _leat() {
       [ "$command" != cluster ] || words='up status stop kill start add remove replace down'
       [ "$command" != topic ] || words='create ls info grow compact configure allow rm'
       [ "$command" != group ] || words='ls reset rm'
-      [ "$command" != service ] || words='create ls info call configure allow snapshot discard skip upgrade resume replay rm'
+      [ "$command" != service ] || words='create ls info call sessions close configure allow snapshot discard skip upgrade resume replay rm'
       [ "$command" != consumer ] || words='ls rm'
       [ "$command" != config ] || words=init
       [ "$command" != cert ] || words='init issue ls revoke'
@@ -84,13 +84,15 @@ _leat() {
     'topic rm') options=--yes topics=true ;;
     'consumer ls' | consumers) options='--topic --log --partitions' ;;
     'consumer rm') options='--topic --log' ;;
-    'service create') options='--replicas --segment --arena --allow --timeout
-      --retention-bytes --retention-age --snapshot-bytes --output-retention-bytes --output-retention-age --size-limit' ;;
-    'service configure') options='--retention-bytes --retention-age --snapshot-bytes --output-retention-bytes --output-retention-age --size-limit' ;;
+    'service create') options='--replicas --segment --arena --allow --format --timeout
+      --retention-bytes --retention-age --snapshot-bytes --snapshot-age --output-retention-bytes --output-retention-age --size-limit' ;;
+    'service configure') options='--retention-bytes --retention-age --snapshot-bytes --snapshot-age --output-retention-bytes --output-retention-age --size-limit' ;;
     'service ls' | services) options=--names ;;
     'service call') options='--raw --timeout' ;;
-    'service snapshot' | 'service discard' | 'service skip') options=--timeout ;;
-    'service upgrade') options='--force --timeout' ;;
+    'service discard' | 'service sessions' | 'service close') options=--timeout ;;
+    'service snapshot') options='--force --timeout' ;;
+    'service skip') options='--timer --session --command --timeout' ;;
+    'service upgrade') options='--force --format --timeout' ;;
     'service resume') options='--accept-loss --timeout' ;;
     'service replay') options='--backup --key-file --from-snapshot' ;;
     'service rm') options=--yes ;;

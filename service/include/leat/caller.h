@@ -5,7 +5,8 @@
  *
  *   0                applied
  *   LEAT_ETOOBIG     applied, but the reply was too large to publish
- *   LEAT_EREJECTED   the service rejected it, or an operator skipped it; the data is the reason
+ *   LEAT_EREJECTED   the service rejected it, an operator skipped it, or it missed its deadline;
+ *                    the data is the reason
  *   LEAT_EDEADLINE   unknown: no reply came in time. The session goes on
  *   LEAT_ENOSESSION  unknown: the session has ended, and the data says why. Open a new caller
  *
@@ -92,6 +93,21 @@ LEAT_API int leat_caller_poll(struct leat_caller *caller, struct leat_reply *rep
  * the error is leat_caller_offer's. Other replies stay to be taken. */
 LEAT_API int leat_caller_call(struct leat_caller *caller, const void *data, size_t length,
                               struct leat_reply *reply);
+
+struct leat_request {
+    uint32_t size;
+    uint32_t flags; /* 0 */
+    const void *data;
+    size_t length;
+    /* If the call's log time, since 1970, is later than this, the call is rejected and not applied.
+     * 0: no deadline. */
+    uint64_t deadline_ns;
+};
+
+/* leat_caller_call with options, or leat_caller_offer if `reply` is NULL. It returns as they do.
+ * Errors with a deadline: also EVERSION (the service has format 1), and EINVAL for a claim. */
+LEAT_API int64_t leat_caller_submit(struct leat_caller *caller, const struct leat_request *request,
+                                    struct leat_reply *reply);
 
 #ifdef __cplusplus
 }

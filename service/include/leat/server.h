@@ -51,7 +51,7 @@ enum leat_input_kind {
     LEAT_INPUT_VERSION = 5,       /* `version` has risen */
 
     /* `code` is a file descriptor at offset 0, and `data` is a terminated path of the same file.
-     * Do not close the descriptor. Flush before the next call. */
+     * Do not close the descriptor. Flush before the next call. The file is usually on a disk. */
     LEAT_INPUT_SNAPSHOT = 6, /* write the state */
     LEAT_INPUT_RESTORE = 7,  /* discard the state, and read it. code -1: start with the empty one.
                                 This precedes all inputs above, and can come again at any time */
@@ -68,7 +68,9 @@ enum leat_input_kind {
 
 enum leat_close_reason {
     LEAT_CLOSED_BY_CALLER = 0,
-    LEAT_CLOSED_EXPIRED = 1, /* the caller was silent for its timeout, or its calls were lost */
+    LEAT_CLOSED_EXPIRED = 1,     /* the caller was silent for its timeout, or its calls were lost */
+    LEAT_CLOSED_BY_SERVICE = 2,  /* LEAT_ACT_CLOSE */
+    LEAT_CLOSED_BY_OPERATOR = 3, /* leat service close */
 };
 
 enum leat_server_role {
@@ -109,6 +111,10 @@ enum leat_action_kind {
      * falls back to an older state. After an input from the log, that input's output is dropped
      * and the server stops with LEAT_EREJECTED. `leat health` shows each of them. */
     LEAT_ACT_FAIL = 6,
+    /* Closes the session `id`. Its LEAT_INPUT_SESSION_CLOSE follows the current input and its
+     * reply. During the session's own LEAT_INPUT_SESSION_OPEN, this makes the caller's open fail.
+     */
+    LEAT_ACT_CLOSE = 7,
 };
 
 struct leat_action {
@@ -138,14 +144,15 @@ LEAT_API void leat_server_close(struct leat_server *server); /* NULL is fine */
 
 /* Ends the previous input. Returns 1 with the next one, or 0 and the kind 0 after the timeout or a
  * signal. An error is final, and input->data then explains it in one terminated line: EEND (a
- * regular end), EREJECTED (LEAT_ACT_FAIL), EVERSION (the program is too old), EDIFFERS (only in a
- * test or a replay), ETRIMMED (no snapshot loads), ENOLOG (the service was removed), and what ends
- * a client. */
+ * regular end), EREJECTED (LEAT_ACT_FAIL), EVERSION (the program is too old), EDIFFERS (this
+ * process alone gives other output), ETRIMMED (no snapshot loads), ENOLOG (the service was
+ * removed), and what ends a client. */
 LEAT_API int leat_server_next(struct leat_server *server, uint64_t timeout_ns,
                               struct leat_input *input);
 
-/* Acts for the current input. Returns 1 if the timer existed, and otherwise 0. Errors: EINVAL (the
- * input does not allow the action), ETOOBIG, ENOMEM (it also stops the server). */
+/* Acts for the current input. Returns 1 if the timer or the session existed, and otherwise 0.
+ * Errors: EINVAL (the input does not allow the action), ETOOBIG, ENOMEM (it also stops the server).
+ */
 LEAT_API int leat_server_act(struct leat_server *server, const struct leat_action *action);
 
 /* Any thread, until leat_server_close. Errors: EAGAIN (4,096 reads wait), EINVAL (also: a read in a
@@ -155,9 +162,9 @@ LEAT_API int leat_server_ask(struct leat_server *server, enum leat_ask what, uin
 
 /* LEAT_SERVER_TEST: moves the clock to input->time_ns, stopping at each timer's deadline, and then
  * appends a record that gives this input. LEAT_INPUT_TIMER only moves the clock, and time_ns 0
- * leaves it. The test chooses session numbers above 0. Call leat_server_next until it returns 0,
- * before the first feed and after each. Errors: EINVAL (also: the time or the version falls),
- * ENOSESSION, EEXISTS (the session is open), ENOMEM. */
+ * leaves it. The test chooses session numbers above 0. A session's command may have a deadline_ns.
+ * Call leat_server_next until it returns 0, before the first feed and after each. Errors: EINVAL
+ * (also: the time or the version falls), ENOSESSION, EEXISTS (the session is open), ENOMEM. */
 LEAT_API int leat_server_feed(struct leat_server *server, const struct leat_input *input);
 
 #ifdef __cplusplus

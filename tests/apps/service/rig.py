@@ -26,7 +26,7 @@ NAMES = (f"tally{number}" for number in itertools.count())
 
 
 def nodes(count=3, **more):
-    return settings(count, **more) | {"window": "4MiB", "arena": "16MiB", "scrub": 0}
+    return {"feature_level": 7} | settings(count, **more) | {"window": "4MiB", "arena": "16MiB", "scrub": 0}
 
 
 def program(language):
@@ -158,12 +158,18 @@ class Service:
         same(self.events("total", len(totals)), words(totals), "the events")
 
     def control(self):
-        """The last record of NAME.ctl, by the layout of docs/internals/services.md."""
-        data = self.records("ctl")[-1].value
+        """The state in NAME.ctl, by the layouts of docs/internals/service-format.md."""
+        data = bytearray()
+        for record in self.records("ctl"):
+            *_, distance, form = struct.unpack(TAG, record.headers[0][1])
+            data = bytearray(record.value) if form == 1 else patched(data if distance else b"", record.value)
+        snapshot_at, snapshot, member_at, member = ((64, "<Q80xQ", 1648, "<Q48xI2xB33x") if form == 1 else
+                                                    (256, "<Q88xQ24x", 3232, "<Q48xI2xB193x"))
         taker, count = struct.unpack_from("<QQ", data, 48)
-        snapshots = [struct.unpack_from("<12Q", data, 64 + 96 * i) for i in range(count)]
-        members = [struct.unpack_from("<Q48xI2xB", data, 1648 + 96 * i) for i in range(16)]
-        return {"snapshots": [row[0] for row in snapshots], "loaded": [row[0] for row in snapshots if row[11]],
+        snapshots = [struct.unpack_from(snapshot, data, snapshot_at + struct.calcsize(snapshot) * i)
+                     for i in range(count)]
+        members = [struct.unpack_from(member, data, member_at + struct.calcsize(member) * i) for i in range(16)]
+        return {"snapshots": [row[0] for row in snapshots], "loaded": [row[0] for row in snapshots if row[1]],
                 "roles": {pid: role for member, pid, role in members if member},
                 "taker": next((pid for member, pid, _ in members if taker and member == taker), None)}
 
@@ -186,6 +192,15 @@ class Service:
                  f'exec "$@" -- {program(self.language)} {self.name} {version}', "sh"]
         done = run(self.node, "service", "replay", self.name, code=code, enter=enter)
         return (done.stdout + done.stderr).decode()
+
+
+def patched(before, patch):
+    data, at = bytearray(before).ljust(40104, b"\0"), 0
+    while at < len(patch):
+        first, count = struct.unpack_from("<HH", patch, at)
+        data[8 * first:8 * (first + count)] = patch[at + 4:at + 4 + 8 * count]
+        at += 4 + 8 * count
+    return data
 
 
 def words(values):

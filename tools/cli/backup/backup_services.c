@@ -12,11 +12,6 @@
 
 #define LACK "a snapshot of its service, with the commands that follow it"
 
-struct stored_control {
-    struct tagged head;
-    struct control control;
-};
-
 bool backup_service_topic(const struct backup_log *marker, unsigned part,
                           char ret_name[LEAT_TITLE_BYTES])
 {
@@ -52,27 +47,59 @@ static bool service_logs(struct backup *backup, struct backup_log *commands,
     return part == STORE_LOGS;
 }
 
-static size_t stored_bytes(const struct stored_control *stored)
+static struct command record_of(const struct leat_record *record)
 {
-    return offsetof(struct stored_control, control.amendments.items) +
-           stored->control.amendments.count * sizeof(struct amendment);
+    struct command command = {.time_ns = record->time_ns};
+    const uint8_t *bytes = record->data;
+    if (record->length >= sizeof(struct tagged)) {
+        memcpy(&command.tag, bytes + offsetof(struct tagged, tag), sizeof(command.tag));
+        command.value =
+            (struct span){bytes + sizeof(struct tagged), record->length - sizeof(struct tagged)};
+    }
+    return command;
 }
 
-/* Its kind stays TAG_PLAIN if the log has no record that this release can read. */
-static int control_read(struct backup *backup, const struct backup_log *log,
-                        struct stored_control *stored)
+/* Applies the records from the last whole one on. If this release cannot read them, the result is
+ * zeros and `ret_is_known` is false. */
+static int control_read(struct backup *backup, struct backup_log *log, struct control *control,
+                        bool *ret_is_known)
 {
     struct chunk_reader reader = {.backup = backup, .log = log, .offset = log->end_offset - 1};
     struct leat_record record = {0};
-    memset(stored, 0, sizeof(*stored));
-    int exit_code = log->end_offset > log->first_offset ? chunk_read(&reader, &record) : CLI_OK;
-    span_put((uint8_t *)stored, (struct span){record.data, lesser(record.length, sizeof(*stored))});
+    bool is_known = log->end_offset > log->first_offset;
+    int exit_code = is_known ? chunk_read(&reader, &record) : CLI_OK;
+    struct command command = record_of(&record);
+    uint64_t distance = control_distance(&command.tag);
     chunk_reader_end(&reader);
-    if (stored->head.tag.kind != TAG_CONTROL || stored->head.tag.number != CONTROL_FORMAT ||
-        stored->control.amendments.count > CONTROL_AMENDMENTS ||
-        stored->control.snapshot_count > CONTROL_SNAPSHOTS || record.length != stored_bytes(stored))
-        memset(stored, 0, sizeof(*stored));
+    is_known &= distance < log->end_offset - log->first_offset;
+    reader = (struct chunk_reader){
+        .backup = backup, .log = log, .offset = log->end_offset - 1 - distance};
+    if (is_known)
+        log->oldest_offset = lesser(log->oldest_offset, reader.offset);
+    while (is_known && exit_code == CLI_OK && reader.offset < log->end_offset) {
+        exit_code = chunk_read(&reader, &record);
+        command = record_of(&record);
+        is_known = control_decode(control, &command.tag, command.value, command.time_ns);
+    }
+    chunk_reader_end(&reader);
+    if (!is_known)
+        memset(control, 0, sizeof(*control));
+    *ret_is_known = is_known;
     return exit_code;
+}
+
+/* The restore writes this whole record in the place of the last one. */
+static void control_replace(struct backup_log *log, const struct control *control)
+{
+    static const struct control zeros;
+    static uint8_t encoded[CONTROL_RECORD_BYTES];
+    struct tag tag;
+    size_t length = control_encode(&zeros, 0, control, &tag, encoded);
+    const struct tagged head = tagged_of(tag);
+    log->last_bytes = sizeof(head) + length;
+    log->last = backup_grow(log->last, log->last_bytes);
+    span_put(span_put(log->last, (struct span){&head, sizeof(head)}),
+             (struct span){encoded, length});
 }
 
 /* ---- logs of one pass ---- */
@@ -139,7 +166,9 @@ static bool control_cut(struct backup_log *const logs[STORE_LOGS], struct contro
     }
     all->count = kept;
     control->halt = control->failure = control->trouble = (struct fault){0};
-    control->wanted_offset = control->taker = 0;
+    control->dissent = control->fatal_take = control->fatal_load = (struct fault){0};
+    control->wanted_offset = control->taker = control->due_ns = control->rest_ns = 0;
+    control->timer_offset = control->timer_ns = 0;
     memset(control->members, 0, sizeof(control->members));
     bool has_all = reach_back(logs[STORE_IN], 0);
     control->floor_offset = has_all ? 0 : control->snapshots[0].progress.offset;
@@ -149,27 +178,24 @@ static bool control_cut(struct backup_log *const logs[STORE_LOGS], struct contro
 int backup_join_service(struct backup *backup, struct backup_log *commands, bool may_cut,
                         const char **ret_lack)
 {
-    static struct stored_control stored;
+    static struct control control;
     struct backup_log *logs[STORE_LOGS];
     bool is_one_pass = !backup->has_until;
     if (!service_logs(backup, commands, logs))
         return CLI_OK;
     for (unsigned i = 0; i < STORE_LOGS; i++)
         is_one_pass &= logs[i]->copied_ns == commands->copied_ns;
-    int exit_code = control_read(backup, logs[STORE_CTL], &stored);
-    bool is_known = stored.head.tag.kind == TAG_CONTROL;
-    if (exit_code != CLI_OK || (is_one_pass && (!is_known || has_named(logs, &stored.control))))
+    bool is_known;
+    int exit_code = control_read(backup, logs[STORE_CTL], &control, &is_known);
+    if (exit_code != CLI_OK || (is_one_pass && (!is_known || has_named(logs, &control))))
         return exit_code;
     if (!may_cut) { /* the state at a cut is the cluster's, however poor */
         *ret_lack = is_one_pass && backup->lacks_cut ? LACK : NULL;
         return CLI_OK;
     }
     exit_code = output_cut(backup, logs[STORE_OUT], commands->end_offset);
-    *ret_lack = control_cut(logs, &stored.control) ? NULL : LACK;
-    if (is_known) {
-        struct backup_log *log = logs[STORE_CTL];
-        log->last_bytes = stored_bytes(&stored);
-        log->last = memcpy(backup_grow(log->last, log->last_bytes), &stored, log->last_bytes);
-    }
+    *ret_lack = control_cut(logs, &control) ? NULL : LACK;
+    if (is_known)
+        control_replace(logs[STORE_CTL], &control);
     return exit_code;
 }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "leat/owner.h"
+#include "service/commands.h"
 #include "topic/leat_topic.h"
 
 #define TRIM_LOOKS 5u /* of two seconds, while the node reads the segment through */
@@ -21,7 +22,8 @@ static const char trim_help[] =
     "  --offset N         the segments before the one with record N\n"
     "  --keep-bytes SIZE  the segments before the newest SIZE bytes\n"
     "  --force            also trim the log of a service, a group, a consumer or a compacted\n"
-    "                     topic, which can lose its state\n"
+    "                     topic, which can lose its state. A replicated service keeps the\n"
+    "                     commands that follow its second-newest snapshot\n"
     "\n"
     "examples:\n"
     "  leat log trim orders --offset 1000000\n"
@@ -112,7 +114,8 @@ int cli_trim(int count, char **arguments)
         exit_code = trim_by_offset(&common, log, offset, &position);
     if (exit_code == CLI_OK && by_size)
         exit_code = trim_by_size(&common, log, keep_bytes, &position);
-    if (exit_code != CLI_OK || common.done)
+    if (exit_code != CLI_OK || common.done ||
+        (force && cli_service_trim(&common, log, position, &exit_code)))
         return exit_code;
     int rc = leat_trim(common.socket, log, position, explanation, sizeof(explanation));
     return cli_operated(&common, rc, explanation);

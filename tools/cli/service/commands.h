@@ -21,8 +21,14 @@ int cli_service_discard(int count, char **arguments);
 int cli_service_skip(int count, char **arguments);
 int cli_service_upgrade(int count, char **arguments);
 int cli_service_resume(int count, char **arguments);
+int cli_service_sessions(int count, char **arguments);
+int cli_service_close(int count, char **arguments);
 int cli_service_replay(int count, char **arguments);
 int cli_service_rm(int count, char **arguments);
+
+/* Trims `log` if it holds a service's commands. False: it does not. */
+bool cli_service_trim(const struct cli_common *common, uint32_t log, uint64_t position,
+                      int *ret_exit_code);
 
 /* Adds the array "services" to the report of leat health, and corrects "healthy". */
 int cli_service_health(const struct cli_common *common, const cJSON *view, cJSON *report);

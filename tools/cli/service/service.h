@@ -6,7 +6,9 @@
  *   service_admin.c    create, configure, allow and rm
  *   service_show.c     ls and info, and the services in leat health
  *   service_call.c     call
- *   service_steps.c    snapshot, discard, skip, upgrade and resume
+ *   service_steps.c    snapshot, discard, skip, upgrade, resume and close
+ *   service_sessions.c sessions
+ *   service_trim.c     leat log trim --force on a service's commands
  *   service_replay.c   replay; service_scratch.c has the private node for a backup
  *
  * Functions that return an int return CLI_OK, or an exit code after they printed the error.
@@ -21,8 +23,9 @@
 #include "store/survey.h"
 #include "topic/leat_topic.h"
 
-#define SERVICE_STEP_NS (30 * SECOND)
-#define COUNT(array)    (sizeof(array) / sizeof((array)[0]))
+#define SERVICE_STEP_NS     (30 * SECOND)
+#define SERVICE_SHOWN_BYTES 200u
+#define COUNT(array)        (sizeof(array) / sizeof((array)[0]))
 
 /* ---- service_common.c: the service is that of the first operand ---- */
 
@@ -36,6 +39,8 @@ int service_open(const struct cli_common *common, struct store *store, uint64_t 
 int service_fail(const struct cli_common *common, int error, const char *why);
 /* Prints "name":"text", or "name_base64":"..." for bytes that are not UTF-8. */
 void service_put_bytes(const char *name, struct span bytes);
+/* Prints up to SERVICE_SHOWN_BYTES from the byte `from` on, in quotes and with escapes. */
+void service_print_quoted(struct span span, size_t from);
 
 /* ---- service_scratch.c ---- */
 

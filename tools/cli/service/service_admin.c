@@ -20,6 +20,8 @@
     "  --retention-bytes SIZE  trim the commands above this size, as far as snapshots allow\n"     \
     "  --retention-age TIME    the same for commands older than this\n"                            \
     "  --snapshot-bytes SIZE   commands between two snapshots, at least [64MiB]\n"                 \
+    "  --snapshot-age TIME     new commands get a snapshot after this time [a quarter of\n"        \
+    "                          --retention-age]\n"                                                 \
     "  --output-retention-bytes SIZE  trim the output above this size\n"                           \
     "  --output-retention-age TIME    trim output older than this\n"                               \
     "  --size-limit SIZE       appends wait while the commands or the snapshots exceed this;\n"    \
@@ -36,6 +38,7 @@ static const char create_help[] =
     "  --segment SIZE          file size of the commands and the output: 4MiB to 1GiB [16MiB]\n"
     "  --arena SIZE            memory of each of their replicas [four segments]\n" SETTINGS_HELP
     "  --allow GRANT,...       who else may use it: see leat service allow [nobody]\n"
+    "  --format 1              for processes with libleat-service 0.4 [2 at feature level 7]\n"
     "  --timeout TIME          [2m]\n"
     "\n"
     "example:\n"
@@ -108,7 +111,7 @@ struct settings {
     struct setting {
         uint64_t value;
         bool is_given;
-    } bytes, age, snapshot_bytes, output_bytes, output_age, limit;
+    } bytes, age, snapshot_bytes, snapshot_age, output_bytes, output_age, limit;
 };
 
 /* clang-format off */
@@ -117,6 +120,7 @@ struct settings {
     SETTING("retention-bytes", CLI_SIZE, (all).bytes),                                             \
     SETTING("retention-age", CLI_TIME, (all).age),                                                 \
     SETTING("snapshot-bytes", CLI_SIZE, (all).snapshot_bytes),                                     \
+    SETTING("snapshot-age", CLI_TIME, (all).snapshot_age), \
     SETTING("output-retention-bytes", CLI_SIZE, (all).output_bytes),                               \
     SETTING("output-retention-age", CLI_TIME, (all).output_age),                                   \
     SETTING("size-limit", CLI_SIZE, (all).limit)
@@ -134,6 +138,7 @@ static int settings_to_control(struct store *unused, struct control *draft, void
     draft->retention_bytes = given_or(settings->bytes, draft->retention_bytes);
     draft->retention_ns = given_or(settings->age, draft->retention_ns);
     draft->snapshot_bytes = given_or(settings->snapshot_bytes, draft->snapshot_bytes);
+    draft->snapshot_age_ns = given_or(settings->snapshot_age, draft->snapshot_age_ns);
     return LEAT_OK;
 }
 
@@ -221,8 +226,8 @@ static int grants_read(const struct cli_common *common, const char *const *texts
 
 struct creation {
     struct settings settings;
-    uint64_t replicas, segment_bytes, arena_bytes, timeout_ns;
-    bool has_segment;
+    uint64_t replicas, segment_bytes, arena_bytes, timeout_ns, format;
+    bool has_segment, has_format;
     bool has_replicas;
     struct cli_list allow;
     struct leat_log_entry logs[STORE_LOGS];
@@ -239,6 +244,25 @@ static uint64_t default_segment_bytes(const struct cli_common *common)
     uint64_t bytes = small ? small->segment_bytes : 16 * MIB;
     free(catalogue);
     return bytes;
+}
+
+/* A cluster that can still return to release 0.4 gets services of format 1. */
+static int format_choose(const struct cli_common *common, struct creation *create)
+{
+    char why[160] = "";
+    if (create->has_format && (create->format == 0 || create->format > SERVICE_FORMAT))
+        return cli_usage(common, "--format is %" PRIu64 ", expected 1 or 2", create->format);
+    if (create->format == 1)
+        return create->settings.snapshot_age.value == 0
+                   ? CLI_OK
+                   : cli_usage(common, "--snapshot-age needs format 2");
+    int rc =
+        client_check_level(common->socket, LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2,
+                           create->has_format ? "--format 2" : "--snapshot-age", why, sizeof(why));
+    create->format = rc == LEAT_OK ? SERVICE_FORMAT : 1;
+    bool may_be_old = !create->has_format && create->settings.snapshot_age.value == 0;
+    return rc == LEAT_OK || (rc == LEAT_EINVAL && may_be_old) ? CLI_OK
+                                                              : cli_operated(common, rc, why);
 }
 
 static int create_check(const struct cli_common *common, struct creation *create)
@@ -371,6 +395,17 @@ static int grants_store(const struct cli_common *common, const struct leat_log_e
     return CLI_OK;
 }
 
+/* If a process has registered first, it may have applied commands in format 1. */
+static int found_control(struct store *own, struct control *draft, void *context)
+{
+    struct creation *create = context;
+    if (own->control_end == 0 && create->format > 1) {
+        draft->format = draft->first_format = create->format;
+        draft->epoch = 1;
+    }
+    return settings_to_control(own, draft, &create->settings);
+}
+
 static int create_finish(const struct cli_common *common, struct creation *create)
 {
     int exit_code = service_open(common, &store, create->timeout_ns);
@@ -380,7 +415,12 @@ static int create_finish(const struct cli_common *common, struct creation *creat
         exit_code = grants_store(common, create->logs, create->found);
     if (exit_code != CLI_OK)
         return exit_code;
-    int rc = control_change(&store, settings_to_control, &create->settings);
+    int rc = control_change(&store, found_control, create);
+    if (rc == LEAT_OK && create->format > greater(store.control.format, 1) &&
+        (rc = step_format(&store)) == LEAT_OK)
+        rc = control_change(&store, settings_to_control, &create->settings);
+    if (rc == LEAT_EVERSION && !create->has_format && create->settings.snapshot_age.value == 0)
+        rc = LEAT_OK; /* that process needs format 1 */
     return rc == LEAT_OK ? change_done(common, "is created")
                          : change_fail(common, rc, store.why, true);
 }
@@ -395,6 +435,7 @@ int cli_service_create(int count, char **arguments)
         {"segment", CLI_SIZE, &create.segment_bytes, &create.has_segment},
         {"arena", CLI_SIZE, &create.arena_bytes, NULL},
         {"allow", CLI_LIST, &create.allow, NULL},
+        {"format", CLI_NUMBER, &create.format, &create.has_format},
         {"timeout", CLI_SECONDS, &create.timeout_ns, NULL},
         SETTINGS_OPTIONS(create.settings),
     };
@@ -407,6 +448,8 @@ int cli_service_create(int count, char **arguments)
         exit_code = create_check(&common, &create);
     if (exit_code == CLI_OK)
         exit_code = cli_view_refresh(&common);
+    if (exit_code == CLI_OK)
+        exit_code = format_choose(&common, &create);
     if (exit_code == CLI_OK)
         exit_code = create_survey(&common, &create);
     if (exit_code == CLI_OK)
@@ -430,6 +473,9 @@ static int configure(const struct cli_common *common, struct settings *settings)
         exit_code = settings_to_logs(common, settings, service.logs);
     if (exit_code != CLI_OK)
         return exit_code;
+    if (settings->snapshot_age.value != 0 && store.control.format < 2)
+        return service_fail(common, LEAT_EVERSION,
+                            "--snapshot-age needs format 2: see leat service upgrade --format");
     for (enum store_log log = 0; log < STORE_CTL; log++) {
         const struct leat_topic_info topic = topic_of(service.name, log, &service.logs[log]);
         if (topic.settings.retention_bytes == before.logs[log].retention_bytes &&

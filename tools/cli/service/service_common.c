@@ -70,3 +70,16 @@ void service_put_bytes(const char *name, struct span bytes)
     printf("\"%s%s\":", name, is_text ? "" : "_base64");
     (is_text ? cli_put_json_text : cli_put_base64)(bytes.data, bytes.length);
 }
+
+void service_print_quoted(struct span span, size_t from)
+{
+    const uint8_t *bytes = span.data;
+    size_t end = lesser(span.length, from + SERVICE_SHOWN_BYTES);
+    putchar('"');
+    for (size_t i = from; i < end; i++)
+        printf(bytes[i] >= ' ' && bytes[i] <= '~' && !strchr("\"\\", bytes[i]) ? "%c" : "\\x%02x",
+               bytes[i]);
+    putchar('"');
+    if (from > 0 || end < span.length)
+        printf(" (from byte %zu of %zu)", from, span.length);
+}

@@ -15,8 +15,6 @@
 #include "server/report.h"
 #include "service/service.h"
 
-#define SHOWN_BYTES 200u
-
 static const char help[] =
     "usage: leat service replay NAME [OPTION...] -- PROGRAM [ARGUMENT...]\n"
     "\n"
@@ -41,23 +39,12 @@ static const char *kind_word(const struct tag *tag)
         [TAG_PLAIN] = "plain",     [TAG_CALL] = "call",           [TAG_OPEN] = "open",
         [TAG_CLOSE] = "close",     [TAG_KEEPALIVE] = "keepalive", [TAG_TICK] = "tick",
         [TAG_VERSION] = "version", [TAG_REPLY] = "reply",         [TAG_EVENT] = "event",
-        [TAG_OPENED] = "opened",   [TAG_CLOSED] = "closed",       [TAG_VOID] = "void"};
+        [TAG_OPENED] = "opened",   [TAG_CLOSED] = "closed",       [TAG_VOID] = "void",
+        [TAG_EVICT] = "evict",     [TAG_LIST] = "list",           [TAG_LISTED] = "listed",
+        [TAG_LIST_END] = "listed", [TAG_FORMAT] = "format"};
     if (tag->kind == TAG_REPLY && tag->error == LEAT_EREJECTED)
         return "rejection";
     return tag->kind < COUNT(words) && words[tag->kind] ? words[tag->kind] : "unknown";
-}
-
-static void bytes_print(struct span span, size_t from)
-{
-    const uint8_t *bytes = span.data;
-    size_t end = lesser(span.length, from + SHOWN_BYTES);
-    putchar('"');
-    for (size_t i = from; i < end; i++)
-        printf(bytes[i] >= ' ' && bytes[i] <= '~' && !strchr("\"\\", bytes[i]) ? "%c" : "\\x%02x",
-               bytes[i]);
-    putchar('"');
-    if (from > 0 || end < span.length)
-        printf(" (from byte %zu of %zu)", from, span.length);
 }
 
 static void record_show(bool is_json, const char *name, const struct command *record, size_t from)
@@ -75,10 +62,10 @@ static void record_show(bool is_json, const char *name, const struct command *re
         putchar('}');
         return;
     }
-    bytes_print(record->value, from);
+    service_print_quoted(record->value, from);
     if (record->key.data) {
         printf(" with the key ");
-        bytes_print(record->key, 0);
+        service_print_quoted(record->key, 0);
     }
     putchar('\n');
 }
@@ -93,7 +80,7 @@ static void command_show(bool is_json, const struct replay_report *report, uint6
     if (offset < report->end_offset &&
         store_open(&store, &options, report->name, SERVICE_STEP_NS) == LEAT_OK &&
         store_seek(&store, STORE_IN, LEAT_FROM_OFFSET, offset, &reader, &record) == LEAT_OK) {
-        command_read(reader, &record, &command);
+        command_read(reader, &record, SERVICE_FORMAT, &command);
         record_show(is_json, "command", &command, 0);
     }
     leat_reader_close(reader);
@@ -104,8 +91,8 @@ static struct command output_of(const struct report_output *reported)
 {
     const struct output output = output_decode(
         (struct span){reported->stored, lesser(reported->length, sizeof(reported->stored))});
-    return (struct command){output.head.tag, output.key, output.value, output.head.command_offset,
-                            0};
+    return (struct command){
+        output.head.tag, output.key, output.value, output.head.command_offset, 0, 0};
 }
 
 /* Long values are shown from shortly before their first difference. */
@@ -125,7 +112,7 @@ static void outputs_show(bool is_json, const struct replay_report *report)
             printf(is_json ? ",\"%s\":null" : "%-10s nothing\n", names[i]);
         else
             record_show(is_json, names[i], &both[i],
-                        same > SHOWN_BYTES / 2 ? same - SHOWN_BYTES / 2 : 0);
+                        same > SERVICE_SHOWN_BYTES / 2 ? same - SERVICE_SHOWN_BYTES / 2 : 0);
     }
 }
 

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/membership.h"
+#include "protocol/members.h"
 #include "service/service.h"
 
 #define LOOK_NS (3 * SECOND)
@@ -42,10 +43,6 @@ static cJSON *row_add(cJSON *array)
 
 static void problems_add(cJSON *array, const char *name)
 {
-    const struct control *control = &survey.store.control;
-    const struct fault *const faults[SURVEY_PROBLEMS] = {[PROBLEM_HALTED] = &control->halt,
-                                                         [PROBLEM_FAILED] = &control->failure,
-                                                         [PROBLEM_SNAPSHOT] = &control->trouble};
     for (unsigned i = 0; i < SURVEY_PROBLEMS; i++) {
         if (!survey.problems[i][0])
             continue;
@@ -59,8 +56,8 @@ static void problems_add(cJSON *array, const char *name)
         cJSON_AddStringToObject(row, "name", name);
         cJSON_AddStringToObject(row, "problem", survey_words[i]);
         cJSON_AddStringToObject(row, "text", survey.problems[i]);
-        if (faults[i])
-            cli_add_number(row, "offset", faults[i]->offset);
+        if (survey.faults[i])
+            cli_add_number(row, "offset", survey.faults[i]->offset);
     }
 }
 
@@ -82,6 +79,7 @@ static void summary_add(cJSON *object, const char *name, bool is_known)
         return;
     cli_add_number(object, "process_count", survey.processes);
     cli_add_number(object, "version", survey.version);
+    cli_add_number(object, "format", survey.format);
     cli_add_number(object, "offset", survey.offset);
     cli_add_number(object, "lag_ns", survey.lag_ns);
 }
@@ -201,6 +199,7 @@ static void control_add(cJSON *root, const struct control *control)
         cJSON_AddStringToObject(row, "host", member->host);
         cli_add_number(row, "pid", member->pid);
         cJSON_AddStringToObject(row, "role", roles[member->role]);
+        cJSON_AddBoolToObject(row, "senior", member == control_senior(control, survey.now_ns));
         cli_add_number(row, "offset", member->offset);
         cli_add_number(row, "lag_ns", member->lag_ns);
         cli_add_number(row, "version", member->version);
@@ -218,6 +217,7 @@ static void control_add(cJSON *root, const struct control *control)
         cli_add_number(row, "version", snapshot->progress.version);
         cli_add_number(row, "bytes", snapshot->bytes);
         cJSON_AddBoolToObject(row, "loaded", snapshot->was_loaded != 0);
+        cJSON_AddBoolToObject(row, "suspect", snapshot->suspicion != SUSPICION_NONE);
     }
     cJSON *skipped = cJSON_AddArrayToObject(root, "skipped");
     cJSON *voided = cJSON_AddArrayToObject(root, "void_output");
@@ -242,6 +242,7 @@ static void info_json(const struct listed_service *service, const uint64_t ends[
     cli_add_number(root, "retention_bytes", control->retention_bytes);
     cli_add_number(root, "retention_ns", control->retention_ns);
     cli_add_number(root, "snapshot_bytes", snapshot_bytes(control));
+    cli_add_number(root, "snapshot_age_ns", control_snapshot_age_ns(control));
     cli_add_number(root, "output_retention_bytes", service->logs[STORE_OUT].retention_bytes);
     cli_add_number(root, "output_retention_ns", service->logs[STORE_OUT].retention_ns);
     cli_add_number(root, "size_limit", commands->retention_bytes);
@@ -274,10 +275,11 @@ static void control_print(const struct control *control)
         const struct member *member = &control->members[i];
         if (member_is_alive(member, survey.now_ns))
             printf("%7" PRIu32 "  %-9s  %12" PRIu64 "  %8s  %11" PRIu64 "  %8" PRIu32 "  %8" PRIu32
-                   "  %s\n",
+                   "  %s%s\n",
                    member->pid, roles[member->role], member->offset,
                    cli_about_ns(member->lag_ns, texts[0]), member->version_max, member->sessions,
-                   member->timers, member->host);
+                   member->timers, member->host,
+                   member == control_senior(control, survey.now_ns) ? " (senior)" : "");
     }
     if (control->snapshot_count > 0)
         printf("\n    SNAPSHOT  TIME                        SIZE  VERSION  LOADED\n");
@@ -286,7 +288,9 @@ static void control_print(const struct control *control)
         printf("%12" PRIu64 "  %s  %10s  %7" PRIu64 "  %s\n", snapshot->progress.offset,
                cli_date_text(snapshot->progress.time_ns, texts[0]),
                cli_about_bytes(snapshot->bytes, texts[1]), snapshot->progress.version,
-               snapshot->was_loaded ? "yes" : "no");
+               snapshot->suspicion != SUSPICION_NONE ? "suspect"
+               : snapshot->was_loaded                ? "yes"
+                                                     : "no");
     }
 }
 
@@ -303,11 +307,15 @@ static void info_print(const struct listed_service *service, const uint64_t ends
             printf("%-14s %s\n", survey_words[i], survey.problems[i]);
     }
     printf("version        %" PRIu64 "\n", survey.version);
+    printf("format         %" PRIu64 "\n", survey.format);
     printf("commands       %" PRIu64 "; retention %s\n", ends[STORE_IN],
            cli_retention_text(&kept, text));
     printf("outputs        %" PRIu64 "; retention %s\n", ends[STORE_OUT],
            cli_retention_text(&service->logs[STORE_OUT], text));
-    printf("snapshots      after %s of commands\n", leat_size_text(snapshot_bytes(control), text));
+    printf("snapshots      after %s of commands", leat_size_text(snapshot_bytes(control), text));
+    if (control_snapshot_age_ns(control) != 0)
+        printf(", or after %s", cli_about_ns(control_snapshot_age_ns(control), text));
+    putchar('\n');
     if (commands->retention_bytes != 0)
         printf("size limit     %s\n", leat_size_text(commands->retention_bytes, text));
     printf("owner          %" PRIu32 "\n", commands->owner_uid);

@@ -1,16 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * leat service snapshot, discard, skip, upgrade and resume. service/store/steps.c does them.
+ * leat service snapshot, discard, skip, upgrade, resume and close. service/store/ does them.
  */
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/membership.h"
+#include "client/catalogue.h"
 #include "service/service.h"
 
 static const char snapshot_help[] =
-    "usage: leat service snapshot NAME [--timeout TIME] [--json]\n"
+    "usage: leat service snapshot NAME [--force] [--timeout TIME] [--json]\n"
     "\n"
     "Waits until a process has stored a snapshot with every command so far.\n"
+    "\n"
+    "  --force  let even the last process try it, although writing or loading a snapshot has\n"
+    "           killed another\n"
     "\n"
     "example:\n"
     "  leat service snapshot exchange\n";
@@ -18,31 +23,37 @@ static const char snapshot_help[] =
 static const char discard_help[] =
     "usage: leat service discard NAME OFFSET [--timeout TIME] [--json]\n"
     "\n"
-    "Discards the faulty snapshot at OFFSET. leat service info lists the snapshots. Every process\n"
-    "then loads its state again. The command refuses if no usable state would remain.\n"
+    "Discards the faulty snapshot at OFFSET. leat service info lists the snapshots. The processes\n"
+    "then load their state again, except a senior whose state is older than the snapshot. The\n"
+    "command refuses if no usable state would remain.\n"
     "\n"
     "example:\n"
     "  leat service discard exchange 1048576\n";
 
 static const char skip_help[] =
-    "usage: leat service skip NAME OFFSET [--timer ID | --session ID] [--timeout TIME] [--json]\n"
+    "usage: leat service skip NAME OFFSET [--timer ID | --session ID | --command]\n"
+    "                         [--timeout TIME] [--json]\n"
     "\n"
     "Skips the command at OFFSET for good, or the timer or session end that has failed there. Its\n"
     "caller gets a rejection. The command refuses if a process has got past OFFSET.\n"
     "\n"
     "  --timer ID, --session ID  skip this timer, or the end of this session, which kills the\n"
     "                            process at OFFSET. leat service replay prints the option\n"
+    "  --command                 skip the command, although a timer fires at OFFSET too\n"
     "\n"
     "example:\n"
     "  leat service skip exchange 4711\n";
 
 static const char upgrade_help[] =
     "usage: leat service upgrade NAME VERSION [--force] [--timeout TIME] [--json]\n"
+    "       leat service upgrade NAME --format 2 [--timeout TIME] [--json]\n"
     "\n"
     "Switches the service's logic to VERSION, at one offset for all processes. This is permanent.\n"
     "First restart each process with a program that has VERSION.\n"
     "\n"
-    "  --force  switch although no process runs, or one is too old and will stop\n"
+    "  --force     switch although no process runs, or one is too old and will stop\n"
+    "  --format 2  instead, raise a service of release 0.4 to the current format. This is\n"
+    "              permanent, and needs feature level 7 and the new library in every process\n"
     "\n"
     "example:\n"
     "  leat service upgrade exchange 2\n";
@@ -51,7 +62,8 @@ static const char resume_help[] =
     "usage: leat service resume NAME [--accept-loss] [--timeout TIME] [--json]\n"
     "\n"
     "Ends a halt, after the faulty process or snapshot is gone. Every process loads its state and\n"
-    "compares its output again. The command fails if the service halts again.\n"
+    "compares its output again. The command fails if the service halts again. If only single\n"
+    "processes have differed and stopped, it clears that problem, and trims go on.\n"
     "\n"
     "  --accept-loss  declare the output void that contradicts the commands, and discard such\n"
     "                 snapshots. Callers and readers may have acted on that output\n"
@@ -59,18 +71,28 @@ static const char resume_help[] =
     "example:\n"
     "  leat service resume exchange\n";
 
+static const char close_help[] =
+    "usage: leat service close NAME SESSION [--timeout TIME] [--json]\n"
+    "\n"
+    "Closes a caller's session. leat service sessions lists them. The service learns of it like "
+    "of\n"
+    "any other end of a session, and applies none of its later calls.\n"
+    "\n"
+    "example:\n"
+    "  leat service close exchange 4611686018427387904\n";
+
 static struct store store;
 
 struct step {
     struct cli_common common;
-    const char *number_name;       /* of the second operand; NULL: there is none */
-    const char *flag_name;         /* likewise */
-    int (*run)(struct step *step); /* returns a library's error */
-    uint64_t number;
+    const char *number_name;         /* of the second operand; NULL: there is none */
+    struct cli_option options[4];    /* the first is --timeout; a NULL name ends them */
+    int (*check)(struct step *step); /* of the options; may be NULL */
+    int (*run)(struct step *step);   /* returns a library's error */
+    uint64_t number, timeout_ns;
     bool flag;
-    bool names_input; /* it takes --timer and --session */
-    bool has_timer, has_session;
-    uint64_t input_id;
+    bool has_timer, has_session, has_format;
+    uint64_t input_id, format;
     cJSON *result;
     char text[320];
 };
@@ -80,8 +102,9 @@ struct step {
 static int operands_read(struct step *step)
 {
     const struct cli_common *common = &step->common;
-    if (step->has_timer && step->has_session)
-        return cli_usage(common, "expected --timer or --session, but not both");
+    int exit_code = step->check ? step->check(step) : CLI_OK;
+    if (exit_code != CLI_OK)
+        return exit_code;
     if (!step->number_name)
         return cli_name_operand(common);
     if (common->operand_count != 2)
@@ -95,20 +118,16 @@ static int operands_read(struct step *step)
 static int step_main(struct step *step, int count, char **arguments)
 {
     struct cli_common *common = &step->common;
-    uint64_t timeout_ns = 120 * SECOND;
-    const struct cli_option options[] = {{"timeout", CLI_SECONDS, &timeout_ns, NULL},
-                                         {step->flag_name, CLI_FLAG, &step->flag, NULL}};
-    const struct cli_option of_input[] = {
-        options[0],
-        {"timer", CLI_NUMBER, &step->input_id, &step->has_timer},
-        {"session", CLI_NUMBER, &step->input_id, &step->has_session}};
-    int exit_code = step->names_input
-                        ? cli_read(common, of_input, COUNT(of_input), count, arguments)
-                        : cli_read(common, options, step->flag_name ? 2 : 1, count, arguments);
+    size_t option_count = 1;
+    step->timeout_ns = 120 * SECOND;
+    step->options[0] = (struct cli_option){"timeout", CLI_SECONDS, &step->timeout_ns, NULL};
+    while (option_count < COUNT(step->options) && step->options[option_count].name)
+        option_count++;
+    int exit_code = cli_read(common, step->options, option_count, count, arguments);
     if (common->done || (exit_code = operands_read(step)) != CLI_OK)
         return exit_code;
     step->result = cJSON_CreateObject();
-    exit_code = service_open(common, &store, timeout_ns);
+    exit_code = service_open(common, &store, step->timeout_ns);
     int rc = exit_code == CLI_OK ? step->run(step) : LEAT_OK;
     if (rc != LEAT_OK)
         exit_code = service_fail(common, rc, store.why);
@@ -125,7 +144,7 @@ static int snapshot_run(struct step *step)
 {
     struct snapshot snapshot = {0};
     char size[32];
-    int rc = step_snapshot(&store, &snapshot);
+    int rc = step_snapshot(&store, step->flag, &snapshot);
     cli_add_number(step->result, "offset", snapshot.progress.offset);
     cli_add_number(step->result, "bytes", snapshot.bytes);
     SAY(step, "the snapshot at offset %" PRIu64 " has %s", snapshot.progress.offset,
@@ -139,19 +158,55 @@ static int discard_run(struct step *step)
     return step_discard(&store, step->number);
 }
 
+static int skip_check(struct step *step)
+{
+    return step->has_timer + step->has_session + step->flag > 1
+               ? cli_usage(&step->common, "expected only one of --timer, --session and --command")
+               : CLI_OK;
+}
+
 static int skip_run(struct step *step)
 {
     SAY(step, "offset %" PRIu64 " is skipped: restart the processes that stopped there",
         step->number);
     uint32_t kind = step->has_timer     ? LEAT_INPUT_TIMER
                     : step->has_session ? LEAT_INPUT_SESSION_CLOSE
+                    : step->flag        ? LEAT_INPUT_COMMAND
                                         : 0;
     return step_skip(&store, step->number, kind, step->input_id);
+}
+
+static int upgrade_check(struct step *step)
+{
+    if (!step->has_format)
+        return CLI_OK;
+    step->number_name = NULL;
+    if (step->flag || step->common.operand_count > 1)
+        return cli_usage(&step->common, "--format takes neither a VERSION nor --force");
+    return step->format == SERVICE_FORMAT
+               ? CLI_OK
+               : cli_usage(&step->common, "--format is %" PRIu64 ", expected %u", step->format,
+                           SERVICE_FORMAT);
+}
+
+/* A script that is run again has what it asked for. */
+static int format_run(struct step *step)
+{
+    int rc = client_check_level(store.socket, LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2, "format 2",
+                                store.why, sizeof(store.why));
+    if (rc == LEAT_OK)
+        rc = step_format(&store);
+    cli_add_number(step->result, "format", step->format);
+    SAY(step, "the service has format %" PRIu64 "%s", step->format,
+        rc == LEAT_EEXISTS ? " already" : "");
+    return rc == LEAT_EEXISTS ? LEAT_OK : rc;
 }
 
 static int upgrade_run(struct step *step)
 {
     uint64_t offset = 0;
+    if (step->has_format)
+        return format_run(step);
     int rc = step_upgrade(&store, step->number, step->flag, &offset);
     cli_add_number(step->result, "offset", offset);
     SAY(step, "version %" PRIu64 " applies from offset %" PRIu64, step->number, offset);
@@ -167,20 +222,29 @@ static int resume_run(struct step *step)
     cli_add_number(step->result, "void_end", done.void_end);
     cli_add_number(step->result, "discarded_snapshots", done.discarded_snapshots);
     cJSON_AddBoolToObject(step->result, "running", done.has_process);
-    if (step->flag)
+    if (step->flag && done.was_halted)
         (void)snprintf(loss, sizeof(loss),
                        "; void outputs: %" PRIu64 " from offset %" PRIu64
                        "; discarded snapshots: %" PRIu64,
                        done.void_end - done.void_begin, done.void_begin, done.discarded_snapshots);
     SAY(step, "%s%s",
-        done.has_process ? "the service runs again" : "the halt has ended, but no process runs",
+        !done.was_halted   ? "the difference is cleared, and trims go on"
+        : done.has_process ? "the service runs again"
+                           : "the halt has ended, but no process runs",
         loss);
     return rc;
+}
+
+static int close_run(struct step *step)
+{
+    SAY(step, "session %" PRIu64 " is closed", step->number);
+    return step_close_session(&store, step->number);
 }
 
 int cli_service_snapshot(int count, char **arguments)
 {
     struct step step = {.common = {.name = "service snapshot", .help = snapshot_help},
+                        .options = {[1] = {"force", CLI_FLAG, &step.flag, NULL}},
                         .run = snapshot_run};
     return step_main(&step, count, arguments);
 }
@@ -197,7 +261,10 @@ int cli_service_skip(int count, char **arguments)
 {
     struct step step = {.common = {.name = "service skip", .help = skip_help},
                         .number_name = "OFFSET",
-                        .names_input = true,
+                        .options = {[1] = {"timer", CLI_NUMBER, &step.input_id, &step.has_timer},
+                                    {"session", CLI_NUMBER, &step.input_id, &step.has_session},
+                                    {"command", CLI_FLAG, &step.flag, NULL}},
+                        .check = skip_check,
                         .run = skip_run};
     return step_main(&step, count, arguments);
 }
@@ -206,7 +273,9 @@ int cli_service_upgrade(int count, char **arguments)
 {
     struct step step = {.common = {.name = "service upgrade", .help = upgrade_help},
                         .number_name = "VERSION",
-                        .flag_name = "force",
+                        .options = {[1] = {"force", CLI_FLAG, &step.flag, NULL},
+                                    {"format", CLI_NUMBER, &step.format, &step.has_format}},
+                        .check = upgrade_check,
                         .run = upgrade_run};
     return step_main(&step, count, arguments);
 }
@@ -214,7 +283,15 @@ int cli_service_upgrade(int count, char **arguments)
 int cli_service_resume(int count, char **arguments)
 {
     struct step step = {.common = {.name = "service resume", .help = resume_help},
-                        .flag_name = "accept-loss",
+                        .options = {[1] = {"accept-loss", CLI_FLAG, &step.flag, NULL}},
                         .run = resume_run};
+    return step_main(&step, count, arguments);
+}
+
+int cli_service_close(int count, char **arguments)
+{
+    struct step step = {.common = {.name = "service close", .help = close_help},
+                        .number_name = "SESSION",
+                        .run = close_run};
     return step_main(&step, count, arguments);
 }

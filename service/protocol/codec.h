@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The records of NAME.ctl (docs/internals/service-format.md). In format 1 each holds the whole
+ * control state. In format 2 each is a patch: most apply to the state before them, so that an idle
+ * process's report takes 12 bytes, and a whole record applies to zeros.
+ */
+#ifndef LEAT_SERVICE_CODEC_H
+#define LEAT_SERVICE_CODEC_H
+
+#include "machine/control.h"
+
+#define CONTROL_PATCHES_MAX  SERVICE_LIMIT(63u, 3u) /* between two whole records */
+#define CONTROL_RECORD_BYTES (sizeof(struct control) + 8)
+
+/* Writes the record that turns `before` into `after`, and returns its length. `before` is the
+ * result of a record that was `distance` records behind a whole one. */
+size_t control_encode(const struct control *before, uint64_t distance, const struct control *after,
+                      struct tag *ret_tag, uint8_t bytes[CONTROL_RECORD_BYTES]);
+
+/* How many records before this one a reader must start. */
+static inline uint64_t control_distance(const struct tag *tag)
+{
+    return tag->kind == TAG_CONTROL && tag->number == 2 ? tag->session : 0;
+}
+
+/* Applies a record. False: this release cannot read it, and `control` is undefined. */
+bool control_decode(struct control *control, const struct tag *tag, struct span value,
+                    uint64_t time_ns);
+
+#endif

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The states of a process's two threads, of its publisher, and of a caller. states.c has the table
+ * of moves for each. Every change of state goes through a function here, which asserts the move.
+ */
+#ifndef LEAT_SERVICE_STATES_H
+#define LEAT_SERVICE_STATES_H
+
+#include <stdbool.h>
+
+/* The program's thread. */
+enum process_state {
+    PROCESS_EMPTY,     /* it waits for its first state */
+    PROCESS_RESTORING, /* the program reads a snapshot, or creates the empty state */
+    PROCESS_RESTORED,  /* it waits until the agent has reported that, so that a command which
+                          kills it casts no suspicion on the snapshot */
+    PROCESS_REPLAYING, /* it applies the commands that existed when it loaded */
+    PROCESS_SERVING,
+    PROCESS_DISCARDED, /* its state no longer counts, and it waits for another */
+};
+
+/* The agent's thread. */
+enum agent_state {
+    AGENT_UNLOADED,  /* it looks for a state to load */
+    AGENT_LOADING,   /* the program has the state's file */
+    AGENT_RUNNING,   /* it reports and trims */
+    AGENT_CLAIMED,   /* it has the turn for a snapshot or a check, and waits for relief (SC4) */
+    AGENT_TAKING,    /* the program writes a snapshot, and the output up to it is confirmed */
+    AGENT_STORING,   /* it appends the snapshot's pieces */
+    AGENT_DISPUTING, /* the output differs, and it waits for the others' reports (SC2) */
+    AGENT_STOPPED,
+};
+
+enum publisher_state {
+    PUBLISHER_OFF,
+    PUBLISHER_TRYING, /* one batch finds out whether the output is really missing */
+    PUBLISHER_ON,
+};
+
+enum caller_state {
+    CALLER_NEW,
+    CALLER_OPENING, /* its OPEN is sent */
+    CALLER_OPEN,
+    CALLER_CLOSING, /* the program has closed it, and its CLOSE is sent */
+    CALLER_FAILED,  /* the session has ended, and the service does not know yet */
+    CALLER_CLOSED,
+};
+
+void process_move(enum process_state *state, enum process_state to);
+void agent_move(enum agent_state *state, enum agent_state to);
+void publisher_move(enum publisher_state *state, enum publisher_state to);
+void caller_move(enum caller_state *state, enum caller_state to);
+
+/* The machine holds a valid state, and takes commands. */
+static inline bool process_runs(enum process_state state)
+{
+    return state == PROCESS_REPLAYING || state == PROCESS_SERVING;
+}
+
+#endif
