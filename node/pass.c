@@ -229,6 +229,8 @@ static void pass_effects(struct node_worker *worker, struct node_log *log,
         pass_role_changed(log, effects);
     if (effects->notices) {
         history_take_notices(log, effects->notices);
+        if (effects->notices & LEAT_NOTICE_CONTACT)
+            log_tell_leadership(log);
         if (effects->notices & LEAT_NOTICE_RENAMED)
             log_set_members(log);
         if (effects->notices & LEAT_NOTICE_DIVERGED)

@@ -15,7 +15,7 @@ static void status_fill_log(const struct node_log *log, struct node_status_log *
         .id = log->id,
         .worker = log->env->number,
         .term = core->term,
-        .leader_node = peers_node_id(log->peers, core->leader),
+        .leader_node = peers_node_id(log->peers, leat_core_reachable_leader(core)),
         .sessions = log->committed.sessions->count,
         .parts = log->committed.parts->count,
         .undecided_parts = log->committed.parts->undecided,

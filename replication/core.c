@@ -40,6 +40,7 @@ void core_follow(struct leat_core *core, uint32_t term, uint8_t leader, uint64_t
     core->leader = leader;
     core->leader_incarnation = incarnation;
     core->leader_heard_ns = leader == LEAT_CORE_NOBODY ? 0 : core->now_ns;
+    core->contact = LEAT_CONTACT_GOOD;
     core->reconciled = false;
     core->reconcile_wanted = leader != LEAT_CORE_NOBODY;
     core->reconcile_sent_ns = 0;
@@ -340,9 +341,11 @@ uint64_t leat_core_deadline_ns(const struct leat_core *core)
 
 bool leat_core_rests(const struct leat_core *core)
 {
-    return core->role == LEAT_LEADER ? leader_rests(core)
-                                     : core->role == LEAT_FOLLOWER && core->reconciled &&
-                                           core->ack_since_ns == 0 && core->is_member;
+    return core->role == LEAT_LEADER
+               ? leader_rests(core)
+               : core->role == LEAT_FOLLOWER && core->reconciled && core->ack_since_ns == 0 &&
+                     core->is_member && core->contact != LEAT_CONTACT_LOST &&
+                     !(core->notices & LEAT_NOTICE_CONTACT);
 }
 
 void leat_core_excuse(struct leat_core *core, uint64_t now_ns, uint64_t away_ns)

@@ -214,6 +214,21 @@ static bool election_waits_on(struct leat_core *core)
     return true;
 }
 
+/* The first timeout is not enough: it may have passed while this replica did not run. */
+void leat_core_miss_leader(struct leat_core *core)
+{
+    uint64_t silent_ns = core->now_ns - core->leader_heard_ns;
+    if (core->role != LEAT_FOLLOWER || core->leader == LEAT_CORE_NOBODY)
+        return;
+    if (core->contact == LEAT_CONTACT_GOOD) {
+        core->contact = LEAT_CONTACT_LATE;
+    } else if (core->contact == LEAT_CONTACT_LATE && silent_ns >= LEAT_CORE_SILENCE_NS &&
+               silent_ns >= core->patience_ns) {
+        core->contact = LEAT_CONTACT_LOST;
+        core->notices |= LEAT_NOTICE_CONTACT;
+    }
+}
+
 void election_tick(struct leat_core *core)
 {
     if (core->role == LEAT_LEADER)
@@ -223,10 +238,12 @@ void election_tick(struct leat_core *core)
     if (core->role == LEAT_LEADER || core->now_ns < core->election_deadline_ns ||
         election_waits_on(core))
         return;
-    if (election_may_campaign(core))
+    if (election_may_campaign(core)) {
         election_pre_campaign(core);
-    else
+    } else {
+        leat_core_miss_leader(core);
         election_reset_timer(core);
+    }
 }
 
 /* A leader was heard recently, or this node is one: the thesis' check against disruption. */

@@ -29,6 +29,10 @@ static bool follower_takes_leader(struct leat_core *core, uint8_t peer, uint32_t
         return false;
     }
     core->leader_heard_ns = core->now_ns;
+    if (__builtin_expect(core->contact != LEAT_CONTACT_GOOD, 0)) {
+        core->notices |= core->contact == LEAT_CONTACT_LOST ? LEAT_NOTICE_CONTACT : 0;
+        core->contact = LEAT_CONTACT_GOOD;
+    }
     election_reset_timer(core);
     if (!core->reconciled)
         core->reconcile_wanted = true;

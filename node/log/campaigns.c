@@ -45,6 +45,12 @@ static uint64_t campaign_put_off(struct node_log *log)
     uint64_t due_ns = now_ns + config->election_min_ns / 2 + random % config->election_max_ns;
     if (due_ns > log->core.election_deadline_ns)
         leat_core_excuse(&log->core, now_ns, due_ns - log->core.election_deadline_ns);
+    uint8_t leader = leat_core_reachable_leader(&log->core);
+    leat_core_miss_leader(&log->core);
+    if (leat_core_reachable_leader(&log->core) != leader) {
+        log_tell_leadership(log);
+        log->table->sleepers[log->index].known = false; /* it must wake when the leader returns */
+    }
     return log->core.election_deadline_ns;
 }
 

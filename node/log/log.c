@@ -348,7 +348,7 @@ static void core_step_at(struct node_log *log, enum leat_input_kind kind, uint64
 void log_tell_leadership(struct node_log *log)
 {
     const struct leat_core *core = &log->core;
-    uint32_t leader = peers_node_id(log->peers, core->leader);
+    uint32_t leader = peers_node_id(log->peers, leat_core_reachable_leader(core));
     enum leat_arena_role role = core->role == LEAT_LEADER     ? LEAT_ARENA_LEADER
                                 : core->role == LEAT_FOLLOWER ? LEAT_ARENA_FOLLOWER
                                                               : LEAT_ARENA_CANDIDATE;

@@ -166,9 +166,9 @@ static void tail_step(struct request_table *requests, struct node_tail_question 
     }
     if (!log || requests->env->now_ns - question->began_ns > TAIL_DEADLINE_NS) {
         tail_finish(requests, question,
-                    !log                                   ? LEAT_ENOLOG
-                    : log->core.leader == LEAT_CORE_NOBODY ? LEAT_ENOLEADER
-                                                           : LEAT_EDEADLINE);
+                    !log                                                         ? LEAT_ENOLOG
+                    : leat_core_reachable_leader(&log->core) == LEAT_CORE_NOBODY ? LEAT_ENOLEADER
+                                                                                 : LEAT_EDEADLINE);
         return;
     }
     const struct leat_chain *reached = question->replicated ? &log->completed : &log->applied;

@@ -71,6 +71,12 @@ void log_publish(struct node_log *log)
 {
     (void)log;
 }
+static uint8_t told_leader;
+void log_tell_leadership(struct node_log *log)
+{
+    if (log->id == 1)
+        told_leader = leat_core_reachable_leader(&log->core);
+}
 uint64_t log_needed_from(struct node_log *log)
 {
     (void)log;
@@ -185,6 +191,8 @@ static void pass(void)
     for (uint32_t i = 0; i < worker->logs.active_count; i++) {
         struct node_log *log = worker->logs.active[i];
         leat_core_poll(&log->core, worker->env.now_ns, &effects);
+        if (effects.notices & LEAT_NOTICE_CONTACT)
+            log_tell_leadership(log);
         worker_put_to_sleep(log, leat_core_deadline_ns(&log->core));
     }
     worker->logs.active_count = 0;
@@ -300,6 +308,58 @@ static void a_log_that_went_its_own_way_is_told_again(void **state)
         assert_int_equal(logs[i]->core.leader_heard_ns, worker->env.now_ns);
 }
 
+static void beats_pass(unsigned count, bool are_heard)
+{
+    for (unsigned i = 0; i < count; i++) {
+        worker->env.now_ns += BEAT_NS;
+        if (are_heard)
+            hear(0, LOGS);
+        pass();
+    }
+}
+
+/* Log 1 never campaigns. Its clients hear of each outage, and it sleeps again afterwards. */
+static void outages_are_told(void)
+{
+    told_leader = 1;
+    for (unsigned outage = 0; outage < 2; outage++) {
+        beats_pass(20, false);
+        assert_int_equal(told_leader, 1);
+        beats_pass(40, false);
+        assert_int_equal(told_leader, LEAT_CORE_NOBODY);
+        assert_int_equal(logs[1]->core.role, LEAT_FOLLOWER);
+        beats_pass(15, true);
+        assert_int_equal(told_leader, 1);
+        uint64_t woken_ns = logs[1]->core.now_ns;
+        beats_pass(100, true);
+        assert_int_equal(logs[1]->core.now_ns, woken_ns);
+    }
+}
+
+static void a_log_that_may_not_campaign_tells_of_an_outage(void **state)
+{
+    (void)state;
+    follow_and_sleep();
+    for (uint32_t i = 0; i < LOGS; i++)
+        leat_core_retire(&logs[i]->core);
+    outages_are_told();
+}
+
+static void so_does_one_whose_campaign_is_put_off(void **state)
+{
+    (void)state;
+    struct log_table *table = &worker->logs;
+    follow_and_sleep();
+    while (table->count <= NODE_LOGS_MANY)
+        table->due_ns[table->count++] = UINT64_MAX;
+    logs[0]->core.role = LEAT_PRE_CANDIDATE;
+    logs[0]->active = true;
+    table->due_ns[0] = UINT64_MAX;
+    for (unsigned i = 0; i < CAMPAIGNS_MAX; i++) /* log 0 has every place */
+        table->campaigns[i] = (struct campaign){.until_ns = UINT64_MAX};
+    outages_are_told();
+}
+
 static void a_leader_sleeps_while_it_is_answered(void **state)
 {
     (void)state;
@@ -353,6 +413,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(sleeping_logs_are_left_alone, setup, teardown),
         cmocka_unit_test_setup_teardown(silence_wakes_them, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_log_that_may_not_campaign_tells_of_an_outage, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(so_does_one_whose_campaign_is_put_off, setup, teardown),
         cmocka_unit_test_setup_teardown(an_absence_is_excused_once, setup, teardown),
         cmocka_unit_test_setup_teardown(a_log_that_is_not_here_disturbs_no_other, setup, teardown),
         cmocka_unit_test_setup_teardown(a_log_that_is_no_longer_led_is_not_spoken_for, setup,

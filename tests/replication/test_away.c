@@ -169,10 +169,56 @@ static void a_leader_with_unsent_frames_does_not_rest(void **state)
     assert_false(leat_core_rests(core));
 }
 
+/* It stands for every replica that may not campaign. */
+static struct replica *retired_follower(void)
+{
+    struct replica *follower = &cluster.replicas[(leader - cluster.replicas + 1) % 3];
+    leat_core_retire(&follower->core);
+    return follower;
+}
+
+static void cut_off(const struct replica *replica, bool is_cut)
+{
+    for (unsigned i = 0; i < 3; i++)
+        cluster.cut_link[replica - cluster.replicas][i] =
+            cluster.cut_link[i][replica - cluster.replicas] = is_cut;
+}
+
+static void who_may_not_campaign_loses_and_regains_contact(void **state)
+{
+    (void)state;
+    struct replica *follower = retired_follower();
+    const struct leat_core *core = &follower->core;
+    run_for(2ull * LEAT_CORE_SILENCE_NS);
+    assert_int_equal(core->contact, LEAT_CONTACT_GOOD);
+    cut_off(follower, true);
+    run_for(LEAT_CORE_SILENCE_NS / 2);
+    assert_int_equal(leat_core_reachable_leader(core), leader->core.config.self);
+    run_for(LEAT_CORE_SILENCE_NS / 2 + 2 * core->config.election_max_ns);
+    assert_int_equal(leat_core_reachable_leader(core), LEAT_CORE_NOBODY);
+    assert_false(leat_core_rests(core));
+    cut_off(follower, false);
+    run_for(core->config.election_max_ns);
+    assert_int_equal(leat_core_reachable_leader(core), leader->core.config.self);
+    assert_int_equal(core->term, term);
+}
+
+static void a_pause_of_its_own_loses_no_contact(void **state)
+{
+    (void)state;
+    struct replica *follower = retired_follower();
+    cut_off(follower, true);
+    cluster.now_ns += 2ull * LEAT_CORE_SILENCE_NS;
+    replica_pass(&cluster, follower);
+    assert_int_equal(follower->core.contact, LEAT_CONTACT_LATE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(who_was_away_judges_nobody, set_up),
+        cmocka_unit_test_setup(who_may_not_campaign_loses_and_regains_contact, set_up),
+        cmocka_unit_test_setup(a_pause_of_its_own_loses_no_contact, set_up),
         cmocka_unit_test_setup(without_an_excuse_there_is_an_election, set_up),
         cmocka_unit_test_setup(an_excuse_is_not_for_ever, set_up),
         cmocka_unit_test_setup(patient_followers_campaign_later, set_up),

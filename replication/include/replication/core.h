@@ -145,6 +145,7 @@ enum leat_core_notice {
     LEAT_NOTICE_CERTAIN = 4,  /* journal that the replica is no longer uncertain */
     LEAT_NOTICE_DIVERGED = 8, /* journal that, and stop serving the log (U2) */
     LEAT_NOTICE_RENAMED = 16, /* the new name is in use: set the members again */
+    LEAT_NOTICE_CONTACT = 32, /* leat_core_reachable_leader() has changed, and the role has not */
 };
 
 struct leat_core_input {
@@ -252,6 +253,14 @@ struct leat_core_counters {
     uint64_t transfers;
 };
 
+/* Of a follower with its leader. It only informs clients: the protocol does not depend on it. */
+enum leat_contact {
+    LEAT_CONTACT_GOOD,
+    LEAT_CONTACT_LATE, /* an election timeout has passed, and no campaign began */
+    LEAT_CONTACT_LOST, /* so has another one, and LEAT_CORE_SILENCE_NS */
+};
+#define LEAT_CORE_SILENCE_NS 1000000000u
+
 struct leat_core {
     struct leat_core_config config;
     uint64_t incarnation;
@@ -338,6 +347,7 @@ struct leat_core {
     bool reconciled; /* with (term, leader, its incarnation) */
     bool reconcile_wanted;
     bool ack_due;
+    uint8_t contact;       /* enum leat_contact */
     uint64_t ack_since_ns; /* what may wait for hold_ns to be acknowledged came then; 0: nothing */
     uint64_t guest_acked_ns; /* a guest: when it last reminded the leader of itself */
     uint64_t durable_wanted; /* somebody waits for the word that what lies below is durable */
@@ -424,6 +434,18 @@ void leat_core_excuse(struct leat_core *core, uint64_t now_ns, uint64_t away_ns)
  * a follower does not campaign against its leader, a leader does not step down. Votes are given as
  * ever, and safety does not depend on it. 0, as from leat_core_init(): the timeout alone counts. */
 void leat_core_be_patient(struct leat_core *core, uint64_t patience_ns);
+
+/* The election timeout is over, and no campaign begins. The core calls this for a replica that may
+ * not campaign, and the node for one whose campaign it puts off. */
+void leat_core_miss_leader(struct leat_core *core);
+
+/* The leader to name to clients. A follower that has lost contact goes on following, so that one
+ * heartbeat restores it. */
+static inline uint8_t leat_core_reachable_leader(const struct leat_core *core)
+{
+    return core->role == LEAT_FOLLOWER && core->contact == LEAT_CONTACT_LOST ? LEAT_CORE_NOBODY
+                                                                             : core->leader;
+}
 
 /* From now on it wins no election, not even the one that it stands in: its node stops, and a new
  * leader would begin to write. It goes on voting, and leading if it leads. */
