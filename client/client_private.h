@@ -45,6 +45,7 @@
 #include "base/frame.h"
 #include "base/ring.h"
 #include "base/spin.h"
+#include "connection/extension.h"
 #include "connection/task_private.h"
 #include "include/client/local.h"
 #include "leat/async.h"
@@ -107,6 +108,7 @@ struct client_rings {
     uint64_t head;            /* the node's, as of the last look: its line is on the node's core */
     uint64_t completion_head; /* ours */
     struct client_doorbells doorbells;
+    struct client_extension extension;
 };
 
 /* Who has an append's result. An awaited one is passed over by leat_poll, and keeps its place. */
@@ -185,6 +187,7 @@ struct leat_client {
     uint32_t goodbye_next; /* place of the log whose session is the next to be closed */
     uint64_t expire_ns;    /* the node's sessions.expire; 0: it did not say */
     bool acked_replicated; /* this identity has appends that were acknowledged from memory only */
+    bool is_on_demand;     /* LEAT_RING_ON_DEMAND was asked for */
     uint64_t ring_bytes;
     uint32_t in_flight_max;
     uint64_t table_count; /* power of two; also the completion count */

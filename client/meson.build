@@ -5,7 +5,7 @@ client_map = meson.current_source_dir() / 'libleat.map'
 client_sources = files(
   'connection/attach.c', 'connection/clock.c', 'connection/connection.c', 'connection/fork.c', 'connection/lineage.c',
   'connection/log.c', 'connection/release.c', 'connection/request.c', 'connection/session.c', 'connection/sleep.c',
-  'connection/local.c', 'connection/task.c', 'connection/wake.c',
+  'connection/extension.c', 'connection/local.c', 'connection/task.c', 'connection/wake.c',
   'append/append.c', 'append/batch.c', 'append/message.c', 'append/order.c', 'append/poll.c', 'append/restore.c', 'append/results.c',
   'append/chain.c', 'append/close.c', 'append/level.c', 'append/linger.c',
   'append/stamp.c', 'append/txn.c',

@@ -251,8 +251,8 @@ static void attach(struct client *to, struct node_worker *worker)
     must(leat_uuid_random(&client), "client");
     node_client_stamp(&client, NODE_ADMIN_OPERATOR);
     const struct node_user user = {.operates = true};
-    must(rings_make(&client, &user, &worker->env.instance, RING_BYTES, COMPLETIONS, 1, &to->rings,
-                    &descriptors),
+    must(rings_make(&client, &user, &worker->env.instance, RING_BYTES, COMPLETIONS, 1, false,
+                    &to->rings, &descriptors),
          "rings");
     void *map = mmap(NULL, LEAT_RING_HEADER_BYTES + RING_BYTES, PROT_READ | PROT_WRITE,
                      MAP_SHARED | MAP_POPULATE, descriptors.client_region, 0);

@@ -23,34 +23,47 @@ static uint8_t *ring_at(const struct leat_client *client, const struct client_ri
     return rings->records + (position & (client->ring_bytes - 1));
 }
 
-/* Room for `extent` contiguous bytes. What is left at the ring's end becomes a SKIP at once, so
- * that a record of any size finds room when the node has taken it. */
+/* For a record that would end behind `wrap_bytes`. What is left at the ring's end becomes a SKIP at
+ * once, so that a record of any size finds room when the node has taken it. Without its extension,
+ * a ring wraps only when it is empty: the SKIP would block the extension until the appends end. */
+__attribute__((noinline)) static int ring_wrap(struct leat_client *client, uint64_t extent)
+{
+    struct client_rings *rings = &client->rings;
+    rings->head = client_load(&rings->answers->head.value);
+    uint64_t at = rings->tail & (client->ring_bytes - 1), used = rings->tail - rings->head;
+    if (used > client->ring_bytes)
+        return LEAT_EPROTO;
+    if (rings->extension.wrap_bytes < client->ring_bytes && (used > 0 || extent > at)) {
+        int rc = at + extent <= EXTENSION_RECORDS_END ? LEAT_OK : client_extend(client);
+        if (rc == LEAT_OK ? at + extent <= client->ring_bytes : extent > EXTENSION_RECORDS_END)
+            return rc;
+        if (rc != LEAT_OK && used > 0)
+            return LEAT_EAGAIN;
+    }
+    if (used > at) /* the end of the ring is still in use */
+        return LEAT_EAGAIN;
+    client_ring_skip(client);
+    return LEAT_OK;
+}
+
+/* Room for `extent` contiguous bytes. */
 static int ring_reserve(struct leat_client *client, uint64_t extent, uint64_t *ret_position)
 {
     struct client_rings *rings = &client->rings;
     if (client->linger.count > 0)
         client_linger_end(client);
-    uint64_t room = client->ring_bytes - (rings->tail & (client->ring_bytes - 1));
-    uint64_t wanted = extent > room ? room + extent : extent;
-    if (wanted > client->ring_bytes - (rings->tail - rings->head))
-        rings->head = client_load(&rings->answers->head.value);
-    uint64_t used = rings->tail - rings->head;
-    if (used > client->ring_bytes)
-        return LEAT_EPROTO;
-    uint64_t available = client->ring_bytes - used;
-    if (extent > room) {
-        if (room > available)
-            return LEAT_EAGAIN;
-        struct leat_ring_record skip = {
-            .kind = LEAT_RING_SKIP,
-            .payload_bytes = (uint32_t)(room - sizeof(skip)),
-        };
-        memcpy(ring_at(client, rings, rings->tail), &skip, sizeof(skip));
-        client_ring_publish(rings, rings->tail + room, false);
-        available -= room;
+    if ((rings->tail & (client->ring_bytes - 1)) + extent > rings->extension.wrap_bytes) {
+        int rc = ring_wrap(client, extent);
+        if (rc != LEAT_OK)
+            return rc;
     }
-    if (extent > available)
-        return LEAT_EAGAIN;
+    if (rings->tail - rings->head + extent > client->ring_bytes) {
+        rings->head = client_load(&rings->answers->head.value);
+        if (rings->tail - rings->head > client->ring_bytes)
+            return LEAT_EPROTO;
+        if (rings->tail - rings->head + extent > client->ring_bytes)
+            return LEAT_EAGAIN;
+    }
     *ret_position = rings->tail;
     return LEAT_OK;
 }

@@ -2,7 +2,7 @@
  *
  * The connection to the node: attach, notice its end, attach again under the same identity, or
  * under a new one after a session's end (states: client_private.h). Nothing here blocks but
- * leat_attach and client_reconnect, which drive the same machine.
+ * leat_attach and client_reconnect, which drive the same machine, and the steps of extension.h.
  *
  * Appends that the old ring's node had not answered are put into the new ring with their sequences,
  * so that the session sorts out which of them it has.
@@ -31,6 +31,7 @@ static void drive_down(struct leat_client *client, uint64_t now_ns)
     struct leat_control_request request = client_request(LEAT_CONTROL_ATTACH, LEAT_DEFAULT_LOG);
     request.client = client->id;
     request.position = LEAT_FEATURE_LEVEL_MAX; /* base/library_level.h */
+    request.node_id = client->is_on_demand ? LEAT_CONTROL_ON_DEMAND : 0;
     request.ring_bytes = client->ring_bytes;
     request.completion_count = client->table_count;
     int rc = client_send(socket, &request);
@@ -154,6 +155,8 @@ static void drive_mapped(struct leat_client *client, uint64_t now_ns)
     /* A node that answered and then ended does not know the stamps of its successors. */
     if (rc == LEAT_ERESTORED && client_node_is_gone(client))
         rc = LEAT_ECLOSED;
+    if (rc == LEAT_OK)
+        rc = client_extend_fresh(client);
     if (rc != LEAT_OK) {
         client_hang_up(client, rc, now_ns);
         return;
@@ -202,6 +205,8 @@ static void drive_connection(struct leat_client *client, uint64_t now_ns)
         break;
     case CLIENT_UP:
         client_look(client, now_ns);
+        if (now_ns >= client->rings.extension.due_ns && client->state == CLIENT_UP)
+            client_extension_review(client, now_ns);
         break;
     case CLIENT_FAILED:
         break;
@@ -247,7 +252,9 @@ static uint64_t table_count_for(uint32_t in_flight_max)
 
 static int client_make(const struct leat_options *options, struct leat_client **ret_client)
 {
-    uint64_t ring_bytes = options->ring_bytes ? options->ring_bytes : CLIENT_RING_BYTES;
+    bool is_on_demand = (options->ring_bytes & LEAT_RING_ON_DEMAND) != 0;
+    uint64_t ring_bytes = options->ring_bytes & ~LEAT_RING_ON_DEMAND;
+    ring_bytes = ring_bytes ? ring_bytes : CLIENT_RING_BYTES;
     uint32_t in_flight = options->in_flight_max ? options->in_flight_max
                          : options->linger_ns   ? LINGER_IN_FLIGHT
                                                 : CLIENT_IN_FLIGHT;
@@ -256,7 +263,8 @@ static int client_make(const struct leat_options *options, struct leat_client **
     if (ring_bytes < LEAT_RING_BYTES_MIN || ring_bytes > LEAT_RING_BYTES_MAX ||
         (ring_bytes & (ring_bytes - 1)) != 0 || in_flight > LEAT_RING_COMPLETIONS_MAX ||
         strlen(path) >= sizeof(((struct leat_client *)NULL)->path) || options->reserved[0] != 0 ||
-        (options->explanation == NULL) != (options->explanation_bytes == 0))
+        (options->explanation == NULL) != (options->explanation_bytes == 0) ||
+        (is_on_demand && options->linger_ns != 0))
         return LEAT_EINVAL;
     struct leat_client *client = calloc(1, sizeof(*client));
     if (!client)
@@ -264,6 +272,7 @@ static int client_make(const struct leat_options *options, struct leat_client **
     client->socket = client->wake = client->wake_event = client->wake_timer = -1;
     client->process = client_process();
     snprintf(client->path, sizeof(client->path), "%s", path);
+    client->is_on_demand = is_on_demand;
     client->ring_bytes = ring_bytes;
     client->in_flight_max = in_flight;
     client->table_count = table_count_for(in_flight);

@@ -41,11 +41,14 @@ void client_rings_unmap(const struct leat_client *client, struct client_rings *r
     memset(rings, 0, sizeof(*rings));
 }
 
-static void *map_region(int descriptor, size_t bytes, int protection)
+static size_t file_bytes(int descriptor)
 {
     struct stat status;
-    if (descriptor < 0 || fstat(descriptor, &status) != 0 || (size_t)status.st_size != bytes)
-        return NULL;
+    return descriptor >= 0 && fstat(descriptor, &status) == 0 ? (size_t)status.st_size : 0;
+}
+
+static void *map_region(int descriptor, size_t bytes, int protection)
+{
     void *map = mmap(NULL, bytes, protection, MAP_SHARED | MAP_POPULATE, descriptor, 0);
     return map == MAP_FAILED ? NULL : map;
 }
@@ -53,7 +56,16 @@ static void *map_region(int descriptor, size_t bytes, int protection)
 int client_rings_map(const struct leat_client *client, const int descriptors[2],
                      struct client_rings *ret_rings)
 {
-    struct client_rings rings = {0};
+    /* A ring on demand is mapped beyond its file's end, which keeps the extension's place. */
+    size_t bytes = file_bytes(descriptors[0]);
+    bool is_on_demand = client->is_on_demand && bytes < client_region_bytes(client) &&
+                        bytes == LEAT_RING_HEADER_BYTES + LEAT_RING_RESIDENT_BYTES;
+    struct client_rings rings = {
+        .extension = {.wrap_bytes = is_on_demand ? EXTENSION_WRAP_BYTES : client->ring_bytes,
+                      .due_ns = UINT64_MAX}};
+    if ((!is_on_demand && bytes != client_region_bytes(client)) ||
+        file_bytes(descriptors[1]) != node_region_bytes(client))
+        return LEAT_EPROTO;
     rings.shared = map_region(descriptors[0], client_region_bytes(client), PROT_READ | PROT_WRITE);
     rings.answers = map_region(descriptors[1], node_region_bytes(client), PROT_READ);
     if (!rings.shared || !rings.answers || rings.answers->ring_bytes != client->ring_bytes ||

@@ -183,6 +183,8 @@ static void wake_set_timer(struct leat_client *client, uint64_t now_ns)
         due_ns = now_ns; /* leat_append and leat_flush left results to be taken */
     if (client->state == CLIENT_DOWN && client->retry_ns < due_ns)
         due_ns = client->retry_ns;
+    if (client->state == CLIENT_UP && client->rings.extension.due_ns < due_ns)
+        due_ns = client->rings.extension.due_ns;
     bool soon = client->state == CLIENT_ASKED || client->state == CLIENT_MAPPED ||
                 client->identity == CLIENT_ID_SPENT ||
                 (client->state == CLIENT_UP && client->wake_event < 0);

@@ -38,6 +38,14 @@ A NULL socket, here and in every other function, stands for the first of these:
 
 A client stays with the node that it attached to.
 
+Add LEAT_RING_ON_DEMAND to _ring_bytes_, or give it alone, for a client that is mostly idle. Only
+448 KiB of its ring then have memory. The first append that needs more asks the node for the rest,
+and waits a few milliseconds for it, even in a non-blocking client. It waits up to 2 s for each
+answer of a node that hangs. A poll gives that memory back, in the same way, after 3 to 6 s with few
+appends. While the node is away or lacks memory, an append that needs the rest gets LEAT_EAGAIN. One
+that is larger than 443 KiB gets LEAT_ENOMEM if the node lacks memory. Quotas count the whole ring.
+The flag excludes _linger_ns_, and a node before release 0.5 ignores it.
+
 When the node restarts, the client reconnects and resubmits its pending appends. If the node's data
 directory was restored or formatted meanwhile, appends and readers fail with LEAT_ERESTORED.
 

@@ -70,6 +70,9 @@ enum leat_end {
 struct leat_client;
 struct leat_reader;
 
+/* Added to ring_bytes: most of the ring has memory only while it is needed. See leat_attach(3). */
+#define LEAT_RING_ON_DEMAND ((size_t)1 << 48)
+
 struct leat_options {
     const char *socket;         /* NULL: $LEAT_SOCKET, else see leat_default_socket */
     size_t ring_bytes;          /* power of two; 0: 8 MiB */

@@ -67,6 +67,7 @@ struct node_rings {
     struct leat_completion *completions;
     struct client_slot *slots; /* completion_count many for each worker, by its number: what it
                                   took */
+    bool is_on_demand; /* the records behind LEAT_RING_RESIDENT_BYTES are an extension, or zeros */
     bool has_doorbells;
     int ring_fd; /* an eventfd that the client writes to */
     int wake_fd; /* a pipe's write end, so that the client cannot make a write block */

@@ -213,6 +213,7 @@ static const char *action_of(const union leat_control_packet *request)
         [LEAT_CONTROL_TIER] = "store upload",
         [LEAT_CONTROL_SUPPLY] = "store download",
         [LEAT_CONTROL_CUT] = "backup",
+        [LEAT_CONTROL_EXTENSION] = "attach",
     };
     static const char *const of_change[] = {
         [LEAT_CATALOGUE_CREATE] = "log create",

@@ -138,6 +138,44 @@ static struct control_connection *free_connection(struct node_control *control)
     return NULL;
 }
 
+static void connection_free(struct node_control *control, struct control_connection *connection)
+{
+    struct left_rings left = {.uid = connection->user.uid, .bytes = connection->ring_memory_bytes};
+    LEAT_ASSERT(!connection->queued && !connection->attached);
+    audit_appends(control, connection);
+    segments_supplied(control, connection, LEAT_ECLOSED);
+    events_free(connection->events);
+    if (connection->rings)
+        rings_free(connection->rings);
+    if (connection->client_region >= 0)
+        close(connection->client_region);
+    if (connection->client_doorbell >= 0)
+        close(connection->client_doorbell);
+    memcpy(left.regions, connection->watched, sizeof(left.regions));
+    left_keep(&control->left, &left);
+    close(connection->descriptor);
+    LEAT_ASSERT(!connection->status && !connection->catalogue);
+    memset(connection, 0, sizeof(*connection));
+}
+
+/* A client keeps the connection of its last tail query, and makes another if that is closed
+ * (client/read/tail.c). When places are short, a newcomer closes the idle ones of its user. An
+ * operator closes everybody's. */
+static void connections_make_room(struct node_control *control, const struct node_user *user)
+{
+    uint32_t used = 0;
+    for (uint32_t i = 0; i < control->connections_high; i++)
+        used += control->connections[i].state != CONTROL_FREE;
+    if (used < CONTROL_CONNECTIONS_MAX - CONTROL_CONNECTIONS_KEPT)
+        return;
+    for (uint32_t i = 0; i < control->connections_high; i++) {
+        struct control_connection *other = &control->connections[i];
+        if (other->state == CONTROL_IDLE && other->kind == LEAT_CONTROL_TAIL && !other->rings &&
+            (user->operates || other->user.uid == user->uid))
+            connection_free(control, other);
+    }
+}
+
 /* NULL: the peer is refused, and the refusal is counted. */
 static struct control_connection *connection_place(struct node_control *control,
                                                    const struct ucred *peer,
@@ -173,6 +211,7 @@ static void connection_accept(struct node_control *control)
     }
     bool allowed = false;
     struct node_user user = user_of(control->config, descriptor, &peer, &allowed);
+    connections_make_room(control, &user);
     struct control_connection *connection = connection_place(control, &peer, &user, allowed);
     if (!connection) {
         close(descriptor);
@@ -188,31 +227,11 @@ static void connection_accept(struct node_control *control)
         .heard_ns = control->now_ns,
         .client_region = -1,
         .client_doorbell = -1,
-        .watched = {-1, -1},
+        .watched = {-1, -1, -1},
     };
 }
 
 /* ---- how a connection leaves ---- */
-
-static void connection_free(struct node_control *control, struct control_connection *connection)
-{
-    struct left_rings left = {.uid = connection->user.uid, .bytes = connection->ring_memory_bytes};
-    LEAT_ASSERT(!connection->queued && !connection->attached);
-    audit_appends(control, connection);
-    segments_supplied(control, connection, LEAT_ECLOSED);
-    events_free(connection->events);
-    if (connection->rings)
-        rings_free(connection->rings);
-    if (connection->client_region >= 0)
-        close(connection->client_region);
-    if (connection->client_doorbell >= 0)
-        close(connection->client_doorbell);
-    memcpy(left.regions, connection->watched, sizeof(left.regions));
-    left_keep(&control->left, &left);
-    close(connection->descriptor);
-    LEAT_ASSERT(!connection->status && !connection->catalogue);
-    memset(connection, 0, sizeof(*connection));
-}
 
 /* Asks the worker to let go of the rings; retried by the loop while the queue is full. */
 static void connection_detach(struct node_control *control, struct control_connection *connection)

@@ -15,10 +15,13 @@
 static uint32_t descriptors_in_use(const struct node_control *control)
 {
     uint32_t count = control->left.count * OPEN_FILES_LEFT;
+    for (uint32_t i = 0; i < control->left.count; i++)
+        count += control->left.rings[i].regions[LEFT_EXTENSION] >= 0;
     for (uint32_t i = 0; i < control->connections_high; i++) {
         const struct control_connection *connection = &control->connections[i];
         if (connection->state != CONTROL_FREE)
-            count += OPEN_FILES_CONNECTION + (connection->rings ? OPEN_FILES_RINGS : 0);
+            count += OPEN_FILES_CONNECTION + (connection->rings ? OPEN_FILES_RINGS : 0) +
+                     (connection->watched[LEFT_EXTENSION] >= 0);
     }
     return count;
 }
@@ -59,6 +62,11 @@ bool limit_allows_connection(struct node_control *control, bool operates)
 bool limit_allows_rings(struct node_control *control)
 {
     return limit_allows(control, OPEN_FILES_RINGS + 2 * OPEN_FILES_CONNECTION);
+}
+
+bool limit_allows_extension(struct node_control *control)
+{
+    return limit_allows(control, 1);
 }
 
 void limit_accept_failed(struct node_control *control, int reason)

@@ -35,7 +35,7 @@
 #define CONTROL_CONNECTIONS_PER_UID_MAX 64u /* others than the node's user and root */
 #define CONTROL_CONNECTIONS_KEPT        16u /* for these two */
 #define CONTROL_STRANGERS_MAX           16u /* connections of all who may not attach, together */
-#define CONTROL_RING_BYTES_PER_UID_MAX  (1ull << 30)
+#define CONTROL_RING_BYTES_PER_UID_MAX  (4ull << 30)   /* default rings for every connection */
 #define CONTROL_IDLE_NS                 10000000000ull /* without rings and without a request */
 #define CONTROL_EVENTS_NS               1000000ull     /* between looks for who is to be woken */
 #define CONTROL_STOP_NS                 5000000000ull  /* for the worker to let go of all rings */
@@ -55,9 +55,9 @@ struct control_connection {
     uint64_t heard_ns;
     uint64_t ring_memory_bytes;
     struct node_rings *rings;
-    int client_region;                /* until sealed; -1 */
+    int client_region;                /* or its extension, until sealed; -1 */
     int client_doorbell;              /* until sent; -1 */
-    int watched[2];                   /* of the rings' regions; -1: none (left.h) */
+    int watched[LEFT_REGIONS];        /* of the rings' regions; -1: none (left.h) */
     uint16_t kind;                    /* of the request being served */
     uint32_t worker;                  /* that has, or will have, the rings */
     struct node_catalogue *catalogue; /* LOGS: being filled */
@@ -154,6 +154,7 @@ void socket_remove(struct node_control *control);
 /* control_limit.c: are there descriptors for it? A refusal is counted and logged. */
 bool limit_allows_connection(struct node_control *control, bool operates);
 bool limit_allows_rings(struct node_control *control);
+bool limit_allows_extension(struct node_control *control);
 void limit_accept_failed(struct node_control *control, int reason);
 
 /* control_events.c: wakes clients that wait for a descriptor. */
@@ -181,5 +182,14 @@ bool serve_request(struct node_control *control, struct control_connection *conn
 bool serve_order(struct node_control *control, struct control_connection *connection);
 /* control_serve.c: the worker is done with a BUSY connection's command. False: hang up. */
 bool serve_done(struct node_control *control, struct control_connection *connection);
+
+/* control_rings.c */
+/* Why the user's quotas do not allow `clients` more clients with `bytes` of rings; NULL: they do.
+ */
+const char *quota_refusal(struct node_control *control, const struct node_user *user,
+                          uint32_t clients, uint64_t bytes);
+/* One enum leat_extension_step. The caller sends and closes a descriptor that it gets. */
+int extension_step(struct node_control *control, struct control_connection *connection,
+                   uint64_t step, int *ret_descriptor);
 
 #endif

@@ -91,28 +91,6 @@ static bool refuse(struct node_control *control, struct control_connection *conn
 
 /* ---- attaching ---- */
 
-static uint64_t ring_memory_of(const struct node_control *control, uint32_t uid)
-{
-    uint32_t unused;
-    uint64_t bytes = left_bytes(&control->left, uid, &unused);
-    for (uint32_t i = 0; i < control->connections_high; i++) {
-        if (control->connections[i].state != CONTROL_FREE &&
-            control->connections[i].user.uid == uid)
-            bytes += control->connections[i].ring_memory_bytes;
-    }
-    return bytes;
-}
-
-static uint32_t sessions_of(const struct node_control *control, uint32_t uid)
-{
-    uint32_t count;
-    (void)left_bytes(&control->left, uid, &count);
-    for (uint32_t i = 0; i < control->connections_high; i++)
-        count += control->connections[i].state != CONTROL_FREE && control->connections[i].rings &&
-                 control->connections[i].user.uid == uid;
-    return count;
-}
-
 /* The client gets files of its own, where these can be had: only so it can be told when it has let
  * go of them. */
 static bool send_rings(struct node_control *control, struct control_connection *connection,
@@ -149,27 +127,22 @@ static bool serve_attach(struct node_control *control, struct control_connection
     if (memory == 0)
         return refuse(control, connection, LEAT_EINVAL,
                       "ring sizes must be powers of two within the limits");
-    left_look_now(&control->left);
-    if (ring_memory_of(control, connection->user.uid) + memory >
-        (limited ? control->config->quota.memory_bytes : CONTROL_RING_BYTES_PER_UID_MAX))
-        return refuse(control, connection, LEAT_EQUOTA,
-                      limited
-                          ? "this user's rings would take more memory than quotas.memory allows"
-                          : "an operator's rings are limited to 1 GiB in total: use smaller rings");
-    if (limited && sessions_of(control, connection->user.uid) >= control->config->quota.sessions)
-        return refuse(control, connection, LEAT_EQUOTA,
-                      "this user has the most sessions that quotas.sessions allows");
+    const char *refusal = quota_refusal(control, &connection->user, 1, memory);
+    if (refusal)
+        return refuse(control, connection, LEAT_EQUOTA, refusal);
     if (!limit_allows_rings(control))
         return reply_error(control, connection, LEAT_EAGAIN,
                            "the node's limit of open files (RLIMIT_NOFILE) allows no more clients");
     struct rings_descriptors descriptors;
+    struct node_rings *rings;
     struct leat_uuid client = request->client;
     node_client_stamp(&client, limited ? connection->user.uid : NODE_ADMIN_OPERATOR);
     int rc = rings_make(&client, &connection->user, &control->instance, request->ring_bytes,
                         request->completion_count, control->config->worker_count,
-                        &connection->rings, &descriptors);
+                        request->node_id == LEAT_CONTROL_ON_DEMAND, &rings, &descriptors);
     if (rc != LEAT_OK)
         return reply_error(control, connection, rc, "the rings could not be created");
+    connection->rings = rings;
     connection->rings->connection = (uint32_t)(connection - control->connections);
     connection->rings->pid = (uint32_t)connection->pid;
     connection->client_region = descriptors.client_region;
@@ -177,6 +150,20 @@ static bool serve_attach(struct node_control *control, struct control_connection
     connection->worker = request->log_id % control->config->worker_count;
     bool sent = send_rings(control, connection, &descriptors);
     close(descriptors.node_region);
+    return sent;
+}
+
+static bool serve_extension(struct node_control *control, struct control_connection *connection,
+                            const struct leat_control_request *request)
+{
+    struct reply reply = {.descriptors = {-1}};
+    int rc = extension_step(control, connection, request->position, &reply.descriptors[0]);
+    if (rc != LEAT_OK)
+        return refuse(control, connection, rc, "");
+    reply.descriptor_count = reply.descriptors[0] >= 0;
+    bool sent = reply_send(control, connection, &reply);
+    if (reply.descriptor_count > 0)
+        close(reply.descriptors[0]);
     return sent;
 }
 
@@ -360,6 +347,8 @@ static bool serve_checked(struct node_control *control, struct control_connectio
         return serve_attach(control, connection, request);
     case LEAT_CONTROL_READY:
         return serve_ready(control, connection, request);
+    case LEAT_CONTROL_EXTENSION:
+        return serve_extension(control, connection, request);
     case LEAT_CONTROL_LOG:
         return push_command(control, connection, NODE_COMMAND_LOG, request);
     case LEAT_CONTROL_SEGMENT:

@@ -16,16 +16,22 @@ int left_reopen(int memfd, int flags)
     return open(path, flags | O_CLOEXEC);
 }
 
+static void regions_close(const struct left_rings *rings)
+{
+    for (unsigned i = 0; i < LEFT_REGIONS; i++) {
+        if (rings->regions[i] >= 0)
+            close(rings->regions[i]);
+    }
+}
+
 /* False: nobody has them any more, and they are closed. */
 static bool still_had(const struct left_rings *rings)
 {
     bool had = false;
-    for (unsigned i = 0; i < 2; i++)
+    for (unsigned i = 0; i < LEFT_REGIONS; i++)
         had = had || (rings->regions[i] >= 0 && !held_is_alone(rings->regions[i]));
-    for (unsigned i = 0; i < 2 && !had; i++) {
-        if (rings->regions[i] >= 0)
-            close(rings->regions[i]);
-    }
+    if (!had)
+        regions_close(rings);
     return had;
 }
 
@@ -37,8 +43,7 @@ void left_keep(struct node_left *left, const struct left_rings *rings)
         left->rings[left->count++] = *rings;
         return;
     }
-    close(rings->regions[0]);
-    close(rings->regions[1]);
+    regions_close(rings);
 }
 
 void left_look(struct node_left *left, uint64_t now_ns)

@@ -10,9 +10,11 @@
 
 #define NODE_LEFT_MAX 256u /* clients; of more it is not known */
 
-/* Open files of both regions beside the client's: while it has one, no lease is given on ours. */
+enum { LEFT_CLIENT_REGION, LEFT_NODE_REGION, LEFT_EXTENSION, LEFT_REGIONS };
+
+/* Open files of the regions beside the client's: while it has one, no lease is given on ours. */
 struct left_rings {
-    int regions[2]; /* -1: none, it cannot be told */
+    int regions[LEFT_REGIONS]; /* -1: none, it cannot be told */
     uint32_t uid;
     uint64_t bytes;
 };

@@ -31,6 +31,11 @@ static uint64_t client_region_bytes(uint64_t ring_bytes)
     return LEAT_RING_HEADER_BYTES + ring_bytes;
 }
 
+static uint64_t client_file_bytes(const struct node_rings *rings)
+{
+    return client_region_bytes(rings->is_on_demand ? LEAT_RING_RESIDENT_BYTES : rings->ring_bytes);
+}
+
 static uint64_t node_region_bytes(uint64_t completion_count)
 {
     return LEAT_RING_HEADER_BYTES + completion_count * sizeof(struct leat_completion);
@@ -87,14 +92,28 @@ static int seal_for_ever(int descriptor)
                                                                                   : LEAT_ESYSTEM;
 }
 
+/* Takes the addresses of a ring on demand. The ring is whole where that fails, as in the simulator.
+ */
+static int reserve_client_region(struct node_rings *rings)
+{
+    void *map = mmap(NULL, client_region_bytes(rings->ring_bytes), PROT_NONE,
+                     MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (map == MAP_FAILED)
+        return LEAT_OK;
+    rings->is_on_demand = true;
+    rings->shared = map;
+    return rings_extension_release(rings);
+}
+
 static int map_client_region(struct node_rings *rings, int *ret_descriptor)
 {
-    uint64_t bytes = client_region_bytes(rings->ring_bytes);
+    uint64_t bytes = client_file_bytes(rings);
     int descriptor;
     int rc = region_make("leat-client", bytes, &descriptor);
     if (rc != LEAT_OK)
         return rc;
-    void *map = mmap(NULL, bytes, PROT_READ, MAP_SHARED | MAP_POPULATE, descriptor, 0);
+    int flags = MAP_SHARED | MAP_POPULATE | (rings->is_on_demand ? MAP_FIXED : 0);
+    void *map = mmap(rings->shared, bytes, PROT_READ, flags, descriptor, 0);
     if (map == MAP_FAILED) {
         close(descriptor);
         return LEAT_ENOMEM;
@@ -132,7 +151,7 @@ static int map_node_region(struct node_rings *rings, const struct leat_uuid *ins
 
 int rings_make(const struct leat_uuid *client, const struct node_user *user,
                const struct leat_uuid *instance, uint64_t ring_bytes, uint64_t completion_count,
-               uint32_t worker_count, struct node_rings **ret_rings,
+               uint32_t worker_count, bool is_on_demand, struct node_rings **ret_rings,
                struct rings_descriptors *ret_descriptors)
 {
     if (rings_memory_bytes(ring_bytes, completion_count, worker_count) == 0)
@@ -146,7 +165,11 @@ int rings_make(const struct leat_uuid *client, const struct node_user *user,
     rings->completion_count = completion_count;
     rings->slots = calloc(worker_count * completion_count, sizeof(*rings->slots));
     struct rings_descriptors descriptors = {.client_region = -1, .node_region = -1};
-    int rc = rings->slots ? map_client_region(rings, &descriptors.client_region) : LEAT_ENOMEM;
+    int rc = rings->slots ? LEAT_OK : LEAT_ENOMEM;
+    if (rc == LEAT_OK && is_on_demand && ring_bytes > LEAT_RING_RESIDENT_BYTES)
+        rc = reserve_client_region(rings);
+    if (rc == LEAT_OK)
+        rc = map_client_region(rings, &descriptors.client_region);
     if (rc == LEAT_OK)
         rc = map_node_region(rings, instance, &descriptors.node_region);
     if (rc != LEAT_OK) {
@@ -162,7 +185,7 @@ int rings_make(const struct leat_uuid *client, const struct node_user *user,
 
 int rings_seal(const struct node_rings *rings, int client_region)
 {
-    uint64_t bytes = client_region_bytes(rings->ring_bytes);
+    uint64_t bytes = client_file_bytes(rings);
     LEAT_ASSERT(client_region >= 0);
     int rc = seal_for_ever(client_region);
     if (rc == LEAT_OK)
@@ -170,6 +193,39 @@ int rings_seal(const struct node_rings *rings, int client_region)
     if (rc == LEAT_OK) /* an older kernel faults the pages in when they are first looked at */
         (void)madvise(rings->shared, bytes, MADV_POPULATE_READ);
     return rc;
+}
+
+uint64_t rings_extension_bytes(const struct node_rings *rings)
+{
+    LEAT_ASSERT(rings->is_on_demand);
+    return rings->ring_bytes - LEAT_RING_RESIDENT_BYTES;
+}
+
+static int extension_map(const struct node_rings *rings, int flags, int descriptor)
+{
+    void *at = (uint8_t *)rings->shared + client_file_bytes(rings);
+    return mmap(at, rings_extension_bytes(rings), PROT_READ, flags | MAP_FIXED | MAP_POPULATE,
+                descriptor, 0) == at
+               ? LEAT_OK
+               : LEAT_ENOMEM;
+}
+
+int rings_extension_make(const struct node_rings *rings, int *ret_descriptor)
+{
+    return region_make("leat-extension", rings_extension_bytes(rings), ret_descriptor);
+}
+
+int rings_extension_use(const struct node_rings *rings, int descriptor)
+{
+    int rc = seal_for_ever(descriptor);
+    if (rc == LEAT_OK)
+        rc = region_fill(descriptor, rings_extension_bytes(rings));
+    return rc == LEAT_OK ? extension_map(rings, MAP_SHARED, descriptor) : rc;
+}
+
+int rings_extension_release(const struct node_rings *rings)
+{
+    return extension_map(rings, MAP_PRIVATE | MAP_ANONYMOUS, -1);
 }
 
 int rings_make_doorbells(struct node_rings *rings, int *ret_client_end)

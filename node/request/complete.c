@@ -39,18 +39,15 @@ static void client_push(struct node_client *client, const struct leat_completion
 
 static void client_release(struct client_table *clients, struct node_client *client)
 {
-    uint64_t released = client->released, first = client->slot_first;
+    uint64_t first = client->slot_first;
     while (first < client->slot_next && client_slot_at(client, first)->ended)
         first++;
-    if (first != client->slot_first) {
-        const struct client_slot *last = client_slot_at(client, first - 1);
-        released = last->ring_pos + leat_ring_extent(last->payload_bytes);
-        client->slot_first = first;
-    }
+    client->slot_first = first;
     if (client->home != clients->env->number)
         return; /* its ring is given back at home */
-    if (client->slot_first == client->slot_next)
-        released = client->taken;
+    /* Also a SKIP before the oldest record: in a ring on demand, it can be most of the ring. */
+    uint64_t released =
+        first < client->slot_next ? client_slot_at(client, first)->ring_pos : client->taken;
     if (released == client->released)
         return;
     client->released = released;

@@ -136,6 +136,7 @@ static int caller_connect(struct leat_caller *caller, const struct leat_caller_o
     uint64_t deadline_ns = time_after(system_now_ns(), caller->timeout_ns);
     const struct leat_options attach = {
         .socket = options->socket,
+        .ring_bytes = LEAT_RING_ON_DEMAND,
         .in_flight_max = (uint32_t)greater(2ull * caller->in_flight_max, 64),
         .attach_timeout_ns = lesser(caller->timeout_ns, 5 * SECOND)};
     if (caller->keeper_wake < 0 || caller->sleeper_wake < 0)

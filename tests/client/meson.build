@@ -22,6 +22,11 @@ foreach name : ['verdicts', 'reopen', 'linger']
     env: client_test_env, protocol: 'tap', timeout: 120)
 endforeach
 
+test('client on_demand',
+  executable('test_on_demand', 'test_on_demand.c', include_directories: inc_client_private,
+    dependencies: [client_fake_dep, cmocka_dep], link_args: '-Wl,--wrap=fallocate64'),
+  env: client_test_env, protocol: 'tap', timeout: 120)
+
 test('client group_state',
   executable('test_group_state', 'test_group_state.c', include_directories: inc_client_private,
     dependencies: [client_dep, base_dep, cmocka_dep]),

@@ -60,9 +60,9 @@ static void attach(struct attached *client, uint8_t name)
     struct rings_descriptors descriptors;
     const struct leat_uuid id = {{name}}, instance = {{100}};
     const struct node_user user = {.uid = name, .operates = true};
-    assert_int_equal(
-        rings_make(&id, &user, &instance, RING_BYTES, COMPLETIONS, 1, &client->rings, &descriptors),
-        LEAT_OK);
+    assert_int_equal(rings_make(&id, &user, &instance, RING_BYTES, COMPLETIONS, 1, false,
+                                &client->rings, &descriptors),
+                     LEAT_OK);
     client->shared = mmap(NULL, LEAT_RING_HEADER_BYTES + RING_BYTES, PROT_READ | PROT_WRITE,
                           MAP_SHARED, descriptors.client_region, 0);
     assert_true(client->shared != MAP_FAILED);

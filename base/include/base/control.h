@@ -61,12 +61,23 @@ enum leat_control_kind {
     LEAT_CONTROL_TOPIC = 17,         /* a struct leat_control_topic; otherwise as CLUSTER */
     LEAT_CONTROL_PARTITIONS = 18,    /* log_id of a topic's marker -> position: their number */
     LEAT_CONTROL_TIER = 19,          /* a struct leat_control_tier -> a struct leat_tier_state */
-    LEAT_CONTROL_SUPPLY = 20, /* node_id: the result of the last order -> once a reader waits, a
-                                 struct leat_tier_order and a descriptor to write to */
-    LEAT_CONTROL_CUT = 21,    /* a struct leat_control_cut -> for an attempt, the descriptor of a
-                                 sealed memfd with `position` many struct leat_cut_row */
-    LEAT_CONTROL_KIND_LAST = LEAT_CONTROL_CUT,
+    LEAT_CONTROL_SUPPLY = 20,    /* node_id: the result of the last order -> once a reader waits, a
+                                    struct leat_tier_order and a descriptor to write to */
+    LEAT_CONTROL_CUT = 21,       /* a struct leat_control_cut -> for an attempt, the descriptor of a
+                                    sealed memfd with `position` many struct leat_cut_row */
+    LEAT_CONTROL_EXTENSION = 22, /* attached on demand; position: enum leat_extension_step */
+    LEAT_CONTROL_KIND_LAST = LEAT_CONTROL_EXTENSION,
 };
+
+/* The extension of a ring on demand (base/ring.h). */
+enum leat_extension_step {
+    LEAT_EXTENSION_CREATE = 1, /* releases the last one -> its descriptor */
+    LEAT_EXTENSION_USE = 2,    /* the client has mapped it: the node seals it, and maps it too */
+    LEAT_EXTENSION_RELEASE = 3,
+};
+
+/* As ATTACH's node_id. The size of the client region tells whether the node has followed it. */
+#define LEAT_CONTROL_ON_DEMAND 1u
 
 #define LEAT_CONTROL_STATUS_ONE 1u
 #define LEAT_CONTROL_STATUS_CLUSTER                                                                \

@@ -44,6 +44,10 @@
  *   the client sleeps: `sleeps` is `woken` + 1. A worker that has results for it, or a change in a
  *     log that it `follows`, raises `woken` to that ticket and writes one byte to a pipe.
  *
+ * The client region of a ring on demand ends after LEAT_RING_RESIDENT_BYTES of records. A third
+ * memfd, the extension, holds the rest while the client wants it (LEAT_CONTROL_EXTENSION). Without
+ * it, the client writes its SKIP early, and the node has zeros mapped in its place (ADR 0128).
+ *
  * The node trusts nothing in the client region: each shared word is loaded once, bounded, then
  * used; payload is copied once into the arena and that copy is what is hashed, sent and written.
  */
@@ -64,6 +68,8 @@
 #define LEAT_RING_BYTES_MAX       (256u << 20)
 #define LEAT_RING_COMPLETIONS_MIN 64u
 #define LEAT_RING_COMPLETIONS_MAX (64u << 10)
+/* With the header, a multiple of every page size. */
+#define LEAT_RING_RESIDENT_BYTES ((448u << 10) - LEAT_RING_HEADER_BYTES)
 
 struct leat_ring_word {
     uint64_t value;
