@@ -135,8 +135,8 @@ struct control {
     uint64_t claim_ns;        /* a report after this time has seen the taker's claim */
     uint64_t due_ns;          /* a snapshot or its check has been due since then; 0: none is */
     uint64_t rest_ns;         /* after a death, no snapshot is taken unasked until then */
-    uint64_t spared_since, spared_epoch; /* this state of the previous epoch is kept (SC1) */
-    uint64_t timer_offset, timer_ns;     /* the first deadline before that command; 0: none */
+    uint64_t spared_offset, spared_epoch; /* states of that epoch that began below it are kept */
+    uint64_t timer_offset, timer_ns;      /* the first deadline before that command; 0: none */
     uint64_t reserved[14];
 
     struct snapshot snapshots[CONTROL_SNAPSHOTS]; /* oldest first */

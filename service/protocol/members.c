@@ -100,23 +100,23 @@ static void forget_state(struct member *member)
     member->is_disputing = false;
 }
 
-void control_reload(struct control *draft, uint64_t epoch, const struct member *spared)
+void control_reload(struct control *draft, uint64_t epoch, uint64_t from_offset)
 {
     assert(epoch != draft->epoch);
-    draft->spared_since = spared ? spared->since : 0;
+    draft->spared_offset = draft->format >= 2 ? from_offset : 0;
     draft->spared_epoch = draft->epoch;
     draft->epoch = epoch;
     draft->taker = draft->due_ns = 0;
     for (unsigned i = 0; i < CONTROL_MEMBERS; i++) {
-        if (!spared || draft->members[i].id != spared->id)
+        if (!control_keeps_state(draft, &draft->members[i], draft->spared_epoch))
             forget_state(&draft->members[i]);
     }
 }
 
 bool control_keeps_state(const struct control *control, const struct member *member, uint64_t epoch)
 {
-    return control->epoch == epoch || (control->spared_epoch == epoch && member->since != 0 &&
-                                       control->spared_since == member->since);
+    return control->epoch == epoch ||
+           (control->spared_epoch == epoch && member->base_offset < control->spared_offset);
 }
 
 /* Its own slot, or else the one that has been silent for longest, if that is free or dead. */
@@ -141,9 +141,9 @@ static void record_fault(struct control *draft, const struct report *report)
                          : fault->kind <= FAULT_STALE_SNAPSHOT ? &draft->halt
                          : fault->kind <= FAULT_TOO_OLD        ? &draft->failure
                                                                : &draft->trouble;
-    assert(!report->is_dissent || (fault->kind == FAULT_DIFFERENCE && draft->format >= 2));
     if (fault->kind == FAULT_NONE || (slot == &draft->halt && slot->kind != FAULT_NONE))
         return;
+    assert(!report->is_dissent || fault->kind == FAULT_DIFFERENCE);
     *slot = fault_by_member(fault, &report->member);
     if (fault->kind == FAULT_SNAPSHOT)
         draft->wanted_offset = 0;

@@ -39,8 +39,8 @@ const struct member *control_senior(const struct control *control, uint64_t now_
 const struct member *control_member(const struct control *control, uint64_t id, uint64_t now_ns);
 /* Records the attempts whose processes have fallen silent (SC3). */
 void control_note_deaths(struct control *draft, uint64_t now_ns);
-/* Makes every process load its state again, except `spared`, which may be NULL. */
-void control_reload(struct control *draft, uint64_t epoch, const struct member *spared);
+/* Makes every process load its state again, unless that began below `from_offset`. */
+void control_reload(struct control *draft, uint64_t epoch, uint64_t from_offset);
 /* False if the member must load again the state that it has from `epoch`. */
 bool control_keeps_state(const struct control *control, const struct member *member,
                          uint64_t epoch);

@@ -38,6 +38,7 @@ struct instructions {
     uint64_t first_format;
     struct progress reference;          /* how far the senior had come at the load, or zeros */
     uint64_t snapshots, snapshot_bytes; /* how many were asked for, and the last one's size */
+    uint64_t snapshots_reported;        /* the attempts for so many have ended on record (SC3) */
     int error;                          /* stop */
     struct fault halt;                  /* also explains `error` */
 };
@@ -98,6 +99,8 @@ int agent_attend(struct agent *agent);
 /* The same as a store_pulse. EAGAIN: the work in progress has become pointless. */
 int agent_pulse(void *agent);
 int agent_report(struct agent *agent);
+/* Reports that the process has survived its attempt, if it has made one (SC3). */
+void agent_end_attempt(struct agent *agent);
 /* How the process sees the others, by `control`. */
 struct view agent_view(const struct agent *agent, const struct control *control);
 /* Gives up the state, and begins a generation. */

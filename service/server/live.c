@@ -14,7 +14,8 @@
 #define OUTBOX_BYTES                                                                               \
     SERVICE_LIMIT(16u << 20, 2048u) /* of unconfirmed output, above which commands wait */
 #define EXCHANGE_NS (10 * MILLISECOND)
-#define NAP_NS      (2 * MILLISECOND) /* a busy standby works in batches */
+#define NAP_NS      (2 * MILLISECOND)   /* a busy standby works in batches */
+#define SETTLE_NS   (250 * MILLISECOND) /* after a snapshot, at most */
 #define DRAIN_NS    SECOND
 #define RESULTS     32u
 
@@ -145,6 +146,7 @@ static void hand_over_snapshot(struct live *live, const struct fault *fault)
     if (live->is_disk_full)
         return; /* the instruction stands, so the program writes again, into memory */
     live->status.snapshots++;
+    live->settled_ns = system_now_ns() + SETTLE_NS;
     pthread_mutex_lock(&agent->lock);
     bool is_wanted = agent->given.generation == live->status.generation;
     if (is_wanted && fault) {
@@ -221,9 +223,18 @@ static void begin_slice(struct live *live)
     live->slice_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE);
 }
 
+/* Commands wait until the end of a snapshot is reported. Otherwise one that kills the process would
+ * cast suspicion on the snapshot (SC3). */
+static bool is_settling(const struct live *live)
+{
+    return live->status.snapshots != live->instructions.snapshots_reported &&
+           live->now_ns < live->settled_ns;
+}
+
 static bool slice_goes_on(const struct live *live)
 {
-    return live_runs(live) && queue_bytes(&live->server.first.outbox) < OUTBOX_BYTES &&
+    return live_runs(live) && !is_settling(live) &&
+           queue_bytes(&live->server.first.outbox) < OUTBOX_BYTES &&
            (live->budget == SLICE_RECORDS ||
             (live->budget > 0 && system_clock_ns(CLOCK_MONOTONIC_COARSE) == live->slice_ns));
 }
@@ -316,6 +327,8 @@ static bool live_sleep(struct live *live)
     if (live_runs(live) && (live->status.progress.offset != machine->progress.offset ||
                             live->status.confirmed_offset != outbox_offset(machine)))
         live_wake_at(live, live->exchange_ns);
+    if (is_settling(live))
+        live_wake_at(live, live->settled_ns);
     uint64_t until_ns = greater(lesser(live->due_ns, live->server.deadline_ns), live->now_ns);
     uint64_t most_ns =
         naps ? NAP_NS

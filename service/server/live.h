@@ -42,7 +42,7 @@ struct live {
     bool is_disk_full; /* the next snapshot goes into memory */
     bool has_worked;   /* since the descriptor was armed */
     uint32_t budget;   /* of records until the next upkeep */
-    uint64_t slice_ns, now_ns, exchange_ns, due_ns, spin_ns;
+    uint64_t slice_ns, now_ns, exchange_ns, due_ns, spin_ns, settled_ns;
     uint64_t worked_offset, worked_ns; /* the machine reached that offset at that local time */
     uint64_t goal_offset, goal_output_offset; /* for catching up */
     struct progress reference; /* see instructions.reference; zeros once it is passed */

@@ -92,10 +92,7 @@ void agent_end_load(struct agent *agent)
 {
     if (agent->status.state != PROCESS_RESTORED && !process_runs(agent->status.state))
         return;
-    if (agent->report.member.attempt != ATTEMPT_NONE) {
-        agent->report.member.attempt = ATTEMPT_NONE;
-        (void)agent_report(agent);
-    }
+    agent_end_attempt(agent);
     agent->instructions.may_run = true;
     agent_move(&agent->state, AGENT_RUNNING);
 }

@@ -124,6 +124,15 @@ int agent_report(struct agent *agent)
     return LEAT_OK;
 }
 
+void agent_end_attempt(struct agent *agent)
+{
+    bool is_recorded =
+        agent->report.member.attempt != ATTEMPT_NONE && agent->store.control.format >= 2;
+    agent->report.member.attempt = ATTEMPT_NONE;
+    if (is_recorded)
+        (void)agent_report(agent); /* the next beat repeats it */
+}
+
 /* Health needs a timer's deadline soon, in case this process dies before its next beat. */
 static bool has_earlier_timer(const struct agent *agent)
 {

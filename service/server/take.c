@@ -162,7 +162,9 @@ static int await_program(struct agent *agent)
     struct taken *taken = &agent->taken; /* the agent's, once the status has counted it */
     if (agent->status.snapshots != agent->instructions.snapshots)
         return LEAT_OK;
-    agent->report.member.attempt = ATTEMPT_NONE;
+    agent_end_attempt(agent);
+    agent->instructions.snapshots_reported = agent->status.snapshots;
+    agent_exchange(agent);
     if (agent->status.confirmed_offset < taken->progress.output_offset)
         return LEAT_OK;
     int rc = taken->file >= 0 ? store_taken(agent, taken) : LEAT_EREJECTED;

@@ -84,7 +84,7 @@ static int end_halt(struct store *store, struct control *draft, void *context)
         return store_explain(store, LEAT_EAGAIN, "another operator has resumed '%s'", store->name);
     draft->halt = draft->dissent = (struct fault){0};
     draft->wanted_offset = 0;
-    step_reload(draft, NULL);
+    step_reload(draft, 0);
     int rc = resume->accepts_loss ? drop_contradicted(store, draft, resume) : LEAT_OK;
     if (rc != LEAT_OK || !resume->accepts_loss || !voids_output(&resume->halt))
         return rc;

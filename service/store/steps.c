@@ -76,11 +76,10 @@ int step_snapshot(struct store *store, bool force, struct snapshot *ret_snapshot
     return rc;
 }
 
-/* A senior whose state is older than the snapshot cannot have got anything from it (SC1). */
+/* A process whose state is older than the snapshot cannot have got anything from it (SC1). */
 static int discard(struct store *store, struct control *draft, void *context)
 {
     uint64_t offset = *(uint64_t *)context;
-    const struct member *senior = control_senior(draft, store->control_time_ns);
     for (uint64_t i = 0; i < draft->snapshot_count; i++) {
         if (draft->snapshots[i].progress.offset != offset)
             continue;
@@ -90,7 +89,7 @@ static int discard(struct store *store, struct control *draft, void *context)
         if (draft->fatal_load.offset == offset)
             draft->fatal_load = (struct fault){0};
         draft->wanted_offset = 0;
-        step_reload(draft, senior && senior->base_offset < offset ? senior : NULL);
+        step_reload(draft, offset);
         return refuse_if_baseless(store, draft);
     }
     return store_explain(store, LEAT_ENOTFOUND, "'%s' has no snapshot at offset %" PRIu64,
@@ -172,7 +171,7 @@ static int skip(struct store *store, struct control *draft, void *context)
     }
     if (has_failed)
         draft->failure = (struct fault){0};
-    step_reload(draft, NULL);
+    step_reload(draft, 0);
     return step_amend(store, draft, amendment);
 }
 

@@ -24,8 +24,8 @@ static const char discard_help[] =
     "usage: leat service discard NAME OFFSET [--timeout TIME] [--json]\n"
     "\n"
     "Discards the faulty snapshot at OFFSET. leat service info lists the snapshots. The processes\n"
-    "then load their state again, except a senior whose state is older than the snapshot. The\n"
-    "command refuses if no usable state would remain.\n"
+    "that have started from it, or from a later one, load their state again. The command refuses\n"
+    "if no usable state would remain.\n"
     "\n"
     "example:\n"
     "  leat service discard exchange 1048576\n";

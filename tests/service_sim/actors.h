@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The programs around the model: processes, callers and the operator, all on the real library.
+ * The scenes start and disturb them, and checks.c holds them to the rules.
+ */
+#ifndef SERVICE_SIM_ACTORS_H
+#define SERVICE_SIM_ACTORS_H
+
+#include "cluster.h"
+#include "ledger.h"
+#include "store/survey.h"
+
+#define PROCESSES_MAX 512u
+#define CALLS_MAX     (1u << 18)
+#define NO_LIMIT      UINT64_MAX
+
+/* ---- processes.c ---- */
+
+struct build {
+    unsigned flaws;
+    uint64_t write_ns, load_ns; /* how long a snapshot takes */
+    bool restarts;              /* under a supervisor */
+};
+
+struct process {
+    struct program program;
+    struct build build;
+    struct ledger ledger;
+    struct leat_server *server;
+    uint64_t stuck_until_ns; /* the program's thread alone */
+    /* What has really happened to it: */
+    int role, error;
+    uint64_t restores;
+    bool is_loading_snapshot;
+    uint64_t base_offset, offset; /* it has applied these commands to its state */
+};
+
+extern struct process processes[PROCESSES_MAX];
+extern unsigned process_count;
+
+struct process *process_start(struct build build);
+/* Starts one, and waits until it has caught up. */
+struct process *process_serve(struct build build);
+bool process_serves(const struct process *process);
+unsigned processes_alive(void);
+/* A live one, or NULL. */
+struct process *process_any(void);
+
+/* ---- callers.c ---- */
+
+struct call {
+    struct order order;
+    bool has_ended;
+    int error;
+    uint64_t value;
+    unsigned applications; /* by the reference */
+};
+
+struct calls_made {
+    struct call items[CALLS_MAX];
+    uint64_t count, answered;
+    uint64_t total;      /* the highest in a reply */
+    uint64_t longest_ns; /* that a call of a steady caller has waited */
+    bool are_stopped;
+};
+
+extern struct calls_made calls;
+
+/* A steady caller only adds, and keeps its session. The others do all that a caller can. */
+struct program *caller_start(bool is_steady);
+/* One call in a session of its own. Returns its error. `ret_value` may be NULL. */
+int call_once(enum verb verb, uint64_t amount, uint64_t *ret_value);
+
+/* ---- checks.c ---- */
+
+struct observed {
+    struct control control; /* as NAME.ctl has it now */
+    bool may_halt, may_dissent;
+    bool forbids_trims, is_forcing_trim, has_discarded;
+    uint64_t damaged_id; /* of a snapshot */
+};
+
+extern struct observed observed;
+extern struct store operator_store;
+
+/* Starts the cluster, and creates the service with these settings. */
+void service_create(const struct control *settings);
+/* What leat health says: the problem's text, or NULL. */
+const char *health(enum survey_problem problem);
+void require_healthy(void);
+/* Flips a bit of a listed snapshot. */
+void snapshot_damage(uint64_t index);
+/* Applies all commands to a correct class, and compares the log's output and the callers' replies.
+ */
+void require_reference_output(void);
+
+/* Waits until `condition` holds, and fails if it does not in time. */
+#define AWAIT(condition, seconds, rule, ...)                                                       \
+    do {                                                                                           \
+        for (uint64_t until_ns = world.now_ns + (seconds)*SECOND; !(condition);                    \
+             world_sleep(50 * MILLISECOND))                                                        \
+            REQUIRE(world.now_ns < until_ns, rule, __VA_ARGS__);                                   \
+    } while (0)
+
+/* ---- the scenes: faults.c and mistakes.c ---- */
+
+/* Faults of the cluster that no process needs to survive by a reload. Ends with them healed. */
+void cluster_disturb(uint64_t span_ns);
+void scene_faults(void);
+void scene_forgetful(void);
+void scene_newcomer(void);
+void scene_fatal_snapshot(void);
+void scene_fatal_input(void);
+void scene_slow_load(void);
+void scene_quiet(void);
+void scene_full_disk(void);
+
+#endif

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The service's class, with the mistakes that an author can make.
+ */
+#ifndef SERVICE_SIM_LEDGER_H
+#define SERVICE_SIM_LEDGER_H
+
+#include "leat/server.h"
+#include "world.h"
+
+enum verb {
+    VERB_ADD,    /* adds `amount` to the total */
+    VERB_TELL,   /* the same, after an event for the caller */
+    VERB_TIMER,  /* sets a timer `amount` ns ahead, which adds 1 */
+    VERB_LEAVE,  /* the service closes the caller's session */
+    VERB_SET,    /* sets the limit */
+    VERB_GET,    /* replies with the limit */
+    VERB_SPELL,  /* a wrong build replies differently */
+    VERB_POISON, /* kills the process */
+    VERB_FUSE,   /* sets a timer that kills the process */
+};
+
+struct order {
+    uint64_t id; /* unique among all calls */
+    uint64_t verb, amount, deadline_ns;
+};
+
+struct receipt {
+    uint64_t id, value;
+};
+
+enum flaw {
+    FLAW_FORGETS_LIMIT = 1 << 0, /* in its snapshot */
+    FLAW_SPELLS_WRONG = 1 << 1,
+    FLAW_EXTRA_EVENT = 1 << 2, /* when a session closes */
+    FLAW_DIES_WRITING = 1 << 3,
+    FLAW_DIES_LOADING = 1 << 4,
+    FLAW_FAILS_LOADING = 1 << 5,
+    FLAW_NO_SNAPSHOTS = 1 << 6,
+};
+
+struct ledger {
+    unsigned flaws;
+    uint64_t total, limit;
+    int (*act)(void *context, const struct leat_action *action);
+    void *context;
+};
+
+void ledger_take(struct ledger *ledger, const struct leat_input *input);
+
+#endif

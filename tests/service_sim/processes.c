@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A service's processes: the loop of leat/server.h around a ledger. See actors.h.
+ */
+#include <inttypes.h>
+
+#include "actors.h"
+
+struct process processes[PROCESSES_MAX];
+unsigned process_count;
+
+static int process_act(void *server, const struct leat_action *action)
+{
+    return leat_server_act(server, action);
+}
+
+static void process_observe(struct process *process, const struct leat_input *input)
+{
+    if (input->kind == LEAT_INPUT_ROLE) {
+        world_note("role %d %s", input->code, (const char *)input->data);
+        process->role = input->code;
+    } else if (input->kind == LEAT_INPUT_RESTORE) {
+        process->restores++;
+        process->role = LEAT_SERVER_LOADING;
+        process->base_offset = process->offset = input->code >= 0 ? input->offset + 1 : 0;
+        process->is_loading_snapshot = input->code >= 0;
+        world_note("restores offset %" PRIu64, process->offset);
+        world_sleep(input->code >= 0 ? process->build.load_ns : 0);
+        process->is_loading_snapshot = false;
+    } else if (input->kind == LEAT_INPUT_SNAPSHOT) {
+        world_note("writes a snapshot at offset %" PRIu64, input->offset + 1);
+        world_sleep(process->build.write_ns);
+    } else if (input->kind == LEAT_INPUT_READ) { /* the id is the total that a caller knew before */
+        REQUIRE(input->code != LEAT_OK || process->ledger.total >= input->id, "reads",
+                "a read sees the total %" PRIu64 " after a reply with %" PRIu64,
+                process->ledger.total, input->id);
+    } else if (input->kind != LEAT_INPUT_CONNECTION) {
+        process->offset = input->offset + 1;
+    }
+}
+
+static void *reader_run(void *context)
+{
+    struct process *process = context;
+    for (; process->server; world_sleep(random_below(2 * SECOND))) {
+        for (uint64_t count = random_below(7); count > 0 && process->server; count--)
+            paths_reached[PATH_reads_full] +=
+                leat_server_ask(process->server, LEAT_ASK_READ, calls.total, SECOND) == LEAT_EAGAIN;
+    }
+    return NULL;
+}
+
+static void *process_run(void *context)
+{
+    struct process *process = context;
+    const char socket[] = {(char)('0' + random_below(NODES)), 0};
+    const struct leat_server_options options = {
+        .size = sizeof(options),
+        .flags = process->build.flaws & FLAW_NO_SNAPSHOTS ? LEAT_SERVER_NO_SNAPSHOTS : 0,
+        .socket = socket,
+        .name = "ledger"};
+    struct leat_server *server;
+    struct leat_input input;
+    while (leat_server_open(&options, &server) != LEAT_OK)
+        world_sleep(SECOND);
+    process->ledger =
+        (struct ledger){.flaws = process->build.flaws, .act = process_act, .context = server};
+    process->server = server;
+    world_spawn(&process->program, reader_run, process);
+    while ((process->error = leat_server_next(server, UINT64_MAX, &input)) >= 0) {
+        while (world.now_ns < process->stuck_until_ns)
+            world_sleep(20 * MILLISECOND);
+        process_observe(process, &input);
+        ledger_take(&process->ledger, &input);
+    }
+    world_note("stops: %s", (const char *)input.data);
+    REQUIRE(process->error != LEAT_EDIFFERS || observed.control.dissent.kind != FAULT_NONE, "SC2",
+            "a process stops alone, and health does not know");
+    process->server = NULL;
+    world_sleep(SECOND); /* a read may be under way */
+    leat_server_close(server);
+    world_kill(&process->program);
+    return NULL;
+}
+
+static void *supervisor_run(void *context)
+{
+    const struct process *process = context;
+    while (!process->program.is_dead)
+        world_sleep(SECOND / 2);
+    world_sleep(random_below(3 * SECOND));
+    if (process->build.restarts)
+        process_start(process->build);
+    return NULL;
+}
+
+struct process *process_start(struct build build)
+{
+    static struct program supervisor;
+    REQUIRE(process_count < PROCESSES_MAX, "liveness", "the processes keep dying");
+    struct process *process = &processes[process_count++];
+    process->build = build;
+    process->program.has_no_disk = one_in(5);
+    world_spawn(&process->program, process_run, process);
+    if (build.restarts)
+        world_spawn(&supervisor, supervisor_run, process);
+    world_note("starts process %d with the flaws %#x", process->program.pid, build.flaws);
+    return process;
+}
+
+bool process_serves(const struct process *process)
+{
+    return !process->program.is_dead && process->server &&
+           (process->role == LEAT_SERVER_STANDBY || process->role == LEAT_SERVER_PUBLISHER);
+}
+
+struct process *process_serve(struct build build)
+{
+    struct process *process = process_start(build);
+    AWAIT(process_serves(process), 60, "liveness", "a new process does not catch up");
+    world_sleep(200 * MILLISECOND); /* its report settles the order of seniority */
+    return process;
+}
+
+unsigned processes_alive(void)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < process_count; i++)
+        count += !processes[i].program.is_dead;
+    return count;
+}
+
+struct process *process_any(void)
+{
+    struct process *chosen = NULL;
+    for (unsigned i = 0, count = 0; i < process_count; i++) {
+        if (!processes[i].program.is_dead && one_in(++count))
+            chosen = &processes[i];
+    }
+    return chosen;
+}
