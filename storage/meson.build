@@ -8,7 +8,7 @@ storage_sources = files(
   'write/positions.c',
   'segments/directory.c', 'segments/missing.c', 'segments/read.c', 'segments/repair.c', 'segments/segment.c',
   'segments/drafts.c', 'segments/store.c',
-  'recovery/genesis.c', 'recovery/identity.c', 'recovery/lock.c', 'recovery/open.c', 'recovery/overlay.c', 'recovery/rebuild.c',
+  'recovery/genesis.c', 'recovery/identity.c', 'recovery/lock.c', 'recovery/flush_all.c', 'recovery/open.c', 'recovery/overlay.c', 'recovery/rebuild.c',
   'recovery/recover.c', 'recovery/tidy.c',
   'votes/votes.c', 'votes/witness.c',
   'background/check.c', 'background/first.c', 'background/making.c', 'background/prepare.c', 'background/prove.c',

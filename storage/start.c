@@ -2,6 +2,7 @@
  *
  * Into service and out of it: begin, the first record of an incarnation, the clean stop.
  */
+#include "recovery/flush_all.h"
 #include "recovery/rebuild.h"
 #include "segments/store.h"
 #include "write/positions.h"
@@ -111,7 +112,7 @@ int leat_storage_begin(struct leat_storage *storage, uint32_t index,
 }
 
 /* The segment that is being filled exists already; the helper only prepares those to come. */
-static void begin_segments(struct leat_storage *storage, uint32_t index)
+static void begin_segments(struct leat_storage *storage, uint32_t index, bool is_flushed)
 {
     struct log *log = &storage->logs[index];
     LEAT_ASSERT(log->segments.ready_end % log->shape.segment_bytes == 0);
@@ -119,7 +120,7 @@ static void begin_segments(struct leat_storage *storage, uint32_t index)
         if (segment_size(storage, log, log->segments.ready_end) < (int64_t)log->shape.segment_bytes)
             break;
         /* to try again proves nothing (V4) */
-        if (segment_flush(storage, log, log->segments.ready_end) != LEAT_OK) {
+        if (!is_flushed && segment_flush(storage, log, log->segments.ready_end) != LEAT_OK) {
             storage_fence(storage, "a flush at the start", errno != 0 ? errno : EIO);
             break;
         }
@@ -206,9 +207,14 @@ int leat_storage_commit_begin(struct leat_storage *storage, uint64_t *io_incarna
                                          << LEAT_INCARNATION_RANDOM_BITS |
                                      leat_rng_below(&random, 1ull << LEAT_INCARNATION_RANDOM_BITS);
     register_buffers(storage);
+    enum flush_all_result flushed = flush_all(storage); /* again: recovery may have made files */
+    if (flushed == FLUSH_ALL_FAILED) {
+        storage_fence(storage, "a flush at the start", errno);
+        return LEAT_EFENCED;
+    }
     for (uint32_t i = 0; i < storage->log_count; i++) {
         if (storage->logs[i].begun)
-            begin_segments(storage, i);
+            begin_segments(storage, i, flushed == FLUSH_ALL_DONE);
     }
     if (commit_votes(storage) != LEAT_OK) /* the incarnation before anything speaks in its name */
         return LEAT_EFENCED;

@@ -3,6 +3,7 @@
  * Open and close. The order is the rule: lock (V3), identity, flush (V4), journal, logs, vote
  * slots. Until all of it was accepted nothing is written, not even the lock's signature.
  */
+#include "flush_all.h"
 #include "rebuild.h"
 #include "../segments/store.h"
 #include "../write/positions.h"
@@ -334,7 +335,8 @@ static int log_read_shape(struct leat_storage *storage, struct log *log, uint8_t
     return LEAT_ECORRUPT;
 }
 
-static int open_log_files(struct leat_storage *storage, struct log *log, struct refusal refusal)
+static int open_log_files(struct leat_storage *storage, struct log *log, bool is_flushed,
+                          struct refusal refusal)
 {
     char path[LEAT_PATH_BYTES];
     uint64_t floor_base = leat_segment_base(
@@ -343,7 +345,8 @@ static int open_log_files(struct leat_storage *storage, struct log *log, struct 
     LEAT_ASSERT(length > 0 && length < (int)sizeof(path));
     struct segment_list list = {.segment_bytes = log->shape.segment_bytes,
                                 .start_pos = log->start_pos};
-    bool listed = segment_list_read(path, &list) == LEAT_OK && leat_path_flush(path) == LEAT_OK;
+    bool listed = segment_list_read(path, &list) == LEAT_OK &&
+                  (is_flushed || leat_path_flush(path) == LEAT_OK);
     if (!listed && errno == ENOENT) /* or the disk lost the record that let go of the log */
         return leat_refuse(refusal.error, refusal.bytes, LEAT_ECORRUPT,
                            "%s is missing, but the journal lists log %u: replace the node", path,
@@ -361,7 +364,7 @@ static int open_log_files(struct leat_storage *storage, struct log *log, struct 
     /* readers that the last life served may have them open */
     segment_pass_below(log, log->recovery.highest_pos + log->shape.segment_bytes);
     for (uint64_t base = max_u64(floor_base, log->base_pos);
-         base <= min_u64(log->recovery.found.end_pos, log->recovery.highest_pos);
+         !is_flushed && base <= min_u64(log->recovery.found.end_pos, log->recovery.highest_pos);
          base += log->shape.segment_bytes) {
         segment_describe(storage, log, base, path);
         if (segment_flush(storage, log, base) != LEAT_OK && errno != ENOENT)
@@ -396,8 +399,13 @@ static int open_segments(struct leat_storage *storage, struct refusal refusal)
         leat_block_alloc((storage->read_only ? 2 : 1) * storage->segment_buffer_bytes);
     if (!storage->segment_buffer)
         return leat_refuse(refusal.error, refusal.bytes, LEAT_ENOMEM, "out of memory");
+    enum flush_all_result flushed = flush_all(storage);
+    if (flushed == FLUSH_ALL_FAILED)
+        return leat_refuse(refusal.error, refusal.bytes, LEAT_ESYSTEM,
+                           "cannot flush the file system of %s: %s", storage->worker_path,
+                           strerror(errno));
     for (uint32_t i = 0; i < storage->log_count; i++) {
-        rc = open_log_files(storage, &storage->logs[i], refusal);
+        rc = open_log_files(storage, &storage->logs[i], flushed == FLUSH_ALL_DONE, refusal);
         if (rc != LEAT_OK)
             return rc;
     }

@@ -17,7 +17,7 @@ sim_sources = files(
   'scenes.c', 'scenes_membership.c', 'shrink.c', 'world.c',
   'fakes/calls.c', 'fakes/clock.c', 'fakes/datagram.c', 'fakes/disk.c', 'fakes/files.c', 'fakes/holes.c', 'fakes/image.c',
   'fakes/memory.c', 'fakes/network.c', 'fakes/port.c', 'fakes/sleep.c', 'fakes/sleep_client.c', 'fakes/sockets.c',
-  'fakes/epoll.c', 'fakes/store.c', 'fakes/thread.c', 'fakes/tls.c',
+  'fakes/epoll.c', 'fakes/store.c', 'fakes/syncfs.c', 'fakes/thread.c', 'fakes/tls.c',
   'faults/aim.c', 'faults/detours.c', 'faults/disaster.c', 'faults/dishonest.c', 'faults/faults.c', 'faults/former.c',
   'faults/garble.c', 'faults/hurt.c', 'faults/loss.c', 'faults/notes.c', 'faults/rot.c', 'faults/scribble.c',
   'faults/starts.c', 'faults/window.c',

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/syscall.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "base/assert.h"
@@ -66,6 +67,14 @@ int statfs(const char *path, struct statfs *buf)
     return (int)rc;
 }
 
+int stat(const char *path, struct stat *buf)
+{
+    int rc = fstatat(AT_FDCWD, path, buf, 0);
+    if (rc == 0 && fake.is_mounted_twice && S_ISDIR(buf->st_mode))
+        buf->st_dev++;
+    return rc;
+}
+
 static bool is_file(int fd, const char *path)
 {
     struct stat opened, named;
@@ -79,6 +88,22 @@ int fsync(int fd)
         return 0;
     errno = fake.flush_errno;
     return -1;
+}
+
+int syncfs(int fd)
+{
+    (void)fd;
+    if (++fake.syncs != fake.failing_sync)
+        return 0;
+    errno = EIO;
+    return -1;
+}
+
+int uname(struct utsname *name)
+{
+    *name = (struct utsname){0};
+    snprintf(name->release, sizeof(name->release), "%s", fake.release ? fake.release : "6.1.0");
+    return 0;
 }
 
 int fallocate(int fd, int mode, off_t offset, off_t length)

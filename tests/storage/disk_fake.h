@@ -37,6 +37,10 @@ struct fake {
     uint64_t flushes;       /* of files and directories, which cost nothing here */
     int flush_errno;        /* 0: they succeed */
     const char *flush_path; /* only this file fails with flush_errno; NULL: all */
+    unsigned syncs;         /* of the file system */
+    unsigned failing_sync;  /* with this number; 0: none */
+    const char *release;    /* of the kernel; NULL: a recent one */
+    bool is_mounted_twice;  /* directories lie on another device than files */
     bool no_space;          /* no room for a file any more */
     bool no_reserve;        /* the file system cannot reserve any */
     uint64_t bad_block;     /* offset of a block that no file gives; 0: none */

@@ -68,6 +68,9 @@ static void recover(uint32_t i)
     assert_false(recovered.damaged || recovered.torn);
     assert_int_equal(recovered.durable_pos, many[i].chain.position);
     assert_int_equal(recovered.chain.crc, many[i].chain.crc);
+    assert_int_equal(
+        leat_storage_begin(rig.storage, many[i].index, &recovered, &rig.boot, &rig.boot, false),
+        LEAT_OK);
 }
 
 static const struct leat_storage_counters *start(uint32_t logs, uint32_t bytes, uint32_t doublings)
@@ -125,10 +128,69 @@ static void many_logs_place_long_pieces_behind_the_rounds(void **state)
     crash_and_find_all();
 }
 
+/* Returns the error of the open, or of the first record. */
+static int restart(void)
+{
+    rig_crash(&rig);
+    fake.flushes = fake.syncs = 0;
+    int rc = rig_open(&rig);
+    if (rc != LEAT_OK)
+        return rc;
+    for (uint32_t i = 0; i < RIG_LOGS; i++) {
+        rig_recover(&rig, i);
+        assert_int_equal(leat_storage_begin(rig.storage, i, &rig.logs[i].recovered,
+                                            &rig.logs[i].arena_id, &rig.boot, false),
+                         LEAT_OK);
+    }
+    for (uint32_t i = 0; i < count; i++)
+        recover(i);
+    rig.incarnation = 0;
+    return leat_storage_commit_begin(rig.storage, &rig.incarnation);
+}
+
+static void a_start_flushes_the_file_system_instead_of_each_log(void **state)
+{
+    (void)state;
+    start(100, 16, 0);
+    append_to_all();
+    static const char *const sure[] = {"5.8.0", "5.10.0-28-amd64", "6.1.0", "10.0"};
+    for (unsigned i = 0; i < sizeof(sure) / sizeof(sure[0]); i++) {
+        fake.release = sure[i];
+        assert_int_equal(restart(), LEAT_OK);
+        assert_int_equal(fake.syncs, 2);
+        assert_in_range(fake.flushes, 1, 8);
+    }
+    fake.failing_sync = 1;
+    assert_int_equal(restart(), LEAT_ESYSTEM);
+    assert_non_null(strstr(rig.error, "cannot flush the file system"));
+    fake.failing_sync = 2;
+    assert_int_equal(restart(), LEAT_EFENCED);
+    fake.failing_sync = 0;
+    crash_and_find_all();
+}
+
+static void each_log_is_flushed_where_syncfs_proves_nothing(void **state)
+{
+    (void)state;
+    start(100, 16, 0);
+    append_to_all();
+    static const char *const unsure[] = {"5.7.19", "5.3.0", "4.18.0", "5", ""};
+    for (unsigned i = 0; i <= sizeof(unsure) / sizeof(unsure[0]); i++) {
+        fake.is_mounted_twice = i == sizeof(unsure) / sizeof(unsure[0]);
+        fake.release = fake.is_mounted_twice ? NULL : unsure[i];
+        assert_int_equal(restart(), LEAT_OK);
+        assert_int_equal(fake.syncs, 0);
+        assert_true(fake.flushes >= 2 * count);
+    }
+    crash_and_find_all();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_thousand_logs_are_found_where_they_were),
+        cmocka_unit_test(a_start_flushes_the_file_system_instead_of_each_log),
+        cmocka_unit_test(each_log_is_flushed_where_syncfs_proves_nothing),
         cmocka_unit_test(many_logs_place_long_pieces_behind_the_rounds)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
