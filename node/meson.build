@@ -16,7 +16,7 @@ node_folders = {
           'absence.c', 'arena.c', 'assemble.c', 'balance.c', 'cut.c', 'dma.c', 'heartbeats.c', 'history.c', 'holds.c', 'links.c', 'log.c',
           'base_config.c', 'log_access.c', 'log_batch.c', 'log_client.c', 'log_pack.c', 'log_service.c', 'members.c', 'peer_changes.c', 'reconfigure.c', 'repair.c', 'retention.c', 'send.c', 'slow_disk.c',
           'reports.c', 'usage.c', 'fetch_ask.c', 'fetch_serve.c', 'first.c', 'tiering.c', 'worker_logs.c'],
-  'txn': ['decide.c', 'drain.c', 'fetch.c', 'prepare.c', 'route.c', 'votes.c'],
+  'txn': ['decide.c', 'drain.c', 'fetch.c', 'prepare.c', 'route.c', 'votes.c', 'waits.c'],
   'backup': ['cut_answer.c', 'cut_coordinate.c'],
   'request': ['admin.c', 'clients.c', 'cluster.c', 'complete.c', 'doorbells.c', 'forward.c', 'handover.c', 'inbox.c', 'intake.c', 'libraries.c', 'operate.c',
               'reassembly.c', 'session.c', 'submit.c', 'tail.c', 'topics.c'],

@@ -18,12 +18,15 @@ enum part_duty {
 struct part_votes {
     uint64_t prepared;
     uint64_t published;
-    uint64_t since_ns; /* this leader has had the row */
-    uint64_t ask_ns;
+    uint64_t since_ns;  /* the beginning of the wait for its next question */
+    uint64_t waited_ns; /* the earlier waits, since its session last made progress */
     bool is_aborted;
+    bool insists;
     uint8_t asks;   /* so far; it wraps */
     uint8_t duties; /* enum part_duty */
 };
+
+#define VOTES_SESSION_WORDS ((LEAT_SESSIONS_MAX + 63) / 64)
 
 struct log_votes {
     uint32_t term; /* of the leadership that the rest belongs to */
@@ -36,6 +39,9 @@ struct log_votes {
     uint64_t decided_pos;                 /* the end of the records that were published last */
     bool may_commit;                      /* some row was prepared by everybody */
     uint32_t bars_sealed, bars_committed; /* in this term; they index `askers` */
+    /* Sessions, since the last look for due rows: */
+    uint64_t advanced[VOTES_SESSION_WORDS];  /* one of their rows committed */
+    uint64_t abandoned[VOTES_SESSION_WORDS]; /* one aborted after a long wait */
     uint64_t marked[(LEAT_PARTS_MAX + 63) / 64];
     struct part_votes of[LEAT_PARTS_MAX];         /* by slot of the tail's table */
     struct leat_wire_note askers[LEAT_PARTS_MAX]; /* answered when their bars are committed */

@@ -36,12 +36,14 @@
 
 /* This worker and one worker of a peer. Both speak in the name of their nodes' incarnations. */
 struct node_link {
-    bool known;          /* hello accepted: identity checked against the pin */
-    bool refused;        /* identity wrong: said once */
-    bool no_space;       /* its disk is full, as it said last */
-    bool is_reliable;    /* the peer has a link layer (transport.h) */
-    bool is_timed;       /* transport.due_ns covers it */
-    uint32_t probe_mark; /* behind the last padded probe */
+    bool known;             /* hello accepted: identity checked against the pin */
+    bool refused;           /* identity wrong: said once */
+    bool no_space;          /* its disk is full, as it said last */
+    bool is_reliable;       /* the peer has a link layer (transport.h) */
+    bool is_timed;          /* transport.due_ns covers it */
+    uint32_t probe_mark;    /* behind the last padded probe */
+    uint32_t questions;     /* of transactions, repeated since the link last had none (TX14) */
+    uint32_t question_mark; /* behind the last of them */
     uint64_t peer_bit;
     struct leat_link *layer; /* once it has been known */
     uint64_t incarnation;
@@ -67,6 +69,7 @@ struct node_link {
     uint64_t answered_ns; /* when it last answered a heartbeat in time: to all that lead here */
     /* our own set, as it holds it */
     uint64_t told_counter;
+    uint64_t set_sent_ns;
     bool asked;
 };
 

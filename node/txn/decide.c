@@ -11,7 +11,6 @@
 
 #define STEP_RETRY_NS   1000000u /* of a step that lacked room or a frame */
 #define APPENDS_TURN_NS 1000000u /* for delayed appends to arrive again */
-#define TURN_STRIDE     389u     /* odd, so that the turn visits every slot */
 
 static struct leat_decide_payload verdict_on(const struct leat_part_row *row,
                                              enum leat_verdict verdict)
@@ -79,6 +78,7 @@ static int seal_commit(struct node_log *log, const struct leat_part_row *row,
     /* A write of its own would delay the next part. If none comes, a lazy write publishes them. */
     log->durable_wanted = log->parts.votes->parts_follow_closely ? wanted : log->chain.position;
     log->parts.votes->decided_pos = log->chain.position;
+    waits_note_commit(log, row);
     return LEAT_OK;
 }
 
@@ -100,18 +100,17 @@ static int seal_removal(struct node_log *log, const struct leat_part_row *row,
 static bool commit_rows(struct txn_table *txns, struct node_log *log)
 {
     const struct leat_parts *parts = log->tail.parts;
-    uint64_t waits[(LEAT_SESSIONS_MAX + 63) / 64] = {0};
+    uint64_t waiting[VOTES_SESSION_WORDS] = {0};
     bool is_done = true;
     for (const struct leat_part_row *row = leat_parts_linked(parts, parts->oldest_undecided); row;
          row = leat_parts_newer(parts, row)) {
-        uint64_t *word = &waits[(row->session - 1) / 64], bit = 1ull << (row->session - 1) % 64;
-        if ((row->flags & LEAT_PART_COMMITTED) || (*word & bit))
+        if ((row->flags & LEAT_PART_COMMITTED) || sessions_have(waiting, row))
             continue;
         bool is_ready = votes_prepared(log, row) == leat_txn_everyone(row->count);
         const struct leat_frame *prepare =
             is_ready ? part_fetch(txns, log, row, FETCH_FOR_COMMIT) : NULL;
         if (!prepare) {
-            *word |= bit;
+            sessions_add(waiting, row);
             is_done = is_done && !is_ready;
             if (parts->undecided_of[row->session - 1] == parts->undecided)
                 break;
@@ -149,6 +148,8 @@ static bool row_step(struct txn_table *txns, struct node_log *log, const struct 
     if (prepare && known->duties != 0)
         return false;                   /* an answer from this very worker has to be told first */
     votes->may_commit |= !is_committed; /* its session's next row */
+    if (!is_committed)
+        waits_note_abort(log, row);
     if (seal_removal(log, row, is_committed ? LEAT_VERDICT_FORGET : LEAT_VERDICT_ABORT) == LEAT_OK)
         return true;
     log->parts.needs_room |= !is_committed;
@@ -183,29 +184,6 @@ static bool step_marked_rows(struct txn_table *txns, struct node_log *log)
     return is_done;
 }
 
-/* Asks again at growing intervals, up to a heartbeat. */
-static void mark_due_rows(struct node_log *log)
-{
-    const struct leat_parts *parts = log->tail.parts;
-    struct log_votes *votes = log->parts.votes;
-    uint64_t now_ns = log->env->now_ns, heartbeat_ns = log->env->config->heartbeat_ns;
-    uint64_t due_ns = UINT64_MAX, soonest_ns = now_ns + heartbeat_ns / 8;
-    for (const struct leat_part_row *row = leat_parts_linked(parts, parts->oldest); row;
-         row = leat_parts_newer(parts, row)) {
-        struct part_votes *known = &votes->of[row->slot];
-        if (known->ask_ns <= now_ns) {
-            uint64_t wait_ns = now_ns - known->since_ns + heartbeat_ns / 4;
-            known->ask_ns = now_ns + (wait_ns < heartbeat_ns ? wait_ns : heartbeat_ns);
-            votes_mark(log, row->slot, PART_ASK);
-        }
-        if (known->ask_ns < due_ns)
-            due_ns = known->ask_ns;
-    }
-    votes->due_ns = due_ns > soonest_ns ? due_ns : soonest_ns;
-    if (!votes->is_incomplete) /* a full queue drops the last notes, so the order varies */
-        votes->turn = (votes->turn + TURN_STRIDE) % LEAT_PARTS_MAX;
-}
-
 /* ---- the step ---- */
 
 /* The followers' nodes would send their delayed appends again only after a timeout. */
@@ -226,7 +204,7 @@ unsigned txn_lead(struct txn_table *txns, struct node_log *log)
     if (!votes || !may_decide(log))
         return 0;
     if (log->env->now_ns >= votes->due_ns)
-        mark_due_rows(log);
+        waits_mark_due(log);
     if (!votes->has_news && !votes->is_incomplete)
         return 0;
     unsigned work = votes->has_news;

@@ -9,6 +9,7 @@
  * the reach of its question. No node keeps routes, and a note costs at most 2 * reach + 1 messages.
  */
 #include "base/rng.h"
+#include "transport.h"
 #include "txn.h"
 
 /* The term in which the link's worker says that it leads the log; 0: it does not. */
@@ -72,6 +73,24 @@ uint8_t note_reach(const struct txn_table *txns, uint8_t asks)
     return (uint8_t)(reach < txns->logs->peers->count ? reach : txns->logs->peers->count);
 }
 
+/* TX14. A row's first two questions have no reach, and cost no more than its votes do. */
+static void note_transmit(struct txn_table *txns, unsigned peer, const struct leat_wire_note *note)
+{
+    struct node_link *link = peers_link(txns->logs->peers, peer, note->to_log);
+    bool is_limited = (note->flags & LEAT_NOTE_ASKS) && note->reach != 0;
+    if (is_limited && transport_has_passed(link, link->question_mark))
+        link->questions = 0;
+    if (is_limited && link->questions == TXN_QUESTIONS) {
+        txns->counters.questions_dropped++;
+        return;
+    }
+    peers_send_note(txns->logs->peers, peer, note);
+    if (is_limited) {
+        link->questions++;
+        link->question_mark = transport_mark(link);
+    }
+}
+
 /* Sends the note to the leader's node, and a copy to the next of `hops` relays. */
 static void note_pass_on(struct txn_table *txns, struct leat_wire_note note, uint8_t hops,
                          int from_peer)
@@ -82,11 +101,11 @@ static void note_pass_on(struct txn_table *txns, struct leat_wire_note note, uin
         note.reach = hops = 1;
     note.hops = 0;
     if (leader >= 0)
-        peers_send_note(peers, (unsigned)leader, &note);
+        note_transmit(txns, (unsigned)leader, &note);
     int relay = hops > 0 ? relay_peer(txns, note.to_log, leader, from_peer) : -1;
     note.hops = hops;
     if (relay >= 0)
-        peers_send_note(peers, (unsigned)relay, &note);
+        note_transmit(txns, (unsigned)relay, &note);
 }
 
 /* False: this worker does not lead the note's log. */

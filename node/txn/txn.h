@@ -5,6 +5,7 @@
  *
  *   prepare.c  a client's part becomes a PREPARE frame; what must wait for a decision
  *   votes.c    what a leader knows of the other participants, and the notes that carry it
+ *   waits.c    when a row asks for the votes that it lacks, and when it insists
  *   decide.c   DECIDE frames, and the leader's step in a pass
  *   route.c    how a note reaches another log's leader
  *   drain.c    log 0's leader asks a log to end its transactions, and then deletes it
@@ -22,6 +23,7 @@
 #define TXN_QUEUE_NOTES  LEAT_TABLE_SIZE(1024u, 2u) /* a power of two */
 #define TXN_MEMOS        LEAT_TABLE_SIZE(2048u, 4u)
 #define TXN_DRAINED_LOGS LEAT_TABLE_SIZE(32u, 1u)
+#define TXN_QUESTIONS    LEAT_TABLE_SIZE(256u, 2u) /* repeated, and under way on one link */
 #define TXN_FETCH_BYTES  (LEAT_SEGMENT_BYTES_MAX / 4 + 3 * LEAT_BLOCK_BYTES)
 
 /* From one worker to another. A note that finds it full is lost, like a datagram. */
@@ -67,8 +69,9 @@ struct txn_drain {
 /* How often the bounded tables overflowed, and notes took a detour. */
 struct txn_counters {
     uint64_t memos_evicted;
-    uint64_t notes_dropped; /* by a full queue */
-    uint64_t notes_relayed; /* for other nodes */
+    uint64_t notes_dropped;     /* by a full queue */
+    uint64_t questions_dropped; /* by a link that has TXN_QUESTIONS */
+    uint64_t notes_relayed;     /* for other nodes */
     uint64_t drains_delayed;
 };
 
@@ -117,6 +120,20 @@ TXN_ENTRY void txn_take(struct txn_table *txns, struct node_log *log,
 /* False: the note asks nothing of a log that is known to be deleted. */
 bool votes_answer_for_deleted(struct txn_table *txns, const struct leat_wire_note *note);
 
+/* waits.c */
+/* How long nothing must progress before a row insists. */
+uint64_t waits_patience_ns(const struct leat_config *config);
+/* The row was sealed. */
+void waits_begin(struct node_log *log, const struct leat_part_row *row);
+/* Its PREPARE frame was committed. */
+void waits_note_vote(struct node_log *log, const struct leat_part_row *row);
+/* Its records were sealed. */
+void waits_note_commit(struct node_log *log, const struct leat_part_row *row);
+/* It is about to be removed. */
+void waits_note_abort(struct node_log *log, const struct leat_part_row *row);
+/* Marks the rows whose question is due, and sets `due_ns`. */
+void waits_mark_due(struct node_log *log);
+
 /* drain.c */
 /* The log has said that it is drained. */
 void drain_take(struct txn_table *txns, uint32_t log_id);
@@ -152,6 +169,17 @@ TXN_ENTRY void part_read_done(struct txn_table *txns, int64_t result);
 static inline bool may_decide(const struct node_log *log)
 {
     return leat_core_may_append(&log->core) && !log->env->closing;
+}
+
+/* The sets have VOTES_SESSION_WORDS. */
+static inline bool sessions_have(const uint64_t *set, const struct leat_part_row *row)
+{
+    return set[(row->session - 1) / 64] >> (row->session - 1) % 64 & 1;
+}
+
+static inline void sessions_add(uint64_t *set, const struct leat_part_row *row)
+{
+    set[(row->session - 1) / 64] |= 1ull << (row->session - 1) % 64;
 }
 
 static inline const struct leat_participant *part_participants(const struct leat_frame *frame)

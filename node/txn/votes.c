@@ -5,8 +5,8 @@
  * A note states only facts of committed frames, which stay true (TX1). So notes may be lost,
  * repeated, delayed and passed on, and a new leader only has to ask again.
  *
- * Participant 0 is the hub: it tells all the others, and they tell only the hub. A row that has
- * stood for an election timeout asks everybody, and insists on an answer.
+ * Participant 0 is the hub: it tells all the others, and they tell only the hub. A row that
+ * insists on an answer asks everybody.
  */
 #include <string.h>
 
@@ -53,16 +53,6 @@ void votes_mark(struct node_log *log, uint32_t slot, unsigned duties)
     votes->has_news = true;
 }
 
-static struct part_votes *votes_reset(struct node_log *log, uint32_t slot, uint64_t ask_ns)
-{
-    struct log_votes *votes = log->parts.votes;
-    LEAT_ASSERT(slot < LEAT_PARTS_MAX && votes->term == log->core.term);
-    votes->of[slot] = (struct part_votes){.since_ns = log->env->now_ns, .ask_ns = ask_ns};
-    if (ask_ns < votes->due_ns)
-        votes->due_ns = ask_ns;
-    return &votes->of[slot];
-}
-
 struct log_votes *votes_of(struct node_log *log)
 {
     struct log_votes *votes = log->parts.votes;
@@ -76,8 +66,10 @@ struct log_votes *votes_of(struct node_log *log)
     votes->due_ns = UINT64_MAX;
     const struct leat_parts *parts = log->tail.parts;
     for (const struct leat_part_row *row = leat_parts_linked(parts, parts->oldest); row;
-         row = leat_parts_newer(parts, row))
-        votes_reset(log, row->slot, log->env->now_ns);
+         row = leat_parts_newer(parts, row)) {
+        waits_begin(log, row);
+        votes_mark(log, row->slot, PART_ASK);
+    }
     return votes;
 }
 
@@ -85,8 +77,8 @@ void votes_begin(struct txn_table *txns, struct node_log *log, const struct leat
 {
     LEAT_ASSERT(row && !(row->flags & LEAT_PART_COMMITTED));
     const struct txn_memo *memo = memo_find(txns, log, &row->name);
-    struct part_votes *known =
-        votes_reset(log, row->slot, log->env->now_ns + log->env->config->heartbeat_ns / 4);
+    struct part_votes *known = &log->parts.votes->of[row->slot];
+    waits_begin(log, row);
     log->parts.votes->parts_follow_closely = log->core.commit_d < log->parts.votes->decided_pos;
     if (!memo)
         return;
@@ -191,8 +183,7 @@ void votes_ask(struct txn_table *txns, struct node_log *log, const struct leat_p
     struct leat_wire_note note = note_of_row(log, row);
     uint64_t heard = row->flags & LEAT_PART_COMMITTED ? note.published : note.prepared;
     uint64_t silent = leat_txn_everyone(row->count) & ~heard & ~bit_of(row->self);
-    bool insists = log->env->now_ns - log->parts.votes->of[row->slot].since_ns >=
-                   log->env->config->election_min_ns;
+    bool insists = log->parts.votes->of[row->slot].insists;
     for (uint64_t left = silent; left != 0;) {
         unsigned index = leat_member_take(&left);
         if (access_was_deleted(log->table->catalogue->access, participants[index].log_id))
@@ -241,8 +232,11 @@ void txn_applied(struct txn_table *txns, struct node_log *log, const struct leat
     if (prepares ? head->error == LEAT_OK : decide->verdict == LEAT_VERDICT_COMMIT) {
         const struct leat_part_row *row =
             leat_parts_at(log->tail.parts, prepares ? head->slot : decide->slot);
-        if (row && leat_txn_name_equal(&row->name, name))
-            votes_mark(log, row->slot, PART_TELL);
+        if (!row || !leat_txn_name_equal(&row->name, name))
+            return;
+        votes_mark(log, row->slot, PART_TELL);
+        if (prepares)
+            waits_note_vote(log, row);
         return;
     }
     if (!prepares && decide->verdict == LEAT_VERDICT_BAR)
@@ -295,7 +289,7 @@ static void take_without_row(struct txn_table *txns, struct node_log *log,
     memo->prepared |= note->prepared;
     memo->is_aborted |= note->kind == LEAT_NOTE_ABSENT || note->flags & LEAT_NOTE_ABORTED;
     uint64_t led_ns = log->env->now_ns - log->parts.votes->since_ns;
-    if (!(note->flags & LEAT_NOTE_INSISTS) || led_ns < log->env->config->election_min_ns / 8 ||
+    if (!(note->flags & LEAT_NOTE_INSISTS) || led_ns < waits_patience_ns(log->env->config) / 8 ||
         note_is_barred(log->tail.parts, note))
         return;
     /* The asker's row proves the feature level, of which this node may not have heard.

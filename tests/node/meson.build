@@ -3,7 +3,7 @@
 alone = {'catalogue': ['catalogue/catalogue', 'catalogue/tally'], 'replay': ['peer/replay'], 'held': ['common/held'],
   'lifecycle': ['lifecycle/lifecycle', 'catalogue/catalogue', 'catalogue/tally', 'common/held'], 'heartbeats': ['log/heartbeats', 'log/worker_logs', 'log/campaigns'],
   'absence': ['log/absence'], 'slow_disk': ['log/slow_disk'], 'pages': [], 'probe': ['peer/probe'],
-  'items': ['peer/items']}
+  'items': ['peer/items'], 'waits': ['txn/waits']}
 stubs = {'absence': 'stub_logger.c', 'lifecycle': 'stub_logger.c', 'slow_disk': 'stub_logger.c',
   'heartbeats': ['stub_logger.c', 'stub_peers.c'], 'probe': 'stub_peers.c', 'items': 'stub_transport.c'}
 # What leaves the node, the test takes.
@@ -23,8 +23,8 @@ wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram
   'gather': ['-Wl,--wrap=session_append'], 'part_fetch': ['-Wl,--wrap=leat_storage_read']}
 with_core = [node_dep.partial_dependency(compile_args: true, includes: true), replication_dep, base_dep]
 needs = {'lifecycle': node_dep, 'heartbeats': with_core, 'absence': with_core, 'slow_disk': with_core,
-  'probe': with_core, 'items': with_core}
-foreach name : ['catalogue', 'resend', 'replay', 'receive', 'doubt', 'forward', 'gather', 'lifecycle', 'budget', 'held', 'access', 'heartbeats', 'absence', 'slow_disk', 'pages', 'part_fetch', 'probe', 'items', 'placement', 'pool', 'forced', 'topics', 'reassembly', 'repair', 'cut', 'dispatch', 'rounds', 'sparse', 'trims', 'membership']
+  'probe': with_core, 'items': with_core, 'waits': with_core}
+foreach name : ['catalogue', 'resend', 'replay', 'receive', 'doubt', 'forward', 'gather', 'lifecycle', 'budget', 'held', 'access', 'heartbeats', 'absence', 'slow_disk', 'pages', 'part_fetch', 'probe', 'items', 'placement', 'pool', 'forced', 'topics', 'reassembly', 'repair', 'cut', 'dispatch', 'rounds', 'sparse', 'trims', 'waits', 'membership']
   sources = ['test_' + name + '.c']
   foreach source : alone.get(name, [])
     sources += '../../node/' + source + '.c'

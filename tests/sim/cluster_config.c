@@ -12,7 +12,8 @@
 #include "network.h"
 #include "roster.h"
 
-#define UDP_PORT 7000
+#define UDP_PORT         7000
+#define RACK_PATIENCE_NS (100 * SIM_MS)
 
 static void rack_of(unsigned number, char ret_rack[LEAT_RACK_BYTES])
 {
@@ -61,7 +62,7 @@ void cluster_configure(struct sim_node *node, unsigned number)
     config->election_min_ns = draw.election_ms * SIM_MS;
     config->election_max_ns = 2 * draw.election_ms * SIM_MS;
     config->heartbeat_ns = draw.heartbeat_ms * SIM_MS;
-    config->patience_ns = 2 * config->election_max_ns;
+    config->patience_ns = draw.rack_timers ? RACK_PATIENCE_NS : 2 * config->election_max_ns;
     /* Where acknowledged records can be lost, the wait lasts until all nodes are back. A new log's
      * wait can follow that of log 0, and both must fit into the time to converge. */
     bool loses = draw.rot_ms > 0 && draw.lost_file_ppm + draw.lost_newest_ppm > 0;

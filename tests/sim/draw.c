@@ -336,6 +336,10 @@ static void draw_transactions(bool always)
 /* A node that joins later has no marks by which to tell an old copy of a disk (ADR 0080). */
 static void draw_reconcile(void)
 {
+    if (draw.rack_timers) {
+        draw.election_ms = 5;
+        draw.heartbeat_ms = 1;
+    }
     if (draw.nodes == 1) /* no peer could refuse a clone */
         draw.clone_ms = 0;
     if (draw.encrypt) /* the network cannot change a sealed PROBE */

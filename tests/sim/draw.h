@@ -192,6 +192,12 @@
     X(queue_kib, "queue of that port, or of a link with bandwidth_kib_ms")                         \
     X(far_us, "profile traffic: more delay to and from node 3")                                    \
     X(drop_nth, "profile traffic: this long datagram of the client's node is lost")                \
+    X(counts, "1: the run ends with its load, and prints the messages that it caused")             \
+    X(outage, "with counts, as the load begins: 1: node 3 dies; 2: all restart; 3: two die")       \
+    X(no_parts_ms, "with counts: log 2 gets no part of a transaction in so much of the load")      \
+    X(rack_timers, "1: the rack profile's timers replace election_ms and heartbeat_ms")            \
+    X(message_ns, "processor time of a worker that spins, for each message that it sends")         \
+    X(txn_logs, "each transaction has one record for so many logs; 0: that is drawn")              \
     X(loose, "1: about a fourth of the scene's numbers are drawn instead")
 
 struct sim_draw {

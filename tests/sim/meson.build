@@ -25,7 +25,7 @@ sim_sources = files(
   'checks/check_names.c', 'checks/check_rules.c', 'checks/check_said.c', 'checks/check_txn.c', 'checks/check_words.c',
   'checks/configs.c', 'checks/converge.c', 'checks/copies.c', 'checks/digests.c', 'checks/expulsion.c',
   'checks/client_nodes.c', 'checks/footprint.c', 'checks/ledger.c', 'checks/overflows.c', 'checks/roster.c', 'checks/sealing.c',
-  'checks/check_transport.c', 'checks/traffic.c', 'actors/senders.c',
+  'checks/check_transport.c', 'checks/costs.c', 'checks/traffic.c', 'actors/senders.c',
   'checks/spread.c', 'checks/check_tier.c', 'checks/check_cut.c', 'checks/check_holds.c', 'actors/backups.c',
   'actors/answers.c', 'actors/client.c', 'actors/guests.c', 'actors/operator.c', 'actors/owners.c', 'actors/passing.c',
   'actors/reader.c', 'actors/reshape.c', 'actors/restore.c', 'actors/streams.c', 'actors/streams_catalogue.c',

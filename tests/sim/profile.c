@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "backups.h"
+#include "costs.h"
 #include "draw.h"
 #include "scenes.h"
 #include "sealing.h"
@@ -110,6 +111,7 @@ static const struct {
     {"beyond", "swarm, and any disk may rot: right or halted is owed, not that it goes on", ~0u},
     {"bare", "a short run of three nodes, with only the faults that --scene and --set add", 0},
     {"traffic", "bare, but streams cross a switch with finite queues, and are counted", 0},
+    {"load", "three nodes in a rack, with only what --set adds: their messages are counted", 0},
 };
 #define PROFILES (sizeof(profiles) / sizeof(profiles[0]))
 
@@ -194,6 +196,8 @@ void profile_apply(unsigned profile)
         go_bare();
         traffic_draw();
     }
+    if (!strcmp(profiles[profile].name, "load"))
+        costs_draw();
     if (profile_encrypts(profile))
         sealing_draw();
     if (!strcmp(profiles[profile].name, "topics"))

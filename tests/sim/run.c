@@ -7,6 +7,7 @@
 #include "check.h"
 #include "client.h"
 #include "cluster.h"
+#include "costs.h"
 #include "digests.h"
 #include "disaster.h"
 #include "expulsion.h"
@@ -234,7 +235,8 @@ static void run_fill(void)
     const char *why = "";
     if (!run_until(is_filled, START_NS + draw.idle_logs * SIM_S / 10, &why))
         world_fail("L1", "a new cluster does not fill with logs: %s", why);
-    footprint_measure();
+    if (!draw.counts)
+        footprint_measure();
 }
 
 /* In the other runs the feature level is raised, and the topics are created, during the faults. */
@@ -268,6 +270,55 @@ static void run_disaster(void)
     world_fail("L1", "a forced recovery does not end: %s", why);
 }
 
+static bool load_is_ready(const char **ret_why)
+{
+    return is_filled(ret_why) && costs_leaders_are_spread(ret_why);
+}
+
+static bool load_is_over(const char **ret_why)
+{
+    *ret_why = "appends have not ended";
+    return clients_are_done() && check_txn_rows_are_gone(ret_why);
+}
+
+static void run_until_load(bool (*done)(const char **ret_why))
+{
+    const char *why = "";
+    if (!run_until(done, START_NS, &why) && !world.failed) {
+        check_trace();
+        world_fail("L1", "a cluster with a counted load stands still: %s", why);
+    }
+}
+
+static void run_counted(void)
+{
+    if (draw.outage != OUTAGE_NONE)
+        costs_begin_outage();
+    if (draw.outage == OUTAGE_ONE || draw.outage == OUTAGE_RESTART)
+        run_until_load(costs_logs_are_led);
+    world_run(world.now_ns + draw.safety_ms * SIM_MS);
+    if (draw.outage != OUTAGE_TWO)
+        run_until_load(load_is_over);
+    costs_print();
+}
+
+static void run_load(void)
+{
+    if (draw.counts) {
+        run_until_load(load_is_ready);
+        costs_begin();
+    }
+    clients_begin();
+    followers_begin();
+    tiers_begin();
+    faults_begin();
+    backups_begin();
+    if (draw.counts)
+        run_counted();
+    else
+        world_run(world.now_ns + draw.safety_ms * SIM_MS);
+}
+
 static void run_phases(void)
 {
     const char *why = "";
@@ -284,15 +335,10 @@ static void run_phases(void)
         run_fill();
     if (!draw.late_topics)
         run_founding();
-    clients_begin();
-    followers_begin();
-    tiers_begin();
-    faults_begin();
-    backups_begin();
-    world_run(world.now_ns + draw.safety_ms * SIM_MS);
+    run_load();
     if (draw.disaster && !world.failed)
         run_disaster();
-    if (draw.disaster || world.failed)
+    if (draw.disaster || draw.counts || world.failed)
         return;
     faults_heal();
     check_healed();

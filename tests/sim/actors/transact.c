@@ -25,6 +25,13 @@ static uint32_t record_bytes(void)
 /* Distinct logs in any order. Half of the transactions with conditions have one on every log. */
 static void txn_draw(struct sim_txn *txn)
 {
+    while (txn->count < draw.txn_logs && txn->count < draw.logs) {
+        txn->parts[txn->count] = (struct sim_part){
+            .log = txn->count + 1, .records = 1, .condition = LEDGER_NOWHERE, .is_followed = true};
+        txn->count++;
+    }
+    if (txn->count > 0)
+        return;
     uint64_t most = draw.logs < TXN_PARTS_MAX - 1 ? draw.logs : TXN_PARTS_MAX - 1;
     unsigned count = (unsigned)world_between(STREAM_TXN, 1, most + 1);
     bool has_conditions = world_chance(STREAM_TXN, draw.txn_condition_ppm);

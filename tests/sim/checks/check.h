@@ -76,6 +76,7 @@
     X(full_rows)                                                                                   \
     X(full_memos)                                                                                  \
     X(full_note_queue)                                                                             \
+    X(full_questions)                                                                              \
     X(full_drains)                                                                                 \
     X(full_sessions)                                                                               \
     X(full_intervals)                                                                              \

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "check_private.h"
+#include "costs.h"
 #include "expulsion.h"
 #include "files.h"
 #include "map.h"
@@ -296,6 +297,7 @@ void check_sent(unsigned node, const struct sim_process *process, const void *he
     if (bytes < sizeof(wire))
         return;
     memcpy(&wire, header, sizeof(wire));
+    costs_count(node, &wire);
     expulsion_check_sent(node, wire.worker, wire.kind);
     if (!cluster.nodes[node].lost)
         life_look(node, &wire);

@@ -8,17 +8,29 @@
 
 #define LOOK_EVERY 16u /* passes */
 
+static bool is_repeated_question(const struct leat_link *link, const struct leat_link_entry *entry)
+{
+    if (entry->state == LEAT_LINK_ARRIVED || entry->copy == 0)
+        return false;
+    const struct leat_wire_header *header = (const void *)leat_link_buffer(link, entry->copy);
+    const struct leat_wire_note *note = (const void *)(header + 1);
+    return header->kind == LEAT_WIRE_NOTE && (note->flags & LEAT_NOTE_ASKS) && note->reach != 0;
+}
+
 /* Returns the buffers that the link holds. */
 static uint32_t layer_look(unsigned node, struct leat_link *link)
 {
-    uint32_t flying_bytes = 0, lost = 0, buffers = link->in.held_count;
+    uint32_t flying_bytes = 0, lost = 0, questions = 0, buffers = link->in.held_count;
     for (uint32_t sequence = link->out.floor; sequence != link->out.next; sequence++) {
         const struct leat_link_entry *entry = leat_link_entry(link, sequence);
         flying_bytes += entry->state < LEAT_LINK_LOST ? entry->bytes : 0;
         lost += entry->state == LEAT_LINK_LOST;
         buffers += entry->state != LEAT_LINK_ARRIVED && entry->copy != 0;
         reached.link_repairs += entry->losses > 0;
+        questions += is_repeated_question(link, entry);
     }
+    if (questions > TXN_QUESTIONS)
+        world_fail("TX14", "a link of node %u has %u repeated questions", node + 1, questions);
     if (flying_bytes != link->out.flying_bytes || lost != link->out.lost_count)
         world_fail("LK8", "a link of node %u counts %u bytes in flight, and has %u", node + 1,
                    link->out.flying_bytes, flying_bytes);

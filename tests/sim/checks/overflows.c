@@ -47,6 +47,7 @@ void check_overflows(struct node_worker *worker)
         return;
     reached.full_memos += txn.memos_evicted;
     reached.full_note_queue += txn.notes_dropped;
+    reached.full_questions += txn.questions_dropped;
     reached.full_drains += txn.drains_delayed;
     reached.full_tails += worker->env.tail_count == NODE_TAILS_MAX;
     reached.full_operations += worker->requests.operation_count == NODE_OPERATIONS_MAX;

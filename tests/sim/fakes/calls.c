@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "base/uuid.h"
+#include "draw.h"
 #include "faults.h"
 #include "files.h"
 #include "holes.h"
@@ -72,7 +73,7 @@ struct sim_open *open_of(int fd)
 int fd_new(struct sim_open *open)
 {
     struct sim_process *process = sim_current->process;
-    for (int i = 0; i < SIM_FDS_MAX; i++) {
+    for (int i = 0; i < SIM_FDS_MAX / 3 + (int)draw.idle_logs; i++) { /* each has an arena */
         if (process->opens[i])
             continue;
         process->opens[i] = open;

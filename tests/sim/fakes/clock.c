@@ -131,8 +131,10 @@ void leat_idle_step(struct leat_idle *idle, uint64_t now_ns, unsigned work_count
                     uint64_t expected_until_ns)
 {
     (void)now_ns, (void)expected_until_ns;
+    uint64_t busy_ns = sim_current->busy_ns;
+    sim_current->busy_ns = 0;
     if (work_count > 0)
-        thread_sleep(PASS_NS);
+        thread_sleep(PASS_NS + busy_ns);
     if (work_count > 0)
         return;
     sim_current->idle = sim_current->works = true;

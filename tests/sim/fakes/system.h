@@ -58,7 +58,7 @@ bool host_is_hit(struct sim_host *host, uint32_t ppm);
 
 /* ---- processes and threads ---- */
 
-#define SIM_FDS_MAX  512
+#define SIM_FDS_MAX  1536
 #define SIM_FD_FIRST 1000
 
 /* sleep.c */
@@ -89,6 +89,7 @@ struct sim_thread {
     bool must_not_wait; /* it runs a non-blocking client (NB1) */
     bool stores_expulsion;
     uint64_t stalled_until_ns;
+    uint64_t busy_ns;  /* what its pass has cost, beside the pass itself */
     uint64_t until_ns; /* it waits at most so long */
     uint64_t timer_ns; /* when its timer comes, which is not later */
     struct sim_sleep sleep;

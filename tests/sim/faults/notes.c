@@ -33,6 +33,11 @@ void notes_lose_parts(void)
         world.now_ns + world_between(STREAM_TXN, 1, 4) * draw.election_ms * SIM_MS * 3 / 2;
 }
 
+void notes_lose_parts_until(uint32_t log, uint64_t until_ns)
+{
+    logs[log].loses_until_ns = until_ns;
+}
+
 bool notes_part_is_lost(uint32_t log, const struct node_append *append)
 {
     bool is_lost = append->kind == LEAT_RING_PART && faults_are_on() && ledger_follows(log) &&

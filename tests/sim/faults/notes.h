@@ -14,6 +14,7 @@ struct node_append;
 /* notes.c */
 /* A fault: no forwarded part reaches one log for a while, so that the log has to bar them. */
 void notes_lose_parts(void);
+void notes_lose_parts_until(uint32_t log, uint64_t until_ns);
 bool notes_part_is_lost(uint32_t log, const struct node_append *append);
 /* After a pass, when its commits are known to the checkers. */
 void notes_check(void);
