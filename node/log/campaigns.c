@@ -82,7 +82,10 @@ static struct campaign *campaign_of(const struct node_log *log)
 static bool campaign_begin(const struct node_log *log)
 {
     uint64_t now_ns = log->env->now_ns;
-    for (unsigned i = 0; i < CAMPAIGNS_MAX; i++) {
+    unsigned places = now_ns < log->table->congested_ns ? CAMPAIGNS_CONGESTED : CAMPAIGNS_MAX;
+    if (log->table->campaigns_full_ns == now_ns) /* a search reads as many logs */
+        return false;
+    for (unsigned i = 0; i < places; i++) {
         struct campaign *campaign = &log->table->campaigns[i];
         if (!campaign_is_over(log->table, campaign))
             continue;
@@ -92,6 +95,7 @@ static bool campaign_begin(const struct node_log *log)
                                       now_ns};
         return true;
     }
+    log->table->campaigns_full_ns = now_ns;
     return false;
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Admission of elections on a worker with many logs. Thousands of campaigns at once would fill the
- * queues until every one of them timed out. So only a few run at a time, and the other logs draw a
+ * queues until every one of them timed out. So only some run at a time, and the other logs draw a
  * new timeout. A longer timeout is always safe. Worker's thread.
  * Tests: tests/system/test_many_logs.py, tests/sim/.
  */
@@ -13,7 +13,8 @@
 
 #include "base/limits.h"
 
-#define CAMPAIGNS_MAX LEAT_TABLE_SIZE(64u, 2u)
+#define CAMPAIGNS_MAX       LEAT_TABLE_SIZE(512u, 3u)
+#define CAMPAIGNS_CONGESTED LEAT_TABLE_SIZE(64u, 2u) /* while heartbeats return late */
 
 struct log_table;
 struct node_log;

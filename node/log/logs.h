@@ -141,6 +141,7 @@ struct log_table {
     struct fetch_table fetch;
     struct pages_table pages;
     struct campaign campaigns[CAMPAIGNS_MAX];
+    uint64_t campaigns_full_ns; /* the last pass that found no place among them */
 
     /* by index in storage; NULL: none. Found by id through `places`, a hash (worker_logs.c). */
     struct node_log *all[NODE_LOGS_MAX];
@@ -185,6 +186,11 @@ static inline void logs_note_reign(const struct node_log *log, uint32_t term)
 static inline bool logs_bound_clock(const struct log_table *logs)
 {
     return logs->peers->cluster_size > 1 && logs->peers->clock.state != LEAT_CLOCK_CONFIRMED;
+}
+
+static inline bool logs_link_is_silent(const struct log_table *logs, const struct node_link *link)
+{
+    return logs->env->now_ns - link->heard_ns > logs->env->config->election_max_ns;
 }
 
 /* The least time between two rounds over all logs. */
