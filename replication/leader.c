@@ -191,6 +191,16 @@ static bool leader_hears(const struct leat_core *core, const struct leat_core_pe
     return core->now_ns - peer->heard_ns < core->config.election_max_ns;
 }
 
+/* The peer has all that was sent, and this node's own disk has not written it yet either. A
+ * question could only confirm that, unless this disk is the slow one. */
+static bool leader_awaits_disks(const struct leat_core *core, const struct leat_core_peer *peer)
+{
+    return peer->matched && !peer->misnamed && peer->next_pos == peer->memory_pos &&
+           peer->clearing_round == 0 && peer->round_acked == core->round &&
+           max_u64(core->durable_pos, peer->durable_pos) < peer->memory_pos &&
+           peer->backoff < LEADER_STALL_BACKOFF;
+}
+
 static void leader_retransmit(struct leat_core *core, struct leat_core_peer *peer)
 {
     if (core->now_ns - peer->progress_ns < core->config.retransmit_ns << peer->backoff ||
@@ -201,8 +211,8 @@ static void leader_retransmit(struct leat_core *core, struct leat_core_peer *pee
         peer->next_pos = peer->memory_pos;
     }
     peer->progress_ns = core->now_ns;
-    peer->notice = true;
-    peer->asked = true;
+    if (!leader_awaits_disks(core, peer))
+        peer->notice = peer->asked = true;
     if (peer->backoff < LEADER_BACKOFF_MAX)
         peer->backoff++;
 }

@@ -13,8 +13,9 @@
 #include "base/crc.h"
 #include "logs.h"
 
-#define TOLD_MOST LEAT_TABLE_SIZE(16u, 2u) /* logs of one heartbeat, where they look up sets */
-#define ASKS_MOST 4u                       /* for a set that was sent in full as often */
+#define TOLD_MOST     LEAT_TABLE_SIZE(16u, 2u) /* logs of one heartbeat, where they look up sets */
+#define ASKS_MOST     4u                       /* for a set that was sent in full as often */
+#define SILENT_SET_NS 25000000u                /* between sets for a peer that does not answer */
 
 /* ---- what a log hears ---- */
 
@@ -173,7 +174,12 @@ void heartbeat_send(struct log_table *logs, unsigned index, unsigned other, uint
     struct leat_wire_header header;
     /* The receiver ignores a reply's set, so a long one is left out. */
     bool is_brief = (flags & LEAT_HEARTBEAT_REPLY) && logs->count > NODE_LOGS_MANY;
+    /* A dead peer would get 80 KB for 10,000 logs in each of the rack profile's milliseconds. */
+    is_brief |=
+        logs_link_is_silent(logs, link) && logs->env->now_ns - link->set_sent_ns < SILENT_SET_NS;
     bool full = !is_brief && (link->asked || link->told_counter != logs->led_counter);
+    if (full)
+        link->set_sent_ns = logs->env->now_ns;
     struct leat_wire_heartbeat heartbeat = {
         .incarnation = logs->env->incarnation,
         .to_incarnation = link->incarnation,

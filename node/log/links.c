@@ -145,11 +145,11 @@ static void peers_raise_pins(struct log_table *logs, struct node_peer *peer, str
         leat_storage_pin_peer(logs->env->storage, &pin);
 }
 
-/* A long set is not sent more often than heartbeats are, nor is any over a slow path. */
+/* A long set is not sent more often than heartbeats are, nor is any over a slow or silent path. */
 static bool link_lacks_set(const struct log_table *logs, const struct node_link *link)
 {
     return logs->led_count > 0 && logs->led_count <= NODE_LOGS_MANY &&
-           link->told_counter != logs->led_counter &&
+           link->told_counter != logs->led_counter && !logs_link_is_silent(logs, link) &&
            transport_trip_ns(link) < logs->env->config->heartbeat_ns;
 }
 

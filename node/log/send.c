@@ -10,13 +10,16 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/rng.h"
 #include "logs.h"
 
-#define SEND_READ_BYTES     (NODE_CATCHUP_BYTES / 2)
-#define SEND_READ_RETRY_NS  500000000u
-#define SEND_PROOF_RETRY_NS 5000000u
-#define SEND_DOUBT_READS    8u
-#define SEND_STALLS         4u /* so often the very next bytes a peer needs, though it answers */
+#define SEND_READ_BYTES        (NODE_CATCHUP_BYTES / 2)
+#define SEND_READ_RETRY_NS     500000000u
+#define SEND_PROOF_RETRY_NS    5000000u
+#define SEND_DEAD_NS           100000000u /* of silence, beside an election timeout */
+#define SEND_DEAD_HEARTBEAT_NS 30000000u
+#define SEND_DOUBT_READS       8u
+#define SEND_STALLS            4u /* so often the very next bytes a peer needs, though it answers */
 
 /* An APPEND is reliable. The link needs no copy of one whose bytes are in the arena. */
 static void send_track(struct node_log *log, struct node_link *link, struct transport_head *head,
@@ -120,6 +123,17 @@ static bool send_will_tell(const struct node_log *log, const struct leat_message
            (message->request | message->flags | message->end_pos) == 0;
 }
 
+/* Raft's retries follow the heartbeat, and each log has its own. With a short heartbeat, a peer
+ * that has long been silent gets a random choice of them: as many as the default one would send. */
+__attribute__((noinline)) static bool send_spares_peer(const struct node_log *log, unsigned member)
+{
+    const struct leat_config *config = log->env->config;
+    struct leat_rng rng = {log->env->now_ns + log->id};
+    return log->env->now_ns - log_link(log, member)->heard_ns >
+               SEND_DEAD_NS + config->election_max_ns &&
+           leat_rng_below(&rng, SEND_DEAD_HEARTBEAT_NS) >= config->heartbeat_ns;
+}
+
 void log_send_message(struct node_log *log, const struct leat_message *message)
 {
     if (message->request != 0 && message->kind == LEAT_MESSAGE_APPEND && send_again(log, message))
@@ -131,6 +145,10 @@ void log_send_message(struct node_log *log, const struct leat_message *message)
     if (message->kind == LEAT_MESSAGE_APPEND && send_will_tell(log, message))
         return;
     if (message->kind == LEAT_MESSAGE_VOTE_REQUEST && !campaign_may_ask(log))
+        return;
+    if (message->request != 0 &&
+        (message->kind == LEAT_MESSAGE_APPEND || message->kind == LEAT_MESSAGE_VOTE_REQUEST) &&
+        send_spares_peer(log, message->to))
         return;
     const void *runs = NULL;
     uint32_t bytes = 0;
