@@ -25,9 +25,11 @@ all_test_packages=(clang libclang-rt-dev libfuse3-dev fuse3 qemu-system-x86 busy
 compare_packages=(g++ libuv1-dev libraft-dev libnats-dev nats-server etcd-server redis-server libhiredis-dev
   libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc mariadb-server galera-4 rsync lsof sysbench
   redis-tools maven default-jdk-headless iproute2 nftables)
-package_packages=(build-essential debhelper lintian)
+package_packages=(build-essential debhelper lintian default-jdk-headless)
 soak_packages=(mmdebstrap debian-archive-keyring)
 
+# libleat-jni needs the header jni.h, which every JDK has.
+command -v javac >/dev/null || packages+=(default-jdk-headless)
 # The packages of nodejs that do not come from Debian include npm, and conflict with Debian's.
 command -v npm >/dev/null || all_test_packages+=(npm)
 

@@ -52,6 +52,7 @@ trap 'exit 130' INT TERM HUP
 say 'building'
 if [ -z "${LEAT_BUILD:-}" ]; then
   [ -f "$build/build.ninja" ] || quietly meson setup "$build" "$root"
+  grep -q libleat-jni "$build/build.ninja" || quietly meson setup --reconfigure "$build" "$root" # the JDK is newer
   quietly meson compile -C "$build" leatd leat:executable leat-kafka leat-keeper leat-service leat-jni
 fi
 quietly javac --release 17 -d "$work/classes" "$root"/bindings/java/src/main/java/{leat,java/lang/foreign}/*.java \

@@ -11,7 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Collections;
 
-/** Calls C through libleat-jni (native/jni.c). */
+/** Calls C through libleat-jni. Each function needs a row in native/jni.c. */
 final class Jni implements Bridge {
     private static final String LIBRARY = "libleat-jni.so.0";
     /** Java does not ask the dynamic linker where a library is. */
@@ -24,11 +24,19 @@ final class Jni implements Bridge {
         for (String folder : folders.split(":")) {
             Path file = Path.of(folder, LIBRARY).toAbsolutePath();
             if (!folder.isEmpty() && Files.exists(file)) {
-                System.load(file.toString());
+                load(file);
                 return;
             }
         }
-        throw Native.missing("found no " + LIBRARY);
+        throw Native.missing("found no " + LIBRARY + ", which a build of Leat has only if `meson setup` found a JDK");
+    }
+
+    private static void load(Path file) {
+        try {
+            System.load(file.toString());
+        } catch (UnsatisfiedLinkError error) {
+            throw Native.missing(error.getMessage());
+        }
     }
 
     @Override
