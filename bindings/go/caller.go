@@ -5,9 +5,10 @@ package leat
 /*
 #include "libleat.h"
 
-static int64_t offer(struct leat_caller *caller, char *data, size_t length)
+static int64_t offer(struct leat_caller *caller, char *data, size_t length, uint64_t deadline_ns)
 {
-    return leat_caller_offer(caller, data, length);
+    const struct leat_request request = {.size = sizeof(request), .data = data, .length = length, .deadline_ns = deadline_ns};
+    return leat_caller_submit(caller, &request, NULL);
 }
 */
 import "C"
@@ -82,7 +83,13 @@ func (c *Client) Service(ctx context.Context, name string, options CallerOptions
 
 // Call returns the reply, [ErrRejected], an unknown outcome, or an error for which nothing was sent.
 func (c *Caller) Call(ctx context.Context, command []byte) ([]byte, error) {
-	call, err := c.Start(ctx, command)
+	return c.CallBefore(ctx, time.Time{}, command)
+}
+
+// CallBefore is [Caller.Call] with a deadline in log time. A call that reaches the log later gets
+// [ErrRejected], and is not applied. The zero time is no deadline. That of ctx only ends the wait.
+func (c *Caller) CallBefore(ctx context.Context, deadline time.Time, command []byte) ([]byte, error) {
+	call, err := c.StartBefore(ctx, deadline, command)
 	if err != nil {
 		return nil, err
 	}
@@ -91,17 +98,22 @@ func (c *Caller) Call(ctx context.Context, command []byte) ([]byte, error) {
 
 // Start waits only for room. After an error nothing was sent.
 func (c *Caller) Start(ctx context.Context, command []byte) (*Call, error) {
-	deadline := time.Now().Add(c.options.Timeout)
+	return c.StartBefore(ctx, time.Time{}, command)
+}
+
+// StartBefore starts [Caller.CallBefore].
+func (c *Caller) StartBefore(ctx context.Context, deadline time.Time, command []byte) (*Call, error) {
+	waitsUntil := time.Now().Add(c.options.Timeout)
 	select {
 	case c.turn <- struct{}{}:
 		defer func() { <-c.turn }()
 	case <-ctx.Done():
 	}
 	for ; ; time.Sleep(callerRetry) {
-		if _, err := timeLeft(ctx, deadline); err != nil {
+		if _, err := timeLeft(ctx, waitsUntil); err != nil {
 			return nil, err
 		}
-		if call, err := c.offer(command); call != nil || err != nil {
+		if call, err := c.offer(command, logDeadline(deadline)); call != nil || err != nil {
 			return call, err
 		}
 	}
@@ -126,21 +138,31 @@ func (c *Caller) Close() error {
 	return nil
 }
 
+// logDeadline returns 0 only for no deadline.
+func logDeadline(deadline time.Time) C.uint64_t {
+	if deadline.IsZero() {
+		return 0
+	}
+	return max(logTime(deadline), 1)
+}
+
 func (c *Caller) refuse(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.end = cmp.Or(c.end, err)
 }
 
-func (c *Caller) offer(command []byte) (*Call, error) {
+func (c *Caller) offer(command []byte, deadline C.uint64_t) (*Call, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.end != nil {
 		return nil, c.end
 	}
-	switch number := C.offer(c.raw, chars(command), C.size_t(len(command))); {
+	switch number := C.offer(c.raw, chars(command), C.size_t(len(command)), deadline); {
 	case number == C.LEAT_EAGAIN || number == C.LEAT_ENOSESSION: // the next poll learns the reason
 		return nil, nil
+	case number == C.LEAT_EVERSION:
+		return nil, &Error{Code: Code(number), text: "a deadline needs the service's format 2: see 'leat service upgrade'"}
 	case number < 0:
 		return nil, errorOf(C.int(number))
 	}

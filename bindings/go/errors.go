@@ -29,11 +29,11 @@ const (
 	ErrFencedOut  Code = C.LEAT_EFENCEDOUT // Error.Detail is the log's epoch
 	ErrConflict   Code = C.LEAT_ECONFLICT  // retry the transaction after a random pause
 	ErrTrimmed    Code = C.LEAT_ETRIMMED   // the reader goes on at the oldest record
-	ErrRolledBack Code = C.LEAT_EROLLBACK  // the reader goes on before the lost records
+	ErrRolledBack Code = C.LEAT_EROLLBACK  // the reader goes on before the lost records; see also [Record.Event]
 	ErrRevoked    Code = C.LEAT_EREVOKED   // the member's next read joins again
 	ErrStale      Code = C.LEAT_ESTALE     // a deletion may be missed: read the compacted topic again
 
-	ErrRejected     Code = C.LEAT_EREJECTED  // the service has rejected the command, or has failed at it
+	ErrRejected     Code = C.LEAT_EREJECTED  // the service has rejected the command or failed at it, or the call was late
 	ErrSessionEnded Code = C.LEAT_ENOSESSION // open a new caller
 	ErrDiffers      Code = C.LEAT_EDIFFERS   // the same commands gave different output
 )

@@ -42,7 +42,13 @@ func (h *Harness[S]) Service() S { return h.machine.instances[0] }
 
 // Call returns the reply. With the session 0, the command is a plain record.
 func (h *Harness[S]) Call(session uint64, command []byte) ([]byte, error) {
-	return h.feed(C.struct_leat_input{kind: C.LEAT_INPUT_COMMAND, session: C.uint64_t(session)}, command)
+	return h.CallBefore(session, time.Time{}, command)
+}
+
+// CallBefore acts as [Caller.CallBefore].
+func (h *Harness[S]) CallBefore(session uint64, deadline time.Time, command []byte) ([]byte, error) {
+	input := C.struct_leat_input{kind: C.LEAT_INPUT_COMMAND, session: C.uint64_t(session), deadline_ns: logDeadline(deadline)}
+	return h.feed(input, command)
 }
 
 // Advance moves the clock, and fires each timer at its deadline.
@@ -66,6 +72,13 @@ func (h *Harness[S]) CloseSession(session uint64, expired bool) error {
 	if expired {
 		input.code = C.LEAT_CLOSED_EXPIRED
 	}
+	_, err := h.feed(input, nil)
+	return err
+}
+
+// CloseAsOperator acts as `leat service close`.
+func (h *Harness[S]) CloseAsOperator(session uint64) error {
+	input := C.struct_leat_input{kind: C.LEAT_INPUT_SESSION_CLOSE, session: C.uint64_t(session), code: C.LEAT_CLOSED_BY_OPERATOR}
 	_, err := h.feed(input, nil)
 	return err
 }

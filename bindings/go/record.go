@@ -115,12 +115,17 @@ func (r Record) Headers() (headers []Header) {
 	head := flatAt(r.data)
 	rest := r.data[head.size+head.value_length+head.key_length:]
 	for range head.header_count {
-		valueAt := 8 + binary.NativeEndian.Uint32(rest)
-		end := valueAt + binary.NativeEndian.Uint32(rest[4:])
-		headers = append(headers, Header{string(rest[8:valueAt]), rest[valueAt:end:end]})
-		rest = rest[end:]
+		var name, value []byte
+		name, value, rest = splitHeader(rest)
+		headers = append(headers, Header{string(name), value})
 	}
 	return headers
+}
+
+func splitHeader(data []byte) (name, value, rest []byte) {
+	valueAt := 8 + binary.NativeEndian.Uint32(data)
+	end := valueAt + binary.NativeEndian.Uint32(data[4:])
+	return data[8:valueAt], data[valueAt:end:end], data[end:]
 }
 
 // Message returns all that the producer gave.

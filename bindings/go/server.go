@@ -56,7 +56,8 @@ func NewServer[S Service](c *Client, name string, factory func() S, options Serv
 }
 
 // Run serves until ctx or a `leat service replay` ends, and then returns nil. A failure of the
-// service matches [ErrRejected], and names the offset.
+// service matches [ErrRejected], and names the offset. [ErrDiffers] means that this process alone
+// gives other output.
 func (s *Server[S]) Run(ctx context.Context) error {
 	s.mu.Lock()
 	hasRun := s.hasRun

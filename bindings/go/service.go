@@ -39,6 +39,7 @@ type Service interface {
 	Version() uint64
 	OnTimer(in *Input, timer uint64) error
 	OnSessionOpen(in *Input, label string) error
+	// OnSessionClose gets expired unless the caller closed the session. See [Input.CloseReason].
 	OnSessionClose(in *Input, expired bool) error
 	OnVersion(in *Input) error
 }
@@ -58,6 +59,29 @@ type Event struct {
 	Session    uint64
 }
 
+// A CloseReason is why a session has ended. Later releases may add reasons.
+type CloseReason string
+
+// The reasons.
+const (
+	ClosedByCaller   CloseReason = "caller"
+	ClosedExpired    CloseReason = "expired"
+	ClosedByService  CloseReason = "service"
+	ClosedByOperator CloseReason = "operator"
+)
+
+func closeReasonOf(code C.int32_t) CloseReason {
+	switch code {
+	case C.LEAT_CLOSED_BY_CALLER:
+		return ClosedByCaller
+	case C.LEAT_CLOSED_BY_SERVICE:
+		return ClosedByService
+	case C.LEAT_CLOSED_BY_OPERATOR:
+		return ClosedByOperator
+	}
+	return ClosedExpired
+}
+
 // An Input describes one step of a service, and acts for it until the method returns. An action
 // that is too large or not allowed panics.
 type Input struct {
@@ -68,6 +92,8 @@ type Input struct {
 	Session  uint64 // 0 for a plain record or a timer
 	User     uint32 // the uid, if there is a session
 	Key      []byte // of a plain record
+
+	CloseReason CloseReason // in OnSessionClose
 
 	server *C.struct_leat_server
 }
@@ -88,6 +114,11 @@ func (in *Input) Schedule(timer uint64, deadline time.Time) bool {
 
 // Cancel reports whether the timer existed.
 func (in *Input) Cancel(timer uint64) bool { return in.act(C.LEAT_ACT_CANCEL, nil, nil, timer, 0) }
+
+// CloseSession reports whether the session was open. OnSessionClose follows this input and its reply.
+func (in *Input) CloseSession(session uint64) bool {
+	return in.act(C.LEAT_ACT_CLOSE, nil, nil, session, 0)
+}
 
 func (in *Input) act(kind C.uint32_t, data, key []byte, id uint64, deadline C.uint64_t) bool {
 	if in.server == nil {
@@ -174,7 +205,7 @@ func (m *machine[S]) step(timeout C.uint64_t) error {
 
 func (m *machine[S]) dispatch(raw *C.struct_leat_input) (err error) {
 	in := &Input{time.Unix(0, int64(raw.time_ns)).UTC(), time.Unix(0, int64(raw.deadline_ns)).UTC(), uint64(raw.offset),
-		uint64(raw.version), uint64(raw.session), uint32(raw.user), copyOf(raw.key, raw.key_length), m.raw}
+		uint64(raw.version), uint64(raw.session), uint32(raw.user), copyOf(raw.key, raw.key_length), "", m.raw}
 	defer func() {
 		in.server = nil
 		if cause := recover(); cause != nil {
@@ -190,6 +221,7 @@ func (m *machine[S]) dispatch(raw *C.struct_leat_input) (err error) {
 	case C.LEAT_INPUT_SESSION_OPEN:
 		return service.OnSessionOpen(in, string(m.data()))
 	case C.LEAT_INPUT_SESSION_CLOSE:
+		in.CloseReason = closeReasonOf(raw.code)
 		return service.OnSessionClose(in, raw.code != C.LEAT_CLOSED_BY_CALLER)
 	case C.LEAT_INPUT_VERSION:
 		return service.OnVersion(in)

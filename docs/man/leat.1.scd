@@ -357,6 +357,12 @@ service-operations.md has the procedures.
 	command. It exits with 1 after a rejection, and with 4 if a command may have been applied.
 	*--json* prints offset, and reply or reply_base64.
 
+*service events* _NAME_ [*--from* _WHERE_] [*-f*|*--follow*] [*--count* _N_]
+	Prints the offset, key and value of each event, separated by tabs. _WHERE_ is *start*, *end*, an
+	offset or a time, as for *tail*. *--json* prints offset, time_ns, session, command_offset, key
+	or key_base64, and data or data_base64. If an operator has made output void, it says so, goes
+	on, and exits with 1. *--json* then prints offset and void_offset, the ends of that output.
+
 *service snapshot* _NAME_ [*--timeout* _TIME_]
 	Waits until a snapshot includes every command so far.
 

@@ -12,6 +12,13 @@ foreach language : ['go', 'java', 'python', 'rust']
       depends: binding_depends, env: system_env, protocol: 'tap', timeout: 900, suite: ['system', 'unsanitized', 'slow'])
   endforeach
 endforeach
+foreach language : ['c', 'go', 'java', 'java17', 'python', 'rust']
+  foreach library : language == 'java17' ? ['kept'] : ['kept', 'upgraded']
+    test('bindings ' + language + ', services ' + library, python,
+      args: [files('test_released_services.py'), language, library], depends: binding_depends, env: system_env,
+      protocol: 'tap', timeout: 900, suite: ['system', 'unsanitized', 'slow'])
+  endforeach
+endforeach
 foreach runtime : ['java17', 'java21', 'java25']
   foreach part : ['short', 'slow']
     test('bindings ' + runtime + ', ' + part, python, args: [files('test_binding.py'), runtime, part],

@@ -19,11 +19,11 @@ PROGRAMS = {"go": ["examples", "internal/driver"], "java": ["examples", "src/tes
             "python": ["examples", "tests/driver.py"], "rust": ["examples", "tests/driver"]}
 
 
-def unpack(folder, *paths):
-    run("bash", "-o", "pipefail", "-c", 'git archive "${@:1}" | tar -x -C "$0"', folder, RELEASE, *paths, cwd=ROOT)
+def unpack(release, folder, *paths):
+    run("bash", "-o", "pipefail", "-c", 'git archive "${@:1}" | tar -x -C "$0"', folder, release, *paths, cwd=ROOT)
 
 
-def source_of(language, is_upgraded):
+def source_of(release, language, programs, is_upgraded):
     """A partial checkout with the release's programs and scenarios."""
     headers = "service/include" if is_upgraded else "apps/service/include"
     library = [f"bindings/{language}", "bindings/common.sh", "include", headers, "client/libleat.map"]
@@ -31,22 +31,26 @@ def source_of(language, is_upgraded):
     def make(folder):
         if is_upgraded:
             run("cp", "-r", "--parents", *library, folder, cwd=ROOT)
-            unpack(folder, *(f"bindings/{language}/{path}" for path in PROGRAMS[language]))
+            unpack(release, folder, *(f"bindings/{language}/{path}" for path in programs))
         else:
-            unpack(folder, *library)
-        unpack(folder, "tests/bindings")
-    return cached(f"programs-{RELEASE}", [language, *(ROOT / path for path in library if is_upgraded)], make)
+            unpack(release, folder, *library)
+        unpack(release, folder, "tests/bindings")
+    return cached(f"programs-{release}", [language, *programs, *(ROOT / path for path in library if is_upgraded)], make)
+
+
+def lack_of(release):
+    found = subprocess.run(["git", "cat-file", "-e", release], cwd=ROOT, capture_output=True, check=False)
+    return found.returncode != 0 and f"needs commit {release} in the git history"
 
 
 def main():
     if len(sys.argv) != 3 or sys.argv[2] not in ("kept", "upgraded"):
         sys.exit(__doc__)
     language, is_upgraded = sys.argv[1], sys.argv[2] == "upgraded"
-    has_history = subprocess.run(["git", "cat-file", "-e", RELEASE], cwd=ROOT, capture_output=True).returncode == 0
-    if lacking := lack(language) or (not has_history and f"needs commit {RELEASE} in the git history"):
+    if lacking := lack(language) or lack_of(RELEASE):
         return tap.run_tests([main], lacking=lacking)
     os.environ["LEAT_PROGRAMS_JAVA"] = "22"  # what the release needed
-    binding.SOURCE = source_of(language, is_upgraded)
+    binding.SOURCE = source_of(RELEASE, language, PROGRAMS[language], is_upgraded)
     sys.path.insert(0, str(binding.SOURCE / "tests/bindings"))
     scenarios = importlib.import_module("scenarios")
     tests = [test for test in scenarios.SHORT if test is not scenarios.its_own_tests_pass]  # those use private names

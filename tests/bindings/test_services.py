@@ -3,17 +3,22 @@
 """The scenarios of replicated services for one language (TAP). Usage: test_services.py LANGUAGE short|slow [WORD...]"""
 import contextlib
 import os
+import re
 import shutil
 import sys
+from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
 from binding import LANGUAGES, ROOT, RUNTIMES, built, check, dev, lack, run, running_cluster, same, tap
 
 sys.path.insert(0, str(ROOT / "tests/apps/service"))
-from rig import REPLY, WAIT_MS, Service, Tally, nodes, program, publisher_of, until, words  # noqa: E402
+from rig import EVENT, HOUR_MS, REPLY, WAIT_MS, Service, Tally, nodes, program, publisher_of  # noqa: E402
+from rig import until, words  # noqa: E402
 
 START_NS = 1_700_000_000 * 10 ** 9
 MS = 10 ** 6
+WAYS = "call", "offer", "future"
+SNAPSHOT_BYTES = 128 << 20
 
 
 def a_unit_test_needs_no_cluster(cluster, language):
@@ -38,6 +43,18 @@ def a_unit_test_needs_no_cluster(cluster, language):
     unit.refuses("EDIFFERS", "test-call", 0, "forget", saying='reply "2" here, and reply "1"')
     unit("test", START_NS)
     unit.refuses("EDIFFERS", "test-call", 0, "clock", saying="not deterministic")
+    unit.finish()
+
+
+def a_unit_test_closes_sessions_and_sets_deadlines(cluster, language):
+    unit = Tally(cluster, language, LEAT_SOCKET=os.path.join(cluster.dir, "none"))
+    unit("test", START_NS)
+    ann, bob = unit.number("test-open", "ann", 0), unit.number("test-open", "bob", 0)
+    same(unit("test-before", START_NS, ann, "add 1"), ["1"], "a call at its deadline")
+    unit.refuses("EREJECTED", "test-before", START_NS - 1, ann, "add 1", saying="deadline")
+    same([unit.number("test-call", ann, "kick", bob) for _ in range(2)], [1, 0], "whether the session was open")
+    unit("test-close", ann, "operator")
+    same(unit("test-events"), ["open=ann", "open=bob", "total=1", f"service={bob}", f"operator={ann}"], "the events")
     unit.finish()
 
 
@@ -71,6 +88,130 @@ def calls_events_and_snapshots(cluster, language):
     check(any(output.kind == REPLY and output.value.endswith(" key") for output in service.outputs()), "no key")
     both.refuses("EREJECTED", "ended", saying=f"skip {service.name} {service.append(b'crash')}")
     both.finish()
+
+
+def late_calls_are_rejected_and_sessions_are_closed(cluster, language):
+    service = Service(cluster, language=language)
+    both = service.caller(within=service.serve())
+    now_ns = int(both("call", "who")[3])
+    for total, way in enumerate(WAYS, 1):
+        both.refuses("EREJECTED", "before", now_ns - 1, way, "add 100", saying="deadline")
+        same(both("before", now_ns + HOUR_MS * MS, way, "add 1"), [str(total)], f"the reply to a timely {way}")
+    same((both("call", "kick", both.session), both.hears()), (["1"], "ended"), "the reply before the end")
+    both.refuses("ENOSESSION", "call", "add 1", saying="the service has closed it")
+    same(service.events("service", 1), [str(both.session)], "the sessions that the service closed")
+    both("close")
+    service.do("close", service.caller(within=both).session)
+    same((both.hears(), service.events("operator", 1)), ("ended", [str(both.session)]), "the operator's close")
+    both("stop")
+    old = Service(cluster, "--format", 1, language=language)
+    both("close")
+    both("serve", old.node.socket, old.name, 1)
+    old.caller(within=both)
+    both.refuses("EVERSION", "before", now_ns + HOUR_MS * MS, "call", "add 1", saying="format 2")
+    for way in WAYS[1:]:
+        both.fails("EVERSION", "before", now_ns + HOUR_MS * MS, way, "add 1")
+    same(both("call", "add 1"), ["1"], "the first call that was sent")
+    both("close")
+    both("stop")
+    both.finish()
+
+
+def logged_events(service, last):
+    """The driver's words for all events, once that with the value `last` is durable."""
+    until(lambda: any(output.value == last for output in service.outputs()), f"the event {last}")
+    outputs = service.outputs()
+    times = {record.offset: record.time_ns for record in service.records("out")}
+    return [f"{out.offset}/{times[out.offset]}/{out.session}/{out.command}/{out.key or '-'}={out.value}"
+            for out in outputs if out.kind == EVENT]
+
+
+def events_are_read_without_replies(cluster, language):
+    service = Service(cluster, language=language)
+    both, place = service.caller(within=service.serve()), (service.node.socket, service.name)
+    for command in "add 5", "echo reply", "tell news", "nonsense":
+        both.answer("call", command)
+    service.do("sessions")  # its output has other kinds
+    both("call", "emit plain")
+    events = logged_events(service, "plain")
+    same([event.split("/")[-1] for event in events], ["open=ann", "total=5", "told=news", "-=plain"], "the events")
+    check(f"/{both.session}/" in events[2], f"no session in {events[2]}")
+    both.fails("ENOTFOUND", "events", place[0], "none", "first", "bounded")
+    same(both("events", *place, "first", "bounded"), ["0"], "the first offset")
+    *taken, stop = both("take", 2)
+    same((taken, int(stop)), (events[:2], int(events[1].split("/")[0]) + 1), "two events and the offset behind them")
+    same(both("events", *place, stop, "bounded"), [stop], "the offset of a resumed reader")
+    same(both("take", 9)[:-1], events[2:], "the other events")
+    same(both("take-in-group", *place, "readers", 3) + both("take-in-group", *place, "readers", 1), events, "a group's")
+    now, = both("events", *place, "end", "follow")
+    both("call", "echo reply")
+    both("call", "emit later")
+    later = logged_events(service, "later")[-1:]
+    same(both("take", 1)[:-1], later, "the follower's event")
+    both("events", *place, now, "bounded")
+    same(both("take", 9)[:-1], later, "the events from where the follower began")
+    both("close")
+    both("stop")
+    both.finish()
+
+
+def a_reader_learns_of_void_output(cluster, language):
+    service = Service(cluster)
+    reader, place = Tally(cluster, language), (service.node.socket, service.name)
+    first, marker = service.void_output()
+    process = service.serve()
+    service.events("told", 2)
+    void, valid = logged_events(service, "void")
+    reader("events", *place, "first", "bounded")
+    same(reader("take", 1)[:-1], [void], "the event before the marker")
+    reader.fails("EROLLBACK", "take", 1, detail=first)
+    same(reader("take", 0), [str(marker + 1)], "the offset behind the marker")
+    same(reader("take", 9)[:-1], [valid], "the event behind the marker")
+    reader.fails("EROLLBACK", "take-in-group", *place, "readers", 2, detail=first)
+    for driver in reader, process:
+        driver.finish()
+
+
+def a_process_that_alone_differs_stops(cluster, language):
+    service = Service(cluster)
+    others, caller = [service.serve(), service.serve()], service.caller()
+    caller("call", "forget")
+    service.snapshot()
+    process = service.serve(language=language)  # the snapshot lacks that count
+    service.append(b"forget")
+    process.refuses("EDIFFERS", "ended", saying='reply "1" here')
+    same((caller("call", "add 1"), [other.total() for other in others]), (["1"], [1, 1]), "the others")
+
+
+def anonymous_bytes(driver):
+    return int(re.search(r"RssAnon:\s*(\d+) kB", Path(f"/proc/{driver.process.pid}/status").read_text())[1]) << 10
+
+
+def growth_during(driver, action):
+    """Of the process's own memory. Its peak would include the logs that it maps."""
+    with ThreadPoolExecutor() as pool:
+        first = most = anonymous_bytes(driver)
+        running = pool.submit(action)
+        while not wait([running], 0.002).done:
+            most = max(most, anonymous_bytes(driver))
+        running.result()
+    return max(most, anonymous_bytes(driver)) - first
+
+
+def a_large_snapshot_is_not_held_in_memory(cluster, language):
+    service = Service(cluster, "--replicas", 1, language=language)
+    both = service.caller(within=service.serve())
+    same(both("call", "pad", SNAPSHOT_BYTES >> 16), [str(SNAPSHOT_BYTES)], "the padding")
+
+    def restart():
+        both("stop")
+        both("serve", service.node.socket, service.name, 1)
+        same(both("call", "pad 0"), [str(SNAPSHOT_BYTES)], "the restored padding")
+    both("call", "forget")
+    growths = growth_during(both, service.snapshot), growth_during(both, restart)
+    same(both("call", "forget"), ["1"], "the count that only a restore forgets")
+    print(f"# growth in bytes while taking and loading: {growths}")
+    check(max(growths) < SNAPSHOT_BYTES // 4, "the process grew with its snapshot")
 
 
 def calls_go_on_through_kills(cluster, language):
@@ -150,8 +291,11 @@ def its_own_tests_pass(cluster, language):
 
 SOURCES = {"go": "internal/tally/main.go", "java": "src/test/java/Tally.java", "python": "tests/tally.py",
            "rust": "tests/driver/tally.rs"}
-SHORT = [a_unit_test_needs_no_cluster, calls_events_and_snapshots]
+SHORT = [a_unit_test_needs_no_cluster, a_unit_test_closes_sessions_and_sets_deadlines, calls_events_and_snapshots,
+         late_calls_are_rejected_and_sessions_are_closed, events_are_read_without_replies,
+         a_reader_learns_of_void_output]
 SLOW = [calls_go_on_through_kills, a_caller_hears_of_its_connection_and_its_end,
+        a_process_that_alone_differs_stops, a_large_snapshot_is_not_held_in_memory,
         languages_serve_together_until_one_reads_the_clock, the_scenarios_pass_with_an_installed_package]
 
 

@@ -16,6 +16,7 @@
 #include "leat/admin.h"
 #include "leat/bulk.h"
 #include "leat/caller.h"
+#include "leat/output.h"
 #include "leat/server.h"
 
 static void *pointer_of(jlong address)
@@ -24,56 +25,58 @@ static void *pointer_of(jlong address)
 }
 
 /* An adapter's argument: a pointer, an int, or an unsigned number of 32 or 64 bits. */
-#define P(index)   pointer_of(arguments[index])
-#define INT(index) ((int)arguments[index])
-#define U32(index) ((uint32_t)arguments[index])
-#define U64(index) ((uint64_t)arguments[index])
+#define PTR(index)   pointer_of(arguments[index])
+#define INT(index)   ((int)arguments[index])
+#define UINT(index)  ((uint32_t)arguments[index])
+#define ULONG(index) ((uint64_t)arguments[index])
 
 /* VALUE returns a number or a pointer, and VOID returns nothing. */
 #define FUNCTIONS(VALUE, VOID)                                                                     \
-    VALUE(calloc, U64(0), U64(1))                                                                  \
-    VOID(free, P(0))                                                                               \
-    VALUE(poll, P(0), U64(1), INT(2))                                                              \
-    VALUE(leat_admin_start, P(0), U32(1), P(2), U64(3), P(4))                                      \
-    VALUE(leat_attach, P(0), P(1))                                                                 \
-    VALUE(leat_bulk_append, P(0), P(1), U64(2), U32(3), U64(4), P(5))                              \
-    VALUE(leat_bulk_commit_start, P(0), P(1), U64(2), P(3), U32(4), U64(5), P(6))                  \
-    VALUE(leat_bulk_route, P(0), P(1), U64(2))                                                     \
-    VOID(leat_call_close, P(0))                                                                    \
-    VALUE(leat_call_poll, P(0), P(1))                                                              \
-    VOID(leat_detach, P(0))                                                                        \
+    VALUE(calloc, ULONG(0), ULONG(1))                                                              \
+    VOID(free, PTR(0))                                                                             \
+    VALUE(poll, PTR(0), ULONG(1), INT(2))                                                          \
+    VALUE(leat_admin_start, PTR(0), UINT(1), PTR(2), ULONG(3), PTR(4))                             \
+    VALUE(leat_attach, PTR(0), PTR(1))                                                             \
+    VALUE(leat_bulk_append, PTR(0), PTR(1), ULONG(2), UINT(3), ULONG(4), PTR(5))                   \
+    VALUE(leat_bulk_commit_start, PTR(0), PTR(1), ULONG(2), PTR(3), UINT(4), ULONG(5), PTR(6))     \
+    VALUE(leat_bulk_route, PTR(0), PTR(1), ULONG(2))                                               \
+    VOID(leat_call_close, PTR(0))                                                                  \
+    VALUE(leat_call_poll, PTR(0), PTR(1))                                                          \
+    VOID(leat_detach, PTR(0))                                                                      \
     VALUE(leat_error_name, INT(0))                                                                 \
     VALUE(leat_error_text, INT(0))                                                                 \
-    VOID(leat_feed_close, P(0))                                                                    \
-    VALUE(leat_feed_commit_start, P(0), U64(1), P(2))                                              \
-    VALUE(leat_feed_open_start, P(0), P(1), U64(2), P(3))                                          \
-    VALUE(leat_feed_partitions, P(0), P(1), U32(2))                                                \
-    VALUE(leat_feed_read_into, P(0), U32(1), P(2), U64(3), P(4), P(5))                             \
-    VALUE(leat_feed_renew_start, P(0), U64(1), P(2))                                               \
-    VALUE(leat_feed_rewind, P(0))                                                                  \
-    VALUE(leat_in_flight, P(0))                                                                    \
-    VALUE(leat_log_end_start, P(0), U32(1), U32(2), U64(3), P(4))                                  \
-    VALUE(leat_nonblocking, P(0))                                                                  \
+    VOID(leat_feed_close, PTR(0))                                                                  \
+    VALUE(leat_feed_commit_start, PTR(0), ULONG(1), PTR(2))                                        \
+    VALUE(leat_feed_open_start, PTR(0), PTR(1), ULONG(2), PTR(3))                                  \
+    VALUE(leat_feed_partitions, PTR(0), PTR(1), UINT(2))                                           \
+    VALUE(leat_feed_read_into, PTR(0), UINT(1), PTR(2), ULONG(3), PTR(4), PTR(5))                  \
+    VALUE(leat_feed_renew_start, PTR(0), ULONG(1), PTR(2))                                         \
+    VALUE(leat_feed_rewind, PTR(0))                                                                \
+    VALUE(leat_in_flight, PTR(0))                                                                  \
+    VALUE(leat_log_end_start, PTR(0), UINT(1), UINT(2), ULONG(3), PTR(4))                          \
+    VALUE(leat_nonblocking, PTR(0))                                                                \
     VALUE(leat_outcome, INT(0))                                                                    \
-    VALUE(leat_poll, P(0), P(1), U32(2))                                                           \
-    VALUE(leat_state, P(0), U32(1))                                                                \
-    VOID(leat_topic_close, P(0))                                                                   \
-    VALUE(leat_topic_open_start, P(0), P(1), U64(2), P(3))                                         \
-    VALUE(leat_topic_refresh_start, P(0), U64(1), P(2))                                            \
+    VALUE(leat_poll, PTR(0), PTR(1), UINT(2))                                                      \
+    VALUE(leat_state, PTR(0), UINT(1))                                                             \
+    VOID(leat_topic_close, PTR(0))                                                                 \
+    VALUE(leat_topic_open_start, PTR(0), PTR(1), ULONG(2), PTR(3))                                 \
+    VALUE(leat_topic_refresh_start, PTR(0), ULONG(1), PTR(2))                                      \
     VALUE(leat_version, )                                                                          \
-    VALUE(leat_wait, P(0), P(1), U32(2), U64(3))                                                   \
-    VOID(leat_wake, P(0))                                                                          \
-    VALUE(leat_caller_claim, P(0), U64(1), P(2))                                                   \
-    VALUE(leat_caller_close, P(0))                                                                 \
-    VALUE(leat_caller_offer, P(0), P(1), U64(2))                                                   \
-    VALUE(leat_caller_open, P(0), P(1), P(2))                                                      \
-    VALUE(leat_caller_poll, P(0), P(1), U32(2), U64(3))                                            \
-    VALUE(leat_server_act, P(0), P(1))                                                             \
-    VALUE(leat_server_ask, P(0), U32(1), U64(2), U64(3))                                           \
-    VOID(leat_server_close, P(0))                                                                  \
-    VALUE(leat_server_feed, P(0), P(1))                                                            \
-    VALUE(leat_server_next, P(0), U64(1), P(2))                                                    \
-    VALUE(leat_server_open, P(0), P(1))
+    VALUE(leat_wait, PTR(0), PTR(1), UINT(2), ULONG(3))                                            \
+    VOID(leat_wake, PTR(0))                                                                        \
+    VALUE(leat_caller_claim, PTR(0), ULONG(1), PTR(2))                                             \
+    VALUE(leat_caller_close, PTR(0))                                                               \
+    VALUE(leat_caller_offer, PTR(0), PTR(1), ULONG(2))                                             \
+    VALUE(leat_caller_open, PTR(0), PTR(1), PTR(2))                                                \
+    VALUE(leat_caller_poll, PTR(0), PTR(1), UINT(2), ULONG(3))                                     \
+    VALUE(leat_caller_submit, PTR(0), PTR(1), PTR(2))                                              \
+    VALUE(leat_output_decode, PTR(0), PTR(1))                                                      \
+    VALUE(leat_server_act, PTR(0), PTR(1))                                                         \
+    VALUE(leat_server_ask, PTR(0), UINT(1), ULONG(2), ULONG(3))                                    \
+    VOID(leat_server_close, PTR(0))                                                                \
+    VALUE(leat_server_feed, PTR(0), PTR(1))                                                        \
+    VALUE(leat_server_next, PTR(0), ULONG(1), PTR(2))                                              \
+    VALUE(leat_server_open, PTR(0), PTR(1))
 
 #define VALUE_ADAPTER(name, ...)                                                                   \
     static jlong adapt_##name(__attribute__((unused)) const jlong *arguments)                      \

@@ -3,14 +3,15 @@
 try:
     from ._native import VERSION as LIBRARY_VERSION, Record
 except ImportError as error:
-    raise ImportError(f"leat needs libleat 0.4 or later ({error}). Install Leat's Debian package libleat0, or run "
+    raise ImportError(f"leat needs libleat 0.5 or later ({error}). Install Leat's Debian package libleat0, or run "
                       "`sudo meson install -C build` in Leat's source. For another prefix, set LD_LIBRARY_PATH."
                       ) from error
 
-from ._blocking import Client, Log, Member, Pending, Reader, Topic, Transaction, attach
+from ._blocking import Client, EventReader, Log, Member, Pending, Reader, Topic, Transaction, attach
 from ._caller import Caller
+from ._events import EventRecord, event_of
 from ._server import Role, Server
-from ._service import Command, Context, Event, Service
+from ._service import CloseReason, Command, Context, Event, Service
 from ._types import Batch, Level, Message, Placement, Position, Settings, Start
 from .errors import (AlreadyExists, Closed, ConditionFailed, Conflict, Error, FencedOut, Forked, Incomplete, NodeDown,
                      NotFound, OutcomeUnknown, Revoked, RolledBack, Stale, Timeout, Trimmed, Undelivered,
@@ -20,4 +21,5 @@ __all__ = ["LIBRARY_VERSION", "AlreadyExists", "Batch", "Client", "Closed", "Con
            "FencedOut", "Forked", "Incomplete", "Level", "Log", "Member", "Message", "NodeDown", "NotFound",
            "OutcomeUnknown", "Pending", "Placement", "Position", "Reader", "Record", "Revoked", "RolledBack",
            "Settings", "Stale", "Start", "Timeout", "Topic", "Transaction", "Trimmed", "Undelivered", "attach",
-           "Caller", "Command", "Context", "Differs", "Event", "Rejected", "Role", "Server", "Service", "SessionEnded"]
+           "Caller", "Command", "Context", "Differs", "Event", "Rejected", "Role", "Server", "Service", "SessionEnded",
+           "CloseReason", "EventReader", "EventRecord", "event_of"]

@@ -13,6 +13,7 @@ from . import _native
 from ._appends import Flight, finish, flush
 from ._caller import Caller, Link, Listeners, Session
 from ._connection import DEFAULT_TIMEOUT, attach_slices, reconcile
+from ._events import EventReaderBase, EventRecord, EventStart, first_offset, output_log
 from ._handles import READ_LIMIT, MemberBase, ReaderBase, StreamBase, TransactionBase, keyed
 from ._native import Record
 from ._server import Role, Server
@@ -68,6 +69,38 @@ class Member(Reader, MemberBase[ThreadConnection]):
     def commit(self, *, timeout: float | None = None) -> None:
         """Stores the offsets behind all records that the member has given. After an error it is rewound."""
         Transaction(self._connection, self).commit(timeout=timeout)
+
+
+class EventReader(EventReaderBase[ThreadConnection]):
+    """An iterator of a service's events, for one thread. It can go on after an error, such as RolledBack for void
+    output. To resume later, start at `next_offset`."""
+
+    def __init__(self, reader: Reader, next_offset: int) -> None:
+        super().__init__(reader, next_offset)
+        self._reader = reader
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def __iter__(self) -> Self:
+        return self
+
+    def __next__(self) -> EventRecord:
+        if event := self.take():
+            return event
+        raise StopIteration
+
+    def take(self, *, timeout: float | None = None) -> EventRecord | None:
+        """Waits for the next event. None is the end. A follower has no default timeout."""
+        timeouts = self._timeouts(timeout)
+        while not (event := self._take()):
+            if not (batch := self._reader.batch(timeout=next(timeouts))):
+                return None
+            self._records.extend(batch)
+        return event
 
 
 class _Stream(StreamBase[ThreadConnection], Generic[R]):
@@ -187,6 +220,15 @@ class Client:
                                 in_flight_max, Listeners(on_event, on_connection)))
         self._children.add(caller)
         return caller
+
+    def events(self, name: str, start: EventStart = "first", *, follow: bool = False,
+               timeout: float | None = None) -> EventReader:
+        """Reads a replicated service's events, without its replies. It ends at the present tail, unless it follows."""
+        with output_log(name) as output:
+            log = self.log(output, timeout=timeout)
+        start = log.end(timeout=timeout) if start == "end" else start
+        next_offset = first_offset(start)
+        return EventReader(log.read(start, follow=follow, timeout=timeout), next_offset)
 
     def server(self, name: str, factory: Callable[[], S], *, on_role: Callable[[Role], object] | None = None,
                on_connection: Callable[[bool], object] | None = None) -> Server[S]:

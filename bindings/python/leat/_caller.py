@@ -15,13 +15,15 @@ from typing import Literal, NamedTuple, Self, TypeAlias, TypeVar
 from . import _native
 from ._connection import reconcile, time_left_ns, unknown_after
 from ._service import Event
-from ._types import Bytes, nanoseconds, unsigned
+from ._types import Bytes, deadline_number, nanoseconds, unsigned
 from .errors import Closed, Error, Forked, OutcomeUnknown, Undelivered, error_of
 
 T = TypeVar("T")
 Link: TypeAlias = Literal["up", "down", "ended"]
 RETRY_SECONDS = 0.001
 _POLL_NS = 50_000_000
+_REFUSALS = {_native.ETOOBIG: "",
+             _native.EVERSION: "a deadline needs the service's format 2: see 'leat service upgrade'"}
 
 
 class Listeners(NamedTuple):
@@ -52,7 +54,7 @@ class Session:
         self.thread = threading.Thread(target=self.run, name="leat-caller", daemon=True)
         self.thread.start()
 
-    def offer(self, value: Bytes) -> Future[bytes] | None:
+    def offer(self, value: Bytes, deadline_ns: int | None) -> Future[bytes] | None:
         """None: there is no room now."""
         if os.getpid() != self.pid:
             raise Forked(_native.EFORK)
@@ -63,13 +65,13 @@ class Session:
                 raise Closed(_native.ECLOSED, 0, "the caller is closed")
             if self.end:
                 raise error_of(self.end.code, explanation=self.end.explanation)
-            number = _native.caller_offer(self.handle, value)
+            number = _native.caller_offer(self.handle, value, deadline_number(deadline_ns))
             if number > 0:
                 self.futures[number] = future
-            self.offers += number != _native.ETOOBIG  # the thread also learns why a session has ended
+            self.offers += number not in _REFUSALS  # the thread also learns why a session has ended
             self.changed.notify()
-        if number == _native.ETOOBIG:
-            raise error_of(number)
+        if number in _REFUSALS:
+            raise error_of(number, explanation=_REFUSALS[number])
         return future if number > 0 else None
 
     def run(self) -> None:
@@ -144,20 +146,23 @@ class Caller(CallerBase):
         except Undelivered as error:
             reconcile(error, details)
 
-    def submit(self, value: Bytes) -> Future[bytes]:
+    def submit(self, value: Bytes, *, deadline_ns: int | None = None) -> Future[bytes]:
         """Starts a call. It waits only for room, and not at all in a listener."""
         may_wait = self._session.thread is not threading.current_thread()
         deadline = time.monotonic() + self._session.timeout * may_wait
-        while not (future := self._session.offer(value)):
+        while not (future := self._session.offer(value, deadline_ns)):
             time_left_ns(deadline)
             time.sleep(RETRY_SECONDS)
         return future
 
-    def call(self, value: Bytes) -> bytes:
-        """Returns the reply. Raises Rejected, OutcomeUnknown, or an error for which nothing was sent."""
+    def call(self, value: Bytes, *, deadline_ns: int | None = None) -> bytes:
+        """Returns the reply. Raises Rejected, OutcomeUnknown, or an error for which nothing was sent.
+
+        A call that reaches the log after `deadline_ns`, a log time since 1970, is rejected and not applied.
+        """
         if self._session.thread is threading.current_thread():
             raise RuntimeError("a listener cannot wait for a reply: use submit()")
-        future = self.submit(value)
+        future = self.submit(value, deadline_ns=deadline_ns)
         try:
             return future.result()
         except KeyboardInterrupt as interruption:

@@ -1,20 +1,41 @@
 # SPDX-License-Identifier: Apache-2.0
 from collections import deque
+from collections.abc import Iterable
 from threading import RLock
-from typing import Any, Literal, NamedTuple, NewType
+from typing import Any, Final, Literal, NewType, Self, final
 
 _Handle = NewType("_Handle", object)
 _Form = Literal["number", "resources", "placements", "topic", "feed"]
+_Headers = tuple[tuple[str, bytes], ...]
 
-class Record(NamedTuple):
-    value: bytes | None
-    key: bytes | None
-    headers: tuple[tuple[str, bytes], ...]
-    create_time_ns: int | None
-    offset: int
-    partition: int
-    time_ns: int
-    in_transaction: bool
+# A struct sequence, like os.stat_result. _types.py adds _replace().
+@final
+class Record(tuple[bytes | None, bytes | None, _Headers, int | None, int, int, int, bool]):
+    __match_args__: Final = (
+        "value", "key", "headers", "create_time_ns", "offset", "partition", "time_ns", "in_transaction")
+    n_fields: Final[int]
+    n_sequence_fields: Final[int]
+    n_unnamed_fields: Final[int]
+    def __new__(cls, sequence: Iterable[object], /) -> Self: ...
+    @property
+    def value(self) -> bytes | None: ...
+    @property
+    def key(self) -> bytes | None: ...
+    @property
+    def headers(self) -> _Headers: ...
+    @property
+    def create_time_ns(self) -> int | None: ...
+    @property
+    def offset(self) -> int: ...
+    @property
+    def partition(self) -> int: ...
+    @property
+    def time_ns(self) -> int: ...
+    @property
+    def in_transaction(self) -> bool: ...
+    def _replace(self, *, value: bytes | None = ..., key: bytes | None = ..., headers: _Headers = ...,
+                 create_time_ns: int | None = ..., offset: int = ..., partition: int = ..., time_ns: int = ...,
+                 in_transaction: bool = ...) -> Self: ...
 
 def describe(error: int, /) -> tuple[str, str]: ...
 # libleat's client and its descriptor. The client keeps its unended flights and its queue in the last two arguments.
@@ -97,6 +118,8 @@ ADMIN_PLACEMENTS: int
 EEND: int
 ETOOBIG: int
 EREJECTED: int
+ENOTFOUND: int
+EVERSION: int
 SERVER_NO_SNAPSHOTS: int
 SERVER_TEST: int
 ASK_READ: int
@@ -122,6 +145,10 @@ ACT_EMIT: int
 ACT_SCHEDULE: int
 ACT_CANCEL: int
 ACT_FAIL: int
+ACT_CLOSE: int
+CLOSED_BY_CALLER: int
+CLOSED_BY_SERVICE: int
+CLOSED_BY_OPERATOR: int
 
 def service_close(server_or_caller: _Handle, /) -> None: ...
 def server_open(socket: str | None, name: str, flags: int, version: int, /) -> _Handle: ...
@@ -131,10 +158,12 @@ def server_next(server: _Handle, timeout_ns: int, /) -> tuple[Any, ...]: ...
 def server_act(server: _Handle, kind: int, data: object, key: object, id: int, deadline_ns: int, /) -> int: ...
 def server_ask(server: _Handle, what: int, id: int, timeout_ns: int, /) -> None: ...
 def server_feed(server: _Handle, kind: int, code: int, data: bytes, key: bytes | None, time_ns: int, version: int,
-                session: int, user: int, /) -> None: ...
+                session: int, user: int, deadline_ns: int, /) -> None: ...
 # The caller and its session.
 def caller_open(socket: str | None, name: str, label: str, flags: int, timeout_ns: int, session_timeout_ns: int,
                 in_flight_max: int, /) -> tuple[_Handle, int]: ...
-def caller_offer(caller: _Handle, data: object, /) -> int: ...
+def caller_offer(caller: _Handle, data: object, deadline_ns: int, /) -> int: ...
 # Each reply's kind, error, number, data and key.
 def caller_poll(caller: _Handle, timeout_ns: int, /) -> list[tuple[int, int, int, bytes, bytes | None]]: ...
+# The result of leat_output_decode, and the session, the command's offset and the first void offset.
+def output_decode(name: str, value: bytes, /) -> tuple[int, int, int, int]: ...

@@ -41,7 +41,7 @@ class Server(Generic[S]):
 
     def run(self) -> None:
         """Returns after stop(), and at the end of `leat service replay`. An exception of the service is the cause
-        of a Rejected that names the offset."""
+        of a Rejected that names the offset. Differs means that this process alone gives other output."""
         if not self._turn.acquire(blocking=False):
             if self._is_stopped:
                 return

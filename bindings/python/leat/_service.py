@@ -6,11 +6,15 @@ import os
 import traceback
 from abc import ABC, abstractmethod
 from collections.abc import Callable
-from typing import BinaryIO, ClassVar, Generic, NamedTuple, TypeVar
+from typing import BinaryIO, ClassVar, Generic, Literal, NamedTuple, TypeAlias, TypeVar
 
 from . import _native
 from ._types import Bytes, unsigned
 from .errors import Error, error_of
+
+CloseReason: TypeAlias = Literal["caller", "expired", "service", "operator"]
+_CLOSERS: dict[int, CloseReason] = {
+    _native.CLOSED_BY_CALLER: "caller", _native.CLOSED_BY_SERVICE: "service", _native.CLOSED_BY_OPERATOR: "operator"}
 
 
 class Command(NamedTuple):
@@ -42,7 +46,7 @@ class Input(NamedTuple):
 
 class Context:
     """Describes one input, and acts for it. It is valid until the method that got it returns."""
-    __slots__ = "_handle", "offset", "time_ns", "version", "session", "user", "deadline_ns"
+    __slots__ = "_handle", "offset", "time_ns", "version", "session", "user", "deadline_ns", "close_reason"
 
     def __init__(self, handle: _native._Handle, given: Input) -> None:
         self._handle: _native._Handle | None = handle
@@ -50,6 +54,7 @@ class Context:
         self.session = given.session or None
         self.user = given.user if given.session else None
         self.deadline_ns = given.deadline_ns  # of the timer that fires
+        self.close_reason: CloseReason | None = None  # in on_session_close()
 
     def _act(self, kind: int, data: Bytes = b"", key: Bytes | None = None, number: int = 0, time_ns: int = 0) -> bool:
         if self._handle is None:
@@ -80,6 +85,10 @@ class Context:
         """Returns whether the timer existed."""
         return self._act(_native.ACT_CANCEL, b"", None, unsigned("timer", timer))
 
+    def close_session(self, session: int) -> bool:
+        """Returns whether it was open. on_session_close() follows this input and its reply."""
+        return self._act(_native.ACT_CLOSE, b"", None, unsigned("session", session))
+
 
 class Service(ABC):
     """A deterministic state machine. Its methods run on one thread. An exception stops the process."""
@@ -96,7 +105,7 @@ class Service(ABC):
         """A caller has connected as context.session."""
 
     def on_session_close(self, expired: bool, context: Context) -> None:
-        """The caller of context.session has closed it, or was lost."""
+        """context.session has ended. `expired` is true unless its caller closed it: see context.close_reason."""
 
     def on_version(self, context: Context) -> None:
         """An operator has raised context.version."""
@@ -155,6 +164,7 @@ class Machine(Generic[S]):
             elif given.kind == _native.INPUT_SESSION_OPEN:
                 service.on_session_open(given.data.decode(errors="replace"), context)
             elif given.kind == _native.INPUT_SESSION_CLOSE:
+                context.close_reason = _CLOSERS.get(given.code, "expired")
                 service.on_session_close(given.code != 0, context)
             else:
                 service.on_version(context)

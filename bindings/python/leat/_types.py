@@ -25,6 +25,17 @@ class Message(NamedTuple):
 Item: TypeAlias = Union[Bytes, Message, Record]
 
 
+def _replace(self: Record, **changes: object) -> Record:
+    """A copy with other values in these fields."""
+    fields = [changes.pop(name, value) for name, value in zip(Record.__match_args__, self)]
+    if changes:
+        raise TypeError(f"a record has no field {', '.join(changes)}")
+    return Record(fields)
+
+
+setattr(Record, "_replace", _replace)
+
+
 class Position(NamedTuple):
     partition: int
     offset: int | None
@@ -81,6 +92,11 @@ def nanoseconds(name: str, seconds: float) -> int:
     if not seconds >= 0:
         raise ValueError(f"{name} is {seconds}, expected 0 seconds or more")
     return int(min(seconds, 4e9) * 1e9)
+
+
+def deadline_number(deadline_ns: int | None) -> int:
+    """0 stands for none, so the earliest deadline is 1."""
+    return 0 if deadline_ns is None else min(max(operator.index(deadline_ns), 1), 2 ** 64 - 1)
 
 
 def level_number(level: Level) -> int:

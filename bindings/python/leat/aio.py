@@ -15,6 +15,7 @@ from . import _native, _server
 from ._appends import Flight, finish, flush
 from ._caller import RETRY_SECONDS, CallerBase, Link, Listeners, Session
 from ._connection import DEFAULT_TIMEOUT, Operation, attach_slices, reconcile, time_left_ns, unknown_after
+from ._events import EventReaderBase, EventRecord, EventStart, first_offset, output_log
 from ._handles import READ_LIMIT, MemberBase, ReaderBase, StreamBase, TransactionBase, keyed
 from ._loop import LoopConnection
 from ._native import Record
@@ -64,6 +65,34 @@ class Member(Reader, MemberBase[LoopConnection]):
 
     async def commit(self, *, timeout: float | None = None) -> None:
         await Transaction(self._connection, self).commit(timeout=timeout)
+
+
+class EventReader(EventReaderBase[LoopConnection]):
+    def __init__(self, reader: Reader, next_offset: int) -> None:
+        super().__init__(reader, next_offset)
+        self._reader = reader
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self.close()
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> EventRecord:
+        if event := await self.take():
+            return event
+        raise StopAsyncIteration
+
+    async def take(self, *, timeout: float | None = None) -> EventRecord | None:
+        timeouts = self._timeouts(timeout)
+        while not (event := self._take()):
+            if not (batch := await self._reader.batch(timeout=next(timeouts))):
+                return None
+            self._records.extend(batch)
+        return event
 
 
 class _Stream(StreamBase[LoopConnection], Generic[R]):
@@ -139,10 +168,10 @@ class Caller(CallerBase):
         except Undelivered as error:
             reconcile(error, details)
 
-    async def call(self, value: Bytes) -> bytes:
+    async def call(self, value: Bytes, *, deadline_ns: int | None = None) -> bytes:
         deadline = time.monotonic() + self._session.timeout
         async with self._turn:
-            while not (future := self._session.offer(value)):
+            while not (future := self._session.offer(value, deadline_ns)):
                 time_left_ns(deadline)
                 await asyncio.sleep(RETRY_SECONDS)
         try:
@@ -214,6 +243,14 @@ class Client:
             session_timeout, in_flight_max, listeners)))
         self._callers.add(caller)
         return caller
+
+    async def events(self, name: str, start: EventStart = "first", *, follow: bool = False,
+                     timeout: float | None = None) -> EventReader:
+        with output_log(name) as output:
+            log = await self.log(output, timeout=timeout)
+        start = await log.end(timeout=timeout) if start == "end" else start
+        next_offset = first_offset(start)
+        return EventReader(await log.read(start, follow=follow, timeout=timeout), next_offset)
 
     async def server(self, name: str, factory: Callable[[], S], *, on_role: Callable[[Role], object] | None = None,
                      on_connection: Callable[[bool], object] | None = None) -> Server[S]:

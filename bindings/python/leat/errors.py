@@ -84,7 +84,8 @@ class Trimmed(Error):
 
 
 class RolledBack(Error):
-    """Records that were read at the replicated level are lost. The reader goes on before them."""
+    """Records that were read at the replicated level are lost. The reader goes on before them. Or a service's output
+    is void from the offset `detail` on, and the reader goes on behind it."""
 
 
 class Revoked(Error):
@@ -96,7 +97,7 @@ class Stale(Error):
 
 
 class Rejected(Error):
-    """The service has rejected the command, or has failed at it. `explanation` is the reason."""
+    """The service has rejected the command or failed at it, or the call was late. `explanation` is the reason."""
 
 
 class SessionEnded(Error):

@@ -9,7 +9,7 @@ from typing import Generic
 
 from . import _native
 from ._service import Event, Input, Machine, S
-from ._types import Bytes, nanoseconds, unsigned
+from ._types import Bytes, deadline_number, nanoseconds, unsigned
 from .errors import Error, error_of
 
 __all__ = ["Harness"]
@@ -31,9 +31,12 @@ class Harness(Generic[S]):
     def service(self) -> S:
         return self._machine.instances[0]
 
-    def call(self, value: Bytes, *, session: int | None = None, key: bytes | None = None) -> bytes:
-        """Returns the reply, or raises Rejected. Without a session, the command is a plain record."""
-        reply = self._feed(_native.INPUT_COMMAND, data=memoryview(value).tobytes(), key=key, session=session or 0)
+    def call(self, value: Bytes, *, session: int | None = None, key: bytes | None = None,
+             deadline_ns: int | None = None) -> bytes:
+        """Returns the reply, or raises Rejected. Without a session, the command is a plain record, which has no
+        deadline."""
+        reply = self._feed(_native.INPUT_COMMAND, data=memoryview(value).tobytes(), key=key, session=session or 0,
+                           deadline_ns=deadline_number(deadline_ns))
         if reply and reply.code:
             raise error_of(reply.code, reply.code != _native.EREJECTED, 0, reply.data.decode(errors="replace"))
         return reply.data if reply else b""
@@ -51,13 +54,18 @@ class Harness(Generic[S]):
     def close_session(self, session: int, *, expired: bool = False) -> None:
         self._feed(_native.INPUT_SESSION_CLOSE, code=expired, session=session)
 
+    def close_as_operator(self, session: int) -> None:
+        """Acts as `leat service close`."""
+        self._feed(_native.INPUT_SESSION_CLOSE, code=_native.CLOSED_BY_OPERATOR, session=session)
+
     def upgrade(self, version: int) -> None:
         self._feed(_native.INPUT_VERSION, version=unsigned("version", version))
 
     def _feed(self, kind: int, code: int = 0, data: bytes = b"", key: bytes | None = None, version: int = 0,
-              session: int = 0, user: int = 0) -> Input | None:
+              session: int = 0, user: int = 0, deadline_ns: int = 0) -> Input | None:
         self._settle()
-        _native.server_feed(self._machine.handle, kind, code, data, key, self.time_ns, version, session, user)
+        _native.server_feed(self._machine.handle, kind, code, data, key, self.time_ns, version, session, user,
+                            deadline_ns)
         return self._settle()
 
     def _settle(self) -> Input | None:

@@ -18,6 +18,7 @@
 #include <leat/admin.h>
 #include <leat/bulk.h>
 #include <leat/caller.h>
+#include <leat/output.h>
 #include <leat/server.h>
 #include <stdbool.h>
 #include <stdio.h>

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Servers and callers (leat/server.h, leat/caller.h). The Python classes make sure that no other
- * thread is in a call when they close one. A closed capsule has another name.
+ * Servers, callers and events (leat/server.h, leat/caller.h, leat/output.h). The Python classes
+ * make sure that no other thread is in a call when they close one. A closed capsule has another
+ * name.
  */
 #include "native.h"
 
@@ -123,9 +124,9 @@ NATIVE(server_feed)
 {
     struct leat_server *server;
     struct leat_input in = {0};
-    if (!PyArg_ParseTuple(arguments, "O&Iiy#z#kkkI", server_of, &server, &in.kind, &in.code,
+    if (!PyArg_ParseTuple(arguments, "O&Iiy#z#kkkIk", server_of, &server, &in.kind, &in.code,
                           &in.data, &in.length, &in.key, &in.key_length, &in.time_ns, &in.version,
-                          &in.session, &in.user))
+                          &in.session, &in.user, &in.deadline_ns))
         return NULL;
     int rc = leat_server_feed(server, &in);
     return rc == LEAT_OK ? Py_NewRef(Py_None) : native_fail(rc);
@@ -153,10 +154,13 @@ NATIVE(caller_open)
 NATIVE(caller_offer)
 {
     struct leat_caller *caller;
+    struct leat_request request = {.size = sizeof(request)};
     Py_buffer data;
-    if (!PyArg_ParseTuple(arguments, "O&y*", caller_of, &caller, &data))
+    if (!PyArg_ParseTuple(arguments, "O&y*k", caller_of, &caller, &data, &request.deadline_ns))
         return NULL;
-    int64_t number = leat_caller_offer(caller, data.buf, (size_t)data.len);
+    request.data = data.buf;
+    request.length = (size_t)data.len;
+    int64_t number = leat_caller_submit(caller, &request, NULL);
     PyBuffer_Release(&data);
     return PyLong_FromLong(number);
 }
@@ -185,6 +189,21 @@ NATIVE(caller_poll)
     return list;
 }
 
+NATIVE(output_decode)
+{
+    struct leat_header header;
+    struct leat_output output = {.size = sizeof(output)};
+    PyObject *name;
+    if (!PyArg_ParseTuple(arguments, "Uy#", &name, &header.value, &header.value_length) ||
+        !(name = PyUnicode_AsEncodedString(name, "utf-8", "surrogateescape")))
+        return NULL;
+    header.name = PyBytes_AsString(name);
+    header.name_length = (size_t)PyBytes_Size(name);
+    int rc = leat_output_decode(&header, &output);
+    Py_DECREF(name);
+    return Py_BuildValue("ikkk", rc, output.session, output.command_offset, output.void_offset);
+}
+
 PyMethodDef service_functions[] = {
     {"service_close", service_close, METH_VARARGS, NULL},
     {"server_open", server_open, METH_VARARGS, NULL},
@@ -195,5 +214,6 @@ PyMethodDef service_functions[] = {
     {"caller_open", caller_open, METH_VARARGS, NULL},
     {"caller_offer", caller_offer, METH_VARARGS, NULL},
     {"caller_poll", caller_poll, METH_VARARGS, NULL},
+    {"output_decode", output_decode, METH_VARARGS, NULL},
     {0},
 };

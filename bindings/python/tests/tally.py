@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The service of the shared scenarios, and their driver (bindings/README.md). Each command is a method."""
 import asyncio
+import itertools
 import queue
 import sys
 import time
@@ -12,10 +13,11 @@ import leat.aio
 from leat.testing import Harness
 
 Words = list[object]
+PIECE = b" " * 2 ** 16  # of a snapshot's padding
 
 
 class Tally(leat.Service):
-    total = forgotten = 0
+    total = forgotten = padding = 0
 
     def apply(self, command: leat.Command, context: leat.Context) -> None:
         verb, _, rest = command.value.partition(b" ")
@@ -25,6 +27,13 @@ class Tally(leat.Service):
             context.emit(b"%d" % self.total, b"total")
         elif verb == b"echo":
             context.reply(rest)
+        elif verb == b"emit":
+            context.emit(rest)
+        elif verb == b"kick":
+            context.reply(b"%d" % context.close_session(int(rest)))
+        elif verb == b"pad":
+            self.padding += int(rest) * len(PIECE)
+            context.reply(b"%d" % self.padding)
         elif verb == b"timer":
             timer, milliseconds = map(int, rest.split())
             context.reply(b"%d" % context.schedule(timer, context.time_ns + milliseconds * 10 ** 6))
@@ -55,20 +64,29 @@ class Tally(leat.Service):
         context.emit(label.encode(), b"open")
 
     def on_session_close(self, expired: bool, context: leat.Context) -> None:
-        context.emit(b"%d" % (context.session or 0), b"expired" if expired else b"closed")
+        context.emit(b"%d" % (context.session or 0), str(context.close_reason).encode() if expired else b"closed")
 
     def on_version(self, context: leat.Context) -> None:
         context.emit(b"%d" % context.version, b"version")
 
     def snapshot(self, file: BinaryIO) -> None:
         file.write(b"%d" % self.total)
+        for _ in range(self.padding // len(PIECE)):
+            file.write(PIECE)
 
     def restore(self, file: BinaryIO) -> None:
-        self.total = int(file.read())
+        head = file.read(32)
+        self.total = int(head)
+        self.padding = head.count(b" ") + sum(map(len, iter(lambda: file.read(len(PIECE)), b"")))
 
 
 def show(event: leat.Event) -> str:
     return f"{(event.key or b'').decode()}={event.value.decode()}"
+
+
+def describe(event: leat.EventRecord) -> str:
+    key = "-" if event.key is None else event.key.decode()
+    return f"{event.offset}/{event.time_ns}/{event.session or 0}/{event.command_offset}/{key}={event.value.decode()}"
 
 
 class Driver:
@@ -119,11 +137,42 @@ class Driver:
                 return [reply.decode() for reply in replies]
         return asyncio.run(calls())
 
+    def before(self, deadline_ns: str, way: str, *words: str) -> Words:
+        value, deadline = " ".join(words).encode(), int(deadline_ns)
+
+        async def call() -> bytes:
+            async with await leat.aio.attach(self.place[0]) as client:
+                return await (await client.service(self.place[1])).call(value, deadline_ns=deadline)
+        reply = (self.caller.call(value, deadline_ns=deadline) if way == "call" else
+                 self.caller.submit(value, deadline_ns=deadline).result() if way == "offer" else asyncio.run(call()))
+        return [reply.decode()]
+
     def hear(self) -> Words:
         return [self.heard.get()]
 
     def close(self) -> None:
         self.caller.close()
+
+    def events(self, socket: str, name: str, start: str, how: str) -> Words:
+        self.place = socket, name
+        self.reader = leat.attach(socket).events(name, "first" if start == "first" else "end" if start == "end" else
+                                                 int(start), follow=how == "follow")
+        return [self.reader.next_offset]
+
+    def take(self, count: str) -> Words:
+        """Each event is also read under asyncio."""
+        async def again(offset: int) -> leat.EventRecord | None:
+            async with await leat.aio.attach(self.place[0]) as client:
+                return await (await client.events(self.place[1], offset)).take(timeout=300)
+        events = list(itertools.islice(self.reader, int(count)))
+        assert events == [asyncio.run(again(event.offset)) for event in events]
+        return [*map(describe, events), self.reader.next_offset]
+
+    def take_in_group(self, socket: str, name: str, group: str, count: str) -> Words:
+        with leat.attach(socket) as client, client.topic(f"{name}.out").join(group) as member:
+            events = list(itertools.islice(filter(None, map(leat.event_of, member)), int(count)))
+            member.commit()
+        return list(map(describe, events))
 
     def test(self, time_ns: str) -> None:
         Tally.VERSION = 2
@@ -132,6 +181,10 @@ class Driver:
     def test_call(self, session: str, *words: str) -> Words:
         return [self.harness.call(" ".join(words).encode(), session=int(session) or None).decode()]
 
+    def test_before(self, deadline_ns: str, session: str, *words: str) -> Words:
+        reply = self.harness.call(" ".join(words).encode(), session=int(session), deadline_ns=int(deadline_ns))
+        return [reply.decode()]
+
     def test_advance(self, milliseconds: str) -> None:
         self.harness.advance(int(milliseconds) / 1000)
 
@@ -139,6 +192,8 @@ class Driver:
         return [self.harness.open_session(label, user=int(user))]
 
     def test_close(self, session: str, how: str) -> None:
+        if how == "operator":
+            return self.harness.close_as_operator(int(session))
         self.harness.close_session(int(session), expired=how == "expired")
 
     def test_upgrade(self, version: str) -> None:
@@ -164,7 +219,7 @@ def main() -> None:
             print("ok", *getattr(driver, command.replace("-", "_"))(*words) or (), flush=True)
         except leat.Error as error:
             outcome = "unknown" if isinstance(error, leat.OutcomeUnknown) else "no"
-            print("error", error.name, outcome, 0, error.explanation, flush=True)
+            print("error", error.name, outcome, error.detail, error.explanation, flush=True)
     if driver.news and hasattr(driver, "server"):
         driver.server.stop()
 

@@ -63,6 +63,13 @@ class Threads(unittest.TestCase):
             self.log.append(b"x", at=0)
         self.assertEqual(pickle.loads(pickle.dumps(caught.exception)).next_offset, record.offset + 2)
 
+    def test_a_record_can_be_copied_with_changes(self) -> None:
+        record = next(self.log.read(self.log.append(b"old", key=b"k")))
+        self.assertEqual(record._replace(value=b"new"), (b"new", *record[1:]))
+        self.assertEqual(next(self.log.read(self.log.append(record._replace(key=None))))[:2], (b"old", None))
+        with self.assertRaisesRegex(TypeError, "no field valu"):
+            record._replace(valu=b"")  # type: ignore[call-arg]
+
     def test_records_leave_no_objects_behind(self) -> None:
         def blocks() -> int:
             offsets = self.log.append_many(leat.Message(bytes(9), bytes(9), {f"h{i}": bytes(9)}) for i in range(2000))

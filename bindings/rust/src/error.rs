@@ -38,13 +38,14 @@ impl Code {
     pub const CONFLICT: Code = Code(sys::ECONFLICT);
     /// The next records were trimmed. The reader goes on at the oldest one.
     pub const TRIMMED: Code = Code(sys::ETRIMMED);
-    /// Records that were read at the replicated level are lost. The reader goes on before them.
+    /// Records that were read at the replicated level are lost. The reader goes on before them. See also
+    /// [`crate::service::EventRecord::of`].
     pub const ROLLED_BACK: Code = Code(sys::EROLLBACK);
     /// The member's lease ran out. Its next read joins the group again.
     pub const REVOKED: Code = Code(sys::EREVOKED);
     /// The reader of a compacted topic may have missed a deletion. Read it again from the start.
     pub const STALE: Code = Code(sys::ESTALE);
-    /// The service has rejected the command, or has failed at it.
+    /// The service has rejected the command or failed at it, or the call was late.
     pub const REJECTED: Code = Code(sys::EREJECTED);
     /// The caller's session has ended. Open a new caller.
     pub const SESSION_ENDED: Code = Code(sys::ENOSESSION);

@@ -111,7 +111,11 @@ impl Reader {
         self.read(1, |mut batch| batch.next())
     }
 
-    fn read<'a, T>(&'a mut self, limit: u32, give: fn(Batch<'a>) -> Option<T>) -> Op<'a, impl Step<Option<T>>> {
+    pub(crate) fn read<'a, T>(
+        &'a mut self,
+        limit: u32,
+        mut give: impl FnMut(Batch<'a>) -> Option<T> + Send + Unpin + 'a,
+    ) -> Op<'a, impl Step<Option<T>>> {
         let (feed, revocation, mut held) = (&self.feed, &self.revocation, Some(&mut self.buffer));
         let op = Op::new(&feed.owner, move |state, progress| {
             let buffer = held.take().expect("an operation ends once");

@@ -219,7 +219,8 @@ fn the_declarations_match_the_headers() {
 
 #[cfg(test)]
 pub fn check_claims(claims: &[String]) {
-    let mut source = ["admin", "bulk", "caller", "server"].map(|name| format!("#include <leat/{name}.h>\n")).concat();
+    let mut source =
+        ["admin", "bulk", "caller", "output", "server"].map(|name| format!("#include <leat/{name}.h>\n")).concat();
     source.extend(claims.iter().map(|claim| format!("_Static_assert({claim}, \"{claim}\");")));
     let compile = r#"echo "$0" | cc $(pkg-config --cflags leat-service) -fsyntax-only -xc -"#;
     assert!(std::process::Command::new("sh").args(["-c", compile, &source]).status().unwrap().success());

@@ -14,6 +14,11 @@ foreach name : ['callers', 'failover', 'faults', 'loss', 'machine', 'sessions', 
   endif
 endforeach
 
+foreach name : ['events']
+  test('service ' + name, python, args: files('test_service_' + name + '.py'), depends: tally_depends, env: apps_env,
+    protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'])
+endforeach
+
 foreach language : ['c', 'go', 'java', 'python', 'rust', 'java17', 'java21', 'java25']
   foreach stage : language in ['java17', 'java21', 'java25'] ? ['slow'] : ['short', 'slow']
     test('service in ' + language + (stage == 'slow' ? ', slow' : ''), python,

@@ -146,7 +146,7 @@ class Service:
 
     def outputs(self):
         return [Output(*struct.unpack(TAG + "QQ", record.headers[0][1]), (record.key or b"").decode(),
-                       record.value.decode(), record.offset) for record in self.records("out")]
+                       record.value.decode(errors="replace"), record.offset) for record in self.records("out")]
 
     def events(self, key, count=0):
         def values():
@@ -181,6 +181,17 @@ class Service:
     def snapshot(self):
         self.do("snapshot")
         return self.control()["snapshots"][-1]
+
+    def void_output(self):
+        """Has an operator void the output of two commands. No process may run. Returns its first and last offset."""
+        process, offset = self.serve(), self.append(b"clock")
+        last = self.append(b"tell void")
+        until(lambda: any(output.command == last for output in self.outputs()), "the output")
+        first = next(output.offset for output in self.outputs() if output.command == offset)
+        process("stop")
+        self.start().becomes("halted")("stop")
+        self.do("resume", "--accept-loss")
+        return first, self.outputs()[-1].offset
 
     def first_offset(self):
         with self.log("in") as log:

@@ -9,8 +9,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
+
+#define PIECE_BYTES (1 << 16) /* of a snapshot's padding */
 
 static bool has_fault(const char *name)
 {
@@ -49,13 +52,18 @@ static void apply(struct leat_server *server, struct tally *tally, const struct 
         tally->total += number * (long)in->version;
         say(server, LEAT_ACT_REPLY, NULL, "%ld", tally->total);
         say(server, LEAT_ACT_EMIT, "total", "%ld", tally->total);
-    } else if (strcmp(verb, "echo") == 0) {
-        action.kind = LEAT_ACT_REPLY;
+    } else if (strcmp(verb, "echo") == 0 || strcmp(verb, "emit") == 0) {
+        action.kind = verb[1] == 'c' ? LEAT_ACT_REPLY : LEAT_ACT_EMIT;
         leat_server_act(server, &action);
     } else if (strcmp(verb, "timer") == 0 || strcmp(verb, "cancel") == 0) {
         action.kind = verb[0] == 't' ? LEAT_ACT_SCHEDULE : LEAT_ACT_CANCEL;
         action.deadline_ns = in->time_ns + strtoul(second, NULL, 10) * 1000000;
         say(server, LEAT_ACT_REPLY, NULL, "%d", leat_server_act(server, &action));
+    } else if (strcmp(verb, "kick") == 0) {
+        action.kind = LEAT_ACT_CLOSE;
+        say(server, LEAT_ACT_REPLY, NULL, "%d", leat_server_act(server, &action));
+    } else if (strcmp(verb, "pad") == 0) {
+        say(server, LEAT_ACT_REPLY, NULL, "%ld", tally->padding += number * PIECE_BYTES);
     } else if (strcmp(verb, "tell") == 0) {
         leat_server_act(server, &(struct leat_action){LEAT_ACT_EMIT, 0, action.data, action.length,
                                                       "told", 4, in->session, 0});
@@ -79,9 +87,32 @@ static void apply(struct leat_server *server, struct tally *tally, const struct 
     }
 }
 
+static bool snapshot(const struct tally *tally, int file)
+{
+    static char piece[PIECE_BYTES];
+    bool is_written = dprintf(file, "%ld", tally->total) > 0;
+    for (long left = tally->padding; is_written && left > 0; left -= PIECE_BYTES)
+        is_written = write(file, memset(piece, ' ', PIECE_BYTES), PIECE_BYTES) == PIECE_BYTES;
+    return is_written;
+}
+
+static bool restore(struct tally *tally, int file)
+{
+    char text[32] = "", *end;
+    struct stat status;
+    if (read(file, text, sizeof(text) - 1) <= 0 || fstat(file, &status) != 0)
+        return false;
+    tally->total = strtol(text, &end, 10);
+    tally->padding = status.st_size - (end - text);
+    return true;
+}
+
 void tally_take(struct leat_server *server, struct tally *tally, const struct leat_input *in)
 {
-    char text[32] = "";
+    static const char *const reasons[] = {[LEAT_CLOSED_BY_CALLER] = "closed",
+                                          [LEAT_CLOSED_EXPIRED] = "expired",
+                                          [LEAT_CLOSED_BY_SERVICE] = "service",
+                                          [LEAT_CLOSED_BY_OPERATOR] = "operator"};
     bool fails = false;
     switch (in->kind) {
     case LEAT_INPUT_COMMAND:
@@ -101,8 +132,7 @@ void tally_take(struct leat_server *server, struct tally *tally, const struct le
     case LEAT_INPUT_SESSION_CLOSE:
         if (has_fault("fatal"))
             _exit(9);
-        say(server, LEAT_ACT_EMIT, in->code == LEAT_CLOSED_EXPIRED ? "expired" : "closed", "%lu",
-            in->session);
+        say(server, LEAT_ACT_EMIT, reasons[in->code], "%lu", in->session);
         break;
     case LEAT_INPUT_VERSION:
         say(server, LEAT_ACT_EMIT, "version", "%lu", in->version);
@@ -110,12 +140,11 @@ void tally_take(struct leat_server *server, struct tally *tally, const struct le
     case LEAT_INPUT_SNAPSHOT:
         while (has_fault("stuck"))
             pause();
-        fails = dprintf(in->code, "%ld", tally->total) < 0 || has_fault("snapshot");
+        fails = !snapshot(tally, in->code) || has_fault("snapshot");
         break;
     case LEAT_INPUT_RESTORE:
-        fails =
-            in->code >= 0 && (read(in->code, text, sizeof(text) - 1) <= 0 || has_fault("restore"));
-        *tally = (struct tally){.total = strtol(text, NULL, 10)};
+        *tally = (struct tally){0};
+        fails = in->code >= 0 && (!restore(tally, in->code) || has_fault("restore"));
         break;
     default: /* SV1 */
         if (say(server, LEAT_ACT_EMIT, "stray", "%u", in->kind) != LEAT_EINVAL)

@@ -11,6 +11,7 @@
 
 struct tally {
     long total, forgotten;
+    long padding; /* spaces behind the total in a snapshot */
 };
 
 void tally_take(struct leat_server *server, struct tally *tally, const struct leat_input *input);

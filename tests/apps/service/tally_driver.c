@@ -3,6 +3,7 @@
  * The driver of the shared scenarios for services in C (bindings/README.md).
  */
 #include <leat/caller.h>
+#include <leat/output.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdatomic.h>
@@ -13,10 +14,12 @@
 
 #include "tally.h"
 
-#define MS 1000000ull
+#define MS       1000000ull
+#define GROUP_NS (300000 * MS)
 
 static char *line, why[1024];
 static bool is_unknown;
+static uint64_t detail;
 static FILE *answer;
 
 static const char *word(void)
@@ -210,6 +213,17 @@ static int together(void)
     return rc;
 }
 
+static int before(void)
+{
+    struct leat_reply reply;
+    struct leat_request request = {.size = sizeof(request), .deadline_ns = number()};
+    bool waits = strcmp(word(), "call") == 0;
+    request.data = line;
+    request.length = strlen(line);
+    int64_t rc = leat_caller_submit(caller, &request, waits ? &reply : NULL);
+    return waits ? take_reply(&reply) : rc < 0 ? (int)rc : collect(1, 0);
+}
+
 static int hear(void)
 {
     struct leat_reply reply;
@@ -220,6 +234,100 @@ static int hear(void)
         return fputs(rc < 0 ? " ended" : reply.error != LEAT_OK ? " down" : " up", answer);
     return fprintf(answer, " %.*s=%.*s", (int)reply.key_length, (const char *)reply.key,
                    (int)reply.length, (const char *)reply.data);
+}
+
+/* ---- reading events ---- */
+
+static struct {
+    struct leat_client *client;
+    struct leat_reader *reader;
+    uint64_t next_offset, end_offset;
+} reading;
+
+/* Returns as leat_output_decode. */
+static int describe(const struct leat_reader *reader, const struct leat_record *record)
+{
+    struct leat_header header = {0};
+    struct leat_output output = {.size = sizeof(output)};
+    const void *key = "-";
+    size_t key_length = 1;
+    leat_reader_headers(reader, &header, 1);
+    leat_reader_key(reader, &key, &key_length);
+    int rc = leat_output_decode(&header, &output);
+    detail = output.void_offset;
+    if (rc == 1)
+        fprintf(answer, " %lu/%lu/%lu/%lu/%.*s=%.*s", record->offset, record->time_ns,
+                output.session, output.command_offset, (int)key_length, (const char *)key,
+                (int)record->length, (const char *)record->data);
+    return rc;
+}
+
+static void close_events(void)
+{
+    leat_reader_close(reading.reader);
+    leat_detach(reading.client);
+    memset(&reading, 0, sizeof(reading));
+}
+
+static int events(void)
+{
+    char topic[LEAT_LONG_NAME_BYTES];
+    struct leat_topic_info info = {.size = sizeof(info)};
+    const struct leat_options options = {.socket = word()};
+    uint32_t log;
+    snprintf(topic, sizeof(topic), "%s.out", word());
+    const char *start = word();
+    close_events();
+    int rc = leat_topic_describe(options.socket, topic, &info, &log, 1);
+    if (rc != LEAT_OK || (rc = leat_attach(&options, &reading.client)) != LEAT_OK ||
+        (rc = leat_tail(reading.client, log, LEAT_ACK_DURABLE, NULL, &reading.end_offset)) != 0)
+        return rc;
+    reading.next_offset = start[0] == 'e' ? reading.end_offset : strtoull(start, NULL, 10);
+    reading.end_offset = strcmp(word(), "follow") == 0 ? UINT64_MAX : reading.end_offset;
+    fprintf(answer, " %lu", reading.next_offset);
+    return leat_reader_open(reading.client, log,
+                            start[0] == 'f' ? LEAT_FROM_START : LEAT_FROM_OFFSET,
+                            reading.next_offset, LEAT_ACK_DURABLE, &reading.reader);
+}
+
+static int take(void)
+{
+    struct leat_record record;
+    for (uint64_t left = number(); left > 0 && reading.next_offset < reading.end_offset;) {
+        int rc = leat_reader_wait(reading.reader, UINT64_MAX, &record);
+        if (rc != LEAT_OK)
+            return rc;
+        reading.next_offset = record.offset + 1;
+        if ((rc = describe(reading.reader, &record)) < 0)
+            return rc;
+        left -= (unsigned)rc;
+    }
+    return fprintf(answer, " %lu", reading.next_offset);
+}
+
+static int take_in_group(void)
+{
+    char name[LEAT_LONG_NAME_BYTES];
+    const struct leat_group_options options = {.size = sizeof(options), .from = LEAT_FROM_START};
+    struct leat_client *client = NULL;
+    struct leat_topic *topic = NULL;
+    struct leat_group *group = NULL;
+    struct leat_record record;
+    int rc = leat_attach(&(struct leat_options){.socket = word()}, &client);
+    snprintf(name, sizeof(name), "%s.out", word());
+    if (rc == LEAT_OK && (rc = leat_topic_open(client, name, &topic)) == LEAT_OK)
+        rc = leat_group_join(topic, word(), &options, GROUP_NS, &group, why, sizeof(why));
+    for (uint64_t left = number(); rc >= 0 && left > 0; left -= rc == 1) {
+        uint32_t partition;
+        if ((rc = leat_group_wait(group, GROUP_NS, &record, &partition)) == LEAT_OK)
+            rc = describe(leat_group_reader_of(group, partition), &record);
+    }
+    if (rc >= 0)
+        rc = leat_group_commit(group, GROUP_NS);
+    leat_group_leave(group);
+    leat_topic_close(topic);
+    leat_detach(client);
+    return rc;
 }
 
 /* ---- testing ---- */
@@ -274,6 +382,13 @@ static int test_call(void)
     return feed((struct leat_input){.kind = LEAT_INPUT_COMMAND, .session = session, .data = line});
 }
 
+static int test_before(void)
+{
+    uint64_t deadline_ns = number(), session = number();
+    return feed((struct leat_input){
+        .kind = LEAT_INPUT_COMMAND, .session = session, .data = line, .deadline_ns = deadline_ns});
+}
+
 static int test_advance(void)
 {
     harness.time_ns += number() * MS;
@@ -293,9 +408,12 @@ static int test_open(void)
 static int test_close(void)
 {
     uint64_t session = number();
-    return feed((struct leat_input){.kind = LEAT_INPUT_SESSION_CLOSE,
-                                    .session = session,
-                                    .code = strcmp(word(), "expired") == 0});
+    const char *how = word();
+    int code = how[0] == 'o'   ? LEAT_CLOSED_BY_OPERATOR
+               : how[0] == 'e' ? LEAT_CLOSED_EXPIRED
+                               : LEAT_CLOSED_BY_CALLER;
+    return feed(
+        (struct leat_input){.kind = LEAT_INPUT_SESSION_CLOSE, .session = session, .code = code});
 }
 
 static int test_upgrade(void)
@@ -326,7 +444,12 @@ static void run_line(void)
                     {"together", together},
                     {"hear", hear},
                     {"close", close_caller},
+                    {"before", before},
+                    {"events", events},
+                    {"take", take},
+                    {"take-in-group", take_in_group},
                     {"test", test},
+                    {"test-before", test_before},
                     {"test-call", test_call},
                     {"test-advance", test_advance},
                     {"test-open", test_open},
@@ -340,6 +463,7 @@ static void run_line(void)
     answer = open_memstream(&words, &length);
     why[0] = 0;
     is_unknown = false;
+    detail = 0;
     for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
         if (strcmp(name, commands[i].name) == 0)
             rc = commands[i].run();
@@ -348,7 +472,8 @@ static void run_line(void)
     if (rc >= 0)
         printf("ok%s\n", words);
     else
-        printf("error %s %s 0 %s\n", leat_error_name(rc), is_unknown ? "unknown" : "no", why);
+        printf("error %s %s %lu %s\n", leat_error_name(rc), is_unknown ? "unknown" : "no", detail,
+               why);
     fflush(stdout);
     free(words);
 }
@@ -373,6 +498,7 @@ int main(int argc, char **argv)
     }
     free(text);
     close_caller();
+    close_events();
     leat_server_close(harness.server);
     return serving.server && stop() != LEAT_OK;
 }

@@ -60,7 +60,7 @@ struct tail_run {
     uint64_t count, printed;
     bool follow, reached_end;
     enum leat_ack level;
-    struct cli_output output;
+    const struct cli_tail_topic *options;
     bool torn; /* what was printed is not what the log is: some is missing, or was taken back */
     uint64_t away_ns; /* the node does not give what there is since then; 0: it does */
 };
@@ -186,6 +186,19 @@ static int tail_error(const struct cli_common *common, struct tail_run *run,
     return rc == LEAT_ECORRUPT ? cli_fail_damage(run->log, reader) : cli_fail_look(common, rc);
 }
 
+static void tail_put(struct tail_run *run, const struct leat_reader *reader,
+                     const struct leat_record *record)
+{
+    const struct cli_tail_topic *options = run->options;
+    int rc = 1;
+    if (options->put)
+        rc = options->put(&options->output, reader, record);
+    else
+        cli_put_record(&options->output, reader, record, CLI_NO_PARTITION);
+    run->printed += rc > 0;
+    run->torn |= rc < 0;
+}
+
 static int tail_all(const struct cli_common *common, struct tail_run *run,
                     struct leat_reader *reader)
 {
@@ -200,8 +213,7 @@ static int tail_all(const struct cli_common *common, struct tail_run *run,
         if (rc == LEAT_OK && record.offset >= run->end_offset)
             break;
         if (rc == LEAT_OK) {
-            cli_put_record(&run->output, reader, &record, CLI_NO_PARTITION);
-            run->printed++;
+            tail_put(run, reader, &record);
             run->away_ns = 0;
         } else {
             int exit_code = tail_error(common, run, reader, rc, &end);
@@ -270,7 +282,7 @@ static int tail_start(const struct cli_common *common, const char *from, const c
     return cli_start_from(common, from ? from : "start", ret_start);
 }
 
-static int tail_log(const struct cli_common *common, const struct cli_tail_topic *options)
+int cli_tail_log(const struct cli_common *common, const struct cli_tail_topic *options)
 {
     struct tail_run run = {.log = options->log,
                            .start = options->start,
@@ -278,7 +290,7 @@ static int tail_log(const struct cli_common *common, const struct cli_tail_topic
                            .count = options->count,
                            .follow = options->follow,
                            .level = options->level,
-                           .output = options->output};
+                           .options = options};
     int exit_code = cli_attach(common, &run.client);
     if (exit_code != CLI_OK)
         return exit_code;
@@ -360,5 +372,6 @@ int cli_tail(int count, char **arguments)
         exit_code = tail_check(&common, log, &tail);
     if (exit_code != CLI_OK)
         return exit_code;
-    return tail.topic || tail.consumer ? cli_tail_topic(&common, &tail) : tail_log(&common, &tail);
+    return tail.topic || tail.consumer ? cli_tail_topic(&common, &tail)
+                                       : cli_tail_log(&common, &tail);
 }

@@ -6,6 +6,7 @@
  *   service_admin.c    create, configure, allow and rm
  *   service_show.c     ls and info, and the services in leat health
  *   service_call.c     call
+ *   service_events.c   events
  *   service_steps.c    snapshot, discard, skip, upgrade, resume and close
  *   service_sessions.c sessions
  *   service_trim.c     leat log trim --force on a service's commands

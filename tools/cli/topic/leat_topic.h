@@ -143,8 +143,14 @@ struct cli_tail_topic {
     bool follow;
     enum leat_ack level;
     struct cli_output output;
+    /* For cli_tail_log, in place of cli_put_record; may be NULL. Returns 1 if it has printed the
+     * record, 0 if not, or an error that it has reported and after which the reading goes on. */
+    int (*put)(const struct cli_output *output, const struct leat_reader *reader,
+               const struct leat_record *record);
 };
 
 int cli_tail_topic(const struct cli_common *common, const struct cli_tail_topic *options);
+/* In records/leat_tail.c: the same for a log without a consumer. */
+int cli_tail_log(const struct cli_common *common, const struct cli_tail_topic *options);
 
 #endif

@@ -19,7 +19,9 @@ import (
 	"leat.local/leat"
 )
 
-type tally struct{ version, total, forgotten uint64 }
+type tally struct{ version, total, forgotten, padding uint64 }
+
+var piece = strings.Repeat(" ", 1<<16) // of a snapshot's padding
 
 func factory(version uint64) func() *tally { return func() *tally { return &tally{version: version} } }
 
@@ -44,6 +46,13 @@ func (t *tally) Apply(in *leat.Input, command []byte) error {
 		return emit(in, "total", t.total)
 	case "echo":
 		reply(rest)
+	case "emit":
+		in.Emit(leat.Event{Value: []byte(rest)})
+	case "kick":
+		reply(pick(in.CloseSession(number(rest)), "1", "0"))
+	case "pad":
+		t.padding += number(rest) * uint64(len(piece))
+		reply(t.padding)
 	case "timer":
 		timer, delay, _ := strings.Cut(rest, " ")
 		reply(pick(in.Schedule(number(timer), in.Time.Add(duration(delay))), "1", "0"))
@@ -73,7 +82,7 @@ func (t *tally) OnVersion(in *leat.Input) error                   { return emit(
 func (t *tally) OnSessionOpen(in *leat.Input, label string) error { return emit(in, "open", label) }
 
 func (t *tally) OnSessionClose(in *leat.Input, expired bool) error {
-	return emit(in, pick(expired, "expired", "closed"), in.Session)
+	return emit(in, pick(expired, string(in.CloseReason), "closed"), in.Session)
 }
 
 func (t *tally) OnTimer(in *leat.Input, timer uint64) error {
@@ -82,11 +91,19 @@ func (t *tally) OnTimer(in *leat.Input, timer uint64) error {
 
 func (t *tally) Snapshot(w io.Writer) error {
 	_, err := fmt.Fprint(w, t.total)
+	for left := t.padding; left > 0 && err == nil; left -= uint64(len(piece)) {
+		_, err = io.WriteString(w, piece)
+	}
 	return err
 }
 
 func (t *tally) Restore(r io.Reader) error {
-	_, err := fmt.Fscan(r, &t.total)
+	buffered := bufio.NewReader(r)
+	if _, err := fmt.Fscan(buffered, &t.total); err != nil {
+		return err
+	}
+	padding, err := io.Copy(io.Discard, buffered)
+	t.padding = uint64(padding)
 	return err
 }
 
@@ -99,6 +116,7 @@ var (
 	role, link atomic.Value
 	caller     *leat.Caller
 	heard      = make(chan string, 1000)
+	reader     *leat.EventReader
 	unit       *leat.Harness[*tally]
 )
 
@@ -163,8 +181,68 @@ func together(w []string) {
 	}
 }
 
+func instant(word string) time.Time { return time.Unix(0, int64(number(word))) }
+
+func before(w []string) {
+	if w[1] == "call" {
+		say(string(must(caller.CallBefore(ctx, instant(w[0]), joined(w[2:])))))
+	} else {
+		say(string(must(must(caller.StartBefore(ctx, instant(w[0]), joined(w[2:]))).Wait(ctx))))
+	}
+}
+
+func describe(e *leat.EventRecord) string {
+	key := pick(e.Key == nil, "-", string(e.Key))
+	return fmt.Sprintf("%d/%d/%d/%d/%s=%s", e.Offset, e.Time.UnixNano(), e.Session, e.CommandOffset, key, e.Value)
+}
+
+func events(w []string) {
+	options := leat.EventOptions{Follow: w[3] == "follow"}
+	if w[2] == "end" {
+		options.Start = leat.FromEnd()
+	} else if w[2] != "first" {
+		options.Start = leat.FromOffset(number(w[2]))
+	}
+	reader = must(must(leat.Attach(ctx, leat.Options{Socket: w[0]})).Events(ctx, w[1], options))
+	say(reader.NextOffset())
+}
+
+func take(w []string) {
+	for range number(w[0]) {
+		event, err := reader.Next(ctx)
+		if err == io.EOF {
+			break
+		}
+		say(describe(must(event, err)))
+	}
+	say(reader.NextOffset())
+}
+
+func takeInGroup(w []string) {
+	client := must(leat.Attach(ctx, leat.Options{Socket: w[0]}))
+	defer client.Close()
+	member := must(must(client.Topic(ctx, w[1]+".out")).Join(ctx, w[2], leat.GroupOptions{}))
+	defer member.Close()
+	for left := number(w[3]); left > 0; {
+		if event := must(must(member.Next(ctx)).Event()); event != nil {
+			say(describe(event))
+			left--
+		}
+	}
+	check(member.Commit(ctx))
+}
+
+func testClose(w []string) {
+	if w[1] == "operator" {
+		check(unit.CloseAsOperator(number(w[0])))
+	} else {
+		check(unit.CloseSession(number(w[0]), w[1] == "expired"))
+	}
+}
+
 var commands = map[string]func([]string){
 	"serve": serve, "read": read, "open": open, "pipeline": pipeline, "together": together,
+	"before": before, "events": events, "take": take, "take-in-group": takeInGroup, "test-close": testClose,
 	"role":         func([]string) { say(role.Load()); say(link.Load()) },
 	"ended":        func([]string) { check(<-ended) },
 	"stop":         func([]string) { stop(); check(<-ended) },
@@ -174,11 +252,11 @@ var commands = map[string]func([]string){
 	"test-call":    func(w []string) { say(string(must(unit.Call(number(w[0]), joined(w[1:]))))) },
 	"test-advance": func(w []string) { check(unit.Advance(duration(w[0]))) },
 	"test-open":    func(w []string) { say(must(unit.OpenSession(w[0], uint32(number(w[1]))))) },
-	"test-close":   func(w []string) { check(unit.CloseSession(number(w[0]), w[1] == "expired")) },
+	"test-before":  func(w []string) { say(string(must(unit.CallBefore(number(w[1]), instant(w[0]), joined(w[2:]))))) },
 	"test-upgrade": func(w []string) { check(unit.Upgrade(number(w[0]))) },
 	"test": func(w []string) {
 		unit = must(leat.NewHarness(factory(2)))
-		unit.Time = time.Unix(0, int64(number(w[0])))
+		unit.Time = instant(w[0])
 	},
 	"test-events": func([]string) {
 		for ; len(unit.Events) > 0; unit.Events = unit.Events[1:] {
@@ -193,7 +271,7 @@ func run(words []string) {
 		case nil:
 			fmt.Printf("ok%s\n", answer)
 		case *leat.Error:
-			fmt.Println("error", err.Code.Name(), "no 0", err)
+			fmt.Println("error", err.Code.Name(), "no", err.Detail, err)
 		case *leat.UnknownOutcomeError:
 			fmt.Println("error", err.Code.Name(), "unknown 0")
 		default:

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //! A session for one thread. It allocates nothing for a command or a reply.
-use super::sys::{self, c_text, failure, leat_reply, lent, reply_of};
+use super::sys::{self, c_text, failure, leat_reply, lent, reply_of, request_of};
 use crate::op::nanoseconds;
 use crate::sys::{EAGAIN, Handle};
 use crate::{Client, Code, Error, Result, Undelivered};
@@ -80,6 +80,9 @@ pub(super) fn number_of(result: i64) -> Result<Option<u64>> {
     match result {
         1.. => Ok(Some(result as u64)),
         _ if result == i64::from(EAGAIN) => Ok(None),
+        _ if result == i64::from(sys::EVERSION) => {
+            Err(failure(sys::EVERSION, b"a deadline needs the service's format 2: see 'leat service upgrade'"))
+        }
         _ => Err(Code(result as i32).into()),
     }
 }
@@ -102,10 +105,20 @@ impl Caller {
 
     /// Waits for the reply. The replies of earlier offers stay to be polled.
     pub fn call(&mut self, value: impl AsRef<[u8]>) -> Result<&[u8]> {
-        let (handle, value, mut reply) = (self.handle.ok_or(Code::CLOSED)?, value.as_ref(), leat_reply::default());
+        self.call_with(value.as_ref(), 0)
+    }
+
+    /// As [`Caller::call`]. If the call reaches the log after that log time since 1970, it gets [`Code::REJECTED`] and
+    /// is not applied.
+    pub fn call_before(&mut self, deadline_ns: u64, value: impl AsRef<[u8]>) -> Result<&[u8]> {
+        self.call_with(value.as_ref(), deadline_ns.max(1))
+    }
+
+    fn call_with(&mut self, value: &[u8], deadline_ns: u64) -> Result<&[u8]> {
+        let (handle, mut reply) = (self.handle.ok_or(Code::CLOSED)?, leat_reply::default());
         // SAFETY: the caller is open, and the reply borrows it.
         let data = unsafe {
-            sys::leat_caller_call(handle, value.as_ptr(), value.len(), &mut reply);
+            sys::leat_caller_submit(handle, &request_of(value, deadline_ns), Some(&mut reply));
             lent(reply.data, reply.length).unwrap_or_default()
         };
         if reply.number == 0 { Err(failure(reply.error, data)) } else { reply_of(reply.error, data) }
@@ -113,9 +126,19 @@ impl Caller {
 
     /// Starts a call without waiting, and returns its number. `None`: there is no room, so poll and try again.
     pub fn offer(&mut self, value: impl AsRef<[u8]>) -> Result<Option<u64>> {
-        let (handle, value) = (self.handle.ok_or(Code::CLOSED)?, value.as_ref());
+        self.offer_with(value.as_ref(), 0)
+    }
+
+    /// As [`Caller::offer`], with the deadline of [`Caller::call_before`].
+    pub fn offer_before(&mut self, deadline_ns: u64, value: impl AsRef<[u8]>) -> Result<Option<u64>> {
+        self.offer_with(value.as_ref(), deadline_ns.max(1))
+    }
+
+    #[inline]
+    fn offer_with(&mut self, value: &[u8], deadline_ns: u64) -> Result<Option<u64>> {
+        let handle = self.handle.ok_or(Code::CLOSED)?;
         // SAFETY: the caller is open.
-        let number = number_of(unsafe { sys::leat_caller_offer(handle, value.as_ptr(), value.len()) })?;
+        let number = number_of(unsafe { sys::leat_caller_submit(handle, &request_of(value, deadline_ns), None) })?;
         self.pending += usize::from(number.is_some());
         Ok(number)
     }

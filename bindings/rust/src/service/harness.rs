@@ -59,6 +59,12 @@ impl<S: Service> Harness<S> {
         )
     }
 
+    /// As [`super::Caller::call_before`].
+    pub fn call_before(&mut self, session: u64, deadline_ns: u64, value: impl AsRef<[u8]>) -> Result<Vec<u8>> {
+        let input = leat_input { session, deadline_ns: deadline_ns.max(1), ..Default::default() };
+        self.feed(sys::INPUT_COMMAND, value.as_ref(), input)
+    }
+
     /// Moves the clock, and fires each timer at its deadline.
     pub fn advance(&mut self, by: Duration) -> Result<()> {
         self.time_ns = self.time_ns.saturating_add(nanoseconds(by));
@@ -80,6 +86,12 @@ impl<S: Service> Harness<S> {
     pub fn close_session(&mut self, session: u64, expired: bool) -> Result<()> {
         self.feed(sys::INPUT_SESSION_CLOSE, &[], leat_input { session, code: expired.into(), ..Default::default() })
             .map(drop)
+    }
+
+    /// As `leat service close`.
+    pub fn close_as_operator(&mut self, session: u64) -> Result<()> {
+        let input = leat_input { session, code: sys::CLOSED_BY_OPERATOR, ..Default::default() };
+        self.feed(sys::INPUT_SESSION_CLOSE, &[], input).map(drop)
     }
 
     /// As `leat service upgrade`.

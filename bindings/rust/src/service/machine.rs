@@ -39,7 +39,7 @@ pub trait Service {
         Ok(())
     }
 
-    /// A caller has closed its session, or was lost.
+    /// A session has ended. `expired` is true unless its caller closed it: see [`Context::close_reason`].
     fn on_session_close(&mut self, session: u64, expired: bool, context: &mut Context) -> Outcome {
         Ok(())
     }
@@ -58,6 +58,20 @@ pub struct Command<'a> {
     pub value: &'a [u8],
     /// Only a plain record can have one.
     pub key: Option<&'a [u8]>,
+}
+
+/// Why a session has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum CloseReason {
+    /// Its caller has closed it.
+    Caller,
+    /// Its caller was silent for its timeout, or its calls were lost.
+    Expired,
+    /// [`Context::close_session`].
+    Service,
+    /// `leat service close`.
+    Operator,
 }
 
 /// Describes one input, and acts for it.
@@ -97,6 +111,16 @@ impl Context<'_> {
         self.input.deadline_ns
     }
 
+    /// `None` outside [`Service::on_session_close`].
+    pub fn close_reason(&self) -> Option<CloseReason> {
+        (self.input.kind == sys::INPUT_SESSION_CLOSE).then_some(match self.input.code {
+            sys::CLOSED_BY_CALLER => CloseReason::Caller,
+            sys::CLOSED_BY_SERVICE => CloseReason::Service,
+            sys::CLOSED_BY_OPERATOR => CloseReason::Operator,
+            _ => CloseReason::Expired,
+        })
+    }
+
     /// At most once for a command. Without it, the caller gets an empty reply.
     pub fn reply(&mut self, value: impl AsRef<[u8]>) -> Outcome {
         self.act(sys::ACT_REPLY, value.as_ref(), leat_action::default())
@@ -130,6 +154,11 @@ impl Context<'_> {
     /// Returns whether the timer existed.
     pub fn cancel(&mut self, timer: u64) -> bool {
         self.act(sys::ACT_CANCEL, &[], leat_action { id: timer, ..Default::default() }) == Ok(1)
+    }
+
+    /// Returns whether it was open. [`Service::on_session_close`] follows this input and its reply.
+    pub fn close_session(&mut self, session: u64) -> bool {
+        self.act(sys::ACT_CLOSE, &[], leat_action { id: session, ..Default::default() }) == Ok(1)
     }
 
     #[inline]

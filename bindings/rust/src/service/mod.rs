@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //! Replicated services (docs/services.md). Implement [`Service`], run it with [`crate::Client::server`], and call it
-//! through [`crate::Client::service`]. [`Harness`] tests it without a cluster.
+//! through [`crate::Client::service`]. [`crate::Client::events`] reads its events, and [`Harness`] tests it without
+//! a cluster.
 //!
 //! Servers and callers have their own connections, so they outlive the client that opened them.
 mod caller;
+mod events;
 mod harness;
 mod machine;
 mod server;
@@ -11,7 +13,8 @@ mod shared;
 mod sys;
 
 pub use caller::{Caller, CallerOptions, Received};
+pub use events::{EventBatch, EventReader, EventRecord};
 pub use harness::{Event, Harness};
-pub use machine::{Command, Context, Outcome, Service};
+pub use machine::{CloseReason, Command, Context, Outcome, Service};
 pub use server::{News, Remote, Role, Server};
 pub use shared::{Call, SharedCaller};

@@ -103,7 +103,7 @@ impl<S: Service> Server<S> {
     }
 
     /// Serves on this thread, until [`Remote::stop`] or the end of `leat service replay`. A failure of the service gives
-    /// [`Code::REJECTED`], and names the offset.
+    /// [`Code::REJECTED`], and names the offset. [`Code::DIFFERS`] means that this process alone gives other output.
     pub fn run(self) -> Result<()> {
         self.run_with(drop)
     }

@@ -59,6 +59,14 @@ impl Future for Call {
     }
 }
 
+struct Queued {
+    value: Vec<u8>,
+    /// 0 is none.
+    deadline_ns: u64,
+    began: Instant,
+    call: Call,
+}
+
 struct Calls {
     /// The error with which the session has ended.
     handle: Result<Handle>,
@@ -66,19 +74,20 @@ struct Calls {
     is_closing: bool,
     sent: HashMap<u64, Call>,
     /// They wait for room, in their order.
-    queued: VecDeque<(Vec<u8>, Instant, Call)>,
+    queued: VecDeque<Queued>,
 }
 
 impl Calls {
     fn send_queued(&mut self) {
-        while let Some((value, began, call)) = self.queued.pop_front() {
+        while let Some(next) = self.queued.pop_front() {
+            let request = sys::request_of(&next.value, next.deadline_ns);
             // SAFETY: the poller takes the handle away under this lock, before it closes the caller.
-            let offer = |handle| number_of(unsafe { sys::leat_caller_offer(handle, value.as_ptr(), value.len()) });
+            let offer = |handle| number_of(unsafe { sys::leat_caller_submit(handle, &request, None) });
             match self.handle.clone().and_then(offer) {
-                Ok(Some(number)) => drop(self.sent.insert(number, call)),
-                Ok(None) if began.elapsed() < self.timeout => return self.queued.push_front((value, began, call)),
-                Ok(None) => call.end(Err(Code::TIMEOUT.into())),
-                Err(error) => call.end(Err(error)),
+                Ok(Some(number)) => drop(self.sent.insert(number, next.call)),
+                Ok(None) if next.began.elapsed() < self.timeout => return self.queued.push_front(next),
+                Ok(None) => next.call.end(Err(Code::TIMEOUT.into())),
+                Err(error) => next.call.end(Err(error)),
             }
         }
     }
@@ -133,8 +142,17 @@ impl Caller {
 impl SharedCaller {
     /// Starts a call without blocking. Calls that find no room are queued in their order.
     pub fn call(&self, value: impl Into<Vec<u8>>) -> Call {
-        let (call, value, mut calls) = (Call(Arc::default()), value.into(), lock(&self.calls));
-        calls.queued.push_back((value, Instant::now(), Call(call.0.clone())));
+        self.start(value.into(), 0)
+    }
+
+    /// As [`SharedCaller::call`], with the deadline of [`Caller::call_before`].
+    pub fn call_before(&self, deadline_ns: u64, value: impl Into<Vec<u8>>) -> Call {
+        self.start(value.into(), deadline_ns.max(1))
+    }
+
+    fn start(&self, value: Vec<u8>, deadline_ns: u64) -> Call {
+        let (call, mut calls) = (Call(Arc::default()), lock(&self.calls));
+        calls.queued.push_back(Queued { value, deadline_ns, began: Instant::now(), call: Call(call.0.clone()) });
         calls.send_queued();
         call
     }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//! What the crate uses of leat/server.h and leat/caller.h.
+//! What the crate uses of leat/server.h, leat/caller.h and leat/output.h.
 #![allow(non_camel_case_types)]
 use crate::sys::{Handle, declare};
 use crate::{Code, Error, Result};
@@ -29,6 +29,11 @@ declare! {
     const ACT_SCHEDULE: u32 = 4;
     const ACT_CANCEL: u32 = 5;
     const ACT_FAIL: u32 = 6;
+    const ACT_CLOSE: u32 = 7;
+    const CLOSED_BY_CALLER: i32 = 0;
+    const CLOSED_BY_SERVICE: i32 = 2;
+    const CLOSED_BY_OPERATOR: i32 = 3;
+    const EVERSION: i32 = -16;
     const ASK_READ: u32 = 1;
     const ASK_STOP: u32 = 2;
     const CALLER_EVENTS: u32 = 1;
@@ -56,6 +61,9 @@ declare! {
         kind: u32, error: i32, number: u64, offset: u64, data: *const u8, length: usize, key: *const u8,
         key_length: usize
     }
+    struct leat_request { size: u32, flags: u32, data: *const u8, length: usize, deadline_ns: u64 }
+    struct leat_header { name: *const u8, name_length: usize, value: *const u8, value_length: usize }
+    struct leat_output { size: u32, reserved_word: u32, session: u64, command_offset: u64, void_offset: u64 }
 }
 
 unsafe extern "C" {
@@ -70,7 +78,8 @@ unsafe extern "C" {
     pub fn leat_caller_offer(caller: Handle, data: *const u8, length: usize) -> i64;
     pub fn leat_caller_claim(caller: Handle, length: usize, bytes: Option<&mut *mut u8>) -> i32;
     pub fn leat_caller_poll(caller: Handle, replies: &mut leat_reply, max: u32, ns: u64) -> i32;
-    pub fn leat_caller_call(caller: Handle, data: *const u8, length: usize, reply: &mut leat_reply) -> i32;
+    pub fn leat_caller_submit(caller: Handle, request: &leat_request, reply: Option<&mut leat_reply>) -> i64;
+    pub fn leat_output_decode(header: &leat_header, output: &mut leat_output) -> i32;
 }
 
 /// # Safety
@@ -79,6 +88,18 @@ unsafe extern "C" {
 pub unsafe fn lent<'a>(data: *const u8, length: usize) -> Option<&'a [u8]> {
     // SAFETY: see above.
     (!data.is_null()).then(|| unsafe { std::slice::from_raw_parts(data, length) })
+}
+
+/// The deadline 0 is none.
+#[inline]
+pub fn request_of(value: &[u8], deadline_ns: u64) -> leat_request {
+    leat_request {
+        size: size_of::<leat_request>() as u32,
+        flags: 0,
+        data: value.as_ptr(),
+        length: value.len(),
+        deadline_ns,
+    }
 }
 
 pub fn c_text(text: &str) -> Result<CString> {

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //! The service of the shared scenarios, and their driver (bindings/README.md).
 use leat::service::{Caller, CallerOptions, Command, Context, Harness, News, Outcome, Received, Role, Service};
-use leat::{Client, Code, Error, Options, Result};
+use leat::service::{EventReader, EventRecord};
+use leat::{Client, Code, Error, Options, Result, Start};
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
-use std::io::{BufRead, Write};
+use std::io::{BufRead, Read, Write};
 use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::task::{Poll, Wake, Waker};
@@ -15,6 +16,7 @@ use std::time::{Duration, UNIX_EPOCH};
 struct Tally<const VERSION: u64> {
     total: u64,
     forgotten: u64,
+    padding: u64,
 }
 
 fn text(bytes: &[u8]) -> &str {
@@ -34,6 +36,12 @@ impl<const VERSION: u64> Service for Tally<VERSION> {
                 self.total.to_string()
             }
             "echo" => return context.reply(rest),
+            "emit" => return context.emit(None, "", rest),
+            "kick" => u8::from(context.close_session(number(0)?)).to_string(),
+            "pad" => {
+                self.padding += number(0)? << 16;
+                self.padding.to_string()
+            }
             "timer" => u8::from(context.schedule(number(0)?, context.time_ns() + number(1)? * 1_000_000)).to_string(),
             "cancel" => u8::from(context.cancel(number(0)?)).to_string(),
             "tell" => return context.emit(context.session(), "told", rest),
@@ -62,7 +70,8 @@ impl<const VERSION: u64> Service for Tally<VERSION> {
     }
 
     fn on_session_close(&mut self, session: u64, expired: bool, context: &mut Context) -> Outcome {
-        context.emit(None, if expired { "expired" } else { "closed" }, session.to_string())
+        let reason = format!("{:?}", context.close_reason().ok_or("no reason")?).to_lowercase();
+        context.emit(None, if expired { &reason } else { "closed" }, session.to_string())
     }
 
     fn on_version(&mut self, context: &mut Context) -> Outcome {
@@ -70,11 +79,15 @@ impl<const VERSION: u64> Service for Tally<VERSION> {
     }
 
     fn snapshot(&self, file: &mut dyn Write) -> Outcome {
-        Ok(write!(file, "{}", self.total)?)
+        write!(file, "{}", self.total)?;
+        std::io::copy(&mut std::io::repeat(b' ').take(self.padding), file)?;
+        Ok(())
     }
 
     fn restore(&mut self, file: &mut dyn BufRead) -> Outcome {
-        self.total = std::io::read_to_string(file)?.parse()?;
+        let head = std::io::read_to_string((&mut *file).take(32))?;
+        self.total = head.trim_end().parse()?;
+        self.padding = head.matches(' ').count() as u64 + std::io::copy(file, &mut std::io::sink())?;
         Ok(())
     }
 }
@@ -171,8 +184,61 @@ fn together(client: &Client, name: &str, count: u64, value: &str) -> Result<Stri
     }
 }
 
+fn before(
+    (client, name, caller): &mut (Client, String, Caller),
+    deadline_ns: u64,
+    way: &str,
+    value: &str,
+) -> Result<String> {
+    if way == "call" {
+        return Ok(text(caller.call_before(deadline_ns, value)?).into());
+    } else if way == "future" {
+        let shared = client.service(name, CallerOptions::default())?.share(|_| ());
+        return Ok(text(&shared.call_before(deadline_ns, value).wait()?).into());
+    }
+    caller.offer_before(deadline_ns, value)?.unwrap();
+    loop {
+        if let Some(Received::Reply(_, reply)) = caller.poll(Duration::MAX)? {
+            return Ok(text(reply?).into());
+        }
+    }
+}
+
+fn describe(event: EventRecord) -> String {
+    let EventRecord { offset, time_ns, command_offset, .. } = event;
+    let (session, key, value) = (event.session.unwrap_or(0), event.key.map_or("-", text), text(event.value));
+    format!("{offset}/{time_ns}/{session}/{command_offset}/{key}={value} ")
+}
+
+fn events(client: &Client, name: &str, start: &str, follows: bool) -> Result<EventReader> {
+    let start = start.parse().map_or(if start == "end" { Start::End } else { Start::First }, Start::Offset);
+    if follows { client.follow_events(name, start) } else { client.events(name, start) }
+}
+
+fn take(reader: &mut EventReader, count: usize) -> Result<String> {
+    let mut words = Vec::new();
+    while words.len() < count {
+        let Some(batch) = reader.batch(1).wait()? else { break };
+        for event in batch {
+            words.push(describe(event?));
+        }
+    }
+    Ok(format!("{}{}", words.concat(), reader.next_offset()))
+}
+
+fn take_in_group(client: &Client, name: &str, group: &str, count: usize) -> Result<String> {
+    let topic = client.topic(&format!("{name}.out")).wait()?;
+    let (mut member, mut words) = (topic.join(group, Start::First, Duration::from_secs(10)).wait()?, Vec::new());
+    while words.len() < count {
+        words.extend(EventRecord::of(member.record().wait()?.unwrap())?.map(describe));
+    }
+    member.commit().wait()?;
+    Ok(words.concat())
+}
+
 #[derive(Default)]
 struct Driver {
+    reading: Option<(EventReader, Client)>,
     serving: Option<Serving>,
     calling: Option<(Client, String, Caller)>,
     harness: Option<Harness<Tally<2>>>,
@@ -214,10 +280,20 @@ impl Driver {
                 });
             }
             ("close", Some((.., caller)), _) => caller.close()?,
+            ("before", Some(calling), _) => return before(calling, number(1), words[2], &rest(3)),
+            ("events", ..) => {
+                let client = attach()?;
+                let reader = events(&client, words[2], words[3], words[4] == "follow")?;
+                return Ok(self.reading.insert((reader, client)).0.next_offset().to_string());
+            }
+            ("take", ..) => return take(&mut self.reading.as_mut().unwrap().0, number(1) as usize),
+            ("take-in-group", ..) => return take_in_group(&attach()?, words[2], words[3], number(4) as usize),
             ("test", ..) => self.harness.insert(Harness::new(Tally::default)?).time_ns = number(1),
             ("test-call", _, Some(unit)) => return Ok(text(&unit.call(Some(number(1)), rest(2))?).into()),
             ("test-advance", _, Some(unit)) => unit.advance(time(1))?,
             ("test-open", _, Some(unit)) => return Ok(unit.open_session(words[1], number(2) as u32)?.to_string()),
+            ("test-before", _, Some(unit)) => return Ok(text(&unit.call_before(number(2), number(1), rest(3))?).into()),
+            ("test-close", _, Some(unit)) if words[2] == "operator" => unit.close_as_operator(number(1))?,
             ("test-close", _, Some(unit)) => unit.close_session(number(1), words[2] == "expired")?,
             ("test-upgrade", _, Some(unit)) => unit.upgrade(number(1))?,
             ("test-events", _, Some(unit)) => {
@@ -241,7 +317,7 @@ fn main() -> Result<()> {
     for line in std::io::stdin().lines() {
         match driver.run(&line.unwrap().split(' ').collect::<Vec<_>>()) {
             Ok(words) => println!("ok {words}"),
-            Err(Error::Failed { code, explanation, .. }) => println!("error {code:?} no 0 {explanation}"),
+            Err(Error::Failed { code, detail, explanation }) => println!("error {code:?} no {detail} {explanation}"),
             Err(Error::OutcomeUnknown(code)) => println!("error {code:?} unknown 0"),
         }
     }

@@ -9,6 +9,7 @@ import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.InputStreamReader;
+import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -25,18 +26,26 @@ import leat.Caller;
 import leat.CallerOptions;
 import leat.Client;
 import leat.Context;
+import leat.EventReader;
+import leat.EventRecord;
 import leat.Harness;
 import leat.LeatException;
+import leat.Member;
 import leat.OutcomeUnknownException;
+import leat.Reply;
 import leat.Server;
 import leat.ServerOptions;
 import leat.Service;
+import leat.Start;
 
 /** The service of the shared scenarios, and their driver (bindings/README.md). */
 public final class Tally implements Service {
+    /** Of a snapshot's padding. */
+    private static final byte[] PIECE = bytes(" ".repeat(1 << 16));
     private static volatile long newest;
     private long total;
     private long forgotten;
+    private long padding;
 
     private static byte[] bytes(Object text) {
         return text.toString().getBytes(UTF_8);
@@ -58,6 +67,12 @@ public final class Tally implements Service {
                 context.emit(bytes("total"), bytes(total));
             }
             case "echo" -> context.reply(UTF_8.encode(rest));
+            case "emit" -> context.emit(null, bytes(rest));
+            case "kick" -> context.reply(bytes(context.closeSession(parseLong(rest)) ? 1 : 0));
+            case "pad" -> {
+                padding += parseLong(rest) * PIECE.length;
+                context.reply(bytes(padding));
+            }
             case "timer" -> context.reply(bytes(context.schedule(parseLong(rest.split(" ")[0]),
                 context.timeNanos() + parseLong(rest.split(" ")[1]) * 1_000_000) ? 1 : 0));
             case "cancel" -> context.reply(bytes(context.cancel(parseLong(rest)) ? 1 : 0));
@@ -88,7 +103,8 @@ public final class Tally implements Service {
 
     @Override
     public void onSessionClose(boolean expired, Context context) {
-        context.emit(bytes(expired ? "expired" : "closed"), bytes(context.session()));
+        String reason = context.closeReason().name().toLowerCase(Locale.ROOT);
+        context.emit(bytes(expired ? reason : "closed"), bytes(context.session()));
     }
 
     @Override
@@ -99,11 +115,16 @@ public final class Tally implements Service {
     @Override
     public void snapshot(DataOutputStream out) throws IOException {
         out.write(bytes(total));
+        for (long left = padding; left > 0; left -= PIECE.length) {
+            out.write(PIECE);
+        }
     }
 
     @Override
     public void restore(DataInputStream in) throws IOException {
-        total = parseLong(new String(in.readAllBytes(), UTF_8));
+        String head = new String(in.readNBytes(32), UTF_8);
+        total = parseLong(head.strip());
+        padding = head.length() - head.strip().length() + in.transferTo(OutputStream.nullOutputStream());
     }
 
     private static final class Driver {
@@ -116,6 +137,7 @@ public final class Tally implements Service {
         private Server<Tally> server;
         private CompletableFuture<Void> serving;
         private Caller caller;
+        private EventReader reader;
         private Harness<Tally> harness;
 
         private void say(Object word) {
@@ -156,12 +178,75 @@ public final class Tally implements Service {
                         : caller.claim(command.length, claim -> claim.put(0, command)))) {
                     sent++;
                 }
-                ended += caller.poll(Duration.ofMillis(10), reply -> {
-                    if (reply.error() != null) {
-                        throw reply.error();
+                ended += caller.poll(Duration.ofMillis(10), this::sayReply);
+            }
+        }
+
+        private void sayReply(Reply reply) {
+            if (reply.error() != null) {
+                throw reply.error();
+            }
+            say(UTF_8.decode(reply.value()));
+        }
+
+        private static Instant instant(String nanoseconds) {
+            return Instant.EPOCH.plusNanos(parseLong(nanoseconds));
+        }
+
+        private void before(String[] w) {
+            if ("call".equals(w[2])) {
+                say(caller.callBefore(instant(w[1]), command(w, 3)));
+            } else if ("future".equals(w[2])) {
+                say(caller.callBeforeAsync(instant(w[1]), command(w, 3)).join());
+            } else {
+                caller.offerBefore(parseLong(w[1]), ByteBuffer.wrap(command(w, 3)));
+                caller.poll(Duration.ofMinutes(5), this::sayReply);
+            }
+        }
+
+        private void describe(EventRecord event) {
+            say(event.offset() + "/" + Duration.between(Instant.EPOCH, event.time()).toNanos() + "/" + event.session()
+                + "/" + event.commandOffset() + "/" + (event.key() == null ? "-" : "") + event.event());
+        }
+
+        private void events(String[] w) {
+            Client client = Client.attach(Path.of(w[1]));
+            Start start = "first".equals(w[3]) ? Start.FIRST
+                : "end".equals(w[3]) ? Start.END : Start.offset(parseLong(w[3]));
+            reader = "follow".equals(w[4]) ? client.followEvents(w[2], start) : client.events(w[2], start);
+            say(reader.nextOffset());
+        }
+
+        /** By polls and by the iterator in turn. */
+        private void take(int count) {
+            for (int left = count; left > 0; left--) {
+                if (left % 2 == 0) {
+                    reader.poll(1, Duration.ofMinutes(5), this::describe);
+                } else if (reader.iterator().hasNext()) {
+                    describe(reader.iterator().next());
+                }
+            }
+            say(reader.nextOffset());
+        }
+
+        private void takeInGroup(String[] w) {
+            try (Client client = Client.attach(Path.of(w[1])); Member member = client.topic(w[2] + ".out").join(w[3])) {
+                for (int left = parseInt(w[4]); left > 0;) {
+                    EventRecord event = EventRecord.of(member.iterator().next());
+                    if (event != null) {
+                        describe(event);
+                        left--;
                     }
-                    say(UTF_8.decode(reply.value()));
-                });
+                }
+                member.commit();
+            }
+        }
+
+        private void testClose(long session, String how) {
+            if ("operator".equals(how)) {
+                harness.closeAsOperator(session);
+            } else {
+                harness.closeSession(session, "expired".equals(how));
             }
         }
 
@@ -184,14 +269,19 @@ public final class Tally implements Service {
                     .toList().forEach(future -> say(future.join()));
                 case "hear" -> say(heard.take());
                 case "close" -> caller.close();
+                case "before" -> before(w);
+                case "events" -> events(w);
+                case "take" -> take(parseInt(w[1]));
+                case "take-in-group" -> takeInGroup(w);
                 case "test" -> {
                     newest = 2;
-                    harness = new Harness<>(Tally::new, Instant.EPOCH.plusNanos(parseLong(w[1])));
+                    harness = new Harness<>(Tally::new, instant(w[1]));
                 }
                 case "test-call" -> say(harness.call(parseLong(w[1]), command(w, 2)));
                 case "test-open" -> say(harness.openSession(w[1], parseLong(w[2])));
                 case "test-advance" -> harness.advance(time(w[1]));
-                case "test-close" -> harness.closeSession(parseLong(w[1]), "expired".equals(w[2]));
+                case "test-close" -> testClose(parseLong(w[1]), w[2]);
+                case "test-before" -> say(harness.callBefore(parseLong(w[2]), instant(w[1]), command(w, 3)));
                 case "test-upgrade" -> harness.upgrade(parseLong(w[1]));
                 case "test-events" -> harness.takeEvents().forEach(this::say);
                 default -> throw new IllegalArgumentException("unknown command " + w[0]);
@@ -205,8 +295,8 @@ public final class Tally implements Service {
                 return "ok" + answer;
             } catch (LeatException | CompletionException failure) {
                 var error = (LeatException) (failure instanceof LeatException ? failure : failure.getCause());
-                return "error " + error.name() + (error instanceof OutcomeUnknownException ? " unknown 0 " : " no 0 ")
-                    + error.getMessage();
+                return "error " + error.name() + (error instanceof OutcomeUnknownException ? " unknown " : " no ")
+                    + error.detail() + " " + error.getMessage();
             }
         }
     }

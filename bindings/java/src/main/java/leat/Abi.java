@@ -53,6 +53,7 @@ final class Abi {
     static final int FROM_TIME = 3;
     static final int LONG_NAME_BYTES = 256;
     static final int ENOSESSION = -8;
+    static final int EVERSION = -16;
     static final int EREJECTED = -59;
     static final int EDIFFERS = -60;
     static final int SERVER_TEST = 2;
@@ -60,6 +61,8 @@ final class Abi {
     static final int CALLER_EVENTS = 1;
     static final int CLOSED_BY_CALLER = 0;
     static final int CLOSED_EXPIRED = 1;
+    static final int CLOSED_BY_SERVICE = 2;
+    static final int CLOSED_BY_OPERATOR = 3;
     static final int INPUT_COMMAND = 1;
     static final int INPUT_TIMER = 2;
     static final int INPUT_SESSION_OPEN = 3;
@@ -78,6 +81,7 @@ final class Abi {
     static final int ACT_SCHEDULE = 4;
     static final int ACT_CANCEL = 5;
     static final int ACT_FAIL = 6;
+    static final int ACT_CLOSE = 7;
     static final int ASK_READ = 1;
     static final int ASK_STOP = 2;
     static final int REPLY_CALL = 1;
@@ -193,6 +197,30 @@ final class Abi {
         int EXPLANATION = 64;
         int EXPLANATION_BYTES = 72;
         int SIZEOF = 80;
+    }
+
+    interface Request {
+        int SIZE = 0;
+        int DATA = 8;
+        int LENGTH = 16;
+        int DEADLINE_NS = 24;
+        int SIZEOF = 32;
+    }
+
+    interface Header {
+        int NAME = 0;
+        int NAME_LENGTH = 8;
+        int VALUE = 16;
+        int VALUE_LENGTH = 24;
+        int SIZEOF = 32;
+    }
+
+    interface Output {
+        int SIZE = 0;
+        int SESSION = 8;
+        int COMMAND_OFFSET = 16;
+        int VOID_OFFSET = 24;
+        int SIZEOF = 32;
     }
 
     interface Input {

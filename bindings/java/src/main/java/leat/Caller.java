@@ -4,6 +4,7 @@ package leat;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -95,8 +96,17 @@ public final class Caller implements AutoCloseable {
      * @throws LeatException if it was {@link LeatException.Reason#REJECTED}, or else not sent
      */
     public byte[] call(byte[] command) {
+        return await(command, 0);
+    }
+
+    /** As {@link #call}. If the call reaches the log after that log time, it is rejected and not applied. */
+    public byte[] callBefore(Instant deadline, byte[] command) {
+        return await(command, Native.deadline(deadline));
+    }
+
+    private byte[] await(byte[] command, long deadlineNs) {
         refuseDriver();
-        CompletableFuture<byte[]> future = start(command, Threads.isVirtual());
+        CompletableFuture<byte[]> future = start(command, deadlineNs, Threads.isVirtual());
         try {
             return future.get();
         } catch (ExecutionException error) {
@@ -110,8 +120,17 @@ public final class Caller implements AutoCloseable {
 
     /** Starts a call. It waits only for room, and not at all on the thread that takes the replies. */
     public CompletableFuture<byte[]> callAsync(byte[] command) {
+        return startAsync(command, 0);
+    }
+
+    /** Starts {@link #callBefore}. */
+    public CompletableFuture<byte[]> callBeforeAsync(Instant deadline, byte[] command) {
+        return startAsync(command, Native.deadline(deadline));
+    }
+
+    private CompletableFuture<byte[]> startAsync(byte[] command, long deadlineNs) {
         try {
-            return start(command, true);
+            return start(command, deadlineNs, true);
         } catch (LeatException error) {
             return CompletableFuture.failedFuture(error);
         }
@@ -124,9 +143,18 @@ public final class Caller implements AutoCloseable {
      * @return the call's number, from 1 on, or {@link #NO_ROOM}
      */
     public long offer(ByteBuffer command) {
+        return offerWith(command, 0);
+    }
+
+    /** As {@link #offer}, with the deadline of {@link #callBefore} in nanoseconds since 1970. */
+    public long offerBefore(long deadlineNanos, ByteBuffer command) {
+        return offerWith(command, Math.max(1, deadlineNanos));
+    }
+
+    private long offerWith(ByteBuffer command, long deadlineNs) {
         enter();
         try {
-            return hasRoom() ? numberOf(send(commands.store(command), command.remaining())) : NO_ROOM;
+            return hasRoom() ? numberOf(send(commands.store(command), command.remaining(), deadlineNs)) : NO_ROOM;
         } finally {
             lock.unlock();
         }
@@ -139,7 +167,7 @@ public final class Caller implements AutoCloseable {
         try {
             int rc = hasRoom() ? Native.Services.CLAIM.fast(session.handle, length, out.address(), 0, 0, 0)
                 : Abi.EAGAIN;
-            return numberOf(rc < 0 ? rc : send(write(out.getLong(0), length, writer), length));
+            return numberOf(rc < 0 ? rc : send(write(out.getLong(0), length, writer), length, 0));
         } finally {
             lock.unlock();
         }
@@ -241,14 +269,17 @@ public final class Caller implements AutoCloseable {
         return unpolled.size() < inFlightMax;
     }
 
-    private long send(long address, int length) {
-        long number = Native.Services.OFFER.invoke(session.handle, address, length, 0, 0, 0, 0);
+    private long send(long address, int length, long deadlineNs) {
+        long number = session.offer(address, length, deadlineNs);
         sent = Math.max(sent, number);
         return number;
     }
 
     private static long numberOf(long rc) {
-        return rc > 0 ? rc : rc == Abi.EAGAIN ? NO_ROOM : LeatException.check((int) rc);
+        if (rc < 0 && rc != Abi.EAGAIN) {
+            throw Session.refusal(rc);
+        }
+        return rc > 0 ? rc : NO_ROOM;
     }
 
     private long write(long address, int length, Consumer<Claim> writer) {
@@ -265,10 +296,10 @@ public final class Caller implements AutoCloseable {
     }
 
     /** A blocking call takes its own reply if nobody else drives, which saves two wake-ups. */
-    private CompletableFuture<byte[]> start(byte[] command, boolean isAsync) {
+    private CompletableFuture<byte[]> start(byte[] command, long deadlineNs, boolean isAsync) {
         enter();
         try {
-            Promise promise = promise(command);
+            Promise promise = promise(command, deadlineNs);
             while (!isAsync && driver == null && !promise.future.isDone() && !Thread.currentThread().isInterrupted()) {
                 step(SLICE_NS, null);
             }
@@ -282,22 +313,22 @@ public final class Caller implements AutoCloseable {
         }
     }
 
-    private Promise promise(byte[] command) {
-        for (long deadline = System.nanoTime() + timeoutNs;; step(RETRY_NS, null)) {
+    private Promise promise(byte[] command, long deadlineNs) {
+        for (long waitsUntil = System.nanoTime() + timeoutNs;; step(RETRY_NS, null)) {
             checkOpen();
             session.checkAlive();
             long address = commands.store(command);
             var promise = new Promise();
             promises.addLast(promise); // before the driver can see its reply
-            long rc = send(address, command.length);
+            long rc = send(address, command.length, deadlineNs);
             if (rc > 0) {
                 return promise;
             }
             promises.removeLast();
             boolean mayWait = driver != Thread.currentThread();
             if (!mayWait || rc != Abi.EAGAIN && rc != Abi.ENOSESSION) { // a step learns why the session has ended
-                throw new LeatException((int) rc, 0, "");
-            } else if (deadline - System.nanoTime() <= 0) {
+                throw Session.refusal(rc);
+            } else if (waitsUntil - System.nanoTime() <= 0) {
                 throw LeatException.timeout();
             }
             checkInterrupt();

@@ -86,6 +86,16 @@ public final class Client implements AutoCloseable {
         return Threads.open(() -> new Caller(socket, name, options, connection.timeoutNs), Caller::close);
     }
 
+    /** Opens a reader of a replicated service's events that ends at the present tail. The start cannot be a time. */
+    public EventReader events(String name, Start start) {
+        return new EventReader(this, name, start, false);
+    }
+
+    /** As {@link #events}, but the reader waits at the tail. */
+    public EventReader followEvents(String name, Start start) {
+        return new EventReader(this, name, start, true);
+    }
+
     /** Runs one process of a replicated service on this thread, as {@link Server#run} does. */
     public void serve(String name, Supplier<? extends Service> factory) {
         server(name, factory, new ServerOptions()).run();

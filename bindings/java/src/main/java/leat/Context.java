@@ -55,6 +55,20 @@ public final class Context {
         return session() == 0 ? -1 : Integer.toUnsignedLong(input.getInt(Abi.Input.USER));
     }
 
+    /** Null outside {@link Service#onSessionClose}. */
+    public CloseReason closeReason() {
+        check();
+        if (input.getInt(Abi.Input.KIND) != Abi.INPUT_SESSION_CLOSE) {
+            return null;
+        }
+        return switch (input.getInt(Abi.Input.CODE)) {
+            case Abi.CLOSED_BY_CALLER -> CloseReason.CALLER;
+            case Abi.CLOSED_BY_SERVICE -> CloseReason.SERVICE;
+            case Abi.CLOSED_BY_OPERATOR -> CloseReason.OPERATOR;
+            default -> CloseReason.EXPIRED;
+        };
+    }
+
     /** The key of a plain record, in a reused buffer. Null if it has none. */
     public ByteBuffer key() {
         return field(Abi.Input.KEY) == 0 ? null : inputKey.load(field(Abi.Input.KEY), field(Abi.Input.KEY_LENGTH));
@@ -110,6 +124,12 @@ public final class Context {
     public boolean cancel(long timer) {
         check();
         return act(Abi.ACT_CANCEL, 0, 0, 0, 0, timer);
+    }
+
+    /** Returns whether it was open. {@link Service#onSessionClose} follows this input and its reply. */
+    public boolean closeSession(long session) {
+        check();
+        return act(Abi.ACT_CLOSE, 0, 0, 0, 0, session);
     }
 
     void explain(int kind, String reason) {

@@ -50,6 +50,12 @@ public final class Harness<S extends Service> implements AutoCloseable {
         return feed(Abi.INPUT_COMMAND, session, command, input -> { });
     }
 
+    /** Acts as {@link Caller#callBefore}. */
+    public byte[] callBefore(long session, Instant deadline, byte[] command) {
+        return feed(Abi.INPUT_COMMAND, session, command,
+            input -> input.setLong(Abi.Input.DEADLINE_NS, Native.deadline(deadline)));
+    }
+
     /** Moves the clock, and fires each timer at its deadline. */
     public synchronized void advance(Duration time) {
         timeNs = Math.addExact(timeNs, Native.nanoseconds("time", time));
@@ -66,6 +72,12 @@ public final class Harness<S extends Service> implements AutoCloseable {
     public void closeSession(long session, boolean expired) {
         feed(Abi.INPUT_SESSION_CLOSE, session, new byte[0],
             input -> input.setInt(Abi.Input.CODE, expired ? Abi.CLOSED_EXPIRED : Abi.CLOSED_BY_CALLER));
+    }
+
+    /** Acts as {@code leat service close}. */
+    public void closeAsOperator(long session) {
+        feed(Abi.INPUT_SESSION_CLOSE, session, new byte[0],
+            input -> input.setInt(Abi.Input.CODE, Abi.CLOSED_BY_OPERATOR));
     }
 
     /** Acts as {@code leat service upgrade}. */

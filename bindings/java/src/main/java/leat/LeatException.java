@@ -26,13 +26,13 @@ public sealed class LeatException extends RuntimeException permits OutcomeUnknow
         CONFLICT(Abi.ECONFLICT),
         /** The reader goes on at the oldest record. */
         TRIMMED(Abi.ETRIMMED),
-        /** The reader goes on before the lost records. */
+        /** The reader goes on before the lost records. See also {@link EventRecord#of}. */
         ROLLED_BACK(Abi.EROLLBACK),
         /** The member's next read joins the group again. */
         REVOKED(Abi.EREVOKED),
         /** The reader of a compacted topic may have missed a deletion. Read it again from the start. */
         STALE(Abi.ESTALE),
-        /** The service has rejected the command, or an operator has skipped it. The message is the reason. */
+        /** The service has rejected the command, an operator has skipped it, or it was late. The message says which. */
         REJECTED(Abi.EREJECTED),
         /** The session has ended. Open a new caller. */
         NO_SESSION(Abi.ENOSESSION),

@@ -3,6 +3,7 @@ package leat;
 
 import java.lang.invoke.MethodHandle;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
 
@@ -62,6 +63,8 @@ final class Native {
         static final Function OFFER = find(LIBRARY, "leat_caller_offer");
         static final Function CLAIM = find(LIBRARY, "leat_caller_claim");
         static final Function POLL = find(LIBRARY, "leat_caller_poll");
+        static final Function SUBMIT = find(LIBRARY, "leat_caller_submit");
+        static final Function OUTPUT_DECODE = find(LIBRARY, "leat_output_decode");
 
         private Services() { }
     }
@@ -94,7 +97,7 @@ final class Native {
     }
 
     static UnsatisfiedLinkError missing(String reason) {
-        return new UnsatisfiedLinkError("leat needs libleat 0.4 or later (" + reason + "). Install Leat's Debian "
+        return new UnsatisfiedLinkError("leat needs libleat 0.5 or later (" + reason + "). Install Leat's Debian "
             + "package libleat0, or run `sudo meson install -C build` in Leat's source. For another prefix, set "
             + "LD_LIBRARY_PATH.");
     }
@@ -116,6 +119,11 @@ final class Native {
             throw new IllegalArgumentException(name + " is " + number + ", expected 0 or more");
         }
         return number;
+    }
+
+    /** A call's deadline in log time. 0 stands for none, so the earliest one is 1. */
+    static long deadline(Instant time) {
+        return Math.max(1, TimeUnit.NANOSECONDS.convert(Duration.between(Instant.EPOCH, time)));
     }
 
     /** Small enough to be added to System.nanoTime(). */

@@ -140,7 +140,7 @@ public sealed class Reader implements Iterable<LogRecord>, AutoCloseable permits
         }
     }
 
-    private boolean await(int limit, Consumer<RecordView> handler) {
+    boolean await(int limit, Consumer<RecordView> handler) {
         enter();
         try {
             int rc = fill(follows ? Connection.FOREVER_NS : connection.timeoutNs);

@@ -40,7 +40,8 @@ public final class Server<S extends Service> implements AutoCloseable {
      * Serves until {@link #stop}, an interrupt, the runtime's exit, or the end of {@code leat service replay}. Then it
      * closes the server. Use a platform thread.
      *
-     * @throws LeatException which names the offset, and has the service's exception as its cause
+     * @throws LeatException which names the offset, and has the service's exception as its cause, or with
+     *     {@link LeatException.Reason#DIFFERS} if this process alone gives other output
      */
     public void run() {
         synchronized (reads) {

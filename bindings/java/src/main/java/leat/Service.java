@@ -31,6 +31,7 @@ public interface Service {
 
     default void onSessionOpen(String label, Context context) throws Exception { }
 
+    /** It has expired unless its caller closed it. {@link Context#closeReason} says more. */
     default void onSessionClose(boolean expired, Context context) throws Exception { }
 
     /** The version in force has risen. */

@@ -16,6 +16,8 @@ final class Session {
     volatile LeatException end;
 
     private final Memory replies = Memory.allocate(REPLIES_MAX * Abi.Reply.SIZEOF);
+    /** Guarded by the caller's lock. */
+    private final Memory request = Memory.allocate(Abi.Request.SIZEOF);
     private final Staging values = new Staging();
     private final Staging keys = new Staging();
     private final Reply reply = new Reply();
@@ -46,6 +48,24 @@ final class Session {
             handle = out.getLong(0);
             id = out.getLong(Long.BYTES);
         }
+    }
+
+    /** Returns as leat_caller_offer. The deadline 0 is none. */
+    long offer(long address, int length, long deadlineNs) {
+        if (deadlineNs == 0) {
+            return Native.Services.OFFER.invoke(handle, address, length, 0, 0, 0, 0);
+        }
+        request.setInt(Abi.Request.SIZE, Abi.Request.SIZEOF);
+        request.setLong(Abi.Request.DATA, address);
+        request.setLong(Abi.Request.LENGTH, length);
+        request.setLong(Abi.Request.DEADLINE_NS, deadlineNs);
+        return Native.Services.SUBMIT.invoke(handle, request.address(), 0, 0, 0, 0, 0);
+    }
+
+    /** For an offer's error. */
+    static LeatException refusal(long rc) {
+        return new LeatException((int) rc, 0,
+            rc == Abi.EVERSION ? "a deadline needs the service's format 2: see 'leat service upgrade'" : "");
     }
 
     /** Waits for a batch, unless a handler's exception has left a part of the last one. */

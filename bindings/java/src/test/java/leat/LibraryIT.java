@@ -39,8 +39,8 @@ public final class LibraryIT {
             }
         }
         assertEquals("equal\n", output(new ProcessBuilder("sh", "-c", "echo \"$0\" | cc -include leat/admin.h "
-            + "-include leat/bulk.h -include leat/caller.h -include leat/server.h $(pkg-config --cflags leat-service) "
-            + "-fsyntax-only -xc - && echo equal", source.toString())));
+            + "-include leat/bulk.h -include leat/caller.h -include leat/output.h -include leat/server.h "
+            + "$(pkg-config --cflags leat-service) -fsyntax-only -xc - && echo equal", source.toString())));
     }
 
     @Test

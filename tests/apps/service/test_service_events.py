@@ -1,0 +1,48 @@
+# SPDX-License-Identifier: Apache-2.0
+"""leat service events. tests/bindings/test_services.py reads events in each language."""
+import json
+
+from rig import EVENT, PATIENCE, Service, check, main, nodes, run, same, until
+from members import spawn
+
+
+def printed(service, *words, code=0):
+    return run(service.node, "service", "events", service.name, *words, code=code).stdout.decode().splitlines()
+
+
+def it_prints_events_and_resumes(cluster):
+    service = Service(cluster)
+    service.serve()
+    caller = service.caller()
+    for command in "add 5", "echo reply", "tell news", "emit plain":
+        caller("call", command)
+    until(lambda: any(output.value == "plain" for output in service.outputs()), "the durable output")
+    events = [output for output in service.outputs() if output.kind == EVENT]
+    lines = [f"{event.offset}\t{event.key}\t{event.value}" for event in events]
+    same([line.split("\t", 1)[1] for line in lines], ["open\tann", "total\t5", "told\tnews", "\tplain"], "the events")
+    same(printed(service), lines, "all events")
+    same(printed(service, "--from", events[1].offset + 1, "--count", 1), lines[2:3], "the next event")
+    same(printed(service, "--from", "end"), [], "the events from now on")
+    times = {record.offset: record.time_ns for record in service.records("out")}
+    same(list(map(json.loads, printed(service, "--json"))),
+         [{"offset": event.offset, "time_ns": times[event.offset], "session": event.session,
+           "command_offset": event.command, "data": event.value} | ({"key": event.key} if event.key else {})
+          for event in events], "the objects")
+    follower = spawn(service.node, "service", "events", service.name, "-f", "--from", events[-1].offset, "--count", 2)
+    same(follower.stdout.readline(), lines[-1] + "\n", "the follower's first line")
+    caller("call", "add 1")
+    check(follower.communicate(timeout=60 * PATIENCE)[0].endswith("\ttotal\t6\n"), "the follower's event")
+    service.refuses("events", "--from", -3, saying="expected start, end, an offset or a time")
+    Service(cluster, name="none").refuses("events", saying="no service is named")
+
+
+def it_reports_void_output(cluster):
+    service = Service(cluster)
+    first, marker = service.void_output()
+    service.refuses("events", saying=f"output from offset {first} to {marker} void")
+    same(json.loads(printed(service, "--json", code=1)[-2]), {"offset": marker, "void_offset": first}, "the object")
+    same(printed(service, "--from", marker + 1), [], "the events behind it")
+
+
+if __name__ == "__main__":
+    main((it_prints_events_and_resumes, nodes(1)), (it_reports_void_output, nodes(1)))

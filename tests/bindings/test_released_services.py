@@ -1,0 +1,81 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The service programs of 0.4.0 pass that release's scenarios on today's nodes and libraries (TAP).
+
+Usage: test_released_services.py LANGUAGE kept|upgraded
+
+The programs use their release's binding or headers, or are compiled against today's. java17 runs the release's jar,
+and so today's libleat-jni."""
+import contextlib
+import importlib.util
+import sys
+
+import binding
+from binding import ROOT, RUNTIMES, cached, lack, run, running_cluster, same, tap
+from test_released import lack_of, source_of, unpack
+
+sys.path.insert(0, str(ROOT / "tests/apps/service"))
+from rig import Service, nodes  # noqa: E402
+
+RELEASE = "03b9be44"
+PROGRAMS = {"go": ["examples", "internal"], "python": ["examples", "tests"], "rust": ["examples", "tests/driver"],
+            "java": ["examples", "src/test/java/Tally.java", "src/test/java/leat/driver"]}
+
+
+def released_files():
+    return cached(f"services-{RELEASE}", [], lambda folder: unpack(
+        RELEASE, folder, "include", "apps/service/include", "tests/apps/service", "tests/bindings"))
+
+
+def c_program(is_upgraded):
+    old = released_files()
+    headers = [ROOT / "include", ROOT / "service/include"] if is_upgraded else [old / "include",
+                                                                                old / "apps/service/include"]
+    return cached(f"tally-{RELEASE}", headers, lambda out: run(
+        "cc", "-D_GNU_SOURCE", "-Wall", "-Wextra", "-Werror", *(f"-I{folder}" for folder in headers),
+        *old.glob("tests/apps/service/tally*.c"), "-o", out / "tally",
+        *run("pkg-config", "--libs", "leat-service").split())) / "tally"
+
+
+def binding_program(language, is_upgraded):
+    name = "java" if language in RUNTIMES else language
+    today, binding.SOURCE = binding.SOURCE, source_of(RELEASE, name, PROGRAMS[name], is_upgraded)
+    binding.library_environment.cache_clear()
+    folder = binding.built(language)
+    binding.SOURCE = today  # the scenarios look into the logs with today's Python binding
+    binding.built.cache_clear()
+    binding.library_environment.cache_clear()
+    return folder / "tally"
+
+
+def released_scenarios():
+    spec = importlib.util.spec_from_file_location("released", released_files() / "tests/bindings/test_services.py")
+    module = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(module)
+    return [*module.SHORT, module.a_caller_hears_of_its_connection_and_its_end]
+
+
+def an_operator_closes_its_session(cluster, program):
+    """A binding reports every close that is not the caller's as an expiry. The C program tests for one code."""
+    service = Service(cluster, language=program)
+    both = service.caller(within=service.serve())
+    service.do("close", both.session)
+    same(both.hears(), "ended", "the news")
+    same(service.events("closed" if sys.argv[1] == "c" else "expired", 1), [str(both.session)], "the closed sessions")
+
+
+def main():
+    if len(sys.argv) != 3 or sys.argv[2] not in ("kept", "upgraded"):
+        sys.exit(__doc__)
+    language, is_upgraded = sys.argv[1], sys.argv[2] == "upgraded"
+    if lacking := (language != "c" and lack(language)) or lack_of(RELEASE):
+        return tap.run_tests([main], lacking=lacking)
+    program = c_program(is_upgraded) if language == "c" else binding_program(language, is_upgraded)
+    tests = [(test.__name__.replace("_", " "), lambda cluster, test=test: test(cluster, program))
+             for test in (*released_scenarios(), an_operator_closes_its_session)]
+    with running_cluster(**nodes()) as cluster:
+        return tap.run_tests(tests, lambda: contextlib.nullcontext(cluster))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
