@@ -16,7 +16,7 @@ service_runtime_sources = files(
   'protocol/states.c',
   'server/agent.c', 'server/dispute.c', 'server/file.c', 'server/harness.c', 'server/live.c', 'server/load.c',
   'server/membership.c', 'server/publish.c', 'server/reads.c', 'server/replay.c', 'server/server.c', 'server/take.c',
-  'server/tick.c',
+  'server/notify.c', 'server/tick.c',
   'store/register.c', 'store/resume.c', 'store/session_steps.c', 'store/snapshots.c', 'store/step_common.c',
   'store/steps.c', 'store/store.c', 'store/survey.c', 'store/trim.c')
 service_sources = single_log_sources + service_runtime_sources + files('output/decode.c', 'store/files.c', 'store/system.c')

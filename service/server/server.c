@@ -6,6 +6,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "server/notify.h"
 #include "server/report.h"
 #include "server/server_private.h"
 
@@ -45,13 +46,14 @@ int leat_server_open(const struct leat_server_options *options, struct leat_serv
 
 void leat_server_close(struct leat_server *server)
 {
-    struct leat_input unused;
+    struct leat_input unused = {0};
     if (!server)
         return;
     if (server->machine->error != LEAT_OK) /* a failure is reported even without another call */
         (void)leat_server_next(server, 0, &unused);
     if (server->driver) {
         server->driver->close(server);
+        notify_end(server, NULL);
         close(server->wake);
     }
     if (server->file >= 0)
@@ -90,11 +92,14 @@ int leat_server_next(struct leat_server *server, uint64_t timeout_ns, struct lea
         if (rc == 0)
             *input = machine_input(server->machine, 0);
         input->instance = server->instance;
+        if (rc > 0)
+            notify_input(server, input);
         if (rc >= 0)
             return rc;
         server->error = rc;
         if (server->driver->stopping)
             server->driver->stopping(server);
+        notify_end(server, server_why(server, rc));
     }
     *input = machine_input(server->machine, 0);
     input->data = server_why(server, server->error);

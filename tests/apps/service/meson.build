@@ -14,7 +14,7 @@ foreach name : ['callers', 'failover', 'faults', 'loss', 'machine', 'sessions', 
   endif
 endforeach
 
-foreach name : ['events']
+foreach name : ['events', 'unit']
   test('service ' + name, python, args: files('test_service_' + name + '.py'), depends: tally_depends, env: apps_env,
     protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'])
 endforeach
