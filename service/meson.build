@@ -12,7 +12,7 @@ single_log_sources = files('single_log/append.c', 'single_log/barrier.c', 'singl
 service_runtime_sources = files(
   'caller/call.c', 'caller/inbox.c', 'caller/session.c',
   'machine/fault.c', 'machine/image.c', 'machine/machine.c', 'machine/sessions.c', 'machine/timers.c',
-  'protocol/calls.c', 'protocol/codec.c', 'protocol/members.c', 'protocol/publisher.c', 'protocol/snapshots.c',
+  'protocol/calls.c', 'protocol/control_record.c', 'protocol/members.c', 'protocol/publisher.c', 'protocol/snapshots.c',
   'protocol/states.c',
   'server/agent.c', 'server/dispute.c', 'server/file.c', 'server/harness.c', 'server/live.c', 'server/load.c',
   'server/membership.c', 'server/publish.c', 'server/reads.c', 'server/replay.c', 'server/server.c', 'server/take.c',

@@ -76,7 +76,7 @@ static int claim_publish(struct leat_caller *caller, uint8_t kind, uint64_t numb
 /* Leaves only the errors that leat_caller_offer names. */
 static int refusal_of(struct leat_caller *caller, int error)
 {
-    if (error == LEAT_OK || error == LEAT_ETOOBIG || error == LEAT_EFORK)
+    if (error == LEAT_OK || error == LEAT_ETOOBIG || error == LEAT_EFORK || error == LEAT_ENOMEM)
         return error;
     if (error == LEAT_ENOLOG || client_error_is_final(error))
         caller_end(caller, error,

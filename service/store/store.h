@@ -5,7 +5,7 @@
 #ifndef LEAT_SERVICE_STORE_H
 #define LEAT_SERVICE_STORE_H
 
-#include "protocol/codec.h"
+#include "protocol/control_record.h"
 
 enum store_log { STORE_IN, STORE_OUT, STORE_SNAP, STORE_CTL, STORE_LOGS };
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 tally = executable('tally', 'tally.c', 'tally_driver.c', dependencies: service_dep)
 tally_depends = [leatd, leat, libservice, libjni, tally, faultcalls]
-foreach name : ['callers', 'failover', 'faults', 'loss', 'machine', 'sessions', 'snapshots']
+foreach name : ['budgets', 'callers', 'containment', 'failover', 'faults', 'loss', 'machine', 'sessions', 'snapshots']
   foreach stage : name == 'loss' ? ['slow'] : ['short', 'slow']
     test('service ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_service_' + name + '.py'),
       depends: tally_depends, env: apps_env + (name == 'loss' ? {} : {'LEAT_TEST_STAGE': stage}), protocol: 'tap',

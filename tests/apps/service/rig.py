@@ -8,6 +8,7 @@ import itertools
 import os
 import signal
 import struct
+import subprocess
 import sys
 from pathlib import Path
 from typing import NamedTuple
@@ -124,6 +125,19 @@ class Service:
     def serve(self, *arguments, **options):
         return self.start(*arguments, **options).becomes("standby", "publisher")
 
+    def start_flawed(self, *flaws, **variables):
+        process = subprocess.Popen([sys.executable, Path(__file__).with_name("flawed.py"), self.name, *map(str, flaws)],
+                                   stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
+                                   env={**os.environ, "LEAT_SOCKET": self.node.socket, **variables})
+        self.cluster.helpers.append(process)
+        return process
+
+    def serve_flawed(self, *flaws, **variables):
+        process = self.start_flawed(*flaws, **variables)
+        until(lambda: any(row["pid"] == process.pid and row["role"] != "loading"
+                          for row in self.do("info")["processes"]), "the process to catch up", 300)
+        return process
+
     def caller(self, node=None, label="ann", timeout_ms=WAIT_MS, session_ms=HOUR_MS, within=None):
         caller = within or Tally(self.cluster, self.language, node or self.node)
         caller.session = caller.number("open", caller.node.socket, self.name, label, timeout_ms, session_ms)
@@ -147,6 +161,9 @@ class Service:
     def outputs(self):
         return [Output(*struct.unpack(TAG + "QQ", record.headers[0][1]), (record.key or b"").decode(),
                        record.value.decode(errors="replace"), record.offset) for record in self.records("out")]
+
+    def call(self, command="a"):
+        return self.do("call", command)["reply"]
 
     def events(self, key, count=0):
         def values():

@@ -204,6 +204,7 @@ struct backup_log {
     size_t abort_count;
     void *last; /* is read instead of the last record; NULL: none */
     size_t last_bytes;
+    bool has_service_format_2; /* of a service's control log */
 };
 
 /* A log of the cluster whose last copy failed. The backup has an older copy of it, or none. */

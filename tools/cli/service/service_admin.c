@@ -246,23 +246,18 @@ static uint64_t default_segment_bytes(const struct cli_common *common)
     return bytes;
 }
 
-/* A cluster that can still return to release 0.4 gets services of format 1. */
-static int format_choose(const struct cli_common *common, struct creation *create)
+static int format_check(const struct cli_common *common, const struct creation *create)
 {
-    char why[160] = "";
     if (create->has_format && (create->format == 0 || create->format > SERVICE_FORMAT))
         return cli_usage(common, "--format is %" PRIu64 ", expected 1 or 2", create->format);
-    if (create->format == 1)
-        return create->settings.snapshot_age.value == 0
-                   ? CLI_OK
-                   : cli_usage(common, "--snapshot-age needs format 2");
-    int rc =
-        client_check_level(common->socket, LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2,
-                           create->has_format ? "--format 2" : "--snapshot-age", why, sizeof(why));
-    create->format = rc == LEAT_OK ? SERVICE_FORMAT : 1;
-    bool may_be_old = !create->has_format && create->settings.snapshot_age.value == 0;
-    return rc == LEAT_OK || (rc == LEAT_EINVAL && may_be_old) ? CLI_OK
-                                                              : cli_operated(common, rc, why);
+    return create->format == 1 && create->settings.snapshot_age.value != 0
+               ? cli_usage(common, "--snapshot-age needs format 2")
+               : CLI_OK;
+}
+
+static bool needs_format_2(const struct creation *create)
+{
+    return (create->has_format && create->format == 2) || create->settings.snapshot_age.value != 0;
 }
 
 static int create_check(const struct cli_common *common, struct creation *create)
@@ -361,16 +356,24 @@ static int create_fail(const struct cli_common *common, const struct creation *c
     return change_fail(common, rc, why, made > create->found);
 }
 
-static int create_topics(const struct cli_common *common, const struct creation *create)
+static int create_topics(const struct cli_common *common, struct creation *create)
 {
     char why[512] = "";
-    int rc = client_raise_level(common->socket, LEAT_FEATURE_LEVEL_PACKED, NULL, why, sizeof(why));
+    uint32_t level = 0;
+    int rc =
+        client_raise_level(common->socket, LEAT_FEATURE_LEVEL_PACKED, &level, why, sizeof(why));
     if (rc == LEAT_EPERM)
         return cli_fail(CLI_FAILED, rc,
                         "service create: services need feature level 6: an operator must run 'leat "
                         "node upgrade'");
     if (rc != LEAT_OK)
         return cli_operated(common, rc, why);
+    if (level < LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2 && needs_format_2(create))
+        return cli_fail(CLI_FAILED, LEAT_EINVAL,
+                        "service create: %s needs feature level 7: run 'leat node upgrade' first",
+                        create->has_format ? "--format 2" : "--snapshot-age");
+    if (!create->has_format) /* below that level, the cluster can still return to release 0.4 */
+        create->format = level < LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2 ? 1 : SERVICE_FORMAT;
     for (enum store_log log = create->found; log < STORE_LOGS; log++) {
         struct leat_topic_info topic = topic_of(common->operands[0], log, &create->logs[log]);
         topic.replicas = (uint32_t)create->replicas;
@@ -419,7 +422,7 @@ static int create_finish(const struct cli_common *common, struct creation *creat
     if (rc == LEAT_OK && create->format > greater(store.control.format, 1) &&
         (rc = step_format(&store)) == LEAT_OK)
         rc = control_change(&store, settings_to_control, &create->settings);
-    if (rc == LEAT_EVERSION && !create->has_format && create->settings.snapshot_age.value == 0)
+    if (rc == LEAT_EVERSION && !needs_format_2(create))
         rc = LEAT_OK; /* that process needs format 1 */
     return rc == LEAT_OK ? change_done(common, "is created")
                          : change_fail(common, rc, store.why, true);
@@ -449,7 +452,7 @@ int cli_service_create(int count, char **arguments)
     if (exit_code == CLI_OK)
         exit_code = cli_view_refresh(&common);
     if (exit_code == CLI_OK)
-        exit_code = format_choose(&common, &create);
+        exit_code = format_check(&common, &create);
     if (exit_code == CLI_OK)
         exit_code = create_survey(&common, &create);
     if (exit_code == CLI_OK)

@@ -4,8 +4,8 @@
  * control state. In format 2 each is a patch: most apply to the state before them, so that an idle
  * process's report takes 12 bytes, and a whole record applies to zeros.
  */
-#ifndef LEAT_SERVICE_CODEC_H
-#define LEAT_SERVICE_CODEC_H
+#ifndef LEAT_SERVICE_CONTROL_RECORD_H
+#define LEAT_SERVICE_CONTROL_RECORD_H
 
 #include "machine/control.h"
 

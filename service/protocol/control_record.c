@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See codec.h. Tests: tests/service_sim, and the fixtures in tests/compat.
+ * See control_record.h. Tests: tests/service_sim, and the fixtures in tests/compat.
  */
-#include "protocol/codec.h"
+#include "protocol/control_record.h"
 
 #include <assert.h>
 
