@@ -46,7 +46,7 @@ TESTS_BY_PREFIX = {
     "apps/kafka/": ["layers", "apps kafka*", "fuzz kafka", "apps in a local cluster"],
     "apps/kv/": ["layers", "apps kv*", "fuzz resp", "fuzz lua", "compat gateways"],
     "apps/keeper/": ["layers", "system compaction"],
-    "service/": ["layers", "apps *", "service *", "compat gateways"],
+    "service/": ["layers", "apps *", "service *", "sim services*", "compat gateways"],
     "apps/": ["layers", "apps *", "compat gateways"],
     "tools/cli/backup/": ["layers", "system backup*", "compat data"],
     "tools/cli/doctor/": ["layers", "system setup", "system encryption", "compat interfaces"],

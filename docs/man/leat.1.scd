@@ -268,6 +268,7 @@ Any node accepts these commands.
 	Deletes the whole segments before that point. It succeeds if they are deleted already.
 	Without *--force* it refuses the log of a service, a group, a consumer or a compacted topic, which
 	could lose its state. A node without a copy of the log knows only the gateways' default names.
+	The commands of a replicated service are trimmed at most up to its second-newest intact snapshot.
 
 *log new-history* _LOG_|*--all*
 	Gives logs new history ids, which tell programs that offsets may have been reused. Run it after
@@ -331,14 +332,16 @@ a topic: run it again.
 
 service-operations.md has the procedures.
 
-*service create* _NAME_ [_SETTING_]... [*--replicas* _N_] [*--segment* _SIZE_] [*--arena* _SIZE_] [*--allow* _GRANT_,...] [*--timeout* _TIME_]
+*service create* _NAME_ [_SETTING_]... [*--replicas* _N_] [*--segment* _SIZE_] [*--arena* _SIZE_] [*--allow* _GRANT_,...] [*--format* _N_] [*--timeout* _TIME_]
 	Creates the topics _NAME_.in, _NAME_.out, _NAME_.snap and _NAME_.ctl, and raises the feature
 	level to 6. The commands and the output have segments of 16MiB, and arenas of four segments.
+	At feature level 7 the service has format 2. *--format 1* admits processes of release 0.4.
 
 *service configure* _NAME_ _SETTING_...
 	*--retention-bytes* and *--retention-age* limit the commands, as far as snapshots allow.
 	*--output-retention-bytes* and *--output-retention-age* limit the output. *--snapshot-bytes* is
-	the least size of the commands between two snapshots, by default 64MiB. Appends wait while the
+	the least size of the commands between two snapshots, by default 64MiB. *--snapshot-age* is the
+	time after which new commands get one, by default a quarter of *--retention-age*. Appends wait while the
 	commands or the snapshots exceed *--size-limit*. 0 removes a limit.
 
 *service allow* _NAME_ _GRANT_...
@@ -346,7 +349,7 @@ service-operations.md has the procedures.
 
 *service ls* [*--names*]
 	Lists the services. *--json* prints _services_, each with name, state, problems, process_count,
-	version, offset and lag_ns.
+	version, format, offset and lag_ns.
 
 *service info* _NAME_
 	Also shows the settings, the next offsets _commands_ and _outputs_, and the arrays _processes_,
@@ -363,20 +366,34 @@ service-operations.md has the procedures.
 	or key_base64, and data or data_base64. If an operator has made output void, it says so, goes
 	on, and exits with 1. *--json* then prints offset and void_offset, the ends of that output.
 
-*service snapshot* _NAME_ [*--timeout* _TIME_]
-	Waits until a snapshot includes every command so far.
+*service sessions* _NAME_ [*--timeout* _TIME_]
+	Lists the open sessions. *--json* prints _sessions_, each with session, uid, calls, opened_ns,
+	heard_ns, timeout_ns, and label or label_base64.
+
+*service close* _NAME_ _SESSION_ [*--timeout* _TIME_]
+	Closes a session. The service applies none of its later calls.
+
+*service snapshot* _NAME_ [*--force*] [*--timeout* _TIME_]
+	Waits until a snapshot includes every command so far. With *--force*, even the last process tries
+	what has killed another.
 
 *service discard* _NAME_ _OFFSET_ [*--timeout* _TIME_]
-	Discards a snapshot. Every process loads its state again.
+	Discards a snapshot. The processes that have started from it, or from a later one, load their
+	state again. In format 1, all do.
 
-*service skip* _NAME_ _OFFSET_ [*--timer* _ID_ | *--session* _ID_] [*--timeout* _TIME_]
-	Skips the input that stops the processes, for good.
+*service skip* _NAME_ _OFFSET_ [*--timer* _ID_ | *--session* _ID_ | *--command*] [*--timeout* _TIME_]
+	Skips the input that stops the processes, for good. *service replay* tells which one that is.
 
 *service upgrade* _NAME_ _VERSION_ [*--force*] [*--timeout* _TIME_]
 	Switches the logic. *--force* does so although no process runs, or one is too old.
 
+*service upgrade* _NAME_ *--format 2* [*--timeout* _TIME_]
+	Raises a service of release 0.4 to format 2. It needs feature level 7, and the new library in
+	every process.
+
 *service resume* _NAME_ [*--accept-loss*] [*--timeout* _TIME_]
-	Ends a halt. *--accept-loss* declares the output void that contradicts the commands.
+	Ends a halt, or clears the problem _differed_.
+	*--accept-loss* declares the output void that contradicts the commands.
 
 *service replay* _NAME_ [*--from-snapshot* _OFFSET_] [*--backup* _DIR_ [*--key-file* _FILE_]] -- _PROGRAM_ [_ARGUMENT_...]
 	Runs _PROGRAM_ on the stored commands. It exits with 1 if an output differs or the program ends

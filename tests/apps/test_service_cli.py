@@ -17,6 +17,7 @@ from members import MIB, ask, placement, refused, run, spawn, until
 from objects import Keeper
 
 ADDER = os.path.join(BUILD, "tests", "apps", "service_adder")
+NEWEST = {"feature_level": 7}
 ALERTS = os.path.join(os.path.dirname(__file__), "..", "..", "deploy", "monitoring", "service-alerts.yml")
 
 
@@ -206,7 +207,8 @@ def users_have_rights_and_quotas(cluster: Cluster) -> None:
 
 
 if __name__ == "__main__":
-    sys.exit(run_tests([(test.__name__.replace("_", " "), test, nodes(1, more=USERS + "quotas: {disk: 100MiB}\n"))
+    sys.exit(run_tests([(test.__name__.replace("_", " "), test,
+                         NEWEST | nodes(1, more=USERS + "quotas: {disk: 100MiB}\n"))
                         for test in (a_service_lives, interrupted_changes_complete, faults_are_shown_and_mended,
                                      a_stuck_process_and_a_loss, tiered_commands_replay,
                                      users_have_rights_and_quotas)]))

@@ -152,9 +152,10 @@ class Service:
         with self.log(suffix) as log:
             return list(log.read("first"))
 
-    def append(self, value=b"", key=None, kind=0, session=0, number=0):
+    def append(self, value=b"", key=None, kind=0, session=0, number=0, deadline_ns=0):
         """Returns the offset. With a kind, the record claims to be root's and the owner's."""
-        headers = {"leat": struct.pack(TAG, kind, 1, 0, 0, session, number)} if kind else {}
+        deadline = struct.pack("<Q", deadline_ns) if deadline_ns else b""
+        headers = {"leat": struct.pack(TAG, kind, 1, 0, 0, session, number) + deadline} if kind else {}
         with self.log("in") as log:
             return log.append(python_binding().Message(value, key, headers))
 

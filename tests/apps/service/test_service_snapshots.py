@@ -8,7 +8,7 @@ from members import healthy, move, spawn
 
 sys.path.append(str(ROOT / "tests/compat"))
 from fixtures import HERE, unpack  # noqa: E402
-from make_service1 import SETTINGS  # noqa: E402
+from make_service import SETTINGS  # noqa: E402
 
 
 def fill(caller, mebibytes):
@@ -94,8 +94,8 @@ def a_failed_snapshot_stops_nothing(cluster):
     run(service.node, "health")
 
 
-def format_1_opens(cluster):
-    unpack(cluster, HERE / "service1/cluster.tar.xz", arenas=False)
+def format_1_opens(cluster, form=1):
+    unpack(cluster, HERE / f"service{form}/cluster.tar.xz", arenas=False)
     cluster.nodes[0].start()
     cluster.leader()
     service = Service(cluster, name="tally0")
@@ -105,9 +105,14 @@ def format_1_opens(cluster):
     service.has_totals([2, 22, 222])
     until(lambda: service.control()["loaded"], "the snapshot to count as loaded")
     service.replay(2)
+    same(service.do("info")["format"], form, "the format")
+
+
+def format_2_opens(cluster):
+    format_1_opens(cluster, 2)
 
 
 if __name__ == "__main__":
     main((sv5_a_standby_takes_the_snapshot, nodes(1)), (sv5_a_snapshot_waits_for_its_output, nodes()),
          (sv6_commands_outlive_snapshots_that_do_not_load, nodes(1)), (a_faulty_snapshot_is_discarded, nodes(1)),
-         (a_failed_snapshot_stops_nothing, nodes(1)), (format_1_opens, SETTINGS))
+         (a_failed_snapshot_stops_nothing, nodes(1)), (format_1_opens, SETTINGS), (format_2_opens, SETTINGS))
