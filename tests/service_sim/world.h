@@ -61,16 +61,14 @@ __attribute__((format(printf, 2, 3))) _Noreturn void world_fail(const char *rule
 #define REQUIRE(condition, rule, ...) ((condition) ? (void)0 : world_fail(rule, __VA_ARGS__))
 
 /* Rare paths, which a long run must reach. */
+/* clang-format off */
 #define PATHS(X)                                                                                   \
-    X(append_timed_out)                                                                            \
-    X(condition_failed)                                                                            \
-    X(output_rolled_back)                                                                          \
-    X(output_trimmed)                                                                              \
+    X(append_timed_out) X(condition_failed) X(output_rolled_back) X(output_trimmed)                \
     X(commands_trimmed) X(control_trimmed) X(snapshot_in_memory) X(snapshot_disk_full)             \
-        X(snapshot_damaged) X(snapshot_discarded) X(format_raised) X(sessions_full)                \
-            X(session_expired) X(closed_by_service) X(closed_by_operator) X(call_late)             \
-                X(call_unknown) X(reads_full) X(members_full) X(stopped_alone) X(halted)           \
-                    X(death_suspected)
+    X(snapshot_damaged) X(snapshot_discarded) X(format_raised) X(sessions_full) X(session_expired) \
+    X(closed_by_service) X(closed_by_operator) X(call_late) X(call_unknown) X(reads_full)          \
+    X(members_full) X(stopped_alone) X(halted) X(death_suspected)
+/* clang-format on */
 
 enum path {
 #define PATH_ENUM(name) PATH_##name,
