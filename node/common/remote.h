@@ -17,7 +17,8 @@ struct node_remote {
     struct leat_tier_payload tier;
 };
 
-/* A FETCH command asks each replica once. Its result is LEAT_ECORRUPT if all are in `bad`. */
+/* A FETCH command asks each replica once. Its result is LEAT_ECORRUPT if all are in `bad`,
+ * LEAT_ENOTFOUND if the others lack the segment, and LEAT_EDEADLINE if one may have it. */
 struct node_fetch {
     struct leat_uuid copy;
     uint64_t base_pos, end_pos;

@@ -133,7 +133,8 @@ static void lose(struct node_control *control, struct cached_segment *entry, con
 {
     retry(control, entry);
     entry->bad = 0;
-    if (entry->is_on_replicas && entry->history != 0 && entry->failures < 2 * CORRUPTIONS_MAX)
+    if (entry->is_on_replicas && entry->history != 0 &&
+        (entry->failures < 2 * CORRUPTIONS_MAX || !entry->replicas_lack_it))
         return;
     entry->state = CACHED_LOST;
     entry->retry_ns = control->now_ns + LOST_NS;
@@ -164,18 +165,32 @@ static void check_slice(struct node_control *control, struct cached_segment *ent
 
 /* ---- the sources ---- */
 
-/* The entry that has waited longest, with its memory; read-ahead comes last. The store stands in
- * for replicas that have failed. */
+static bool keeper_is_free(const struct node_control *control)
+{
+    for (uint32_t i = 0; i < control->connections_high; i++) {
+        if (control->connections[i].awaits_order && control->connections[i].state == CONTROL_IDLE)
+            return true;
+    }
+    return false;
+}
+
+/* The store takes turns with replicas that have failed. They keep its turn if no keeper is free. */
+static bool is_turn_of(const struct node_control *control, const struct cached_segment *entry,
+                       bool is_store)
+{
+    bool is_stores = entry->history != 0 && (!entry->is_on_replicas || entry->failures % 2 == 1);
+    return is_store ? is_stores : entry->is_on_replicas && !(is_stores && keeper_is_free(control));
+}
+
+/* The entry that has waited longest, with its memory; read-ahead comes last. */
 static struct cached_segment *next_wanted(struct node_control *control, bool is_from_store)
 {
     struct segment_cache *cache = &control->segments;
     struct cached_segment *best = NULL;
     for (uint32_t i = 0; i < cache->high && !control->stopping; i++) {
         struct cached_segment *entry = &cache->entries[i];
-        bool has_source = is_from_store ? entry->history != 0 &&
-                                              (!entry->is_on_replicas || entry->failures % 2 == 1)
-                                        : entry->is_on_replicas;
-        if (entry->state != CACHED_WANTED || control->now_ns < entry->retry_ns || !has_source)
+        if (entry->state != CACHED_WANTED || control->now_ns < entry->retry_ns ||
+            !is_turn_of(control, entry, is_from_store))
             continue;
         if (!best ||
             (entry->is_ahead != best->is_ahead ? best->is_ahead
@@ -249,6 +264,7 @@ static void fetch_end(struct node_control *control, struct segment_fetch *fetch)
     fetch->entry = NULL;
     entry->source = fetch->command.fetch.source;
     entry->bad = error == LEAT_OK ? fetch->command.fetch.bad : 0; /* they may be repaired by then */
+    entry->replicas_lack_it = error == LEAT_ECORRUPT || error == LEAT_ENOTFOUND;
     if (error == LEAT_OK)
         entry->state = CACHED_CHECKING;
     else if (error == LEAT_ECORRUPT)

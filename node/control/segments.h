@@ -42,6 +42,7 @@ struct cached_segment {
     bool is_ahead;                   /* no reader has asked for it yet */
     bool is_given, is_untracked;     /* to a reader; to one without a lock on it */
     bool is_on_replicas, is_from_store;
+    bool replicas_lack_it; /* each has said so in the last fetch, or has a damaged copy */
     uint8_t source;
     uint32_t failures, corruptions;
     uint64_t history; /* under which it is stored; 0: it is not */

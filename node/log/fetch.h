@@ -16,6 +16,7 @@
 struct fetch_ask {
     struct node_command *command; /* NULL: free */
     uint64_t tried;               /* members */
+    uint64_t lacking;             /* those that have answered so */
     uint64_t position;            /* all below it has come */
     uint64_t asked_end;
     uint64_t due_ns, progress_ns;

@@ -68,7 +68,8 @@ static void ask_next_replica(struct node_log *log, struct fetch_ask *ask)
         ask_end(log->table, ask,
                 fetch->base_pos < log_first_pos(log)             ? LEAT_ETRIMMED
                 : replicas != 0 && (replicas & ~fetch->bad) == 0 ? LEAT_ECORRUPT
-                                                                 : LEAT_ENOTFOUND);
+                : (replicas & ~fetch->bad & ~ask->lacking) == 0  ? LEAT_ENOTFOUND
+                                                                 : LEAT_EDEADLINE);
         return;
     }
     if (usable & ~log->table->fetch.silent)
@@ -110,6 +111,7 @@ static void ask_take_refusal(struct node_log *log, struct fetch_ask *ask, int er
         ask->progress_ns = log->env->now_ns;
     } else {
         fetch->bad |= error == LEAT_EDAMAGED ? leat_member_bit(fetch->source) : 0;
+        ask->lacking |= error == LEAT_ENOTFOUND ? leat_member_bit(fetch->source) : 0;
         ask_next_replica(log, ask);
     }
 }

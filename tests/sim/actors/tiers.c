@@ -16,6 +16,7 @@
 
 #define LOOK_NS         (50 * SIM_MS)
 #define REGROWN_RECORDS 150u
+#define UNSTORED_NS     (20 * SIM_S) /* a reader waits for a segment that nobody has */
 
 static struct {
     struct sim_process *keepers[SIM_HOSTS_MAX][2], *auditor;
@@ -203,14 +204,20 @@ static bool log_audit(struct leat_client *client, uint32_t id)
     if (rc != LEAT_OK ||
         leat_reader_open(client, id, LEAT_FROM_START, 0, LEAT_ACK_DURABLE, &reader) != LEAT_OK)
         return rc == LEAT_ENOLOG;
-    while ((rc = leat_reader_next(reader, &record)) == LEAT_OK || rc == LEAT_EVERIFYING ||
-           rc == LEAT_ETRIMMED) {
+    for (uint64_t until_ns = world.now_ns + UNSTORED_NS;
+         (rc = leat_reader_next(reader, &record)) == LEAT_OK || rc == LEAT_ETRIMMED ||
+         (rc == LEAT_EVERIFYING && (world.now_ns < until_ns || check_lost_trim_pos(id) == 0));) {
         if (rc != LEAT_OK)
             thread_sleep(SIM_MS);
     }
-    if (rc == LEAT_ECORRUPT)
+    uint64_t trim_pos = rc == LEAT_ECORRUPT || rc == LEAT_EVERIFYING ? check_lost_trim_pos(id) : 0;
+    if (trim_pos != 0) {
+        world_trace("log %u cannot be read (%s), and is trimmed again", id, leat_error_name(rc));
+        (void)leat_trim(cluster_socket(sim_current->process->host->number), id, trim_pos, NULL, 0);
+    } else if (rc == LEAT_ECORRUPT) {
         world_fail("TS3", "after a forced recovery, log %u cannot be read at offset %lu", id,
                    (unsigned long)leat_reader_offset(reader));
+    }
     leat_reader_close(reader);
     return rc == LEAT_EAGAIN;
 }

@@ -59,6 +59,9 @@ bool check_tier_is_spare(const struct sim_object *object);
 uint64_t check_tier_start(unsigned node, const struct node_log *log);
 /* A reader there may get LEAT_ECORRUPT. */
 bool check_may_meet_damage(unsigned node, uint32_t log_id);
+/* The survivors of a forced recovery may have been installed behind a trim, and lack its TRIM
+ * frame. The manual tells the operator to repeat it. Returns its position, or 0. */
+uint64_t check_lost_trim_pos(uint32_t log_id);
 /* 0: the log has no committed frame yet. */
 uint64_t check_segment_bytes(uint32_t log_id);
 bool check_tiers_are_stored(const char **ret_why);

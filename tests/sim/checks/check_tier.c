@@ -8,6 +8,7 @@
 
 #include "base/segment_check.h"
 #include "check_private.h"
+#include "disaster.h"
 #include "storage/blocks.h"
 #include "tiers.h"
 
@@ -127,6 +128,18 @@ uint64_t check_tier_start(unsigned node, const struct node_log *log)
 bool check_may_meet_damage(unsigned node, uint32_t log_id)
 {
     return cluster.nodes[node].host.hurt || truths[log_id].has_deleted;
+}
+
+uint64_t check_lost_trim_pos(uint32_t log_id)
+{
+    for (unsigned node = 0; node < cluster.count; node++) {
+        const struct node_log *log = disaster_has_lost(node) ? NULL : check_log_of(node, log_id);
+        if (log && log->core.role == LEAT_LEADER && log->core.base_pos <= truths[log_id].trim_pos &&
+            log->core.base_pos >
+                max_u64(log->committed.trim_pos, log->committed.tier.local_start_pos))
+            return log->core.base_pos;
+    }
+    return 0;
 }
 
 uint64_t check_segment_bytes(uint32_t log_id)
