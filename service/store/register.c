@@ -33,6 +33,9 @@ static int control_take(struct store *store, const struct leat_record *record)
                              "record %" PRIu64
                              " of %s.ctl has a format that this release cannot read",
                              record->offset, store->name);
+    /* A backup may have caught a process in an attempt, of which it has not died (SC3). */
+    for (unsigned i = 0; i < CONTROL_MEMBERS && record->time_ns < store->created_ns; i++)
+        store->draft.members[i].attempt = ATTEMPT_NONE;
     store->control = store->draft;
     store->control_end = record->offset + 1;
     store->control_time_ns = record->time_ns;

@@ -37,6 +37,8 @@ static int find_topic(struct store *store, enum store_log log, uint32_t *ret_log
     int rc = leat_topic_describe(store->socket, name, &info, ret_log, 1);
     if (rc != LEAT_OK)
         return rc;
+    if (log == STORE_CTL)
+        store->created_ns = info.settings.created_ns;
     if (leat_is_restoring(info.settings.retention_ns))
         return store_explain(store, LEAT_EAGAIN, "the service '%s' is being restored", store->name);
     return (info.flags & (uint32_t)LEAT_TOPIC_COMMANDS << log) && *ret_log != 0 ? LEAT_OK

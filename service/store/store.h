@@ -19,6 +19,7 @@ struct store {
     char *socket; /* may be NULL */
     char name[LEAT_LONG_NAME_BYTES];
     uint32_t logs[STORE_LOGS];
+    uint64_t created_ns; /* of NAME.ctl. Its older records stem from a backup */
     uint64_t timeout_ns; /* of one step */
     struct leat_reader *control_reader;
     uint64_t control_end;                  /* the offset behind `control` */

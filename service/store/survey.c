@@ -144,22 +144,33 @@ static void offset_follow_output(struct survey *survey)
 }
 
 /* The reported timer cannot have fired unless a record has reached its deadline. */
-static void timer_judge(struct survey *survey, uint64_t command_end)
+static bool timer_is_overdue(struct survey *survey)
 {
     const struct control *control = &survey->store.control;
     struct leat_reader *reader = NULL;
     struct leat_record last;
-    if (control->timer_ns == 0 || time_after(control->timer_ns, SURVEY_LAG_NS) >= survey->now_ns)
-        return;
-    if (command_end == control->timer_offset ||
-        (command_end > control->timer_offset &&
-         store_seek(&survey->store, STORE_IN, LEAT_FROM_OFFSET, command_end - 1, &reader, &last) ==
-             LEAT_OK &&
-         last.time_ns < control->timer_ns))
-        NOTE(survey, PROBLEM_UNSERVED, "no process %s, and a timer has been due for %llu s",
-             survey->processes == 0 ? "runs" : "has caught up",
-             (survey->now_ns - control->timer_ns) / SECOND);
+    uint64_t end;
+    if (control->timer_ns == 0 || time_after(control->timer_ns, SURVEY_LAG_NS) >= survey->now_ns ||
+        store_end(&survey->store, STORE_IN, &end) != LEAT_OK || end < control->timer_offset)
+        return false;
+    bool is_overdue =
+        end == control->timer_offset || (store_seek(&survey->store, STORE_IN, LEAT_FROM_OFFSET,
+                                                    end - 1, &reader, &last) == LEAT_OK &&
+                                         last.time_ns < control->timer_ns);
     leat_reader_close(reader);
+    return is_overdue;
+}
+
+static void timer_judge(struct survey *survey)
+{
+    bool is_served = survey->processes > survey->loading;
+    if (survey->store.control.halt.kind == FAULT_NONE && timer_is_overdue(survey))
+        NOTE(survey, is_served ? PROBLEM_LAGGING : PROBLEM_UNSERVED,
+             "no process %s, and a timer has been due for %llu s",
+             is_served                ? "appends a tick"
+             : survey->processes == 0 ? "runs"
+                                      : "has caught up",
+             (survey->now_ns - survey->store.control.timer_ns) / SECOND);
 }
 
 static int backlog_judge(struct survey *survey)
@@ -169,8 +180,6 @@ static int backlog_judge(struct survey *survey)
     uint64_t end;
     offset_follow_output(survey);
     int rc = store_end(&survey->store, STORE_IN, &end);
-    if (rc == LEAT_OK)
-        timer_judge(survey, end);
     if (rc != LEAT_OK || end <= survey->offset)
         return rc;
     if (survey->processes == 0 || (store_seek(&survey->store, STORE_IN, LEAT_FROM_OFFSET,
@@ -218,6 +227,7 @@ int survey_take(struct survey *survey, const char *socket, const struct listed_s
         rc = control_load(&survey->store);
     if (rc == LEAT_OK) {
         control_judge(survey);
+        timer_judge(survey);
         limit_judge(survey, STORE_IN, service->logs[STORE_IN].retention_bytes);
         limit_judge(survey, STORE_SNAP, service->logs[STORE_SNAP].retention_bytes);
     }

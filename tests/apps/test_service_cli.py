@@ -207,8 +207,8 @@ def users_have_rights_and_quotas(cluster: Cluster) -> None:
 
 
 if __name__ == "__main__":
-    sys.exit(run_tests([(test.__name__.replace("_", " "), test,
-                         NEWEST | nodes(1, more=USERS + "quotas: {disk: 100MiB}\n"))
-                        for test in (a_service_lives, interrupted_changes_complete, faults_are_shown_and_mended,
-                                     a_stuck_process_and_a_loss, tiered_commands_replay,
-                                     users_have_rights_and_quotas)]))
+    SETTINGS = nodes(1, more=USERS + "quotas: {disk: 100MiB}\n")
+    sys.exit(run_tests([*((test.__name__.replace("_", " "), test, NEWEST | SETTINGS)
+                          for test in (a_service_lives, interrupted_changes_complete, faults_are_shown_and_mended,
+                                       a_stuck_process_and_a_loss, tiered_commands_replay)),
+                        ("users have rights and quotas", users_have_rights_and_quotas, SETTINGS)]))

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """A service of release 0.4.0 is upgraded under load: the nodes, each process, and then the format."""
-import subprocess
 import sys
 import threading
 
 from fixtures import HERE
 from release_build import release_build, start_old
+from cluster import must_run
 
 sys.path.append(str(HERE.parent / "apps/service"))
 from rig import Service, Tally, check, main, nodes, run, same, until  # noqa: E402
@@ -39,8 +39,9 @@ def a_service_is_upgraded_under_load(cluster):
     for node in cluster.nodes:
         start_old(old, node)
     cluster.leader()
-    subprocess.run([old / "tools/leat", "service", "create", "s", "--segment", "4MiB", "--retention-bytes", "8MiB",
-                    "--snapshot-bytes", "256KiB", "--socket", cluster.nodes[0].socket], check=True, capture_output=True)
+    healthy(cluster.nodes[0])
+    must_run(old / "tools/leat", "service", "create", "s", "--segment", "4MiB", "--retention-bytes", "8MiB",
+             "--snapshot-bytes", "256KiB", "--socket", cluster.nodes[0].socket)
     service = Service(cluster, name="s")
     processes = [service.serve(node, language=old / TALLY) for node in cluster.nodes]
     load = Load(service.caller(within=Tally(cluster, old / TALLY, cluster.nodes[1])))

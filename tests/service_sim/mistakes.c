@@ -187,6 +187,10 @@ void scene_fatal_input(void)
         must_call(VERB_FUSE, 4 * SECOND, "liveness");
         world_sleep(2 * SECOND);
         for (unsigned i = 0; i < process_count; i++)
+            processes[i].stuck_until_ns = FOR_EVER_NS;
+        if (one_in(2))
+            AWAIT(health(PROBLEM_LAGGING), 15, "health", "all processes hang, and health is good");
+        for (unsigned i = 0; i < process_count; i++)
             world_kill(&processes[i].program);
         AWAIT(health(PROBLEM_UNSERVED), 15, "health", "a timer is overdue, and health is good");
     } else {

@@ -5,7 +5,7 @@ import contextlib
 from rig import WAIT_MS, Service, check, main, nodes, python_binding, run, same, until
 from cluster import skip_unless_root
 from disks import Disk
-from members import MIB, healthy, refused
+from members import MIB, healthy, refused, spawn
 
 SECONDS = WAIT_MS / 1000
 
@@ -53,6 +53,22 @@ def sc3_a_suspect_snapshot_is_loaded_last(cluster):
     service.serve_flawed("dies-loading")
     same([row["suspect"] for row in service.do("info")["snapshots"]], [True], "whether the snapshot is suspect")
     service.do("discard", offset)
+    healthy(service.node)
+
+
+def sc3_a_backup_during_a_snapshot_shows_no_death(cluster):
+    service = Service(cluster)
+    process = service.serve(fault="stuck")
+    spawn(service.node, "service", "snapshot", service.name)
+    until(lambda: service.control()["taker"], "the snapshot to begin")
+    service.beats(1)
+    run(service.node, "backup", f"{cluster.dir}/backup", "--service", service.name)
+    service.do("rm", "--yes")
+    process.kill()
+    run(service.node, "restore", f"{cluster.dir}/backup")
+    service.serve()
+    until(lambda: service.do("info")["process_count"] == 1, "the old process to count as dead")
+    service.snapshot()
     healthy(service.node)
 
 
@@ -146,5 +162,6 @@ def a_service_takes_the_step_to_format_2(cluster):
 if __name__ == "__main__":
     main(*((test, nodes(1)) for test in (
         sc2_a_wrong_build_stops_alone, sc3_a_fatal_snapshot_spares_the_last_process,
-        sc3_a_suspect_snapshot_is_loaded_last, sc5_a_snapshot_is_due_by_age, sc6_a_forced_trim_frees_a_full_disk,
+        sc3_a_suspect_snapshot_is_loaded_last, sc3_a_backup_during_a_snapshot_shows_no_death,
+        sc5_a_snapshot_is_due_by_age, sc6_a_forced_trim_frees_a_full_disk,
         an_overdue_timer_is_unhealthy, an_operator_lists_and_closes_sessions, a_service_takes_the_step_to_format_2)))
