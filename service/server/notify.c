@@ -106,8 +106,13 @@ void notify_take(struct leat_server *server, const struct leat_input *input)
         told.is_connected = false;
         send_status(told.is_ready ? "" : LIFT_TIMEOUT, roles[told.role], "");
     }
-    if (owner != server || input->kind == LEAT_INPUT_RESTORE)
+    if (owner != server)
         return;
+    if (input->kind == LEAT_INPUT_RESTORE) { /* no news of the connection comes until it ends */
+        if (told.role == LEAT_SERVER_LOADING)
+            send_status("", roles[told.role], "restoring the state");
+        return;
+    }
     if (input->kind == LEAT_INPUT_ROLE) {
         told.role = input->code;
         snprintf(told.reason, sizeof(told.reason), "%.*s", (int)input->length,

@@ -57,6 +57,7 @@ def it_is_ready_after_catching_up_and_leaves_on_sigterm(cluster):
     end = [service.append(b"add 1") for _ in range(20)][-1]
     unit = Unit(service, "notify", TALLY_FAULT="slow")
     same(unit.hears(""), f"{LIFTED}\nSTATUS=loading", "the first message")
+    unit.hears("STATUS=loading: restoring the state")
     check(re.search("STATUS=(standby|publisher)$", unit.hears("READY=1")), f"ready too early: {unit.lines}")
     same(service.outputs()[-1].command, end, "the last command that had output at the readiness")
     service.node.kill()
