@@ -27,3 +27,5 @@ endif
 # Linked as a binding is.
 bindings_c = executable('bindings_c', 'bindings_c.c', include_directories: inc_leat,
   link_with: libleat.get_shared_lib(), build_by_default: with_tests)
+micro_client = executable('micro_client', 'microbench/micro_client.c', include_directories: inc_leat,
+  link_with: libleat.get_shared_lib(), build_by_default: with_tests)

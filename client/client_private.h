@@ -38,6 +38,7 @@
 
 #include "append/chain.h"
 #include "append/linger.h"
+#include "append/table.h"
 #include "base/arena.h"
 #include "base/base_frame.h"
 #include "base/compressed.h"
@@ -111,36 +112,6 @@ struct client_rings {
     struct client_extension extension;
 };
 
-/* Who has an append's result. An awaited one is passed over by leat_poll, and keeps its place. */
-enum client_taken { CLIENT_UNTAKEN, CLIENT_TAKEN, CLIENT_AWAITED };
-
-/* An append from start until the node answered it and its result was taken. An append that ended
- * by its deadline stays until then: it must go into a new ring too, or the session has a gap. */
-struct client_append {
-    uint64_t sequence;
-    uint64_t user; /* of a transaction's later part: the count of its first */
-    uint64_t start_ns;
-    uint64_t deadline_ns;
-    union {
-        uint64_t ring_pos; /* of its record in the current ring */
-        uint64_t
-            prepared_offset; /* of a part that was answered: the log's next offset at its vote */
-    };
-    uint32_t payload_bytes;
-    uint32_t log_place; /* in client.logs */
-    uint32_t record_count;
-    uint64_t fence_epoch; /* FENCE: the epoch asked for; else 0 */
-    uint8_t level;        /* asked for */
-    bool ended;           /* `result` holds */
-    bool answered;        /* the node is done with it */
-    bool given_up;        /* with the session's end: never sent again */
-    uint8_t taken;        /* enum client_taken */
-    /* A transaction's first part has its result. The later ones begin as ended and taken. */
-    uint8_t part;       /* its index plus one; 0: this is no part */
-    uint8_t votes_left; /* of the first part */
-    struct leat_result result;
-};
-
 struct client_tail {
     bool is_connected;
     int socket;
@@ -149,6 +120,7 @@ struct client_tail {
 
 struct client_log {
     uint32_t log_id;
+    uint32_t place;        /* in client.logs */
     uint64_t attach_count; /* of the client when the limits were read; 0: never */
     uint32_t entry_bytes_max;
     bool accepts_replicated;
@@ -209,6 +181,7 @@ struct leat_client {
     struct client_rings claim_rings; /* replaced ones that hold an open claim */
 
     struct client_append *appends; /* table_count many, by count of starts */
+    struct leat_result *outcomes;  /* as many: see append/table.h */
     uint64_t first;                /* oldest still held */
     uint64_t next;
     unsigned in_flight;        /* not ended */
@@ -306,7 +279,10 @@ static inline int client_arena_refusal(const struct leat_arena_header *arena)
 uint64_t client_now_ns(void);
 
 /* now + timeout, without wrapping. */
-uint64_t client_deadline(uint64_t now_ns, uint64_t timeout_ns);
+static inline uint64_t client_deadline(uint64_t now_ns, uint64_t timeout_ns)
+{
+    return timeout_ns > UINT64_MAX - now_ns ? UINT64_MAX : now_ns + timeout_ns;
+}
 
 /* The deadline has passed, or the task that runs is late. */
 bool client_is_late(uint64_t deadline_ns);
@@ -524,10 +500,11 @@ static inline void client_linger_check(struct leat_client *client, uint64_t now_
 /* Copies a record into the ring and hands it over. */
 int client_start(struct leat_client *client, uint32_t log_id, const void *data, size_t length,
                  const struct client_wish *wish, uint64_t *ret_sequence);
-/* client_start() for a client that is neither forked nor claimed. The node gets the record by
- * client_staged_publish() at the latest. */
-int client_stage(struct leat_client *client, uint32_t log, const void *data, uint32_t length,
-                 const struct client_wish *wish, uint64_t now_ns);
+/* Starts one record, keyed or under a condition if the wish says so, for a client that is neither
+ * forked nor claimed. The caller writes its bytes before any other call. The node gets the record
+ * by client_staged_publish() at the latest. */
+int client_stage(struct leat_client *client, uint32_t log_id, size_t length,
+                 const struct client_wish *wish, uint64_t now_ns, uint8_t **ret_bytes);
 void client_staged_publish(struct leat_client *client, enum leat_ack ack);
 int client_claim(struct leat_client *client, uint32_t log_id, size_t length);
 /* Where the open claim's bytes are. */
@@ -611,6 +588,9 @@ struct client_append *client_append_find(struct leat_client *client, const struc
                                          uint64_t sequence);
 void client_append_take(struct leat_client *client, struct client_log *log,
                         struct client_append *append);
+/* Of an append that has ended. */
+void client_append_result(const struct leat_client *client, const struct client_append *append,
+                          struct leat_result *ret_result);
 /* Ends the appends whose deadline has passed, and takes up to `max` results. */
 unsigned client_take_results(struct leat_client *client, struct leat_result *results, unsigned max,
                              uint64_t now_ns);

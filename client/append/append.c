@@ -6,6 +6,10 @@
  *
  * While the node is away appends go on into the old ring as far as it has room; all that is in
  * there unanswered moves to the next one.
+ *
+ * Every start takes the same steps. append_room() tests for the ordinary case, and leaves the rest
+ * to append_make_room(). No verdict is kept from one append to the next, so none can be stale.
+ * tests/bench/test_client.py counts the instructions.
  */
 #include <string.h>
 #include <sys/mman.h>
@@ -16,6 +20,9 @@
 
 #define APPENDS_AHEAD    8u
 #define RING_AHEAD_BYTES 1024u
+
+/* Inlined, so that what a caller knows of its wish costs nothing. */
+#define APPEND_STEP __attribute__((always_inline)) static inline
 
 static uint8_t *ring_at(const struct leat_client *client, const struct client_rings *rings,
                         uint64_t position)
@@ -46,8 +53,8 @@ __attribute__((noinline)) static int ring_wrap(struct leat_client *client, uint6
     return LEAT_OK;
 }
 
-/* Room for `extent` contiguous bytes. */
-static int ring_reserve(struct leat_client *client, uint64_t extent, uint64_t *ret_position)
+/* Room for `extent` contiguous bytes at the ring's tail. */
+static int ring_reserve(struct leat_client *client, uint64_t extent)
 {
     struct client_rings *rings = &client->rings;
     if (client->linger.count > 0)
@@ -64,8 +71,16 @@ static int ring_reserve(struct leat_client *client, uint64_t extent, uint64_t *r
         if (rings->tail - rings->head + extent > client->ring_bytes)
             return LEAT_EAGAIN;
     }
-    *ret_position = rings->tail;
     return LEAT_OK;
+}
+
+/* ring_reserve() would have nothing to do. */
+APPEND_STEP bool ring_has_room(const struct leat_client *client, uint64_t extent)
+{
+    const struct client_rings *rings = &client->rings;
+    uint64_t at = rings->tail & (client->ring_bytes - 1);
+    return client->linger.count == 0 && at + extent <= rings->extension.wrap_bytes &&
+           rings->tail - rings->head + extent <= client->ring_bytes;
 }
 
 static inline bool window_is_closed(const struct leat_client *client)
@@ -75,84 +90,118 @@ static inline bool window_is_closed(const struct leat_client *client)
            client->identity != CLIENT_ID_GOOD;
 }
 
-static inline int log_room(struct leat_client *client, const struct client_log *log, size_t length,
-                           uint64_t *ret_position)
-{
-    if (length > log->entry_bytes_max || leat_ring_extent((uint32_t)length) > client->ring_bytes)
-        return LEAT_ETOOBIG;
-    if (window_is_closed(client))
-        return LEAT_EAGAIN;
-    return ring_reserve(client, leat_ring_extent((uint32_t)length), ret_position);
-}
-
 /* A program that does not poll would otherwise fill the ring of a node that has ended. An event
  * loop learns of that from its descriptor. */
-static inline void append_prepare(struct leat_client *client, uint64_t now_ns)
+static inline bool client_is_unpolled(const struct leat_client *client, uint64_t now_ns)
+{
+    return now_ns >= client->driven_ns + CLIENT_UNPOLLED_NS && client->wake < 0;
+}
+
+static void append_prepare(struct leat_client *client, uint64_t now_ns)
 {
     if (client->first == client->next)
         client_check_expiry(client, client_now_ns());
-    if (client->wake < 0 && now_ns >= client->driven_ns + CLIENT_UNPOLLED_NS)
+    if (client_is_unpolled(client, now_ns))
         client_reconnect(client, CLIENT_REQUEST_NS);
 }
 
-static int append_room(struct leat_client *client, uint32_t log_id, size_t length, uint64_t now_ns,
-                       uint32_t *ret_place, uint64_t *ret_position)
+/* Returns the log's place, or an error. */
+static int log_prepare(struct leat_client *client, uint32_t log_id, uint64_t now_ns)
 {
     uint32_t place;
     append_prepare(client, now_ns);
     int rc = client_log_to_append(client, log_id, &place);
-    if (rc == LEAT_OK && client_log_is_held(client, log_id))
-        rc = LEAT_EAGAIN;
-    if (rc == LEAT_OK)
-        rc = log_room(client, &client->logs[place], length, ret_position);
-    if (rc == LEAT_OK)
-        *ret_place = place;
-    return rc;
+    if (rc != LEAT_OK)
+        return rc;
+    return client_log_is_held(client, log_id) ? LEAT_EAGAIN : (int)place;
 }
 
-static inline int check_wish(const struct leat_client *client, struct client_log *log,
-                             const struct client_wish *wish)
+/* log_prepare() would have nothing to do, as while appends to an open log follow one another. */
+APPEND_STEP bool log_is_prepared(const struct leat_client *client, const struct client_log *log,
+                                 uint64_t now_ns)
+{
+    return log && log->attach_count == client->attach_count && (log->verbs & LEAT_ACCESS_APPEND) &&
+           client->state == CLIENT_UP && client->first != client->next && !client->tasks.barriers &&
+           !client_is_unpolled(client, now_ns);
+}
+
+/* Returns the log's place, with room for the record at the ring's tail, or an error. */
+__attribute__((noinline)) static int append_make_room(struct leat_client *client, uint32_t log_id,
+                                                      size_t length, uint64_t now_ns)
+{
+    int place = log_prepare(client, log_id, now_ns);
+    if (place < 0)
+        return place;
+    uint64_t extent = leat_ring_extent((uint32_t)length);
+    if (length > client->logs[place].entry_bytes_max || extent > client->ring_bytes)
+        return LEAT_ETOOBIG;
+    int rc = window_is_closed(client) ? LEAT_EAGAIN : ring_reserve(client, extent);
+    return rc == LEAT_OK ? place : rc;
+}
+
+/* Finds the log, and room for the record at the ring's tail. */
+APPEND_STEP int append_room(struct leat_client *client, uint32_t log_id, size_t length,
+                            uint64_t now_ns, struct client_log **ret_log)
+{
+    struct client_log *log = client_log_find(client, log_id);
+    if (!log_is_prepared(client, log, now_ns) || length > log->entry_bytes_max ||
+        window_is_closed(client) || !ring_has_room(client, leat_ring_extent((uint32_t)length))) {
+        int place = append_make_room(client, log_id, length, now_ns);
+        if (place < 0)
+            return place;
+        log = &client->logs[place];
+    }
+    *ret_log = log;
+    return LEAT_OK;
+}
+
+APPEND_STEP int check_wish(const struct leat_client *client, struct client_log *log,
+                           const struct client_wish *wish)
 {
     if (wish->ack != LEAT_ACK_DURABLE && wish->ack != LEAT_ACK_REPLICATED)
         return LEAT_EINVAL;
     if (wish->ack == LEAT_ACK_REPLICATED && !log->accepts_replicated)
         return LEAT_ELEVEL;
-    return wish->conditional ? client_chain_admit(client, log, wish) : LEAT_OK;
+    return wish->conditional ? client_chain_admit(client, log, wish->condition) : LEAT_OK;
 }
 
 /* Of a first append, so that its session is told from those that were closed before: how far the
  * log was committed. What is not known is said to be 0, which is always true. */
-static uint64_t append_began(const struct client_log *log)
+APPEND_STEP uint64_t append_began(const struct client_log *log)
 {
     if (log->next_sequence != 1 || !log->header || client_arena_is_deleted(log->header))
         return 0;
     return client_load(&log->header->commit_d.value);
 }
 
-/* The log's next sequence is the append at `count`. Of its places a log uses as few as it can:
- * hundreds of logs that share a window would each go round all of theirs, and out of the caches.
- * Held sequences are consecutive; doubled, each is found in whichever half it now belongs to. */
-static void log_hold(struct client_log *log, uint64_t count)
+/* Held sequences are consecutive; doubled, each is found in whichever half it now belongs to. */
+__attribute__((noinline)) static void log_double_places(struct client_log *log)
 {
-    if (log->held > log->places_mask) {
-        memcpy(log->places + log->held, log->places, log->held * sizeof(*log->places));
-        log->places_mask = 2 * log->held - 1;
-    }
+    memcpy(log->places + log->held, log->places, log->held * sizeof(*log->places));
+    log->places_mask = 2 * log->held - 1;
+}
+
+/* The log's next sequence is the append at `count`. Of its places a log uses as few as it can:
+ * hundreds of logs that share a window would each go round all of theirs, and out of the caches. */
+APPEND_STEP void log_hold(struct client_log *log, uint64_t count)
+{
+    if (__builtin_expect(log->held > log->places_mask, 0))
+        log_double_places(log);
     log->places[log->next_sequence & log->places_mask] = count;
     log->held++;
 }
 
-/* Writes the header of the record at `position`, and gives it a place in the table. */
-__attribute__((always_inline)) static inline uint64_t
-append_note(struct leat_client *client, uint32_t place, uint64_t position, uint32_t payload_bytes,
-            const struct client_wish *wish, uint64_t now_ns)
+APPEND_STEP void record_write(const struct leat_client *client, struct client_log *log,
+                              uint32_t payload_bytes, const struct client_wish *wish,
+                              struct leat_ring_record *record)
 {
-    struct client_log *log = &client->logs[place];
-    struct client_append *append = client_at(client, client->next);
     uint64_t epoch = wish->record_count > 0 ? log->writer_epoch : wish->fence_epoch;
     if (wish->traits & LEAT_RING_OWNED)
         epoch = wish->owner_epoch;
-    struct leat_ring_record record = {
+    uint64_t condition = wish->conditional ? wish->condition : append_began(log);
+    if (wish->conditional && wish->kind != LEAT_RING_PART)
+        condition = client_chain_link(client, log, condition, wish->record_count);
+    *record = (struct leat_ring_record){
         .payload_bytes = payload_bytes,
         .kind = (uint8_t)(wish->kind | wish->traits),
         .level = (uint8_t)wish->ack,
@@ -161,102 +210,122 @@ append_note(struct leat_client *client, uint32_t place, uint64_t position, uint3
         .log_id = log->log_id,
         .writer_epoch = (uint32_t)epoch,
         .sequence = log->next_sequence,
-        .condition = wish->conditional ? client_chain_link(client, log, wish) : append_began(log),
+        .condition = condition,
     };
     if (leat_ring_kind_restores(wish->kind)) {
-        record.condition = wish->condition;
-        record.writer_epoch = (uint32_t)wish->offset;
+        record->condition = wish->condition;
+        record->writer_epoch = (uint32_t)wish->offset;
     } else if (epoch > UINT32_MAX) {
-        leat_ring_widen(&record, epoch);
+        leat_ring_widen(record, epoch);
     }
-    LEAT_ASSERT(position == client->rings.tail || client->linger.count > 0);
-    /* The doorbell's fence waits for these stores, so the next appends' lines are fetched now. */
-    __builtin_prefetch(client_at(client, client->next + APPENDS_AHEAD), 1);
-    __builtin_prefetch(&client_at(client, client->next + APPENDS_AHEAD)->level, 1);
-    __builtin_prefetch(ring_at(client, &client->rings, position + RING_AHEAD_BYTES), 1);
-    __builtin_prefetch(ring_at(client, &client->rings, position + RING_AHEAD_BYTES + 64), 1);
-    memset(append, 0, offsetof(struct client_append, result)); /* its end writes the result */
-    append->sequence = log->next_sequence;
-    append->user = wish->user;
-    append->start_ns = now_ns;
-    append->deadline_ns = client_deadline(now_ns, wish->timeout_ns);
-    append->ring_pos = position;
-    append->payload_bytes = payload_bytes;
-    append->log_place = place;
-    append->record_count = wish->record_count;
-    append->fence_epoch = wish->fence_epoch;
-    append->level = (uint8_t)wish->ack;
-    if (append->deadline_ns < client->deadline_next_ns)
-        client->deadline_next_ns = append->deadline_ns;
-    log_hold(log, client->next);
-    client->next++;
-    client->in_flight++;
-    memcpy(ring_at(client, &client->rings, position), &record, sizeof(record));
-    return log->next_sequence++;
 }
 
-/* The record at `position` is whole but for its header. */
-static uint64_t append_enter(struct leat_client *client, uint32_t place, uint64_t position,
-                             uint32_t payload_bytes, const struct client_wish *wish,
-                             uint64_t now_ns)
+/* Writes the header of the record at `position`, and gives it a place in the table. */
+APPEND_STEP uint64_t append_note(struct leat_client *client, struct client_log *log,
+                                 uint64_t position, uint32_t payload_bytes,
+                                 const struct client_wish *wish, uint64_t now_ns)
 {
-    uint64_t sequence = append_note(client, place, position, payload_bytes, wish, now_ns);
+    LEAT_ASSERT(position == client->rings.tail || client->linger.count > 0);
+    struct client_append *append = client_at(client, client->next);
+    uint64_t at = position & (client->ring_bytes - 1), sequence = log->next_sequence;
+    uint64_t deadline_ns = client_deadline(now_ns, wish->timeout_ns);
+    uint8_t *record = client->rings.records + at;
+    bool is_ordinary =
+        wish->kind != LEAT_RING_PART && wish->kind != LEAT_RING_CLOSE && wish->fence_epoch == 0;
+    /* The doorbell's fence waits for these stores, so the next appends' lines are fetched now. A
+     * prefetch behind the end of the ring or of the table does nothing. */
+    __builtin_prefetch(append + APPENDS_AHEAD, 1);
+    __builtin_prefetch(record + RING_AHEAD_BYTES, 1);
+    __builtin_prefetch(record + RING_AHEAD_BYTES + 64, 1);
+    record_write(client, log, payload_bytes, wish, (void *)record);
+    *append = (struct client_append){.sequence = sequence,
+                                     .user = wish->user,
+                                     .start_ns = now_ns,
+                                     .deadline_ns = deadline_ns,
+                                     .ring_at = (uint32_t)at,
+                                     .payload_bytes = payload_bytes,
+                                     .fence_epoch = wish->fence_epoch,
+                                     .log_place = log->place,
+                                     .record_count = wish->record_count,
+                                     .level = (uint8_t)wish->ack,
+                                     .course = is_ordinary ? CLIENT_ORDINARY : CLIENT_UNUSUAL};
+    if (deadline_ns < client->deadline_next_ns)
+        client->deadline_next_ns = deadline_ns;
+    log_hold(log, client->next++);
+    log->next_sequence = sequence + 1;
+    client->in_flight++;
+    return sequence;
+}
+
+/* The record at the ring's tail is whole but for its header. */
+APPEND_STEP uint64_t append_enter(struct leat_client *client, struct client_log *log,
+                                  uint32_t payload_bytes, const struct client_wish *wish,
+                                  uint64_t now_ns)
+{
+    uint64_t position = client->rings.tail;
+    uint64_t sequence = append_note(client, log, position, payload_bytes, wish, now_ns);
     client_ring_publish(&client->rings, position + leat_ring_extent(payload_bytes),
                         wish->ack == LEAT_ACK_DURABLE);
     return sequence;
 }
 
-int client_start(struct leat_client *client, uint32_t log, const void *data, size_t length,
-                 const struct client_wish *wish, uint64_t *ret_sequence)
+static inline uint8_t *payload_at_tail(const struct leat_client *client)
 {
-    uint32_t place;
-    uint64_t position;
+    return ring_at(client, &client->rings, client->rings.tail) + sizeof(struct leat_ring_record);
+}
+
+APPEND_STEP int append_start(struct leat_client *client, uint32_t log_id, const void *data,
+                             size_t length, const struct client_wish *wish, uint64_t *ret_sequence)
+{
     if (client_is_forked(client))
         return LEAT_EFORK;
     if (client->claimed || (length > 0 && !data))
         return LEAT_EINVAL;
     uint64_t now_ns = client_now_ns();
-    int rc = append_room(client, log, length, now_ns, &place, &position);
+    struct client_log *log;
+    int rc = append_room(client, log_id, length, now_ns, &log);
     if (rc == LEAT_OK)
-        rc = check_wish(client, &client->logs[place], wish);
+        rc = check_wish(client, log, wish);
     if (rc != LEAT_OK)
         return rc;
     if (length > 0)
-        memcpy(ring_at(client, &client->rings, position) + sizeof(struct leat_ring_record), data,
-               length);
-    uint64_t sequence = append_enter(client, place, position, (uint32_t)length, wish, now_ns);
+        memcpy(payload_at_tail(client), data, length);
+    uint64_t sequence = append_enter(client, log, (uint32_t)length, wish, now_ns);
     if (ret_sequence)
         *ret_sequence = sequence;
     return LEAT_OK;
 }
 
-/* Whether the last append is staged, and for this log. Its lookup of the log then still holds. */
-static bool stage_continues(struct leat_client *client, uint32_t log, uint32_t *ret_place)
+int client_start(struct leat_client *client, uint32_t log, const void *data, size_t length,
+                 const struct client_wish *wish, uint64_t *ret_sequence)
 {
-    if (client->state != CLIENT_UP || client->first == client->next ||
-        client->rings.tail == client->rings.shared->tail.value)
-        return false;
-    *ret_place = client_at(client, client->next - 1)->log_place;
-    return client->logs[*ret_place].log_id == log;
+    return append_start(client, log, data, length, wish, ret_sequence);
 }
 
-int client_stage(struct leat_client *client, uint32_t log, const void *data, uint32_t length,
-                 const struct client_wish *wish, uint64_t now_ns)
+APPEND_STEP int append_stage(struct leat_client *client, uint32_t log_id, size_t length,
+                             const struct client_wish *wish, uint64_t now_ns, uint8_t **ret_bytes)
 {
-    uint32_t place;
-    uint64_t position;
-    int rc = stage_continues(client, log, &place)
-                 ? log_room(client, &client->logs[place], length, &position)
-                 : append_room(client, log, length, now_ns, &place, &position);
+    struct client_log *log;
+    int rc = append_room(client, log_id, length, now_ns, &log);
     if (rc == LEAT_OK)
-        rc = check_wish(client, &client->logs[place], wish);
+        rc = check_wish(client, log, wish);
     if (rc != LEAT_OK)
         return rc;
-    memcpy(ring_at(client, &client->rings, position) + sizeof(struct leat_ring_record), data,
-           length);
-    append_note(client, place, position, length, wish, now_ns);
-    client->rings.tail = position + leat_ring_extent(length);
+    uint64_t position = client->rings.tail;
+    *ret_bytes = payload_at_tail(client);
+    append_note(client, log, position, (uint32_t)length, wish, now_ns);
+    client->rings.tail = position + leat_ring_extent((uint32_t)length);
     return LEAT_OK;
+}
+
+int client_stage(struct leat_client *client, uint32_t log_id, size_t length,
+                 const struct client_wish *wish, uint64_t now_ns, uint8_t **ret_bytes)
+{
+    if (wish->conditional)
+        return append_stage(client, log_id, length, wish, now_ns, ret_bytes);
+    struct client_wish plain = wish_of_one(wish->ack, wish->timeout_ns, wish->user);
+    plain.keyed = wish->keyed;
+    return append_stage(client, log_id, length, &plain, now_ns, ret_bytes);
 }
 
 void client_staged_publish(struct leat_client *client, enum leat_ack ack)
@@ -284,20 +353,20 @@ static void hold_count(struct leat_client *client, const struct client_wish *wis
 int client_hold(struct leat_client *client, uint32_t log_id, size_t length,
                 const struct client_wish *wish, uint8_t **ret_bytes, uint64_t *ret_sequence)
 {
-    uint32_t place, extent = (uint32_t)leat_ring_extent((uint32_t)length);
+    uint32_t extent = (uint32_t)leat_ring_extent((uint32_t)length);
     uint64_t now_ns = client_now_ns();
-    append_prepare(client, now_ns);
-    int rc = client_log_to_append(client, log_id, &place);
-    if (rc != LEAT_OK)
-        return rc;
-    if (client_log_is_held(client, log_id))
-        return LEAT_EAGAIN;
-    struct client_log *log = &client->logs[place];
-    rc = length > log->entry_bytes_max ? LEAT_ETOOBIG
-         : window_is_closed(client)    ? LEAT_EAGAIN
-                                       : check_wish(client, log, wish);
+    struct client_log *log = client_log_find(client, log_id);
+    if (!log_is_prepared(client, log, now_ns)) {
+        int place = log_prepare(client, log_id, now_ns);
+        if (place < 0)
+            return place;
+        log = &client->logs[place];
+    }
+    int rc = length > log->entry_bytes_max ? LEAT_ETOOBIG
+             : window_is_closed(client)    ? LEAT_EAGAIN
+                                           : check_wish(client, log, wish);
     if (rc == LEAT_OK && extent > log->run.left_bytes)
-        rc = client_linger_reserve(client, place, extent);
+        rc = client_linger_reserve(client, log->place, extent);
     if (rc != LEAT_OK)
         return rc;
     uint64_t position = log->run.next_pos;
@@ -307,7 +376,7 @@ int client_hold(struct leat_client *client, uint32_t log_id, size_t length,
     __builtin_prefetch(ring_at(client, &client->rings, position + extent + 32), 1);
     __builtin_prefetch(ring_at(client, &client->rings, position + extent + 96), 1);
     hold_count(client, wish, now_ns);
-    uint64_t sequence = append_note(client, place, position, (uint32_t)length, wish, now_ns);
+    uint64_t sequence = append_note(client, log, position, (uint32_t)length, wish, now_ns);
     if (ret_sequence)
         *ret_sequence = sequence;
     *ret_bytes = ring_at(client, &client->rings, position) + sizeof(struct leat_ring_record);
@@ -317,8 +386,8 @@ int client_hold(struct leat_client *client, uint32_t log_id, size_t length,
 int leat_append_start(struct leat_client *client, uint32_t log, const void *data, size_t length,
                       enum leat_ack ack, uint64_t timeout_ns, uint64_t user, uint64_t *ret_sequence)
 {
-    struct client_wish wish = wish_of_one(ack, timeout_ns, user);
-    return client_start(client, log, data, length, &wish, ret_sequence);
+    const struct client_wish wish = wish_of_one(ack, timeout_ns, user);
+    return append_start(client, log, data, length, &wish, ret_sequence);
 }
 
 int leat_append_at(struct leat_client *client, uint32_t log, uint64_t offset, const void *data,
@@ -345,22 +414,20 @@ int leat_writer_epoch64(struct leat_client *client, uint32_t log, uint64_t epoch
     return rc;
 }
 
-int client_claim(struct leat_client *client, uint32_t log, size_t length)
+int client_claim(struct leat_client *client, uint32_t log_id, size_t length)
 {
-    uint32_t place;
-    uint64_t position;
     if (client_is_forked(client))
         return LEAT_EFORK;
     if (client->claimed)
         return LEAT_EINVAL;
-    int rc =
-        append_room(client, log, length, client->wake < 0 ? client_now_ns() : 0, &place, &position);
+    struct client_log *log;
+    int rc = append_room(client, log_id, length, client->wake < 0 ? client_now_ns() : 0, &log);
     if (rc != LEAT_OK)
         return rc;
     client->claimed = true;
-    client->claim_pos = position;
+    client->claim_pos = client->rings.tail;
     client->claim_bytes = (uint32_t)length;
-    client->claim_log = place;
+    client->claim_log = log->place;
     client->claim_is_batch = false;
     return LEAT_OK;
 }
@@ -383,18 +450,17 @@ int leat_claim(struct leat_client *client, uint32_t log, size_t length, void **r
 /* The ring was replaced under an open claim: its bytes move to the new one. */
 static int claim_move(struct leat_client *client)
 {
-    uint64_t position;
     if (!client->claim_rings.shared)
         return LEAT_OK;
-    int rc = ring_reserve(client, leat_ring_extent(client->claim_bytes), &position);
+    int rc = ring_reserve(client, leat_ring_extent(client->claim_bytes));
     if (rc != LEAT_OK)
         return rc;
-    memcpy(ring_at(client, &client->rings, position) + sizeof(struct leat_ring_record),
+    memcpy(payload_at_tail(client),
            ring_at(client, &client->claim_rings, client->claim_pos) +
                sizeof(struct leat_ring_record),
            client->claim_bytes);
     client_rings_unmap(client, &client->claim_rings);
-    client->claim_pos = position;
+    client->claim_pos = client->rings.tail;
     return LEAT_OK;
 }
 
@@ -414,8 +480,8 @@ int client_publish(struct leat_client *client, const struct client_wish *wish,
     if (rc != LEAT_OK)
         return rc;
     client->claimed = false;
-    uint64_t sequence = append_enter(client, client->claim_log, client->claim_pos,
-                                     client->claim_bytes, wish, client_now_ns());
+    LEAT_ASSERT(client->claim_pos == client->rings.tail);
+    uint64_t sequence = append_enter(client, log, client->claim_bytes, wish, client_now_ns());
     if (ret_sequence)
         *ret_sequence = sequence;
     return LEAT_OK;
@@ -438,7 +504,6 @@ void client_parts_prepare(struct leat_client *client)
 
 int client_parts_reserve(struct leat_client *client, unsigned count, uint64_t extent)
 {
-    uint64_t position;
     if (client->state == CLIENT_FAILED)
         return client->error;
     if (extent > client->ring_bytes)
@@ -447,7 +512,7 @@ int client_parts_reserve(struct leat_client *client, unsigned count, uint64_t ex
         client->next - client->first + count > client->table_count ||
         client->identity != CLIENT_ID_GOOD)
         return LEAT_EAGAIN;
-    return ring_reserve(client, extent, &position);
+    return ring_reserve(client, extent);
 }
 
 uint8_t *client_part_enter(struct leat_client *client, uint32_t place, uint32_t payload_bytes,
@@ -455,7 +520,7 @@ uint8_t *client_part_enter(struct leat_client *client, uint32_t place, uint32_t 
 {
     uint64_t position = client->rings.tail, first = client->next - index;
     struct client_append *append = client_at(client, client->next);
-    append_note(client, place, position, payload_bytes, wish, client_now_ns());
+    append_note(client, &client->logs[place], position, payload_bytes, wish, client_now_ns());
     client->rings.tail += leat_ring_extent(payload_bytes);
     append->part = (uint8_t)(index + 1);
     client_at(client, first)->votes_left++;
@@ -477,14 +542,13 @@ int client_close_session(struct leat_client *client, uint32_t place)
 {
     const struct client_wish wish = {
         .kind = LEAT_RING_CLOSE, .ack = LEAT_ACK_DURABLE, .timeout_ns = UINT64_MAX};
-    uint64_t position;
     if (client->next - client->first >= client->table_count)
         return LEAT_EAGAIN;
-    int rc = ring_reserve(client, leat_ring_extent(0), &position);
+    int rc = ring_reserve(client, leat_ring_extent(0));
     if (rc != LEAT_OK)
         return rc;
     struct client_append *append = client_at(client, client->next);
-    append_enter(client, place, position, 0, &wish, client_now_ns());
+    append_enter(client, &client->logs[place], 0, &wish, client_now_ns());
     append->ended = true;
     append->taken = CLIENT_TAKEN;
     client->in_flight--;
@@ -514,11 +578,10 @@ void client_resubmit(struct leat_client *client, const struct client_rings *from
             continue;
         uint64_t bytes = sizeof(struct leat_ring_record) + append->payload_bytes;
         LEAT_ASSERT(from->shared && tail + bytes <= client->ring_bytes);
-        memcpy(ring_at(client, &client->rings, tail), ring_at(client, from, append->ring_pos),
-               bytes);
+        memcpy(ring_at(client, &client->rings, tail), from->records + append->ring_at, bytes);
         ((struct leat_ring_record *)ring_at(client, &client->rings, tail))->flags |=
             LEAT_RING_FLAG_AGAIN;
-        append->ring_pos = tail;
+        append->ring_at = (uint32_t)tail;
         tail += leat_ring_extent(append->payload_bytes);
     }
     client_ring_publish(&client->rings, tail, false);

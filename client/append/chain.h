@@ -12,7 +12,6 @@
 #include <stdint.h>
 
 struct client_log;
-struct client_wish;
 struct leat_client;
 
 /* The client's newest conditional append to a log. */
@@ -25,9 +24,9 @@ struct client_chain {
 
 /* For a conditional append. LEAT_EAGAIN: it must wait for its predecessor's answer. */
 int client_chain_admit(const struct leat_client *client, struct client_log *log,
-                       const struct client_wish *wish);
+                       uint64_t condition);
 /* Notes a conditional append that takes the next sequence. Returns its condition for the node. */
 uint64_t client_chain_link(const struct leat_client *client, struct client_log *log,
-                           const struct client_wish *wish);
+                           uint64_t condition, uint32_t record_count);
 
 #endif

@@ -108,7 +108,7 @@ void client_append_await(struct leat_client *client, struct client_append *appen
         (void)leat_poll(client, NULL, 0);
     }
     if (append->ended)
-        *result = append->result;
+        client_append_result(client, append, result);
     else
         result->error = LEAT_EDEADLINE;
     append->taken = CLIENT_TAKEN;

@@ -5,6 +5,9 @@
  * An append has three ends that may come in any order: it ended (its result holds: by the node's
  * answer or by its deadline), it was answered (the node is done with it), it was taken (the
  * application has the result). Its place in the table is free after all three.
+ *
+ * Completions and results are taken in runs of ordinary appends that lie side by side in the table
+ * (table.h). Anything else is a run of one, and takes the general steps.
  */
 #include <string.h>
 
@@ -69,14 +72,48 @@ static void ready_pop(struct leat_client *client)
         client->ready_last = 0;
 }
 
-static void append_end(struct leat_client *client, struct client_append *append, int error,
-                       uint64_t now_ns)
+static struct leat_result *append_outcome(const struct leat_client *client,
+                                          const struct client_append *append)
+{
+    return &client->outcomes[append - client->appends];
+}
+
+static inline void stored_result(const struct client_append *append, uint32_t log_id,
+                                 struct leat_result *ret_result)
+{
+    *ret_result = (struct leat_result){
+        .sequence = append->sequence,
+        .position = append->position,
+        .offset = append->offset,
+        .user = append->user,
+        .log = log_id,
+        .ack = (enum leat_ack)append->level,
+        .latency_ns = append->latency_ns,
+        .record_count = append->record_count,
+    };
+}
+
+void client_append_result(const struct leat_client *client, const struct client_append *append,
+                          struct leat_result *ret_result)
+{
+    LEAT_ASSERT(append->ended);
+    if (append->course == CLIENT_STORED)
+        stored_result(append, client->logs[append->log_place].log_id, ret_result);
+    else
+        *ret_result = *append_outcome(client, append);
+}
+
+/* Returns its result. */
+static struct leat_result *append_end(struct leat_client *client, struct client_append *append,
+                                      int error, uint64_t now_ns)
 {
     LEAT_ASSERT(!append->ended && client->in_flight > 0);
     append->ended = true;
+    append->course = CLIENT_UNUSUAL;
     client->in_flight--;
     ready_push(client, append->log_place);
-    append->result = (struct leat_result){
+    struct leat_result *result = append_outcome(client, append);
+    *result = (struct leat_result){
         .sequence = append->sequence,
         .position = UINT64_MAX,
         .offset = UINT64_MAX,
@@ -87,6 +124,7 @@ static void append_end(struct leat_client *client, struct client_append *append,
         .latency_ns = now_ns - append->start_ns,
         .record_count = append->record_count,
     };
+    return result;
 }
 
 void client_end_all(struct leat_client *client, int error, uint64_t now_ns)
@@ -117,6 +155,21 @@ struct client_append *client_append_find(struct leat_client *client, const struc
     return append;
 }
 
+static inline uint64_t smaller(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* A run from `append` has at most `most` entries. It ends with the newest append, and where the
+ * table wraps. */
+static inline const struct client_append *run_end(const struct leat_client *client,
+                                                  const struct client_append *append, uint64_t most)
+{
+    uint64_t index = (uint64_t)(append - client->appends);
+    uint64_t to_newest = ((client->next - 1 - index) & (client->table_count - 1)) + 1;
+    return append + smaller(most, smaller(to_newest, client->table_count - index));
+}
+
 /* TX5: a transaction has committed when every log has voted yes, and has aborted when one can never
  * do so. Any other answer to a part leaves the outcome unknown. */
 static void part_take(struct leat_client *client, struct client_append *part,
@@ -132,10 +185,10 @@ static void part_take(struct leat_client *client, struct client_append *part,
         if (--first->votes_left > 0)
             return;
     }
-    append_end(client, first, error, now_ns);
+    struct leat_result *result = append_end(client, first, error, now_ns);
     if (error != LEAT_OK) {
-        first->result.log = completion->log_id;
-        first->result.detail = completion->detail;
+        result->log = completion->log_id;
+        result->detail = completion->detail;
     }
 }
 
@@ -161,8 +214,8 @@ static void log_end_session(struct leat_client *client, struct client_log *log,
             part_take(client, append, completion, now_ns);
         if (append->ended || append->part != 0)
             continue;
-        append_end(client, append, completion->error, now_ns);
-        append->result.last_sequence = completion->last_sequence;
+        struct leat_result *result = append_end(client, append, completion->error, now_ns);
+        result->last_sequence = completion->last_sequence;
     }
 }
 
@@ -177,14 +230,10 @@ void client_end_refused_logs(struct leat_client *client, uint64_t now_ns)
     }
 }
 
-static void completion_take(struct leat_client *client, const struct leat_completion *completion,
-                            uint64_t now_ns)
+__attribute__((noinline)) static void
+completion_take(struct leat_client *client, struct client_log *log, struct client_append *append,
+                const struct leat_completion *completion, uint64_t now_ns)
 {
-    struct client_log *log = client_log_find(client, completion->log_id);
-    struct client_append *append =
-        log ? client_append_find(client, log, completion->sequence) : NULL;
-    if (!append || append->answered)
-        return; /* ended with a former ring */
     append->answered = true;
     int error = completion->error == LEAT_EUNKNOWN ? LEAT_OK : completion->error;
     if (error == LEAT_ESESSION || error == LEAT_ENOSESSION || error == LEAT_ESESSIONS ||
@@ -201,16 +250,16 @@ static void completion_take(struct leat_client *client, const struct leat_comple
         part_take(client, append, completion, now_ns);
     if (append->ended || append->part != 0)
         return;
-    append_end(client, append, error, now_ns);
+    struct leat_result *result = append_end(client, append, error, now_ns);
     if (completion->error == LEAT_OK) {
-        append->result.position = completion->position;
-        append->result.offset = completion->offset;
+        result->position = completion->position;
+        result->offset = completion->offset;
     } else if (error == LEAT_ECONDITION || error == LEAT_EFENCEDOUT || error == LEAT_EDISOWNED) {
-        append->result.position = completion->position;
-        append->result.detail = completion->detail;
+        result->position = completion->position;
+        result->detail = completion->detail;
     }
     if (completion->level == LEAT_LEVEL_DURABLE || completion->level == LEAT_LEVEL_REPLICATED)
-        append->result.ack = (enum leat_ack)completion->level;
+        result->ack = (enum leat_ack)completion->level;
 }
 
 /* After a linger, completions come log by log, but their appends lie in the table by their starts.
@@ -223,9 +272,64 @@ append_prefetch(const struct leat_client *client, const struct leat_completion *
         return;
     const char *append =
         (const char *)client_at(client, log->places[completion->sequence & log->places_mask]);
-    for (size_t at = 0; at < sizeof(struct client_append); at += 64)
-        __builtin_prefetch(append + at, 1);
+    __builtin_prefetch(append, 1);
     __builtin_prefetch(append + sizeof(struct client_append) - 1, 1);
+}
+
+/* Takes the ordinary ends of `append` and of its log's appends right behind it in the table, from
+ * at most `most` completions. Returns how many. They have one level, and consecutive sequences. */
+static inline uint64_t completions_take_run(struct leat_client *client,
+                                            const struct client_log *log,
+                                            struct client_append *append,
+                                            const struct leat_completion *completion, uint64_t most,
+                                            uint64_t now_ns)
+{
+    const uint32_t place = log->place, log_id = log->log_id;
+    const uint8_t level = completion->level;
+    if ((level != LEAT_LEVEL_DURABLE && level != LEAT_LEVEL_REPLICATED) ||
+        append->sequence == log->chain.sequence)
+        return 0;
+    most = smaller(most, log->chain.sequence - append->sequence); /* a chain needs that answer */
+    const struct client_append *first = append, *end = run_end(client, append, most);
+    while (append->course == CLIENT_ORDINARY && completion->error == LEAT_OK) {
+        append->latency_ns = now_ns - append->start_ns;
+        append->position = completion->position;
+        append->offset = completion->offset;
+        append->level = level;
+        append->course = CLIENT_STORED;
+        append->ended = append->answered = true;
+        append++;
+        completion++;
+        if (append == end || append->log_place != place || completion->log_id != log_id ||
+            completion->sequence != append->sequence || completion->level != level)
+            break;
+    }
+    unsigned count = (unsigned)(append - first);
+    LEAT_ASSERT(count <= client->in_flight);
+    client->in_flight -= count;
+    client->acked_replicated |= level == LEAT_LEVEL_REPLICATED;
+    if (count > 0)
+        ready_push(client, place);
+    return count;
+}
+
+/* Takes one or more of `most` completions that lie side by side. Returns how many. */
+static inline uint64_t completions_take(struct leat_client *client,
+                                        const struct leat_completion *completions, uint64_t most,
+                                        uint64_t now_ns)
+{
+    struct client_log *log = client_log_find(client, completions->log_id);
+    struct client_append *append =
+        log ? client_append_find(client, log, completions->sequence) : NULL;
+    if (!append || append->answered)
+        return 1; /* ended with a former ring */
+    if (most > APPENDS_AHEAD)
+        append_prefetch(client, &completions[APPENDS_AHEAD]);
+    uint64_t count = completions_take_run(client, log, append, completions, most, now_ns);
+    if (count > 0)
+        return count;
+    completion_take(client, log, append, completions, now_ns);
+    return 1;
 }
 
 void client_take_completions(struct leat_client *client, uint64_t now_ns)
@@ -239,13 +343,9 @@ void client_take_completions(struct leat_client *client, uint64_t now_ns)
         return;
     }
     while (rings->completion_head != tail) {
-        struct leat_completion completion =
-            rings->completions[rings->completion_head & (client->table_count - 1)];
-        if (tail - rings->completion_head > APPENDS_AHEAD)
-            append_prefetch(client, &rings->completions[(rings->completion_head + APPENDS_AHEAD) &
-                                                        (client->table_count - 1)]);
-        rings->completion_head++;
-        completion_take(client, &completion, now_ns);
+        uint64_t at = rings->completion_head & (client->table_count - 1);
+        uint64_t most = smaller(tail - rings->completion_head, client->table_count - at);
+        rings->completion_head += completions_take(client, &rings->completions[at], most, now_ns);
     }
     __atomic_store_n(&rings->shared->completion_head.value, tail, __ATOMIC_RELEASE);
 }
@@ -268,28 +368,64 @@ static void deadlines_pass(struct leat_client *client, uint64_t now_ns)
     }
 }
 
-/* Its result is the application's. leat_append takes one out of turn: the next to be delivered is
- * the first that was not taken. */
+/* leat_append takes one out of turn: the next to be delivered is the first that was not taken.
+ * NULL: there is none. */
+static inline struct client_append *log_first_untaken(struct leat_client *client,
+                                                      struct client_log *log)
+{
+    struct client_append *append;
+    while ((append = client_append_find(client, log, log->deliver)) && append->taken)
+        log->deliver++;
+    return append;
+}
+
+/* Its result is the application's. */
 void client_append_take(struct leat_client *client, struct client_log *log,
                         struct client_append *append)
 {
     append->taken = CLIENT_TAKEN;
-    while ((append = client_append_find(client, log, log->deliver)) && append->taken)
-        log->deliver++;
+    (void)log_first_untaken(client, log);
+}
+
+/* Takes the result of `append`, which has ended, and the ordinary ones of its log right behind it
+ * in the table. Returns how many. */
+static inline unsigned results_take_run(struct leat_client *client, struct client_log *log,
+                                        struct client_append *append, struct leat_result *results,
+                                        unsigned max)
+{
+    const uint32_t place = log->place, log_id = log->log_id;
+    const struct client_append *first = append, *end = run_end(client, append, max);
+    if (append->course != CLIENT_STORED) {
+        *results = *append_outcome(client, append);
+        append->taken = CLIENT_TAKEN;
+        return 1;
+    }
+    do {
+        stored_result(append, log_id, results++);
+        append->taken = CLIENT_TAKEN;
+        append++;
+    } while (append != end && append->log_place == place && append->course == CLIENT_STORED &&
+             !append->taken);
+    unsigned count = (unsigned)(append - first);
+    if (first == client_at(client, client->first)) { /* as client_retire() would */
+        client->first += count;
+        log->held -= count;
+    }
+    return count;
 }
 
 static unsigned results_take(struct leat_client *client, struct client_log *log,
                              struct leat_result *results, unsigned max)
 {
     unsigned count = 0;
-    while (count < max) {
-        struct client_append *append = client_append_find(client, log, log->deliver);
-        if (!append || !append->ended || append->taken)
-            break;
-        results[count++] = append->result;
-        client_append_take(client, log, append);
+    for (;;) {
+        struct client_append *append = log_first_untaken(client, log);
+        if (!append || !append->ended || count == max)
+            return count;
+        unsigned taken = results_take_run(client, log, append, results + count, max - count);
+        log->deliver += taken;
+        count += taken;
     }
-    return count;
 }
 
 bool client_all_taken(const struct leat_client *client)
@@ -303,13 +439,17 @@ bool client_all_taken(const struct leat_client *client)
 
 void client_retire(struct leat_client *client)
 {
-    while (client->first < client->next) {
-        struct client_append *append = client_at(client, client->first);
+    const struct client_append *appends = client->appends;
+    struct client_log *logs = client->logs;
+    const uint64_t mask = client->table_count - 1, next = client->next;
+    uint64_t first = client->first;
+    for (; first < next; first++) {
+        const struct client_append *append = &appends[first & mask];
         if (!append->answered || append->taken != CLIENT_TAKEN)
-            return;
-        client->logs[append->log_place].held--;
-        client->first++;
+            break;
+        logs[append->log_place].held--;
     }
+    client->first = first;
 }
 
 unsigned client_take_results(struct leat_client *client, struct leat_result *results, unsigned max,

@@ -86,26 +86,21 @@ static int flat_admit(struct leat_client *client, const struct flat *flat)
 /* ---- appending ---- */
 
 static int keyed_start(struct leat_client *client, const struct flat *flat,
-                       struct client_wish *wish)
+                       struct client_wish *wish, uint64_t now_ns)
 {
+    uint8_t *to;
+    size_t bytes = stored_bytes(flat, true);
     int rc = flat_admit(client, flat);
+    if (rc != LEAT_OK)
+        return rc;
     wish->keyed = true;
-    if (rc == LEAT_OK && client_may_hold(client, stored_bytes(flat, true)) && !wish->conditional) {
-        uint8_t *to;
-        rc = client_hold(client, flat->head->log, stored_bytes(flat, true), wish, &to, NULL);
-        if (rc == LEAT_OK)
-            flat_store(flat, true, to);
-        client_linger_check(client, 0);
-        return rc;
-    }
+    bool holds = client_may_hold(client, bytes) && !wish->conditional;
+    rc = holds ? client_hold(client, flat->head->log, bytes, wish, &to, NULL)
+               : client_stage(client, flat->head->log, bytes, wish, now_ns, &to);
     if (rc == LEAT_OK)
-        rc = client_claim(client, flat->head->log, stored_bytes(flat, true));
-    if (rc != LEAT_OK)
-        return rc;
-    flat_store(flat, true, client_claimed(client));
-    rc = client_publish(client, wish, NULL);
-    if (rc != LEAT_OK)
-        leat_claim_abort(client);
+        flat_store(flat, true, to);
+    if (holds)
+        client_linger_check(client, 0);
     return rc;
 }
 
@@ -184,9 +179,13 @@ static inline int flat_start(struct leat_client *client, const uint8_t *at, size
         return wish.conditional ? LEAT_EINVAL
                                 : leat_fence_start(client, head->log, head->offset, timeout_ns,
                                                    head->user, NULL);
-    return flat.is_keyed
-               ? keyed_start(client, &flat, &wish)
-               : client_stage(client, head->log, flat.value, head->value_length, &wish, now_ns);
+    if (flat.is_keyed)
+        return keyed_start(client, &flat, &wish, now_ns);
+    uint8_t *to;
+    int rc = client_stage(client, head->log, head->value_length, &wish, now_ns, &to);
+    if (rc == LEAT_OK)
+        memcpy(to, flat.value, head->value_length);
+    return rc;
 }
 
 int leat_bulk_append(struct leat_client *client, const void *records, size_t bytes,

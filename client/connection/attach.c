@@ -281,9 +281,11 @@ static int client_make(const struct leat_options *options, struct leat_client **
     client->tasks = (struct client_tasks){
         .end = &client->tasks.first, .remind_ns = UINT64_MAX, .socket_is_free = true};
     client->appends = calloc(client->table_count, sizeof(*client->appends));
+    client->outcomes = calloc(client->table_count, sizeof(*client->outcomes));
     client->log_places = calloc(CLIENT_LOG_PLACES, sizeof(*client->log_places));
     client->log_places_mask = CLIENT_LOG_PLACES - 1;
-    int rc = client->appends && client->log_places && client->process != 0 ? LEAT_OK : LEAT_ENOMEM;
+    bool has_memory = client->appends && client->outcomes && client->log_places;
+    int rc = has_memory && client->process != 0 ? LEAT_OK : LEAT_ENOMEM;
     if (rc == LEAT_OK)
         rc = leat_uuid_random(&client->id);
     if (rc != LEAT_OK) {
@@ -383,5 +385,6 @@ void leat_detach(struct leat_client *client)
     free(client->logs);
     free(client->log_places);
     free(client->appends);
+    free(client->outcomes);
     free(client);
 }

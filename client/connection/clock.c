@@ -9,16 +9,12 @@
 
 #define TASK_PAUSE_NS (CLIENT_MS / 2)
 
-uint64_t client_now_ns(void)
+/* Every append reads the clock, and a stack guard would double this function. */
+__attribute__((no_stack_protector)) uint64_t client_now_ns(void)
 {
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC, &now);
     return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
-}
-
-uint64_t client_deadline(uint64_t now_ns, uint64_t timeout_ns)
-{
-    return timeout_ns > UINT64_MAX - now_ns ? UINT64_MAX : now_ns + timeout_ns;
 }
 
 bool client_is_late(uint64_t deadline_ns)

@@ -123,8 +123,11 @@ static int log_add(struct leat_client *client, uint32_t log_id)
         free(places);
         return LEAT_ENOMEM;
     }
-    logs[client->log_count] =
-        (struct client_log){.log_id = log_id, .next_sequence = 1, .deliver = 1, .places = places};
+    logs[client->log_count] = (struct client_log){.log_id = log_id,
+                                                  .place = client->log_count,
+                                                  .next_sequence = 1,
+                                                  .deliver = 1,
+                                                  .places = places};
     log_place(client, client->log_count++);
     return LEAT_OK;
 }

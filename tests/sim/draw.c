@@ -5,6 +5,7 @@
 
 #include "base/base_frame.h"
 #include "bounds.h"
+#include "floods.h"
 #include "profile.h"
 #include "scenes.h"
 #include "backups.h"
@@ -389,6 +390,8 @@ void draw_make(const struct sim_overrides *overrides)
     draw_beside();
     if (!scene_is_strict())
         backups_draw();
+    if (draw.scene == 0)
+        floods_draw();
     if (LEAT_SESSIONS_MAX < SESSIONS_MANY && draw.session_s > 3) /* the dead make room in time */
         draw.session_s = 3;
     if (overrides)

@@ -198,6 +198,11 @@
     X(rack_timers, "1: the rack profile's timers replace election_ms and heartbeat_ms")            \
     X(message_ns, "processor time of a worker that spins, for each message that it sends")         \
     X(txn_logs, "each transaction has one record for so many logs; 0: that is drawn")              \
+    X(flood_ms, "a client appends as fast as it can; with counts, once")                           \
+    X(flood_appends, "of a flood, at most")                                                        \
+    X(flood_window, "appends in flight during a flood")                                            \
+    X(append_ns, "processor time of a client for each append of a flood")                          \
+    X(ring_kib, "ring of a client; 0: 256")                                                        \
     X(loose, "1: about a fourth of the scene's numbers are drawn instead")
 
 struct sim_draw {

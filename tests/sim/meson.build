@@ -29,7 +29,7 @@ sim_sources = files(
   'checks/spread.c', 'checks/check_tier.c', 'checks/check_cut.c', 'checks/check_holds.c', 'actors/backups.c',
   'actors/answers.c', 'actors/client.c', 'actors/guests.c', 'actors/operator.c', 'actors/owners.c', 'actors/passing.c',
   'actors/reader.c', 'actors/reshape.c', 'actors/restore.c', 'actors/streams.c', 'actors/streams_catalogue.c',
-  'actors/compressed.c', 'actors/streams_feeds.c', 'actors/streams_loop.c', 'actors/streams_service.c',
+  'actors/compressed.c', 'actors/floods.c', 'actors/streams_feeds.c', 'actors/streams_loop.c', 'actors/streams_service.c',
   'actors/streams_compact.c', 'actors/streams_group.c', 'actors/tiers.c', 'actors/transact.c')
 sim_includes = [include_directories('.', 'fakes', 'faults', 'checks', 'actors'),
   inc_node, inc_node_private, include_directories('../../client')]

@@ -82,6 +82,7 @@ static const struct {
     {SIM_mistake_ppm, USERS},
     {SIM_short_memory_ppm, PROCESS},
     {SIM_rush_ms, USERS},
+    {SIM_flood_ms, USERS},
     {SIM_garble_ms, USERS},
     {SIM_slow_reader_ppm, USERS},
     {SIM_aimed_reader_ppm, PROCESS},
@@ -176,7 +177,7 @@ static void go_bare(void)
     draw.safety_ms = draw.absent_most_ms = 2000;
     draw.down_most_ms = 100;
     draw.reshape_ms = draw.joiners = draw.txn_ppm = draw.owner_ppm = draw.upgrade_ms = 0;
-    draw.new_founders = 0;
+    draw.new_founders = draw.flood_window = draw.ring_kib = 0;
     draw.idle_after_ms = draw.backups = draw.scrub_kib_s = 0;
     scene_apply(draw.scene);
 }

@@ -44,6 +44,7 @@ enum sim_stream {
     STREAM_PAGES,   /* sparse arenas */
     STREAM_BACKUPS,
     STREAM_RELEASES,
+    STREAM_FLOODS,
     STREAM_COUNT,
 };
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "answers.h"
 
+#include <string.h>
+
 #include "check.h"
 #include "client_private.h"
 #include "cluster.h"
@@ -10,6 +12,31 @@
 #include "transact.h"
 
 uint64_t answers_close_ns;
+
+uint32_t answers_identity(struct sim_client *self)
+{
+    if (self->identity == 0 || memcmp(&self->id, &self->client->id, sizeof(self->id)) != 0) {
+        self->id = self->client->id;
+        self->identity = ledger_new_identity();
+    }
+    return self->identity;
+}
+
+/* A result describes its own append. A session's results come once each, in order. */
+static void result_look(struct sim_client *self, const struct leat_result *result)
+{
+    const struct ledger_append *append = &ledger.appends[result->user];
+    struct sim_told *told = &self->told[append->log];
+    if (result->log != append->log || result->sequence != append->sequence ||
+        result->record_count != append->records)
+        world_fail("RESULT", "append %lu of log %u has the result of sequence %lu of log %u",
+                   (unsigned long)result->user, append->log, (unsigned long)result->sequence,
+                   result->log);
+    if (told->identity == append->identity && told->sequence >= result->sequence)
+        world_fail("RESULT", "the result of sequence %lu of log %u comes after that of %lu",
+                   (unsigned long)result->sequence, append->log, (unsigned long)told->sequence);
+    *told = (struct sim_told){append->identity, result->sequence};
+}
 
 /* What is refused says why, and that is so. */
 static void refusal_look(struct sim_client *self, const struct leat_result *result)
@@ -69,6 +96,7 @@ void answers_take(struct sim_client *self, const struct leat_result *result)
             world.now_ns + world_log_uniform(STREAM_CLIENTS, 5 * SIM_MS, 500 * SIM_MS);
     if (check_txn_result(result) || owners_take(result))
         return;
+    result_look(self, result);
     if (self->closes)
         close_look(self, result);
     if (end == LEAT_END_OK) {

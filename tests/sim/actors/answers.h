@@ -12,6 +12,12 @@
 #include "ledger.h"
 #include "leat/leat.h"
 
+/* The newest result of a log. */
+struct sim_told {
+    uint32_t identity;
+    uint64_t sequence;
+};
+
 struct sim_client {
     unsigned number;
     unsigned node;
@@ -22,6 +28,7 @@ struct sim_client {
     uint64_t left; /* appends to be started */
     uint64_t due_ns;
     uint64_t burst;          /* appends that its next step starts at once */
+    uint64_t flood_ns;       /* its next flood is due */
     uint64_t rests_until_ns; /* a log's sessions were all taken */
     uint64_t owner_epoch;    /* of its next owned batch */
     bool switches;
@@ -32,6 +39,7 @@ struct sim_client {
     uint32_t closed; /* logs, 1 to this one */
     /* how far a log was committed, as it was told, when its session's first append was begun */
     uint64_t began_pos[LEDGER_LOGS_MAX];
+    struct sim_told told[LEDGER_LOGS_MAX];
     uint64_t first_attach, first_life; /* of client and node, before its identity appended */
     uint64_t first_ns;                 /* when those were noted */
 };
@@ -40,6 +48,8 @@ struct sim_client {
  */
 extern uint64_t answers_close_ns;
 
+/* Appends of another identity are another session's. */
+uint32_t answers_identity(struct sim_client *self);
 void answers_take(struct sim_client *self, const struct leat_result *result);
 /* Blocks in libleat for one result. */
 void answers_wait(struct sim_client *self, uint64_t timeout_ns);

@@ -13,6 +13,7 @@
 #include "dishonest.h"
 #include "draw.h"
 #include "faults.h"
+#include "floods.h"
 #include "ledger.h"
 #include "leat/leat.h"
 #include "owners.h"
@@ -63,16 +64,6 @@ static void actor_poll(struct sim_client *self)
 static uint32_t actor_choose_log(void)
 {
     return 1 + (uint32_t)world_draw(STREAM_CLIENTS, draw.logs);
-}
-
-/* Appends of another identity are another session's. */
-static uint32_t actor_identity(struct sim_client *self)
-{
-    if (self->identity == 0 || memcmp(&self->id, &self->client->id, sizeof(self->id)) != 0) {
-        self->id = self->client->id;
-        self->identity = ledger_new_identity();
-    }
-    return self->identity;
 }
 
 static const struct client_log *actor_log(const struct sim_client *self, uint32_t log)
@@ -141,7 +132,7 @@ static void actor_started(struct sim_client *self, const struct wish *wish, uint
 {
     struct ledger_append append = {
         .log = wish->log,
-        .identity = actor_identity(self),
+        .identity = answers_identity(self),
         .sequence = sequence,
         .records = count,
         .condition = wish->condition,
@@ -177,7 +168,7 @@ static void wish_restore(struct sim_client *self, struct wish *wish, unsigned co
     if (sequence == 1)
         self->began_pos[wish->log] = 0;
     if (sequence != 0) /* like a fence, it takes a sequence and has no record */
-        ledger_fence_started(wish->log, actor_identity(self), sequence);
+        ledger_fence_started(wish->log, answers_identity(self), sequence);
     if (restore_awaits_origin(wish->log))
         wish->log = 1;
     wish->restores = (count == 1 || operator_has_upgraded()) && restore_is_drawn();
@@ -190,7 +181,7 @@ static void wish_restore(struct sim_client *self, struct wish *wish, unsigned co
 
 static bool actor_transact(struct sim_client *self)
 {
-    unsigned records = txn_start(self->client, actor_identity(self), 0);
+    unsigned records = txn_start(self->client, answers_identity(self), 0);
     for (uint32_t log = 1; log <= draw.logs && records > 0; log++) {
         const struct client_log *used = client_log_find(self->client, log);
         if (used && used->next_sequence == 2)
@@ -216,7 +207,8 @@ static bool actor_append(struct sim_client *self)
     if (world_chance(STREAM_CLIENTS, draw.batch_ppm))
         count = (unsigned)world_between(STREAM_CLIENTS, 2, BATCH_MAX);
     wish_restore(self, &wish, count);
-    wish.is_owned = wish.condition == LEDGER_NOWHERE && owners_draw(self, wish.log, actor_identity);
+    wish.is_owned =
+        wish.condition == LEDGER_NOWHERE && owners_draw(self, wish.log, answers_identity);
     if (wish.is_owned)
         wish.ack = LEAT_ACK_DURABLE;
     number = ledger_number();
@@ -276,7 +268,7 @@ static void actor_fence(struct sim_client *self)
     if (result.sequence == 1)
         self->began_pos[log] = 0; /* not known any more */
     if (result.sequence != 0)
-        ledger_fence_started(log, actor_identity(self), result.sequence);
+        ledger_fence_started(log, answers_identity(self), result.sequence);
     if (rc == LEAT_OK)
         ledger_fence_acked(log, epoch);
 }
@@ -314,22 +306,24 @@ static void actor_step(struct sim_client *self)
     if (started && node)
         process_wake_workers(node);
     actor_poll(self);
+    floods_step(self);
 }
 
 static uint64_t ring_bytes_of(const struct sim_client *self)
 {
-    return self->dishonest ? SMALL_BYTES : RING_BYTES;
+    return self->dishonest ? SMALL_BYTES : draw.ring_kib > 0 ? draw.ring_kib << 10 : RING_BYTES;
 }
 
 /* Until it is attached or its time has come. */
 static bool actor_attach(struct sim_client *self)
 {
+    uint64_t window = draw.in_flight > draw.flood_window ? draw.in_flight : draw.flood_window;
     while (!all.stop) {
         const char *socket = cluster_socket(self->node);
         struct leat_options options = {.socket = socket,
                                        .ring_bytes = ring_bytes_of(self),
-                                       .in_flight_max = self->dishonest ? DISHONEST_DEPTH
-                                                                        : (uint32_t)draw.in_flight,
+                                       .in_flight_max =
+                                           self->dishonest ? DISHONEST_DEPTH : (uint32_t)window,
                                        .attach_timeout_ns = ATTACH_NS};
         self->identity = 0;
         if (socket && leat_attach(&options, &self->client) == LEAT_OK)

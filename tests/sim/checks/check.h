@@ -23,6 +23,8 @@
     X(catchup_reads)                                                                               \
     X(forwards_in)                                                                                 \
     X(items)                                                                                       \
+    X(flooded)                                                                                     \
+    X(ring_filled)                                                                                 \
     X(packs)                                                                                       \
     X(packs_split)                                                                                 \
     X(damages)                                                                                     \
