@@ -12,7 +12,7 @@ man_pages = {
   'leat_batch.3': ['batch_abort', 'batch_add', 'batch_begin', 'batch_commit', 'batch_commit_at', 'batch_reserve'],
   'leat_cluster.3': ['cluster_add', 'cluster_cancel', 'cluster_drain', 'cluster_remove', 'cluster_revoke',
     'cluster_status',
-    'cluster_upgrade', 'log_move', 'log_move_cancel', 'log_unpin'],
+    'cluster_upgrade', 'cluster_upgrade_to', 'log_move', 'log_move_cancel', 'log_unpin'],
   'leat_fence.3': ['writer_epoch', 'fence64', 'writer_epoch64'],
   'leat_log.3': ['log_allow', 'log_configure', 'log_create', 'log_create_replicas', 'log_delete', 'log_find',
     'log_info', 'logs', 'logs_sync'],

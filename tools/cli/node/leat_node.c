@@ -311,7 +311,8 @@ int cli_node_upgrade(int count, char **arguments)
                                   explanation, sizeof(explanation));
     if (rc != LEAT_OK)
         return cli_changed(&common, rc, explanation);
-    if (is_given && level > wanted)
+    /* Scripts for 0.4.0 ask a new cluster for level 6, and its programs work at level 7 too. */
+    if (is_given && level > wanted && wanted < LEAT_FEATURE_LEVEL_PACKED)
         return cli_usage(&common,
                          "--level %" PRIu64 ": the cluster is at level %" PRIu32
                          ", which is never lowered",
