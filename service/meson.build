@@ -19,7 +19,8 @@ service_runtime_sources = files(
   'server/notify.c', 'server/tick.c',
   'store/register.c', 'store/resume.c', 'store/session_steps.c', 'store/snapshots.c', 'store/step_common.c',
   'store/steps.c', 'store/store.c', 'store/survey.c', 'store/trim.c')
-service_sources = single_log_sources + service_runtime_sources + files('output/decode.c', 'store/files.c', 'store/system.c')
+service_sources = single_log_sources + service_runtime_sources + files('output/decode.c', 'server/guard.c', 'store/files.c',
+  'store/system.c')
 service_objects = static_library('service', service_sources, pic: true, gnu_symbol_visibility: 'hidden',
   include_directories: [inc_leat, inc_service, inc_service_private], dependencies: [apps_crypto_dep, threads_dep])
 libservice = shared_library('leat-service', objects: service_objects.extract_all_objects(recursive: false),

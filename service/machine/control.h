@@ -121,7 +121,7 @@ struct amendments {
 };
 
 struct control {
-    uint64_t epoch; /* when it changes, every process loads its state again */
+    uint64_t epoch; /* when it changes, the processes load their state again: see control_reload */
     uint64_t retention_bytes, retention_ns; /* of the commands; 0: none */
     uint64_t snapshot_bytes; /* of commands between two snapshots, at least; 0: the default */
     uint64_t wanted_offset;  /* an operator waits for a snapshot at or above it */
@@ -135,9 +135,8 @@ struct control {
     uint64_t claim_ns;        /* a report after this time has seen the taker's claim */
     uint64_t due_ns;          /* a snapshot or its check has been due since then; 0: none is */
     uint64_t rest_ns;         /* after a death, no snapshot is taken unasked until then */
-    uint64_t spared_offset, spared_epoch; /* states of that epoch that began below it are kept */
-    uint64_t timer_offset, timer_ns;      /* the first deadline before that command; 0: none */
-    uint64_t reserved[14];
+    uint64_t timer_offset, timer_ns; /* the first deadline before that command; 0: none */
+    uint64_t reserved[16];
 
     struct snapshot snapshots[CONTROL_SNAPSHOTS]; /* oldest first */
     struct fault halt, failure, trouble;
@@ -185,6 +184,16 @@ static inline struct snapshot control_newest(const struct control *control)
 static inline bool control_needs_loads(const struct control *control)
 {
     return control->retention_bytes != 0 || control->retention_ns != 0 || control->floor_offset > 0;
+}
+
+/* The least size of the commands between two snapshots. */
+static inline uint64_t control_snapshot_bytes(const struct control *control)
+{
+    if (control->snapshot_bytes != 0)
+        return control->snapshot_bytes;
+    return control->retention_bytes != 0
+               ? lesser(SNAPSHOT_BYTES, control->retention_bytes / SNAPSHOTS_PER_RETENTION)
+               : SNAPSHOT_BYTES;
 }
 
 /* After how long new commands get a snapshot (SC5). 0: their age does not matter. */

@@ -53,6 +53,14 @@ static void follow_jumps(struct machine *machine)
     machine->jump_offset = jump->offset;
 }
 
+static uint64_t take_output_offset(struct machine *machine)
+{
+    uint64_t offset = machine->progress.output_offset++;
+    if (machine->progress.output_offset == machine->jump_offset)
+        follow_jumps(machine);
+    return offset;
+}
+
 static bool is_skipped(const struct machine *machine, uint32_t input_kind, uint64_t input_id)
 {
     if (machine->command.offset != machine->skip_offset)
@@ -83,6 +91,38 @@ void machine_reset(struct machine *machine, const struct progress *progress)
     follow_jumps(machine);
 }
 
+/* True if an amendment that only `some` has would alter the past. */
+static bool alters_past(const struct machine *machine, const struct amendments *some,
+                        const struct amendments *others)
+{
+    for (const struct amendment *item = some->items; item < some->items + some->count; item++) {
+        bool is_shared = false;
+        for (uint64_t i = 0; i < others->count; i++)
+            is_shared |= memcmp(item, &others->items[i], sizeof(*item)) == 0;
+        if (!is_shared && (item->kind != AMEND_JUMP || item->offset < outbox_offset(machine)))
+            return true;
+    }
+    return false;
+}
+
+bool machine_amend(struct machine *machine, const struct amendments *amendments)
+{
+    const struct queue *outbox = &machine->outbox;
+    assert(machine->phase == MACHINE_IDLE);
+    if (alters_past(machine, amendments, &machine->amendments) ||
+        alters_past(machine, &machine->amendments, amendments))
+        return false;
+    machine->progress.output_offset = outbox_offset(machine);
+    machine->amendments = *amendments;
+    follow_jumps(machine);
+    for (uint64_t pos = outbox->head_pos; pos < outbox->tail_pos;) {
+        struct produced *entry = queue_at(outbox, pos);
+        entry->offset = take_output_offset(machine);
+        pos += produced_extent(entry);
+    }
+    return true;
+}
+
 void machine_release(struct machine *machine)
 {
     timers_release(&machine->timers);
@@ -108,11 +148,9 @@ static int produce_output(struct machine *machine, struct tag tag, struct span k
     struct produced *entry = queue_add(&machine->outbox, sizeof(*entry) + output_bytes(&output));
     if (!entry)
         return out_of_memory(machine);
-    entry->offset = machine->progress.output_offset++;
+    entry->offset = take_output_offset(machine);
     entry->length = output_bytes(&output);
     output_encode(&output, entry->stored);
-    if (machine->progress.output_offset == machine->jump_offset)
-        follow_jumps(machine);
     return LEAT_OK;
 }
 

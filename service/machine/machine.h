@@ -60,6 +60,9 @@ struct machine {
 uint64_t command_hash(const struct command *command, uint64_t previous_hash);
 /* Forgets timers, sessions and the outbox, and stands at `progress`. NULL: the beginning. */
 void machine_reset(struct machine *machine, const struct progress *progress);
+/* Takes other amendments between two records, and moves the outbox to the offsets that they give
+ * it. False, and nothing has changed: they alter what it has applied or confirmed. */
+bool machine_amend(struct machine *machine, const struct amendments *amendments);
 void machine_release(struct machine *machine);
 /* Takes machine->command, whose bytes must stay until machine_next has returned 0. */
 void machine_begin(struct machine *machine);

@@ -100,23 +100,28 @@ static void forget_state(struct member *member)
     member->is_disputing = false;
 }
 
-void control_reload(struct control *draft, uint64_t epoch, uint64_t from_offset)
+void control_reload(struct control *draft, uint64_t epoch, uint64_t from_offset,
+                    uint64_t kept_since)
 {
     assert(epoch != draft->epoch);
-    draft->spared_offset = draft->format >= 2 ? from_offset : 0;
-    draft->spared_epoch = draft->epoch;
     draft->epoch = epoch;
     draft->taker = draft->due_ns = 0;
-    for (unsigned i = 0; i < CONTROL_MEMBERS; i++) {
-        if (!control_keeps_state(draft, &draft->members[i], draft->spared_epoch))
-            forget_state(&draft->members[i]);
+    for (struct member *member = draft->members; member < draft->members + CONTROL_MEMBERS;
+         member++) {
+        if (member->since == 0 ||
+            (member->base_offset >= from_offset && member->since > kept_since))
+            forget_state(member);
     }
 }
 
+/* The slot shows that, however many steps the process has missed. */
 bool control_keeps_state(const struct control *control, const struct member *member, uint64_t epoch)
 {
-    return control->epoch == epoch ||
-           (control->spared_epoch == epoch && member->base_offset < control->spared_offset);
+    bool is_kept = control->epoch == epoch;
+    for (unsigned i = 0; i < CONTROL_MEMBERS && member->since != 0; i++)
+        is_kept |=
+            control->members[i].id == member->id && control->members[i].since == member->since;
+    return is_kept;
 }
 
 /* Its own slot, or else the one that has been silent for longest, if that is free or dead. */
@@ -180,13 +185,13 @@ void control_take_report(struct control *draft, const struct report *report, uin
                          uint64_t offset)
 {
     struct member own = report->member;
-    bool is_current = control_keeps_state(draft, &own, report->epoch);
+    bool is_kept = control_keeps_state(draft, &own, report->epoch);
     assert(own.id != 0 && own.seen_ns == 0 && own.compared_begin <= own.compared_end);
     control_note_deaths(draft, now_ns);
     undo_death(draft, own.id);
     if (own.progress.format > 1) /* a forced recovery may have cut NAME.ctl alone */
         draft->format = greater(draft->format, own.progress.format);
-    if (!is_current)
+    if (!is_kept)
         forget_state(&own);
     if (own.since == 0 && member_serves(&own, now_ns)) {
         own.since = offset + 1;
@@ -200,7 +205,7 @@ void control_take_report(struct control *draft, const struct report *report, uin
                                    : own;
     if (draft->taker == own.id && (report->is_leaving || !report->holds_claim))
         draft->taker = 0;
-    if (!is_current)
+    if (draft->epoch != report->epoch) /* an operator has acted since it has found this */
         return;
     if (own.offset > draft->failure.offset)
         draft->failure = (struct fault){0};

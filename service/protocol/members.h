@@ -30,6 +30,7 @@ struct view {
     /* It has reported without a gap for as long as a report counts. After an outage, the others'
      * silence does not yet show that they are dead. */
     bool is_steady;
+    uint64_t own_snapshot_id; /* the last one that it has taken */
 };
 
 /* The live process, caught up at least once, that has held its state longest. NULL: none has, or
@@ -39,8 +40,10 @@ const struct member *control_senior(const struct control *control, uint64_t now_
 const struct member *control_member(const struct control *control, uint64_t id, uint64_t now_ns);
 /* Records the attempts whose processes have fallen silent (SC3). */
 void control_note_deaths(struct control *draft, uint64_t now_ns);
-/* Makes every process load its state again, unless that began below `from_offset`. */
-void control_reload(struct control *draft, uint64_t epoch, uint64_t from_offset);
+/* Makes the processes load their state again. In format 2, one that has caught up keeps its state
+ * if that began below the command `from_offset`, or is not younger than `kept_since`. */
+void control_reload(struct control *draft, uint64_t epoch, uint64_t from_offset,
+                    uint64_t kept_since);
 /* False if the member must load again the state that it has from `epoch`. */
 bool control_keeps_state(const struct control *control, const struct member *member,
                          uint64_t epoch);

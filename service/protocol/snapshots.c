@@ -32,13 +32,10 @@ bool snapshot_is_due(const struct view *view, uint64_t first_ns)
     const struct control *control = view->control;
     const struct progress *own = &view->own->progress;
     const struct snapshot newest = control_newest(control);
-    uint64_t least = control->snapshot_bytes != 0 ? control->snapshot_bytes : SNAPSHOT_BYTES;
     if (own->offset <= newest.progress.offset)
         return false;
-    if (control->snapshot_bytes == 0 && control->retention_bytes != 0)
-        least = lesser(least, control->retention_bytes / SNAPSHOTS_PER_RETENTION);
     return own->command_bytes - newest.progress.command_bytes >=
-               greater(least, GROWTH_FACTOR * newest.bytes) ||
+               greater(control_snapshot_bytes(control), GROWTH_FACTOR * newest.bytes) ||
            is_due_by_age(view, newest.id != 0 ? newest.progress.time_ns : first_ns);
 }
 
@@ -151,8 +148,15 @@ bool check_has_turn(const struct view *view)
         return control->taker == view->own->id;
     if (!view_is_senior(view))
         return peers.relieve;
-    /* SC1, and SC3 for the last process. */
-    return !peers.may_live && control->fatal_load.kind == FAULT_NONE;
+    /* SC1, and SC3 for the last process. Another's snapshot may stem from a wrong build. */
+    return !peers.may_live && control->fatal_load.kind == FAULT_NONE &&
+           control_newest(control).id == view->own_snapshot_id;
+}
+
+bool check_is_owed(const struct view *view)
+{
+    return check_is_due(view->control) &&
+           (peers_of(view).may_live || control_newest(view->control).id == view->own_snapshot_id);
 }
 
 /* A process counts as alive for five seconds after its death, so only a new report will do. */

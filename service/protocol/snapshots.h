@@ -20,6 +20,8 @@ bool check_is_due(const struct control *control);
 
 bool snapshot_has_turn(const struct view *view);
 bool check_has_turn(const struct view *view);
+/* A check is due, and this process or another one could make it. */
+bool check_is_owed(const struct view *view);
 /* False until another process, which can give the replies, has seen this one's claim (SC4). */
 bool claim_is_relieved(const struct view *view);
 

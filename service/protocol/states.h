@@ -16,6 +16,8 @@ enum process_state {
                           kills it casts no suspicion on the snapshot */
     PROCESS_REPLAYING, /* it applies the commands that existed when it loaded */
     PROCESS_SERVING,
+    PROCESS_FROZEN, /* a difference or a halt has stopped it. It keeps its state, which may be the
+ only correct one (SC1) */
     PROCESS_DISCARDED, /* its state no longer counts, and it waits for another */
 };
 

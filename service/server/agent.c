@@ -3,6 +3,7 @@
  * The agent's thread. See agent.h. Tests: tests/apps/service/.
  */
 #include "server/agent.h"
+#include "server/guard.h"
 
 #include <sys/eventfd.h>
 #include <unistd.h>
@@ -73,16 +74,23 @@ static int agent_work(struct agent *agent)
 static int agent_round(struct agent *agent)
 {
     const struct control *control = &agent->store.control;
+    const struct status *status = &agent->status;
     struct report *report = &agent->report;
     int rc = agent_attend(agent);
     if (rc != LEAT_OK || report->fault.kind != FAULT_NONE || control->halt.kind != FAULT_NONE)
         return rc;
-    if (agent->status.fault.kind == FAULT_RESTORE)
+    if (status->fault.kind == FAULT_RESTORE)
         agent_shun_base(agent);
     if (!control_keeps_state(control, &report->member, report->epoch) ||
-        (agent->status.state == PROCESS_DISCARDED && agent->difference.kind == FAULT_NONE))
+        status->state == PROCESS_DISCARDED)
         agent_unload(agent);
-    report->epoch = control->epoch;
+    if (agent->state == AGENT_UNLOADED)
+        report->epoch = control->epoch;
+    /* A forced recovery can end a halt without a new epoch. */
+    if (report->epoch != control->epoch ||
+        (status->state == PROCESS_FROZEN && status->revision == agent->instructions.revision &&
+         agent->difference.kind == FAULT_NONE))
+        return agent_revise(agent);
     if (agent->difference.kind == FAULT_NONE)
         return agent->state == AGENT_UNLOADED ? agent_load(agent) : agent_work(agent);
     agent_dispute(agent, false);
@@ -111,6 +119,7 @@ static void *agent_run(void *context)
     agent_move(&agent->state, AGENT_STOPPED);
     if (leat_state(store->client, LEAT_STATE_ATTACHED))
         (void)agent_report(agent);
+    guard_finish(agent);
     return NULL;
 }
 
@@ -122,6 +131,7 @@ int agent_open(struct agent *agent, struct leat_server *server,
     pthread_mutex_init(&agent->lock, NULL);
     agent->base_file = agent->taken.file = -1;
     agent->program_wake = server->wake;
+    agent->is_asked_to_stop = &server->is_asked_to_stop;
     agent->instructions.generation = 1;
     struct member *member = &agent->report.member;
     *member = (struct member){.id = system_random_id() | MEMBER_OF_FORMAT_2,

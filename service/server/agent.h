@@ -5,6 +5,7 @@
  * stuck. The program's thread tells its status and takes the instructions, both under `lock`.
  *
  * Each load of the state begins a generation. A status of an earlier generation is ignored.
+ * An operator's step that spares the state begins a revision instead.
  */
 #ifndef LEAT_SERVICE_AGENT_H
 #define LEAT_SERVICE_AGENT_H
@@ -14,7 +15,7 @@
 #include "server/server_private.h"
 
 struct status {
-    uint64_t generation;
+    uint64_t generation, revision;
     enum process_state state;
     uint32_t role, leader_node, sessions, timers;
     struct progress progress;
@@ -23,12 +24,12 @@ struct status {
     uint64_t first_ns;         /* of the first command that it has applied */
     uint64_t timer_ns;         /* the first deadline; 0: none */
     uint64_t snapshots;        /* how many instructions for one it has ended */
-    struct fault fault;        /* the generation has ended with it */
+    struct fault fault;        /* the generation or the revision has ended with it */
     bool is_extra;             /* that fault is an output which the log lacks */
 };
 
 struct instructions {
-    uint64_t generation;
+    uint64_t generation, revision;
     bool has_base;           /* agent.base_file and agent.amendments are ready */
     bool may_run;            /* the end of the load is reported (SC3) */
     bool is_held;            /* after a halt, until the others have compared the output again */
@@ -59,6 +60,7 @@ struct agent {
     struct amendments amendments;
 
     atomic_bool has_instructions, is_closing;
+    const atomic_bool *is_asked_to_stop; /* the server's */
     int wake, program_wake;
     pid_t pid; /* 0: the thread does not run */
     pthread_t thread;
@@ -73,6 +75,7 @@ struct agent {
     uint64_t reported_timer_ns;
     struct fault difference; /* it waits for the verdict (SC2) */
     bool is_fault_taken;
+    uint64_t own_snapshot_id;
     bool is_check; /* the claim is for a check, and not for a new snapshot */
     uint64_t unusable[CONTROL_SNAPSHOTS], unusable_count; /* ids, a ring */
     /* By the monotonic clock: */
@@ -111,6 +114,9 @@ void agent_close_files(struct agent *agent);
 
 /* Does the next step for agent->difference. With `is_last`, no other will follow. */
 void agent_dispute(struct agent *agent, bool is_last);
+
+/* Goes on with the state that an operator's step has spared. */
+int agent_revise(struct agent *agent);
 
 /* ---- load.c ---- */
 

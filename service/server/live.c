@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "leat/async.h"
+#include "server/guard.h"
 
 #define SLICE_RECORDS SERVICE_LIMIT(512u, 8u)
 #define OUTBOX_BYTES                                                                               \
@@ -50,6 +51,7 @@ static void close_commands(struct live *live)
 static void live_close(struct leat_server *server)
 {
     struct live *live = (struct live *)server;
+    guard_end(&live->agent);
     agent_close(&live->agent);
     close_commands(live);
     output_reset(live);
@@ -86,6 +88,34 @@ static void describe(struct live *live)
     status->timer_ns = machine->timers.count > 0 ? greater(timers_due_ns(&machine->timers), 1) : 0;
 }
 
+/* Goes on after an operator's step, and compares its unconfirmed output again. The caller holds the
+ * agent's lock. */
+static void revise(struct live *live)
+{
+    struct machine *machine = &live->server.first;
+    struct status *status = &live->status;
+    uint64_t output_offset = machine->progress.output_offset;
+    status->revision = live->instructions.revision;
+    if (status->state == PROCESS_DISCARDED || machine->error != LEAT_OK)
+        return;
+    if (!machine_amend(machine, &live->agent.amendments)) {
+        status->fault = (struct fault){0};
+        live_abandon(live, NULL);
+        return;
+    }
+    live->reference = (struct progress){0};
+    if (status->state == PROCESS_FROZEN || machine->progress.output_offset != output_offset)
+        output_reset(live);
+    if (status->state != PROCESS_FROZEN)
+        return;
+    status->fault = (struct fault){0};
+    live->goal_offset = live->instructions.command_end;
+    live->goal_output_offset = live->instructions.output_end;
+    live->has_worked = true;
+    close_commands(live);
+    process_move(&status->state, PROCESS_REPLAYING);
+}
+
 /* Returns true if it has taken the state of a new generation. */
 static bool exchange(struct live *live)
 {
@@ -104,14 +134,17 @@ static bool exchange(struct live *live)
         live->server.first.amendments = agent->amendments;
         live->server.first.first_format = live->instructions.first_format;
     }
+    if (!is_new && live->instructions.revision != live->status.revision)
+        revise(live);
     pthread_mutex_unlock(&agent->lock);
     if (is_urgent)
         system_signal(agent->wake);
-    if ((live_runs(live) || live->status.state == PROCESS_RESTORED) &&
-        (is_new || live->instructions.halt.kind != FAULT_NONE))
+    if (is_new && live->status.state != PROCESS_EMPTY && live->status.state != PROCESS_DISCARDED)
         live_abandon(live, NULL);
     if (live->status.state == PROCESS_RESTORED && live->instructions.may_run)
         process_move(&live->status.state, PROCESS_REPLAYING);
+    if (live_runs(live) && live->instructions.halt.kind != FAULT_NONE)
+        live_freeze(live, NULL);
     return is_new && live->instructions.has_base;
 }
 
@@ -127,6 +160,8 @@ static int give_base(struct live *live, struct leat_input *input)
     live->goal_output_offset = live->instructions.output_end;
     close_commands(live);
     output_reset(live);
+    if (file >= 0)
+        guard_begin(&live->agent);
     return server_give_restore(&live->server, file, input);
 }
 
@@ -162,6 +197,7 @@ static int live_file_done(struct leat_server *server, uint32_t kind, const struc
 {
     struct live *live = (struct live *)server;
     struct status *status = &live->status;
+    guard_end(&live->agent);
     live->exchange_ns = 0;
     if (kind == LEAT_INPUT_SNAPSHOT) {
         hand_over_snapshot(live, fault);
@@ -300,6 +336,8 @@ static int upkeep(struct live *live, struct leat_input *input)
     int rc = pump(live);
     if (rc != LEAT_OK)
         return rc;
+    if (live->told_role < 0) /* notify.c takes SIGTERM at the first input, before guard.c could */
+        return give_notice(live, input);
     if (live->worked_offset != live->server.first.progress.offset) {
         live->worked_offset = live->server.first.progress.offset;
         live->worked_ns = live->now_ns;
@@ -310,8 +348,10 @@ static int upkeep(struct live *live, struct leat_input *input)
     if (live->instructions.error != LEAT_OK)
         return server_explain(&live->server, live->instructions.error,
                               live->instructions.halt.text);
-    if (live_runs(live) && live->status.snapshots != live->instructions.snapshots)
+    if (live_runs(live) && live->status.snapshots != live->instructions.snapshots) {
+        guard_begin(&live->agent);
         return server_give_snapshot(&live->server, snapshot_file(live), input);
+    }
     ticker_step(live);
     reads_query(live);
     return give_notice(live, input);
@@ -379,6 +419,7 @@ static void live_stopping(struct leat_server *server)
     if (live->status.fault.kind == FAULT_NONE)
         live->status.fault = fault;
     exchange(live);
+    guard_end(&live->agent);
     agent_close(&live->agent);
     if (fault.kind == FAULT_INPUT)
         fault_write(&server->fault, FAULT_INPUT, fault.offset,

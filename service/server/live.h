@@ -66,6 +66,16 @@ static inline bool live_runs(const struct live *live)
     return process_runs(live->status.state);
 }
 
+/* Stops the commands and the output. The agent reports `difference`, which may be NULL. */
+static inline void live_freeze(struct live *live, const struct fault *difference)
+{
+    if (difference)
+        live->status.fault = *difference;
+    process_move(&live->status.state, PROCESS_FROZEN);
+    live->has_worked = true;
+    live->exchange_ns = 0;
+}
+
 /* Gives up the state. The agent reports `fault`, which may be NULL, and loads another. */
 static inline void live_abandon(struct live *live, const struct fault *fault)
 {

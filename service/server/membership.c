@@ -29,6 +29,8 @@ static void describe_member(struct agent *agent)
         (uint8_t)(agent->instructions.halt.kind != FAULT_NONE ? LEAT_SERVER_HALTED : status->role);
     member->is_disputing = agent->difference.kind != FAULT_NONE;
     agent->report.timer_ns = status->timer_ns;
+    if (atomic_load(agent->is_asked_to_stop)) /* if it is killed now, the snapshot is not why */
+        member->attempt = ATTEMPT_NONE;
 }
 
 void agent_exchange(struct agent *agent)
@@ -46,7 +48,9 @@ void agent_exchange(struct agent *agent)
         atomic_store(&agent->has_instructions, true);
         system_signal(agent->program_wake);
     }
-    if (agent->status.fault.kind != FAULT_NONE && !agent->is_fault_taken) {
+    bool is_outdated = agent->status.fault.kind == FAULT_DIFFERENCE &&
+                       agent->status.revision != agent->instructions.revision;
+    if (agent->status.fault.kind != FAULT_NONE && !agent->is_fault_taken && !is_outdated) {
         agent->is_fault_taken = true;
         *(agent->status.fault.kind == FAULT_DIFFERENCE ? &agent->difference
                                                        : &agent->report.fault) =
@@ -88,7 +92,8 @@ struct view agent_view(const struct agent *agent, const struct control *control)
 {
     uint64_t now_ns = system_now_ns();
     return (struct view){control, agent->store.control_time_ns, &agent->report.member,
-                         now_ns >= agent->steady_ns && now_ns < agent->reported_ns + UNSTEADY_NS};
+                         now_ns >= agent->steady_ns && now_ns < agent->reported_ns + UNSTEADY_NS,
+                         agent->own_snapshot_id};
 }
 
 static int report(struct store *store, struct control *draft, void *context)
@@ -96,7 +101,7 @@ static int report(struct store *store, struct control *draft, void *context)
     struct agent *agent = context;
     const struct view view = agent_view(agent, draft);
     agent->report.has_work_due =
-        view.own->takes_snapshots && (snapshot_is_wanted(&view) || check_is_due(draft) ||
+        view.own->takes_snapshots && (snapshot_is_wanted(&view) || check_is_owed(&view) ||
                                       snapshot_is_due(&view, agent->status.first_ns));
     control_take_report(draft, &agent->report, store->control_time_ns, store->control_end);
     return LEAT_OK;
@@ -226,7 +231,8 @@ int agent_pulse(void *context)
     assert(agent->state == AGENT_UNLOADED || agent->state == AGENT_STORING);
     bool is_pointless =
         atomic_load(&agent->is_closing) || control->epoch != agent->report.epoch ||
-        control->halt.kind != FAULT_NONE || agent->status.state == PROCESS_DISCARDED ||
+        control->halt.kind != FAULT_NONE || agent->status.state == PROCESS_FROZEN ||
+        agent->status.state == PROCESS_DISCARDED ||
         (agent->state == AGENT_STORING && control->taker != agent->report.member.id);
     return is_pointless ? LEAT_EAGAIN : LEAT_OK;
 }

@@ -71,7 +71,7 @@ static void found_mismatch(struct live *live, struct span published)
                  ", or the snapshot at offset %" PRIu64 " is faulty", machine->start_offset);
     fault_of_mismatch(&fault, machine, published, place);
     live->status.is_extra = published.length == 0;
-    live_abandon(live, &fault);
+    (fault.kind == FAULT_DIFFERENCE ? live_freeze : live_abandon)(live, &fault);
 }
 
 /* True if the log has output that all of its commands have not produced here. */

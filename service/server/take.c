@@ -71,7 +71,8 @@ static void end_claim(struct agent *agent)
 
 static int begin(struct agent *agent)
 {
-    if (agent->report.holds_claim && agent->report.member.since != 0)
+    if (agent->report.holds_claim && agent->report.member.since != 0 &&
+        agent->report.member.lag_ns < MEMBER_LIFE_NS - MEMBER_BEAT_NS)
         end_claim(agent); /* it has caught up after the check */
     if (agent->report.holds_claim || agent->store.control.taker == agent->report.member.id ||
         !may_begin(agent, &agent->store.control))
@@ -131,6 +132,7 @@ static int list_snapshot(struct store *store, struct control *draft, void *conte
         store_has_history(store, progress) != 1)
         return LEAT_EAGAIN;
     control_add_snapshot(draft, &listing->snapshot);
+    agent->own_snapshot_id = listing->snapshot.id;
     agent->is_check = may_check(agent, draft);
     if (agent->is_check)
         claim(agent, draft);

@@ -24,11 +24,12 @@ int system_memory_file(void)
     return file >= 0 ? file : LEAT_ESYSTEM;
 }
 
-static bool is_disk_with_room(const char *directory, uint64_t bytes)
+/* A directory that the user has chosen may be in memory. */
+static bool is_suitable(const char *directory, bool is_chosen, uint64_t bytes)
 {
     struct statfs disk;
-    return statfs(directory, &disk) == 0 && disk.f_type != TMPFS_MAGIC &&
-           disk.f_type != RAMFS_MAGIC &&
+    return directory && statfs(directory, &disk) == 0 &&
+           (is_chosen || (disk.f_type != TMPFS_MAGIC && disk.f_type != RAMFS_MAGIC)) &&
            disk.f_bavail * (uint64_t)disk.f_bsize >= bytes + SPARE_BYTES;
 }
 
@@ -46,13 +47,10 @@ static int file_create_in(const char *directory)
 
 int system_disk_file(uint64_t bytes)
 {
-    const char *chosen = secure_getenv("LEAT_SNAPSHOT_DIR");
-    const char *const directories[] = {chosen, secure_getenv("TMPDIR"), "/var/tmp", "/tmp"};
-    size_t count = chosen && chosen[0] ? 1 : sizeof(directories) / sizeof(directories[0]);
-    for (size_t i = 0; i < count; i++) {
-        int file = directories[i] && is_disk_with_room(directories[i], bytes)
-                       ? file_create_in(directories[i])
-                       : -1;
+    const char *const directories[] = {secure_getenv("LEAT_SNAPSHOT_DIR"), secure_getenv("TMPDIR"),
+                                       "/var/tmp", "/tmp"};
+    for (size_t i = 0; i < sizeof(directories) / sizeof(directories[0]); i++) {
+        int file = is_suitable(directories[i], i == 0, bytes) ? file_create_in(directories[i]) : -1;
         if (file >= 0)
             return file;
     }

@@ -80,11 +80,13 @@ static int end_halt(struct store *store, struct control *draft, void *context)
 {
     struct resume *resume = context;
     struct amendments *all = &draft->amendments;
+    const struct member *senior = control_senior(draft, store->control_time_ns);
     if (memcmp(&draft->halt, &resume->halt, sizeof(draft->halt)) != 0)
         return store_explain(store, LEAT_EAGAIN, "another operator has resumed '%s'", store->name);
     draft->halt = draft->dissent = (struct fault){0};
     draft->wanted_offset = 0;
-    step_reload(draft, 0);
+    /* After a difference, the senior may hold the only correct state (SC1). */
+    step_reload(draft, 0, senior && resume->halt.kind == FAULT_DIFFERENCE ? senior->since : 0);
     int rc = resume->accepts_loss ? drop_contradicted(store, draft, resume) : LEAT_OK;
     if (rc != LEAT_OK || !resume->accepts_loss || !voids_output(&resume->halt))
         return rc;

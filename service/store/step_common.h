@@ -31,9 +31,9 @@ int step_append(struct store *store, struct tag tag, uint64_t *ret_offset);
 int step_amend(struct store *store, struct control *draft, struct amendment amendment);
 
 /* The epoch is random, because a count could repeat after a forced recovery. */
-static inline void step_reload(struct control *draft, uint64_t from_offset)
+static inline void step_reload(struct control *draft, uint64_t from_offset, uint64_t kept_since)
 {
-    control_reload(draft, system_random_id(), from_offset);
+    control_reload(draft, system_random_id(), from_offset, kept_since);
 }
 
 #endif

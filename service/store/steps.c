@@ -89,7 +89,7 @@ static int discard(struct store *store, struct control *draft, void *context)
         if (draft->fatal_load.offset == offset)
             draft->fatal_load = (struct fault){0};
         draft->wanted_offset = 0;
-        step_reload(draft, offset);
+        step_reload(draft, offset, 0);
         return refuse_if_baseless(store, draft);
     }
     return store_explain(store, LEAT_ENOTFOUND, "'%s' has no snapshot at offset %" PRIu64,
@@ -127,9 +127,20 @@ static int output_is_past(struct store *store, uint64_t offset, uint32_t input_k
 
 struct skipping {
     struct amendment amendment;
+    bool names_command; /* the operator has ruled out a timer and the end of a session */
     bool may_be_timer;  /* a timer fires at the record, and the operator has named no input */
     bool has_own_input; /* the record can give the program an input */
 };
+
+/* False if the operator has named another input than the one that has failed. */
+static bool is_that_input(const struct skipping *skipping, const struct fault *failure)
+{
+    const struct amendment *named = &skipping->amendment;
+    if (named->input_kind != 0)
+        return failure->input_kind == named->input_kind && failure->input_id == named->input_id;
+    return !skipping->names_command || (failure->input_kind != LEAT_INPUT_TIMER &&
+                                        failure->input_kind != LEAT_INPUT_SESSION_CLOSE);
+}
 
 static int skip(struct store *store, struct control *draft, void *context)
 {
@@ -161,9 +172,9 @@ static int skip(struct store *store, struct control *draft, void *context)
                              "may kill the process: 'leat service replay' tells which. Then give "
                              "--timer ID or --command",
                              amendment.offset);
-    if (is_named) /* the failure of another input stays on record */
-        has_failed &=
-            failure->input_kind == amendment.input_kind && failure->input_id == amendment.input_id;
+    if (has_failed && !is_that_input(skipping, failure))
+        return store_explain(store, LEAT_EINVAL, "another input has failed there: %s",
+                             failure->text);
     if (has_failed && (failure->input_kind == LEAT_INPUT_TIMER ||
                        failure->input_kind == LEAT_INPUT_SESSION_CLOSE)) {
         amendment.input_kind = failure->input_kind;
@@ -171,7 +182,7 @@ static int skip(struct store *store, struct control *draft, void *context)
     }
     if (has_failed)
         draft->failure = (struct fault){0};
-    step_reload(draft, 0);
+    step_reload(draft, 0, 0);
     return step_amend(store, draft, amendment);
 }
 
@@ -213,6 +224,7 @@ int step_skip(struct store *store, uint64_t offset, uint32_t input_kind, uint64_
         return rc;
     struct skipping skipping = {{AMEND_SKIP, input_kind == LEAT_INPUT_COMMAND ? 0 : input_kind,
                                  input_id, offset, command.time_ns},
+                                input_kind == LEAT_INPUT_COMMAND,
                                 input_kind == 0 && timer_fires_at(store, &command),
                                 command.tag.kind != TAG_TICK && command.tag.kind != TAG_KEEPALIVE &&
                                     command.tag.kind != TAG_LIST && !tag_is_format(&command.tag)};

@@ -88,13 +88,24 @@ static void faults_judge(struct survey *survey)
     note_fault(survey, PROBLEM_SNAPSHOT, &control->fatal_load,
                ". Check its memory limit, and run leat service snapshot --force");
     note_fault(survey, PROBLEM_SNAPSHOT, &control->fatal_take,
-               ". Check its memory limit, and run leat service snapshot");
+               ". Check its memory limit, and run leat service snapshot --force");
     if (control->halt.kind == FAULT_NONE && snapshot_is_overdue(control, survey->now_ns))
         NOTE(survey, PROBLEM_OVERDUE, "a snapshot or its check has been due for %llu s, and %s",
              (survey->now_ns - control->due_ns) / SECOND,
              control_member(control, control->taker, survey->now_ns)
                  ? "the process that has begun it has not finished"
                  : "no process can do it safely: see that a second one runs and keeps up");
+}
+
+/* It takes or checks a snapshot while another one serves. `overdue` covers one that hangs. */
+static bool is_relieved(const struct survey *survey, const struct member *member)
+{
+    const struct control *control = &survey->store.control;
+    bool has_relief = false;
+    for (unsigned i = 0; i < CONTROL_MEMBERS; i++)
+        has_relief |=
+            &control->members[i] != member && member_serves(&control->members[i], survey->now_ns);
+    return has_relief && control->taker == member->id && control->format >= 2;
 }
 
 static void control_judge(struct survey *survey)
@@ -117,7 +128,8 @@ static void control_judge(struct survey *survey)
             survey->format = member->progress.format;
         survey->processes++;
         survey->loading += member->role == LEAT_SERVER_LOADING;
-        if (member->lag_ns >= greater(survey->lag_ns, SURVEY_LAG_NS))
+        if (member->lag_ns >= SURVEY_LAG_NS && !is_relieved(survey, member) &&
+            (member->lag_ns >= survey->lag_ns || !survey->problems[PROBLEM_LAGGING][0]))
             NOTE(survey, PROBLEM_LAGGING,
                  "process %" PRIu32 " on %s is at offset %" PRIu64 ", and %llu s behind",
                  member->pid, member->host, member->offset, member->lag_ns / SECOND);

@@ -83,10 +83,8 @@ int store_trim(struct store *store)
 /* Returns 1 if a process could start from the snapshot, as far as one can tell without a load. */
 static int snapshot_holds(struct store *store, const struct snapshot *snapshot)
 {
-    const struct fault *halt = &store->control.halt;
     uint64_t output_end;
-    if (snapshot->suspicion != SUSPICION_NONE ||
-        (halt->kind != FAULT_NONE && snapshot->progress.offset > halt->offset))
+    if (snapshot->suspicion != SUSPICION_NONE)
         return 0;
     int rc = store_end(store, STORE_OUT, &output_end);
     if (rc != LEAT_OK || snapshot->progress.output_offset > output_end)
@@ -130,6 +128,12 @@ int step_trim(struct store *store, uint64_t position)
     struct progress floor = {0};
     uint64_t allowed = 0;
     int rc = control_load(store);
+    if (rc == LEAT_OK && control_is_disputed(&store->control, store_now_ns(store)))
+        return store_explain(
+            store, LEAT_EDIFFERS,
+            "nothing is trimmed while the processes of '%s' are halted or have differed, "
+            "because a snapshot may be the cause: see 'leat service info'",
+            store->name);
     if (rc == LEAT_OK)
         rc = second_newest_whole(store, &floor);
     if (rc == LEAT_OK)

@@ -108,6 +108,7 @@ void require_reference_output(void);
 void cluster_disturb(uint64_t span_ns);
 void scene_faults(void);
 void scene_forgetful(void);
+void scene_rescue(void);
 void scene_newcomer(void);
 void scene_fatal_snapshot(void);
 void scene_fatal_input(void);

@@ -59,14 +59,15 @@ void scene_forgetful(void)
     const struct build build = {.flaws = FLAW_FORGETS_LIMIT, .load_ns = random_below(2 * SECOND)};
     uint64_t limit = 0;
     create(2000, RETENTION_BYTES, 20 * SECOND);
-    const struct process *senior = process_serve(build);
+    struct process *senior = process_serve(build);
     serve_more(build, random_between(1, 3));
     must_call(VERB_SET, 500, "liveness");
     caller_start(true);
     cluster_disturb(20 * SECOND);
     outlast_reports();
     AWAIT(first_kept() > 2, 90, "SC4", "nothing is trimmed");
-    if (one_in(2))
+    senior->program.paused_until_ns = world.now_ns + SECOND; /* it misses both steps */
+    for (uint64_t count = random_below(3); count > 0; count--)
         (void)step_discard(&operator_store, control_newest(&observed.control).progress.offset);
     world_sleep(5 * SECOND);
     REQUIRE(senior->restores == 1, "SC1", "the senior has replaced its state");
@@ -77,12 +78,48 @@ void scene_forgetful(void)
     REQUIRE(senior->error != LEAT_EDIFFERS, "SC2", "damaged states have outvoted the senior");
 }
 
+/* SC1: only a second build forgets the field, and has taken every snapshot. Either build may give
+ * the reply that shows it. The operator stops that build, and the senior's state must go on. */
+void scene_rescue(void)
+{
+    struct resumption resumption;
+    uint64_t limit = 0;
+    create(2000, RETENTION_BYTES, 0);
+    const struct process *senior = process_serve((struct build){0});
+    must_call(VERB_SET, 500, "liveness");
+    struct process *flawed = process_serve((struct build){.flaws = FLAW_FORGETS_LIMIT});
+    caller_start(true);
+    AWAIT(first_kept() > 2, 90, "SC4", "nothing is trimmed");
+    cluster.leader = (uint32_t)random_below(NODES);
+    world_sleep(random_below(5 * SECOND));
+    observed.may_halt = true;
+    bool is_published = call_once(VERB_GET, 0, &limit) == LEAT_OK && limit != 500;
+    AWAIT(health(PROBLEM_HALTED), 15, "SC2", "the difference halts nothing");
+    world_kill(&flawed->program);
+    world_sleep(6 * SECOND);
+    int rc = step_resume(&operator_store, false, &resumption);
+    REQUIRE(!is_published || rc == LEAT_EDIFFERS, "SC1", "a plain resume passes over wrong output");
+    if (rc == LEAT_EDIFFERS) {
+        REACH(output_voided);
+        rc = step_resume(&operator_store, true, &resumption);
+    }
+    REQUIRE(rc == LEAT_OK, "SC1", "the senior cannot go on: %s", operator_store.why);
+    observed.may_halt = false;
+    REQUIRE(senior->restores == 1, "SC1", "resume has replaced the senior's state");
+    must_snapshot();
+    process_serve((struct build){0});
+    REQUIRE(call_once(VERB_GET, 0, &limit) == LEAT_OK && limit == 500, "SC1", "the limit is lost");
+    require_healthy();
+}
+
 static void require_lone_stop(const struct process *newcomer)
 {
     struct resumption resumption;
     AWAIT(newcomer->error == LEAT_EDIFFERS, 10, "SC2", "the wrong build does not stop");
     observed.forbids_trims = true;
     REQUIRE(health(PROBLEM_DISSENT), "SC2", "health is good although a process has differed");
+    REQUIRE(step_trim(&operator_store, UINT32_MAX) == LEAT_EDIFFERS, "SC2",
+            "a forced trim is tried");
     caller_start(true);
     for (unsigned i = 0; i < 2; i++) { /* two snapshots that are loaded would allow a trim */
         world_sleep(10 * SECOND);
@@ -240,6 +277,7 @@ void scene_slow_load(void)
             loading += processes[i].is_loading_snapshot && !processes[i].program.is_dead;
         REQUIRE(loading <= 1, "SC4", "%u processes load a snapshot at once", loading);
         REQUIRE(world.now_ns < until_ns, "SC4", "nothing is trimmed");
+        REQUIRE(variant != 0 || !health(PROBLEM_LAGGING), "SC4", "a check makes health fail");
         world_sleep(100 * MILLISECOND);
     }
     world_sleep(build.load_ns);

@@ -12,6 +12,8 @@
 #include <ucontext.h>
 #include <unistd.h>
 
+#include "server/guard.h"
+
 #define THREADS_MAX   4096u
 #define EVENTS_MAX    (1u << 16)
 #define FIRST_EVENT   (1 << 24) /* above every real descriptor */
@@ -253,6 +255,22 @@ bool system_file_is_full(int file)
         return false;
     REACH(snapshot_disk_full);
     return ftruncate(file, 0) == 0;
+}
+
+/* No program gets a signal here. */
+void guard_begin(struct agent *agent)
+{
+    (void)agent;
+}
+
+void guard_end(struct agent *agent)
+{
+    (void)agent;
+}
+
+void guard_finish(const struct agent *agent)
+{
+    (void)agent;
 }
 
 /* ---- the C library ---- */

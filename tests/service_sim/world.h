@@ -67,7 +67,7 @@ __attribute__((format(printf, 2, 3))) _Noreturn void world_fail(const char *rule
     X(commands_trimmed) X(control_trimmed) X(snapshot_in_memory) X(snapshot_disk_full)             \
     X(snapshot_damaged) X(snapshot_discarded) X(format_raised) X(sessions_full) X(session_expired) \
     X(closed_by_service) X(closed_by_operator) X(call_late) X(call_unknown) X(reads_full)          \
-    X(members_full) X(stopped_alone) X(halted) X(death_suspected)
+    X(members_full) X(stopped_alone) X(halted) X(death_suspected) X(output_voided)
 /* clang-format on */
 
 enum path {

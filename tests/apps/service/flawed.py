@@ -15,6 +15,9 @@ BALLAST = sum(int(flaw) for flaw in flaws if flaw.isdigit())
 def die_if(flaw):
     if flaw in flaws:
         os.kill(os.getpid(), signal.SIGKILL)
+    while flaw.replace("dies", "hangs") in flaws:
+        print(flaw, flush=True)
+        signal.pause()
 
 
 def note_memory(file):

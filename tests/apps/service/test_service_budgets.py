@@ -40,13 +40,13 @@ def a_snapshot_of_1_gib_needs_no_more(cluster):
     a_snapshot_needs_little_memory(cluster, 1024)
 
 
-def without_a_disk_a_snapshot_is_in_memory(cluster):
+def a_snapshot_goes_to_the_chosen_directory(cluster):
     service = Service(cluster)
-    writer = service.serve_flawed(2, LEAT_SNAPSHOT_DIR="/nonexistent")
+    writer = service.serve_flawed(2, LEAT_SNAPSHOT_DIR="/dev/shm")
     service.call()
     service.snapshot()
     reader = service.serve_flawed(2, LEAT_SNAPSHOT_DIR="/nonexistent")
-    same([file_bytes_in_memory(process) // MIB for process in (writer, reader)], [2, 2], "the files in memory")
+    same([file_bytes_in_memory(process) // MIB for process in (writer, reader)], [2, 0], "the files in memory")
 
 
 def an_idle_service_writes_little(cluster):
@@ -72,4 +72,4 @@ def an_idle_service_writes_little(cluster):
 
 if __name__ == "__main__":
     main(*((test, nodes(1)) for test in (a_snapshot_needs_little_memory, a_snapshot_of_1_gib_needs_no_more,
-                                         without_a_disk_a_snapshot_is_in_memory, an_idle_service_writes_little)))
+                                         a_snapshot_goes_to_the_chosen_directory, an_idle_service_writes_little)))

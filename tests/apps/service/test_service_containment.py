@@ -56,6 +56,22 @@ def sc3_a_suspect_snapshot_is_loaded_last(cluster):
     healthy(service.node)
 
 
+def sc3_sigterm_casts_no_suspicion(cluster):
+    service = Service(cluster)
+    writer = service.serve_flawed("hangs-writing")
+    spawn(service.node, "service", "snapshot", service.name)
+    writer.stdout.readline()
+    writer.terminate()
+    same((writer.wait(SECONDS), service.do("info")["process_count"]), (-15, 0), "the exit code and the processes")
+    service.serve_flawed()
+    service.snapshot()
+    reader = service.start_flawed("hangs-loading")
+    reader.stdout.readline()
+    reader.terminate()
+    same((reader.wait(SECONDS), service.do("info")["process_count"]), (-15, 1), "the exit code and the processes")
+    healthy(service.node)
+
+
 def sc3_a_backup_during_a_snapshot_shows_no_death(cluster):
     service = Service(cluster)
     process = service.serve(fault="stuck")
@@ -163,5 +179,5 @@ if __name__ == "__main__":
     main(*((test, nodes(1)) for test in (
         sc2_a_wrong_build_stops_alone, sc3_a_fatal_snapshot_spares_the_last_process,
         sc3_a_suspect_snapshot_is_loaded_last, sc3_a_backup_during_a_snapshot_shows_no_death,
-        sc5_a_snapshot_is_due_by_age, sc6_a_forced_trim_frees_a_full_disk,
+        sc3_sigterm_casts_no_suspicion, sc5_a_snapshot_is_due_by_age, sc6_a_forced_trim_frees_a_full_disk,
         an_overdue_timer_is_unhealthy, an_operator_lists_and_closes_sessions, a_service_takes_the_step_to_format_2)))

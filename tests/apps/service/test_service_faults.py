@@ -70,7 +70,10 @@ def a_skipped_timer_spares_its_record(cluster):
     service.append(b"timer 13 0")
     offset = service.append(b"add 1")
     service.start(fault="timer").refuses("EREJECTED", "ended", saying=f"timer 13 at offset {offset}")
+    for other in ["--timer", 14], ["--session", 13], ["--command"]:
+        service.refuses("skip", offset, *other, saying="another input has failed there")
     service.do("skip", offset)
+    same(service.do("info")["skipped"], [{"offset": offset, "timer": 13}], "the skipped inputs")
     same(service.serve(fault="timer")("read", WAIT_MS), ["1"], "the total")
 
 

@@ -188,6 +188,14 @@ static const char *grant_text(const struct leat_grant *grant, char text[112])
     return text;
 }
 
+/* NULL: the record's own input is skipped. */
+static const char *skipped_word(const struct amendment *amendment)
+{
+    return amendment->input_kind == 0                  ? NULL
+           : amendment->input_kind == LEAT_INPUT_TIMER ? "timer"
+                                                       : "session";
+}
+
 static void control_add(cJSON *root, const struct control *control)
 {
     cJSON *rows = cJSON_AddArrayToObject(root, "processes");
@@ -225,6 +233,8 @@ static void control_add(cJSON *root, const struct control *control)
         const struct amendment *amendment = &control->amendments.items[i];
         cJSON *row = row_add(amendment->kind == AMEND_SKIP ? skipped : voided);
         cli_add_number(row, "offset", amendment->offset);
+        if (skipped_word(amendment))
+            cli_add_number(row, skipped_word(amendment), amendment->input_id);
         if (amendment->kind == AMEND_JUMP)
             cli_add_number(row, "next_offset", amendment->value);
     }
@@ -263,7 +273,9 @@ static void control_print(const struct control *control)
     for (uint64_t i = 0; i < control->amendments.count; i++) {
         const struct amendment *amendment = &control->amendments.items[i];
         if (amendment->kind == AMEND_SKIP)
-            printf("skipped        offset %" PRIu64 "\n", amendment->offset);
+            printf(skipped_word(amendment) ? "skipped        offset %" PRIu64 ", %s %" PRIu64 "\n"
+                                           : "skipped        offset %" PRIu64 "\n",
+                   amendment->offset, skipped_word(amendment), amendment->input_id);
         else
             printf("void output    offsets %" PRIu64 " to %" PRIu64 "\n", amendment->offset,
                    amendment->value - 1);
@@ -312,7 +324,8 @@ static void info_print(const struct listed_service *service, const uint64_t ends
            cli_retention_text(&kept, text));
     printf("outputs        %" PRIu64 "; retention %s\n", ends[STORE_OUT],
            cli_retention_text(&service->logs[STORE_OUT], text));
-    printf("snapshots      after %s of commands", leat_size_text(snapshot_bytes(control), text));
+    printf("snapshots      after %s of commands",
+           leat_size_text(control_snapshot_bytes(control), text));
     if (control_snapshot_age_ns(control) != 0)
         printf(", or after %s", cli_about_ns(control_snapshot_age_ns(control), text));
     putchar('\n');

@@ -61,9 +61,9 @@ static const char upgrade_help[] =
 static const char resume_help[] =
     "usage: leat service resume NAME [--accept-loss] [--timeout TIME] [--json]\n"
     "\n"
-    "Ends a halt, after the faulty process or snapshot is gone. Every process loads its state and\n"
-    "compares its output again. The command fails if the service halts again. If only single\n"
-    "processes have differed and stopped, it clears that problem, and trims go on.\n"
+    "Ends a halt, after the faulty process or snapshot is gone. Every process but the senior\n"
+    "loads its state, and all compare their output again. The command fails if the service halts\n"
+    "again. If only single processes have differed and stopped, it clears that problem instead.\n"
     "\n"
     "  --accept-loss  declare the output void that contradicts the commands, and discard such\n"
     "                 snapshots. Callers and readers may have acted on that output\n"
@@ -92,7 +92,7 @@ struct step {
     uint64_t number, timeout_ns;
     bool flag;
     bool has_timer, has_session, has_format;
-    uint64_t input_id, format;
+    uint64_t timer, session, format;
     cJSON *result;
     char text[320];
 };
@@ -173,7 +173,7 @@ static int skip_run(struct step *step)
                     : step->has_session ? LEAT_INPUT_SESSION_CLOSE
                     : step->flag        ? LEAT_INPUT_COMMAND
                                         : 0;
-    return step_skip(&store, step->number, kind, step->input_id);
+    return step_skip(&store, step->number, kind, step->has_timer ? step->timer : step->session);
 }
 
 static int upgrade_check(struct step *step)
@@ -261,8 +261,8 @@ int cli_service_skip(int count, char **arguments)
 {
     struct step step = {.common = {.name = "service skip", .help = skip_help},
                         .number_name = "OFFSET",
-                        .options = {[1] = {"timer", CLI_NUMBER, &step.input_id, &step.has_timer},
-                                    {"session", CLI_NUMBER, &step.input_id, &step.has_session},
+                        .options = {[1] = {"timer", CLI_NUMBER, &step.timer, &step.has_timer},
+                                    {"session", CLI_NUMBER, &step.session, &step.has_session},
                                     {"command", CLI_FLAG, &step.flag, NULL}},
                         .check = skip_check,
                         .run = skip_run};
