@@ -98,6 +98,9 @@ struct client_doorbells {
     uint64_t worker_ticket; /* the last one that was rung */
     uint64_t drained;       /* bytes read from own_fd */
     bool newest_is_durable; /* of the records in the ring */
+    uint32_t burst_log_id;
+    uint64_t burst_end_pos; /* no record of the open burst ends there or behind; 0: none is open */
+    uint64_t polled_pos;    /* the tail at the last leat_poll */
 };
 
 struct client_rings {
@@ -302,7 +305,7 @@ void client_pause(struct client_pace *pace);
 
 /* ---- sleep.c ---- */
 
-/* After the ring's tail was stored, if the doorbells are open. */
+/* After the ring's tail was stored, if the doorbells are open. It ends a burst. */
 void client_ring_doorbell(struct client_rings *rings, bool durable);
 static inline void client_ring_publish(struct client_rings *rings, uint64_t tail, bool durable)
 {
@@ -310,6 +313,13 @@ static inline void client_ring_publish(struct client_rings *rings, uint64_t tail
     __atomic_store_n(&rings->shared->tail.value, tail, __ATOMIC_RELEASE); /* the records first */
     if (rings->doorbells.are_open)
         client_ring_doorbell(rings, durable);
+}
+/* client_ring_publish() of a durable append under load, which may begin or continue a burst. */
+void client_burst_publish(struct leat_client *client, const struct client_log *log, uint64_t tail);
+static inline void client_burst_end(struct client_rings *rings)
+{
+    if (rings->doorbells.burst_end_pos != 0)
+        client_ring_doorbell(rings, true);
 }
 /* Asks to be woken by results and by the logs in `follows`. Returns the ticket. The caller must
  * check for news afterwards. */

@@ -19,7 +19,7 @@ node_folders = {
   'txn': ['decide.c', 'drain.c', 'fetch.c', 'prepare.c', 'route.c', 'votes.c', 'waits.c'],
   'backup': ['cut_answer.c', 'cut_coordinate.c'],
   'request': ['admin.c', 'clients.c', 'cluster.c', 'complete.c', 'doorbells.c', 'forward.c', 'handover.c', 'inbox.c', 'intake.c', 'libraries.c', 'operate.c',
-              'reassembly.c', 'session.c', 'submit.c', 'tail.c', 'topics.c'],
+              'bursts.c', 'reassembly.c', 'session.c', 'submit.c', 'tail.c', 'topics.c'],
   'control': ['audit.c', 'control.c', 'control_cut.c', 'control_events.c', 'control_limit.c', 'control_memfd.c', 'control_serve.c',
               'control_rings.c', 'control_socket.c', 'left.c',
               'rings.c', 'segments.c', 'segments_table.c', 'status_cluster.c', 'status_json.c'],

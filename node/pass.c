@@ -9,16 +9,12 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "rounds.h"
 #include "seal.h"
 #include "worker.h"
 
 #define PASS_EVENTS_MAX 256u
 #define PASS_WAIT_NS    1000000000u
-/* Commits of more busy logs than these are told at most once in so long and log. */
-#define PASS_FEW_LOGS  LEAT_TABLE_SIZE(4u, 1u)
-#define PASS_COMMIT_NS 16000u
-/* Of fewer in the next pass: clients hear first, and what they append at once takes it along. */
-#define PASS_NEXT_NS LEAT_CORE_HOLD_BRIEF_NS
 
 void node_fatal(struct node_worker *worker, int error, const char *format, ...)
 {
@@ -152,6 +148,7 @@ static void pass_role_changed(struct node_log *log, const struct leat_core_effec
 {
     const struct leat_core *core = &log->core;
     log->role_epoch++;
+    log->round.leader_pos = 0;
     log->pages.owes_term &= core->role == LEAT_LEADER;
     log->admission.leases.scanned_ns = 0;
     log->retention.roll_to_pos = 0;
@@ -179,6 +176,8 @@ static void pass_write(struct node_log *log, const struct leat_core_effects *eff
 {
     struct leat_storage *storage = log->env->storage;
     bool wanted = log->durable_wanted > log->write_asked || log->core.installing;
+    bool was_delayed = log->round.write_ns != 0;
+    wanted = (wanted || was_delayed) && !round_delays_write(log);
     if (effects->write) {
         /* an installed log's core does not know the run that its base lies in; the frame does */
         LEAT_ASSERT(effects->write_end == log->chain.position &&
@@ -323,9 +322,7 @@ static void pass_log(struct node_worker *worker, struct node_log *log, unsigned 
         tail_lead(&worker->requests, log);
     }
     log_nak(log, worker->env.now_ns);
-    leat_core_hold(&log->core, worker->logs.active_count > PASS_FEW_LOGS
-                                   ? worker->logs.active_count * PASS_COMMIT_NS
-                                   : PASS_NEXT_NS);
+    leat_core_hold(&log->core, log_hold_ns(log));
     leat_core_be_patient(&log->core, absence_patience_ns(log));
     leat_core_poll(&log->core, worker->env.now_ns, &worker->effects);
     pass_effects(worker, log, &worker->effects);
@@ -353,7 +350,7 @@ static bool pass_stays_active(const struct node_log *log)
 {
     return log->assembler.count > 0 || log->cut_settled != 0 || log->core.role_changed ||
            log->chain.position != log->core.memory_pos || log_send_pending(log) ||
-           tail_is_busy(log);
+           tail_is_busy(log) || log->round.write_ns != 0;
 }
 
 /* Logs that are done sleep until their core's time, or a look at the sessions, comes. */
@@ -365,7 +362,7 @@ static void pass_put_to_sleep(struct node_worker *worker)
         uint64_t due_ns = leat_core_deadline_ns(&log->core);
         if (log->parts.are_present)
             due_ns = txn_deadline_ns(log, due_ns);
-        if (pass_stays_active(log) || due_ns <= worker->env.now_ns + PASS_NEXT_NS) {
+        if (pass_stays_active(log) || due_ns <= worker->env.now_ns + LEAT_CORE_HOLD_BRIEF_NS) {
             worker->logs.active[kept++] = log;
             continue;
         }

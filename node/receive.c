@@ -4,8 +4,11 @@
  * Worker's thread. Tests: tests/node/test_receive.c, tests/sim/.
  */
 #include "conflict.h"
+#include "rounds.h"
 #include "seal.h"
 #include "worker.h"
+
+#define PASS_BURSTS_MAX 4u /* of packets, while a round is incomplete */
 
 /* `message` has this worker's member indexes. */
 __attribute__((always_inline)) static inline void
@@ -316,6 +319,8 @@ __attribute__((noinline)) static bool pass_unseal(struct node_worker *worker,
 static void pass_verify(struct node_worker *worker, struct node_log *log)
 {
     bool was_installing = log->installing;
+    if (round_delays_ack(log)) /* the core decides when it learns of the bytes */
+        leat_core_hold(&log->core, log_hold_ns(log));
     if (log_verify(log) != LEAT_OK)
         node_fatal(worker, LEAT_EVERSION, "log %u has a frame of an unknown type at %lu", log->id,
                    (unsigned long)log->chain.position);
@@ -325,17 +330,18 @@ static void pass_verify(struct node_worker *worker, struct node_log *log)
     log_publish_first(log);
 }
 
-unsigned pass_receive(struct node_worker *worker)
+/* True: it took packets, and a log awaits more of its round. */
+static bool pass_receive_burst(struct node_worker *worker, unsigned *work)
 {
     struct leat_packet packets[LEAT_PORT_BURST_MAX];
     unsigned count =
         leat_port_receive(worker->env.port, worker->env.now_ns, packets, LEAT_PORT_BURST_MAX);
-    unsigned work = 0;
+    bool awaits_more = false;
     if (count == 0)
-        return 0;
+        return false;
     for (unsigned i = 0; i < count; i++) {
         if (!worker->peers.sealer || pass_unseal(worker, &packets[i]))
-            work += pass_take_packet(worker, &packets[i]);
+            *work += pass_take_packet(worker, &packets[i]);
     }
     leat_port_release(worker->env.port, packets, count);
     if (worker->peers.transport.due_ns == 0) /* repairs go before new data */
@@ -344,6 +350,17 @@ unsigned pass_receive(struct node_worker *worker)
         struct node_log *log = worker->logs.active[i];
         if (log->assembler.count > 0)
             pass_verify(worker, log);
+        awaits_more |= round_is_incomplete(log);
+    }
+    return awaits_more && !worker->fatal;
+}
+
+unsigned pass_receive(struct node_worker *worker)
+{
+    unsigned work = 0;
+    for (unsigned i = 0; i < PASS_BURSTS_MAX; i++) {
+        if (!pass_receive_burst(worker, &work))
+            break;
     }
     return work;
 }

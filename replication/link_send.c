@@ -8,6 +8,7 @@
 
 #define WORDS         (LEAT_LINK_RING / 64)
 #define ASK_EVERY     LEAT_TABLE_SIZE(256u, 8u) /* messages */
+#define CLEAR_BYTES   (128u << 10)              /* of a window that only a heavy load has opened */
 #define BURST_NS      250000u                   /* at the pace, beside a 32nd of the round trip */
 #define PING_NS       100000u
 #define LOSSY_NS      10000000000u
@@ -44,6 +45,22 @@ static void entry_launch(struct leat_link *link, struct leat_link_entry *entry, 
     out->paced_ns = min_u64(from_ns + bytes * link->window.ns_per_kib / 1024, now_ns + trip_ns);
 }
 
+/* RD3: a short path that has never been congested needs no answer while half of the window is free:
+ * the follower's acknowledgement of its write comes in time. Beyond that half the window grows, as
+ * in the slow start of Linux. */
+static bool link_needs_answer(struct leat_link *link)
+{
+    struct leat_link_sender *out = &link->out;
+    const struct leat_window *window = &link->window;
+    if (window->bytes < CLEAR_BYTES || window->reduced_ns != 0 || window->ns_per_kib != 0 ||
+        out->share_bytes[LEAT_LINK_LOG] != out->flying_bytes)
+        return true;
+    if (out->flying_bytes < window->bytes / 2)
+        return false;
+    out->limited_end = out->next;
+    return true;
+}
+
 struct leat_link_entry *leat_link_track(struct leat_link *link, uint64_t now_ns, uint32_t number,
                                         uint32_t bytes, enum leat_link_share share,
                                         struct leat_link_trailer *trailer)
@@ -64,7 +81,8 @@ struct leat_link_entry *leat_link_track(struct leat_link *link, uint64_t now_ns,
     trailer->sequence = out->next++;
     trailer->flags |= LEAT_LINK_RELIABLE;
     out->unasked_bytes += bytes;
-    if (out->unasked_bytes >= link->window.bytes / LEAT_LINK_PARTS || out->next % ASK_EVERY == 0) {
+    if ((out->unasked_bytes >= link->window.bytes / LEAT_LINK_PARTS && link_needs_answer(link)) ||
+        out->next % ASK_EVERY == 0) {
         out->unasked_bytes = 0;
         entry->asks = true;
         trailer->flags |= LEAT_LINK_ASKS;

@@ -117,7 +117,7 @@ void leat_window_delivered(struct leat_window *window, uint64_t sent_ns, uint32_
         return;
     uint64_t step =
         window->is_starting ? window->bytes / 2 : WINDOW_STEP_BYTES + window->bytes / 64;
-    window_set(window, window->bytes + step * bytes / window->bytes);
+    window_set(window, window->bytes + step * min_u64(bytes, window->bytes) / window->bytes);
 }
 
 /* LK4: at most one reduction for each round trip. */

@@ -20,6 +20,7 @@
 
 #define APPENDS_AHEAD    8u
 #define RING_AHEAD_BYTES 1024u
+#define BURST_LOAD       256u /* appends of a log in the table */
 
 /* Inlined, so that what a caller knows of its wish costs nothing. */
 #define APPEND_STEP __attribute__((always_inline)) static inline
@@ -136,6 +137,8 @@ __attribute__((noinline)) static int append_make_room(struct leat_client *client
     if (length > client->logs[place].entry_bytes_max || extent > client->ring_bytes)
         return LEAT_ETOOBIG;
     int rc = window_is_closed(client) ? LEAT_EAGAIN : ring_reserve(client, extent);
+    if (rc != LEAT_OK)
+        client_burst_end(&client->rings);
     return rc == LEAT_OK ? place : rc;
 }
 
@@ -264,8 +267,14 @@ APPEND_STEP uint64_t append_enter(struct leat_client *client, struct client_log 
 {
     uint64_t position = client->rings.tail;
     uint64_t sequence = append_note(client, log, position, payload_bytes, wish, now_ns);
-    client_ring_publish(&client->rings, position + leat_ring_extent(payload_bytes),
-                        wish->ack == LEAT_ACK_DURABLE);
+    uint64_t tail = position + leat_ring_extent(payload_bytes);
+    bool is_durable = wish->ack == LEAT_ACK_DURABLE;
+    /* An event loop sleeps without a call, so nothing would end its burst. */
+    if (log->held > BURST_LOAD && is_durable && client->wake < 0 &&
+        client->rings.doorbells.are_open)
+        client_burst_publish(client, log, tail);
+    else
+        client_ring_publish(&client->rings, tail, is_durable);
     return sequence;
 }
 

@@ -29,6 +29,14 @@ static unsigned poll_tasks(struct leat_client *client, struct leat_result *resul
     return count;
 }
 
+/* A program that polls twice without an append between, and gets nothing, is waiting. */
+static void poll_burst(struct client_rings *rings, unsigned count)
+{
+    if (count == 0 && rings->tail == rings->doorbells.polled_pos)
+        client_burst_end(rings);
+    rings->doorbells.polled_pos = rings->tail;
+}
+
 int leat_poll(struct leat_client *client, struct leat_result *results, unsigned max)
 {
     if (client_is_forked(client))
@@ -40,6 +48,7 @@ int leat_poll(struct leat_client *client, struct leat_result *results, unsigned 
         client_take_completions(client, now_ns);
     client_drive(client, now_ns);
     unsigned count = client_take_results(client, results, max, now_ns);
+    poll_burst(&client->rings, count);
     if (count == 0)
         client_arm(client, now_ns);
     return (int)count;

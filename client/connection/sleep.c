@@ -9,25 +9,75 @@
 
 #include "client_private.h"
 
-#define SLEEP_MAX_NS  (100 * CLIENT_MS)
-#define SLEEP_TASK_NS (5 * CLIENT_MS) /* the descriptor follows only logs that are read */
-#define SLEEP_MANY    8u /* durable appends in flight; their results come a disk write apart */
+#define SLEEP_MAX_NS    (100 * CLIENT_MS)
+#define SLEEP_TASK_NS   (5 * CLIENT_MS) /* the descriptor follows only logs that are read */
+#define SLEEP_MANY      8u /* durable appends in flight; their results come a disk write apart */
+#define BURST_BYTES_MAX (256u << 10)
 
 /* ---- the client wakes the worker (WK2) ---- */
 
-void client_ring_doorbell(struct client_rings *rings, bool durable)
+/* Rings, unless the worker is awake or its ticket has one of the bits in `excuses`. */
+static inline void doorbell_ring(struct client_rings *rings, uint64_t excuses)
 {
     static const uint64_t one = 1;
-    rings->doorbells.newest_is_durable = durable;
     /* The tail before the load of the ticket: pairs with the fence in doorbells_sleep_begin(). */
     __atomic_thread_fence(__ATOMIC_SEQ_CST);
     uint64_t ticket = __atomic_load_n(&rings->answers->worker_sleeps.value, __ATOMIC_RELAXED);
-    if (ticket == 0 || ticket == rings->doorbells.worker_ticket ||
-        (durable && (ticket & LEAT_RING_TICKET_WRITING)))
+    if (ticket == 0 || (ticket & excuses) || ticket == rings->doorbells.worker_ticket)
         return;
     rings->doorbells.worker_ticket = ticket;
     ssize_t written = write(rings->doorbells.worker_fd, &one, sizeof(one));
     (void)written; /* an eventfd takes it, whether or not the node is alive */
+}
+
+void client_ring_doorbell(struct client_rings *rings, bool durable)
+{
+    rings->doorbells.newest_is_durable = durable;
+    if (rings->doorbells.burst_end_pos != 0) {
+        rings->doorbells.burst_end_pos = 0;
+        __atomic_store_n(&rings->shared->burst.value, 0, __ATOMIC_RELEASE);
+    }
+    doorbell_ring(rings, durable ? LEAT_RING_TICKET_WRITING : 0);
+}
+
+/* ---- bursts ---- */
+
+static inline void burst_continue(struct client_rings *rings, uint64_t tail)
+{
+    rings->tail = tail;
+    __atomic_store_n(&rings->shared->tail.value, tail, __ATOMIC_RELEASE); /* the records first */
+    doorbell_ring(rings, LEAT_RING_TICKET_WRITING | LEAT_RING_TICKET_HOLDS);
+}
+
+/* The newest append ends the open burst. Else it begins one, if it follows an append to its log.
+ * A burst takes half of the window, so that the next one is written while it is on its way. */
+__attribute__((noinline)) static void burst_turn(struct leat_client *client,
+                                                 const struct client_log *log, uint64_t tail)
+{
+    struct client_rings *rings = &client->rings;
+    struct client_doorbells *doorbells = &rings->doorbells;
+    uint64_t bytes = (tail - rings->tail) * (client->in_flight_max / 2);
+    bytes = bytes < BURST_BYTES_MAX ? bytes : BURST_BYTES_MAX;
+    bytes = bytes < client->ring_bytes / 4 ? bytes : client->ring_bytes / 4;
+    if (doorbells->burst_end_pos != 0 || rings->tail + bytes <= tail ||
+        client_at(client, client->next - 2)->log_place != log->place) {
+        client_ring_publish(rings, tail, true);
+        return;
+    }
+    doorbells->newest_is_durable = true;
+    doorbells->burst_log_id = log->log_id;
+    doorbells->burst_end_pos = rings->tail + bytes;
+    __atomic_store_n(&rings->shared->burst.value, rings->tail + 1, __ATOMIC_RELEASE);
+    burst_continue(rings, tail);
+}
+
+void client_burst_publish(struct leat_client *client, const struct client_log *log, uint64_t tail)
+{
+    const struct client_doorbells *doorbells = &client->rings.doorbells;
+    if (tail < doorbells->burst_end_pos && log->log_id == doorbells->burst_log_id)
+        burst_continue(&client->rings, tail);
+    else
+        burst_turn(client, log, tail);
 }
 
 /* ---- the worker wakes the client (WK3) ---- */
@@ -103,6 +153,7 @@ static bool sleep_until_retry(const struct leat_client *client, uint64_t until_n
 void client_await(struct leat_client *client, struct client_pace *pace, uint64_t follows,
                   uint64_t until_ns)
 {
+    client_burst_end(&client->rings);
     if (client->linger.count > 0) {
         client_linger_check(client,
                             follows != 0 || pace->keeps_linger ? client_now_ns() : UINT64_MAX);

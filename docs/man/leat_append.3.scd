@@ -59,6 +59,16 @@ previous append to the log must have had a condition too, and must have stored t
 _offset_. Batches and flat records take the flag as well. While a node may be older than release 0.4,
 the start gives LEAT_EAGAIN until the previous append has its answer.
 
+# BURSTS
+
+With more than 256 appends to one log under way, the node may wait for further durable appends to
+that log, and write them together. It does so for less than a millisecond, and only while they keep
+coming quickly. The wait ends when the client waits. If the program stops calling instead, its last
+append waits up to 200 microseconds longer. No call is needed to send it.
+
+Only a log's leader with *worker.idle: block* waits. It never waits for a bulk append, or for a
+client that uses *leat_poll_fd*(3).
+
 # LINGER
 
 If *linger_ns* in the options of *leat_attach* is not 0, the client holds messages back and gathers

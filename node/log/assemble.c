@@ -112,6 +112,7 @@ void log_receive(struct node_log *log, const struct leat_message *message, const
         worker_expects(log->env);
     else if (end > log->durable_wanted)
         log->durable_wanted = end;
+    log->round.leader_pos = message->memory_pos;
     node_arena_horizon(&log->arena, end);
     uint64_t kept = begin < log->kept_end ? log->kept_end - begin : 0;
     if (kept < end - begin) /* what storage keeps is the same everywhere, and this may not be */

@@ -280,6 +280,10 @@ struct node_log {
     uint64_t cut_settled;    /* cut epoch that storage is done with; 0 none */
     uint64_t durable_wanted; /* somebody waits for what lies below to be durable */
     uint64_t write_asked;    /* end of the last write asked of storage */
+    struct {
+        uint64_t leader_pos; /* the leader's end, as its newest APPEND with bytes said */
+        uint64_t write_ns;   /* a wanted write waits for the rest until then; 0: none waits */
+    } round;                 /* of a follower: rounds.h */
     uint64_t index_due_pos;  /* storage needs the next committed frame from here on */
     uint64_t kept_end;       /* of the BASE frame at which it was cut, which storage keeps */
     uint64_t needed_from;    /* log_needed_from() as of this pass */

@@ -44,6 +44,15 @@ struct client_log {
     bool is_joined;      /* clients_join() */
 };
 
+/* bursts.c */
+struct client_burst {
+    uint64_t look_ns;   /* of the next look at the held one; 0: none is held */
+    uint64_t word;      /* the client's `burst`, as it was when the hold began */
+    uint64_t seen_pos;  /* the ring's tail at the last look */
+    uint64_t freed_pos; /* nothing below is held any more */
+    uint32_t looks;
+};
+
 /* An attached client at its home, or its guest at another worker (handover.h). */
 struct node_client {
     struct node_rings *rings; /* NULL: free */
@@ -62,6 +71,7 @@ struct node_client {
     uint64_t answer_ns;  /* until when it is waited for to take them; 0: it had taken all */
     uint64_t news_seen;  /* doorbells_wake_clients() */
     uint64_t tail_seen;  /* the ring's tail when it last kept the worker from sleeping */
+    struct client_burst burst;
     uint64_t slot_first; /* count of the oldest slot not given back */
     uint64_t slot_next;
     uint64_t slot_mask;

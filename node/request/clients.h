@@ -7,6 +7,7 @@
  *   submit.c    to the log's leader: session.c here, or forward.c if that is another node
  *   session.c   exactly-once, at the leader
  *   complete.c  completions into rings
+ *   bursts.c    leaves a client's burst in its ring until it is complete
  *   doorbells.c wakes sleeping clients, and lets them wake the worker
  *   clients.c   who is attached, and who owns which session
  */
@@ -43,6 +44,7 @@ struct client_table {
     bool answer;             /* in this pass appends waited for a client's next step */
     uint64_t paced_from_ns;  /* the last pass that took records under `worker.pace` */
     uint64_t paced_until_ns; /* `worker.pace`: no ring is read before */
+    uint64_t burst_look_ns;  /* the first look at a burst that this pass held; 0: none */
     uint64_t violations;
     uint64_t sleep_count; /* of the worker: its tickets */
     struct reassembly_table reassembly;
@@ -124,6 +126,12 @@ void clients_drop_log(struct client_table *clients, struct node_log *log);
 void client_refuse(struct node_client *client, const struct leat_ring_record *record, int error);
 /* Tells the client why and looks at its ring no more; its connection's end detaches it. */
 void client_let_go(struct client_table *clients, struct node_client *client, int error);
+
+/* bursts.c */
+/* How far the ring's records may be taken in this pass. `word` is the client's `burst`, loaded
+ * after `tail`. */
+uint64_t bursts_limit(struct client_table *clients, struct node_client *client, uint64_t word,
+                      uint64_t tail);
 
 /* doorbells.c */
 /* Wakes the client if it sleeps. */

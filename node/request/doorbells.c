@@ -65,17 +65,23 @@ static void doorbells_announce(struct client_table *clients, uint64_t ticket)
 {
     for (uint32_t i = 0; i < clients->high; i++) {
         const struct node_client *client = &clients->all[i];
+        bool holds = ticket != 0 && client->burst.look_ns != 0; /* BU3 */
         if (client_is_home(clients, client))
-            __atomic_store_n(&client->rings->answers->worker_sleeps.value, ticket,
-                             __ATOMIC_RELAXED);
+            __atomic_store_n(&client->rings->answers->worker_sleeps.value,
+                             ticket | (holds ? LEAT_RING_TICKET_HOLDS : 0), __ATOMIC_RELAXED);
     }
 }
 
-/* True if the ring has records that no pass has had the chance to take. */
+/* True if the ring has records that no pass has had the chance to take, or a held burst has ended.
+ */
 static bool client_has_published(struct node_client *client)
 {
+    if (client->let_go || client->detaching)
+        return false;
+    if (client->burst.look_ns != 0)
+        return shared_word(&client->rings->shared->burst) != client->burst.word;
     uint64_t tail = shared_word(&client->rings->shared->tail);
-    if (tail == client->taken || tail == client->tail_seen || client->let_go || client->detaching)
+    if (tail == client->taken || tail == client->tail_seen)
         return false;
     client->tail_seen = tail;
     return true;

@@ -336,9 +336,12 @@ __attribute__((noinline)) static int client_take_all(struct client_table *client
 static int client_take_news(struct client_table *clients, struct node_client *client)
 {
     uint64_t tail = shared_word(&client->rings->shared->tail);
-    if (tail == client->taken || clients_are_paused(clients))
+    if ((tail == client->taken && client->burst.look_ns == 0) || clients_are_paused(clients))
         return 0;
-    return client_take_all(clients, client, tail);
+    uint64_t burst = shared_word(&client->rings->shared->burst);
+    if ((burst | client->burst.look_ns) != 0)
+        tail = bursts_limit(clients, client, burst, tail);
+    return tail == client->taken ? 0 : client_take_all(clients, client, tail);
 }
 
 unsigned clients_poll(struct client_table *clients)
@@ -348,6 +351,7 @@ unsigned clients_poll(struct client_table *clients)
     uint32_t turn = clients->turn + 1 < clients->high ? clients->turn + 1 : 0;
     clients->turn = turn;
     clients->answer = false;
+    clients->burst_look_ns = 0;
     for (uint32_t n = 0; n < clients->high; n++) {
         uint32_t i = turn + n < clients->high ? turn + n : turn + n - clients->high;
         struct node_client *client = &clients->all[i];

@@ -11,7 +11,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
 from cluster import BUILD, CALM, check, must_run, read_file, run_tests  # noqa: E402
 
-APPENDS = 200000
+APPENDS = 300000
 BUDGETS = {"single": 360, "nonblocking": 360, "bulk nonblocking": 400, "bulk keyed": 510}
 
 

@@ -302,6 +302,7 @@ static const struct field leat_ring_client_fields[] = {
     F(leat_ring_client, sleeps, "doorbells: the client's ticket"),
     F(leat_ring_client, follows,
       "doorbells: a bit for each log id modulo 64 that wakes the client"),
+    F(leat_ring_client, burst, "doorbells: the position at which its burst began, plus 1; 0: none"),
 };
 
 static const struct field leat_ring_node_fields[] = {

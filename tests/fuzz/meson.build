@@ -40,6 +40,7 @@ fuzz_targets += {
                             '../../node/request/clients.c', '../../node/request/complete.c',
                             '../../node/request/doorbells.c', '../../dataplane/waitset.c',
                             '../../node/request/handover.c', '../../node/request/inbox.c',
+                            '../../node/request/bursts.c',
                             '../../node/request/intake.c', '../../node/request/submit.c'),
            'deps': [base_dep, dataplane_headers, replication_dep, storage_dep, threads_dep],
            'includes': [fuzz_node_private, inc_node]},

@@ -127,6 +127,8 @@ test('sim links', python, args: files('test_links.py'), depends: leat_sim, env: 
   suite: ['sim', 'unsanitized'])
 test('sim timers', python, args: files('test_timers.py'), depends: leat_sim, env: system_env, protocol: 'tap',
   timeout: 300, suite: ['sim', 'unsanitized'])
+test('sim rounds', python, args: files('test_rounds.py'), depends: leat_sim, env: system_env, protocol: 'tap',
+  timeout: 300, suite: ['sim', 'unsanitized'])
 test('sim elections of 1,000 logs', python, args: [files('test_timers.py'), 'elections'], depends: leat_sim,
   env: system_env, protocol: 'tap', timeout: 600, suite: ['sim', 'unsanitized', 'slow'])
 test('sim draws', python, args: [files('test_draws.py'), leat_sim], protocol: 'tap', suite: ['sim', 'unsanitized'])

@@ -44,6 +44,11 @@
  *   the client sleeps: `sleeps` is `woken` + 1. A worker that has results for it, or a change in a
  *     log that it `follows`, raises `woken` to that ticket and writes one byte to a pipe.
  *
+ * A client that has doorbells may say in `burst` that more durable appends follow at once. It still
+ * stores `tail` and loads the ticket after each. The worker may leave such records in the ring for
+ * a moment (node/request/bursts.c). Only then does its ticket say that they need no doorbell, so
+ * a node that does not know `burst` is woken for each as before.
+ *
  * The client region of a ring on demand ends after LEAT_RING_RESIDENT_BYTES of records. A third
  * memfd, the extension, holds the rest while the client wants it (LEAT_CONTROL_EXTENSION). Without
  * it, the client writes its SKIP early, and the node has zeros mapped in its place (ADR 0128).
@@ -82,6 +87,7 @@ struct leat_ring_client {
     struct leat_ring_word armed;           /* EVENTS: asks to be woken; release by client */
     struct leat_ring_word sleeps;          /* doorbells: the client's ticket */
     struct leat_ring_word follows;         /* doorbells: leat_ring_log_bit() of each log */
+    struct leat_ring_word burst;           /* doorbells: where its burst began, plus 1; 0: none */
 };
 
 /* Logs whose ids are equal modulo 64 share a bit. That costs only needless wake-ups. */
@@ -93,6 +99,8 @@ static inline uint64_t leat_ring_log_bit(uint32_t log_id)
 /* In the worker's ticket: a journal write will wake it, so a durable append need not. */
 #define LEAT_RING_TICKET_WRITING 1u
 #define LEAT_RING_TICKET_STEP    2u
+/* It holds this client's burst, and looks again soon. Only the end of a burst need wake it. */
+#define LEAT_RING_TICKET_HOLDS (1ull << 63)
 
 struct leat_ring_node {
     struct leat_uuid instance; /* of the node's process: a restart makes another */

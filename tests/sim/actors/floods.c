@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See floods.h. A counted run has one flood of durable records of 64 bytes to log 1, in the loop of
- * bench/microbench/micro_client.c.
+ * See floods.h. A counted run has one flood of durable records of 64 bytes to the last log, in the
+ * loop of bench/microbench/micro_client.c.
  */
 #include "floods.h"
 
@@ -36,10 +36,14 @@ void floods_draw(void)
     if (world_draw(STREAM_FLOODS, 4) != 0)
         return;
     draw.flood_ms = world_log_uniform(STREAM_FLOODS, 1500, 6000);
-    draw.flood_appends = world_log_uniform(STREAM_FLOODS, 300, 3000);
-    draw.flood_window = world_log_uniform(STREAM_FLOODS, 64, 4096);
+    draw.flood_appends = world_log_uniform(STREAM_FLOODS, 800, 3000);
+    draw.flood_window = world_log_uniform(STREAM_FLOODS, 200, 4096);
     draw.append_ns = world_log_uniform(STREAM_FLOODS, 50, 2000);
     draw.ring_kib = draw.payload_bytes < 16384 && world_draw(STREAM_FLOODS, 2) ? 128 : 0;
+    if (world_draw(STREAM_FLOODS, 3) != 0) { /* only such workers hold bursts */
+        draw.yields = 2;
+        draw.pace_us = 0;
+    }
 }
 
 static bool flood_chance(uint32_t ppm)
@@ -156,7 +160,8 @@ static bool flood_collect(const struct flood *flood, bool waits)
 static struct flood flood_draw(struct sim_client *self)
 {
     if (draw.counts)
-        return (struct flood){self, draw.flood_appends, 1, 0, LEAT_ACK_DURABLE, 10 * SIM_S, false};
+        return (struct flood){
+            self, draw.flood_appends, (uint32_t)draw.logs, 0, LEAT_ACK_DURABLE, 10 * SIM_S, false};
     struct flood flood = {.self = self};
     flood.left = world_between(STREAM_FLOODS, 1, draw.flood_appends);
     flood.log = 1 + (uint32_t)world_draw(STREAM_FLOODS, draw.logs);

@@ -23,6 +23,8 @@
     X(catchup_reads)                                                                               \
     X(forwards_in)                                                                                 \
     X(items)                                                                                       \
+    X(bursts_held)                                                                                 \
+    X(writes_delayed)                                                                              \
     X(flooded)                                                                                     \
     X(ring_filled)                                                                                 \
     X(packs)                                                                                       \

@@ -15,7 +15,7 @@
 static struct {
     uint64_t began_ns, led_ns;
     uint64_t messages[LEAT_WIRE_KIND_LAST + 1], bytes[LEAT_WIRE_KIND_LAST + 1];
-    uint64_t first_node_bytes;
+    uint64_t first_node_bytes, other_nodes_messages, flushes;
     uint64_t terms;
 } costs;
 
@@ -139,6 +139,12 @@ void costs_count(unsigned node, const struct leat_wire_header *header)
     costs.messages[header->kind]++;
     costs.bytes[header->kind] += bytes;
     costs.first_node_bytes += node == 0 ? bytes : 0;
+    costs.other_nodes_messages += node != 0;
+}
+
+void costs_count_flush(void)
+{
+    costs.flushes++;
 }
 
 static void kinds_print(const char *name, const uint64_t *counts)
@@ -154,6 +160,8 @@ void costs_print(void)
     printf("costs: {");
     kinds_print("messages", costs.messages);
     kinds_print("bytes", costs.bytes);
+    printf("\"other_nodes_messages\": %" PRIu64 ", \"flushes\": %" PRIu64 ", ",
+           costs.other_nodes_messages, costs.flushes);
     printf("\"first_node_bytes\": %" PRIu64 ", \"elections\": %" PRIu64 ", \"refused\": %" PRIu64
            ", \"unknown\": %" PRIu64 ", \"led_ns\": %" PRIu64 ", \"ns\": %" PRIu64 "}\n",
            costs.first_node_bytes, terms_sum() - costs.terms, ledger.refused, ledger.unknown,

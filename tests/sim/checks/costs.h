@@ -21,6 +21,8 @@ void costs_begin_outage(void);
 bool costs_logs_are_led(const char **ret_why);
 /* Every message, before it is sealed. */
 void costs_count(unsigned node, const struct leat_wire_header *header);
+/* Every fsync, and every write of a worker, which is durable when it completes. */
+void costs_count_flush(void);
 void costs_print(void);
 
 #endif

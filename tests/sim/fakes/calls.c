@@ -22,6 +22,7 @@
 #include "faults.h"
 #include "files.h"
 #include "holes.h"
+#include "costs.h"
 
 static int refuse(int error_number)
 {
@@ -325,6 +326,7 @@ int __wrap_fsync(int fd)
         return refuse(EBADF);
     if (!inode->host) /* tmpfs */
         return 0;
+    costs_count_flush();
     do
         thread_sleep(world_exponential(STREAM_DISK, host->flush_ns) + 1);
     while (host->stuck_until_ns > world.now_ns);

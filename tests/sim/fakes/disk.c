@@ -21,6 +21,7 @@
 #include "leat/error.h"
 #include "storage/peek.h"
 #include "window.h"
+#include "costs.h"
 
 #define FILES_MAX 8u
 
@@ -161,6 +162,7 @@ void leat_disk_write(struct leat_disk *disk, uint64_t tag, struct leat_disk_file
                               .offset = offset,
                               .length_bytes = length_bytes,
                               .write = true};
+    costs_count_flush();
     if (file.slot == SLOT_VOTES)
         check_vote_write(disk->host->number, disk->files[SLOT_VOTES]->inode, bytes, offset);
     disk_queue(disk, &request, file);

@@ -8,6 +8,8 @@
  *   WK2  no client has published a record that had to wake the worker
  *   WK3  no result and no committed record waits for a client
  *   WK4  a worker that wakes before its deadline has nothing to send or write
+ *
+ * It also checks the rules of bursts (BU1, BU3) and rounds (RD1).
  */
 #include "sleep.h"
 
@@ -15,6 +17,7 @@
 
 #include "check_private.h"
 #include "dataplane/waitset.h"
+#include "rounds.h"
 
 #define SOURCES_MAX    (NODE_CLIENTS_MAX + 1u)
 #define PASS_NS        2000u
@@ -22,6 +25,9 @@
 #define PREEMPT_PPM    100000u
 #define EARLY_PPM      200000u
 #define EARLY_AFTER_NS (5 * SIM_MS) /* a longer sleep than any worker's that polls or ticks */
+#define BURST_WAIT_NS  (200 * SIM_US)
+#define HELD_BURSTS    1021u
+#define ROUND_LOGS_MAX 32u /* with more, the check would slow every pass */
 
 struct leat_waitset {
     unsigned count;
@@ -54,12 +60,76 @@ static void check_rings(const struct node_worker *worker, unsigned node)
             continue;
         if (draw.scribble_ms > 0 && rings->ring_bytes == LEAT_RING_BYTES_MIN)
             continue; /* the dishonest client moves its tail without ringing */
+        if (client->burst.look_ns != 0 && rings->shared->burst.value != 0)
+            continue; /* check_looks() */
         /* Records that the worker has seen wait for room, and not for a doorbell. */
         uint64_t unseen = client->tail_seen > client->taken ? client->tail_seen : client->taken;
         const struct leat_ring_record *record =
             (const void *)(rings->records + (unseen & (rings->ring_bytes - 1)));
         if (record->level == LEAT_LEVEL_REPLICATED || !leat_storage_is_writing(worker->env.storage))
             world_fail("WK2", "a worker of node %u sleeps while a client's record waits", node + 1);
+    }
+}
+
+/* What the worker has planned to wait, since a client's ring last grew. */
+static struct held_burst {
+    const struct node_client *client;
+    uint64_t tail, look_ns, waits_ns;
+} held_bursts[HELD_BURSTS];
+
+static void check_burst(const struct node_worker *worker, const struct node_client *client)
+{
+    const struct node_rings *rings = client->rings;
+    struct held_burst *held = &held_bursts[(uintptr_t)client / sizeof(*client) % HELD_BURSTS];
+    uint64_t tail = rings->shared->tail.value, look_ns = client->burst.look_ns;
+    if (look_ns == 0 || held->client != client || held->tail != tail)
+        *held = (struct held_burst){.client = look_ns != 0 ? client : NULL, .tail = tail};
+    if (look_ns == 0 || held->look_ns == look_ns)
+        return;
+    held->look_ns = look_ns;
+    held->waits_ns += look_ns - worker->env.now_ns;
+    reached.bursts_held++;
+    if (held->waits_ns > BURST_WAIT_NS)
+        world_fail("BU1", "a burst that has stopped waits for %lu us",
+                   (unsigned long)held->waits_ns / 1000);
+}
+
+static bool client_is_honest(const struct node_worker *worker, const struct node_client *client)
+{
+    return client->rings && client->home == worker->env.number && !client->let_go &&
+           !client->detaching &&
+           (draw.scribble_ms == 0 || client->rings->ring_bytes != LEAT_RING_BYTES_MIN);
+}
+
+static void check_looks(const struct node_worker *worker, uint64_t until_ns)
+{
+    for (uint32_t i = 0; i < worker->clients.high; i++) {
+        const struct node_client *client = &worker->clients.all[i];
+        if (!client_is_honest(worker, client))
+            continue;
+        uint64_t look_ns = client->burst.look_ns;
+        if (look_ns != 0 && until_ns > look_ns)
+            world_fail("BU1", "a worker sleeps beyond its next look at a burst");
+        if (look_ns != 0 && client->rings->shared->burst.value != client->burst.word)
+            world_fail("BU4", "a worker goes to sleep on a burst that has ended");
+        if (look_ns == 0 && (client->rings->answers->worker_sleeps.value & LEAT_RING_TICKET_HOLDS))
+            world_fail("BU3", "a worker that holds no burst excuses one from its doorbell");
+    }
+}
+
+static void check_holds(const struct node_worker *worker)
+{
+    for (uint32_t i = 0; i < worker->clients.high; i++) {
+        if (client_is_honest(worker, &worker->clients.all[i]))
+            check_burst(worker, &worker->clients.all[i]);
+    }
+    for (uint32_t i = 0; i < worker->logs.count && worker->logs.count <= ROUND_LOGS_MAX; i++) {
+        const struct node_log *log = worker->logs.all[i];
+        if (!log || log->round.write_ns == 0)
+            continue;
+        reached.writes_delayed++;
+        if (!log->active || log->round.write_ns - worker->env.now_ns > ROUND_WAIT_NS)
+            world_fail("RD1", "a write of log %u waits too long for its round", log->id);
     }
 }
 
@@ -77,6 +147,8 @@ void sleep_check_pass(const struct node_worker *worker, unsigned work)
         world_fail("WK4", "a worker of node %u has work %lu us before its deadline",
                    thread->process->host->number + 1,
                    (unsigned long)(thread->sleep.quiet_until_ns - worker->env.now_ns) / 1000);
+    if (!worker->fatal)
+        check_holds(worker);
     thread->sleep.quiet_until_ns = 0;
     thread->sleep.worker = worker;
 }
@@ -161,6 +233,7 @@ void leat_waitset_wait(struct leat_waitset *set, uint64_t now_ns, uint64_t until
 {
     struct sim_thread *thread = sim_current;
     const struct node_worker *worker = thread->sleep.worker;
+    check_looks(worker, until_ns);
     sleep_preempt(PREEMPT_PPM);
     uint64_t host_ns = host_monotonic_ns(thread->process->host);
     uint64_t sleep_ns = until_ns > host_ns ? until_ns - host_ns : 0;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The clients' side of sleep.h, and the check of WK3.
+ * The clients' side of sleep.h, and the checks of WK3 and BU4.
  */
 #include "read/reader_private.h"
 #include "sleep.h"
@@ -12,6 +12,8 @@ void sleep_check_client(void)
     /* A node that ends between a pass and its doorbells wakes nobody. */
     if (!client || client->state != CLIENT_UP || client_node_is_gone(client))
         return;
+    if (client->rings.shared->burst.value != 0)
+        world_fail("BU4", "a client sleeps while its burst is open");
     if (!reader && client->rings.answers->completion_tail.value != client->rings.completion_head)
         world_fail("WK3", "a client sleeps while a result waits");
     if (reader && reader->placed && reader_commit(reader) > reader->chain.position)
