@@ -194,6 +194,8 @@ void control_take_report(struct control *draft, const struct report *report, uin
     if (!is_kept)
         forget_state(&own);
     if (own.since == 0 && member_serves(&own, now_ns)) {
+        if (!control_senior(draft, now_ns)) /* while no process ran, no snapshot was overdue */
+            draft->due_ns = 0;
         own.since = offset + 1;
         note_load(draft, report);
     }

@@ -271,6 +271,15 @@ void scene_slow_load(void)
         AWAIT(health(PROBLEM_OVERDUE), 90, "SC4", "health does not report the overdue snapshot");
         processes[2].stuck_until_ns = 0;
     }
+    if (variant == 2 && one_in(2)) { /* the next senior gets its own time */
+        world_kill(&senior->program);
+        world_kill(&processes[2].program);
+        world_sleep(6 * SECOND);
+        process_serve(build);
+        process_start(build)->stuck_until_ns = world.now_ns + 5 * SECOND;
+        REQUIRE(!health(PROBLEM_OVERDUE), "SC4", "a snapshot is overdue at once after a restart");
+        return;
+    }
     for (uint64_t until_ns = world.now_ns + 120 * SECOND; first_kept() == 0;) {
         unsigned loading = 0;
         for (unsigned i = 0; i < process_count; i++)
