@@ -38,10 +38,12 @@ measure paired bench/compare.sh --set paired --json "$out/paired.json" --chart "
 measure paired-again bench/compare.sh --set paired --json "$out/paired-again.json"
 measure agreement bench/compare/agree.py "$out/paired.json" "$out/paired-again.json"
 measure partitions bench/compare.sh --set partitions --json "$out/partitions.json"
+measure bypass bench/compare.sh --set bypass --json "$out/bypass.json"
 measure echo bench/compare.sh --set echo --json "$out/echo.json"
 measure streams bench/compare.sh --set streams "${rounds[@]}" \
-  --systems leat-durable,leat-udp,aeron-durable,kafka,leat-replicated,aeron-memory
-measure loss tools/test_ramdisk.sh bench/compare.sh --set loss "${rounds[@]}" --directory /var/tmp/leat-ram
+  --systems leat-durable,leat-udp,leat-encrypted,aeron-durable,kafka,leat-replicated,aeron-memory
+measure loss tools/test_ramdisk.sh bench/compare.sh --set loss --rounds 3 --seconds 1 --warm 0.25 \
+  --directory /var/tmp/leat-ram
 measure network bench/network.py "$build/bench/logbench" --net udp
 measure others bench/compare.sh "${rounds[@]}" --systems leat-durable,etcd
 measure replay bench/compare.sh --set replay --pairs 12

@@ -163,7 +163,7 @@ def arguments():
     parser.add_argument("--size", type=numbers, default=[64], metavar="B,...", help="payloads in bytes [64]")
     parser.add_argument("--inflight", type=numbers, default=[1, 4096], metavar="N,...", help="appends not ended at one time [1,4096]")
     parser.add_argument("--set", choices=[*paired_sets.SETS, *sets.SETS],
-                        help="fixed rows instead. In pairs on RAM disks: paired or echo (Aeron Cluster), replay (Kafka) or partitions. "
+                        help="fixed rows instead. In pairs on RAM disks: paired or echo (Aeron Cluster), replay (Kafka), partitions or bypass. "
                         "In rounds: streams (Aeron Cluster, Kafka), loss (Aeron Cluster), brokers (leat-kafka, Kafka) or services (Galera, Redis, etcd's locks)")
     parser.add_argument("--pairs", type=int, metavar="N",
                         help="of windows, for each row of a paired set [16]; tripled for rates against Aeron")

@@ -17,7 +17,7 @@ from workload import Figures, call
 SOURCES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "jvm")
 BINDING = os.path.join(SOURCES, "../../../bindings/java")
 COPY_GOAL = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"
-JAVA = ["java", "-XX:+UseParallelGC", "-XX:-UsePerfData", "-Xms1g", "-Xmx1g",
+JAVA = ["java", "-XX:+UseParallelGC", "-XX:-UsePerfData",
         "--add-opens", "java.base/jdk.internal.misc=ALL-UNNAMED", "--add-opens", "java.base/java.util.zip=ALL-UNNAMED"]
 
 
@@ -56,9 +56,10 @@ class Jvm(Stream):
     single_warming: float = 1 / 3  # of --jvm-warm
     driver: "subprocess.Popen[str] | None" = None
     acknowledged = 0.0
+    heap = "1g"
 
     def java(self, *words: str) -> list[str]:
-        return [*self.launcher, *JAVA, "-cp", prepare(self.build), *words]
+        return [*self.launcher, *JAVA, f"-Xms{self.heap}", f"-Xmx{self.heap}", "-cp", prepare(self.build), *words]
 
     def start_driver(self, *words: str) -> None:
         with open(os.path.join(self.folder, "node0.log"), "ab") as log:
@@ -96,13 +97,13 @@ class Jvm(Stream):
 
 class Aeron(Jvm):
     sync_level, mtu = 0, "32k"
-    YIELD = "org.agrona.concurrent.YieldingIdleStrategy"
+    idle = "org.agrona.concurrent.YieldingIdleStrategy"
 
     def properties(self) -> list[str]:
         settings = {
             "agrona.disable.bounds.checks": "true", "aeron.threading.mode": "SHARED",
-            "aeron.archive.threading.mode": "SHARED", "aeron.shared.idle.strategy": self.YIELD,
-            "aeron.archive.idle.strategy": self.YIELD, "aeron.cluster.idle.strategy": self.YIELD,
+            "aeron.archive.threading.mode": "SHARED", "aeron.shared.idle.strategy": self.idle,
+            "aeron.archive.idle.strategy": self.idle, "aeron.cluster.idle.strategy": self.idle,
             "aeron.term.buffer.length": "16m", "aeron.ipc.term.buffer.length": "16m",
             "aeron.term.buffer.sparse.file": "false", "aeron.ipc.mtu.length": "8k",
             "aeron.cluster.log.channel": f"aeron:udp?term-length=16m|mtu={self.mtu}",
@@ -163,6 +164,15 @@ class Aeron(Jvm):
 class AeronDurable(Aeron):
     name, level, sync_level = "aeron-durable", "durable", 1
     durability = "a majority's archives have synced it (file sync level 1), and the leader's service has answered"
+
+
+class AeronTuned(AeronDurable):
+    """Its default limits let one poll take only 50 messages. Its datagrams fit a jumbo frame."""
+    name, mtu = "aeron-tuned", "8960"
+    durability = "as aeron-durable, with higher fragment limits and datagrams of 8,960 bytes"
+
+    def properties(self) -> list[str]:
+        return [*super().properties(), *(f"-Daeron.cluster.{name}.fragment.limit=1024" for name in ("ingress", "log"))]
 
 
 class AeronOneCore(AeronDurable):

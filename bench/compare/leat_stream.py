@@ -21,7 +21,7 @@ DEFAULT_LOG = 1
 class Leat(Stream):
     ack = level = "durable"
     durability = "a majority has written it with O_DIRECT and flushed it"
-    net, pace, is_encrypted = "memif", "0", False
+    net, mtu, pace, is_encrypted = "memif", 1500, "0", False
 
     def leat(self, *words: object) -> str:
         return call(os.path.join(self.build, "tools", "leat"), *words)
@@ -40,7 +40,7 @@ class Leat(Stream):
         subnet = f"127.{1 + cluster.bytes[0] % 254}.{cluster.bytes[1]}" if self.net == "udp" else "10.77.0"
         settings = {
             "cluster": str(cluster), "node": number, "nodes": [{"id": i, "ip": f"{subnet}.{i}"} for i in NODES],
-            "net": {"kind": "udp"} if self.net == "udp" else {"kind": "memif", "memif_dir": "memif"},
+            "net": {"kind": self.net, "mtu": self.mtu, **({"memif_dir": "memif"} if self.net == "memif" else {})},
             "socket": self.socket(number), "storage": {"data_dir": f"data{number}"},
             "memory": {"arena_dir": self.memory()}, "worker": {"idle": "block", "pace": self.pace},
             "placement": {"balance_after": 0}, "default_log": {"replicated": True}, **self.own_settings(number)}

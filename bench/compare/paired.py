@@ -5,13 +5,13 @@ import functools
 from collections.abc import Iterator
 
 import pairs
-from jvm import AeronDurable, AeronMemory
+from jvm import AeronDurable, AeronMemory, AeronTuned
 from leat_stream import LeatReplicated
 from loads import FULL, STEADY
 from ram_clusters import AeronOnRam, LeatOnRam, OnRam, running
 from ramdisk import ram_disks
 
-DISK_BYTES, NODES_BYTES = 1 << 30, 6 << 30
+DISK_BYTES, NODES_BYTES = 768 << 20, 3584 << 20
 WARM_S = .1
 LEAT_WARM_WINDOWS = 4  # at full load, until segments are reused
 RATE_PAIRS_FACTOR = 3  # two runs must agree within 10%, and one pair's ratio scatters by about 20%
@@ -25,23 +25,37 @@ class MemoryLeat(LeatOnRam, LeatReplicated):
     name = "leat-memory-udp"
 
 
-class DurableAeron(AeronOnRam, AeronDurable):
+class JumboLeat(LeatOnRam):
+    name, mtu = "leat-jumbo", 9000
+    durability = "as leat-udp, with an MTU of 9,000 bytes"
+
+
+class SmallAeron(AeronOnRam):
+    heap = "384m"  # it makes next to no garbage
+
+
+class DurableAeron(SmallAeron, AeronDurable):
     pass
 
 
-class MemoryAeron(AeronOnRam, AeronMemory):
+class MemoryAeron(SmallAeron, AeronMemory):
     pass
 
 
-LEVELS: dict[str, tuple[type[OnRam], type[OnRam]]] = {"durable": (DurableLeat, DurableAeron),
-                                                      "memory": (MemoryLeat, MemoryAeron)}
+class TunedAeron(SmallAeron, AeronTuned):
+    pass
+
+
+LEVELS: dict[str, tuple[type[OnRam], type[OnRam]]] = {
+    "fair": (JumboLeat, TunedAeron), "durable": (DurableLeat, DurableAeron), "memory": (MemoryLeat, MemoryAeron)}
 KINDS = [kind for kinds in LEVELS.values() for kind in kinds]
 # Light loads run first, so that they do not inherit a heavy load's backlog or garbage.
 CURVE = {f"durable-{thousands}k": STEADY._replace(rate=1000 * thousands) for thousands in (10, 30, 100, 200, 400)}
-POINTS = {**CURVE, "durable-rate": FULL, "memory-100k": STEADY, "memory-rate": FULL}
+POINTS = {"fair-100k": STEADY, "fair-rate": FULL, **CURVE, "durable-rate": FULL,
+          "memory-100k": STEADY, "memory-rate": FULL}
 ROWS = {name: point.name for name, point in POINTS.items()}
-TARGETS = {("durable-rate", "rate"): 4.0, ("memory-rate", "rate"): 3.0,
-           **{(f"{level}-100k", figure): .2 for level in LEVELS for figure in ("p99", "p99.9")}}
+TARGETS = {("durable-rate", "rate"): 5.0, ("memory-rate", "rate"): 3.0,
+           **{(f"{level}-100k", figure): .2 for level in ("durable", "memory") for figure in ("p99", "p99.9")}}
 
 
 def measure(options: argparse.Namespace) -> Iterator[pairs.Row]:

@@ -10,6 +10,7 @@ import sys
 import time
 from typing import Any
 
+import bypass
 import echo
 import jvm
 import latency_chart
@@ -19,7 +20,8 @@ import partitions
 import replay
 from systems import Failed, NotUp
 
-SETS: dict[str, Any] = {"paired": paired, "partitions": partitions, "replay": replay, "echo": echo}
+SETS: dict[str, Any] = {"paired": paired, "partitions": partitions, "replay": replay, "echo": echo,
+                        "bypass": bypass}
 DEFAULTS = {"pairs": 16, "seconds": .5}
 WINDOW_S_MAX = 5  # all tries of a window must end within the timeouts of a stopped Aeron
 

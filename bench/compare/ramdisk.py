@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from systems import Failed
 from workload import call
 
-CLONE_NEWNS = 0x20000
+CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
 MORTAL = ("setpriv", "--pdeathsig", "KILL")
 
 
@@ -26,6 +26,13 @@ def obstacle(total_bytes: int) -> str | None:
     if free_bytes < total_bytes:
         return f"RAM disks and nodes need {total_bytes >> 30} GiB, and {free_bytes >> 30} are available"
     return None
+
+
+def enter_own_network(user: str) -> None:
+    """Its devices and filters end with this process."""
+    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET) != 0:
+        raise Failed(f"{user} needs root for a network namespace: {os.strerror(ctypes.get_errno())}")
+    call("ip", "link", "set", "lo", "up")
 
 
 def mount_disk(image: str, folder: str, size_bytes: int) -> None:
