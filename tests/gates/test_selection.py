@@ -22,8 +22,8 @@ def chosen(*changed: str) -> set[str]:
 
 def the_tables_name_what_exists(_folder: str) -> None:
     patterns = {*selection.LINTERS, *selection.TEST_INPUTS}.union(*selection.TESTS_BY_PREFIX.values())
-    unknown = [pattern for pattern in patterns - {"bench budget", "bench client budget", "sim program", "sanitized *"}  # of some builds
-               if not matching(TESTS, pattern)]
+    of_some_builds = {"bench budget", "bench client budget", "sim program", "sanitized *"}
+    unknown = [pattern for pattern in patterns - of_some_builds if not matching(TESTS, pattern)]
     prefixes = {*selection.TESTS_BY_PREFIX, *selection.EVERY_STAGE}.union(*selection.STAGE_INPUTS.values(),
                                                                           *selection.TEST_INPUTS.values())
     unknown += [prefix for prefix in prefixes if not any(ROOT.glob(prefix.rstrip("*") + "*"))]
