@@ -161,7 +161,7 @@ int leat_caller_open(const struct leat_caller_options *options, struct leat_call
                      uint64_t *ret_session)
 {
     if (!options || options->size < sizeof(*options) ||
-        (options->flags & ~(uint32_t)LEAT_CALLER_EVENTS))
+        (options->flags & ~(uint32_t)(LEAT_CALLER_EVENTS | LEAT_CALLER_DIRECT)))
         return LEAT_EINVAL;
     struct leat_caller *caller = calloc(1, sizeof(*caller));
     if (!caller)

@@ -17,7 +17,7 @@ static const char *server_why(const struct leat_server *server, int error)
 
 int leat_server_open(const struct leat_server_options *options, struct leat_server **ret_server)
 {
-    if (!options || options->size < sizeof(*options) ||
+    if (!options || options->size < offsetof(struct leat_server_options, run) ||
         (options->flags & ~(uint32_t)(LEAT_SERVER_NO_SNAPSHOTS | LEAT_SERVER_TEST)))
         return LEAT_EINVAL;
     const struct driver *driver = options->flags & LEAT_SERVER_TEST ? &harness_driver

@@ -27,6 +27,9 @@ struct leat_caller;
 
 enum leat_caller_flag {
     LEAT_CALLER_EVENTS = 1, /* leat_caller_poll gives all kinds, and not only LEAT_REPLY_CALL */
+    /* Replies come through shared memory from a process on the caller's node, and are not logged.
+     * While there is no such process, or the service has format 1, they come through the log. */
+    LEAT_CALLER_DIRECT = 2,
 };
 
 struct leat_caller_options {
@@ -55,7 +58,7 @@ struct leat_reply {
     uint32_t kind; /* enum leat_reply_kind */
     int32_t error;
     uint64_t number; /* of the call */
-    uint64_t offset; /* in NAME.out; UINT64_MAX: none */
+    uint64_t offset; /* in NAME.out; UINT64_MAX: none, as for a direct reply */
     const void *data;
     size_t length;
     const void *key; /* of an event; NULL: none */

@@ -22,6 +22,7 @@ extern "C" {
 #define LEAT_OUTPUT_BYTES ((1u << 20) - 256) /* the largest reply, or an event's key and value */
 
 struct leat_server;
+struct leat_server_run;
 
 enum leat_server_flag {
     LEAT_SERVER_NO_SNAPSHOTS = 1, /* the program neither writes nor reads snapshots */
@@ -40,6 +41,7 @@ struct leat_server_options {
     uint64_t spin_ns;  /* busy-wait for this long before sleeping */
     char *explanation; /* gets one line about why leat_server_open failed; may be NULL */
     size_t explanation_bytes;
+    struct leat_server_run *run; /* see below; may be NULL. It stays until leat_server_close */
 };
 
 enum leat_input_kind {
@@ -126,6 +128,47 @@ struct leat_action {
     size_t key_length;
     uint64_t id;
     uint64_t deadline_ns;
+};
+
+/* ---- runs ----
+ *
+ * For a language in which a call into C is costly. With options.run, a LEAT_INPUT_COMMAND stands
+ * for run->count commands with consecutive offsets. They differ in nothing else but their data:
+ *
+ *     for (uint32_t i = 0; i < run->count; i++) {
+ *         run->index = i;
+ *         apply((const char *)input.data + run->commands[i].at, run->commands[i].length);
+ *     }
+ *
+ * Instead of calling leat_server_act, a command may add a reply, a rejection or an event to
+ * `actions`. The next leat_server_act or leat_server_next takes those first, and stops the server
+ * with LEAT_EINVAL if one is not allowed. leat_server_act can lower `count`, as when a timer has
+ * become due. The program may also stop early. The commands behind `index` then come again. */
+
+#define LEAT_RUN_COMMANDS     1024u
+#define LEAT_RUN_ACTION_BYTES (128u << 10)
+#define LEAT_RUN_NO_KEY       UINT32_MAX
+
+/* The key and the data follow. The next action begins at a multiple of 8. */
+struct leat_run_action {
+    uint32_t index; /* of its command */
+    uint32_t kind;  /* LEAT_ACT_REPLY, LEAT_ACT_REJECT or LEAT_ACT_EMIT */
+    uint32_t length;
+    uint32_t key_length; /* or LEAT_RUN_NO_KEY */
+    uint64_t id;
+};
+
+struct leat_run_command {
+    uint32_t at, length;
+};
+
+struct leat_server_run {
+    uint32_t count;        /* at least 1 for a command, and 0 for any other input */
+    uint32_t data_bytes;   /* from input.data to the end of the last command */
+    uint32_t index;        /* the program sets it before it begins a command */
+    uint32_t action_bytes; /* the program raises it, and the library sets it to 0 */
+    struct leat_run_command commands[LEAT_RUN_COMMANDS];
+    uint64_t actions[LEAT_RUN_ACTION_BYTES / 8];
 };
 
 enum leat_ask {
