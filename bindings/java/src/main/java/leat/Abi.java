@@ -59,6 +59,9 @@ final class Abi {
     static final int SERVER_TEST = 2;
     static final int SERVER_HALTED = 3;
     static final int CALLER_EVENTS = 1;
+    static final int CALLER_DIRECT = 2;
+    static final int RUN_ACTION_BYTES = 128 << 10;
+    static final long RUN_NO_KEY = 0xffffffffL;
     static final int CLOSED_BY_CALLER = 0;
     static final int CLOSED_EXPIRED = 1;
     static final int CLOSED_BY_SERVICE = 2;
@@ -261,6 +264,31 @@ final class Abi {
         int SPIN_NS = 32;
         int EXPLANATION = 40;
         int EXPLANATION_BYTES = 48;
-        int SIZEOF = 56;
+        int RUN = 56;
+        int SIZEOF = 64;
+    }
+
+    interface ServerRun {
+        int COUNT = 0;
+        int INDEX = 8;
+        int ACTION_BYTES = 12;
+        int COMMANDS = 16;
+        int ACTIONS = 8208;
+        int SIZEOF = ACTIONS + RUN_ACTION_BYTES;
+    }
+
+    interface RunCommand {
+        int AT = 0;
+        int LENGTH = 4;
+        int SIZEOF = 8;
+    }
+
+    interface RunAction {
+        int INDEX = 0;
+        int KIND = 4;
+        int LENGTH = 8;
+        int KEY_LENGTH = 12;
+        int ID = 16;
+        int SIZEOF = 24;
     }
 }

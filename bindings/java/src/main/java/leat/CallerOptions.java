@@ -13,6 +13,7 @@ public final class CallerOptions {
     long spinNs;
     int inFlightMax = 4096;
     boolean pollsEvents;
+    boolean isDirect;
     Consumer<Event> onEvent;
     Consumer<Boolean> onConnection;
     Consumer<LeatException> onEnd;
@@ -50,6 +51,12 @@ public final class CallerOptions {
             throw new IllegalArgumentException("inFlightMax is " + count + ", expected at least 1");
         }
         inFlightMax = count;
+        return this;
+    }
+
+    /** Replies come through shared memory from a process on the caller's node, if there is one, and are not logged. */
+    public CallerOptions directReplies() {
+        isDirect = true;
         return this;
     }
 

@@ -15,14 +15,16 @@ public final class Context {
 
     private final long server;
     private final Memory input;
+    private final Run run;
     private final Memory action = Memory.allocate(Abi.Action.SIZEOF);
     private final Staging inputKey = new Staging();
     private final Staging keys = new Staging();
     private final Staging values = new Staging();
 
-    Context(long server, Memory input) {
+    Context(long server, Memory input, Run run) {
         this.server = server;
         this.input = input;
+        this.run = run;
     }
 
     /** The log time, since 1970: the service's only clock. */
@@ -37,7 +39,7 @@ public final class Context {
 
     /** Of the record in NAME.in. */
     public long offset() {
-        return field(Abi.Input.OFFSET);
+        return field(Abi.Input.OFFSET) + run.index;
     }
 
     /** Of the logic that is in force. A new service has 1. */
@@ -76,19 +78,16 @@ public final class Context {
 
     /** Answers a command, at most once. Without it, the caller gets an empty reply. */
     public void reply(ByteBuffer value) {
-        check();
-        act(Abi.ACT_REPLY, values.store(value), value.remaining(), 0, 0, 0);
+        output(Abi.ACT_REPLY, null, value, 0);
     }
 
     public void reply(byte[] value) {
-        check();
-        act(Abi.ACT_REPLY, values.store(value), value.length, 0, 0, 0);
+        output(Abi.ACT_REPLY, null, value, 0);
     }
 
     /** Gives the caller an error instead. Changes of the state, events and timers are not undone. */
     public void reject(String reason) {
-        check();
-        explain(Abi.ACT_REJECT, reason);
+        output(Abi.ACT_REJECT, null, reason.getBytes(UTF_8), 0);
     }
 
     /** Publishes an event exactly once. The key may be null. */
@@ -102,15 +101,11 @@ public final class Context {
 
     /** The caller of a session other than 0 gets the event too. */
     public void emit(ByteBuffer key, ByteBuffer value, long session) {
-        check();
-        act(Abi.ACT_EMIT, values.store(value), value.remaining(), key == null ? 0 : keys.store(key),
-            key == null ? 0 : key.remaining(), session);
+        output(Abi.ACT_EMIT, key, value, session);
     }
 
     public void emit(byte[] key, byte[] value, long session) {
-        check();
-        act(Abi.ACT_EMIT, values.store(value), value.length, key == null ? 0 : keys.store(key),
-            key == null ? 0 : key.length, session);
+        output(Abi.ACT_EMIT, key, value, session);
     }
 
     /** Sets or moves a timer, in log time. Returns whether it existed. */
@@ -132,9 +127,9 @@ public final class Context {
         return act(Abi.ACT_CLOSE, 0, 0, 0, 0, session);
     }
 
-    void explain(int kind, String reason) {
+    void fail(String reason) {
         byte[] text = reason.getBytes(UTF_8);
-        act(kind, values.store(text), text.length, 0, 0, 0);
+        act(Abi.ACT_FAIL, values.store(text), text.length, 0, 0, 0);
     }
 
     private void check() {
@@ -148,6 +143,35 @@ public final class Context {
         return input.getLong(offset);
     }
 
+    private void output(int kind, ByteBuffer key, ByteBuffer value, long session) {
+        check();
+        int keyLength = key == null ? 0 : key.remaining();
+        int length = value.remaining();
+        int at = run.reserve(kind, key == null ? Run.NO_KEY : keyLength, length, session);
+        if (at == 0) {
+            act(kind, values.store(value), length, key == null ? 0 : keys.store(key), keyLength, session);
+            return;
+        } else if (key != null) {
+            run.bytes.put(at, key, key.position(), keyLength);
+        }
+        run.bytes.put(at + keyLength, value, value.position(), length);
+        run.commit();
+    }
+
+    private void output(int kind, byte[] key, byte[] value, long session) {
+        check();
+        int keyLength = key == null ? 0 : key.length;
+        int at = run.reserve(kind, key == null ? Run.NO_KEY : keyLength, value.length, session);
+        if (at == 0) {
+            act(kind, values.store(value), value.length, key == null ? 0 : keys.store(key), keyLength, session);
+            return;
+        } else if (key != null) {
+            run.bytes.put(at, key);
+        }
+        run.bytes.put(at + keyLength, value);
+        run.commit();
+    }
+
     private boolean act(int kind, long data, int length, long key, int keyLength, long id) {
         action.setInt(Abi.Action.KIND, kind);
         action.setLong(Abi.Action.DATA, data);
@@ -156,6 +180,7 @@ public final class Context {
         action.setLong(Abi.Action.KEY_LENGTH, keyLength);
         action.setLong(Abi.Action.ID, id);
         int rc = Native.Services.ACT.fast(server, action.address(), 0, 0, 0, 0);
+        run.refresh();
         if (rc == Abi.EINVAL && (kind == Abi.ACT_REPLY || kind == Abi.ACT_REJECT)) {
             throw new IllegalStateException("only apply can reply, and only once");
         }

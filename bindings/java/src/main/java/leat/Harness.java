@@ -97,7 +97,7 @@ public final class Harness<S extends Service> implements AutoCloseable {
         if (!isClosed) {
             check();
             isClosed = true;
-            Native.Services.SERVER_CLOSE.call(machine.server);
+            machine.close();
         }
     }
 

@@ -10,6 +10,7 @@ import java.io.DataOutputStream;
 import java.io.FileInputStream;
 import java.io.FileOutputStream;
 import java.io.IOException;
+import java.lang.ref.Reference;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -27,6 +28,7 @@ final class Machine<S extends Service> {
     /** A harness also has the second one. */
     private final List<S> instances = new ArrayList<>(Collections.nCopies(2, null));
     private final Staging commands = new Staging();
+    private final Run run = new Run();
     private final Context context;
     /** Of the last input. */
     private Throwable failure;
@@ -70,17 +72,23 @@ final class Machine<S extends Service> {
             options.setLong(Abi.ServerOptions.SPIN_NS, spinNs);
             options.setLong(Abi.ServerOptions.EXPLANATION, why.address());
             options.setLong(Abi.ServerOptions.EXPLANATION_BYTES, why.byteSize());
+            options.setLong(Abi.ServerOptions.RUN, run.memory.address());
             int rc = Native.Services.SERVER_OPEN.call(options.address(), out.address());
             if (rc < 0) {
                 throw new LeatException(rc, 0, Native.string(why.address()));
             }
             server = out.getLong(0);
         }
-        context = new Context(server, input);
+        context = new Context(server, input, run);
     }
 
     static void log(String message, Throwable cause) {
         System.getLogger("leat").log(System.Logger.Level.ERROR, message, cause);
+    }
+
+    void close() {
+        Native.Services.SERVER_CLOSE.call(server);
+        Reference.reachabilityFence(run);
     }
 
     S instance() {
@@ -109,12 +117,14 @@ final class Machine<S extends Service> {
         }
         int kind = input.getInt(Abi.Input.KIND);
         failure = null;
+        run.index = 0;
+        run.refresh();
         try {
             context.thread = kind < Abi.INPUT_SNAPSHOT ? Thread.currentThread() : null;
             dispatch(kind, input.getInt(Abi.Input.INSTANCE));
         } catch (Exception | Error error) {
             failure = error;
-            context.explain(Abi.ACT_FAIL, error.toString());
+            context.fail(error.toString());
             if (kind >= Abi.INPUT_SNAPSHOT) {
                 log(kind == Abi.INPUT_SNAPSHOT ? "the snapshot failed" : "the restore failed", error);
             }
@@ -126,8 +136,7 @@ final class Machine<S extends Service> {
 
     private void dispatch(int kind, int which) throws Exception {
         switch (kind) {
-            case Abi.INPUT_COMMAND -> instances.get(which).apply(
-                commands.load(input.getLong(Abi.Input.DATA), input.getLong(Abi.Input.LENGTH)), context);
+            case Abi.INPUT_COMMAND -> apply(instances.get(which));
             case Abi.INPUT_TIMER -> instances.get(which).onTimer(input.getLong(Abi.Input.ID), context);
             case Abi.INPUT_SESSION_OPEN -> instances.get(which).onSessionOpen(text(), context);
             case Abi.INPUT_SESSION_CLOSE ->
@@ -136,6 +145,16 @@ final class Machine<S extends Service> {
             case Abi.INPUT_SNAPSHOT -> snapshot(which);
             case Abi.INPUT_RESTORE -> restore(which);
             default -> { }
+        }
+    }
+
+    private void apply(S service) throws Exception {
+        long data = input.getLong(Abi.Input.DATA);
+        if (run.count == 0) { // a library without runs
+            service.apply(commands.load(data, input.getLong(Abi.Input.LENGTH)), context);
+        }
+        for (int index = 0; index < run.count; index++) {
+            service.apply(run.begin(index, data, commands), context);
         }
     }
 

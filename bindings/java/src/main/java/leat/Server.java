@@ -171,7 +171,7 @@ public final class Server<S extends Service> implements AutoCloseable {
             reads.values().forEach(read -> read.accept(LeatException.closed("server")));
             reads.clear();
         }
-        Native.Services.SERVER_CLOSE.call(machine.server);
+        machine.close();
         ended.complete(null);
     }
 }

@@ -31,7 +31,8 @@ final class Session {
             Memory out = arena.allocate(2 * Long.BYTES);
             boolean wantsEvents = given.pollsEvents || given.onEvent != null || given.onConnection != null;
             options.setInt(Abi.CallerOptions.SIZE, Abi.CallerOptions.SIZEOF);
-            options.setInt(Abi.CallerOptions.FLAGS, wantsEvents ? Abi.CALLER_EVENTS : 0);
+            options.setInt(Abi.CallerOptions.FLAGS,
+                (wantsEvents ? Abi.CALLER_EVENTS : 0) | (given.isDirect ? Abi.CALLER_DIRECT : 0));
             options.setLong(Abi.CallerOptions.SOCKET, socket == null ? 0 : arena.name(socket.toString()).address());
             options.setLong(Abi.CallerOptions.NAME, arena.name(name).address());
             options.setLong(Abi.CallerOptions.LABEL, arena.name(given.label).address());
