@@ -1,29 +1,47 @@
 # SPDX-License-Identifier: Apache-2.0
-"""bench/compare.sh --set echo: an echo service in Java on Leat and on Aeron Cluster, on RAM disks. Needs root."""
+"""bench/compare.sh --set echo: services in Java on Leat and on Aeron Cluster, on RAM disks. Needs root."""
 import argparse
 import functools
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 
 import pairs
-from echo_clusters import TIMEOUT_MS, AeronEcho, AeronFailover, Echo, LeatEcho, LeatFailover
+from echo_clusters import (ORDERS, TIMEOUT_MS, AeronBook, AeronEcho, AeronFailover, AeronWide, Echo, Failover, LeatBook,
+                           LeatEcho, LeatFailover, LeatLogged, LoggedFailover)
 from loads import FULL, SINGLE, Point, figures_of
 from ram_clusters import running
 from ramdisk import ram_disks
 from workload import Figures
 
 DISK_BYTES, NODES_BYTES = 2 << 30, 7 << 30
+SMALL_DISK_BYTES = 1280 << 20  # without the large snapshots
 WARM_S = .1
+CALLERS = 128
 STATE_BYTES, SNAPSHOT_S_MAX = 256 << 20, 25
 EVENT_PAIRS_MAX = 3  # Aeron keeps each snapshot, and each kill needs a new cluster
 
-KINDS = [LeatEcho, AeronEcho]
-POINTS = {"single": SINGLE, "100k": Point(64, 4096, 100_000), "rate": FULL}
+KINDS = [LeatEcho, LeatLogged, AeronEcho, AeronWide]
+POINTS = {"single": SINGLE, "100k": Point(64, 4096, 100_000), "direct": FULL, "rate": FULL, "direct-32k": FULL,
+          "book": ORDERS}
 BACKGROUND = Point(64, 4096, 10_000)
+# The rows that share two clusters. A snapshot comes last, because it enlarges the state.
+GROUPS: list[tuple[type[Echo], type[Echo], list[str]]] = [
+    (LeatEcho, AeronEcho, ["single", "100k", "direct", "snapshot"]),
+    (LeatLogged, AeronEcho, ["rate", "snapshot-logged"]),
+    (LeatEcho, AeronWide, ["direct-32k"]), (LeatBook, AeronBook, ["book"])]
+FAILOVERS = {"failover": LeatFailover, "failover-logged": LoggedFailover}
 ROWS = {**{name: point.name for name, point in POINTS.items()},
+        "rate": "as direct, with logged replies",
+        "direct-32k": "as direct, with Aeron's datagrams at 32 KiB",
+        "book": f"an order book with fills: {ORDERS.name}",
+        "callers": f"{CALLERS} callers that share {FULL.inflight:,} calls in flight, against one, on Leat",
         "snapshot": f"{BACKGROUND.name}, during a snapshot of {STATE_BYTES >> 20} MiB",
-        "failover": f"from the leader's kill to the next reply, with timeouts of {TIMEOUT_MS} ms"}
-TARGETS = {("rate", "rate"): 2.0, ("single", "p50"): .5, ("100k", "p99"): .5, ("failover", "max"): .5,
-           ("snapshot", "max"): .1}
+        "snapshot-logged": "the same with logged replies",
+        "failover": f"from the leader's kill to the next reply, with timeouts of {TIMEOUT_MS} ms",
+        "failover-logged": "the same with logged replies"}
+TARGETS = {("direct", "rate"): 2.5, ("rate", "rate"): 1.8, ("direct-32k", "rate"): 2.0, ("book", "rate"): 1.5,
+           ("callers", "rate"): .4, ("single", "p50"): .4, ("100k", "p99"): .2,
+           ("failover", "max"): .5, ("failover-logged", "max"): .5,
+           ("snapshot", "max"): .1, ("snapshot-logged", "max"): .1}
 
 
 def snapshot(cluster: Echo) -> Figures:
@@ -32,8 +50,8 @@ def snapshot(cluster: Echo) -> Figures:
     return {**figures_of(seen), "seconds": seen["seconds"]}
 
 
-def failover(make: Callable[[], LeatFailover | AeronFailover]) -> Figures:
-    with running(make()) as cluster:
+def failover(kind: type[Failover], options: argparse.Namespace, tmpfs: str, disks: Sequence[str]) -> Figures:
+    with running(kind(options, tmpfs, disks)) as cluster:
         return {"rate": 0, **cluster.ask("kill " + ",".join(map(str, cluster.victims())))}
 
 
@@ -47,26 +65,37 @@ def event_row(name: str, sides: Mapping[str, pairs.Side], count: int) -> pairs.R
     return pairs.row_of(name, windows, ("max",))
 
 
-def lasting_rows(options: argparse.Namespace, clusters: Mapping[str, Echo]) -> Iterator[pairs.Row]:
-    for name, point in POINTS.items():
-        if name in options.rows:
-            windows = pairs.alternate({side: functools.partial(cluster.window, point)
-                                       for side, cluster in clusters.items()}, options.pairs)
-            yield pairs.row_of(name, windows, ("rate", "cpu") if point == FULL else ("p50", "p99", "cpu"), point.rate)
-    if "snapshot" in options.rows:
-        for cluster in clusters.values():
-            cluster.grow(STATE_BYTES)
-        yield event_row("snapshot", {side: functools.partial(snapshot, cluster) for side, cluster in clusters.items()},
-                        options.pairs)
+def lasting_row(name: str, clusters: Mapping[str, Echo], count: int) -> pairs.Row:
+    if point := POINTS.get(name):
+        windows = pairs.alternate({side: functools.partial(cluster.window, point)
+                                   for side, cluster in clusters.items()}, count)
+        return pairs.row_of(name, windows, ("rate", "cpu") if point in (FULL, ORDERS) else ("p50", "p99", "cpu"),
+                            point.rate)
+    for cluster in clusters.values():
+        cluster.grow(STATE_BYTES)
+    return event_row(name, {side: functools.partial(snapshot, cluster) for side, cluster in clusters.items()}, count)
+
+
+def callers_row(cluster: LeatEcho, count: int) -> pairs.Row:
+    sides = {f"{CALLERS} callers": lambda: cluster.callers(CALLERS), "one": lambda: cluster.callers(1)}
+    for side in sides.values():
+        side()  # for the JIT
+    return pairs.row_of("callers", pairs.alternate(sides, count), ("rate",))
 
 
 def measure(options: argparse.Namespace) -> Iterator[pairs.Row]:
-    with ram_disks(options.directory, 6, DISK_BYTES, NODES_BYTES) as (tmpfs, disks):
-        if options.rows != ["failover"]:
-            with (running(LeatEcho(options, tmpfs, disks[:3])) as leat,
-                  running(AeronEcho(options, tmpfs, disks[3:])) as aeron):
-                yield from lasting_rows(options, {"Leat": leat, "Aeron": aeron})
-        if "failover" in options.rows:
-            yield event_row("failover", {"Leat": lambda: failover(lambda: LeatFailover(options, tmpfs, disks[:3])),
-                                         "Aeron": lambda: failover(lambda: AeronFailover(options, tmpfs, disks[3:]))},
-                            options.pairs)
+    disk_bytes = DISK_BYTES if any(name.startswith("snapshot") for name in options.rows) else SMALL_DISK_BYTES
+    with ram_disks(options.directory, 6, disk_bytes, NODES_BYTES) as (tmpfs, disks):
+        here, there = (options, tmpfs, disks[:3]), (options, tmpfs, disks[3:])
+        for ours, theirs, names in GROUPS:
+            if chosen := [name for name in names if name in options.rows]:
+                with running(ours(*here)) as leat, running(theirs(*there)) as aeron:
+                    for name in chosen:
+                        yield lasting_row(name, {"Leat": leat, "Aeron": aeron}, options.pairs)
+        if "callers" in options.rows:
+            with running(LeatEcho(*here)) as alone:
+                yield callers_row(alone, options.pairs)
+        for name, kind in FAILOVERS.items():
+            if name in options.rows:
+                yield event_row(name, {"Leat": functools.partial(failover, kind, *here),
+                                       "Aeron": functools.partial(failover, AeronFailover, *there)}, options.pairs)

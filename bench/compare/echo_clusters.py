@@ -9,17 +9,22 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from jvm import AeronDurable, Jvm
+import pairs
+from jvm import AeronTuned, Jvm
 from leat_stream import NODES, Leat
 from loads import FULL, RETENTION_BYTES, SINGLE, Point
 from ram_clusters import AeronOnRam, LeatOnRam, OnRam
+from systems import Failed
 from workload import Figures
 
 TIMEOUT_MS, HEARTBEAT_MS = 500, 50
 WARM_WINDOW_S = .5
+ORDERS = FULL._replace(size=24)
 
 
 class Echo(OnRam, Jvm):
+    full = FULL
+
     def request(self, verb: str, point: Point, warm: float, seconds: float) -> Figures:
         seen = self.ask(f"{verb} {point.size}:{point.inflight}:{point.rate}:{warm}:{seconds}")
         self.acknowledged += seen["acknowledged"]
@@ -34,7 +39,8 @@ class Echo(OnRam, Jvm):
         self.wait(has_room, "the retention to free half of each disk")
 
     def warm_up(self) -> None:
-        for point in (FULL, SINGLE, FULL._replace(rate=100_000)) * math.ceil(self.options.jvm_warm / 3 / WARM_WINDOW_S):
+        points = self.full, self.full._replace(inflight=1), self.full._replace(rate=100_000)
+        for point in points * math.ceil(self.options.jvm_warm / 3 / WARM_WINDOW_S):
             self.await_room()
             self.run(point, 0, WARM_WINDOW_S)
 
@@ -57,6 +63,9 @@ class Echo(OnRam, Jvm):
 class Failover(Echo):
     """A cluster for one kill. The caller is on a follower's host."""
 
+    def victims(self) -> list[int]:
+        raise NotImplementedError
+
     def warm_up(self) -> None:
         self.run(SINGLE, 0, 2 * WARM_WINDOW_S)
 
@@ -68,14 +77,26 @@ class Failover(Echo):
         """Aeron's caller sends its last command again, so the count is not known."""
 
 
+class Book(Echo):
+    """The service is jvm/OrderBook.java."""
+    full = ORDERS
+
+    def java(self, *words: str) -> list[str]:
+        return super().java("-Dbook=true", *words)
+
+    def check_stored(self) -> None:
+        print(f"{self.name}: the results of {self.acknowledged:,.0f} orders equal a local book's, "
+              f"with {self.ask('check')['fills']:.2f} fills for each")
+
+
 class LeatEcho(Echo, LeatOnRam):
     """Processes 4 to 6 are the service's."""
-    name, cpu_s = "leat-echo", 0.0
-    durability = "a majority has flushed the command, and has the reply in memory"
+    name, mtu, is_direct, cpu_s = "leat-direct", 9000, True, 0.0
+    durability = "a majority has flushed the command, and the process on the caller's node has answered"
 
     def java(self, *words: str) -> list[str]:
         return ["env", f"LD_LIBRARY_PATH={self.build}/client:{self.build}/service",
-                *super().java("--enable-native-access=ALL-UNNAMED", *words)]
+                *super().java("--enable-native-access=ALL-UNNAMED", f"-Ddirect={self.is_direct}", *words)]
 
     def service(self, verb: str, *words: object) -> str:
         return self.leat("service", verb, "echo", *words, "--socket", self.socket(1))
@@ -122,9 +143,34 @@ class LeatEcho(Echo, LeatOnRam):
         self.service("configure", "--retention-bytes", 0, "--snapshot-bytes", 4 * state_bytes)
         super().grow(state_bytes)
 
+    def callers(self, count: int) -> Figures:
+        """A window of new callers on all nodes. The first is on the leader's."""
+        sockets = " ".join(self.socket((self.host() + step - 1) % len(NODES) + 1) for step in range(len(NODES)))
+        with self.awake():
+            self.await_room()
+            before_s = pairs.clocks().stolen_s
+            seen = self.ask(f"callers {count} {FULL.size} {FULL.inflight} {WARM_WINDOW_S * 1e3:.0f} "
+                            f"{self.options.seconds * 1e3:.0f} {sockets}")
+            self.acknowledged += seen["acknowledged"]
+            return {"rate": seen["rate"], "stolen_ms": round((pairs.clocks().stolen_s - before_s) * 1e3)}
+
+    def check_stored(self) -> None:
+        self.wait(self.is_served, "the service's processes")
+        if (applied := self.ask("count")["applied"]) != self.acknowledged:
+            raise Failed(f"{self.name}: the caller counted {self.acknowledged:.0f} replies, the service {applied}")
+
+
+class LeatLogged(LeatEcho):
+    name, is_direct = "leat-echo", False
+    durability = "a majority has flushed the command, and has the reply in memory"
+
     def check_stored(self) -> None:
         self.wait(lambda: self.is_served() and self.log("out")["next_offset"] == 1 + self.acknowledged,
                   f"the session's start and {self.acknowledged:.0f} replies in the output")
+
+
+class LeatBook(Book, LeatEcho):
+    pass
 
 
 class LeatFailover(Failover, LeatEcho):
@@ -143,8 +189,13 @@ class LeatFailover(Failover, LeatEcho):
         return [self.nodes[number - 1].pid for number in numbers]
 
 
-class AeronEcho(Echo, AeronOnRam, AeronDurable):
+class LoggedFailover(LeatFailover, LeatLogged):
+    pass
+
+
+class AeronEcho(Echo, AeronOnRam, AeronTuned):
     name = "aeron-echo"
+    durability = "a majority's archives have synced the command, and the leader's service has answered"
 
     def properties(self) -> list[str]:
         return [*super().properties(), "-Decho=true"]
@@ -153,7 +204,16 @@ class AeronEcho(Echo, AeronOnRam, AeronDurable):
         return ["AeronEcho", self.memory(0), "ipc"]
 
 
-class AeronFailover(Failover, AeronDurable):
+class AeronWide(AeronEcho):
+    name, mtu = "aeron-echo-32k", "32k"
+    durability = "as aeron-echo, with datagrams of 32 KiB instead of 8,960 bytes"
+
+
+class AeronBook(Book, AeronEcho):
+    pass
+
+
+class AeronFailover(Failover, AeronTuned):
     name = "aeron-echo"
 
     def properties(self) -> list[str]:

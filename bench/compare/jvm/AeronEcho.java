@@ -21,6 +21,10 @@ public final class AeronEcho extends Echo implements EgressListener {
 
     @Override
     public void onMessage(long session, long timestamp, DirectBuffer buffer, int offset, int length, Header header) {
+        if (IS_BOOK) {
+            orders.take(buffer.getLong(offset + length - 16, ByteOrder.BIG_ENDIAN),
+                buffer.getLong(offset + length - 8, ByteOrder.BIG_ENDIAN));
+        }
         take(length < Long.BYTES ? 0 : buffer.getLong(offset, ByteOrder.BIG_ENDIAN), length);
     }
 

@@ -42,6 +42,10 @@ public final class AeronNode implements ClusteredService {
     private final AtomicLong appliedPosition = new AtomicLong();
     private Cluster cluster;
     private byte[] state = {};
+    private final OrderBook book = new OrderBook();
+    private final UnsafeBuffer message = new UnsafeBuffer(book.message);
+    private final OrderBook.Fills fills =
+        owner -> send(cluster.getClientSession(owner), message, 0, OrderBook.FILL_BYTES);
 
     @Override
     public void onStart(Cluster started, Image snapshot) {
@@ -56,11 +60,21 @@ public final class AeronNode implements ClusteredService {
         if (IS_ECHO && length == Integer.BYTES) {
             state = Echo.state(buffer.getInt(offset, ByteOrder.BIG_ENDIAN));
         }
-        int replyBytes = IS_ECHO ? length : Long.BYTES;
-        long result = session.offer(buffer, offset, replyBytes);
+        if (Echo.IS_BOOK) {
+            book.apply(session.id(), buffer.getLong(offset, ByteOrder.BIG_ENDIAN),
+                buffer.getLong(offset + 8, ByteOrder.BIG_ENDIAN), buffer.getLong(offset + 16, ByteOrder.BIG_ENDIAN),
+                fills);
+            send(session, message, 0, OrderBook.ORDER_BYTES);
+        } else {
+            send(session, buffer, offset, IS_ECHO ? length : Long.BYTES);
+        }
+    }
+
+    private void send(ClientSession session, DirectBuffer buffer, int offset, int length) {
+        long result = session.offer(buffer, offset, length);
         while (result == Publication.BACK_PRESSURED || result == Publication.ADMIN_ACTION) {
             cluster.idleStrategy().idle();
-            result = session.offer(buffer, offset, replyBytes);
+            result = session.offer(buffer, offset, length);
         }
     }
 

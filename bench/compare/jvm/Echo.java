@@ -16,14 +16,19 @@ import java.util.stream.Stream;
  *   <li>"snapshot POINT" takes a snapshot after the warm-up, and ends the point soon after it.
  *   <li>"state BYTES" resizes the service's state, by a command of four bytes.
  *   <li>"kill PIDS" kills those processes, and measures the time to the next reply.
+ *   <li>"check" compares all results of the order book with a local one's.
  * </ul>
+ *
+ * <p>With the property "book", the commands are {@link Orders} and the service is an {@link OrderBook}.
  */
 abstract class Echo {
+    static final boolean IS_BOOK = Boolean.getBoolean("book");
     private static final int BURST = 256;
     private static final long SETTLE_MS = 200;
     private static final long DEATH_MS = 10;
     private static final long CALL_NS = 60_000_000_000L;
 
+    final Orders orders = new Orders();
     /** The system may have dropped the last command. */
     boolean mustResend;
     private Load load;
@@ -44,9 +49,14 @@ abstract class Echo {
     /** Returns when the snapshot is stored. It runs on another thread. */
     abstract void snapshot() throws Exception;
 
+    /** A request that only one system knows. */
+    void answer(String[] words) throws Exception {
+        throw new IllegalArgumentException(words[0]);
+    }
+
     final void take(long stamp, int length) {
         lastLength = length;
-        if (load != null) {
+        if (load != null && !(IS_BOOK && length == OrderBook.FILL_BYTES)) {
             load.end(stamp, length == load.size);
         }
     }
@@ -56,9 +66,13 @@ abstract class Echo {
         while (!load.isOver()) {
             int work = 0;
             for (long stamp = load.next(); stamp != 0 && work < BURST; stamp = load.next()) {
+                if (IS_BOOK) {
+                    orders.write(command);
+                }
                 if (!offer(command.putLong(0, stamp))) {
                     break;
                 }
+                orders.advance();
                 load.start();
                 work++;
             }
@@ -121,7 +135,8 @@ abstract class Echo {
                     Thread.sleep(DEATH_MS);
                     call(ByteBuffer.allocate(64), beganNs);
                 }
-                default -> throw new IllegalArgumentException(request);
+                case "check" -> System.out.println("{\"fills\":" + orders.check() + "}");
+                default -> answer(words);
             }
         }
     }

@@ -10,13 +10,19 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.Consumer;
 import leat.Caller;
+import leat.CallerOptions;
 import leat.Client;
 import leat.Context;
 import leat.Reply;
 import leat.ServerOptions;
 import leat.Service;
 
-/** The echo service on Leat. Arguments of a process: SOCKET. Of the caller: SOCKET LEAT_PROGRAM SERVER_PIDS. */
+/**
+ * The service of {@link Echo} on Leat. The property "direct" chooses direct replies. The request "count" asks the echo
+ * how many commands it has applied, and "callers" runs {@link LeatCallers}.
+ *
+ * <p>Arguments of a process: SOCKET. Of the caller: SOCKET LEAT_PROGRAM SERVER_PIDS.
+ */
 public final class LeatEcho extends Echo {
     private static final Duration WAIT = Duration.ofMillis(50);
 
@@ -26,30 +32,65 @@ public final class LeatEcho extends Echo {
         if (reply.error() != null) {
             throw reply.error();
         }
-        take(reply.value().limit() < Long.BYTES ? 0 : reply.value().getLong(0), reply.value().limit());
+        ByteBuffer value = reply.value();
+        if (IS_BOOK) {
+            orders.take(value.getLong(value.limit() - 16), value.getLong(value.limit() - 8));
+        }
+        take(value.limit() < Long.BYTES ? 0 : value.getLong(0), value.limit());
     };
 
     private static final class Logic implements Service {
         private byte[] state = {};
+        private long applied;
 
         @Override
         public void apply(ByteBuffer command, Context context) {
             if (command.limit() == Integer.BYTES) {
                 state = state(command.getInt(0));
             }
-            context.reply(command);
+            context.reply(command.limit() > 0 ? command : ByteBuffer.allocate(Long.BYTES).putLong(0, applied));
+            applied++;
         }
 
         @Override
         public void snapshot(DataOutputStream out) throws IOException {
+            out.writeLong(applied);
             out.writeInt(state.length);
             out.write(state);
         }
 
         @Override
         public void restore(DataInputStream in) throws IOException {
+            applied = in.readLong();
             state = new byte[in.readInt()];
             in.readFully(state);
+        }
+    }
+
+    private static final class Book implements Service, OrderBook.Fills {
+        private final OrderBook book = new OrderBook();
+        private Context current;
+
+        @Override
+        public void apply(ByteBuffer order, Context context) {
+            current = context;
+            book.apply(context.session(), order.getLong(0), order.getLong(8), order.getLong(16), this);
+            context.reply(book.message);
+        }
+
+        @Override
+        public void send(long owner) {
+            current.emit(null, book.message, owner);
+        }
+
+        @Override
+        public void snapshot(DataOutputStream out) throws IOException {
+            out.write(book.snapshot());
+        }
+
+        @Override
+        public void restore(DataInputStream in) throws IOException {
+            book.restore(in.readAllBytes());
         }
     }
 
@@ -76,13 +117,24 @@ public final class LeatEcho extends Echo {
         }
     }
 
+    @Override
+    void answer(String[] words) throws Exception {
+        switch (words[0]) {
+            case "callers" -> new LeatCallers().measure(words);
+            case "count" ->
+                System.out.println("{\"applied\":" + ByteBuffer.wrap(caller.call(new byte[0])).getLong() + "}");
+            default -> super.answer(words);
+        }
+    }
+
     public static void main(String[] arguments) throws Exception {
         Client client = Client.attach(Path.of(arguments[0]));
         if (arguments.length == 1) {
-            client.server("echo", Logic::new, new ServerOptions().onRole(role -> System.out.println("role " + role)))
-                .run();
+            client.server("echo", () -> IS_BOOK ? new Book() : new Logic(),
+                new ServerOptions().onRole(role -> System.out.println("role " + role))).run();
         } else {
-            new LeatEcho(client.service("echo"),
+            CallerOptions options = IS_BOOK ? new CallerOptions().pollEvents() : new CallerOptions();
+            new LeatEcho(client.service("echo", Boolean.getBoolean("direct") ? options.directReplies() : options),
                 new ProcessBuilder(arguments[1], "service", "snapshot", "echo", "--socket", arguments[0]))
                 .serve(arguments[2]);
         }
