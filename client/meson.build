@@ -22,7 +22,7 @@ client_sources = files(
   'cut/completions.c', 'cut/cut.c',
   'tier/local_bytes.c', 'tier/supply.c', 'tier/sweep.c', 'tier/tier.c', 'tier/upload.c')
 # The simulator does not need these.
-call_sources = files('admin/placements.c', 'admin/version.c', 'call/admin.c')
+call_sources = files('admin/placements.c', 'admin/version.c', 'call/admin.c', 'connection/channel.c')
 cc.has_header('xxhash.h', required: true) # compact/key_table.c compiles it in
 libleat = both_libraries('leat', client_sources, call_sources,
   c_args: whole_objects + ['-DLEAT_VERSION="@0@"'.format(meson.project_version())],
@@ -32,7 +32,7 @@ libleat = both_libraries('leat', client_sources, call_sources,
 install_headers('../include/leat/leat.h', '../include/leat/error.h', '../include/leat/txn.h',
   '../include/leat/cluster.h', '../include/leat/topic.h', '../include/leat/stream.h', '../include/leat/group.h',
   '../include/leat/async.h', '../include/leat/admin.h', '../include/leat/bulk.h', '../include/leat/names.h',
-  '../include/leat/owner.h', '../include/leat/tier.h', subdir: 'leat')
+  '../include/leat/owner.h', '../include/leat/tier.h', '../include/leat/channel.h', subdir: 'leat')
 # Our own programs and tests link the archive as it is built, with all its names.
 meson.add_install_script(files('../tools/localize.sh'), get_option('libdir'), client_map, find_program('objcopy'),
   find_program('ar'), cc.cmd_array())

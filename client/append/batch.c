@@ -122,6 +122,22 @@ int leat_batch_add(struct leat_client *client, const void *data, size_t length)
     return rc;
 }
 
+/* Turns a batch of one record into a compressed one. A failed commit may have done so already. */
+static int batch_make_run(struct leat_client *client)
+{
+    uint8_t *run = client_claimed(client);
+    struct leat_batch_item item;
+    if (client->batch_count != 1)
+        return LEAT_EINVAL;
+    if (!batch_is_plain(client)) {
+        memcpy(&item, run, sizeof(item));
+        memmove(run, run + sizeof(item), item.payload_bytes);
+        (void)batch_make_plain(client, item.payload_bytes);
+    }
+    client->batch_is_keyed = client->batch_is_compressed = true;
+    return LEAT_OK;
+}
+
 static int batch_commit(struct leat_client *client, struct client_wish *wish,
                         uint64_t *ret_sequence)
 {
@@ -129,6 +145,9 @@ static int batch_commit(struct leat_client *client, struct client_wish *wish,
         return LEAT_EFORK;
     if (!client->claimed || !client->claim_is_batch || client->batch_count == 0)
         return LEAT_EINVAL;
+    if ((wish->ack & LEAT_STORED_RUN) && batch_make_run(client) != LEAT_OK)
+        return LEAT_EINVAL;
+    wish->ack &= ~LEAT_STORED_RUN;
     if (wish->kind != LEAT_RING_RESTORED)
         wish->kind = batch_is_plain(client) ? LEAT_RING_APPEND : LEAT_RING_BATCH;
     else if (!batch_is_plain(client))

@@ -237,7 +237,7 @@ int leat_reader_stored(const struct leat_reader *reader, const void **ret_data, 
         return LEAT_EINVAL;
     *ret_data = reader->stored.bytes;
     *ret_length = reader->stored.length_bytes;
-    return reader->is_keyed;
+    return reader_gave_run(reader) ? LEAT_READ_RUN : reader->is_keyed;
 }
 
 int leat_reader_key(const struct leat_reader *reader, const void **ret_key, size_t *ret_length)
@@ -314,7 +314,7 @@ int leat_reader_stamp(const struct leat_reader *reader, struct leat_stamp *stamp
                  ? stamp_parse(reader->stored.bytes, reader->stored.length_bytes)
                  : (struct leat_stamp){0};
     stamp->size = size;
-    if (reader->keeps_batch && !reader->is_in_image)
+    if (reader->keeps_batch && !reader->is_in_image && !reader->is_run)
         stamp->flags |= LEAT_STAMP_COMPRESSED;
     if (reader->is_keyed)
         stamp->codec = reader->prefix.flags >> LEAT_KEYED_CODEC_SHIFT & LEAT_KEYED_CODEC_MAX;

@@ -10,6 +10,7 @@
 #include "append/encode.h"
 #include "base/assert.h"
 #include "base/kafka_record.h"
+#include "base/run.h"
 
 _Static_assert(sizeof(struct leat_compressed_head) == 16 &&
                    offsetof(struct leat_compressed_head, last_index) == 0,
@@ -23,12 +24,65 @@ struct place {
 };
 
 struct expansion {
+    struct leat_run_reader run; /* `at` NULL: a batch. A run's record is built in `plain` */
     struct place place;
     struct leat_header *headers; /* `record` lies in the same block */
     uint8_t *record;
     size_t held_bytes;
     uint8_t plain[];
 };
+
+/* ---- runs ---- */
+
+/* A record of a run has this one header. Its value is the tag, and a command's deadline if any. */
+struct tag_header {
+    struct leat_keyed_header lengths;
+    char name[4];
+};
+
+#define RUN_RECORD_OVERHEAD                                                                        \
+    (sizeof(struct leat_keyed_prefix) + sizeof(struct tag_header) + sizeof(struct leat_run_tag))
+
+static int run_open(const struct leat_run_reader *run, struct expansion **ret_expansion)
+{
+    size_t most_bytes =
+        RUN_RECORD_OVERHEAD + MIN((size_t)(run->end - run->at), 2 * (size_t)LEAT_RUN_FIELD_BYTES);
+    struct expansion *expansion = malloc(sizeof(*expansion) + most_bytes);
+    if (!expansion)
+        return LEAT_ENOMEM;
+    *expansion = (struct expansion){.run = *run, .held_bytes = most_bytes};
+    *ret_expansion = expansion;
+    return LEAT_OK;
+}
+
+/* SR1 */
+LEAT_RUN_INLINE struct leat_part run_next(struct expansion *expansion,
+                                          enum leat_run_encoding encoding)
+{
+    const struct leat_run_record record = leat_run_next(&expansion->run, encoding);
+    const uint32_t tag_bytes = encoding == LEAT_RUN_OF_OUTPUT
+                                   ? sizeof(record.tag)
+                                   : offsetof(struct leat_run_tag, command_offset);
+    const uint32_t deadline_bytes = record.deadline_ns != 0 ? sizeof(record.deadline_ns) : 0;
+    const struct tag_header header = {{4, tag_bytes + deadline_bytes}, {'l', 'e', 'a', 't'}};
+    const struct leat_keyed_prefix prefix = {
+        .value_at = (uint32_t)(sizeof(prefix) + record.key_bytes + sizeof(header) +
+                               header.lengths.value_bytes),
+        .flags = record.key ? LEAT_KEYED_HAS_KEY : 0,
+        .header_count = 1,
+        .key_bytes = (uint32_t)record.key_bytes};
+    LEAT_DASSERT(prefix.value_at + record.value_bytes <= expansion->held_bytes);
+    uint8_t *to = leat_run_put(expansion->plain, &prefix, sizeof(prefix));
+    if (record.key)
+        to = leat_run_put(to, record.key, record.key_bytes);
+    to = leat_run_put(to, &header, sizeof(header));
+    to = leat_run_put(to, &record.tag, tag_bytes);
+    to = leat_run_put(to, &record.deadline_ns, deadline_bytes);
+    to = leat_run_put(to, record.value, record.value_bytes);
+    return (struct leat_part){expansion->plain, (uint32_t)(to - expansion->plain)};
+}
+
+/* ---- Kafka's batches ---- */
 
 /* Returns its length as a keyed record, or SIZE_MAX if it is malformed. */
 static size_t record_read(struct place *place, struct leat_header *headers,
@@ -67,11 +121,16 @@ static int records_check(struct expansion *expansion, uint32_t count, uint32_t r
     return LEAT_OK;
 }
 
+/* ---- both ---- */
+
 int expansion_open(struct leat_decompressor *decompressor, const struct leat_frame *frame,
                    const void *payload, uint32_t record_bytes_max, struct expansion **ret_expansion)
 {
     const uint8_t *bytes = payload;
     size_t length = frame->length_bytes - LEAT_FRAME_HEADER_BYTES;
+    struct leat_run_reader run;
+    if (leat_run_open(&run, bytes, length) > 0)
+        return run_open(&run, ret_expansion);
     const struct leat_keyed_prefix prefix = leat_keyed_parse(bytes, length);
     struct leat_stamp stamp = stamp_parse(bytes, length);
     struct leat_compressed_head head;
@@ -84,6 +143,7 @@ int expansion_open(struct leat_decompressor *decompressor, const struct leat_fra
     struct expansion *expansion = malloc(sizeof(*expansion) + plain_bytes);
     if (!expansion)
         return LEAT_ENOMEM;
+    expansion->run.at = NULL;
     expansion->held_bytes = plain_bytes;
     stamp.codec = prefix.flags >> LEAT_KEYED_CODEC_SHIFT & LEAT_KEYED_CODEC_MAX;
     expansion->place = (struct place){{expansion->plain, expansion->plain + plain_bytes},
@@ -106,6 +166,10 @@ int expansion_open(struct leat_decompressor *decompressor, const struct leat_fra
 struct leat_part expansion_next(struct expansion *expansion)
 {
     struct leat_kafka_record record;
+    if (expansion->run.at)
+        return expansion->run.head.encoding == LEAT_RUN_OF_OUTPUT
+                   ? run_next(expansion, LEAT_RUN_OF_OUTPUT)
+                   : run_next(expansion, LEAT_RUN_OF_COMMANDS);
     size_t bytes = record_read(&expansion->place, expansion->headers, &record);
     LEAT_ASSERT(bytes != SIZE_MAX);
     message_encode(&record.envelope, &expansion->place.stamp, bytes, expansion->record);

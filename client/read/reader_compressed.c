@@ -3,12 +3,13 @@
  * A reader at a COMPRESSED frame (ADR 0127). Tests: tests/apps/kafka/test_compressed.py,
  * tests/sim/.
  */
+#include "base/run.h"
 #include "leat/owner.h"
 #include "read/reader_private.h"
 
 void leat_reader_keep_compressed(struct leat_reader *reader, uint32_t keeps)
 {
-    reader->keeps = keeps;
+    reader->keeps = keeps < 2 * LEAT_KEEP_RUNS ? keeps : keeps & ~LEAT_KEEP_RUNS;
 }
 
 size_t leat_reader_expanded_bytes(const struct leat_reader *reader)
@@ -28,7 +29,10 @@ static bool batch_is_kept(const struct leat_reader *reader, const struct leat_fr
 int reader_enter_compressed(struct leat_reader *reader, const struct leat_frame *frame)
 {
     uint64_t end_offset = reader->chain.next_offset;
-    if (batch_is_kept(reader, frame)) {
+    struct leat_run_reader run;
+    reader->is_run =
+        leat_run_open(&run, reader->records.payload, reader->records.payload_bytes) > 0;
+    if (reader->is_run ? reader->keeps & LEAT_KEEP_RUNS : batch_is_kept(reader, frame)) {
         if (reader->next.offset < reader->value)
             reader->next.offset = reader->value;
         reader->keeps_batch = true;

@@ -99,6 +99,7 @@ struct leat_reader {
     struct leat_chain begin;         /* where that frame begins */
     bool is_keyed;                   /* that frame is */
     bool keeps_batch;                /* it is compressed, and is given as one record */
+    bool is_run;                     /* if keeps_batch */
     struct expansion *expansion;     /* it is compressed, and its records are here; else NULL */
     uint32_t keeps;                  /* of leat_reader_keep_compressed */
     struct leat_part stored;         /* the record that the last call gave; bytes NULL: none */
@@ -162,6 +163,11 @@ int reader_in_task(struct leat_reader *reader, int (*run)(void *reader));
 /* Prepares `records` for the COMPRESSED frame in `buffer`. After LEAT_EMALFORMED the reader stands
  * behind the frame, and after LEAT_ENOMEM before it. */
 int reader_enter_compressed(struct leat_reader *reader, const struct leat_frame *frame);
+
+static inline bool reader_gave_run(const struct leat_reader *reader)
+{
+    return reader->keeps_batch && reader->is_run && !reader->is_in_image;
+}
 
 static inline void reader_leave_frame(struct leat_reader *reader)
 {

@@ -32,8 +32,9 @@ struct leat_channel {
  * EAGAIN (it has too many listeners). */
 LEAT_API int leat_channel_listen(const char *socket, uint32_t log, uint64_t timeout_ns);
 
-/* Returns 1 with the next channel, or 0, without waiting. Errors: ECLOSED (the node has gone: close
- * the descriptor, and listen again). */
+/* Returns 1 with the next channel, or 0, without waiting. A channel for which this process has no
+ * descriptors or memory is closed. Errors: ECLOSED (the node has gone: close the descriptor, and
+ * listen again). */
 LEAT_API int leat_channel_accept(int listener, struct leat_channel *channel);
 
 /* Opens a channel with this name and size to one of the log's listeners, which take turns. It can

@@ -111,13 +111,14 @@ LEAT_API size_t leat_reader_expanded_bytes(const struct leat_reader *reader);
 /* ---- runs ----
  *
  * A run is one frame with many records of a service's commands or output. libleat-service writes
- * them (docs/internals/service-format.md), and readers get the records. */
+ * them (docs/internals/format.md), and readers get the records. */
 
 /* Added to `ack | LEAT_STORED` of a batch's commit: its only record is a run. The append waits for
- * feature level 7. */
+ * feature level 7. It ends with EPERM or EACCESS if the log does not take this run. */
 #define LEAT_STORED_RUN 512u
 /* For leat_reader_keep_compressed; LEAT_KEEP_ALL does not include it. The reader gives a run as one
- * record, as with LEAT_KEEP_BEGUN, and leat_reader_stored then returns LEAT_READ_RUN. */
+ * record, as with LEAT_KEEP_BEGUN, and leat_reader_stored then returns LEAT_READ_RUN. A higher bit
+ * cancels it, so 2 * LEAT_KEEP_RUNS - 1 keeps batches and runs. */
 #define LEAT_KEEP_RUNS (1u << 9)
 #define LEAT_READ_RUN  2
 

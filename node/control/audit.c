@@ -214,6 +214,8 @@ static const char *action_of(const union leat_control_packet *request)
         [LEAT_CONTROL_SUPPLY] = "store download",
         [LEAT_CONTROL_CUT] = "backup",
         [LEAT_CONTROL_EXTENSION] = "attach",
+        [LEAT_CONTROL_LISTEN] = "channel listen",
+        [LEAT_CONTROL_CONNECT] = "channel connect",
     };
     static const char *const of_change[] = {
         [LEAT_CATALOGUE_CREATE] = "log create",

@@ -502,6 +502,7 @@ void node_control_stop(struct node_control *control)
     if (write(control->wake, &one, sizeof(one)) != sizeof(one))
         LEAT_ASSERT(!"an eventfd takes its first count");
     pthread_join(control->thread, NULL);
+    channels_prune(control);
     close(control->listener);
     close(control->wake);
     audit_close(control);

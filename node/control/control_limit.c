@@ -14,7 +14,7 @@
 
 static uint32_t descriptors_in_use(const struct node_control *control)
 {
-    uint32_t count = control->left.count * OPEN_FILES_LEFT;
+    uint32_t count = control->left.count * OPEN_FILES_LEFT + control->listener_count;
     for (uint32_t i = 0; i < control->left.count; i++)
         count += control->left.rings[i].regions[LEFT_EXTENSION] >= 0;
     for (uint32_t i = 0; i < control->connections_high; i++) {
@@ -46,6 +46,7 @@ static bool limit_allows(struct node_control *control, uint32_t wanted)
     if (descriptors_in_use(control) + wanted <= share)
         return true;
     left_look_now(&control->left);
+    channels_prune(control);
     if (descriptors_in_use(control) + wanted <= share)
         return true;
     limit_refuse(control, "they have used up their share of the node's file descriptors");
@@ -67,6 +68,11 @@ bool limit_allows_rings(struct node_control *control)
 bool limit_allows_extension(struct node_control *control)
 {
     return limit_allows(control, 1);
+}
+
+bool limit_allows_listener(struct node_control *control)
+{
+    return limit_allows(control, 1 + OPEN_FILES_CONNECTION);
 }
 
 void limit_accept_failed(struct node_control *control, int reason)

@@ -40,6 +40,26 @@
 #define CONTROL_EVENTS_NS               1000000ull     /* between looks for who is to be woken */
 #define CONTROL_STOP_NS                 5000000000ull  /* for the worker to let go of all rings */
 
+#define CONTROL_LISTENERS_MAX         256u
+#define CONTROL_LISTENERS_PER_UID_MAX 32u /* others than the node's user and root */
+#define CONTROL_LISTENERS_KEPT        32u /* for these two */
+
+struct channel_listener {
+    int descriptor;
+    uint32_t log_id;
+    uint64_t id, turn; /* listener_clock when it was added, and when it was last chosen */
+    struct node_user user;
+};
+
+struct reply {
+    int error;
+    uint64_t position, offset;
+    const char *text;
+    uint32_t text_bytes;
+    int descriptors[2];
+    uint32_t descriptor_count;
+};
+
 enum control_state { CONTROL_FREE, CONTROL_IDLE, CONTROL_BUSY, CONTROL_LEAVING };
 
 struct control_connection {
@@ -67,6 +87,8 @@ struct control_connection {
     bool is_held;                     /* its command is done, and the reply waits for a segment */
     bool is_keeper, awaits_order;     /* SUPPLY */
     struct cached_segment *supplies;  /* its order; NULL: none */
+    struct channel_listener chosen;   /* CONNECT: a copy, whose user the worker reads */
+    uint32_t full_listeners;          /* CONNECT: that had no room */
     struct node_command command;
     char line[CONTROL_LINE_BYTES]; /* what the command says of its end */
 };
@@ -122,6 +144,9 @@ struct node_control {
     struct control_audit audit;
     struct node_left left;
     struct segment_cache segments;
+    uint64_t listener_clock;
+    uint32_t listener_count;
+    struct channel_listener listeners[CONTROL_LISTENERS_MAX];
     uint32_t connections_high; /* those from here on are free */
     struct control_connection connections[CONTROL_CONNECTIONS_MAX];
 };
@@ -155,6 +180,7 @@ void socket_remove(struct node_control *control);
 bool limit_allows_connection(struct node_control *control, bool operates);
 bool limit_allows_rings(struct node_control *control);
 bool limit_allows_extension(struct node_control *control);
+bool limit_allows_listener(struct node_control *control);
 void limit_accept_failed(struct node_control *control, int reason);
 
 /* control_events.c: wakes clients that wait for a descriptor. */
@@ -182,6 +208,18 @@ bool serve_request(struct node_control *control, struct control_connection *conn
 bool serve_order(struct node_control *control, struct control_connection *connection);
 /* control_serve.c: the worker is done with a BUSY connection's command. False: hang up. */
 bool serve_done(struct node_control *control, struct control_connection *connection);
+
+/* control_serve.c: neither waits. The first returns 0 or an errno. False: hang up. */
+int reply_send_to(const struct node_control *control, int socket, uint16_t kind,
+                  const struct reply *reply);
+bool reply_send(struct node_control *control, struct control_connection *connection,
+                const struct reply *reply);
+
+/* control_channels.c: serve_request() and serve_done() for LISTEN and CONNECT. */
+bool channel_serve(struct node_control *control, struct control_connection *connection);
+bool channel_done(struct node_control *control, struct control_connection *connection);
+/* Drops the listeners that have hung up, or all if the node stops. */
+void channels_prune(struct node_control *control);
 
 /* control_rings.c */
 /* Why the user's quotas do not allow `clients` more clients with `bytes` of rings; NULL: they do.

@@ -25,22 +25,13 @@
 #include "open_files.h"
 #include "status.h"
 
-struct reply {
-    int error;
-    uint64_t position, offset;
-    const char *text;
-    uint32_t text_bytes;
-    int descriptors[2];
-    uint32_t descriptor_count;
-};
-
-static bool reply_send(struct node_control *control, struct control_connection *connection,
-                       const struct reply *reply)
+int reply_send_to(const struct node_control *control, int socket, uint16_t kind,
+                  const struct reply *reply)
 {
     struct leat_control_reply head = {
         .magic = LEAT_CONTROL_MAGIC,
         .version = LEAT_CONTROL_VERSION,
-        .kind = connection->kind,
+        .kind = kind,
         .error = reply->error,
         .node_id = control->config->node_id,
         .instance = control->instance,
@@ -67,10 +58,15 @@ static bool reply_send(struct node_control *control, struct control_connection *
         rights->cmsg_len = CMSG_LEN(bytes);
         memcpy(CMSG_DATA(rights), reply->descriptors, bytes);
     }
-    ssize_t sent = sendmsg(connection->descriptor, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
-    if (sent < 0 && (errno == EAGAIN || errno == EWOULDBLOCK))
-        control->dropped_slow++;
-    return sent >= 0;
+    return sendmsg(socket, &message, MSG_DONTWAIT | MSG_NOSIGNAL) < 0 ? errno : 0;
+}
+
+bool reply_send(struct node_control *control, struct control_connection *connection,
+                const struct reply *reply)
+{
+    int error = reply_send_to(control, connection->descriptor, connection->kind, reply);
+    control->dropped_slow += error == EAGAIN;
+    return error == 0;
 }
 
 static bool reply_error(struct node_control *control, struct control_connection *connection,
@@ -371,6 +367,9 @@ static bool serve_checked(struct node_control *control, struct control_connectio
         return push_command(control, connection, NODE_COMMAND_PARTITIONS, request);
     case LEAT_CONTROL_SESSION_CLOSE: /* the worker checks access */
         return push_command(control, connection, NODE_COMMAND_SESSION_CLOSE, request);
+    case LEAT_CONTROL_LISTEN:
+    case LEAT_CONTROL_CONNECT:
+        return channel_serve(control, connection);
     case LEAT_CONTROL_STATUS:
         return serve_status(control, connection, request);
     default:
@@ -562,6 +561,8 @@ bool serve_done(struct node_control *control, struct control_connection *connect
 {
     struct node_command *command = &connection->command;
     LEAT_ASSERT(connection->state == CONTROL_BUSY);
+    if (connection->kind == LEAT_CONTROL_LISTEN || connection->kind == LEAT_CONTROL_CONNECT)
+        return channel_done(control, connection);
     if (command->kind == NODE_COMMAND_CUT)
         control_cut_end(command);
     bool may_not_append = connection->kind == LEAT_CONTROL_LOG && command->error == LEAT_OK &&

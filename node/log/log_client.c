@@ -24,6 +24,11 @@ static uint32_t append_flags(const struct node_append *append)
            (append->traits & LEAT_RING_PROVISIONAL ? LEAT_FRAME_FLAG_PROVISIONAL : 0u);
 }
 
+static bool is_run(const struct node_log *log, const struct node_append *append)
+{
+    return log->service_flag != 0 && (append->traits & LEAT_RING_COMPRESSED);
+}
+
 __attribute__((noinline)) static int log_append_scattered(struct node_log *log, uint32_t flags,
                                                           uint32_t session,
                                                           const struct node_append *append)
@@ -36,7 +41,9 @@ __attribute__((noinline)) static int log_append_scattered(struct node_log *log, 
     uint8_t *payload = log_at(log, log->chain.position) + LEAT_FRAME_HEADER_BYTES;
     node_arena_horizon(&log->arena, log->chain.position + leat_batch_frame_extent(bytes));
     leat_payload_copy(append->payload, append->scatter, 0, payload, bytes);
-    if (log_service_stamps(log, append))
+    if (is_run(log, append) && append->kind != LEAT_RING_RESTORED)
+        log_service_stamp_run(log, session, payload, bytes);
+    else if (log_service_stamps(log, append))
         log_service_stamp(log, session, payload, bytes, 1);
     uint32_t more = 0;
     if (append->traits & LEAT_RING_COMPRESSED) {
@@ -156,8 +163,11 @@ int log_recorded_error(const struct node_log *log, const struct leat_session_row
     bool may_be_refused = append->conditional || append->kind == LEAT_RING_FENCE ||
                           append->kind == LEAT_RING_PART || leat_ring_kind_restores(append->kind) ||
                           append->writer_epoch < log->committed.fence_epoch;
-    may_be_refused |= log->service_flag != 0 &&
-                      (log->service_flag != LEAT_LABEL_COMMANDS || append->traits != 0); /* SV12 */
+    /* SV12. Without a run's payload, clients_end() completes the answer. */
+    if (append->payload && log_service_refuses_run(log, append))
+        return LEAT_EPERM;
+    may_be_refused |= log->service_flag != 0 && (log->service_flag != LEAT_LABEL_COMMANDS ||
+                                                 (append->traits & ~LEAT_RING_COMPRESSED));
     return may_be_refused ? LEAT_ECLOSED : LEAT_EUNKNOWN;
 }
 
@@ -168,10 +178,12 @@ static struct leat_refused_payload restore_judge(const struct node_log *log,
                                                  const struct node_append *append)
 {
     uint64_t next_offset = log->chain.next_offset;
-    /* CB3. The commands of a batch would get the restorer's user. */
-    if (log->service_flag != 0 &&
-        (append->kind == LEAT_RING_RESTORED_BATCH || (append->traits & LEAT_RING_COMPRESSED)))
+    /* The commands of a batch would get the restorer's user. */
+    if (log->service_flag != 0 && append->kind == LEAT_RING_RESTORED_BATCH)
         return (struct leat_refused_payload){.error = LEAT_EPERM};
+    int rc = is_run(log, append) ? log_service_judge_run(log, append) : LEAT_OK;
+    if (rc != LEAT_OK)
+        return (struct leat_refused_payload){.error = rc};
     if (log->tail.fence_epoch != 0 && !log_is_being_restored(log))
         return (struct leat_refused_payload){.error = LEAT_EFENCEDOUT,
                                              .detail = log->tail.fence_epoch};
@@ -199,6 +211,8 @@ static int restore_append(struct node_log *log, uint32_t session, const struct n
     struct leat_refused_payload refused = restore_judge(log, append);
     uint64_t stamp_ns = log->env->stamp_ns;
     int rc;
+    if (refused.error == LEAT_EAGAIN)
+        return LEAT_EAGAIN;
     LEAT_ASSERT(append->records <= 1 || refused.error == LEAT_OK); /* see client_join() */
     /* A refusal must not move the log's time past the records that are still to be restored. */
     log->env->stamp_ns =

@@ -5,8 +5,10 @@
 #include "log_service.h"
 
 #include "base/assert.h"
+#include "base/compare.h"
+#include "base/compressed.h"
 #include "base/copied.h"
-#include "base/keyed.h"
+#include "base/run.h"
 #include "base/scatter.h"
 #include "commands.h"
 #include "logs.h"
@@ -78,6 +80,54 @@ void log_service_stamp(const struct node_log *log, uint32_t session, uint8_t *pa
     }
 }
 
+/* ---- SR4 ---- */
+
+static uint32_t run_count_max(uint32_t payload_bytes)
+{
+    LEAT_ASSERT(payload_bytes >= sizeof(struct leat_run_head));
+    uint32_t count =
+        (uint32_t)((payload_bytes - sizeof(struct leat_run_head)) / sizeof(struct leat_run_entry));
+    return least(count, LEAT_RUN_RECORDS);
+}
+
+uint32_t log_run_count(const struct node_append *append)
+{
+    struct leat_run_head head;
+    struct leat_run_reader run;
+    if (append->payload_bytes < sizeof(head))
+        return 0;
+    leat_payload_copy(append->payload, append->scatter, 0, &head, sizeof(head));
+    leat_copied(&head);
+    return leat_run_open(&run, &head, sizeof(head));
+}
+
+int log_service_judge_run(const struct node_log *log, const struct node_append *append)
+{
+    uint32_t count = log_run_count(append);
+    if ((log->service_flag != LEAT_LABEL_COMMANDS && log->service_flag != LEAT_LABEL_OUTPUT) ||
+        append->traits != LEAT_RING_COMPRESSED || count == 0 ||
+        count > run_count_max(append->payload_bytes))
+        return LEAT_EPERM;
+    return log_has_level(log, LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2) ? LEAT_OK : LEAT_EAGAIN;
+}
+
+/* The client may have changed the head since it was judged. */
+void log_service_stamp_run(const struct node_log *log, uint32_t session, uint8_t *payload,
+                           uint32_t payload_bytes)
+{
+    uint32_t uid = uid_of(log, session);
+    leat_copied(payload);
+    uint32_t count =
+        least(leat_compressed_count(payload, payload_bytes), run_count_max(payload_bytes));
+    LEAT_ASSERT(count > 0);
+    struct leat_run_head head = leat_run_head_of(
+        log->service_flag == LEAT_LABEL_COMMANDS ? LEAT_RUN_OF_COMMANDS : LEAT_RUN_OF_OUTPUT,
+        count);
+    head.flags = administers(log, uid) ? TAG_BY_OWNER : 0;
+    head.user = uid == NODE_ADMIN_OPERATOR ? 0 : uid;
+    memcpy(payload, &head, sizeof(head));
+}
+
 /* ---- SV12 ---- */
 
 /* The bytes may still change. Only a user who may delete the service gets this far. */
@@ -117,13 +167,14 @@ static uint64_t foreign_of(const struct node_log *log, uint32_t uid,
                            const struct node_append *append)
 {
     uint64_t foreign = 0;
-    if (append->kind == LEAT_RING_FENCE ||
-        (append->traits & (LEAT_RING_PROVISIONAL | LEAT_RING_COMPRESSED)))
+    if (append->kind == LEAT_RING_FENCE || (append->traits & LEAT_RING_PROVISIONAL))
         return UINT64_MAX;
     if (log->service_flag == LEAT_LABEL_COMMANDS)
         return 0;
-    if (!append->keyed || append->traits != 0 || !administers(log, uid))
+    if (!append->keyed || (append->traits & ~LEAT_RING_COMPRESSED) || !administers(log, uid))
         return UINT64_MAX;
+    if (append->traits & LEAT_RING_COMPRESSED)
+        return 0; /* each record of a run has the header */
     if (append->kind == LEAT_RING_BATCH)
         return !batch_is_own(log, append);
     if (append->records == 1)
@@ -171,6 +222,9 @@ int log_service_admit(struct node_log *log, uint32_t session, const struct node_
     if (uid != NODE_ADMIN_OPERATOR &&
         log_user_verbs(log, &(struct node_user){.uid = uid}, &verbs) != LEAT_OK)
         return LEAT_EAGAIN;
-    uint64_t foreign = foreign_of(log, uid, append);
+    int rc = append->traits & LEAT_RING_COMPRESSED ? log_service_judge_run(log, append) : LEAT_OK;
+    if (rc == LEAT_EAGAIN)
+        return rc;
+    uint64_t foreign = rc == LEAT_OK ? foreign_of(log, uid, append) : UINT64_MAX;
     return foreign == 0 ? LOG_SERVICE_ADMITS : seal_apart(log, session, append, foreign);
 }

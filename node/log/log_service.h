@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * What the leader of a service's log enforces (docs/internals/services.md). It writes the appender
- * into each tagged command (SV7, SV10), and refuses foreign appends (SV12). Worker's thread.
- * Tests: tests/apps/test_service_guard.py, tests/sim/actors/streams_service.c.
+ * into each tagged command and run (SV7, SV10, SR4), and refuses foreign appends (SV12). Worker's
+ * thread. Tests: tests/apps/test_service_guard.py, tests/sim/actors/streams_service.c.
  */
 #ifndef LEAT_NODE_LOG_SERVICE_H
 #define LEAT_NODE_LOG_SERVICE_H
@@ -25,5 +25,23 @@ static inline bool log_service_stamps(const struct node_log *log, const struct n
 /* For the payload of an admitted frame of `count` keyed commands, in the arena. */
 void log_service_stamp(const struct node_log *log, uint32_t session, uint8_t *payload,
                        uint32_t payload_bytes, uint32_t count);
+
+/* The number of records that the payload's head names, or 0 if it is no run. */
+uint32_t log_run_count(const struct node_append *append);
+
+/* For a COMPRESSED append to a service's log: 0, LEAT_EPERM, or LEAT_EAGAIN below the feature
+ * level. */
+int log_service_judge_run(const struct node_log *log, const struct node_append *append);
+
+static inline bool log_service_refuses_run(const struct node_log *log,
+                                           const struct node_append *append)
+{
+    return log->service_flag != 0 && (append->traits & LEAT_RING_COMPRESSED) &&
+           log_service_judge_run(log, append) == LEAT_EPERM;
+}
+
+/* For the payload of an admitted run, in the arena. */
+void log_service_stamp_run(const struct node_log *log, uint32_t session, uint8_t *payload,
+                           uint32_t payload_bytes);
 
 #endif

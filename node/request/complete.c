@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "clients.h"
+#include "log_service.h"
 
 #define CLIENT_TELL_EACH  16u /* of the completions of one pass */
 #define COMPLETIONS_AHEAD 16u /* prefetched */
@@ -138,7 +139,13 @@ void clients_end(struct client_table *clients, uint32_t owner, uint32_t log_inde
     uint64_t number = client_find_slot(client, log_index, completion->sequence);
     if (number == CLIENT_NO_SLOT)
         return;
-    client_end_slot(clients, client, number, completion);
+    struct leat_completion ended = *completion;
+    if (ended.error == LEAT_EUNKNOWN) { /* see log_recorded_error() */
+        const struct node_append append = client_append(client, client_slot_at(client, number));
+        if (log_service_refuses_run(clients->logs->all[log_index], &append))
+            ended.error = LEAT_EPERM;
+    }
+    client_end_slot(clients, client, number, &ended);
 }
 
 static void completion_note_refusal(const struct leat_frame *frame,

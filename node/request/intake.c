@@ -12,6 +12,7 @@
 
 #include "clients.h"
 #include "shared.h"
+#include "log_service.h"
 
 #define RECORDS_AHEAD 12u /* prefetched, if they are as long as this one */
 
@@ -86,12 +87,21 @@ __attribute__((noinline)) static int part_error(const struct node_client *client
     return log_part_parse(log, &append, &view);
 }
 
+/* CB3. In a service's log the leader decides, and takes only runs (SR4). */
+__attribute__((noinline)) static bool may_compress(const struct node_client *client,
+                                                   const struct node_log *log,
+                                                   const struct client_slot *slot)
+{
+    struct node_append append = client_append(client, slot);
+    return log->service_flag != 0 || (client->rings->user.operates && log_run_count(&append) == 0);
+}
+
 static int kind_error(const struct node_client *client, const struct node_log *log,
                       const struct client_slot *record)
 {
     unsigned kind = record->kind & LEAT_RING_KIND_MASK;
-    bool is_compressed = record->kind & LEAT_RING_COMPRESSED; /* CB3 */
-    if ((leat_ring_kind_restores(kind) || is_compressed) && !client->rings->user.operates) {
+    if ((leat_ring_kind_restores(kind) && !client->rings->user.operates) ||
+        ((record->kind & LEAT_RING_COMPRESSED) && !may_compress(client, log, record))) {
         rings_note_denied(client->rings, log->id);
         return LEAT_EACCESS;
     }

@@ -66,7 +66,11 @@ enum leat_control_kind {
     LEAT_CONTROL_CUT = 21,       /* a struct leat_control_cut -> for an attempt, the descriptor of a
                                     sealed memfd with `position` many struct leat_cut_row */
     LEAT_CONTROL_EXTENSION = 22, /* attached on demand; position: enum leat_extension_step */
-    LEAT_CONTROL_KIND_LAST = LEAT_CONTROL_EXTENSION,
+    LEAT_CONTROL_LISTEN = 23,    /* log_id -> a socket that gets a reply for each CONNECT */
+    LEAT_CONTROL_CONNECT =
+        24, /* log_id, client: a name, ring_bytes -> a memfd and a socket; text: the name, position:
+               the size, offset: the user. LEAT_EQUOTA, of both: no room */
+    LEAT_CONTROL_KIND_LAST = LEAT_CONTROL_CONNECT,
 };
 
 /* The extension of a ring on demand (base/ring.h). */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A run: consecutive records of a service's commands or output, as the payload of one COMPRESSED
- * frame (docs/internals/service-format.md). An entry stores only the fields that do not follow from
+ * frame (docs/internals/format.md). An entry stores only the fields that do not follow from
  * the entries before it.
  *
  * Any caller can append any bytes, so decoding never fails. An entry that does not fit reads as an

@@ -10,6 +10,9 @@
 
 #include "leat/leat.h"
 
+/* For leat_reader_keep_compressed: every batch and run, as it is stored. */
+#define RESTORE_KEEPS (2 * LEAT_KEEP_RUNS - 1)
+
 /* leat_batch_add for the bytes of leat_reader_stored. An error leaves the batch as it was. */
 int client_batch_add_stored(struct leat_client *client, const struct leat_record *record,
                             bool is_keyed, bool is_compressed);

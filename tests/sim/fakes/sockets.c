@@ -318,6 +318,14 @@ int __wrap_shutdown(int fd, int how)
     return 0;
 }
 
+/* Only channels need a pair, and no actor uses one. To a garbled request, none is left. */
+int __wrap_socketpair(int domain, int type, int protocol, int *pair);
+int __wrap_socketpair(int domain, int type, int protocol, int *pair)
+{
+    (void)domain, (void)type, (void)protocol, (void)pair;
+    return refuse(EMFILE);
+}
+
 /* ---- poll ---- */
 
 static struct sim_thread **poller_of(struct sim_open *open)

@@ -96,7 +96,7 @@ struct backup_part {
 /* What a chunk holds of a record beside its timestamp and its stored bytes. */
 struct backup_traits {
     bool is_keyed;
-    bool is_compressed;      /* it stands for a whole batch (CB6) */
+    bool is_compressed;      /* it stands for a whole batch (CB6) or run */
     struct backup_part part; /* that begins with this record; record_count 0: none does */
 };
 
@@ -163,7 +163,7 @@ struct backup_log {
     uint64_t snapshot_offset;    /* of a complete snapshot below end_offset; 0: none is known */
     bool has_verdicts;           /* some chunk has a provisional record or a marker */
     bool was_packed;             /* the log had a PACKED frame */
-    bool has_compressed;         /* some chunk has a compressed batch */
+    bool has_compressed;         /* some chunk has a compressed batch, or a service's run */
     uint64_t settled_offset;     /* its end before the run fixed the end of any log */
     struct backup_chunk *chunks; /* in order of offset */
     size_t chunk_count;
@@ -360,6 +360,7 @@ struct chunk_reader {
 /* A chunk or the log's markers must hold reader->offset. Offsets follow the log's shifts. A
  * compressed batch is given whole and with its first offset, also from within it. */
 int chunk_read(struct chunk_reader *reader, struct leat_record *ret_record);
+int backup_begin_at(struct backup *backup, struct backup_log *partition, uint64_t cut);
 void chunk_reader_end(struct chunk_reader *reader);
 /* Reports the log's first chunk that is missing or has another size. Reads none. */
 int chunks_look(struct backup *backup, const struct backup_log *log);

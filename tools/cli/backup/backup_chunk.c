@@ -16,14 +16,14 @@
 #include "backup/backup.h"
 #include "base/crc.h"
 #include "base/frame.h"
-#include "base/keyed.h"
+#include "base/run.h"
 
 #define BUFFER_BYTES (1u << 20)
 #define WRONG_SIZE   "is corrupt: its size is not the recorded one"
 
 #define LENGTH_KEYED      (1u << 31) /* the bytes begin with a key and headers */
 #define LENGTH_PART       (1u << 30) /* a struct backup_part precedes the bytes */
-#define LENGTH_COMPRESSED (1u << 29) /* the bytes are a compressed batch */
+#define LENGTH_COMPRESSED (1u << 29) /* the bytes are a compressed batch, or a service's run */
 #define LENGTH_BYTES      (LENGTH_COMPRESSED - 1)
 
 _Static_assert(LEAT_SEGMENT_BYTES_MAX / 4 <= LENGTH_BYTES, "format 1 never set the flags");
@@ -318,6 +318,16 @@ static void marker_read(struct chunk_reader *reader, struct leat_record *ret_rec
                                        .time_ns = markers->time_ns};
 }
 
+/* A service's output can end within a run (backup_services.c). Returns the run's new length. */
+static size_t run_shorten(uint8_t *bytes, struct leat_run_reader *run, uint64_t count)
+{
+    for (uint64_t i = 0; i < count; i++)
+        (void)leat_run_next(run, run->head.encoding);
+    run->head.last_index = (uint16_t)(count - 1);
+    memcpy(bytes, &run->head, sizeof(run->head));
+    return (size_t)(run->at - bytes);
+}
+
 int chunk_read(struct chunk_reader *reader, struct leat_record *ret_record)
 {
     struct record_head head;
@@ -349,6 +359,12 @@ int chunk_read(struct chunk_reader *reader, struct leat_record *ret_record)
     uint32_t count = offsets_of(&head, ret_record->data);
     reader->offset += count;
     reader->stored_offset += count;
+    struct leat_run_reader run;
+    uint64_t end_offset = reader->log->end_offset;
+    if (ret_record->offset < end_offset && end_offset < reader->offset &&
+        leat_run_open(&run, ret_record->data, ret_record->length) > 0)
+        ret_record->length =
+            run_shorten(bytes + head_bytes(&head), &run, end_offset - ret_record->offset);
     if (reader->log->last && reader->offset == reader->log->end_offset) {
         ret_record->data = reader->log->last;
         ret_record->length = reader->log->last_bytes;

@@ -11,6 +11,7 @@
 #include "backup/backup.h"
 #include "base/crc.h"
 #include "client/inspect.h"
+#include "client/restore.h"
 #include "common/leat_view.h"
 #include "leat/admin.h"
 
@@ -33,7 +34,7 @@ static int reader_open(struct leat_client *client, uint32_t log, const struct cu
     int rc = cut ? cut_reader_open(client, log, cut->row.start_pos, from, value, ret_reader)
                  : leat_reader_open(client, log, from, value, LEAT_ACK_DURABLE, ret_reader);
     if (rc == LEAT_OK)
-        leat_reader_keep_compressed(*ret_reader, LEAT_KEEP_ALL);
+        leat_reader_keep_compressed(*ret_reader, RESTORE_KEEPS);
     return rc;
 }
 
@@ -142,11 +143,11 @@ static int copy_traits(struct copy *copy, struct leat_record *record)
     }
     if (rc >= 0)
         rc = leat_reader_stored(copy->reader, &record->data, &record->length);
-    copy->traits.is_keyed = rc == 1;
+    copy->traits.is_keyed = rc >= 1;
     struct leat_stamp stamp = {.size = sizeof(stamp)};
     if (rc == 1)
         (void)leat_reader_stamp(copy->reader, &stamp);
-    copy->traits.is_compressed = stamp.flags & LEAT_STAMP_COMPRESSED;
+    copy->traits.is_compressed = rc == LEAT_READ_RUN || (stamp.flags & LEAT_STAMP_COMPRESSED);
     copy->log->has_compressed |= copy->traits.is_compressed;
     if (stamp.flags & STAMP_PROVISIONAL)
         copy->log->has_verdicts = true;

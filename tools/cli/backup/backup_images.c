@@ -23,7 +23,7 @@ static int record_at(struct chunk_reader *reader, uint64_t offset, struct leat_r
 }
 
 /* A cut can lie within a compressed batch, which is restored whole. */
-static int partition_begin_at(struct backup *backup, struct backup_log *partition, uint64_t cut)
+int backup_begin_at(struct backup *backup, struct backup_log *partition, uint64_t cut)
 {
     struct chunk_reader reader = {.backup = backup, .log = partition, .offset = cut};
     struct leat_record record = {.offset = cut};
@@ -73,7 +73,7 @@ int backup_join_image(struct backup *backup, struct backup_log *partition, bool 
         return CLI_OK;
     }
     if (partition->oldest_offset > found.cut)
-        exit_code = partition_begin_at(backup, partition, found.cut);
+        exit_code = backup_begin_at(backup, partition, found.cut);
     if (image && found.cut != 0 && image->oldest_offset > found.begin)
         image->oldest_offset = found.begin;
     return exit_code;

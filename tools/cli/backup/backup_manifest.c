@@ -17,7 +17,8 @@
 #include "backup/backup.h"
 #include "base/crc.h"
 
-#define MANIFEST_FORMAT     6u
+#define MANIFEST_FORMAT     7u /* a service's log has a run of records */
+#define FORMAT_WITH_BATCHES 6u
 #define FORMAT_WITH_RUNS    5u
 #define FORMAT_WITH_LABELS  4u
 #define FORMAT_WITH_GAPS    3u
@@ -261,20 +262,24 @@ static bool manifest_write(const struct backup *backup, const char *rest, const 
 int backup_save(const struct backup *backup, const char *name)
 {
     cJSON *root = cJSON_CreateObject();
-    bool has_gaps = false, needs_labels = false, needs_runs = false, needs_newest = false;
+    bool has_gaps = false, needs_labels = false, needs_runs = false, needs_batches = false;
+    bool needs_newest = false;
     for (size_t i = 0; i < backup->log_count; i++) {
         has_gaps |= log_has_gaps(&backup->logs[i]);
         needs_newest |=
+            backup_service_flag(&backup->logs[i]) != 0 && backup->logs[i].has_compressed;
+        needs_batches |=
             backup_service_flag(&backup->logs[i]) != 0 || backup->logs[i].has_compressed;
         needs_runs |= log_needs_runs(backup, &backup->logs[i]);
         needs_labels |= backup_needs_labels(&backup->logs[i]);
     }
     cli_add_number(root, "format",
-                   needs_newest   ? MANIFEST_FORMAT
-                   : needs_runs   ? FORMAT_WITH_RUNS
-                   : needs_labels ? FORMAT_WITH_LABELS
-                   : has_gaps     ? FORMAT_WITH_GAPS
-                                  : FORMAT_WITHOUT_GAPS);
+                   needs_newest    ? MANIFEST_FORMAT
+                   : needs_batches ? FORMAT_WITH_BATCHES
+                   : needs_runs    ? FORMAT_WITH_RUNS
+                   : needs_labels  ? FORMAT_WITH_LABELS
+                   : has_gaps      ? FORMAT_WITH_GAPS
+                                   : FORMAT_WITHOUT_GAPS);
     cJSON_AddStringToObject(root, "cluster", backup->cluster);
     cli_add_number(root, "finished_ns", backup->finished_ns);
     cli_add_number(root, "run", backup->run);

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "backup/backup.h"
+#include "base/run.h"
 #include "store/store.h"
 
 #define LACK "a snapshot of its service, with the commands that follow it"
@@ -131,8 +132,16 @@ static int output_cut(struct backup *backup, struct backup_log *log, uint64_t co
     int exit_code = CLI_OK;
     while (reader.offset < log->end_offset &&
            (exit_code = chunk_read(&reader, &record)) == CLI_OK) {
-        if (output_decode((struct span){record.data, record.length}).head.command_offset <
-            command_end)
+        struct leat_run_reader run;
+        uint32_t count =
+            reader.traits.is_compressed ? leat_run_open(&run, record.data, record.length) : 0;
+        for (uint32_t i = 0; i < count; i++) {
+            if (leat_run_next(&run, LEAT_RUN_OF_OUTPUT).tag.command_offset < command_end)
+                end = record.offset + i + 1;
+        }
+        if (count == 0 &&
+            output_decode((struct span){record.data, record.length}).head.command_offset <
+                command_end)
             end = reader.offset;
     }
     chunk_reader_end(&reader);
@@ -176,7 +185,7 @@ static bool control_cut(struct backup_log *const logs[STORE_LOGS], struct contro
     return has_all || control->snapshot_count > 0;
 }
 
-int backup_join_service(struct backup *backup, struct backup_log *commands, bool may_cut,
+static int service_join(struct backup *backup, struct backup_log *commands, bool may_cut,
                         const char **ret_lack)
 {
     static struct control control;
@@ -199,4 +208,15 @@ int backup_join_service(struct backup *backup, struct backup_log *commands, bool
     if (is_known)
         control_replace(logs[STORE_CTL], &control);
     return exit_code;
+}
+
+/* A snapshot's commands can begin within a run, which is restored whole. */
+int backup_join_service(struct backup *backup, struct backup_log *commands, bool may_cut,
+                        const char **ret_lack)
+{
+    uint64_t oldest_offset = commands->oldest_offset;
+    int exit_code = service_join(backup, commands, may_cut, ret_lack);
+    return exit_code == CLI_OK && commands->oldest_offset < oldest_offset
+               ? backup_begin_at(backup, commands, commands->oldest_offset)
+               : exit_code;
 }

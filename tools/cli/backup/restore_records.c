@@ -79,7 +79,7 @@ static int import_compare(struct import *import, uint64_t from)
     int rc = leat_reader_open(import->client, import->log->restored_id, LEAT_FROM_OFFSET, from,
                               LEAT_ACK_DURABLE, &reader);
     if (rc == LEAT_OK)
-        leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
+        leat_reader_keep_compressed(reader, RESTORE_KEEPS);
     while (rc == LEAT_OK && exit_code == CLI_OK && chunks.offset < import->next_offset) {
         if (chunks.offset % PROGRESS_RECORDS == 0)
             backup_progress(import->backup, "comparing", import->log, chunks.offset,
@@ -89,7 +89,7 @@ static int import_compare(struct import *import, uint64_t from)
             break;
         rc = leat_reader_wait(reader, BACKUP_PATIENCE_NS, &have);
         if (rc == LEAT_OK &&
-            (leat_reader_stored(reader, &have.data, &have.length) != chunks.traits.is_keyed ||
+            ((leat_reader_stored(reader, &have.data, &have.length) > 0) != chunks.traits.is_keyed ||
              have.time_ns != want.time_ns || have.length != want.length ||
              memcmp(have.data, want.data, want.length) != 0))
             exit_code = fail_other_records(import);

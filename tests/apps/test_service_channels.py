@@ -1,0 +1,124 @@
+# SPDX-License-Identifier: Apache-2.0
+"""leat/channel.h on real nodes (SD5)."""
+import contextlib
+import ctypes
+import fcntl
+import os
+import resource
+import select
+import socket
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+from libleat import ADMIN, CALLER, READER, USERS, WAIT, Channel, acting_as, create_service, equal, lib, named, nodes
+from cluster import Cluster, Node, check, run_tests, skip_unless_root
+from members import add_client, run, until
+
+CALLERS, LISTENERS_PER_USER = 240, 32
+
+
+def listen(node: Node, log: int, uid: int = 0) -> int | str:
+    with acting_as(uid):
+        return named(lib.leat_channel_listen(node.socket.encode(), log, WAIT))
+
+
+def connect(node: Node, log: int, name: int = 0, size: int = 4096) -> Channel | str:
+    channel = Channel(ctypes.sizeof(Channel), user=7, name=(name, 9), bytes=size)
+    return named(lib.leat_channel_connect(node.socket.encode(), log, WAIT, ctypes.byref(channel))) or channel
+
+
+def accept(listener: int) -> Channel | int | str:
+    channel = Channel(ctypes.sizeof(Channel))
+    code = lib.leat_channel_accept(listener, ctypes.byref(channel))
+    return channel if code == 1 else named(code)
+
+
+def close(*channels: Channel) -> None:
+    for channel in channels:
+        lib.leat_channel_close(ctypes.byref(channel))
+
+
+def hangs_up(channel: Channel) -> bool:
+    return bool(select.select([channel.descriptor], [], [], 30)[0]) and os.read(channel.descriptor, 1) == b""
+
+
+def channel_files(node: Node) -> int:
+    folder, count = f"/proc/{node.process.pid}/fd/", 0
+    for name in os.listdir(folder):
+        with contextlib.suppress(FileNotFoundError):
+            count += "leat-channel" in os.readlink(folder + name)
+    return count
+
+
+def check_users(node: Node, log: int, listener: int) -> None:
+    equal([listen(node, log, uid) for uid in (CALLER, READER)], ["EACCESS"] * 2)
+    with acting_as(READER):
+        equal([connect(node, log), accept(listener)], ["EACCESS", 0])
+    for uid in 0, CALLER:
+        with acting_as(uid):
+            near = connect(node, log, 5, 2 << 20)
+        far = accept(listener)
+        equal([near.user, far.user, list(far.name), far.bytes], [uid, uid, [5, 9], 2 << 20])
+        ctypes.memmove(far.memory + far.bytes - 2, b"hi", 2)
+        equal(ctypes.string_at(near.memory + near.bytes - 3, 3), b"\0hi")
+        for descriptor in listener, near.descriptor, far.descriptor:
+            equal([os.get_inheritable(descriptor), os.get_blocking(descriptor)], [False, False])
+        close(far, far)
+        check(hangs_up(near), "the closed channel does not hang up")
+        close(near)
+
+
+def grants_and_seals(cluster: Cluster) -> None:
+    skip_unless_root()
+    server = cluster.start()
+    log, other, _ = create_service(cluster)
+    for node in add_client(server), server:
+        equal([connect(node, log), connect(node, 999), connect(node, log, size=3 << 20)],
+              ["ENOTFOUND", "ENOLOG", "EINVAL"])
+        listener = listen(node, log, ADMIN)
+        equal(connect(node, other), "ENOTFOUND")
+        check_users(node, log, listener)
+    close(connect(server, log))
+    with socket.socket(fileno=os.dup(listener)) as raw:
+        memory = socket.recv_fds(raw, 256, 2)[1][0]
+    equal(fcntl.fcntl(memory, fcntl.F_GET_SEALS) & 15, fcntl.F_SEAL_SHRINK | fcntl.F_SEAL_GROW | fcntl.F_SEAL_SEAL)
+    more = [listen(server, other, ADMIN) for _ in range(LISTENERS_PER_USER)]
+    equal(more.index("EAGAIN"), LISTENERS_PER_USER - 1)
+    os.close(more[0])
+    until(lambda: listen(server, other, ADMIN) != "EAGAIN", "the closed listener's place")
+    run(server, "topic", "allow", "s.in", f"user:{ADMIN}:read")
+    equal([connect(server, log), accept(listener)], ["ENOTFOUND", "ECLOSED"])
+
+
+def many_callers(cluster: Cluster) -> None:
+    node = cluster.start()
+    log = create_service(cluster)[0]
+    first, second = listen(node, log), listen(node, log)
+    together = threading.Barrier(CALLERS)
+    with ThreadPoolExecutor(CALLERS) as pool:
+        close(*pool.map(lambda _: connect(node, log, together.wait()), range(CALLERS)))
+    shares = [list(iter(lambda: accept(listener), 0)) for listener in (first, second)]
+    equal([len(share) for share in shares], [CALLERS // 2] * 2)
+    equal(sorted(channel.name[0] for share in shares for channel in share), list(range(CALLERS)))
+    close(*shares[0], *shares[1])
+    for channel in iter(lambda: connect(node, log), "EAGAIN"):  # neither listener accepts
+        close(channel)
+    close(*iter(lambda: accept(second), 0))
+    for _ in range(2):
+        close(connect(node, log), accept(second))
+    os.close(first)
+    near, limits = connect(node, log), resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (0, limits[1]))
+    starved = [accept(second), connect(node, log)]
+    resource.setrlimit(resource.RLIMIT_NOFILE, limits)
+    equal([*starved, hangs_up(near)], [0, "ESYSTEM", True])
+    until(lambda: channel_files(node) == 0, "the node to close the channels' files")
+    node.restart()
+    cluster.leader()
+    equal([accept(second), connect(node, log)], ["ECLOSED", "ENOTFOUND"])
+
+
+if __name__ == "__main__":
+    sys.exit(run_tests([("sd5 grants and seals", grants_and_seals, nodes(1, more=USERS)),
+                        ("many callers, full listeners and no descriptors", many_callers, nodes(1))]))
