@@ -1,22 +1,23 @@
 # SPDX-License-Identifier: Apache-2.0
-# libleat-service sees only libleat's public headers.
+# libleat-service sees only libleat's public headers, and base/run.h.
 apps_crypto_dep = dependency('libcrypto')
 public_client_dep = declare_dependency(link_with: libleat.get_static_lib(), include_directories: inc_leat,
   dependencies: base_dep.partial_dependency(link_args: true, links: true))
 
 inc_service = include_directories('include')
-inc_service_private = include_directories('.')
+inc_service_private = include_directories('.', '../base/include')
 single_log_sources = files('single_log/append.c', 'single_log/barrier.c', 'single_log/host.c', 'single_log/inquiry.c',
   'single_log/limit.c', 'single_log/replay.c', 'single_log/snapshot.c', 'single_log/witness.c')
 # tests/service_sim builds these again, over a model of libleat and of the system.
 service_runtime_sources = files(
-  'caller/call.c', 'caller/inbox.c', 'caller/session.c',
+  'caller/call.c', 'caller/inbox.c', 'caller/route.c', 'caller/session.c',
+  'machine/actions.c', 'machine/direct.c',
   'machine/fault.c', 'machine/image.c', 'machine/machine.c', 'machine/sessions.c', 'machine/timers.c',
   'protocol/calls.c', 'protocol/control_record.c', 'protocol/members.c', 'protocol/publisher.c', 'protocol/snapshots.c',
-  'protocol/states.c',
+  'protocol/ring.c', 'protocol/states.c',
   'server/agent.c', 'server/dispute.c', 'server/file.c', 'server/harness.c', 'server/live.c', 'server/load.c',
   'server/membership.c', 'server/publish.c', 'server/reads.c', 'server/replay.c', 'server/server.c', 'server/take.c',
-  'server/notify.c', 'server/tick.c',
+  'server/notify.c', 'server/rings.c', 'server/runs.c', 'server/tick.c',
   'store/register.c', 'store/resume.c', 'store/session_steps.c', 'store/snapshots.c', 'store/step_common.c',
   'store/steps.c', 'store/store.c', 'store/survey.c', 'store/trim.c')
 service_sources = single_log_sources + service_runtime_sources + files('output/decode.c', 'server/guard.c', 'store/files.c',

@@ -7,10 +7,8 @@
 
 #include "caller/caller_private.h"
 
-#define BURST_CALLS   SERVICE_LIMIT(32u, 2u) /* without a pump; further ones go in batches */
-#define BATCH_CALLS   SERVICE_LIMIT(256u, 4u)
-#define BATCH_BYTES   (32u << 10)
-#define COARSE_LAG_NS (10 * MILLISECOND) /* so that no call ends early */
+#define BURST_CALLS   SERVICE_LIMIT(32u, 2u) /* that leave one by one; further ones go in runs */
+#define COARSE_LAG_NS (10 * MILLISECOND)     /* so that no call ends early */
 
 /* False: the lock is held by a thread that fork() has not copied. */
 static bool caller_lock(struct leat_caller *caller)
@@ -23,12 +21,15 @@ static bool caller_lock(struct leat_caller *caller)
 static int claim_begin(struct leat_caller *caller, size_t length)
 {
     void *bytes;
-    if (caller->claim || !caller_flush(caller))
+    if (caller->claim)
         return LEAT_EAGAIN;
     if (length > UINT32_MAX)
         return LEAT_ETOOBIG;
-    int rc = leat_claim(caller->client, caller->store.logs[STORE_IN],
+    int rc = caller_flush(caller);
+    if (rc == LEAT_OK)
+        rc = leat_claim(caller->client, caller->store.logs[STORE_IN],
                         sizeof(struct tagged) + length, &bytes);
+    caller->is_blocked = rc != LEAT_OK;
     if (rc == LEAT_OK) {
         caller->claim = bytes;
         caller->claim_length = length;
@@ -62,10 +63,15 @@ static int claim_publish(struct leat_caller *caller, uint8_t kind, uint64_t numb
                          uint64_t deadline_ns)
 {
     head_put(caller->claim,
-             (struct tag){.kind = kind, .session = caller->calls.session, .number = number},
+             (struct tag){.kind = kind,
+                          .error = kind == TAG_OPEN ? OPEN_READS_RUNS : 0,
+                          .session = caller->calls.session,
+                          .number = number},
              deadline_ns);
     caller->claim = NULL;
-    int rc = leat_publish(caller->client, LEAT_ACK_DURABLE | LEAT_STORED, UINT64_MAX, 0, NULL);
+    int rc = leat_publish(caller->client, LEAT_ACK_DURABLE | LEAT_STORED, UINT64_MAX,
+                          caller->calls.sent + (kind == TAG_CALL), NULL);
+    caller->is_blocked = rc != LEAT_OK;
     if (rc == LEAT_OK)
         caller->sent_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE);
     else
@@ -85,14 +91,19 @@ static int refusal_of(struct leat_caller *caller, int error)
     return caller->calls.error != LEAT_OK ? LEAT_ENOSESSION : LEAT_EAGAIN;
 }
 
-int caller_send(struct leat_caller *caller, uint8_t kind, uint64_t number, struct span value)
+int caller_try_send(struct leat_caller *caller, uint8_t kind, uint64_t number, struct span value)
 {
     int rc = claim_begin(caller, value.length);
     if (rc == LEAT_OK) {
         span_put(caller->claim + sizeof(struct tagged), value);
         rc = claim_publish(caller, kind, number, 0);
     }
-    return refusal_of(caller, rc);
+    return rc;
+}
+
+int caller_send(struct leat_caller *caller, uint8_t kind, uint64_t number, struct span value)
+{
+    return refusal_of(caller, caller_try_send(caller, kind, number, value));
 }
 
 static int call_claim(struct leat_caller *caller, size_t length)
@@ -104,40 +115,107 @@ static int call_claim(struct leat_caller *caller, size_t length)
     return refusal_of(caller, claim_begin(caller, length));
 }
 
-/* A batch costs the client and the node one append. The next pump sends it at the latest. */
-static bool call_join_batch(struct leat_caller *caller, struct span value, uint64_t deadline_ns)
+/* ---- runs ---- */
+
+/* SR4: a service of format 1 gets the same records as an ordinary batch. */
+static int batch_add_expanded(struct leat_client *client, struct span bytes)
 {
-    const struct tag tag = {
-        .kind = TAG_CALL, .session = caller->calls.session, .number = caller->calls.sent + 1};
+    struct leat_run_reader run;
     void *room;
-    if (caller->calls.sent - caller->pumped < BURST_CALLS || value.length > BATCH_BYTES / 8 ||
-        caller->claim || caller->calls.error != LEAT_OK ||
-        caller->calls.sent - caller->taken >= caller->in_flight_max)
-        return false;
-    if (caller->batched == 0) {
-        if (leat_batch_begin(caller->client, caller->store.logs[STORE_IN], BATCH_CALLS,
-                             BATCH_BYTES) != LEAT_OK)
-            return false;
-        caller->sent_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE);
+    for (uint32_t left = leat_run_open(&run, bytes.data, bytes.length); left > 0; left--) {
+        const struct leat_run_record call = leat_run_next(&run, LEAT_RUN_OF_COMMANDS);
+        int rc = leat_batch_reserve(client, sizeof(struct tagged) + call.value_bytes, &room);
+        if (rc != LEAT_OK)
+            return rc;
+        span_put(head_put(room, tag_of_run(&call.tag), 0),
+                 (struct span){call.value, call.value_bytes});
     }
-    if (leat_batch_reserve(caller->client, head_bytes(deadline_ns) + value.length, &room) !=
-        LEAT_OK) {
-        if (caller->batched == 0)
-            leat_batch_abort(caller->client);
+    return LEAT_OK;
+}
+
+static int run_append(struct leat_caller *caller)
+{
+    struct leat_client *client = caller->client;
+    const struct span run = {caller->run_bytes, leat_run_end(&caller->run, LEAT_RUN_OF_COMMANDS)};
+    bool is_run = caller->calls.format >= 2;
+    uint32_t count = is_run ? 1 : caller->run.count;
+    int rc = leat_batch_begin(client, caller->store.logs[STORE_IN], count,
+                              run.length + count * sizeof(struct tagged));
+    if (rc != LEAT_OK)
+        return rc;
+    rc = is_run ? leat_batch_add(client, run.data, run.length) : batch_add_expanded(client, run);
+    if (rc == LEAT_OK)
+        rc = leat_batch_commit(client,
+                               LEAT_ACK_DURABLE | LEAT_STORED | (is_run ? LEAT_STORED_RUN : 0),
+                               UINT64_MAX, caller->calls.sent, NULL);
+    if (rc != LEAT_OK)
+        leat_batch_abort(client);
+    return rc;
+}
+
+int caller_flush(struct leat_caller *caller)
+{
+    if (caller->run.count == 0)
+        return LEAT_OK;
+    int rc = run_append(caller);
+    caller->is_blocked = rc != LEAT_OK;
+    if (rc == LEAT_OK)
+        caller->run.count = 0;
+    return rc;
+}
+
+/* A run waits for the next pump. So a call begins one only behind others, whose replies the program
+ * is going to poll for (SR3). */
+static bool call_may_wait(const struct leat_caller *caller)
+{
+    return caller->calls.sent - caller->calls.ended >= BURST_CALLS ||
+           (caller->calls.sent > caller->pumped && caller->is_direct && caller->polls_soon &&
+            !caller->is_sleeping);
+}
+
+/* False: the call is to go alone. */
+__attribute__((noinline)) static bool run_start(struct leat_caller *caller)
+{
+    const struct acknowledgement *read = &caller->calls.read;
+    if (caller->claim || caller->calls.error != LEAT_OK || !call_may_wait(caller) ||
+        caller_flush(caller) != LEAT_OK || !leat_state(caller->client, LEAT_STATE_ATTACHED))
         return false;
-    }
-    span_put(head_put(room, tag, deadline_ns), value);
-    if (++caller->batched >= BATCH_CALLS)
-        (void)caller_flush(caller);
+    caller->run = leat_run_begin(caller->run_bytes, sizeof(caller->run_bytes));
+    caller->sent_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE);
+    const struct leat_run_record ack = {.tag = {.kind = TAG_ACK, .session = caller->calls.session},
+                                        .value = read,
+                                        .value_bytes = sizeof(*read)};
+    if (route_unacknowledged(caller) >= ACK_BYTES &&
+        leat_run_add(&caller->run, LEAT_RUN_OF_COMMANDS, &ack))
+        caller->route.acknowledged_pos = read->position;
     return true;
 }
+
+static inline bool call_join_run(struct leat_caller *caller, struct span value,
+                                 uint64_t deadline_ns)
+{
+    const struct leat_run_record call = {.tag = {.kind = TAG_CALL,
+                                                 .session = caller->calls.session,
+                                                 .number = caller->calls.sent + 1},
+                                         .deadline_ns = deadline_ns,
+                                         .value = value.data,
+                                         .value_bytes = value.length};
+    if (value.length > RUN_BYTES / 8 || caller->calls.sent - caller->taken >= caller->in_flight_max)
+        return false;
+    if (caller->run.count > 0 && leat_run_add(&caller->run, LEAT_RUN_OF_COMMANDS, &call))
+        return true;
+    return run_start(caller) && leat_run_add(&caller->run, LEAT_RUN_OF_COMMANDS, &call);
+}
+
+/* ---- offers ---- */
 
 static bool is_claimed(const struct leat_caller *caller, struct span value)
 {
     return caller->claim && value.data == caller->claim + sizeof(struct tagged);
 }
 
-static int call_send(struct leat_caller *caller, struct span value, uint64_t deadline_ns)
+__attribute__((noinline)) static int call_send(struct leat_caller *caller, struct span value,
+                                               uint64_t deadline_ns)
 {
     if (!is_claimed(caller, value)) {
         size_t deadline_bytes = head_bytes(deadline_ns) - sizeof(struct tagged);
@@ -150,7 +228,10 @@ static int call_send(struct leat_caller *caller, struct span value, uint64_t dea
         claim_abort(caller);
         return caller->calls.error != LEAT_OK ? LEAT_ENOSESSION : LEAT_EINVAL;
     }
-    return refusal_of(caller, claim_publish(caller, TAG_CALL, caller->calls.sent + 1, deadline_ns));
+    int rc = claim_publish(caller, TAG_CALL, caller->calls.sent + 1, deadline_ns);
+    if (rc == LEAT_OK && route_unacknowledged(caller) >= ACK_BYTES)
+        route_acknowledge(caller);
+    return refusal_of(caller, rc);
 }
 
 /* A process of format 1 would apply such a call whatever its deadline. */
@@ -167,8 +248,8 @@ static int64_t call_offer(struct leat_caller *caller, struct span value, uint64_
         return LEAT_EINVAL;
     if (deadline_ns != 0 && !is_claimed(caller, value) && !takes_deadlines(caller))
         return LEAT_EVERSION;
-    int rc = call_join_batch(caller, value, deadline_ns) ? LEAT_OK
-                                                         : call_send(caller, value, deadline_ns);
+    int rc =
+        call_join_run(caller, value, deadline_ns) ? LEAT_OK : call_send(caller, value, deadline_ns);
     if (rc != LEAT_OK)
         return rc;
     caller->calls.sent++;

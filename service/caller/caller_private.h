@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A caller appends its calls to NAME.in, and picks its replies out of NAME.out. It never sends a
- * call twice: libleat's own session carries an append over a failover, and if that fails, this
- * session ends (SV7).
+ * A caller appends its calls to NAME.in, and picks its replies out of NAME.out or a ring. It never
+ * sends a call twice: libleat's own session carries an append over a failover, and if that fails,
+ * this session ends (SV7).
  *
  * `lock` guards everything. The keeper's thread takes it only while the program is idle, so a
  * program with one thread finds it free.
@@ -13,10 +13,18 @@
 #include <stdatomic.h>
 
 #include "leat/caller.h"
+#include "leat/channel.h"
 #include "machine/queue.h"
 #include "protocol/calls.h"
+#include "protocol/ring.h"
+#include "store/cursor.h"
 #include "store/store.h"
 #include "store/system.h"
+
+#define RUN_BYTES SERVICE_LIMIT(32u << 10, 400u)
+/* Of the stream, after which an acknowledgement goes with the next call, or else alone. */
+#define ACK_BYTES       SERVICE_LIMIT(16u << 10, 200u)
+#define ACK_ALONE_BYTES SERVICE_LIMIT(512u << 10, 600u)
 
 /* An entry of the inbox. Its key and its value follow. */
 struct queued_reply {
@@ -26,6 +34,18 @@ struct queued_reply {
     uint64_t number, offset;
 };
 
+struct caller_route {
+    struct leat_channel channel; /* its memory is NULL while there is no ring */
+    struct ring ring;
+    bool has_hung_up;
+    bool owes_request; /* TAG_USE_LOG is not sent yet */
+    uint32_t overdue_looks, idle_looks;
+    uint64_t beats, looked_ns;
+    uint64_t acknowledged_pos;
+    uint64_t joined_ns; /* 0: the ring is not used yet */
+    uint64_t connect_ns, pause_ns;
+};
+
 struct leat_caller {
     pthread_mutex_t lock;
     struct leat_client *client;
@@ -33,17 +53,21 @@ struct leat_caller {
     struct calls calls;
     uint64_t timeout_ns, session_timeout_ns, spin_ns;
     uint32_t in_flight_max, deadline_mask;
-    bool wants_events;
+    bool wants_events, is_direct;
 
     uint64_t taken;         /* calls whose reply the program has */
     uint64_t *deadlines_ns; /* by number */
     uint8_t *claim;         /* its tag */
     size_t claim_length;
     uint64_t pumped;  /* `sent` at the last pump */
-    uint32_t batched; /* calls in the client's open batch */
-    uint64_t sent_ns; /* by the coarse clock */
+    uint64_t durable; /* calls that are known to be in the log */
+    bool is_blocked;  /* the client has refused the last append */
+    bool polls_soon;  /* the program has polled after its last offers, before the keeper came */
+    struct leat_run_writer run; /* records that are not appended yet */
+    uint64_t sent_ns;           /* by the coarse clock */
 
-    struct leat_reader *reader;
+    struct cursor output;
+    struct caller_route route;
     uint64_t reopen_ns, misses;
     /* The program holds pointers into `given`, so replies are added to `inbox`. */
     struct queue inbox, given, reply;
@@ -58,9 +82,10 @@ struct leat_caller {
     atomic_uint activity; /* since the keeper last looked */
     atomic_bool is_closing;
     struct store store;
+    uint8_t run_bytes[RUN_BYTES];
 };
 
-enum caller_activity { CALLER_SENT = 1, CALLER_POLLED = 2 };
+enum caller_activity { CALLER_SENT = 1, CALLER_POLLED = 2, CALLER_WANTS_RING = 4 };
 
 static inline void caller_note(struct leat_caller *caller, enum caller_activity activity)
 {
@@ -71,15 +96,6 @@ static inline void caller_note(struct leat_caller *caller, enum caller_activity 
 static inline bool caller_has_ended(const struct leat_caller *caller)
 {
     return caller->calls.error != LEAT_OK;
-}
-
-/* Hands the open batch to the node. False: it stays open for a later attempt. */
-static inline bool caller_flush(struct leat_caller *caller)
-{
-    if (caller->batched > 0 && leat_batch_commit(caller->client, LEAT_ACK_DURABLE | LEAT_STORED,
-                                                 UINT64_MAX, 0, NULL) == LEAT_OK)
-        caller->batched = 0;
-    return caller->batched == 0;
 }
 
 /* ---- inbox.c ---- */
@@ -97,5 +113,30 @@ void caller_await(struct leat_caller *caller, bool (*is_done)(const struct leat_
 
 /* Starts to append a record of the session that is no call. */
 int caller_send(struct leat_caller *caller, uint8_t kind, uint64_t number, struct span value);
+/* The same within a pump. It returns libleat's error. */
+int caller_try_send(struct leat_caller *caller, uint8_t kind, uint64_t number, struct span value);
+/* Hands the open run to the node. After an error it stays open for a later attempt. */
+int caller_flush(struct leat_caller *caller);
+
+/* ---- route.c ---- */
+
+bool route_wants_ring(const struct leat_caller *caller);
+/* Asks the node for a ring. It waits without the lock. */
+void route_connect(struct leat_caller *caller);
+/* Asks the service to use that ring, if there is one. */
+void route_join(struct leat_caller *caller);
+/* Moves the ring's new bytes to calls.stream, or leaves the ring. EAGAIN: neither was due. */
+int route_read(struct leat_caller *caller, uint64_t now_ns);
+/* Sends what is due. */
+void route_step(struct leat_caller *caller, uint64_t now_ns);
+void route_acknowledge(struct leat_caller *caller);
+/* system_sleep for a caller that uses a ring. It waits without the lock. */
+bool route_sleep(struct leat_caller *caller, uint64_t waited_ns, uint64_t sleep_ns);
+
+static inline uint64_t route_unacknowledged(const struct leat_caller *caller)
+{
+    const struct calls *calls = &caller->calls;
+    return calls->route == ROUTE_RING ? calls->read.position - caller->route.acknowledged_pos : 0;
+}
 
 #endif

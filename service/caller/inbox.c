@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Reads the output at the replicated level (SV8), and copies this session's part to the inbox.
- * Tests: tests/apps/service/.
+ * Reads the output at the replicated level (SV8) or from a ring, and copies this session's part to
+ * the inbox. Tests: tests/apps/service/.
  */
 #include <assert.h>
 #include <stdio.h>
@@ -15,8 +15,8 @@
 #define MISSES_MAX   20u /* of the output log in a row; they take about 2 s */
 #define INBOX_BYTES  SERVICE_LIMIT(16u << 20, 512u) /* above it, the output waits in its log */
 
-static void post(struct leat_caller *caller, struct queued_reply head, struct span key,
-                 struct span value)
+static inline void post(struct leat_caller *caller, struct queued_reply head, struct span key,
+                        struct span value)
 {
     bool is_awaited = head.kind == LEAT_REPLY_CALL && head.number == caller->awaited;
     struct queued_reply *reply = queue_add(is_awaited ? &caller->reply : &caller->inbox,
@@ -32,7 +32,8 @@ static void post(struct leat_caller *caller, struct queued_reply head, struct sp
     span_put(span_put((uint8_t *)(reply + 1), key), value);
 }
 
-static void end_call(struct leat_caller *caller, int error, uint64_t offset, struct span value)
+static inline void end_call(struct leat_caller *caller, int error, uint64_t offset,
+                            struct span value)
 {
     assert(caller->calls.ended < caller->calls.sent);
     const struct queued_reply head = {
@@ -46,9 +47,7 @@ static void settle_end(struct leat_caller *caller)
     struct calls *calls = &caller->calls;
     if (calls->error == LEAT_OK || caller->why[0])
         return;
-    if (caller->batched > 0)
-        leat_batch_abort(caller->client);
-    caller->batched = 0;
+    caller->run.count = 0;
     snprintf(caller->why, sizeof(caller->why), "the session %s: %.280s",
              calls->format != 0 ? "has ended" : "was not opened", calls->why);
     while (calls->ended < calls->sent)
@@ -62,57 +61,90 @@ void caller_end(struct leat_caller *caller, int error, const char *why)
     settle_end(caller);
 }
 
-static void take_output(struct leat_caller *caller, const struct output *output, uint64_t offset)
+static inline void deliver(struct leat_caller *caller, enum delivery delivery,
+                           const struct output *output, uint64_t offset)
 {
-    enum delivery delivery = calls_take_output(&caller->calls, output, offset);
     if (delivery == DELIVER_REPLY)
         end_call(caller, output->head.tag.error, offset, output->value);
     else if (delivery == DELIVER_EVENT && caller->wants_events)
         post(caller, (struct queued_reply){.kind = LEAT_REPLY_EVENT, .offset = offset}, output->key,
              output->value);
-    settle_end(caller);
+}
+
+static void take_stream(struct leat_caller *caller)
+{
+    const struct stream_item *item;
+    enum delivery delivery;
+    while (!caller->has_lost_reply && (item = calls_take_item(&caller->calls, &delivery))) {
+        const uint8_t *key = (const uint8_t *)(item + 1);
+        const struct output output = {.head.tag.error = item->error,
+                                      .key = item->has_key ? (struct span){key, item->key_bytes}
+                                                           : (struct span){0},
+                                      .value = {key + item->key_bytes, item->value_bytes}};
+        deliver(caller, delivery, &output,
+                delivery == DELIVER_EVENT ? caller->calls.ring_offset + item->number : UINT64_MAX);
+    }
+}
+
+static bool may_read(const struct leat_caller *caller)
+{
+    return caller->calls.error == LEAT_OK && !caller->has_lost_reply &&
+           (queue_bytes(&caller->inbox) <= INBOX_BYTES || caller->awaited != 0);
 }
 
 static void reader_failed(struct leat_caller *caller, int error)
 {
     if (error == LEAT_ETRIMMED &&
-        (caller->wants_events || caller->calls.ended < caller->calls.sent)) {
+        (caller->wants_events || caller->calls.ended < caller->calls.sent ||
+         caller->calls.route != ROUTE_LOG)) {
         caller_end(caller, LEAT_ENOSESSION, "the output was trimmed before this caller read it");
     } else if (client_error_is_final(error)) {
         caller_end(caller, error, leat_error_text(error));
     } else if (error == LEAT_ENOLOG || error == LEAT_ECLOSED) { /* the replica may have moved */
-        leat_reader_close(caller->reader);
-        caller->reader = NULL;
+        cursor_close(&caller->output);
         caller->reopen_ns = system_now_ns() + caller->misses * REOPEN_NS;
         if (error == LEAT_ENOLOG && ++caller->misses == MISSES_MAX)
             caller_end(caller, error, "the service was removed");
-    } else if (error == LEAT_EAGAIN && caller->reader) {
+    } else if (error == LEAT_EAGAIN && caller->output.reader) {
         caller->misses = 0;
     }
 }
 
-/* Returns 0 if more may be waiting, and otherwise why not. */
+/* These two return 0 if more may be waiting, and otherwise why not. */
 static int read_output(struct leat_caller *caller)
 {
-    struct leat_record record;
+    struct calls *calls = &caller->calls;
+    struct output output;
+    uint64_t offset;
     int rc = LEAT_OK;
-    if (!caller->reader && (caller->calls.error != LEAT_OK || system_now_ns() < caller->reopen_ns))
+    if (!caller->output.reader && (calls->error != LEAT_OK || system_now_ns() < caller->reopen_ns))
         return LEAT_EAGAIN;
-    if (!caller->reader)
-        rc = leat_reader_open(caller->client, caller->store.logs[STORE_OUT], LEAT_FROM_OFFSET,
-                              caller->calls.output_offset, LEAT_ACK_REPLICATED, &caller->reader);
-    for (unsigned i = 0; i < PUMP_RECORDS && rc == LEAT_OK; i++) {
-        if (caller->calls.error != LEAT_OK || caller->has_lost_reply ||
-            (queue_bytes(&caller->inbox) > INBOX_BYTES && caller->awaited == 0))
+    if (!caller->output.reader)
+        rc = cursor_open(&caller->output, caller->client, caller->store.logs[STORE_OUT],
+                         calls->output_offset, LEAT_ACK_REPLICATED);
+    for (unsigned i = 0; i < PUMP_RECORDS && rc == LEAT_OK && calls->route != ROUTE_RING; i++) {
+        if (!may_read(caller))
             return LEAT_EBUSY;
-        rc = leat_reader_next(caller->reader, &record);
+        rc = cursor_output(&caller->output, &output, &offset);
         if (rc != LEAT_OK)
             break;
-        const struct output output = output_decode(stored_message(caller->reader));
-        take_output(caller, &output, record.offset);
+        deliver(caller, calls_take_output(calls, &output, offset), &output, offset);
+        if (calls->route == ROUTE_LEAVING)
+            take_stream(caller);
     }
+    if (calls->route == ROUTE_RING) /* so that the others' output does not wake this caller */
+        cursor_close(&caller->output);
     reader_failed(caller, rc);
     return rc == LEAT_EROLLBACK || rc == LEAT_ETRIMMED ? LEAT_OK : rc;
+}
+
+static int read_ring(struct leat_caller *caller, uint64_t now_ns)
+{
+    if (!may_read(caller))
+        return LEAT_EBUSY;
+    int rc = route_read(caller, now_ns);
+    take_stream(caller);
+    return rc;
 }
 
 static void take_results(struct leat_caller *caller)
@@ -123,6 +155,7 @@ static void take_results(struct leat_caller *caller)
         for (int i = 0; i < count; i++) {
             if (results[i].error != LEAT_OK)
                 caller_end(caller, results[i].error, leat_error_text(results[i].error));
+            caller->durable = greater(caller->durable, results[i].user);
         }
     }
     if (count < 0)
@@ -156,12 +189,15 @@ bool caller_pump(struct leat_caller *caller)
     uint64_t now_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE), inbox_pos = caller->inbox.tail_pos;
     uint64_t ended = caller->calls.ended;
     enum caller_state state = caller->calls.state;
-    bool is_flushed = caller_flush(caller);
+    bool is_flushed = caller_flush(caller) == LEAT_OK;
     take_results(caller);
     if (!is_flushed) /* the client may have attached again */
         (void)caller_flush(caller);
     caller->pumped = caller->calls.sent;
-    int rc = read_output(caller);
+    int rc = caller->calls.route == ROUTE_RING ? read_ring(caller, now_ns) : read_output(caller);
+    settle_end(caller);
+    if (caller->is_direct)
+        route_step(caller, now_ns);
     /* A reply that this caller was too slow to read is not late. */
     while (rc != LEAT_OK && rc != LEAT_EBUSY && next_deadline_ns(caller) < now_ns)
         end_call(caller, LEAT_EDEADLINE, UINT64_MAX, (struct span){late, sizeof(late) - 1});
@@ -182,6 +218,7 @@ void caller_await(struct leat_caller *caller, bool (*is_done)(const struct leat_
 {
     uint64_t start_ns = 0;
     caller_note(caller, CALLER_POLLED);
+    caller->polls_soon |= caller->calls.sent > caller->pumped + 1;
     for (bool goes_on = true; goes_on;) {
         bool has_more = caller_pump(caller);
         if (is_done(caller) || timeout_ns == 0)
@@ -195,14 +232,18 @@ void caller_await(struct leat_caller *caller, bool (*is_done)(const struct leat_
         uint64_t idle_ns = caller->calls.ended < caller->calls.sent && waited_ns < SECOND
                                ? waited_ns
                                : now_ns - caller->sent_ns;
-        uint64_t sleep_ns = lesser(system_patience_ns(caller->client, idle_ns, caller->spin_ns),
-                                   timeout_ns - waited_ns);
-        sleep_ns =
-            lesser(sleep_ns, greater(next_deadline_ns(caller), now_ns + MILLISECOND) - now_ns);
+        uint64_t most_ns = lesser(timeout_ns - waited_ns,
+                                  greater(next_deadline_ns(caller), now_ns + MILLISECOND) - now_ns);
+        uint64_t sleep_ns =
+            lesser(system_patience_ns(caller->client, idle_ns, caller->spin_ns), most_ns);
         caller->is_sleeping = true;
-        pthread_mutex_unlock(&caller->lock);
-        goes_on = has_more || system_sleep(caller->descriptor, caller->sleeper_wake, sleep_ns);
-        pthread_mutex_lock(&caller->lock);
+        if (caller->calls.route == ROUTE_RING && may_read(caller) && !has_more && sleep_ns > 0) {
+            goes_on = route_sleep(caller, waited_ns, most_ns);
+        } else {
+            pthread_mutex_unlock(&caller->lock);
+            goes_on = has_more || system_sleep(caller->descriptor, caller->sleeper_wake, sleep_ns);
+            pthread_mutex_lock(&caller->lock);
+        }
         caller->is_sleeping = false;
     }
 }

@@ -21,14 +21,26 @@
 static void send_close(struct leat_caller *caller)
 {
     uint64_t reason = caller->calls.error == LEAT_OK ? LEAT_CLOSED_BY_CALLER : LEAT_CLOSED_EXPIRED;
+    if (caller->calls.state == CALLER_OPEN && route_unacknowledged(caller) > 0)
+        route_acknowledge(caller); /* or those replies would be logged */
     if (calls_owe_close(&caller->calls) &&
         caller_send(caller, TAG_CLOSE, reason, (struct span){0}) == LEAT_OK)
         calls_note_close(&caller->calls);
 }
 
+static void send_keepalive(struct leat_caller *caller)
+{
+    if (route_unacknowledged(caller) > 0)
+        route_acknowledge(caller);
+    (void)caller_send(caller, TAG_KEEPALIVE, caller->calls.sent, (struct span){0});
+}
+
 /* An idle caller also reads on, so that its next reply is not behind hours of others' output. */
 static bool keep(struct leat_caller *caller)
 {
+    if (route_wants_ring(caller))
+        route_connect(caller);
+    caller->polls_soon &= caller->calls.sent == caller->pumped;
     bool has_more = caller_pump(caller);
     uint64_t silent_ns = system_now_ns() - caller->sent_ns;
     if (caller->calls.error != LEAT_OK)
@@ -36,7 +48,7 @@ static bool keep(struct leat_caller *caller)
     else if (calls_need_keepalive(&caller->calls, silent_ns + KEEPER_NS,
                                   caller->session_timeout_ns) &&
              leat_in_flight(caller->client) == 0)
-        (void)caller_send(caller, TAG_KEEPALIVE, caller->calls.sent, (struct span){0});
+        send_keepalive(caller);
     return has_more;
 }
 
@@ -62,9 +74,11 @@ static int take_options(struct leat_caller *caller, const struct leat_caller_opt
     caller->timeout_ns = options->timeout_ns != 0 ? options->timeout_ns : TIMEOUT_NS;
     caller->session_timeout_ns =
         options->session_timeout_ns != 0 ? options->session_timeout_ns : SESSION_TIMEOUT_NS;
+    caller->route.connect_ns = UINT64_MAX; /* the first attempt is not the keeper's */
     caller->spin_ns = options->spin_ns;
     caller->in_flight_max = options->in_flight_max != 0 ? options->in_flight_max : IN_FLIGHT;
     caller->wants_events = options->flags & LEAT_CALLER_EVENTS;
+    caller->is_direct = options->flags & LEAT_CALLER_DIRECT;
     if (caller->session_timeout_ns < SESSION_TIMEOUT_MIN_NS ||
         caller->session_timeout_ns > SESSION_TIMEOUT_MAX_NS)
         return store_explain(&caller->store, LEAT_EINVAL,
@@ -150,6 +164,10 @@ static int caller_connect(struct leat_caller *caller, const struct leat_caller_o
     pthread_mutex_lock(&caller->lock);
     if (rc == LEAT_OK)
         rc = session_begin(caller, options->label ? options->label : "", deadline_ns);
+    caller->route.connect_ns = 0;
+    if (rc == LEAT_OK && route_wants_ring(caller))
+        route_connect(caller);
+    route_join(caller); /* without waiting for the process, so that the first reply is direct */
     pthread_mutex_unlock(&caller->lock);
     if (rc == LEAT_EACCESS)
         store_explain(store, rc, "this user may not call '%s': see 'leat service allow'",
@@ -213,12 +231,14 @@ unsigned leat_caller_close(struct leat_caller *caller)
     if (caller->pid != 0)
         session_end(caller);
     unsigned unknown = (unsigned)(caller->calls.sent - caller->taken);
-    leat_reader_close(caller->reader);
+    cursor_close(&caller->output);
+    leat_channel_close(&caller->route.channel);
     store_close(&caller->store);
     if (caller->keeper_wake >= 0)
         close(caller->keeper_wake);
     if (caller->sleeper_wake >= 0)
         close(caller->sleeper_wake);
+    free(caller->calls.stream.bytes);
     free(caller->inbox.bytes);
     free(caller->given.bytes);
     free(caller->reply.bytes);

@@ -57,6 +57,10 @@ static struct quote quote_of(const struct output *output, struct span part, size
     size_t at = from;
     if (tag->kind == TAG_PLAIN)
         return (struct quote){"nothing"};
+    if (tag->kind == TAG_RING_BYTES || tag->kind == TAG_DIGEST)
+        return (struct quote){"direct replies"};
+    if (tag->kind == TAG_CLOSED && tag->error == LEAT_EDIFFERS)
+        return (struct quote){"a notice that a caller has got other direct replies"};
     if (tag->kind != TAG_REPLY && tag->kind != TAG_EVENT)
         return (struct quote){"a notice"};
     for (size_t used = 0; at < part.length && used < QUOTE_BYTES; at++)
@@ -99,11 +103,11 @@ static bool has_other_commands(const struct machine *machine, const struct outpu
            machine->hashes[offset % MACHINE_HASHES] != other->command_hash;
 }
 
-void fault_of_mismatch(struct fault *fault, const struct machine *machine, struct span other,
+void fault_of_mismatch(struct fault *fault, const struct machine *machine, struct output other,
                        const char *other_place)
 {
     const struct output a = output_decode(produced_span(outbox_first(machine)));
-    const struct output b = output_decode(other);
+    const struct output b = other;
     uint64_t output_offset = outbox_offset(machine);
     uint64_t offset = lesser(a.head.tag.kind != TAG_PLAIN ? a.head.command_offset : UINT64_MAX,
                              b.head.tag.kind != TAG_PLAIN ? b.head.command_offset : UINT64_MAX);
@@ -114,6 +118,12 @@ void fault_of_mismatch(struct fault *fault, const struct machine *machine, struc
         fault_write(fault, FAULT_LOST_COMMANDS, b.head.command_offset,
                     "output %" PRIu64 " stems from a command at offset %" PRIu64 " that was lost",
                     output_offset, b.head.command_offset);
+    else if (a.head.tag.kind == TAG_DIGEST && b.head.tag.kind == TAG_DIGEST)
+        fault_write(fault, FAULT_DIFFERENCE, a.head.tag.number,
+                    "output %" PRIu64
+                    " differs: the direct replies to the commands at offsets %" PRIu64
+                    " to %" PRIu64 " have one digest here, and another %s",
+                    output_offset, a.head.tag.number, offset - 1, other_place);
     else
         fault_write(fault, FAULT_DIFFERENCE, offset,
                     "%soutput %" PRIu64 " differs for the command at offset %" PRIu64

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A snapshot's file: the program's bytes, the timers, the sessions, and a trailer (SV5). It has the
- * format that was in force at its offset. Tests: tests/apps/service/test_service_snapshots.py.
+ * A snapshot's file: the program's bytes, the kept streams, the timers, the sessions, and a trailer
+ * (SV5). It has the format that was in force at its offset. Tests:
+ * tests/apps/service/test_service_snapshots.py.
  */
 #include <assert.h>
 #include <errno.h>
@@ -22,9 +23,15 @@ struct trailer {
 
 #define TRAILER_1_AT    offsetof(struct trailer, progress)
 #define SESSION_1_BYTES offsetof(struct session, opened_ns)
+#define SESSION_BYTES   offsetof(struct session, kept)
 
-_Static_assert(sizeof(struct trailer) == 80 && SESSION_1_BYTES == 40 &&
-                   sizeof(struct session) == 304 && sizeof(struct timer) == 16,
+/* Follows the kept bytes of each session that uses a ring. */
+struct kept_range {
+    uint64_t head_pos, tail_pos;
+};
+
+_Static_assert(sizeof(struct trailer) == 80 && SESSION_1_BYTES == 40 && SESSION_BYTES == 344 &&
+                   sizeof(struct direct) == 32 && sizeof(struct timer) == 16,
                "stored formats");
 
 int image_write(int file, struct span bytes)
@@ -59,20 +66,39 @@ static int sessions_write(const struct sessions *sessions, int file, size_t sess
     return rc;
 }
 
+static int streams_write(const struct machine *machine, int file)
+{
+    int rc = LEAT_OK;
+    for (uint32_t i = 0; i < machine->sessions.count && rc == LEAT_OK; i++) {
+        const struct queue *kept = &machine->sessions.items[i].kept;
+        const struct kept_range range = {kept->head_pos, kept->tail_pos};
+        if (queue_bytes(kept) > 0)
+            rc =
+                image_write(file, (struct span){queue_at(kept, kept->head_pos), queue_bytes(kept)});
+        if (rc == LEAT_OK && machine->sessions.items[i].route.ring != 0)
+            rc = image_write(file, (struct span){&range, sizeof(range)});
+    }
+    return rc == LEAT_OK
+               ? image_write(file, (struct span){&machine->direct, sizeof(machine->direct)})
+               : rc;
+}
+
 int machine_save(const struct machine *machine, int file)
 {
     bool is_first = machine->progress.format == 1;
     size_t trailer_at = is_first ? TRAILER_1_AT : 0;
-    struct trailer trailer = {.session_bytes = is_first ? SESSION_1_BYTES : sizeof(struct session),
+    struct trailer trailer = {.session_bytes = is_first ? SESSION_1_BYTES : SESSION_BYTES,
                               .timer_count = machine->timers.count,
                               .session_count = machine->sessions.count,
                               .format = machine->progress.format};
     assert(machine->phase == MACHINE_IDLE && queue_bytes(&machine->closing) == 0);
     memcpy(trailer.progress, &machine->progress, sizeof(trailer.progress));
-    int rc = lseek(file, 0, SEEK_END) < 0
-                 ? LEAT_EIO
-                 : image_write(file, (struct span){machine->timers.heap,
-                                                   trailer.timer_count * sizeof(struct timer)});
+    int rc = lseek(file, 0, SEEK_END) < 0 ? LEAT_EIO
+             : is_first                   ? LEAT_OK
+                                          : streams_write(machine, file);
+    if (rc == LEAT_OK)
+        rc = image_write(
+            file, (struct span){machine->timers.heap, trailer.timer_count * sizeof(struct timer)});
     if (rc == LEAT_OK)
         rc = sessions_write(&machine->sessions, file, trailer.session_bytes);
     return rc != LEAT_OK ? rc
@@ -93,7 +119,7 @@ static int trailer_read(int file, uint64_t length, struct trailer *trailer)
         trailer->session_bytes = SESSION_1_BYTES;
         return sizeof(*trailer) - TRAILER_1_AT;
     }
-    return trailer->format != SERVICE_FORMAT || trailer->session_bytes > sizeof(struct session)
+    return trailer->format != SERVICE_FORMAT || trailer->session_bytes > SESSION_BYTES
                ? LEAT_EVERSION
                : (int)sizeof(*trailer);
 }
@@ -131,6 +157,40 @@ static int sessions_read(struct sessions *sessions, int file, uint64_t at,
     return LEAT_OK;
 }
 
+/* Reads the bytes that end at *end, and moves that before them. */
+static int read_back(int file, uint64_t *end, void *bytes, size_t length)
+{
+    return length > *end ? LEAT_ECORRUPT : image_read(file, *end -= length, bytes, length);
+}
+
+static int kept_read(struct queue *kept, int file, uint64_t *end)
+{
+    struct kept_range range;
+    int rc = read_back(file, end, &range, sizeof(range));
+    if (rc != LEAT_OK)
+        return rc;
+    uint64_t length = range.tail_pos - range.head_pos;
+    if (length > *end || (range.head_pos | length) % sizeof(uint64_t) != 0)
+        return LEAT_ECORRUPT;
+    kept->head_pos = kept->tail_pos = range.head_pos;
+    if (length == 0)
+        return LEAT_OK;
+    void *bytes = queue_add(kept, length);
+    return bytes ? read_back(file, end, bytes, length) : LEAT_ENOMEM;
+}
+
+static int streams_read(struct machine *machine, int file, uint64_t *end)
+{
+    int rc = read_back(file, end, &machine->direct, sizeof(machine->direct));
+    for (uint32_t i = machine->sessions.count; i-- > 0 && rc == LEAT_OK;) {
+        struct session *session = &machine->sessions.items[i];
+        if (session->route.ring != 0)
+            rc = kept_read(&session->kept, file, end);
+        machine->kept_bytes += queue_bytes(&session->kept);
+    }
+    return rc;
+}
+
 int machine_load(struct machine *machine, int file)
 {
     struct trailer trailer = {0};
@@ -148,6 +208,9 @@ int machine_load(struct machine *machine, int file)
     machine_reset(machine, &progress);
     if ((rc = timers_read(&machine->timers, file, kept, trailer.timer_count)) != LEAT_OK ||
         (rc = sessions_read(&machine->sessions, file, kept + timer_bytes, &trailer)) != LEAT_OK)
+        return rc;
+    if (trailer.session_bytes > offsetof(struct session, route) &&
+        (rc = streams_read(machine, file, &kept)) != LEAT_OK)
         return rc;
     return ftruncate(file, (off_t)kept) == 0 && lseek(file, 0, SEEK_SET) == 0 ? LEAT_OK : LEAT_EIO;
 }

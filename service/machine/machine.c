@@ -3,11 +3,10 @@
  * See machine.h. Anyone who may append can write any tag, so none of its fields is trusted except
  * the two that the leader sets. Tests: tests/apps/service/.
  */
-#include "machine/machine.h"
+#include "machine/machine_private.h"
 
 #include <assert.h>
 #include <inttypes.h>
-#include <stdio.h>
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -77,7 +76,9 @@ static bool is_skipped(const struct machine *machine, uint32_t input_kind, uint6
 void machine_reset(struct machine *machine, const struct progress *progress)
 {
     timers_release(&machine->timers);
-    machine->sessions.count = 0;
+    sessions_clear(&machine->sessions);
+    machine->direct = (struct direct){0};
+    machine->kept_bytes = 0;
     machine->outbox.head_pos = machine->outbox.tail_pos;
     machine->closing.head_pos = machine->closing.tail_pos;
     machine->progress =
@@ -126,6 +127,7 @@ bool machine_amend(struct machine *machine, const struct amendments *amendments)
 void machine_release(struct machine *machine)
 {
     timers_release(&machine->timers);
+    sessions_clear(&machine->sessions);
     free(machine->outbox.bytes);
     free(machine->reply.bytes);
     free(machine->closing.bytes);
@@ -133,15 +135,7 @@ void machine_release(struct machine *machine)
 
 /* ---- outputs ---- */
 
-/* The program must not go on, or its output would depend on this process's memory. */
-static int out_of_memory(struct machine *machine)
-{
-    fault_write(&machine->fault, FAULT_NONE, machine->command.offset, "out of memory");
-    return machine->error = LEAT_ENOMEM;
-}
-
-static int produce_output(struct machine *machine, struct tag tag, struct span key,
-                          struct span value)
+int machine_produce(struct machine *machine, struct tag tag, struct span key, struct span value)
 {
     const struct output output = {
         {tag, machine->command.offset, machine->progress.hash}, key, value};
@@ -149,32 +143,49 @@ static int produce_output(struct machine *machine, struct tag tag, struct span k
     if (!entry)
         return out_of_memory(machine);
     entry->offset = take_output_offset(machine);
+    machine->direct.output_count++;
     entry->length = output_bytes(&output);
     output_encode(&output, entry->stored);
     return LEAT_OK;
 }
 
-static int announce(struct machine *machine, struct tag tag)
+static int announce_close(struct machine *machine, struct tag notice, bool reads_runs)
 {
-    return produce_output(machine, tag, (struct span){0}, (struct span){0});
+    int rc = announce(machine, notice);
+    if (!reads_runs)
+        machine->old_caller_pos = machine->outbox.tail_pos;
+    return rc;
 }
 
 static int refuse_session(struct machine *machine, uint64_t session, int16_t error)
 {
-    return announce(machine, (struct tag){.kind = TAG_CLOSED, .error = error, .session = session});
+    const struct tag notice = {.kind = TAG_CLOSED, .error = error, .session = session};
+    return announce_close(machine, notice, false);
 }
 
 static int answer(struct machine *machine, int16_t error, struct span value)
 {
     struct tag tag = {.kind = TAG_REPLY, .error = error};
-    if (machine->command.tag.kind == TAG_CALL) {
+    if (machine->caller) {
+        if (machine->caller->route.ring != 0)
+            return direct_reply(machine, machine->caller, error, value);
         tag.session = machine->command.tag.session;
         tag.number = machine->command.tag.number;
     }
-    return produce_output(machine, tag, (struct span){0}, value);
+    return machine_produce(machine, tag, (struct span){0}, value);
 }
 
 /* ---- inputs. Each function returns as machine_next ---- */
+
+static void begin_input(struct machine *machine, uint32_t kind)
+{
+    machine->input_kind = kind;
+    machine->input_pos = machine->outbox.tail_pos;
+    machine->input_output_count = machine->direct.output_count;
+    machine->has_reply = false;
+    machine->reply_error = LEAT_OK;
+    machine->reply_length = 0;
+}
 
 static int give(struct machine *machine, struct leat_input *input, uint32_t kind,
                 const struct session *session)
@@ -184,9 +195,8 @@ static int give(struct machine *machine, struct leat_input *input, uint32_t kind
         input->session = session->id;
         input->user = (uint32_t)session->user;
     }
-    machine->input_kind = kind;
+    begin_input(machine, kind);
     machine->input_id = input->session;
-    machine->input_pos = machine->outbox.tail_pos;
     return 1;
 }
 
@@ -201,17 +211,14 @@ static int give_record(struct machine *machine, struct leat_input *input, uint32
     return 1;
 }
 
-static int give_command(struct machine *machine, struct leat_input *input,
-                        const struct session *session)
+static int give_command(struct machine *machine, struct leat_input *input, struct session *session)
 {
+    machine->caller = session;
     if (is_skipped(machine, 0, 0))
         return answer(machine, LEAT_EREJECTED, (struct span){SKIPPED, sizeof(SKIPPED) - 1});
     if (machine->command.deadline_ns != 0 &&
         machine->progress.time_ns > machine->command.deadline_ns)
         return answer(machine, LEAT_EREJECTED, (struct span){LATE, sizeof(LATE) - 1});
-    machine->has_reply = false;
-    machine->reply_error = LEAT_OK;
-    machine->reply_length = 0;
     return give_record(machine, input, LEAT_INPUT_COMMAND, session);
 }
 
@@ -227,7 +234,14 @@ static int take_timer(struct machine *machine, struct leat_input *input)
     return 1;
 }
 
-enum ending { END_BY_CALLER, END_SILENT, END_LOST_CALLS, END_BY_SERVICE, END_BY_OPERATOR };
+enum ending {
+    END_BY_CALLER,
+    END_SILENT,
+    END_LOST_CALLS,
+    END_DOUBTED,
+    END_BY_SERVICE,
+    END_BY_OPERATOR
+};
 
 static int take_close(struct machine *machine, struct leat_input *input, struct session *session,
                       enum ending ending)
@@ -239,30 +253,27 @@ static int take_close(struct machine *machine, struct leat_input *input, struct 
     } endings[] = {[END_BY_CALLER] = {LEAT_OK, LEAT_CLOSED_BY_CALLER},
                    [END_SILENT] = {LEAT_EDEADLINE, LEAT_CLOSED_EXPIRED},
                    [END_LOST_CALLS] = {LEAT_ESESSION, LEAT_CLOSED_EXPIRED},
+                   [END_DOUBTED] = {LEAT_EDIFFERS, LEAT_CLOSED_EXPIRED},
                    [END_BY_SERVICE] = {LEAT_ECLOSED, LEAT_CLOSED_BY_SERVICE},
                    [END_BY_OPERATOR] = {LEAT_ECLOSED, LEAT_CLOSED_BY_OPERATOR}};
     const struct session closed = *session;
     struct tag notice = {.kind = TAG_CLOSED, .error = endings[ending].error, .session = closed.id};
     if (notice.error == LEAT_ECLOSED)
         notice.number = endings[ending].reason;
+    if (ending == END_DOUBTED) {
+        notice.number = closed.route.checked_number;
+        direct_forget(machine, session);
+    }
+    int rc = direct_end(machine, session);
     sessions_remove(&machine->sessions, session);
-    int rc = announce(machine, notice);
+    if (rc == LEAT_OK)
+        rc = announce_close(machine, notice, closed.reads_runs);
     if (rc != LEAT_OK || is_skipped(machine, LEAT_INPUT_SESSION_CLOSE, closed.id) ||
         (machine->phase == MACHINE_DONE && is_skipped(machine, 0, 0)))
         return rc;
     give(machine, input, LEAT_INPUT_SESSION_CLOSE, &closed);
     input->code = (int32_t)endings[ending].reason;
     return 1;
-}
-
-static bool is_closing(const struct machine *machine, uint64_t session)
-{
-    const struct queue *closing = &machine->closing;
-    for (uint64_t pos = closing->head_pos; pos < closing->tail_pos; pos += sizeof(session)) {
-        if (*(const uint64_t *)queue_at(closing, pos) == session)
-            return true;
-    }
-    return false;
 }
 
 /* The next session that the program has closed. */
@@ -293,6 +304,7 @@ static int take_open(struct machine *machine, struct leat_input *input, const st
         .user = tag->user};
     if (machine->progress.format >= 2) { /* a snapshot of format 1 has no place for these */
         session.opened_ns = machine->progress.time_ns;
+        session.reads_runs = tag->error & OPEN_READS_RUNS;
         session.label_bytes = (uint8_t)lesser(label.length, SESSION_LABEL_BYTES);
         span_put((uint8_t *)session.label, (struct span){label.data, session.label_bytes});
     }
@@ -317,12 +329,30 @@ static int take_session_record(struct machine *machine, struct leat_input *input
         return take_close(machine, input, session,
                           tag->number == LEAT_CLOSED_BY_CALLER ? END_BY_CALLER : END_LOST_CALLS);
     session->heard_ns = machine->progress.time_ns;
+    if (tag->kind == TAG_KEEPALIVE)
+        queue_shrink(&session->kept);
     if (tag->number <= session->number)
         return 0;
     if (tag->kind == TAG_KEEPALIVE || tag->number > session->number + 1)
         return take_close(machine, input, session, END_LOST_CALLS);
     session->number = tag->number;
     return give_command(machine, input, session);
+}
+
+/* In format 1 these records are ticks. */
+static int take_route_record(struct machine *machine, struct leat_input *input,
+                             const struct tag *tag)
+{
+    struct session *session = sessions_find(&machine->sessions, tag->session);
+    if (machine->progress.format < 2 || (session && session->user != tag->user))
+        return 0;
+    if (!session)
+        return refuse_session(machine, tag->session, LEAT_ENOSESSION);
+    session->heard_ns = machine->progress.time_ns;
+    if (tag->kind == TAG_USE_RING)
+        return direct_begin(machine, session, tag->number);
+    int rc = direct_acknowledge(machine, session);
+    return rc == LEAT_EDIFFERS ? take_close(machine, input, session, END_DOUBTED) : rc;
 }
 
 /* SV10. */
@@ -371,8 +401,8 @@ static int list_sessions(struct machine *machine)
             char label[SESSION_LABEL_BYTES];
         } row = {.head = {session->opened_ns, session->heard_ns, session->timeout_ns}};
         memcpy(row.label, session->label, session->label_bytes);
-        rc = produce_output(machine, tag, (struct span){0},
-                            (struct span){&row, sizeof(row.head) + session->label_bytes});
+        rc = machine_produce(machine, tag, (struct span){0},
+                             (struct span){&row, sizeof(row.head) + session->label_bytes});
     }
     return rc == LEAT_OK ? announce(machine, (struct tag){.kind = TAG_LIST_END}) : rc;
 }
@@ -401,6 +431,10 @@ static int take_record(struct machine *machine, struct leat_input *input)
     case TAG_CLOSE:
     case TAG_KEEPALIVE:
         return take_session_record(machine, input, tag);
+    case TAG_USE_RING:
+    case TAG_ACK:
+    case TAG_USE_LOG:
+        return take_route_record(machine, input, tag);
     case TAG_VERSION:
         return tag_is_format(tag) ? take_format(machine, tag) : take_version(machine, input, tag);
     case TAG_EVICT:
@@ -409,6 +443,17 @@ static int take_record(struct machine *machine, struct leat_input *input)
     default:
         return 0;
     }
+}
+
+static inline void count_command(struct machine *machine)
+{
+    const struct command *command = &machine->command;
+    struct progress *progress = &machine->progress;
+    progress->offset = command->offset + 1;
+    progress->previous_hash = progress->hash;
+    progress->hash = command_hash(command, progress->hash);
+    progress->command_bytes += sizeof(struct tagged) + command->key.length + command->value.length;
+    machine->hashes[command->offset % MACHINE_HASHES] = progress->hash;
 }
 
 void machine_begin(struct machine *machine)
@@ -422,21 +467,22 @@ void machine_begin(struct machine *machine)
         sessions_pass_time(&machine->sessions, progress->time_ns, command->time_ns);
         progress->time_ns = command->time_ns;
     }
-    progress->offset = command->offset + 1;
-    progress->previous_hash = progress->hash;
-    progress->hash = command_hash(command, progress->hash);
-    progress->command_bytes += sizeof(struct tagged) + command->key.length + command->value.length;
-    machine->hashes[command->offset % MACHINE_HASHES] = progress->hash;
+    count_command(machine);
+    if (machine->direct.digest_ns != 0 && machine->direct.digest_ns <= progress->time_ns)
+        (void)direct_digest(machine); /* machine_next returns the error */
     if (machine->skip_offset < command->offset)
         machine->skip_offset = amendment_from(machine, AMEND_SKIP, command->offset)->offset;
     machine->phase = MACHINE_TIMERS;
 }
 
-static int end_input(struct machine *machine)
+static inline int end_input(struct machine *machine)
 {
     uint32_t kind = machine->input_kind;
     machine->input_kind = 0;
-    if (kind == LEAT_INPUT_COMMAND && (machine->has_reply || machine->command.tag.kind == TAG_CALL))
+    if (kind == 0 ||
+        (machine->input_pos != machine->outbox.tail_pos && direct_events(machine) != LEAT_OK))
+        return machine->error;
+    if (kind == LEAT_INPUT_COMMAND && (machine->has_reply || machine->caller))
         return answer(machine, machine->reply_error,
                       (struct span){machine->reply.bytes, machine->reply_length});
     if (kind == LEAT_INPUT_SESSION_OPEN && !is_closing(machine, machine->input_id)) {
@@ -472,97 +518,26 @@ int machine_next(struct machine *machine, struct leat_input *input)
     return rc;
 }
 
+int machine_end_call(struct machine *machine)
+{
+    assert(machine->input_kind == LEAT_INPUT_COMMAND && machine->caller);
+    return end_input(machine);
+}
+
+void machine_begin_call(struct machine *machine)
+{
+    assert(machine->command.tag.number == machine->caller->number + 1);
+    machine->caller->number++;
+    count_command(machine);
+    begin_input(machine, LEAT_INPUT_COMMAND);
+}
+
 uint64_t machine_tick_ns(const struct machine *machine)
 {
     uint64_t quiet_ns = machine->sessions.count > 0
                             ? machine->sessions.shortest_ns / SESSION_TICK_SHARE
                             : UINT64_MAX;
-    return lesser(timers_due_ns(&machine->timers), time_after(machine->progress.time_ns, quiet_ns));
-}
-
-/* ---- actions ---- */
-
-static int act_reply(struct machine *machine, struct span value, int16_t error)
-{
-    if (machine->input_kind != LEAT_INPUT_COMMAND || (machine->has_reply && error == LEAT_OK))
-        return LEAT_EINVAL;
-    if (value.length > LEAT_OUTPUT_BYTES) {
-        value.length = error == LEAT_OK ? 0 : LEAT_OUTPUT_BYTES;
-        error = (int16_t)(error == LEAT_OK ? LEAT_ETOOBIG : error);
-    }
-    if (value.length >= machine->reply.capacity &&
-        !queue_make_room(&machine->reply, value.length + 1))
-        return out_of_memory(machine);
-    span_put(machine->reply.bytes, value);
-    machine->has_reply = true;
-    machine->reply_error = error;
-    machine->reply_length = value.length;
-    return LEAT_OK;
-}
-
-static int act_close(struct machine *machine, uint64_t session)
-{
-    if (!sessions_find(&machine->sessions, session) || is_closing(machine, session))
-        return 0;
-    uint64_t *entry = queue_add(&machine->closing, sizeof(session));
-    if (!entry)
-        return out_of_memory(machine);
-    *entry = session;
-    return 1;
-}
-
-/* SV11. */
-static int act_fail(struct machine *machine, struct span reason)
-{
-    char timer[32];
-    snprintf(timer, sizeof(timer), "timer %" PRIu64, machine->input_id);
-    const char *const names[] = {[LEAT_INPUT_COMMAND] = "the command",
-                                 [LEAT_INPUT_TIMER] = timer,
-                                 [LEAT_INPUT_SESSION_OPEN] = "the opening of a session",
-                                 [LEAT_INPUT_SESSION_CLOSE] = "the closing of a session",
-                                 [LEAT_INPUT_VERSION] = "the change of version"};
-    fault_write(&machine->fault, FAULT_INPUT, machine->command.offset,
-                "%s at offset %" PRIu64 " failed: %.*s", names[machine->input_kind],
-                machine->command.offset, (int)lesser(reason.length, 200),
-                (const char *)reason.data);
-    machine->fault.input_kind = machine->input_kind;
-    machine->fault.input_id = machine->input_id;
-    assert(machine->outbox.head_pos <= machine->input_pos);
-    machine->outbox.tail_pos = machine->input_pos;
-    machine->error = LEAT_EREJECTED;
-    return LEAT_OK;
-}
-
-int machine_act(struct machine *machine, const struct leat_action *action)
-{
-    const struct span value = {action->data ? action->data : "", action->length};
-    if (machine->input_kind == 0 || machine->error != LEAT_OK)
-        return LEAT_EINVAL;
-    switch (action->kind) {
-    case LEAT_ACT_REPLY:
-        return act_reply(machine, value, LEAT_OK);
-    case LEAT_ACT_REJECT:
-        return act_reply(machine, value, LEAT_EREJECTED);
-    case LEAT_ACT_EMIT:
-        if (value.length > LEAT_OUTPUT_BYTES ||
-            action->key_length > LEAT_OUTPUT_BYTES - value.length)
-            return LEAT_ETOOBIG;
-        return produce_output(machine, (struct tag){.kind = TAG_EVENT, .session = action->id},
-                              (struct span){action->key, action->key_length}, value);
-    case LEAT_ACT_SCHEDULE: {
-        /* A timer that sets itself into the past must not hold up the commands. */
-        uint64_t earliest_ns = machine->phase == MACHINE_TIMERS ? machine->progress.time_ns + 1 : 0;
-        const struct timer timer = {greater(action->deadline_ns, earliest_ns), action->id};
-        int rc = timers_set(&machine->timers, timer);
-        return rc < 0 ? out_of_memory(machine) : rc;
-    }
-    case LEAT_ACT_CANCEL:
-        return timers_cancel(&machine->timers, action->id);
-    case LEAT_ACT_CLOSE:
-        return act_close(machine, action->id);
-    case LEAT_ACT_FAIL:
-        return act_fail(machine, value);
-    default:
-        return LEAT_EINVAL;
-    }
+    uint64_t digest_ns = machine->direct.digest_ns != 0 ? machine->direct.digest_ns : UINT64_MAX;
+    return lesser(lesser(timers_due_ns(&machine->timers), digest_ns),
+                  time_after(machine->progress.time_ns, quiet_ns));
 }

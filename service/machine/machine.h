@@ -26,6 +26,14 @@ struct produced {
  * that the program closes during an input come directly after it. */
 enum machine_phase { MACHINE_IDLE, MACHINE_TIMERS, MACHINE_EXPIRY, MACHINE_DONE };
 
+/* What direct replies add to the machine's state. */
+struct direct {
+    uint64_t output_count; /* only its differences matter. Unlike an offset, it never jumps */
+    uint64_t digest;       /* of the replies from the command at digest_offset on */
+    uint64_t digest_offset;
+    uint64_t digest_ns; /* when it is logged; 0: there is no such reply */
+};
+
 struct machine {
     uint64_t version_max;
     bool has_lasting_sessions; /* a test closes them itself */
@@ -36,12 +44,19 @@ struct machine {
     struct timers timers;
     struct queue outbox; /* what its owner has not taken yet */
     int error;           /* final; `fault` explains it */
+    struct direct direct;
+    uint64_t kept_bytes; /* of all sessions */
+    /* For the driver: */
+    uint64_t rings_begun;
+    uint64_t old_caller_pos; /* the outbox below may be meant for a caller that cannot read runs */
 
     enum machine_phase phase;
     struct command command;
     uint32_t input_kind; /* 0: the program handles none */
     uint64_t input_id;
     uint64_t input_pos; /* the outbox's tail before the input */
+    uint64_t input_output_count;
+    struct session *caller; /* of the current command; NULL: it is no call */
     bool has_reply;
     int16_t reply_error;
     size_t reply_length;
@@ -68,7 +83,10 @@ void machine_release(struct machine *machine);
 void machine_begin(struct machine *machine);
 /* Ends the previous input. Returns 1 with the record's next one, 0, or machine->error. */
 int machine_next(struct machine *machine, struct leat_input *input);
-int machine_act(struct machine *machine, const struct leat_action *action);
+/* A short cut from a call to the next one of its session, which has the same time and is known to
+ * be the machine's next input. Set machine->command between the two. */
+int machine_end_call(struct machine *machine);
+void machine_begin_call(struct machine *machine);
 /* The log time at which a quiet log needs a tick. */
 uint64_t machine_tick_ns(const struct machine *machine);
 
@@ -110,6 +128,12 @@ static inline uint64_t outbox_offset(const struct machine *machine)
     return first ? first->offset : machine->progress.output_offset;
 }
 
+/* ---- actions.c ---- */
+
+int machine_act(struct machine *machine, const struct leat_action *action);
+/* Stops the machine, and drops the current input's output. */
+void machine_fail(struct machine *machine, int error);
+
 /* ---- image.c: a snapshot's file has the program's bytes, and then the machine's ---- */
 
 int image_write(int file, struct span bytes);
@@ -126,7 +150,7 @@ void fault_of_lost_output(struct fault *fault, uint64_t begin_offset, uint64_t e
 /* The same fault, with the process's name before its text. */
 struct fault fault_by_member(const struct fault *fault, const struct member *member);
 /* Describes how the outbox's first entry differs from `other`. Either may be absent. */
-void fault_of_mismatch(struct fault *fault, const struct machine *machine, struct span other,
+void fault_of_mismatch(struct fault *fault, const struct machine *machine, struct output other,
                        const char *other_place);
 
 #endif

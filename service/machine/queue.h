@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define QUEUE_FIRST_BYTES (64u << 10)
+#define QUEUE_FIRST_BYTES (4u << 10)
 
 struct queue {
     uint8_t *bytes;
@@ -48,6 +48,16 @@ static inline bool queue_make_room(struct queue *queue, size_t extent)
     queue->bytes = bytes;
     queue->capacity = capacity;
     return true;
+}
+
+/* Gives the memory of an empty queue back. */
+static inline void queue_shrink(struct queue *queue)
+{
+    if (queue_bytes(queue) > 0)
+        return;
+    free(queue->bytes);
+    queue->bytes = NULL;
+    queue->capacity = 0;
 }
 
 /* Adds queue_extent(length) bytes, and may move the others. NULL: out of memory. */

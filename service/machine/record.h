@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "base/run.h"
 #include "leat/leat.h"
 
 #define MILLISECOND 1000000ull
@@ -42,28 +43,38 @@ enum tag_kind {
     TAG_PLAIN = 0, /* never stored: a command without a tag */
     /* NAME.in */
     TAG_CALL = 1,      /* number: of the call */
-    TAG_OPEN = 2,      /* number: the session's timeout; value: its label */
+    TAG_OPEN = 2,      /* number: the session's timeout; value: its label; error: OPEN_ flags */
     TAG_CLOSE = 3,     /* number: enum leat_close_reason */
     TAG_KEEPALIVE = 4, /* number: of the last call */
     TAG_TICK = 5,
     TAG_VERSION = 6, /* number: the version. Needs TAG_BY_OWNER. See also tag_of_format */
     TAG_EVICT = 7,   /* closes the session. Needs TAG_BY_OWNER and format 2 */
     TAG_LIST = 8,    /* asks for the open sessions. Needs the same */
+    /* Format 2, with direct replies (stream.h): */
+    TAG_USE_RING = 9, /* number: the ring's id */
+    TAG_ACK = 10,     /* value: struct acknowledgement */
+    TAG_USE_LOG = 11, /* likewise */
     /* NAME.out */
     TAG_REPLY = 16, /* number: of the call */
     TAG_EVENT = 17,
     TAG_OPENED = 18,   /* number: the format, or 0 for format 1 */
-    TAG_CLOSED = 19,   /* with LEAT_ECLOSED, number: enum leat_close_reason */
+    TAG_CLOSED = 19,   /* number: with LEAT_ECLOSED, the enum leat_close_reason; with
+ LEAT_EDIFFERS, the last call whose reply was right */
     TAG_VOID = 20,     /* the outputs from the offset `number` up to this one do not count (SV9) */
     TAG_LISTED = 21,   /* number: of the session's last call; value: struct listed_session */
     TAG_LIST_END = 22, /* follows the last TAG_LISTED */
     TAG_FORMAT = 23,   /* number: the format from here on */
+    TAG_RING_BEGIN = 24, /* number: the ring that has the session's replies and events from here */
+    TAG_RING_BYTES = 25, /* value: a piece of its stream; number: that piece's position */
+    TAG_RING_END = 26,   /* number: the stream's length. Replies are logged again from here */
+    TAG_DIGEST = 27,     /* value: a hash of the direct replies from the command `number` on */
     /* NAME.snap and NAME.ctl */
     TAG_PIECE = 32,   /* session: the snapshot's id; number: the piece's first byte */
     TAG_CONTROL = 33, /* number: the format; session: how far back the last whole record is */
 };
 
-#define TAG_BY_OWNER 1u /* the writer may administer NAME.in */
+#define TAG_BY_OWNER    1u /* the writer may administer NAME.in */
+#define OPEN_READS_RUNS 1  /* the caller's library is newer than release 0.4 */
 
 /* In NAME.in, the log's leader overwrites `flags` and `user`. */
 struct tag {
@@ -220,6 +231,18 @@ static inline void output_encode(const struct output *output, uint8_t *to)
     to = span_put(to, (struct span){&header, sizeof(header)});
     to = span_put(to, (struct span){&output->head, sizeof(output->head)});
     span_put(to, output->value);
+}
+
+static inline bool output_equals(const struct output *a, const struct output *b)
+{
+    return memcmp(&a->head, &b->head, sizeof(a->head)) == 0 && !a->key.data == !b->key.data &&
+           span_equals(a->key, b->key) && span_equals(a->value, b->value);
+}
+
+static inline struct tag tag_of_run(const struct leat_run_tag *tag)
+{
+    _Static_assert(LEAT_RUN_KIND_TICK == TAG_TICK, "what a malformed entry reads as");
+    return (struct tag){tag->kind, tag->flags, tag->error, tag->user, tag->session, tag->number};
 }
 
 /* A record of another form gets the kind TAG_PLAIN. */

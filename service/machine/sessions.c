@@ -6,7 +6,7 @@
 
 #include <assert.h>
 
-static uint32_t sessions_place(const struct sessions *sessions, uint64_t id)
+uint32_t sessions_place(const struct sessions *sessions, uint64_t id)
 {
     uint32_t low = 0, high = sessions->count;
     while (low < high) {
@@ -19,11 +19,11 @@ static uint32_t sessions_place(const struct sessions *sessions, uint64_t id)
     return low;
 }
 
-struct session *sessions_find(struct sessions *sessions, uint64_t id)
+void sessions_clear(struct sessions *sessions)
 {
-    uint32_t place = sessions_place(sessions, id);
-    return place < sessions->count && sessions->items[place].id == id ? &sessions->items[place]
-                                                                      : NULL;
+    while (sessions->count > 0)
+        free(sessions->items[--sessions->count].kept.bytes);
+    sessions->old_count = 0;
 }
 
 struct session *sessions_insert(struct sessions *sessions, const struct session *session)
@@ -33,6 +33,7 @@ struct session *sessions_insert(struct sessions *sessions, const struct session 
     memmove(&sessions->items[place + 1], &sessions->items[place],
             (sessions->count++ - place) * sizeof(*session));
     sessions->items[place] = *session;
+    sessions->old_count += !session->reads_runs;
     sessions->safe_ns = 0;
     if (sessions->count == 1 || session->timeout_ns < sessions->shortest_ns)
         sessions->shortest_ns = session->timeout_ns;
@@ -42,7 +43,8 @@ struct session *sessions_insert(struct sessions *sessions, const struct session 
 void sessions_remove(struct sessions *sessions, struct session *session)
 {
     size_t place = (size_t)(session - sessions->items);
-    assert(place < sessions->count);
+    assert(place < sessions->count && !session->kept.bytes);
+    sessions->old_count -= !session->reads_runs;
     memmove(session, session + 1, (--sessions->count - place) * sizeof(*session));
     sessions->shortest_ns = UINT64_MAX;
     for (uint32_t i = 0; i < sessions->count; i++)

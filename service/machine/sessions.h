@@ -9,6 +9,7 @@
 #ifndef LEAT_SERVICE_SESSIONS_H
 #define LEAT_SERVICE_SESSIONS_H
 
+#include "machine/queue.h"
 #include "machine/record.h"
 
 #define SESSIONS_MAX            SERVICE_LIMIT(4096u, 6u)
@@ -19,6 +20,14 @@
 #define SESSION_TICK_SHARE      5
 #define SESSION_OUTAGE_SHARE    3
 
+/* Where a session's replies go. All zeros: to the log. */
+struct route {
+    uint64_t ring;
+    uint64_t hash;           /* of the stream's last item */
+    uint64_t output_count;   /* of the machine, before the TAG_RING_BEGIN */
+    uint64_t checked_number; /* the caller has shown that it got the right replies up to here */
+};
+
 struct session {
     uint64_t id;
     uint64_t number; /* of its last call */
@@ -28,16 +37,40 @@ struct session {
     uint64_t opened_ns;
     uint8_t label_bytes;
     char label[SESSION_LABEL_BYTES];
+    uint64_t reads_runs;
+    struct route route;
+    /* A snapshot stores this separately: */
+    struct queue kept; /* the part of its stream that is not acknowledged */
 };
 
 struct sessions {
     uint32_t count;
+    uint32_t old_count;   /* of those whose caller cannot read runs */
+    uint32_t last_place;  /* of the last one that was found. It only saves work */
     uint64_t shortest_ns; /* of the timeouts */
     uint64_t safe_ns;     /* none expires earlier. It only saves work */
     struct session items[SESSIONS_MAX];
 };
 
-struct session *sessions_find(struct sessions *sessions, uint64_t id);
+/* Where the session is, or would be inserted. */
+uint32_t sessions_place(const struct sessions *sessions, uint64_t id);
+
+/* Looks at *place first, and updates that. */
+static inline struct session *sessions_find_at(struct sessions *sessions, uint64_t id,
+                                               uint32_t *place)
+{
+    if (*place >= sessions->count || sessions->items[*place].id != id)
+        *place = sessions_place(sessions, id);
+    return *place < sessions->count && sessions->items[*place].id == id ? &sessions->items[*place]
+                                                                        : NULL;
+}
+
+static inline struct session *sessions_find(struct sessions *sessions, uint64_t id)
+{
+    return sessions_find_at(sessions, id, &sessions->last_place);
+}
+
+void sessions_clear(struct sessions *sessions);
 struct session *sessions_insert(struct sessions *sessions, const struct session *session);
 void sessions_remove(struct sessions *sessions, struct session *session);
 /* For each record, with the time of the one before it. */

@@ -47,6 +47,13 @@ static const unsigned caller_moves[] = {
     [CALLER_CLOSED] = 0,
 };
 
+static const unsigned route_moves[] = {
+    [ROUTE_LOG] = TO(ROUTE_JOINING),
+    [ROUTE_JOINING] = TO(ROUTE_RING),
+    [ROUTE_RING] = TO(ROUTE_LEAVING),
+    [ROUTE_LEAVING] = TO(ROUTE_LOG),
+};
+
 void process_move(enum process_state *state, enum process_state to)
 {
     assert(process_moves[*state] & TO(to));
@@ -68,5 +75,11 @@ void publisher_move(enum publisher_state *state, enum publisher_state to)
 void caller_move(enum caller_state *state, enum caller_state to)
 {
     assert(caller_moves[*state] & TO(to));
+    *state = to;
+}
+
+void route_move(enum route_state *state, enum route_state to)
+{
+    assert(route_moves[*state] & TO(to));
     *state = to;
 }

@@ -48,10 +48,19 @@ enum caller_state {
     CALLER_CLOSED,
 };
 
+/* Where a caller finds its replies and events. */
+enum route_state {
+    ROUTE_LOG,
+    ROUTE_JOINING, /* in the log, until the TAG_RING_BEGIN that it has asked for */
+    ROUTE_RING,
+    ROUTE_LEAVING, /* in the log's TAG_RING_BYTES, until the TAG_RING_END */
+};
+
 void process_move(enum process_state *state, enum process_state to);
 void agent_move(enum agent_state *state, enum agent_state to);
 void publisher_move(enum publisher_state *state, enum publisher_state to);
 void caller_move(enum caller_state *state, enum caller_state to);
+void route_move(enum route_state *state, enum route_state to);
 
 /* The machine holds a valid state, and takes commands. */
 static inline bool process_runs(enum process_state state)

@@ -8,6 +8,8 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "leat/channel.h"
+
 #define ROUND_NS   (25 * MILLISECOND)
 #define STEP_NS    (2 * SECOND)
 #define TRIM_NS    (5 * SECOND)
@@ -38,7 +40,7 @@ static int survey(struct agent *agent)
         return rc;
     agent->instructions.output_end = output_end;
     agent->instructions.command_end = command_end;
-    if (atomic_load(&agent->offset) >= agent->lag_offset) {
+    if (server_offset(agent->server) >= agent->lag_offset) {
         agent->lag_offset = command_end;
         agent->lag_since_ns = now_ns;
     }
@@ -71,6 +73,18 @@ static int agent_work(struct agent *agent)
     return rc;
 }
 
+static void agent_listen(struct agent *agent)
+{
+    const struct store *store = &agent->store;
+    if (atomic_load(&agent->listener) >= 0 || store->control.format < 2 ||
+        system_now_ns() < agent->listen_ns)
+        return;
+    int listener = leat_channel_listen(store->socket, store->logs[STORE_IN], MEMBER_BEAT_NS / 4);
+    agent->listen_ns = system_now_ns() + MEMBER_BEAT_NS;
+    if (listener >= 0)
+        atomic_store(&agent->listener, listener);
+}
+
 static int agent_round(struct agent *agent)
 {
     const struct control *control = &agent->store.control;
@@ -79,6 +93,7 @@ static int agent_round(struct agent *agent)
     int rc = agent_attend(agent);
     if (rc != LEAT_OK || report->fault.kind != FAULT_NONE || control->halt.kind != FAULT_NONE)
         return rc;
+    agent_listen(agent);
     if (status->fault.kind == FAULT_RESTORE)
         agent_shun_base(agent);
     if (!control_keeps_state(control, &report->member, report->epoch) ||
@@ -131,7 +146,8 @@ int agent_open(struct agent *agent, struct leat_server *server,
     pthread_mutex_init(&agent->lock, NULL);
     agent->base_file = agent->taken.file = -1;
     agent->program_wake = server->wake;
-    agent->is_asked_to_stop = &server->is_asked_to_stop;
+    agent->server = server;
+    agent->listener = -1;
     agent->instructions.generation = 1;
     struct member *member = &agent->report.member;
     *member = (struct member){.id = system_random_id() | MEMBER_OF_FORMAT_2,

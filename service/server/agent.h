@@ -60,11 +60,11 @@ struct agent {
     struct amendments amendments;
 
     atomic_bool has_instructions, is_closing;
-    const atomic_bool *is_asked_to_stop; /* the server's */
+    const struct leat_server *server; /* for its atomic fields */
     int wake, program_wake;
     pid_t pid; /* 0: the thread does not run */
     pthread_t thread;
-    _Atomic uint64_t offset; /* of the command that the program applies now, or next */
+    atomic_int listener; /* for rings. The agent replaces -1, and the program's thread closes it */
 
     /* The thread's own: */
     enum agent_state state;
@@ -79,8 +79,8 @@ struct agent {
     bool is_check; /* the claim is for a check, and not for a new snapshot */
     uint64_t unusable[CONTROL_SNAPSHOTS], unusable_count; /* ids, a ring */
     /* By the monotonic clock: */
-    uint64_t report_ns, survey_ns, trim_ns, snapshot_ns; /* when each is due */
-    uint64_t reported_ns, steady_ns;                     /* see view.is_steady */
+    uint64_t report_ns, survey_ns, trim_ns, snapshot_ns, listen_ns; /* when each is due */
+    uint64_t reported_ns, steady_ns;                                /* see view.is_steady */
     uint64_t claimed_ns, disputed_until_ns, held_until_ns;
     uint64_t lag_offset, lag_since_ns;
     struct store store;

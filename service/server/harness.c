@@ -72,7 +72,7 @@ static int give_output(struct harness *harness, struct leat_input *input)
         struct span stored = produced_span(outbox_first(&server->first));
         struct span other = produced_span(outbox_first(&harness->second));
         if (!span_equals(stored, other)) {
-            fault_of_mismatch(&server->fault, &server->first, other,
+            fault_of_mismatch(&server->fault, &server->first, output_decode(other),
                               "in a second instance. The service is not deterministic, or its "
                               "snapshot omits some state");
             return LEAT_EDIFFERS;

@@ -12,13 +12,11 @@
 #include "server/guard.h"
 
 #define SLICE_RECORDS SERVICE_LIMIT(512u, 8u)
-#define OUTBOX_BYTES                                                                               \
-    SERVICE_LIMIT(16u << 20, 2048u) /* of unconfirmed output, above which commands wait */
-#define EXCHANGE_NS (10 * MILLISECOND)
-#define NAP_NS      (2 * MILLISECOND)   /* a busy standby works in batches */
-#define SETTLE_NS   (250 * MILLISECOND) /* after a snapshot, at most */
-#define DRAIN_NS    SECOND
-#define RESULTS     32u
+#define EXCHANGE_NS   (10 * MILLISECOND)
+#define NAP_NS        (2 * MILLISECOND)   /* a busy standby works in batches */
+#define SETTLE_NS     (250 * MILLISECOND) /* after a snapshot, at most */
+#define DRAIN_NS      SECOND
+#define RESULTS       32u
 
 static int live_open(struct leat_server *server, const struct leat_server_options *options)
 {
@@ -27,6 +25,7 @@ static int live_open(struct leat_server *server, const struct leat_server_option
                                         .explanation = server->fault.text,
                                         .explanation_bytes = sizeof(server->fault.text)};
     pthread_mutex_init(&live->reads.adding, NULL);
+    server->runs.cursor = &live->commands;
     live->spin_ns = options->spin_ns;
     live->told_role = live->base_file = -1;
     int rc = agent_open(&live->agent, server, options);
@@ -43,8 +42,7 @@ static int live_open(struct leat_server *server, const struct leat_server_option
 
 static void close_commands(struct live *live)
 {
-    leat_reader_close(live->commands);
-    live->commands = NULL;
+    cursor_close(&live->commands);
     live->reading = READING_UNVERIFIED;
 }
 
@@ -53,6 +51,7 @@ static void live_close(struct leat_server *server)
     struct live *live = (struct live *)server;
     guard_end(&live->agent);
     agent_close(&live->agent);
+    rings_release(live);
     close_commands(live);
     output_reset(live);
     leat_detach(live->client);
@@ -218,18 +217,16 @@ static int take_command(struct live *live)
 {
     struct machine *machine = &live->server.first;
     const struct progress *progress = &machine->progress;
-    struct leat_record record;
     int rc = LEAT_OK;
-    if (!live->commands) {
+    if (!live->commands.reader) {
         if (!leat_state(live->client, LEAT_STATE_ATTACHED))
             return LEAT_OK;
         live->reading = progress->offset == 0 ? READING_BEHIND : READING_UNVERIFIED;
-        rc = leat_reader_open(live->client, live->command_log, LEAT_FROM_OFFSET,
-                              progress->offset - (progress->offset > 0), LEAT_ACK_DURABLE,
-                              &live->commands);
+        rc = cursor_open(&live->commands, live->client, live->command_log,
+                         progress->offset - (progress->offset > 0), LEAT_ACK_DURABLE);
     }
     if (rc == LEAT_OK)
-        rc = leat_reader_next(live->commands, &record);
+        rc = cursor_command(&live->commands, progress->format, &machine->command);
     bool is_verified = live->reading != READING_UNVERIFIED;
     if (rc != LEAT_OK) {
         enum reading now = rc == LEAT_EAGAIN ? READING_AT_END : READING_BEHIND;
@@ -242,7 +239,6 @@ static int take_command(struct live *live)
     }
     live->has_worked = true;
     live->reading = READING_BEHIND;
-    command_read(live->commands, &record, progress->format, &machine->command);
     if (is_verified) {
         machine_begin(machine);
         return DRIVER_BEGAN;
@@ -255,7 +251,8 @@ static int take_command(struct live *live)
 /* The coarse clock ends a slice of slow commands, so that their replies do not wait. */
 static void begin_slice(struct live *live)
 {
-    live->budget = SLICE_RECORDS;
+    live->slice_offset = live->server.first.progress.offset;
+    live->slice_end_offset = live->slice_offset + SLICE_RECORDS;
     live->slice_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE);
 }
 
@@ -269,10 +266,11 @@ static bool is_settling(const struct live *live)
 
 static bool slice_goes_on(const struct live *live)
 {
-    return live_runs(live) && !is_settling(live) &&
+    uint64_t offset = live->server.first.progress.offset;
+    return offset < live->slice_end_offset && live_runs(live) && !is_settling(live) &&
            queue_bytes(&live->server.first.outbox) < OUTBOX_BYTES &&
-           (live->budget == SLICE_RECORDS ||
-            (live->budget > 0 && system_clock_ns(CLOCK_MONOTONIC_COARSE) == live->slice_ns));
+           (offset == live->slice_offset ||
+            system_clock_ns(CLOCK_MONOTONIC_COARSE) == live->slice_ns);
 }
 
 /* ---- upkeep ---- */
@@ -285,6 +283,7 @@ static int pump(struct live *live)
     live->due_ns = UINT64_MAX;
     output_send(live);
     live->now_ns = system_now_ns();
+    rings_step(live);
     do {
         count = leat_poll(live->client, results, RESULTS);
         if (!leat_state(live->client, LEAT_STATE_ATTACHED)) {
@@ -349,6 +348,7 @@ static int upkeep(struct live *live, struct leat_input *input)
         return server_explain(&live->server, live->instructions.error,
                               live->instructions.halt.text);
     if (live_runs(live) && live->status.snapshots != live->instructions.snapshots) {
+        rings_close(live, false);
         guard_begin(&live->agent);
         return server_give_snapshot(&live->server, snapshot_file(live), input);
     }
@@ -362,7 +362,7 @@ static bool live_sleep(struct live *live)
     const struct machine *machine = &live->server.first;
     uint64_t idle_ns = live->now_ns - live->worked_ns;
     bool is_needed = live->publisher.state != PUBLISHER_OFF || reads_are_waiting(live) ||
-                     live->status.state != PROCESS_SERVING;
+                     live->rings.count > 0 || live->status.state != PROCESS_SERVING;
     bool naps = !is_needed && live->reading == READING_AT_END && idle_ns < NAP_NS;
     if (live_runs(live) && (live->status.progress.offset != machine->progress.offset ||
                             live->status.confirmed_offset != outbox_offset(machine)))
@@ -380,10 +380,11 @@ static bool live_sleep(struct live *live)
 static int live_next(struct leat_server *server, struct leat_input *input)
 {
     struct live *live = (struct live *)server;
-    atomic_store_explicit(&live->agent.offset, server->first.progress.offset, memory_order_relaxed);
+    atomic_store_explicit(&server->offset, server->first.progress.offset, memory_order_relaxed);
     for (bool is_armed = false;;) {
         int rc = slice_goes_on(live) ? take_command(live) : 0;
-        live->budget = rc == DRIVER_BEGAN ? live->budget - 1 : 0;
+        if (rc != DRIVER_BEGAN)
+            live->slice_end_offset = 0;
         if (rc != 0)
             return rc;
         if (is_armed && !live->has_worked) {
@@ -414,13 +415,15 @@ static void live_stopping(struct leat_server *server)
     if (server->error == LEAT_EFORK)
         return;
     while (server->error != LEAT_ENOMEM && pump(live) == LEAT_OK && live_runs(live) &&
-           live->is_connected && outbox_first(&server->first) && live->now_ns < deadline_ns)
+           live->is_connected && (outbox_first(&server->first) || live->rings.count > 0) &&
+           live->now_ns < deadline_ns)
         system_sleep(live->descriptor, -1, MILLISECOND);
     if (live->status.fault.kind == FAULT_NONE)
         live->status.fault = fault;
     exchange(live);
     guard_end(&live->agent);
     agent_close(&live->agent);
+    rings_release(live);
     if (fault.kind == FAULT_INPUT)
         fault_write(&server->fault, FAULT_INPUT, fault.offset,
                     "%s. Correct the program, or run 'leat service skip %s %" PRIu64 "'",

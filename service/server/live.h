@@ -5,10 +5,14 @@
 #ifndef LEAT_SERVICE_LIVE_H
 #define LEAT_SERVICE_LIVE_H
 
+#include "leat/channel.h"
 #include "protocol/publisher.h"
+#include "protocol/ring.h"
 #include "server/agent.h"
 
-#define READS_MAX SERVICE_LIMIT(4096u, 4u)
+#define READS_MAX   SERVICE_LIMIT(4096u, 4u)
+#define RINGS_MAX   SERVICE_LIMIT(512u, 3u)         /* two for each client of a node */
+#define BATCH_BYTES SERVICE_LIMIT(128u << 10, 256u) /* of output in one append */
 
 /* The reader of the commands. A new one starts at the last applied record, which a forced recovery
  * may have replaced. */
@@ -29,19 +33,45 @@ struct reads {
     struct waiting_read items[READS_MAX];
 };
 
+struct stream_mark {
+    uint64_t position;
+    uint64_t number; /* of the last call before it */
+};
+
+struct served_ring {
+    struct leat_channel channel; /* its name is the session and the ring's id */
+    struct ring ring;
+    bool is_used;      /* the log has named it */
+    uint32_t place;    /* of its session, when that was last found */
+    uint64_t moved_ns; /* when it was accepted, or last written */
+    /* The published output agrees with the stream up to `checked`. `next` follows when the outputs
+     * below next_output_offset are confirmed. That is UINT64_MAX until a digest covers the commands
+     * below next_offset. */
+    struct stream_mark checked, next;
+    uint64_t next_offset, next_output_offset;
+};
+
+struct rings {
+    uint32_t count;
+    bool has_kept_up; /* since the last beat */
+    uint64_t beats, beat_ns;
+    uint64_t begun; /* machine.rings_begun, at the last step */
+    struct served_ring items[RINGS_MAX];
+};
+
 struct live {
     struct leat_server server;
     struct leat_client *client;
     int descriptor;
     uint32_t command_log, output_log;
-    struct leat_reader *commands;
+    struct cursor commands;
     enum reading reading;
-    struct leat_reader *outputs; /* at the durable level */
-    uint64_t trimmed_offset;     /* of the output */
+    struct cursor outputs;   /* at the durable level */
+    uint64_t trimmed_offset; /* of the output */
     bool is_connected;
-    bool is_disk_full; /* the next snapshot goes into memory */
-    bool has_worked;   /* since the descriptor was armed */
-    uint32_t budget;   /* of records until the next upkeep */
+    bool is_disk_full;                       /* the next snapshot goes into memory */
+    bool has_worked;                         /* since the descriptor was armed */
+    uint64_t slice_offset, slice_end_offset; /* the records until the next upkeep */
     uint64_t slice_ns, now_ns, exchange_ns, due_ns, spin_ns, settled_ns;
     uint64_t worked_offset, worked_ns; /* the machine reached that offset at that local time */
     uint64_t goal_offset, goal_output_offset; /* for catching up */
@@ -53,8 +83,19 @@ struct live {
     struct publisher publisher;
     struct ticker ticker;
     struct reads reads;
+    struct rings rings;
     struct agent agent;
+    uint8_t run[BATCH_BYTES];
 };
+
+/* ---- rings.c ---- */
+
+/* Accepts new rings, and writes to all. */
+void rings_step(struct live *live);
+/* Sends all callers to the log. */
+void rings_close(struct live *live, bool has_differed);
+/* After the agent has stopped. */
+void rings_release(struct live *live);
 
 static inline void live_wake_at(struct live *live, uint64_t due_ns)
 {
@@ -71,6 +112,7 @@ static inline void live_freeze(struct live *live, const struct fault *difference
 {
     if (difference)
         live->status.fault = *difference;
+    rings_close(live, difference != NULL);
     process_move(&live->status.state, PROCESS_FROZEN);
     live->has_worked = true;
     live->exchange_ns = 0;
@@ -81,19 +123,19 @@ static inline void live_abandon(struct live *live, const struct fault *fault)
 {
     if (fault)
         live->status.fault = *fault;
+    rings_close(live, false);
     process_move(&live->status.state, PROCESS_DISCARDED);
     live->has_worked = true;
     live->exchange_ns = 0;
 }
 
 /* Handles an error of a reader or of its opening. Returns it if it stops the server. */
-static inline int live_reader_failed(struct live *live, struct leat_reader **reader, int error)
+static inline int live_reader_failed(struct live *live, struct cursor *cursor, int error)
 {
     if (error == LEAT_ETRIMMED || error == LEAT_EROLLBACK)
         live_abandon(live, NULL);
     if (error == LEAT_ENOLOG || error == LEAT_ECLOSED) { /* the replica may have moved */
-        leat_reader_close(*reader);
-        *reader = NULL;
+        cursor_close(cursor);
         live_wake_at(live, live->now_ns + 10 * MILLISECOND);
     }
     return client_error_is_final(error) ? error : LEAT_OK;

@@ -17,7 +17,7 @@ static void describe_member(struct agent *agent)
     const struct status *status = &agent->status;
     struct member *member = &agent->report.member;
     if (status->state != PROCESS_DISCARDED)
-        member->offset = status->state >= PROCESS_RESTORED ? atomic_load(&agent->offset) : 0;
+        member->offset = status->state >= PROCESS_RESTORED ? server_offset(agent->server) : 0;
     member->progress = status->progress;
     member->version = status->progress.version;
     member->compared_begin = status->compared_offset;
@@ -29,7 +29,8 @@ static void describe_member(struct agent *agent)
         (uint8_t)(agent->instructions.halt.kind != FAULT_NONE ? LEAT_SERVER_HALTED : status->role);
     member->is_disputing = agent->difference.kind != FAULT_NONE;
     agent->report.timer_ns = status->timer_ns;
-    if (atomic_load(agent->is_asked_to_stop)) /* if it is killed now, the snapshot is not why */
+    if (atomic_load(
+            &agent->server->is_asked_to_stop)) /* if it is killed now, the snapshot is not why */
         member->attempt = ATTEMPT_NONE;
 }
 

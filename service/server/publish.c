@@ -9,23 +9,71 @@
 
 #include "server/live.h"
 
-#define BATCH_BYTES SERVICE_LIMIT(128u << 10, 256u)
-
 void output_reset(struct live *live)
 {
     publisher_stop(&live->publisher);
     live->publisher.missing_offset = 0;
-    leat_reader_close(live->outputs);
-    live->outputs = NULL;
+    cursor_close(&live->outputs);
 }
 
 /* ---- sending ---- */
+
+/* SR4: format 2 implies the feature level of runs. */
+static bool may_send_run(const struct live *live)
+{
+    const struct machine *machine = &live->server.first;
+    return machine->progress.format >= 2 && machine->sessions.old_count == 0 &&
+           live->publisher.send_pos >= machine->old_caller_pos;
+}
+
+/* These two add the outputs from *pos on to the open batch, while they fit and their offsets follow
+ * each other. They move *pos, and return how many. */
+static uint64_t add_run(struct live *live, uint64_t offset, size_t bytes, uint64_t *pos)
+{
+    const struct queue *outbox = &live->server.first.outbox;
+    struct leat_run_writer run = leat_run_begin(live->run, lesser(bytes, sizeof(live->run)));
+    uint64_t end_pos = *pos;
+    while (end_pos < outbox->tail_pos) {
+        const struct produced *entry = queue_at(outbox, end_pos);
+        const struct output output = output_decode(produced_span(entry));
+        const struct tag *tag = &output.head.tag;
+        const struct leat_run_record record = {
+            .tag = {tag->kind, tag->flags, tag->error, tag->user, tag->session, tag->number,
+                    output.head.command_offset, output.head.command_hash},
+            .key = output.key.data,
+            .key_bytes = output.key.length,
+            .value = output.value.data,
+            .value_bytes = output.value.length};
+        if (entry->offset != offset + run.count || !leat_run_add(&run, LEAT_RUN_OF_OUTPUT, &record))
+            break;
+        end_pos += produced_extent(entry);
+    }
+    if (run.count < 2 ||
+        leat_batch_add(live->client, live->run, leat_run_end(&run, LEAT_RUN_OF_OUTPUT)) != LEAT_OK)
+        return 0;
+    *pos = end_pos;
+    return run.count;
+}
+
+static uint64_t add_records(struct live *live, uint64_t offset, uint64_t *pos)
+{
+    const struct queue *outbox = &live->server.first.outbox;
+    uint64_t count = 0;
+    for (; *pos < outbox->tail_pos; count++) {
+        const struct produced *entry = queue_at(outbox, *pos);
+        if (entry->offset != offset + count ||
+            leat_batch_add(live->client, entry->stored, entry->length) != LEAT_OK)
+            break;
+        *pos += produced_extent(entry);
+    }
+    return count;
+}
 
 static int send_batch(struct live *live)
 {
     struct publisher *publisher = &live->publisher;
     const struct queue *outbox = &live->server.first.outbox;
-    uint64_t pos = publisher->send_pos, count = 0;
+    uint64_t pos = publisher->send_pos;
     const struct produced *entry = queue_at(outbox, pos);
     uint64_t offset = entry->offset,
              bytes = greater(entry->length, lesser(outbox->tail_pos - pos, BATCH_BYTES));
@@ -33,16 +81,14 @@ static int send_batch(struct live *live)
     int rc = leat_batch_begin(live->client, live->output_log, 1, bytes);
     if (rc != LEAT_OK)
         return rc;
-    for (; pos < outbox->tail_pos; pos += produced_extent(entry), count++) {
-        entry = queue_at(outbox, pos);
-        if (entry->offset != offset + count ||
-            leat_batch_add(live->client, entry->stored, entry->length) != LEAT_OK)
-            break;
-    }
+    uint64_t count = may_send_run(live) ? add_run(live, offset, bytes, &pos) : 0;
+    unsigned form = count > 0 ? LEAT_STORED | LEAT_STORED_RUN : LEAT_STORED;
+    if (count == 0)
+        count = add_records(live, offset, &pos);
     /* SV8: the outbox keeps the output until it is durable. */
     enum leat_ack ack = publisher->log.accepts_replicated ? LEAT_ACK_REPLICATED : LEAT_ACK_DURABLE;
-    rc = leat_batch_commit_at(live->client, offset | (is_chained ? LEAT_CHAINED : 0),
-                              ack | LEAT_STORED, UINT64_MAX, publisher->attempt, NULL);
+    rc = leat_batch_commit_at(live->client, offset | (is_chained ? LEAT_CHAINED : 0), ack | form,
+                              UINT64_MAX, publisher->attempt, NULL);
     if (rc != LEAT_OK) {
         leat_batch_abort(live->client);
         return rc;
@@ -61,7 +107,7 @@ void output_send(struct live *live)
 
 /* ---- comparing ---- */
 
-static void found_mismatch(struct live *live, struct span published)
+static void found_mismatch(struct live *live, struct output published)
 {
     const struct machine *machine = &live->server.first;
     struct fault fault;
@@ -70,7 +116,7 @@ static void found_mismatch(struct live *live, struct span published)
         snprintf(place + strlen(place), sizeof(place) - strlen(place),
                  ", or the snapshot at offset %" PRIu64 " is faulty", machine->start_offset);
     fault_of_mismatch(&fault, machine, published, place);
-    live->status.is_extra = published.length == 0;
+    live->status.is_extra = published.head.tag.kind == TAG_PLAIN;
     (fault.kind == FAULT_DIFFERENCE ? live_freeze : live_abandon)(live, &fault);
 }
 
@@ -98,24 +144,25 @@ static bool has_extra(struct live *live)
 static int compare_output(struct live *live)
 {
     struct machine *machine = &live->server.first;
-    struct leat_record record;
+    struct output published;
+    uint64_t offset;
     int rc = LEAT_OK;
-    if (!live->outputs) {
+    if (!live->outputs.reader) {
         live->trimmed_offset = 0;
-        rc = leat_reader_open(live->client, live->output_log, LEAT_FROM_OFFSET,
-                              outbox_offset(machine), LEAT_ACK_DURABLE, &live->outputs);
+        rc = cursor_open(&live->outputs, live->client, live->output_log, outbox_offset(machine),
+                         LEAT_ACK_DURABLE);
     }
     while (rc == LEAT_OK && live_runs(live) && (outbox_first(machine) || has_surplus(live))) {
         const struct produced *own = outbox_first(machine);
         if (own && own->offset < live->trimmed_offset) {
             outbox_drop_first(machine);
             live->status.compared_offset = live->status.confirmed_offset = outbox_offset(machine);
-        } else if ((rc = leat_reader_next(live->outputs, &record)) == LEAT_ETRIMMED) {
-            live->trimmed_offset = leat_reader_offset(live->outputs);
+        } else if ((rc = cursor_output(&live->outputs, &published, &offset)) == LEAT_ETRIMMED) {
+            live->trimmed_offset = leat_reader_offset(live->outputs.reader);
             rc = LEAT_OK;
-        } else if (rc == LEAT_OK && record.offset >= outbox_offset(machine)) {
-            struct span published = stored_message(live->outputs);
-            if (own && span_equals(published, produced_span(own)))
+        } else if (rc == LEAT_OK && offset >= outbox_offset(machine)) {
+            const struct output expected = output_decode(produced_span(own));
+            if (own && output_equals(&published, &expected))
                 outbox_drop_first(machine);
             else
                 found_mismatch(live, published);
@@ -129,9 +176,9 @@ int output_watch(struct live *live)
     struct publisher *publisher = &live->publisher;
     (void)leat_log_info(live->client, live->output_log, &publisher->log);
     int rc = compare_output(live);
-    bool is_missing = live->outputs && rc == LEAT_EAGAIN;
+    bool is_missing = live->outputs.reader && rc == LEAT_EAGAIN;
     if (is_missing && has_extra(live))
-        found_mismatch(live, (struct span){0});
+        found_mismatch(live, (struct output){0});
     rc = live_reader_failed(live, &live->outputs, rc);
     if (!live_runs(live))
         return rc;

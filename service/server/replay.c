@@ -131,7 +131,7 @@ static int compare_first(struct replay *replay)
                 own = produced_span(outbox_first(machine));
     if (own.length > 0 && span_equals(published, own))
         return 1;
-    fault_of_mismatch(&replay->server.fault, machine, published, "in the log");
+    fault_of_mismatch(&replay->server.fault, machine, output_decode(published), "in the log");
     report_output(&replay->report->published, published);
     report_output(&replay->report->replayed, own);
     return LEAT_EDIFFERS;

@@ -30,6 +30,9 @@ int leat_server_open(const struct leat_server_options *options, struct leat_serv
         server->first.version_max = greater(options->version, 1);
         server->has_snapshots = !(options->flags & LEAT_SERVER_NO_SNAPSHOTS);
         server->file = -1;
+        server->runs.shared = options->size >= sizeof(*options) ? options->run : NULL;
+        if (server->runs.shared)
+            memset(server->runs.shared, 0, offsetof(struct leat_server_run, commands));
         server->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
         server->driver = server->wake >= 0 ? driver : NULL;
         rc = server->driver ? driver->open(server, options) : LEAT_ESYSTEM;
@@ -88,7 +91,11 @@ int leat_server_next(struct leat_server *server, uint64_t timeout_ns, struct lea
     if (server->error == LEAT_OK) {
         server->timeout_ns = timeout_ns;
         server->deadline_ns = 0;
+        if (server->runs.count > 0)
+            run_end(server);
         int rc = server_step(server, input);
+        if (server->runs.shared && rc > 0 && input->kind == LEAT_INPUT_COMMAND)
+            run_begin(server);
         if (rc == 0)
             *input = machine_input(server->machine, 0);
         input->instance = server->instance;
@@ -111,6 +118,8 @@ int leat_server_act(struct leat_server *server, const struct leat_action *action
 {
     if ((action->length > 0 && !action->data) || (action->key_length > 0 && !action->key))
         return LEAT_EINVAL;
+    if (server->runs.count > 0)
+        return run_act(server, action);
     if (server->file_kind == 0 || action->kind != LEAT_ACT_FAIL)
         return machine_act(server->machine, action);
     server_fail_file(server, (struct span){action->data, action->length});

@@ -9,10 +9,13 @@
 #include <stdatomic.h>
 
 #include "machine/machine.h"
+#include "store/cursor.h"
 #include "store/store.h"
 #include "store/system.h"
 
 #define DRIVER_BEGAN 2 /* server->machine has a new record */
+/* Of unconfirmed output, above which commands wait. */
+#define OUTBOX_BYTES SERVICE_LIMIT(16u << 20, 2048u)
 
 struct driver {
     /* `server` is zeroed memory of server_bytes. `close` also follows an error. */
@@ -26,6 +29,15 @@ struct driver {
     void (*stopping)(struct leat_server *server); /* may be NULL, like `read` */
     int (*read)(struct leat_server *server, uint64_t id, uint64_t timeout_ns);
     void (*close)(struct leat_server *server);
+};
+
+struct runs {
+    struct leat_server_run *shared; /* NULL: the program takes one command at a time */
+    struct cursor *cursor;          /* of the commands; NULL: every run has one */
+    uint32_t count;                 /* 0: the current input is no run */
+    uint32_t index;                 /* of the machine's command */
+    uint64_t limit;                 /* of the next count; it falls when commands are slow */
+    uint64_t began_ns;
 };
 
 /* The first member of each driver's struct. */
@@ -44,10 +56,28 @@ struct leat_server {
     int file;
     uint32_t file_kind; /* the input that has the file; 0: none */
     char path[32];
+    struct runs runs;
+    _Atomic uint64_t offset; /* see server_offset() */
     struct machine first;
 };
 
 extern const struct driver live_driver, replay_driver, harness_driver;
+
+/* The command that the program applies now, or next. Any thread. */
+static inline uint64_t server_offset(const struct leat_server *server)
+{
+    const struct leat_server_run *run = server->runs.shared;
+    uint64_t offset = atomic_load_explicit(&server->offset, memory_order_acquire); /* run_end() */
+    return offset + (run ? __atomic_load_n(&run->index, __ATOMIC_RELAXED) : 0);
+}
+
+/* ---- runs.c ---- */
+
+/* The machine has just given a command. */
+void run_begin(struct leat_server *server);
+/* These two first bring the machine to the program's command. */
+int run_act(struct leat_server *server, const struct leat_action *action);
+void run_end(struct leat_server *server);
 
 /* ---- file.c ---- */
 

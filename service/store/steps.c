@@ -5,6 +5,7 @@
  */
 #include <inttypes.h>
 
+#include "machine/stream.h"
 #include "store/step_common.h"
 
 /* ---- snapshots ---- */
@@ -116,13 +117,33 @@ static int output_is_past(struct store *store, uint64_t offset, uint32_t input_k
     rc = store_seek(store, STORE_OUT, LEAT_FROM_OFFSET, end - 1, &reader, &record);
     if (rc == LEAT_OK) {
         const struct output_tag last = output_decode(stored_message(reader)).head;
-        bool is_own = last.tag.kind == TAG_REPLY || last.tag.kind == TAG_OPENED
-                          ? input_kind != LEAT_INPUT_SESSION_CLOSE
-                          : last.tag.kind != TAG_VOID && input_kind == 0;
+        bool is_own =
+            last.tag.kind == TAG_REPLY || last.tag.kind == TAG_OPENED
+                ? input_kind != LEAT_INPUT_SESSION_CLOSE
+                : last.tag.kind != TAG_VOID && last.tag.kind != TAG_DIGEST && input_kind == 0;
         rc = last.command_offset > offset || (last.command_offset == offset && is_own);
     }
     leat_reader_close(reader);
     return rc == LEAT_ETRIMMED ? 0 : rc;
+}
+
+/* Returns 1 if a caller has acknowledged a direct reply to the command at `offset`, or to a later
+ * one. Such a reply can be ahead of all output. */
+static int caller_is_past(struct store *store, uint64_t offset, uint64_t end)
+{
+    struct leat_reader *reader;
+    struct leat_record record;
+    struct command command;
+    struct acknowledgement ack;
+    int rc = store_seek(store, STORE_IN, LEAT_FROM_OFFSET, offset, &reader, &record);
+    while (rc == LEAT_OK && record.offset + 1 < end &&
+           (rc = leat_reader_wait(reader, store->timeout_ns, &record)) == LEAT_OK) {
+        command_read(reader, &record, SERVICE_FORMAT, &command);
+        rc = acknowledgement_read(&command, &ack) && ack.position > 0 &&
+             ack.command_offset >= offset;
+    }
+    leat_reader_close(reader);
+    return rc;
 }
 
 struct skipping {
@@ -130,6 +151,7 @@ struct skipping {
     bool names_command; /* the operator has ruled out a timer and the end of a session */
     bool may_be_timer;  /* a timer fires at the record, and the operator has named no input */
     bool has_own_input; /* the record can give the program an input */
+    bool is_acknowledged;
 };
 
 /* False if the operator has named another input than the one that has failed. */
@@ -155,7 +177,7 @@ static int skip(struct store *store, struct control *draft, void *context)
                                          : 0);
     if (rc < 0)
         return rc;
-    if (rc == 1 ||
+    if (rc == 1 || (failure->kind == FAULT_INPUT && failure->offset > amendment.offset) ||
         greater(census_of(store).offset, control_newest(draft).progress.offset) > amendment.offset)
         return store_explain(store, LEAT_EINVAL,
                              "a process has got past offset %" PRIu64 ", so it cannot be skipped",
@@ -166,6 +188,13 @@ static int skip(struct store *store, struct control *draft, void *context)
             "offset %" PRIu64
             " holds no command: give --timer or --session, as 'leat service replay' advises",
             amendment.offset);
+    /* A caller can claim anything, so an operator who names the input overrules it. */
+    if (!has_failed && skipping->is_acknowledged)
+        return store_explain(store, LEAT_EINVAL,
+                             "a caller has got a direct reply from offset %" PRIu64
+                             " or later: 'leat service replay' tells which input fails. Then give "
+                             "--command, --timer or --session",
+                             amendment.offset);
     if (!has_failed && skipping->may_be_timer)
         return store_explain(store, LEAT_EINVAL,
                              "a timer fires at offset %" PRIu64 " before the command, and either "
@@ -220,14 +249,17 @@ int step_skip(struct store *store, uint64_t offset, uint32_t input_kind, uint64_
     if (rc == LEAT_OK)
         command_read(reader, &record, SERVICE_FORMAT, &command);
     leat_reader_close(reader);
-    if (rc != LEAT_OK)
+    if (rc == LEAT_OK && input_kind == 0)
+        rc = caller_is_past(store, offset, end);
+    if (rc < 0)
         return rc;
     struct skipping skipping = {{AMEND_SKIP, input_kind == LEAT_INPUT_COMMAND ? 0 : input_kind,
                                  input_id, offset, command.time_ns},
                                 input_kind == LEAT_INPUT_COMMAND,
                                 input_kind == 0 && timer_fires_at(store, &command),
                                 command.tag.kind != TAG_TICK && command.tag.kind != TAG_KEEPALIVE &&
-                                    command.tag.kind != TAG_LIST && !tag_is_format(&command.tag)};
+                                    command.tag.kind < TAG_LIST && !tag_is_format(&command.tag),
+                                rc == 1};
     return control_change(store, skip, &skipping);
 }
 

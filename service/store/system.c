@@ -4,11 +4,13 @@
  */
 #include "store/system.h"
 
+#include <errno.h>
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <sys/eventfd.h>
 #include <sys/random.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 /* A polling node signals the descriptor only every millisecond, so a busy loop looks itself. */
@@ -40,17 +42,42 @@ void system_signal(int event)
     (void)eventfd_write(event, 1);
 }
 
-bool system_sleep(int descriptor, int event, uint64_t timeout_ns)
+bool system_channel_sleep(int channel, int descriptor, int event, uint64_t timeout_ns,
+                          bool *ret_has_rung)
 {
-    struct pollfd both[] = {{.fd = descriptor, .events = POLLIN}, {.fd = event, .events = POLLIN}};
+    struct pollfd all[] = {{.fd = channel, .events = POLLIN},
+                           {.fd = descriptor, .events = POLLIN},
+                           {.fd = event, .events = POLLIN}};
     const struct timespec timeout = {(time_t)(timeout_ns / SECOND), (long)(timeout_ns % SECOND)};
     eventfd_t count;
-    if (timeout_ns == 0)
-        return sched_yield() == 0;
-    int ready = ppoll(both, 2, &timeout, NULL);
-    if (ready > 0 && both[1].revents != 0)
+    int ready = timeout_ns == 0 ? sched_yield() : ppoll(all, 3, &timeout, NULL);
+    if (ready > 0 && all[2].revents != 0)
         (void)eventfd_read(event, &count);
+    *ret_has_rung = ready > 0 && all[0].revents != 0;
     return ready >= 0;
+}
+
+bool system_sleep(int descriptor, int event, uint64_t timeout_ns)
+{
+    bool has_rung;
+    return system_channel_sleep(-1, descriptor, event, timeout_ns, &has_rung);
+}
+
+void system_channel_wake(int channel)
+{
+    (void)send(channel, "", 1, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+bool system_channel_drain(int channel)
+{
+    char bytes[64];
+    ssize_t count = recv(channel, bytes, sizeof(bytes), MSG_DONTWAIT);
+    return count > 0 || (count < 0 && (errno == EAGAIN || errno == EINTR));
+}
+
+bool system_channel_has_hung_up(int channel)
+{
+    return poll(&(struct pollfd){.fd = channel}, 1, 0) > 0;
 }
 
 uint64_t system_patience_ns(const struct leat_client *client, uint64_t idle_ns, uint64_t spin_ns)

@@ -35,6 +35,15 @@ bool system_sleep(int descriptor, int event, uint64_t timeout_ns);
  * system_sleep only yields. */
 uint64_t system_patience_ns(const struct leat_client *client, uint64_t idle_ns, uint64_t spin_ns);
 
+/* For the descriptor of a channel (leat/channel.h). */
+void system_channel_wake(int channel);
+/* system_sleep that the channel ends too. If *ret_has_rung, drain it. */
+bool system_channel_sleep(int channel, int descriptor, int event, uint64_t timeout_ns,
+                          bool *ret_has_rung);
+/* Consumes the wake-ups. False: the other side has hung up. */
+bool system_channel_drain(int channel);
+bool system_channel_has_hung_up(int channel);
+
 /* An empty file without a name, or LEAT_ESYSTEM. */
 int system_memory_file(void);
 /* The same on a disk that has room for `bytes`, or LEAT_ENOSPACE if there is no such disk (SC5). */

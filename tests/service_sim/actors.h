@@ -7,6 +7,7 @@
 #define SERVICE_SIM_ACTORS_H
 
 #include "cluster.h"
+#include "leat/caller.h"
 #include "ledger.h"
 #include "store/survey.h"
 
@@ -18,6 +19,7 @@
 
 struct build {
     unsigned flaws;
+    unsigned node;              /* from 1; 0: any */
     uint64_t write_ns, load_ns; /* how long a snapshot takes */
     bool restarts;              /* under a supervisor */
 };
@@ -27,7 +29,8 @@ struct process {
     struct build build;
     struct ledger ledger;
     struct leat_server *server;
-    uint64_t stuck_until_ns; /* the program's thread alone */
+    struct leat_server_run *run; /* NULL: it takes one command at a time */
+    uint64_t stuck_until_ns;     /* the program's thread alone */
     /* What has really happened to it: */
     int role, error;
     uint64_t restores;
@@ -68,6 +71,14 @@ extern struct calls_made calls;
 
 /* A steady caller only adds, and keeps its session. The others do all that a caller can. */
 struct program *caller_start(bool is_steady);
+/* `node` is as in a build. The caller always takes events. */
+int caller_open(unsigned node, uint32_t flags, uint64_t timeout_ns, uint64_t session_timeout_ns,
+                struct leat_caller **ret_caller);
+struct call *call_new(enum verb verb, uint64_t amount);
+bool call_is_logged(const struct call *call);
+void call_end(struct call *call, const struct leat_reply *reply);
+/* It also compares the event with the record at its offset, if the log has that yet. */
+struct receipt event_receipt(const struct leat_reply *event);
 /* One call in a session of its own. Returns its error. `ret_value` may be NULL. */
 int call_once(enum verb verb, uint64_t amount, uint64_t *ret_value);
 
@@ -102,7 +113,7 @@ void require_reference_output(void);
             REQUIRE(world.now_ns < until_ns, rule, __VA_ARGS__);                                   \
     } while (0)
 
-/* ---- the scenes: faults.c and mistakes.c ---- */
+/* ---- the scenes: faults.c, mistakes.c and speed.c ---- */
 
 /* Faults of the cluster that no process needs to survive by a reload. Ends with them healed. */
 void cluster_disturb(uint64_t span_ns);
@@ -115,5 +126,8 @@ void scene_fatal_input(void);
 void scene_slow_load(void);
 void scene_quiet(void);
 void scene_full_disk(void);
+void scene_run(void);
+void scene_direct(void);
+void scene_doubt(void);
 
 #endif

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "actors.h"
-#include "leat/caller.h"
 
 #define WINDOW 16u /* calls in flight */
 
@@ -21,7 +20,7 @@ struct trader {
     uint64_t event_id; /* of the last event */
 };
 
-static struct call *call_new(enum verb verb, uint64_t amount)
+struct call *call_new(enum verb verb, uint64_t amount)
 {
     REQUIRE(calls.count < CALLS_MAX, "limit", "too many calls");
     struct call *call = &calls.items[calls.count];
@@ -29,7 +28,37 @@ static struct call *call_new(enum verb verb, uint64_t amount)
     return call;
 }
 
-static void call_end(struct call *call, const struct leat_reply *reply)
+static bool is_below(const struct call *call, uint64_t end)
+{
+    const size_t bytes = sizeof(call->order);
+    while (end-- > 0) {
+        const struct entry *entry = &cluster.logs[STORE_IN].entries[end];
+        if (memcmp(entry->stored + entry->length - bytes, &call->order, bytes) == 0)
+            return true;
+    }
+    return false;
+}
+
+bool call_is_logged(const struct call *call)
+{
+    return is_below(call, cluster.logs[STORE_IN].end);
+}
+
+struct receipt event_receipt(const struct leat_reply *event)
+{
+    const struct log *log = &cluster.logs[STORE_OUT];
+    struct receipt receipt;
+    memcpy(&receipt, event->data, sizeof(receipt));
+    if (event->offset < log->end) {
+        const struct entry *entry = &log->entries[event->offset];
+        REQUIRE(span_equals(output_decode((struct span){entry->stored, entry->length}).value,
+                            (struct span){event->data, event->length}),
+                "SR1", "an event has the offset of another output");
+    }
+    return receipt;
+}
+
+void call_end(struct call *call, const struct leat_reply *reply)
 {
     struct receipt receipt;
     call->has_ended = true;
@@ -41,18 +70,21 @@ static void call_end(struct call *call, const struct leat_reply *reply)
     memcpy(&receipt, reply->data, sizeof(receipt));
     REQUIRE(receipt.id == call->order.id, "SV7", "call %" PRIu64 " gets the reply of %" PRIu64,
             call->order.id, receipt.id);
+    REQUIRE(is_below(call, cluster.logs[STORE_IN].committed[LEAT_ACK_DURABLE]), "SD1",
+            "call %" PRIu64 " has a reply before it is durable", call->order.id);
+    paths_reached[PATH_reply_direct] += reply->offset == UINT64_MAX;
     call->value = receipt.value;
     calls.answered++;
     if (call->order.verb == VERB_ADD)
         calls.total = greater(calls.total, receipt.value);
 }
 
-static int caller_open(uint64_t timeout_ns, uint64_t session_timeout_ns,
-                       struct leat_caller **ret_caller)
+int caller_open(unsigned node, uint32_t flags, uint64_t timeout_ns, uint64_t session_timeout_ns,
+                struct leat_caller **ret_caller)
 {
-    const char socket[] = {(char)('0' + random_below(NODES)), 0};
+    const char socket[] = {(char)('0' + (node != 0 ? node - 1 : random_below(NODES))), 0};
     const struct leat_caller_options options = {.size = sizeof(options),
-                                                .flags = LEAT_CALLER_EVENTS,
+                                                .flags = LEAT_CALLER_EVENTS | flags,
                                                 .socket = socket,
                                                 .name = "ledger",
                                                 .label = "trader",
@@ -68,7 +100,7 @@ int call_once(enum verb verb, uint64_t amount, uint64_t *ret_value)
 {
     struct leat_caller *caller;
     struct leat_reply reply;
-    int rc = caller_open(8 * SECOND, 0, &caller);
+    int rc = caller_open(0, 0, 8 * SECOND, 0, &caller);
     if (rc != LEAT_OK)
         return rc;
     struct call *call = call_new(verb, amount);
@@ -86,7 +118,9 @@ static void trader_send(struct trader *trader)
                      : one_in(40)                   ? VERB_LEAVE
                      : one_in(4)                    ? VERB_TIMER
                                                     : VERB_TELL;
-    struct call *call = call_new(verb, random_between(1, verb == VERB_TIMER ? 3 * SECOND : 9));
+    struct call *call = call_new(verb, verb != VERB_TIMER ? random_between(1, 9)
+                                       : one_in(3)        ? 0
+                                                          : random_below(3 * SECOND));
     if (!trader->is_steady && one_in(4))
         call->order.deadline_ns = WORLD_EPOCH_NS + world.now_ns + random_below(4 * MILLISECOND);
     const struct leat_request request = {.size = sizeof(request),
@@ -105,9 +139,8 @@ static void trader_send(struct trader *trader)
 
 static void trader_take(struct trader *trader, const struct leat_reply *reply)
 {
-    struct receipt receipt;
     if (reply->kind == LEAT_REPLY_EVENT) {
-        memcpy(&receipt, reply->data, sizeof(receipt));
+        const struct receipt receipt = event_receipt(reply);
         REQUIRE(trader->event_id == UINT64_MAX || receipt.id > trader->event_id, "SV8",
                 "the event of call %" PRIu64 " comes twice or late", receipt.id);
         trader->event_id = receipt.id;
@@ -138,6 +171,9 @@ static bool trader_burst(struct trader *trader)
             trader_take(trader, &replies[i]);
     } while (count >= 0 && trader->ended < trader->sent);
     REQUIRE(trader->ended == trader->sent, "SV7", "a session has ended, and a call has not");
+    REQUIRE(count >= 0 || observed.may_halt || observed.may_dissent ||
+                !strstr(replies[0].data, "replies"),
+            "SD2", "the class is correct, but %s", (const char *)replies[0].data);
     if (trader->is_steady)
         calls.longest_ns = greater(calls.longest_ns, world.now_ns - start_ns);
     return count >= 0;
@@ -147,7 +183,8 @@ static void *trader_run(void *context)
 {
     struct trader *trader = context;
     for (; !calls.are_stopped; world_sleep(random_below(SECOND))) {
-        if (caller_open(trader->is_steady ? 0 : random_between(1, 6) * SECOND,
+        if (caller_open(0, trader->program.is_old || one_in(3) ? 0 : LEAT_CALLER_DIRECT,
+                        trader->is_steady ? 0 : random_between(1, 6) * SECOND,
                         trader->is_steady ? 0 : random_between(1, 12) * SECOND,
                         &trader->caller) != LEAT_OK)
             continue;
@@ -164,6 +201,7 @@ struct program *caller_start(bool is_steady)
 {
     struct trader *trader = calloc(1, sizeof(*trader));
     trader->is_steady = is_steady;
+    trader->program.is_old = !is_steady && one_in(8);
     world_spawn(&trader->program, trader_run, trader);
     return &trader->program;
 }

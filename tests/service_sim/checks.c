@@ -32,6 +32,7 @@ static void control_seen(const struct entry *entry)
             "a process stops alone: %s", control->dissent.text);
     for (unsigned i = 0; i < CONTROL_MEMBERS; i++)
         listed += member_is_alive(&control->members[i], entry->time_ns);
+    cluster.takes_runs = control->format >= 2;
     paths_reached[PATH_members_full] += listed == CONTROL_LISTED;
     paths_reached[PATH_halted] += control->halt.kind != FAULT_NONE;
     paths_reached[PATH_stopped_alone] += control->dissent.kind != FAULT_NONE;

@@ -84,7 +84,12 @@ static void store_entry(enum store_log index, struct entry entry)
     struct log *log = &cluster.logs[index];
     REQUIRE(log->end < ENTRIES_MAX, "limit", "too many records");
     entry.position = log_position(log, log->end);
-    entry.time_ns = time_ns = greater(time_ns + 1, WORLD_EPOCH_NS + world.now_ns);
+    if (entry.index == 0)
+        time_ns = greater(time_ns + 1, WORLD_EPOCH_NS + world.now_ns);
+    entry.time_ns = time_ns;
+    paths_reached[PATH_stream_logged] +=
+        index == STORE_OUT &&
+        output_decode((struct span){entry.stored, entry.length}).head.tag.kind == TAG_RING_BYTES;
     if (index == STORE_IN && entry.is_message) /* every writer is the owner */
         entry.stored[offsetof(struct tagged, tag.flags)] = TAG_BY_OWNER;
     log->entries[log->end++] = entry;

@@ -7,6 +7,7 @@
 #ifndef SERVICE_SIM_CLUSTER_H
 #define SERVICE_SIM_CLUSTER_H
 
+#include "leat/channel.h"
 #include "store/store.h"
 #include "world.h"
 
@@ -19,6 +20,8 @@ struct entry {
     size_t length;
     bool is_message;
     uint64_t position, time_ns;
+    struct span run;       /* that it has come in; empty: none */
+    uint32_t index, count; /* in that run; of its records */
 };
 
 /* Indexed by enum leat_ack. */
@@ -73,12 +76,24 @@ struct cluster {
     uint64_t outage_until_ns;
     bool is_full; /* it takes no appends until commands are trimmed */
     int event;
+    bool takes_runs; /* its feature level allows them */
+    struct leat_channel last_channel;
     /* The checks hear of these: */
     void (*on_control)(const struct entry *entry);
     void (*on_trim)(uint64_t begin);
 };
 
 extern struct cluster cluster;
+
+static inline struct node *node_of(const char *socket)
+{
+    return &cluster.nodes[socket[0] - '0'];
+}
+
+static inline bool node_is_up(const struct node *node)
+{
+    return world.now_ns >= node->down_until_ns;
+}
 
 void cluster_start(void);
 /* The node runs, and reaches a leader. */

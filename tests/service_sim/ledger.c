@@ -35,14 +35,18 @@ static void take_order(struct ledger *ledger, const struct leat_input *input)
     REQUIRE(order.deadline_ns == 0 || input->time_ns <= order.deadline_ns, "deadline",
             "a call is applied after its deadline");
     const struct leat_action timer = {.kind = LEAT_ACT_SCHEDULE,
-                                      .id = order.verb == VERB_FUSE ? FUSE_TIMER : order.id % 8,
+                                      .id = order.verb == VERB_FUSE     ? FUSE_TIMER
+                                            : order.verb == VERB_REMIND ? input->session
+                                                                        : order.id % 8,
                                       .deadline_ns = input->time_ns + order.amount};
     const struct leat_action leave = {.kind = LEAT_ACT_CLOSE, .id = input->session};
-    if (order.verb == VERB_TELL)
-        say(ledger, LEAT_ACT_EMIT, input->session, (struct receipt){order.id, 0});
+    uint64_t events = order.verb == VERB_FLOOD ? order.amount
+                                               : order.verb == VERB_TELL || order.verb == VERB_FAIL;
+    for (uint64_t i = 0; i < events; i++)
+        say(ledger, LEAT_ACT_EMIT, input->session, (struct receipt){order.id, i});
     if (order.verb == VERB_ADD || order.verb == VERB_TELL)
         ledger->total += order.amount;
-    else if (order.verb == VERB_TIMER || order.verb == VERB_FUSE)
+    else if (order.verb == VERB_TIMER || order.verb == VERB_FUSE || order.verb == VERB_REMIND)
         (void)ledger->act(ledger->context, &timer);
     else if (order.verb == VERB_LEAVE)
         (void)ledger->act(ledger->context, &leave);
@@ -51,7 +55,7 @@ static void take_order(struct ledger *ledger, const struct leat_input *input)
     else if (order.verb == VERB_POISON)
         die("of a command");
     bool is_misspelt = order.verb == VERB_SPELL && (ledger->flaws & FLAW_SPELLS_WRONG);
-    say(ledger, LEAT_ACT_REPLY, 0,
+    say(ledger, order.verb == VERB_FAIL ? LEAT_ACT_FAIL : LEAT_ACT_REPLY, 0,
         (struct receipt){order.id,
                          order.verb == VERB_GET ? ledger->limit : ledger->total + is_misspelt});
 }
@@ -93,7 +97,8 @@ void ledger_take(struct ledger *ledger, const struct leat_input *input)
     case LEAT_INPUT_TIMER:
         if (input->id == FUSE_TIMER)
             die("of a timer");
-        say(ledger, LEAT_ACT_EMIT, 0, (struct receipt){input->id, ++ledger->total});
+        say(ledger, LEAT_ACT_EMIT, input->id > FUSE_TIMER ? input->id : 0,
+            (struct receipt){input->id, ++ledger->total});
         break;
     case LEAT_INPUT_SESSION_CLOSE:
         paths_reached[PATH_session_expired] += input->code == LEAT_CLOSED_EXPIRED;

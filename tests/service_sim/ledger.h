@@ -18,6 +18,9 @@ enum verb {
     VERB_SPELL,  /* a wrong build replies differently */
     VERB_POISON, /* kills the process */
     VERB_FUSE,   /* sets a timer that kills the process */
+    VERB_FAIL,   /* fails, after an event for the caller */
+    VERB_FLOOD,  /* emits `amount` events for the caller */
+    VERB_REMIND, /* sets a timer that emits one */
 };
 
 struct order {

@@ -10,6 +10,7 @@
 #include "cluster.h"
 #include "leat/admin.h"
 #include "leat/async.h"
+#include "leat/owner.h"
 
 #define IN_FLIGHT_MAX 8u
 #define LOOK_NS       (10 * MILLISECOND)
@@ -20,17 +21,8 @@ struct leat_reader {
     enum leat_ack level;
     uint64_t offset, rollbacks;
     const struct entry *entry;
+    bool keeps_runs, is_at_run;
 };
-
-static struct node *node_of(const char *socket)
-{
-    return &cluster.nodes[socket[0] - '0'];
-}
-
-static bool node_is_up(const struct node *node)
-{
-    return world.now_ns >= node->down_until_ns;
-}
 
 static bool is_usable(const struct leat_client *client)
 {
@@ -175,6 +167,46 @@ int leat_batch_add_message(struct leat_client *client, const struct leat_message
     return LEAT_OK;
 }
 
+static struct entry entry_of(const struct leat_run_record *record, bool is_output)
+{
+    const struct output output = {
+        {tag_of_run(&record->tag), record->tag.command_offset, record->tag.command_hash},
+        {record->key, record->key_bytes},
+        {record->value, record->value_bytes}};
+    const struct timed timed = timed_of(output.head.tag, record->deadline_ns);
+    const struct tagged tagged = tagged_of(output.head.tag);
+    const struct span head = record->deadline_ns != 0 ? (struct span){&timed, sizeof(timed)}
+                                                      : (struct span){&tagged, sizeof(tagged)};
+    struct entry entry = {.stored = malloc(output_bytes(&output)),
+                          .length = is_output ? output_bytes(&output)
+                                              : head.length + output.value.length};
+    if (is_output)
+        output_encode(&output, entry.stored);
+    else
+        span_put(span_put(entry.stored, head), output.value);
+    return entry;
+}
+
+/* The log holds the records, and each of them remembers its run. */
+static void expand_run(struct append *append)
+{
+    struct leat_run_reader reader;
+    const struct span run = {append->entries[0].stored, append->entries[0].length};
+    REQUIRE(cluster.takes_runs, "SR4", "a run is appended below its feature level");
+    REACH(run_appended);
+    append->entries[0].stored[offsetof(struct leat_run_head, flags)] = TAG_BY_OWNER;
+    append->count = leat_run_open(&reader, run.data, run.length);
+    REQUIRE(append->count > 0, "SR1", "a run is malformed");
+    append->entries = realloc(append->entries, append->count * sizeof(struct entry));
+    for (uint32_t i = 0; i < append->count; i++) {
+        const struct leat_run_record record = leat_run_next(&reader, reader.head.encoding);
+        append->entries[i] = entry_of(&record, append->log == STORE_OUT);
+        append->entries[i].run = run;
+        append->entries[i].index = i;
+        append->entries[i].count = append->count;
+    }
+}
+
 int leat_batch_commit_at(struct leat_client *client, uint64_t offset, enum leat_ack ack,
                          uint64_t timeout_ns, uint64_t user, uint64_t *ret_sequence)
 {
@@ -182,9 +214,13 @@ int leat_batch_commit_at(struct leat_client *client, uint64_t offset, enum leat_
     REQUIRE(append && append->count > 0 && !ret_sequence, "model", "a commit without records");
     if (!client->is_attached)
         return LEAT_EAGAIN;
+    if (ack & LEAT_STORED_RUN)
+        expand_run(append);
+    if (client->program->is_old) /* it does not know OPEN_READS_RUNS */
+        append->entries[0].stored[offsetof(struct tagged, tag.error)] = 0;
     for (uint32_t i = 0; i < append->count; i++)
         append->entries[i].is_message |= (ack & LEAT_STORED) != 0;
-    append->ack = ack & ~LEAT_STORED;
+    append->ack = ack & ~(LEAT_STORED | LEAT_STORED_RUN);
     append->condition = offset;
     append->deadline_ns = time_after(world.now_ns, timeout_ns);
     append->result.user = user;
@@ -290,7 +326,18 @@ int leat_reader_next(struct leat_reader *reader, struct leat_record *ret_record)
         memcpy(&value_at, entry->stored, sizeof(value_at));
     *ret_record = (struct leat_record){entry->stored + value_at, entry->length - value_at,
                                        reader->offset++, entry->position, entry->time_ns};
-    return LEAT_OK;
+    bool is_unreadable = entry->run.data && client && client->program->is_old;
+    /* A log can have the same records in other frames, as after a takeover (SR1). */
+    reader->is_at_run = entry->run.data && reader->keeps_runs && !one_in(8);
+    if (reader->is_at_run || is_unreadable)
+        reader->offset += entry->count - entry->index - 1;
+    paths_reached[PATH_run_entered_late] += reader->is_at_run && entry->index > 0;
+    return is_unreadable ? LEAT_EMALFORMED : LEAT_OK;
+}
+
+void leat_reader_keep_compressed(struct leat_reader *reader, uint32_t keeps)
+{
+    reader->keeps_runs = keeps == LEAT_KEEP_RUNS;
 }
 
 int leat_reader_wait(struct leat_reader *reader, uint64_t timeout_ns,
@@ -313,9 +360,10 @@ uint64_t leat_reader_offset(const struct leat_reader *reader)
 
 int leat_reader_stored(const struct leat_reader *reader, const void **ret_data, size_t *ret_length)
 {
-    *ret_data = reader->entry->stored;
-    *ret_length = reader->entry->length;
-    return reader->entry->is_message;
+    const struct entry *entry = reader->entry;
+    *ret_data = reader->is_at_run ? entry->run.data : entry->stored;
+    *ret_length = reader->is_at_run ? entry->run.length : entry->length;
+    return reader->is_at_run ? LEAT_READ_RUN : entry->is_message;
 }
 
 /* No command has a key here. */

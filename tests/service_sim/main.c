@@ -40,6 +40,9 @@ static const struct scene {
     {"slow-load", scene_slow_load, 2},
     {"quiet", scene_quiet, 1},
     {"full-disk", scene_full_disk, 1},
+    {"run", scene_run, 2},
+    {"direct", scene_direct, 4},
+    {"doubt", scene_doubt, 2},
 };
 #define SCENES (sizeof(scenes) / sizeof(scenes[0]))
 

@@ -3,15 +3,27 @@
  * A service's processes: the loop of leat/server.h around a ledger. See actors.h.
  */
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "actors.h"
 
 struct process processes[PROCESSES_MAX];
 unsigned process_count;
 
-static int process_act(void *server, const struct leat_action *action)
+/* As a binding does it. Sometimes an action does not fit. */
+static int process_act(void *context, const struct leat_action *action)
 {
-    return leat_server_act(server, action);
+    const struct process *process = context;
+    struct leat_server_run *run = process->run;
+    if (!run || run->count == 0 || action->kind > LEAT_ACT_EMIT || one_in(8))
+        return leat_server_act(process->server, action);
+    const struct leat_run_action head = {run->index, action->kind, (uint32_t)action->length,
+                                         LEAT_RUN_NO_KEY, action->id};
+    uint8_t *to = (uint8_t *)run->actions + run->action_bytes;
+    span_put(span_put(to, (struct span){&head, sizeof(head)}),
+             (struct span){action->data, action->length});
+    run->action_bytes += sizeof(head) + action->length;
+    return LEAT_OK;
 }
 
 static void process_observe(struct process *process, const struct leat_input *input)
@@ -39,6 +51,30 @@ static void process_observe(struct process *process, const struct leat_input *in
     }
 }
 
+static void process_take(struct process *process, const struct leat_input *input)
+{
+    while (world.now_ns < process->stuck_until_ns)
+        world_sleep(20 * MILLISECOND);
+    process_observe(process, input);
+    ledger_take(&process->ledger, input);
+}
+
+static void process_take_run(struct process *process, const struct leat_input *first)
+{
+    struct leat_server_run *run = process->run;
+    struct leat_input input = *first;
+    uint32_t count = run->count;
+    for (uint32_t i = 0; i < run->count && (i == 0 || !one_in(16)); i++) {
+        run->index = i;
+        input.offset = first->offset + i;
+        input.data = (const uint8_t *)first->data + run->commands[i].at;
+        input.length = run->commands[i].length;
+        process_take(process, &input);
+    }
+    paths_reached[PATH_run_given] += count > 1;
+    paths_reached[PATH_run_cut_short] += run->count < count;
+}
+
 static void *reader_run(void *context)
 {
     struct process *process = context;
@@ -53,25 +89,27 @@ static void *reader_run(void *context)
 static void *process_run(void *context)
 {
     struct process *process = context;
-    const char socket[] = {(char)('0' + random_below(NODES)), 0};
+    unsigned node = process->build.node;
+    const char socket[] = {(char)('0' + (node != 0 ? node - 1 : random_below(NODES))), 0};
     const struct leat_server_options options = {
         .size = sizeof(options),
         .flags = process->build.flaws & FLAW_NO_SNAPSHOTS ? LEAT_SERVER_NO_SNAPSHOTS : 0,
         .socket = socket,
-        .name = "ledger"};
+        .name = "ledger",
+        .run = process->run};
     struct leat_server *server;
     struct leat_input input;
     while (leat_server_open(&options, &server) != LEAT_OK)
         world_sleep(SECOND);
     process->ledger =
-        (struct ledger){.flaws = process->build.flaws, .act = process_act, .context = server};
+        (struct ledger){.flaws = process->build.flaws, .act = process_act, .context = process};
     process->server = server;
     world_spawn(&process->program, reader_run, process);
     while ((process->error = leat_server_next(server, UINT64_MAX, &input)) >= 0) {
-        while (world.now_ns < process->stuck_until_ns)
-            world_sleep(20 * MILLISECOND);
-        process_observe(process, &input);
-        ledger_take(&process->ledger, &input);
+        if (process->run && process->run->count > 0)
+            process_take_run(process, &input);
+        else
+            process_take(process, &input);
     }
     world_note("stops: %s", (const char *)input.data);
     REQUIRE(process->error != LEAT_EDIFFERS || observed.control.dissent.kind != FAULT_NONE, "SC2",
@@ -100,6 +138,7 @@ struct process *process_start(struct build build)
     REQUIRE(process_count < PROCESSES_MAX, "liveness", "the processes keep dying");
     struct process *process = &processes[process_count++];
     process->build = build;
+    process->run = one_in(3) ? NULL : malloc(sizeof(*process->run));
     process->program.has_no_disk = one_in(5);
     world_spawn(&process->program, process_run, process);
     if (build.restarts)

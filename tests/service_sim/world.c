@@ -27,7 +27,7 @@ struct thread {
     void *(*run)(void *);
     void *argument;
     uint64_t wake_ns;
-    int events[2]; /* that end its sleep; -1: none */
+    int events[3]; /* that end its sleep; -1: none */
     bool has_ended;
 };
 
@@ -36,6 +36,7 @@ struct world world;
 static struct thread threads[THREADS_MAX], *current, *alive[THREADS_MAX];
 static unsigned thread_count, alive_count, event_count;
 static bool events[EVENTS_MAX];
+static const struct program *peers[EVENTS_MAX]; /* who has the other end of a pair */
 static uint64_t random_state;
 static ucontext_t scheduler;
 static int full_file = -1;
@@ -95,7 +96,7 @@ void world_spawn(struct program *program, void *(*run)(void *), void *context)
                               .run = run,
                               .argument = context,
                               .wake_ns = world.now_ns,
-                              .events = {-1, -1}};
+                              .events = {-1, -1, -1}};
     if (program->pid == 0)
         program->pid = (int)thread_count;
     getcontext(&thread->context);
@@ -104,14 +105,21 @@ void world_spawn(struct program *program, void *(*run)(void *), void *context)
     makecontext(&thread->context, thread_main, 0);
 }
 
+bool system_channel_has_hung_up(int channel)
+{
+    const struct program *peer = peers[channel - FIRST_EVENT];
+    return peer && peer->is_dead;
+}
+
 static bool is_set(int event)
 {
-    return event >= 0 && events[event - FIRST_EVENT];
+    return event >= 0 && (events[event - FIRST_EVENT] || system_channel_has_hung_up(event));
 }
 
 static uint64_t runnable_ns(const struct thread *thread)
 {
-    bool is_woken = is_set(thread->events[0]) || is_set(thread->events[1]);
+    bool is_woken =
+        is_set(thread->events[0]) || is_set(thread->events[1]) || is_set(thread->events[2]);
     return greater(greater(is_woken ? 0 : thread->wake_ns, thread->program->paused_until_ns),
                    world.now_ns);
 }
@@ -195,6 +203,26 @@ void world_clear(int event)
     events[event - FIRST_EVENT] = false;
 }
 
+int world_pair(const struct program *other)
+{
+    event_count += event_count % 2;
+    int own = world_event();
+    peers[own - FIRST_EVENT] = other;
+    peers[world_event() - FIRST_EVENT] = current->program;
+    return own;
+}
+
+int world_peer(int end)
+{
+    return end ^ 1;
+}
+
+void world_hang_up(int end)
+{
+    static const struct program gone = {.is_dead = true};
+    peers[world_peer(end) - FIRST_EVENT] = &gone;
+}
+
 /* ---- system.h ---- */
 
 uint64_t system_random_id(void)
@@ -219,6 +247,16 @@ bool system_sleep(int descriptor, int event, uint64_t timeout_ns)
     thread_wait(descriptor, event, greater(timeout_ns, 1000));
     if (event >= 0)
         world_clear(event);
+    return true;
+}
+
+bool system_channel_sleep(int channel, int descriptor, int event, uint64_t timeout_ns,
+                          bool *ret_has_rung)
+{
+    current->events[2] = channel;
+    system_sleep(descriptor, event, timeout_ns);
+    current->events[2] = -1;
+    *ret_has_rung = is_set(channel);
     return true;
 }
 

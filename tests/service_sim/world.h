@@ -15,6 +15,8 @@
 struct program {
     int pid;
     bool is_dead, has_no_disk;
+    bool is_old;   /* its library cannot read runs */
+    uint32_t user; /* only channels know users */
     uint64_t paused_until_ns;
 };
 
@@ -41,6 +43,11 @@ void world_step(void);
 /* An event stays set until it is cleared. system_sleep and system_signal take these. */
 int world_event(void);
 void world_clear(int event);
+/* Two events like a pair of sockets. Returns this program's. An end is set for good when its peer
+ * is hung up, or the peer's program is dead. */
+int world_pair(const struct program *other);
+int world_peer(int end);
+void world_hang_up(int end);
 
 uint64_t random_below(uint64_t end);
 
@@ -67,7 +74,9 @@ __attribute__((format(printf, 2, 3))) _Noreturn void world_fail(const char *rule
     X(commands_trimmed) X(control_trimmed) X(snapshot_in_memory) X(snapshot_disk_full)             \
     X(snapshot_damaged) X(snapshot_discarded) X(format_raised) X(sessions_full) X(session_expired) \
     X(closed_by_service) X(closed_by_operator) X(call_late) X(call_unknown) X(reads_full)          \
-    X(members_full) X(stopped_alone) X(halted) X(death_suspected) X(output_voided)
+    X(members_full) X(stopped_alone) X(halted) X(death_suspected) X(output_voided)                 \
+    X(run_appended) X(run_entered_late) X(run_given) X(run_cut_short) X(reply_direct)              \
+    X(stream_logged)
 /* clang-format on */
 
 enum path {

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 tally = executable('tally', 'tally.c', 'tally_driver.c', dependencies: service_dep)
-tally_depends = [leatd, leat, libservice, libjni, tally, faultcalls]
+service_echo = executable('echo', 'echo.c', dependencies: service_dep)
+tally_depends = [leatd, leat, libservice, libjni, tally, service_echo, faultcalls]
 foreach name : ['budgets', 'callers', 'containment', 'failover', 'faults', 'loss', 'machine', 'sessions', 'snapshots']
   foreach stage : name == 'loss' ? ['slow'] : ['short', 'slow']
     test('service ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_service_' + name + '.py'),

@@ -35,13 +35,30 @@ static struct store store;
 
 static const char *kind_word(const struct tag *tag)
 {
-    static const char *const words[] = {
-        [TAG_PLAIN] = "plain",     [TAG_CALL] = "call",           [TAG_OPEN] = "open",
-        [TAG_CLOSE] = "close",     [TAG_KEEPALIVE] = "keepalive", [TAG_TICK] = "tick",
-        [TAG_VERSION] = "version", [TAG_REPLY] = "reply",         [TAG_EVENT] = "event",
-        [TAG_OPENED] = "opened",   [TAG_CLOSED] = "closed",       [TAG_VOID] = "void",
-        [TAG_EVICT] = "evict",     [TAG_LIST] = "list",           [TAG_LISTED] = "listed",
-        [TAG_LIST_END] = "listed", [TAG_FORMAT] = "format"};
+    static const char *const words[] = {[TAG_PLAIN] = "plain",
+                                        [TAG_CALL] = "call",
+                                        [TAG_OPEN] = "open",
+                                        [TAG_CLOSE] = "close",
+                                        [TAG_KEEPALIVE] = "keepalive",
+                                        [TAG_TICK] = "tick",
+                                        [TAG_VERSION] = "version",
+                                        [TAG_REPLY] = "reply",
+                                        [TAG_EVENT] = "event",
+                                        [TAG_OPENED] = "opened",
+                                        [TAG_CLOSED] = "closed",
+                                        [TAG_VOID] = "void",
+                                        [TAG_EVICT] = "evict",
+                                        [TAG_LIST] = "list",
+                                        [TAG_LISTED] = "listed",
+                                        [TAG_LIST_END] = "listed",
+                                        [TAG_FORMAT] = "format",
+                                        [TAG_USE_RING] = "use-ring",
+                                        [TAG_ACK] = "acknowledgement",
+                                        [TAG_USE_LOG] = "use-log",
+                                        [TAG_RING_BEGIN] = "ring-begin",
+                                        [TAG_RING_BYTES] = "ring-bytes",
+                                        [TAG_RING_END] = "ring-end",
+                                        [TAG_DIGEST] = "digest"};
     if (tag->kind == TAG_REPLY && tag->error == LEAT_EREJECTED)
         return "rejection";
     return tag->kind < COUNT(words) && words[tag->kind] ? words[tag->kind] : "unknown";

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Copies the streams that the machine keeps into the rings of the callers on this node. Nothing
+ * here changes the machine (SD1). Whatever goes wrong, the process closes the ring, and its caller
+ * asks for the log. Tests: tests/service_sim, tests/apps/service/test_service_direct.py.
+ */
+#include <unistd.h>
+
+#include "server/live.h"
+
+#define BEAT_NS      (10 * MILLISECOND) /* at least; an idle process wakes less often */
+#define UNUSED_NS    (2 * SECOND)       /* for which a ring waits for its TAG_USE_RING */
+#define FULL_NS      (MILLISECOND / 4)  /* between two looks at a full ring, while it empties */
+#define ACCEPTED_MAX RINGS_MAX          /* in one step */
+
+static void ring_remove(struct rings *rings, struct served_ring *served, enum ring_state state)
+{
+    atomic_store(&served->ring.header->checked_number, served->checked.number);
+    atomic_store(&served->ring.header->state, state);
+    system_channel_wake(served->channel.descriptor); /* a forked child would prevent the hang-up */
+    leat_channel_close(&served->channel);
+    *served = rings->items[--rings->count];
+}
+
+void rings_close(struct live *live, bool has_differed)
+{
+    struct rings *rings = &live->rings;
+    while (rings->count > 0) {
+        struct served_ring *served = &rings->items[rings->count - 1];
+        bool is_doubted = has_differed && served->checked.position < served->ring.position;
+        ring_remove(rings, served, is_doubted ? RING_DOUBTED : RING_CLOSED);
+    }
+}
+
+void rings_release(struct live *live)
+{
+    int listener = atomic_exchange(&live->agent.listener, -1);
+    if (listener >= 0)
+        close(listener);
+    while (live->rings.count > 0) /* without a write, since this may be a forked child */
+        leat_channel_close(&live->rings.items[--live->rings.count].channel);
+}
+
+static void rings_accept(struct live *live)
+{
+    struct rings *rings = &live->rings;
+    int listener = atomic_load(&live->agent.listener), rc = listener >= 0;
+    for (unsigned i = 0; i < ACCEPTED_MAX && rc == 1; i++) {
+        struct served_ring served = {.channel.size = sizeof(served.channel),
+                                     .moved_ns = live->now_ns};
+        if ((rc = leat_channel_accept(listener, &served.channel)) != 1)
+            break;
+        if (rings->count < RINGS_MAX &&
+            ring_init(&served.ring, served.channel.memory, served.channel.bytes))
+            rings->items[rings->count++] = served;
+        else
+            leat_channel_close(&served.channel);
+    }
+    if (rc < 0)
+        close(atomic_exchange(&live->agent.listener, -1));
+}
+
+/* The session whose stream belongs into the ring, or NULL. Anyone can read a ring's id in the log,
+ * so the user must match too (SD5). */
+static const struct session *session_of(struct sessions *sessions, struct served_ring *served)
+{
+    const struct leat_channel *channel = &served->channel;
+    const struct session *session = sessions_find_at(sessions, channel->name[0], &served->place);
+    return session && session->route.ring != 0 && session->route.ring == channel->name[1] &&
+                   session->user == channel->user
+               ? session
+               : NULL;
+}
+
+/* Follows how much of the stream has been compared with the log. That takes the digest which covers
+ * it, and then the confirmation of all output up to there. */
+static void note_checked(struct served_ring *served, const struct machine *machine,
+                         const struct session *session)
+{
+    const struct direct *direct = &machine->direct;
+    if (served->next_output_offset == UINT64_MAX &&
+        (direct->digest_ns == 0 || direct->digest_offset >= served->next_offset))
+        served->next_output_offset = machine->progress.output_offset;
+    if (outbox_offset(machine) < served->next_output_offset)
+        return;
+    served->checked = served->next;
+    served->next = (struct stream_mark){session->kept.tail_pos, session->number};
+    served->next_offset = machine->progress.offset;
+    served->next_output_offset = UINT64_MAX;
+}
+
+/* False: the ring is to be closed. */
+static bool ring_serve(struct live *live, struct served_ring *served, bool is_beat)
+{
+    struct machine *machine = &live->server.first;
+    struct ring *ring = &served->ring;
+    const struct session *session = session_of(&machine->sessions, served);
+    uint64_t position = ring->position;
+    if (live->server.error != LEAT_OK && (!session || position == session->kept.tail_pos))
+        return false; /* the process stops, and this caller has all that it can get */
+    if (is_beat)
+        atomic_store(&ring->header->beats, live->rings.beats);
+    if (!session)
+        return !served->is_used && live->now_ns - served->moved_ns < UNUSED_NS;
+    if (!served->is_used)
+        served->checked.number = served->next.number = session->route.checked_number;
+    served->is_used = true;
+    if (is_beat)
+        note_checked(served, machine, session);
+    if (is_beat || position != session->kept.tail_pos)
+        atomic_store_explicit(&ring->header->output_offset, outbox_offset(machine),
+                              memory_order_relaxed);
+    if (position == session->kept.tail_pos)
+        return true;
+    if (!ring_write(ring, &session->kept))
+        return false;
+    if (ring->position != position) {
+        served->moved_ns = live->now_ns;
+        if (ring_must_wake(ring))
+            system_channel_wake(served->channel.descriptor);
+    }
+    if (ring->position < session->kept.tail_pos)
+        live_wake_at(live,
+                     live->now_ns + lesser(FULL_NS + (live->now_ns - served->moved_ns), BEAT_NS));
+    return true;
+}
+
+void rings_step(struct live *live)
+{
+    struct rings *rings = &live->rings;
+    const struct machine *machine = &live->server.first;
+    bool is_due = live->now_ns >= rings->beat_ns;
+    if (is_due || rings->begun != machine->rings_begun)
+        rings_accept(live);
+    rings->begun = machine->rings_begun;
+    if (live->status.state != PROCESS_SERVING)
+        rings_close(live, false);
+    rings->has_kept_up |= live->reading == READING_AT_END;
+    bool is_beat = is_due && rings->has_kept_up;
+    if (is_due) {
+        rings->beat_ns = live->now_ns + BEAT_NS;
+        rings->beats++;
+        rings->has_kept_up = false;
+    }
+    for (uint32_t i = rings->count; i-- > 0;) {
+        if (!ring_serve(live, &rings->items[i], is_beat))
+            ring_remove(rings, &rings->items[i], RING_CLOSED);
+    }
+}

@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The scenes for runs (SR1 to SR4) and direct replies (SD1 to SD5). The scene `faults` has both
+ * too.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "actors.h"
+#include "protocol/ring.h"
+
+#define PROMPT_NS   (15 * MILLISECOND)  /* for a record to reach the log */
+#define FALLBACK_NS (180 * MILLISECOND) /* the silence, a takeover, and their round trips */
+#define BURST       12u
+
+/* A process on each of the first nodes. The last one has the flaws, and the first publishes. */
+static struct process *serve_nodes(unsigned count, unsigned flaws)
+{
+    static const struct control settings = {.format = 2, .snapshot_bytes = NO_LIMIT};
+    service_create(&settings);
+    cluster.leader = 0;
+    for (unsigned i = 1; i <= count; i++)
+        process_serve((struct build){.node = i, .flaws = i == count ? flaws : 0});
+    return &processes[count - 1];
+}
+
+static struct leat_caller *open_beside(const struct process *process, uint32_t flags)
+{
+    struct leat_caller *caller;
+    int rc = caller_open(process->build.node, flags, 0, 0, &caller);
+    REQUIRE(rc == LEAT_OK, "liveness", "an open ends with %s", leat_error_name(rc));
+    return caller;
+}
+
+static struct call *offer(struct leat_caller *caller, enum verb verb, uint64_t amount)
+{
+    struct call *call = call_new(verb, amount);
+    REQUIRE(leat_caller_offer(caller, &call->order, sizeof(call->order)) > 0, "liveness",
+            "an offer is refused");
+    return call;
+}
+
+static struct leat_reply take(struct leat_caller *caller, uint64_t timeout_ns, const char *rule)
+{
+    struct leat_reply reply;
+    int count = leat_caller_poll(caller, &reply, 1, timeout_ns);
+    REQUIRE(count == 1, rule, "nothing comes within %.3f s: %s", (double)timeout_ns / SECOND,
+            count < 0 ? (const char *)reply.data : "the session is open");
+    return reply;
+}
+
+/* Returns true if the reply is a direct one. */
+static bool finish(struct leat_caller *caller, struct call *call, uint64_t timeout_ns,
+                   const char *rule)
+{
+    const struct leat_reply reply = take(caller, timeout_ns, rule);
+    REQUIRE(reply.kind == LEAT_REPLY_CALL && reply.error == LEAT_OK, rule, "a call ends with %s",
+            leat_error_name(reply.error));
+    call_end(call, &reply);
+    return reply.offset == UINT64_MAX;
+}
+
+static bool add_once(struct leat_caller *caller)
+{
+    return finish(caller, offer(caller, VERB_ADD, 1), FALLBACK_NS, "SD2");
+}
+
+static uint64_t outputs_of_kind(uint8_t kind)
+{
+    const struct log *log = &cluster.logs[STORE_OUT];
+    uint64_t count = 0;
+    for (const struct entry *entry = log->entries; entry < log->entries + log->end; entry++)
+        count += output_decode((struct span){entry->stored, entry->length}).head.tag.kind == kind;
+    return count;
+}
+
+/* SR2, SR3: a call in the middle of a burst fails in every process, and is skipped. */
+void scene_run(void)
+{
+    struct call *burst[BURST];
+    struct leat_caller *caller = open_beside(serve_nodes(2, 0), one_in(2) ? LEAT_CALLER_DIRECT : 0);
+    uint64_t bad = random_below(BURST);
+    for (unsigned round = 0; round < 8; round++) {
+        for (unsigned i = 0; i < BURST; i++)
+            burst[i] = offer(caller, one_in(6) ? VERB_TIMER : VERB_ADD, random_below(2));
+        for (unsigned i = 0; i < BURST; i++)
+            finish(caller, burst[i], SECOND, "SR2");
+        burst[0] = offer(caller, VERB_ADD, 1);
+        world_sleep(PROMPT_NS);
+        REQUIRE(call_is_logged(burst[0]), "SR3", "a lone call waits for a poll");
+        finish(caller, burst[0], SECOND, "SR3");
+    }
+    for (unsigned i = 0; i < BURST; i++)
+        burst[i] = offer(caller, i == bad ? VERB_FAIL : VERB_ADD, 1);
+    for (unsigned i = 0; i < bad; i++)
+        finish(caller, burst[i], SECOND, "SR2");
+    AWAIT(processes_alive() == 0, 5, "SV11", "a process survives a failed input");
+    REQUIRE(step_skip(&operator_store, observed.control.failure.offset, 0, 0) == LEAT_OK, "SV11",
+            "the skip is refused: %s", operator_store.why);
+    process_start((struct build){0});
+    const struct leat_reply skipped = take(caller, 5 * SECOND, "SR2");
+    REQUIRE(skipped.error == LEAT_EREJECTED, "SR2", "another call than the failed one is skipped");
+    for (uint64_t i = bad + 1; i < BURST; i++)
+        finish(caller, burst[i], SECOND, "SR2");
+    require_reference_output();
+}
+
+/* SD5: another user names the same ring, and then the ring's own user breaks it. */
+static void misuse_ring(struct leat_caller *caller, const struct process *local)
+{
+    const char socket[] = {(char)('0' + local->build.node - 1), 0};
+    struct leat_channel other = cluster.last_channel;
+    struct ring_header *own = other.memory;
+    world_program()->user = 7;
+    REQUIRE(leat_channel_connect(socket, 1, SECOND, &other) == LEAT_OK, "model", "no channel");
+    world_program()->user = 0;
+    world_sleep(SECOND / 4);
+    REQUIRE(add_once(caller), "SD5", "another user has displaced a ring");
+    REQUIRE(((struct ring_header *)other.memory)->tail_pos == 0, "SD5",
+            "another user gets a caller's replies");
+    *(one_in(2) ? &own->head_pos : &own->tail_pos) += 8 * random_between(1000, 100000);
+    world_sleep(SECOND / 10);
+    add_once(caller);
+    AWAIT(outputs_of_kind(TAG_RING_END) > 0, 1, "SD5", "a broken ring stays in use");
+}
+
+/* SD2: the caller is paused while the service has more for it than a machine keeps. */
+static void overflow_stream(struct leat_caller *caller)
+{
+    struct call *call = offer(caller, VERB_FLOOD, 40);
+    world_program()->paused_until_ns = world.now_ns + SECOND;
+    world_sleep(0);
+    REQUIRE(outputs_of_kind(TAG_RING_END) > 0, "SD2", "a paused caller's stream has no bound");
+    for (uint64_t i = 0; i < call->order.amount; i++) {
+        const struct leat_reply event = take(caller, SECOND, "SD3");
+        REQUIRE(event.kind == LEAT_REPLY_EVENT && event_receipt(&event).value == i, "SD3",
+                "event %" PRIu64 " is out of order", i);
+    }
+    finish(caller, call, SECOND, "SD3");
+}
+
+/* SD2: a caller without a call in flight waits for an event, and the process hangs. */
+static void miss_event(struct leat_caller *caller, struct process *local)
+{
+    finish(caller, offer(caller, VERB_REMIND, SECOND / 10), SECOND, "SD2");
+    local->program.paused_until_ns = world.now_ns + 2 * SECOND;
+    REQUIRE(take(caller, SECOND, "SD2").kind == LEAT_REPLY_EVENT, "SD2", "the event is lost");
+}
+
+/* The ring fails in one way. The replies go on through the log, and later through a new ring. */
+void scene_direct(void)
+{
+    struct process *local = serve_nodes((unsigned)random_between(2, 3), 0);
+    struct leat_caller *caller = open_beside(local, LEAT_CALLER_DIRECT);
+    uint64_t variant = random_below(6);
+    for (unsigned i = 0; i < (variant == 0 ? 0 : 40); i++)
+        REQUIRE(add_once(caller), "SD1", "a reply comes through the log");
+    world_sleep(SECOND / 10);
+    uint64_t digests = outputs_of_kind(TAG_DIGEST);
+    add_once(caller);
+    world_sleep(SECOND / 10);
+    REQUIRE(outputs_of_kind(TAG_DIGEST) > digests, "SD4", "a quiet log gets no digest");
+    REQUIRE(outputs_of_kind(TAG_REPLY) + outputs_of_kind(TAG_RING_END) == 0, "SD2",
+            "replies are logged although the ring works");
+    if (variant == 0) {
+        misuse_ring(caller, local);
+    } else if (variant == 1) {
+        overflow_stream(caller);
+    } else if (variant == 2) {
+        miss_event(caller, local);
+    } else if (variant == 3) {
+        local->stuck_until_ns = world.now_ns + SECOND;
+    } else if (variant == 4) {
+        local->build.write_ns = SECOND;
+        (void)step_snapshot(&operator_store, false, &(struct snapshot){0});
+    } else {
+        world_kill(&local->program);
+        process_start(local->build);
+    }
+    add_once(caller);
+    AWAIT(add_once(caller) && add_once(caller), 8, "SD2", "the caller does not return to a ring");
+    finish(caller, offer(caller, VERB_LEAVE, 0), SECOND, "SD2");
+    require_reference_output();
+}
+
+/* SD4: a standby with a wrong build fills the ring. It may die before it can find that out. */
+void scene_doubt(void)
+{
+    struct process *local = serve_nodes((unsigned)random_between(2, 3), FLAW_SPELLS_WRONG);
+    struct leat_caller *caller = open_beside(local, LEAT_CALLER_DIRECT);
+    struct leat_reply end;
+    uint64_t wrong = random_between(1, 30), first = 0, last = 0;
+    for (uint64_t i = 1; i < wrong; i++, world_sleep(random_below(SECOND / 10)))
+        add_once(caller);
+    observed.may_halt = observed.may_dissent = true;
+    REQUIRE(finish(caller, offer(caller, VERB_SPELL, 0), SECOND, "SD4"), "SD1",
+            "a reply comes through the log");
+    bool dies = one_in(2);
+    if (dies)
+        world_kill(&local->program);
+    else if (one_in(2)) /* then only the ring can tell the caller */
+        world_program()->paused_until_ns = world.now_ns + 7 * SECOND;
+    world_sleep(0);
+    REQUIRE(leat_caller_poll(caller, &end, 1, SECOND) == LEAT_ENOSESSION, "SD4",
+            "a session goes on after a wrong reply");
+    char *range = strstr(end.data, "of calls ");
+    if (range) {
+        first = strtoull(range + strlen("of calls "), &range, 10);
+        last = strtoull(range + strlen(" to "), NULL, 10);
+    }
+    REQUIRE(first <= wrong && last == wrong, "SD4", "call %" PRIu64 " is not named: %s", wrong,
+            (const char *)end.data);
+    AWAIT(dies || health(process_count == 2 ? PROBLEM_HALTED : PROBLEM_DISSENT), 10, "SD4",
+          "health does not know of the difference");
+}
