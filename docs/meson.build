@@ -46,6 +46,7 @@ man_pages = {
     'feed_commit_start', 'feed_rewind', 'feed_partitions'],
   'leat_owner.3': ['own_start', 'batch_commit_owned', 'batch_add_stamped', 'reader_stamp', 'partition_reader_open',
     'topic_define_for', 'reader_nullable_headers', 'reader_keep_compressed', 'reader_expanded_bytes'],
+  'leat_channel.3': ['channel_listen', 'channel_accept', 'channel_connect', 'channel_close'],
   'leat_tier.3': ['local_bytes_set', 'local_bytes', 'tier_open', 'tier_close', 'tier_upload', 'tier_supply', 'tier_sweep'],
   'leat_watch.3': ['events'],
   'leat-kafka.8': [],

@@ -38,7 +38,8 @@ ENCRYPTED = {"sealed", "migrated"}  # only the profile "encryption" reaches thes
 # Only the profile "topics" reaches these, and it must. It runs with small tables.
 TOPICS = {"- stream", "topics_grown", "topics_deleted", "group_copies", "members_evicted", "members_revoked",
           "full_group", "compactions", "compacted_reads", "keepers_fenced", "full_keys", "bulk_appends", "calls_stopped",
-          "feed_records", "leases_renewed", "stale_readers", "folded_passes", "service_stamps", "service_refusals"}
+          "feed_records", "leases_renewed", "stale_readers", "folded_passes", "service_stamps", "service_refusals",
+          "service_runs"}
 # Only the profile "tiering" reaches these, and it must. "combined" is a sparse tail cache of a tiered log.
 TIERED = {"tiers", "objects_supplied", "objects_deleted", "combined", "combined_recoveries", "combined_restores"}
 BESIDE_TIERS = {"caches", "pages_freed", "pages_refused"}

@@ -89,6 +89,20 @@ itself, if _keeps_ has the bit 1 << _codec_. A batch that begins below the reade
 LEAT_KEEP_BEGUN. *leat_reader_expanded_bytes* returns the memory that a reader holds for the
 expanded records of its current batch.
 
+## Runs
+
+A run is one frame with up to 1,024 records of a service's commands or output
+(docs/internals/format.md). To append one, make it the only record of a batch, and commit that with
+_ack_ | LEAT_STORED | LEAT_STORED_RUN. The append waits for feature level 7. The result's
+_record_count_ is the run's.
+
+The output takes a run only from a user who may administer it. A service's topics refuse any other
+run, and one with a malformed head, with LEAT_EPERM. Other logs refuse a run with LEAT_EACCESS.
+
+Readers give its records one by one, also with LEAT_KEEP_ALL. If _keeps_ has LEAT_KEEP_RUNS and no
+higher bit, a reader gives the whole run as one record, at the offset that it wanted.
+*leat_reader_stored* then returns LEAT_READ_RUN, and *leat_reader_offset* the run's end.
+
 # ERRORS
 
 LEAT_EMALFORMED

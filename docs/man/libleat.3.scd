@@ -108,6 +108,9 @@ All other functions remain supported. The pages of the core also describe varian
 
 ## For Leat's own programs
 
+*leat_channel*(3)
+	Share memory with another program on the same host.
+
 *leat_owner*(3)
 	Append on behalf of remote producers, as a gateway does.
 

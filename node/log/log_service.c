@@ -82,31 +82,9 @@ void log_service_stamp(const struct node_log *log, uint32_t session, uint8_t *pa
 
 /* ---- SR4 ---- */
 
-static uint32_t run_count_max(uint32_t payload_bytes)
-{
-    LEAT_ASSERT(payload_bytes >= sizeof(struct leat_run_head));
-    uint32_t count =
-        (uint32_t)((payload_bytes - sizeof(struct leat_run_head)) / sizeof(struct leat_run_entry));
-    return least(count, LEAT_RUN_RECORDS);
-}
-
-uint32_t log_run_count(const struct node_append *append)
-{
-    struct leat_run_head head;
-    struct leat_run_reader run;
-    if (append->payload_bytes < sizeof(head))
-        return 0;
-    leat_payload_copy(append->payload, append->scatter, 0, &head, sizeof(head));
-    leat_copied(&head);
-    return leat_run_open(&run, &head, sizeof(head));
-}
-
 int log_service_judge_run(const struct node_log *log, const struct node_append *append)
 {
-    uint32_t count = log_run_count(append);
-    if ((log->service_flag != LEAT_LABEL_COMMANDS && log->service_flag != LEAT_LABEL_OUTPUT) ||
-        append->traits != LEAT_RING_COMPRESSED || count == 0 ||
-        count > run_count_max(append->payload_bytes))
+    if (log_service_refuses_run(log, append))
         return LEAT_EPERM;
     return log_has_level(log, LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2) ? LEAT_OK : LEAT_EAGAIN;
 }

@@ -7,7 +7,12 @@
 #ifndef LEAT_NODE_LOG_SERVICE_H
 #define LEAT_NODE_LOG_SERVICE_H
 
+#include "base/assert.h"
+#include "base/compare.h"
+#include "base/copied.h"
 #include "base/label.h"
+#include "base/run.h"
+#include "base/scatter.h"
 #include "log.h"
 
 #define LOG_SERVICE_ADMITS 1
@@ -26,8 +31,27 @@ static inline bool log_service_stamps(const struct node_log *log, const struct n
 void log_service_stamp(const struct node_log *log, uint32_t session, uint8_t *payload,
                        uint32_t payload_bytes, uint32_t count);
 
+/* ---- runs (SR4) ---- */
+
+static inline uint32_t run_count_max(uint32_t payload_bytes)
+{
+    LEAT_ASSERT(payload_bytes >= sizeof(struct leat_run_head));
+    uint32_t count =
+        (uint32_t)((payload_bytes - sizeof(struct leat_run_head)) / sizeof(struct leat_run_entry));
+    return least(count, LEAT_RUN_RECORDS);
+}
+
 /* The number of records that the payload's head names, or 0 if it is no run. */
-uint32_t log_run_count(const struct node_append *append);
+static inline uint32_t log_run_count(const struct node_append *append)
+{
+    struct leat_run_head head;
+    struct leat_run_reader run;
+    if (append->payload_bytes < sizeof(head))
+        return 0;
+    leat_payload_copy(append->payload, append->scatter, 0, &head, sizeof(head));
+    leat_copied(&head);
+    return leat_run_open(&run, &head, sizeof(head));
+}
 
 /* For a COMPRESSED append to a service's log: 0, LEAT_EPERM, or LEAT_EAGAIN below the feature
  * level. */
@@ -36,8 +60,12 @@ int log_service_judge_run(const struct node_log *log, const struct node_append *
 static inline bool log_service_refuses_run(const struct node_log *log,
                                            const struct node_append *append)
 {
-    return log->service_flag != 0 && (append->traits & LEAT_RING_COMPRESSED) &&
-           log_service_judge_run(log, append) == LEAT_EPERM;
+    if (log->service_flag == 0 || !(append->traits & LEAT_RING_COMPRESSED))
+        return false;
+    uint32_t count = log_run_count(append);
+    return (log->service_flag != LEAT_LABEL_COMMANDS && log->service_flag != LEAT_LABEL_OUTPUT) ||
+           append->traits != LEAT_RING_COMPRESSED || count == 0 ||
+           count > run_count_max(append->payload_bytes);
 }
 
 /* For the payload of an admitted run, in the arena. */

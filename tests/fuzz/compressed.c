@@ -3,6 +3,7 @@
  * The payload of a COMPRESSED frame. Every replica must accept the frame. A reader refuses it, or
  * gives a sound record for each offset. tests/apps/kafka/seeds.py makes the seeds.
  */
+#include "base/run.h"
 #include "client/expansion.h"
 #include "client/stamp.h"
 #include "fuzz.h"
@@ -30,6 +31,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length)
                                LEAT_FRAME_RECORD | LEAT_FRAME_COMPRESSED(count - 1), .session = 1,
                                .sequence = 1};
     frame_check(&frame, bytes, count);
+    if (leat_run_open(&(struct leat_run_reader){0}, bytes, length) > 0)
+        return 0; /* see run.c */
     int rc = expansion_open(&decompressor, &frame, bytes, ENTRY_BYTES, &expansion);
     LEAT_ASSERT(rc == LEAT_OK || rc == LEAT_EMALFORMED);
     uint32_t flags = stamp_parse(bytes, length).flags;

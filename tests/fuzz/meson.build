@@ -24,6 +24,7 @@ fuzz_targets = {
              'deps': base_dep, 'includes': [fuzz_node_private, include_directories('../node')]},
   'streams': {'deps': [base_dep, client_dep], 'includes': inc_client_private},
   'compressed': {'deps': [base_dep, client_dep]},
+  'run': {'deps': [base_dep, client_dep], 'includes': include_directories('../../service')},
   'kafka': {'deps': [base_dep, kafka_core_dep]},
   'resp': {'deps': [base_dep, kv_core_dep]},
   'lua': {'deps': [base_dep, kv_core_dep]},

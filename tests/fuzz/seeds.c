@@ -11,6 +11,7 @@
 #include "base/control.h"
 #include "base/records.h"
 #include "base/ring.h"
+#include "base/run.h"
 #include "dataplane/wire.h"
 #include "dataplane/wire_cut.h"
 #include "dataplane/wire_items.h"
@@ -523,6 +524,24 @@ void seeds_control(void)
     seed_end("control", "kinds");
 }
 
+static void seeds_run(enum leat_run_encoding encoding, const char *name)
+{
+    static const struct leat_run_record records[] = {
+        {.tag = {.kind = 1, .session = 7, .number = 1, .command_offset = 900}, .deadline_ns = 5},
+        {.tag = {.kind = 1, .session = 7, .number = 2, .command_offset = 901},
+         .value = "v",
+         .value_bytes = 1},
+        {.tag = {.kind = 17, .command_offset = 901}, .key = "k", .key_bytes = 1},
+        {.tag = {.kind = 19, .error = -1, .session = 8, .command_hash = 3}},
+    };
+    uint8_t room[256];
+    struct leat_run_writer writer = leat_run_begin(room, sizeof(room));
+    for (size_t i = 0; i < sizeof(records) / sizeof(records[0]); i++)
+        (void)leat_run_add(&writer, encoding, &records[i]);
+    seed_put(room, leat_run_end(&writer, encoding));
+    seed_end("run", name);
+}
+
 int main(int argc, char **argv)
 {
     if (argc != 3) {
@@ -547,5 +566,7 @@ int main(int argc, char **argv)
     seeds_membership();
     seeds_txn();
     seeds_topics();
+    seeds_run(LEAT_RUN_OF_COMMANDS, "commands");
+    seeds_run(LEAT_RUN_OF_OUTPUT, "output");
     return 0;
 }

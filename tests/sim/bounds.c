@@ -63,6 +63,7 @@ static const struct sim_bounds table[] = {
     {"card_us", 0, 1000000, SIM_ANY},
     {"beyond", 0, 1, SIM_ANY},
     {"same_bytes", 0, 1, SIM_ANY},
+    {"keep_level_6", 0, 1, SIM_ANY},
     {"compress_early", 0, 1, SIM_ANY},
     {"client_nodes", 0, 8, SIM_ANY},
     {"full_mirrors", 0, 1, SIM_ANY},

@@ -100,6 +100,7 @@
     X(txn_ppm, "appends that are a transaction over up to four logs")                              \
     X(new_founders, "formatted for the highest feature level, unless upgrade_ms > 1")              \
     X(upgrade_ms, "until an operator raises the feature level to the highest")                     \
+    X(keep_level_6, "that upgrade stops at level 6")                                               \
     X(compress_early, "clients compress batches before that")                                      \
     X(owner_ppm, "appends that are owned batches")                                                 \
     X(txn_condition_ppm, "transactions with conditions")                                           \

@@ -85,6 +85,8 @@ foreach name, run : {'seeds': [16, 48, []], 'beyond the atlas': [2, 8, ['--profi
     'holds': [1, 10, ['--profile', 'holds']],
     'founding': [1, 20, ['--profile', 'membership', '--set', 'upgrade_ms=1', '--set', 'new_founders=7']],
     'service topics': [1, 10, ['--scene', 'topics', '--set', 'upgrade_ms=1', '--set', 'safety_ms=2000']],
+    'runs below their level': [1, 4, ['--scene', 'topics', '--profile', 'calm', '--set', 'upgrade_ms=2',
+      '--set', 'keep_level_6=1', '--set', 'safety_ms=2000']],
     'topics': [2, 2, ['--scene', 'topics']]}
   args = sim_args + run[2] + ['--seeds']
   test('sim ' + name, leat_sim, args: args + [run[0].to_string(), '--seed', '1'], timeout: 600, priority: 3,

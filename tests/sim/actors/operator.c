@@ -155,11 +155,11 @@ bool operator_has_upgraded(void)
 static void *upgrade_main(void *context)
 {
     (void)context;
+    uint32_t level = draw.keep_level_6 ? LEAT_FEATURE_LEVEL_PACKED : LEAT_FEATURE_LEVEL_MAX;
     thread_sleep(draw.upgrade_ms * SIM_MS);
     for (unsigned tries = 0; tries < UPGRADE_TRIES; tries++) {
         const char *socket = cluster_socket(0);
-        has_upgraded =
-            socket && client_raise_level(socket, LEAT_FEATURE_LEVEL_MAX, NULL, NULL, 0) == LEAT_OK;
+        has_upgraded = socket && client_raise_level(socket, level, NULL, NULL, 0) == LEAT_OK;
         if (has_upgraded)
             break;
         thread_sleep(AWAY_NS);

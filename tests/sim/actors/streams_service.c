@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/run.h"
 #include "client/catalogue.h"
 #include "guests.h"
 #include "leat/owner.h"
@@ -18,7 +19,7 @@
 #define BURST       12u
 #define LARGE_BYTES 20000u /* it is forwarded in pieces */
 
-enum form { FORM_TAGGED, FORM_OTHER_HEADER, FORM_UNKEYED };
+enum form { FORM_TAGGED, FORM_OTHER_HEADER, FORM_UNKEYED, FORM_RUN = 4, FORM_SHORT_RUN };
 
 struct record {
     uint32_t prefix[3], lengths[2];
@@ -41,7 +42,8 @@ static const char *const names[] = {"service.in", "service.out"};
 
 static bool is_allowed(bool is_output, uint32_t uid, uint64_t form)
 {
-    return !is_output || (uid != STRANGER_UID && form == FORM_TAGGED);
+    return form != FORM_SHORT_RUN &&
+           (!is_output || (uid != STRANGER_UID && (form == FORM_TAGGED || form == FORM_RUN)));
 }
 
 /* ---- writing ---- */
@@ -99,12 +101,40 @@ static int append_start(const struct user *user)
     return rc == LEAT_OK ? leat_batch_commit(user->client, ack, STREAM_CALL_NS, forms, NULL) : rc;
 }
 
+/* Its records are numbered from 1, and its head is forged. A short one names too many. */
+static int run_start(const struct user *user)
+{
+    static const uint8_t value[40];
+    uint8_t room[LARGE_BYTES];
+    uint64_t form = stream_any(8) == 0 ? FORM_SHORT_RUN : FORM_RUN;
+    struct leat_run_writer writer = leat_run_begin(room, sizeof(room));
+    struct leat_run_record record = {.tag.session = form << 32 | user->uid, .value = value};
+    for (uint64_t left = 1 + stream_any(stream_any(8) == 0 ? 700 : 8); left > 0; left--) {
+        record.tag.number = writer.count + 1;
+        record.value_bytes = record.tag.number % sizeof(value);
+        (void)leat_run_add(&writer, LEAT_RUN_OF_COMMANDS, &record);
+    }
+    size_t bytes = leat_run_end(&writer, LEAT_RUN_OF_COMMANDS);
+    struct leat_run_head head = leat_run_head_of(
+        stream_any(2) ? LEAT_RUN_OF_COMMANDS : LEAT_RUN_OF_OUTPUT,
+        form == FORM_RUN ? writer.count : (uint32_t)(bytes / sizeof(struct leat_run_entry)));
+    head.user = head.flags = FORGED;
+    memcpy(room, &head, sizeof(head));
+    int rc = leat_batch_begin(user->client, user->log, 1, bytes);
+    if (rc == LEAT_OK)
+        rc = leat_batch_add(user->client, room, bytes);
+    if (rc == LEAT_OK)
+        rc = leat_batch_commit(user->client, LEAT_ACK_DURABLE | LEAT_STORED | LEAT_STORED_RUN,
+                               STREAM_CALL_NS, form, NULL);
+    return rc;
+}
+
 static bool burst_append(const struct user *user)
 {
     struct leat_result result;
     uint64_t count = 1 + stream_any(BURST);
     for (uint64_t i = 0; i < count; i++) {
-        if (append_start(user) != LEAT_OK)
+        if ((stream_any(5) == 0 ? run_start(user) : append_start(user)) != LEAT_OK)
             return false;
     }
     for (; count > 0 && leat_wait(user->client, &result, 1, 2 * STREAM_CALL_NS) == 1; count--) {
@@ -112,6 +142,8 @@ static bool burst_append(const struct user *user)
         if (may ? result.error == LEAT_EPERM : leat_outcome(result.error) == LEAT_END_OK)
             world_fail("SV12", "an append of user %u to %s ends with %s", user->uid,
                        names[user->is_output], leat_error_name(result.error));
+        if (draw.keep_level_6 && result.user == FORM_RUN && result.error == LEAT_OK)
+            world_fail("SR4", "%s takes a run at feature level 6", names[user->is_output]);
         reached.service_refusals += result.error == LEAT_EPERM;
     }
     return count == 0;
@@ -163,6 +195,40 @@ static int foreign_try(const struct user *user, uint64_t which)
 
 /* ---- reading ---- */
 
+/* A reader that keeps runs gets the whole run from any of its offsets. */
+static void kept_run_check(const struct user *user, uint64_t offset, uint64_t number)
+{
+    struct leat_reader *reader;
+    struct leat_record record;
+    struct leat_run_reader run;
+    if (leat_reader_open(user->client, user->log, LEAT_FROM_OFFSET, offset,
+                         stream_any(2) ? LEAT_ACK_DURABLE : LEAT_ACK_REPLICATED,
+                         &reader) != LEAT_OK)
+        return;
+    leat_reader_keep_compressed(reader, LEAT_KEEP_RUNS);
+    if (leat_reader_next(reader, &record) == LEAT_OK &&
+        (leat_reader_stored(reader, &record.data, &record.length) != LEAT_READ_RUN ||
+         record.offset != offset ||
+         leat_reader_offset(reader) !=
+             offset + 1 - number + leat_run_open(&run, record.data, record.length)))
+        world_fail("SR1", "offset %lu of %s does not give its run", (unsigned long)offset,
+                   names[user->is_output]);
+    leat_reader_close(reader);
+}
+
+static void run_check(const struct user *user, const struct record *record, uint64_t offset)
+{
+    if (record->user != (user->is_output ? 0 : record->writer) ||
+        record->flags != (!user->is_output && record->writer != STRANGER_UID) ||
+        record->lengths[1] != (user->is_output ? 40 : 24))
+        world_fail("SR4", "record %lu of user %u has user %u, flags %u and a tag of %u bytes",
+                   (unsigned long)offset, record->writer, record->user, record->flags,
+                   record->lengths[1]);
+    if (stream_any(8 * record->id) == 0)
+        kept_run_check(user, offset, record->id);
+    reached.service_runs += record->id == 1;
+}
+
 static void record_check(const struct user *user, const struct leat_reader *reader, uint64_t offset)
 {
     struct record record = {0};
@@ -173,6 +239,10 @@ static void record_check(const struct user *user, const struct leat_reader *read
     if (bytes < sizeof(record) || !is_allowed(user->is_output, record.writer, record.form))
         world_fail("SV12", "%s has a foreign record at %lu", names[user->is_output],
                    (unsigned long)offset);
+    if (record.form == FORM_RUN) {
+        run_check(user, &record, offset);
+        return;
+    }
     bool is_stamped = !user->is_output && record.form == FORM_TAGGED;
     if (record.user != (is_stamped ? record.writer : FORGED))
         world_fail("SV7", "record %lu of user %u names user %u", (unsigned long)offset,

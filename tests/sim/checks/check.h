@@ -45,6 +45,7 @@
     X(restored)                                                                                    \
     X(origins)                                                                                     \
     X(conditions_met)                                                                              \
+    X(service_runs)                                                                                \
     X(service_stamps)                                                                              \
     X(service_refusals)                                                                            \
     X(owners)                                                                                      \

@@ -360,7 +360,6 @@ struct chunk_reader {
 /* A chunk or the log's markers must hold reader->offset. Offsets follow the log's shifts. A
  * compressed batch is given whole and with its first offset, also from within it. */
 int chunk_read(struct chunk_reader *reader, struct leat_record *ret_record);
-int backup_begin_at(struct backup *backup, struct backup_log *partition, uint64_t cut);
 void chunk_reader_end(struct chunk_reader *reader);
 /* Reports the log's first chunk that is missing or has another size. Reads none. */
 int chunks_look(struct backup *backup, const struct backup_log *log);
@@ -405,6 +404,7 @@ void backup_select_images(struct backup *backup);
  * what they lack. A restore can do without `must_reach_cut`, because it refills the partition. */
 int backup_join_image(struct backup *backup, struct backup_log *partition, bool must_reach_cut,
                       const char **ret_lack);
+int backup_begin_at(struct backup *backup, struct backup_log *partition, uint64_t cut);
 /* Call it when both logs have their records, and the partition is still marked. */
 int restore_refill(const struct backup *backup, const struct backup_log *partition);
 
@@ -416,10 +416,8 @@ static inline unsigned backup_service_flag(const struct backup_log *log)
 }
 
 /* A service's snapshots and control record. Only their newest records count. */
-static inline bool backup_holds_state(const struct backup_log *log)
-{
-    return log->label.flags & (LEAT_LABEL_SNAPSHOTS | LEAT_LABEL_CONTROL);
-}
+bool backup_holds_state(const struct backup_log *log);
+bool backup_needs_level_7(const struct backup_log *log);
 
 /* Names topic number `part` of the marker's service. False: there is none. */
 bool backup_service_topic(const struct backup_log *marker, unsigned part,

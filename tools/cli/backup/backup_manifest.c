@@ -17,7 +17,7 @@
 #include "backup/backup.h"
 #include "base/crc.h"
 
-#define MANIFEST_FORMAT     7u /* a service's log has a run of records */
+#define MANIFEST_FORMAT     7u /* see backup_needs_level_7() */
 #define FORMAT_WITH_BATCHES 6u
 #define FORMAT_WITH_RUNS    5u
 #define FORMAT_WITH_LABELS  4u
@@ -184,6 +184,8 @@ static void log_put(cJSON *object, const struct backup_log *log, bool is_of_run)
     cJSON_AddBoolToObject(object, "verdicts", log->has_verdicts);
     if (log->was_packed)
         cJSON_AddTrueToObject(object, "packed");
+    if (log->has_service_format_2)
+        cli_add_number(object, "service_format", 2);
     if (log->has_compressed)
         cJSON_AddTrueToObject(object, "compressed");
     cJSON_AddBoolToObject(object, "open_end", log->has_open_end);
@@ -266,8 +268,7 @@ int backup_save(const struct backup *backup, const char *name)
     bool needs_newest = false;
     for (size_t i = 0; i < backup->log_count; i++) {
         has_gaps |= log_has_gaps(&backup->logs[i]);
-        needs_newest |=
-            backup_service_flag(&backup->logs[i]) != 0 && backup->logs[i].has_compressed;
+        needs_newest |= backup_needs_level_7(&backup->logs[i]);
         needs_batches |=
             backup_service_flag(&backup->logs[i]) != 0 || backup->logs[i].has_compressed;
         needs_runs |= log_needs_runs(backup, &backup->logs[i]);
@@ -363,6 +364,7 @@ static bool log_take(struct backup_log *log, const cJSON *object, const struct b
     log->has_parts = cli_json_number(object, "transactions") != 0;
     log->has_verdicts = cli_json_number(object, "verdicts") != 0;
     log->was_packed = cli_json_number(object, "packed") != 0;
+    log->has_service_format_2 = cli_json_number(object, "service_format") >= 2;
     log->has_compressed = cli_json_number(object, "compressed") != 0;
     log->has_open_end = cli_json_number(object, "open_end") != 0;
     log->is_service = cli_json_number(object, "service") != 0;

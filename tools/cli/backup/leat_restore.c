@@ -392,8 +392,7 @@ static int level_raise(struct restore *restore)
         was_packed |= log->was_packed;
         has_labels |= log->has_label && log->restored_id == 0;
         struct leat_grant grants[LEAT_ALLOW_GRANTS];
-        if (log->has_service_format_2 || (backup_service_flag(log) && log->has_compressed) ||
-            needed == LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2)
+        if (backup_needs_level_7(log) || needed == LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2)
             needed = LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2;
         else if (backup_service_flag(log) || log->has_compressed ||
                  client_grants_of(&log->entry, &log->title, grants) > LEAT_LOG_GRANTS)
