@@ -17,7 +17,7 @@ static const char *server_why(const struct leat_server *server, int error)
 
 int leat_server_open(const struct leat_server_options *options, struct leat_server **ret_server)
 {
-    if (!options || options->size < offsetof(struct leat_server_options, run) ||
+    if (!options || options->size < sizeof(*options) ||
         (options->flags & ~(uint32_t)(LEAT_SERVER_NO_SNAPSHOTS | LEAT_SERVER_TEST)))
         return LEAT_EINVAL;
     const struct driver *driver = options->flags & LEAT_SERVER_TEST ? &harness_driver
@@ -30,7 +30,8 @@ int leat_server_open(const struct leat_server_options *options, struct leat_serv
         server->first.version_max = greater(options->version, 1);
         server->has_snapshots = !(options->flags & LEAT_SERVER_NO_SNAPSHOTS);
         server->file = -1;
-        server->runs.shared = options->size >= sizeof(*options) ? options->run : NULL;
+        if (options->size >= sizeof(struct leat_server_run_options))
+            server->runs.shared = ((const struct leat_server_run_options *)options)->run;
         if (server->runs.shared)
             memset(server->runs.shared, 0, offsetof(struct leat_server_run, commands));
         server->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);

@@ -91,15 +91,15 @@ static void *process_run(void *context)
     struct process *process = context;
     unsigned node = process->build.node;
     const char socket[] = {(char)('0' + (node != 0 ? node - 1 : random_below(NODES))), 0};
-    const struct leat_server_options options = {
-        .size = sizeof(options),
-        .flags = process->build.flaws & FLAW_NO_SNAPSHOTS ? LEAT_SERVER_NO_SNAPSHOTS : 0,
-        .socket = socket,
-        .name = "ledger",
+    const struct leat_server_run_options options = {
+        .base = {.size = sizeof(options),
+                 .flags = process->build.flaws & FLAW_NO_SNAPSHOTS ? LEAT_SERVER_NO_SNAPSHOTS : 0,
+                 .socket = socket,
+                 .name = "ledger"},
         .run = process->run};
     struct leat_server *server;
     struct leat_input input;
-    while (leat_server_open(&options, &server) != LEAT_OK)
+    while (leat_server_open(&options.base, &server) != LEAT_OK)
         world_sleep(SECOND);
     process->ledger =
         (struct ledger){.flaws = process->build.flaws, .act = process_act, .context = process};

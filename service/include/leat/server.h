@@ -22,7 +22,6 @@ extern "C" {
 #define LEAT_OUTPUT_BYTES ((1u << 20) - 256) /* the largest reply, or an event's key and value */
 
 struct leat_server;
-struct leat_server_run;
 
 enum leat_server_flag {
     LEAT_SERVER_NO_SNAPSHOTS = 1, /* the program neither writes nor reads snapshots */
@@ -41,7 +40,6 @@ struct leat_server_options {
     uint64_t spin_ns;  /* busy-wait for this long before sleeping */
     char *explanation; /* gets one line about why leat_server_open failed; may be NULL */
     size_t explanation_bytes;
-    struct leat_server_run *run; /* see below; may be NULL. It stays until leat_server_close */
 };
 
 enum leat_input_kind {
@@ -132,8 +130,9 @@ struct leat_action {
 
 /* ---- runs ----
  *
- * For a language in which a call into C is costly. With options.run, a LEAT_INPUT_COMMAND stands
- * for run->count commands with consecutive offsets. They differ in nothing else but their data:
+ * For a language in which a call into C is costly. With leat_server_run_options, a
+ * LEAT_INPUT_COMMAND stands for run->count commands with consecutive offsets. They differ in
+ * nothing else but their data:
  *
  *     for (uint32_t i = 0; i < run->count; i++) {
  *         run->index = i;
@@ -169,6 +168,12 @@ struct leat_server_run {
     uint32_t action_bytes; /* the program raises it, and the library sets it to 0 */
     struct leat_run_command commands[LEAT_RUN_COMMANDS];
     uint64_t actions[LEAT_RUN_ACTION_BYTES / 8];
+};
+
+/* Pass `base` to leat_server_open, with the size of this struct. */
+struct leat_server_run_options {
+    struct leat_server_options base;
+    struct leat_server_run *run; /* may be NULL. It stays until leat_server_close */
 };
 
 enum leat_ask {

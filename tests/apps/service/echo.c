@@ -74,10 +74,10 @@ static void apply(const char *data, size_t length, uint64_t session)
 
 static void serve(const char *name, bool takes_runs)
 {
-    const struct leat_server_options options = {
-        .size = sizeof(options), .name = name, .run = takes_runs ? &run : NULL};
+    const struct leat_server_run_options options = {{.size = sizeof(options), .name = name},
+                                                    takes_runs ? &run : NULL};
     struct leat_input input;
-    int rc = leat_server_open(&options, &server);
+    int rc = leat_server_open(&options.base, &server);
     require(rc == LEAT_OK, leat_error_text(rc));
     signal(SIGTERM, stop);
     while ((rc = leat_server_next(server, UINT64_MAX, &input)) >= 0) {
@@ -117,7 +117,8 @@ static void make_calls(struct leat_caller *caller, struct request *request)
                 break;
             sent++;
         }
-        int count = leat_caller_poll(caller, replies, REPLIES, sent > ended ? SECOND : SECOND / 1000);
+        int count =
+            leat_caller_poll(caller, replies, REPLIES, sent > ended ? SECOND : SECOND / 1000);
         require(count >= 0, count < 0 ? replies[0].data : "");
         for (const struct leat_reply *reply = replies; reply < replies + count; reply++) {
             if (reply->kind == LEAT_REPLY_CONNECTION)
@@ -186,8 +187,8 @@ static void call_from_threads(char **words, bool wants_events)
     double began = meet(&before), seconds = meet(&after) - began;
     for (unsigned i = 0; i < count; i++)
         pthread_join(threads[i], NULL);
-    printf("{\"logged\": %lu, \"sleeps\": %lu, \"all_sleeps\": %ld, \"seconds\": %f}\n", load.logged,
-           load.sleeps, after - before, seconds);
+    printf("{\"logged\": %lu, \"sleeps\": %lu, \"all_sleeps\": %ld, \"seconds\": %f}\n",
+           load.logged, load.sleeps, after - before, seconds);
 }
 
 int main(int argc, char **argv)

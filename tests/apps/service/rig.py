@@ -20,6 +20,7 @@ from members import ask, refused, run, settings, until  # noqa: E402, F401
 
 CALL, OPEN, CLOSE, KEEPALIVE, TICK, VERSION = range(1, 7)
 REPLY, EVENT, OPENED, CLOSED, VOID = range(16, 21)
+RING_BEGIN, RING_BYTES, RING_END, DIGEST = range(24, 28)
 TAG = "<BBhIQQ"
 WAIT_MS = int(30000 * PATIENCE)
 HOUR_MS = 3600_000
@@ -138,9 +139,10 @@ class Service:
                           for row in self.do("info")["processes"]), "the process to catch up", 300)
         return process
 
-    def caller(self, node=None, label="ann", timeout_ms=WAIT_MS, session_ms=HOUR_MS, within=None):
+    def caller(self, node=None, label="ann", timeout_ms=WAIT_MS, session_ms=HOUR_MS, within=None, direct=False):
         caller = within or Tally(self.cluster, self.language, node or self.node)
-        caller.session = caller.number("open", caller.node.socket, self.name, label, timeout_ms, session_ms)
+        caller.session = caller.number("open", caller.node.socket, self.name, label, timeout_ms, session_ms,
+                                       *["direct"] * direct)
         return caller
 
     @contextlib.contextmanager

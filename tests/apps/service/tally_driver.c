@@ -138,6 +138,7 @@ static int open_caller(void)
     options.label = word();
     options.timeout_ns = number() * MS;
     options.session_timeout_ns = number() * MS;
+    options.flags |= strcmp(word(), "direct") == 0 ? LEAT_CALLER_DIRECT : 0;
     close_caller();
     int rc = leat_caller_open(&options, &caller, &session);
     fprintf(answer, " %lu", session);
