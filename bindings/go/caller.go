@@ -35,6 +35,10 @@ type CallerOptions struct {
 	OnEvent        func(Event)
 	OnConnection   func(isUp bool)
 	OnEnd          func(error) // the session has ended without a Close
+
+	// DirectReplies come through shared memory from a process on the caller's node, if there is one,
+	// and are not logged.
+	DirectReplies bool
 }
 
 // A Caller is one session with a service. Its calls are applied in the order of their starts, each
@@ -181,6 +185,9 @@ func (c *Caller) open(socket, name string) error {
 		explanation: texts.explanation(), explanation_bytes: explanationBytes}
 	if c.options.OnEvent != nil || c.options.OnConnection != nil {
 		given.flags = C.LEAT_CALLER_EVENTS
+	}
+	if c.options.DirectReplies {
+		given.flags |= C.LEAT_CALLER_DIRECT
 	}
 	code := Code(C.leat_caller_open(&given, &raw, &session))
 	if code == C.LEAT_EDEADLINE {

@@ -33,8 +33,7 @@ func NewHarness[S Service](factory func() S) (*Harness[S], error) {
 
 // Close frees the harness.
 func (h *Harness[S]) Close() {
-	C.leat_server_close(h.machine.raw)
-	h.machine.raw = nil
+	h.machine.close()
 }
 
 // Service returns the first instance.

@@ -154,5 +154,5 @@ func (s *Server[S]) end() {
 		then(closed("server"))
 	}
 	s.reads = nil
-	C.leat_server_close(s.machine.raw)
+	s.machine.close()
 }

@@ -96,16 +96,17 @@ type Input struct {
 	CloseReason CloseReason // in OnSessionClose
 
 	server *C.struct_leat_server
+	run    *commandRun
 }
 
 // Reply answers a command, at most once. Without it, the caller gets an empty reply.
-func (in *Input) Reply(value []byte) { in.act(C.LEAT_ACT_REPLY, value, nil, 0, 0) }
+func (in *Input) Reply(value []byte) { in.output(C.LEAT_ACT_REPLY, value, nil, 0) }
 
 // Reject gives the caller [ErrRejected]. Changes of the state, events and timers are not undone.
-func (in *Input) Reject(reason string) { in.act(C.LEAT_ACT_REJECT, []byte(reason), nil, 0, 0) }
+func (in *Input) Reject(reason string) { in.output(C.LEAT_ACT_REJECT, []byte(reason), nil, 0) }
 
 // Emit publishes an event.
-func (in *Input) Emit(e Event) { in.act(C.LEAT_ACT_EMIT, e.Value, e.Key, e.Session, 0) }
+func (in *Input) Emit(e Event) { in.output(C.LEAT_ACT_EMIT, e.Value, e.Key, e.Session) }
 
 // Schedule sets or moves a timer, and reports whether it existed.
 func (in *Input) Schedule(timer uint64, deadline time.Time) bool {
@@ -118,6 +119,12 @@ func (in *Input) Cancel(timer uint64) bool { return in.act(C.LEAT_ACT_CANCEL, ni
 // CloseSession reports whether the session was open. OnSessionClose follows this input and its reply.
 func (in *Input) CloseSession(session uint64) bool {
 	return in.act(C.LEAT_ACT_CLOSE, nil, nil, session, 0)
+}
+
+func (in *Input) output(kind C.uint32_t, data, key []byte, session uint64) {
+	if in.server == nil || !in.run.add(kind, data, key, session) {
+		in.act(kind, data, key, session, 0)
+	}
 }
 
 func (in *Input) act(kind C.uint32_t, data, key []byte, id uint64, deadline C.uint64_t) bool {
@@ -167,6 +174,8 @@ func (s *cStrings) free() {
 type machine[S Service] struct {
 	raw       *C.struct_leat_server
 	input     *C.struct_leat_input
+	run       commandRun
+	unused    []Input // none is used twice, so that one that outlives its method fails
 	factory   func() S
 	instances [2]S
 	failure   error // of the last input
@@ -179,11 +188,20 @@ func (m *machine[S]) open(socket, name string, flags C.uint32_t, factory func() 
 	options := C.struct_leat_server_options{size: C.sizeof_struct_leat_server_options, flags: flags,
 		socket: texts.add(socket), name: texts.add(name), version: C.uint64_t(factory().Version()),
 		explanation: texts.explanation(), explanation_bytes: explanationBytes}
+	options.run = (*C.struct_leat_server_run)(C.malloc(C.sizeof_struct_leat_server_run))
+	*options.run = C.struct_leat_server_run{}
 	if rc := C.leat_server_open(&options, &raw); rc < 0 {
+		C.free(unsafe.Pointer(options.run))
 		return &Error{Code: Code(rc), text: C.GoString(options.explanation)}
 	}
-	*m = machine[S]{raw: raw, input: new(C.struct_leat_input), factory: factory}
+	*m = machine[S]{raw: raw, input: new(C.struct_leat_input), run: commandRun{raw: options.run}, factory: factory}
 	return nil
+}
+
+func (m *machine[S]) close() {
+	C.leat_server_close(m.raw)
+	C.free(unsafe.Pointer(m.run.raw))
+	m.raw, m.run.raw = nil, nil
 }
 
 func (m *machine[S]) data() []byte { return copyOf(m.input.data, m.input.length) }
@@ -203,9 +221,21 @@ func (m *machine[S]) step(timeout C.uint64_t) error {
 	return nil
 }
 
+func (m *machine[S]) newInput(raw *C.struct_leat_input, index C.uint32_t) *Input {
+	if len(m.unused) == 0 {
+		m.unused = make([]Input, 64)
+	}
+	in := &m.unused[0]
+	m.unused = m.unused[1:]
+	in.Time, in.Deadline = time.Unix(0, int64(raw.time_ns)).UTC(), time.Unix(0, int64(raw.deadline_ns)).UTC()
+	in.Offset, in.Version = uint64(raw.offset)+uint64(index), uint64(raw.version)
+	in.Session, in.User, in.Key = uint64(raw.session), uint32(raw.user), copyOf(raw.key, raw.key_length)
+	in.server, in.run = m.raw, &m.run
+	return in
+}
+
 func (m *machine[S]) dispatch(raw *C.struct_leat_input) (err error) {
-	in := &Input{time.Unix(0, int64(raw.time_ns)).UTC(), time.Unix(0, int64(raw.deadline_ns)).UTC(), uint64(raw.offset),
-		uint64(raw.version), uint64(raw.session), uint32(raw.user), copyOf(raw.key, raw.key_length), "", m.raw}
+	in := m.newInput(raw, 0)
 	defer func() {
 		in.server = nil
 		if cause := recover(); cause != nil {
@@ -215,7 +245,13 @@ func (m *machine[S]) dispatch(raw *C.struct_leat_input) (err error) {
 	}()
 	switch service := m.instances[raw.instance]; raw.kind {
 	case C.LEAT_INPUT_COMMAND:
-		return service.Apply(in, m.data())
+		for index := C.uint32_t(1); ; index++ {
+			if err = service.Apply(in, m.run.begin(index-1, raw.data)); err != nil || index >= m.run.raw.count {
+				return err
+			}
+			in.server = nil
+			in = m.newInput(raw, index)
+		}
 	case C.LEAT_INPUT_TIMER:
 		return service.OnTimer(in, uint64(raw.id))
 	case C.LEAT_INPUT_SESSION_OPEN:

@@ -9,6 +9,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
+import runs
 from binding import LANGUAGES, ROOT, RUNTIMES, built, check, dev, lack, run, running_cluster, same, tap
 
 sys.path.insert(0, str(ROOT / "tests/apps/service"))
@@ -303,7 +304,7 @@ def main():
     if len(sys.argv) < 3 or sys.argv[2] not in ("short", "slow"):
         sys.exit(__doc__)
     language, part, *chosen = sys.argv[1:]
-    short = SHORT + [its_own_tests_pass] * language.startswith("java")
+    short = SHORT + runs.SCENARIOS * (language != "c") + [its_own_tests_pass] * language.startswith("java")
     slow = short + SLOW[:-1] if language in RUNTIMES else SLOW  # their programs use the package already
     tests = [(test.__name__.replace("_", " "), lambda cluster, test=test: test(cluster, language))
              for test in (short if part == "short" else slow)

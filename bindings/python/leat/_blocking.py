@@ -212,12 +212,13 @@ class Client:
 
     def service(self, name: str, *, label: str = "", timeout: float | None = None, session_timeout: float = 10,
                 in_flight_max: int = 4096, on_event: Callable[[Event], object] | None = None,
-                on_connection: Callable[[Link], object] | None = None) -> Caller:
-        """Opens a session with a replicated service. `timeout` holds for that, and for each call."""
+                on_connection: Callable[[Link], object] | None = None, direct_replies: bool = False) -> Caller:
+        """Opens a session with a replicated service. `timeout` holds for that, and for each call. Direct replies
+        come through shared memory from a process on the caller's node, if there is one, and are not logged."""
         self._connection.check()
         caller = Caller(Session(self._connection.socket, name, label,
                                 self._connection.timeout if timeout is None else timeout, session_timeout,
-                                in_flight_max, Listeners(on_event, on_connection)))
+                                in_flight_max, Listeners(on_event, on_connection), direct_replies))
         self._children.add(caller)
         return caller
 

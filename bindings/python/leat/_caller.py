@@ -41,15 +41,16 @@ def _tell(listener: Callable[[T], object] | None, news: T) -> None:
 
 class Session:
     def __init__(self, socket: str | None, name: str, label: str, timeout: float, session_timeout: float,
-                 in_flight_max: int, listeners: Listeners) -> None:
+                 in_flight_max: int, listeners: Listeners, is_direct: bool) -> None:
         self.timeout, self.listeners, self.pid = timeout, listeners, os.getpid()
         self.changed = threading.Condition()
         self.futures: dict[int, Future[bytes]] = {}
         self.offers = self.lost = 0
         self.is_closing = False
         self.end: Error | None = None
+        flags = _native.CALLER_EVENTS * any(listeners) | _native.CALLER_DIRECT * bool(is_direct)
         self.handle, self.id = _native.caller_open(
-            socket, name, label, _native.CALLER_EVENTS * any(listeners), nanoseconds("timeout", timeout) or 1,
+            socket, name, label, flags, nanoseconds("timeout", timeout) or 1,
             nanoseconds("session_timeout", session_timeout) or 1, unsigned("in_flight_max", in_flight_max, 32))
         self.thread = threading.Thread(target=self.run, name="leat-caller", daemon=True)
         self.thread.start()

@@ -144,8 +144,10 @@ class Machine(Generic[S]):
         try:
             if given.kind in (_native.INPUT_SNAPSHOT, _native.INPUT_RESTORE):
                 self.transfer(given)
-            elif 0 < given.kind <= _native.INPUT_VERSION:
+            elif given.kind == _native.INPUT_COMMAND:
                 self.apply(self.instances[given.instance], given)
+            elif 0 < given.kind <= _native.INPUT_VERSION:
+                self.notify(self.instances[given.instance], given)
         except Exception as error:
             self.cause = error
             reason = "".join(traceback.format_exception_only(type(error), error)).strip()
@@ -153,13 +155,22 @@ class Machine(Generic[S]):
         return given
 
     def apply(self, service: S, given: Input) -> None:
+        handle, key, index = self.handle, given.key, 0
+        while (value := _native.server_begin(handle, index)) is not None:
+            context = Context(handle, given)
+            context.offset += index
+            apply: Callable[[Command, Context], object] = service.apply
+            try:
+                if apply(tuple.__new__(Command, (value, key)), context) is not None:  # Command() runs Python code
+                    raise TypeError("apply() must not be async or return a value: use context.reply()")
+            finally:
+                context._handle = None
+            index += 1
+
+    def notify(self, service: S, given: Input) -> None:
         context = Context(self.handle, given)
         try:
-            if given.kind == _native.INPUT_COMMAND:
-                apply: Callable[[Command, Context], object] = service.apply
-                if apply(Command(given.data, given.key), context) is not None:
-                    raise TypeError("apply() must not be async or return a value: use context.reply()")
-            elif given.kind == _native.INPUT_TIMER:
+            if given.kind == _native.INPUT_TIMER:
                 service.on_timer(given.id, context)
             elif given.kind == _native.INPUT_SESSION_OPEN:
                 service.on_session_open(given.data.decode(errors="replace"), context)

@@ -233,14 +233,14 @@ class Client:
 
     async def service(self, name: str, *, label: str = "", timeout: float | None = None, session_timeout: float = 10,
                       in_flight_max: int = 4096, on_event: Callable[[Event], object] | None = None,
-                      on_connection: Callable[[Link], object] | None = None) -> Caller:
+                      on_connection: Callable[[Link], object] | None = None, direct_replies: bool = False) -> Caller:
         """The listeners run in this event loop."""
         self._connection.check()
         soon = asyncio.get_running_loop().call_soon_threadsafe
         listeners = Listeners(on_event and partial(soon, on_event), on_connection and partial(soon, on_connection))
         caller = await asyncio.to_thread(lambda: Caller(Session(
             self._connection.socket, name, label, self._connection.timeout if timeout is None else timeout,
-            session_timeout, in_flight_max, listeners)))
+            session_timeout, in_flight_max, listeners, direct_replies)))
         self._callers.add(caller)
         return caller
 

@@ -10,6 +10,13 @@
 #define CALLER  "leat.caller"
 #define REPLIES 256u
 
+struct server {
+    struct leat_server *raw;
+    const char *data; /* of the last input */
+    bool has_reply;   /* for the command at run.index */
+    struct leat_server_run run;
+};
+
 static int pointer_of(PyObject *capsule, const char *name, void **ret_pointer)
 {
     if (!PyCapsule_IsValid(capsule, name))
@@ -39,13 +46,14 @@ NATIVE(service_close)
     PyObject *capsule;
     if (!PyArg_ParseTuple(arguments, "O!", &PyCapsule_Type, &capsule))
         return NULL;
-    void *server =
+    struct server *server =
         PyCapsule_IsValid(capsule, SERVER) ? PyCapsule_GetPointer(capsule, SERVER) : NULL;
     void *caller =
         PyCapsule_IsValid(capsule, CALLER) ? PyCapsule_GetPointer(capsule, CALLER) : NULL;
     PyCapsule_SetName(capsule, "leat.closed");
     PyThreadState *thread = PyEval_SaveThread();
-    leat_server_close(server);
+    leat_server_close(server ? server->raw : NULL);
+    free(server);
     leat_caller_close(caller);
     PyEval_RestoreThread(thread);
     Py_RETURN_NONE;
@@ -54,43 +62,88 @@ NATIVE(service_close)
 NATIVE(server_open)
 {
     char why[512] = "";
-    struct leat_server *server;
     struct leat_server_options options = {
         .size = sizeof(options), .explanation = why, .explanation_bytes = sizeof(why)};
     if (!PyArg_ParseTuple(arguments, "zsIk", &options.socket, &options.name, &options.flags,
                           &options.version))
         return NULL;
+    struct server *server = calloc(1, sizeof(*server));
+    if (!server)
+        return PyErr_NoMemory();
+    options.run = &server->run;
     PyThreadState *thread = PyEval_SaveThread();
-    int rc = leat_server_open(&options, &server);
+    int rc = leat_server_open(&options, &server->raw);
     PyEval_RestoreThread(thread);
-    return rc == LEAT_OK ? PyCapsule_New(server, SERVER, NULL) : native_explain(rc, why);
+    if (rc == LEAT_OK)
+        return PyCapsule_New(server, SERVER, NULL);
+    free(server);
+    return native_explain(rc, why);
 }
 
 NATIVE(server_next)
 {
-    struct leat_server *server;
+    struct server *server;
     struct leat_input in;
     uint64_t timeout_ns;
     if (!PyArg_ParseTuple(arguments, "O&k", server_of, &server, &timeout_ns))
         return NULL;
     /* Getting the GIL back from a busy thread takes 5 ms, so it is released only for a wait. */
-    int rc = leat_server_next(server, 0, &in);
+    int rc = leat_server_next(server->raw, 0, &in);
     if (rc == 0 && timeout_ns > 0) {
         PyThreadState *thread = PyEval_SaveThread();
-        rc = leat_server_next(server, timeout_ns, &in);
+        rc = leat_server_next(server->raw, timeout_ns, &in);
         PyEval_RestoreThread(thread);
     }
     if (rc < 0)
         return native_explain(rc, in.data);
-    return Py_BuildValue("Iiy#y#kkkkkkII", in.kind, in.code, in.data ? in.data : "",
-                         (Py_ssize_t)in.length, in.key, (Py_ssize_t)in.key_length, in.offset,
-                         in.time_ns, in.version, in.session, in.id, in.deadline_ns, in.user,
-                         in.instance);
+    server->data = in.data ? in.data : "";
+    return Py_BuildValue("Iiy#y#kkkkkkII", in.kind, in.code, server->data, (Py_ssize_t)in.length,
+                         in.key, (Py_ssize_t)in.key_length, in.offset, in.time_ns, in.version,
+                         in.session, in.id, in.deadline_ns, in.user, in.instance);
+}
+
+NATIVE(server_begin)
+{
+    struct server *server;
+    uint32_t index;
+    if (!PyArg_ParseTuple(arguments, "O&I", server_of, &server, &index))
+        return NULL;
+    if (index >= server->run.count)
+        Py_RETURN_NONE;
+    const struct leat_run_command command = server->run.commands[index];
+    server->run.index = index;
+    server->has_reply = false;
+    return PyBytes_FromStringAndSize(server->data + command.at, command.length);
+}
+
+/* False: the library must take the action now (BD15). */
+static bool run_add(struct server *server, const struct leat_action *action)
+{
+    struct leat_server_run *run = &server->run;
+    bool is_reply = action->kind == LEAT_ACT_REPLY || action->kind == LEAT_ACT_REJECT;
+    bool may_wait = is_reply ? !server->has_reply : action->kind == LEAT_ACT_EMIT;
+    const struct leat_run_action head = {.index = run->index,
+                                         .kind = action->kind,
+                                         .length = (uint32_t)action->length,
+                                         .key_length = action->key ? (uint32_t)action->key_length
+                                                                   : LEAT_RUN_NO_KEY,
+                                         .id = action->id};
+    size_t extent = (sizeof(head) + action->key_length + action->length + 7) / 8 * 8;
+    server->has_reply |= is_reply;
+    if (run->count == 0 || !may_wait || extent > LEAT_RUN_ACTION_BYTES - run->action_bytes)
+        return false;
+    char *to = mempcpy((char *)run->actions + run->action_bytes, &head, sizeof(head));
+    if (action->key)
+        to = mempcpy(to, action->key, action->key_length);
+    if (action->length > 0)
+        memcpy(to, action->data, action->length);
+    run->action_bytes += (uint32_t)extent;
+    return true;
 }
 
 NATIVE(server_act)
 {
-    struct leat_server *server;
+    struct server *server;
     struct leat_action action = {0};
     Py_buffer data, key;
     PyObject *key_object, *result = NULL;
@@ -102,7 +155,8 @@ NATIVE(server_act)
         action.length = (size_t)data.len;
         action.key = key.buf;
         action.key_length = (size_t)key.len;
-        result = PyLong_FromLong(leat_server_act(server, &action));
+        result =
+            PyLong_FromLong(run_add(server, &action) ? 0 : leat_server_act(server->raw, &action));
     }
     PyBuffer_Release(&key);
     PyBuffer_Release(&data);
@@ -111,24 +165,24 @@ NATIVE(server_act)
 
 NATIVE(server_ask)
 {
-    struct leat_server *server;
+    struct server *server;
     unsigned what;
     uint64_t id, timeout_ns;
     if (!PyArg_ParseTuple(arguments, "O&Ikk", server_of, &server, &what, &id, &timeout_ns))
         return NULL;
-    int rc = leat_server_ask(server, what, id, timeout_ns);
+    int rc = leat_server_ask(server->raw, what, id, timeout_ns);
     return rc == LEAT_OK ? Py_NewRef(Py_None) : native_fail(rc);
 }
 
 NATIVE(server_feed)
 {
-    struct leat_server *server;
+    struct server *server;
     struct leat_input in = {0};
     if (!PyArg_ParseTuple(arguments, "O&Iiy#z#kkkIk", server_of, &server, &in.kind, &in.code,
                           &in.data, &in.length, &in.key, &in.key_length, &in.time_ns, &in.version,
                           &in.session, &in.user, &in.deadline_ns))
         return NULL;
-    int rc = leat_server_feed(server, &in);
+    int rc = leat_server_feed(server->raw, &in);
     return rc == LEAT_OK ? Py_NewRef(Py_None) : native_fail(rc);
 }
 
@@ -208,6 +262,7 @@ PyMethodDef service_functions[] = {
     {"service_close", service_close, METH_VARARGS, NULL},
     {"server_open", server_open, METH_VARARGS, NULL},
     {"server_next", server_next, METH_VARARGS, NULL},
+    {"server_begin", server_begin, METH_VARARGS, NULL},
     {"server_act", server_act, METH_VARARGS, NULL},
     {"server_ask", server_ask, METH_VARARGS, NULL},
     {"server_feed", server_feed, METH_VARARGS, NULL},

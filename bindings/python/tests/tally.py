@@ -5,6 +5,7 @@ import itertools
 import queue
 import sys
 import time
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import BinaryIO
 
@@ -14,6 +15,14 @@ from leat.testing import Harness
 
 Words = list[object]
 PIECE = b" " * 2 ** 16  # of a snapshot's padding
+
+
+def fails(action: Callable[[bytes], None], value: bytes) -> bool:
+    try:
+        action(value)
+    except leat.Error:
+        return True
+    return False
 
 
 class Tally(leat.Service):
@@ -51,6 +60,9 @@ class Tally(leat.Service):
         elif verb == b"forget":
             self.forgotten += 1
             context.reply(b"%d" % self.forgotten)
+        elif verb == b"misuse":
+            context.reply(b"first")
+            context.reject(f"{fails(context.reply, b'second') + fails(context.emit, bytes(2 ** 20))} refused")
         elif verb == b"crash":
             context.emit(b"", b"crash")
             raise ArithmeticError("on purpose")
@@ -115,11 +127,13 @@ class Driver:
     def ended(self) -> None:
         self.serving.result()
 
-    def open(self, socket: str, name: str, label: str, timeout: str, session_timeout: str) -> Words:
+    def open(self, socket: str, name: str, label: str, timeout: str, session_timeout: str, direct: str = "") -> Words:
         self.place = socket, name
+        self.is_direct = bool(direct)
         self.caller = leat.attach(socket).service(
             name, label=label, timeout=int(timeout) / 1000, session_timeout=int(session_timeout) / 1000,
-            in_flight_max=256, on_event=lambda event: self.heard.put(show(event)), on_connection=self.heard.put)
+            in_flight_max=256, on_event=lambda event: self.heard.put(show(event)), on_connection=self.heard.put,
+            direct_replies=self.is_direct)
         return [self.caller.session]
 
     def call(self, *words: str) -> Words:
@@ -132,7 +146,7 @@ class Driver:
     def together(self, count: str, *words: str) -> Words:
         async def calls() -> Words:
             async with await leat.aio.attach(self.place[0]) as client:
-                caller = await client.service(self.place[1], in_flight_max=8)
+                caller = await client.service(self.place[1], in_flight_max=8, direct_replies=self.is_direct)
                 replies = await asyncio.gather(*(caller.call(" ".join(words).encode()) for _ in range(int(count))))
                 return [reply.decode() for reply in replies]
         return asyncio.run(calls())

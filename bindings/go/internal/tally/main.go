@@ -37,6 +37,16 @@ func pick(condition bool, yes, no string) string {
 	return no
 }
 
+func panics(action func()) (count int) {
+	defer func() {
+		if recover() != nil {
+			count = 1
+		}
+	}()
+	action()
+	return 0
+}
+
 func (t *tally) Apply(in *leat.Input, command []byte) error {
 	reply := func(value any) { in.Reply(fmt.Append(nil, value)) }
 	switch verb, rest, _ := strings.Cut(string(command), " "); verb {
@@ -69,7 +79,12 @@ func (t *tally) Apply(in *leat.Input, command []byte) error {
 	case "forget":
 		t.forgotten++
 		reply(t.forgotten)
+	case "misuse":
+		reply("first")
+		in.Reject(fmt.Sprint(panics(func() { reply("second") })+
+			panics(func() { in.Emit(leat.Event{Value: make([]byte, 1<<20)}) }), " refused"))
 	case "crash":
+		in.Emit(leat.Event{Key: []byte("crash")})
 		return errors.New("on purpose")
 	default:
 		in.Reject("unknown verb")
@@ -155,7 +170,7 @@ func open(w []string) {
 	client := must(leat.Attach(ctx, leat.Options{Socket: w[0]}))
 	defer client.Close()
 	caller = must(client.Service(ctx, w[1], leat.CallerOptions{
-		Label: w[2], Timeout: duration(w[3]), SessionTimeout: duration(w[4]), MaxInFlight: 256,
+		Label: w[2], Timeout: duration(w[3]), SessionTimeout: duration(w[4]), MaxInFlight: 256, DirectReplies: len(w) > 5,
 		OnEvent: func(event leat.Event) { heard <- show(event) }, OnEnd: func(error) { heard <- "ended" },
 		OnConnection: func(isUp bool) { heard <- pick(isUp, "up", "down") }}))
 	say(caller.Session)

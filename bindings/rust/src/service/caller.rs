@@ -52,11 +52,21 @@ pub struct Caller {
 impl Client {
     /// Opens a session with a replicated service. It blocks the thread.
     pub fn service(&self, name: &str, options: CallerOptions) -> Result<Caller> {
+        self.open_session(name, options, 0)
+    }
+
+    /// As [`Client::service`]. Replies come through shared memory from a process on the caller's node, if there is one,
+    /// and are not logged.
+    pub fn service_direct(&self, name: &str, options: CallerOptions) -> Result<Caller> {
+        self.open_session(name, options, sys::CALLER_DIRECT)
+    }
+
+    fn open_session(&self, name: &str, options: CallerOptions, flags: u32) -> Result<Caller> {
         let (name, label, mut why) = (c_text(name)?, c_text(options.label)?, [0; 800]);
         let (mut handle, mut session) = (crate::sys::NULL, 0);
         let given = sys::leat_caller_options {
             size: size_of::<sys::leat_caller_options>() as u32,
-            flags: u32::from(options.events) * sys::CALLER_EVENTS,
+            flags: flags | (u32::from(options.events) * sys::CALLER_EVENTS),
             socket: self.socket()?.map_or(std::ptr::null(), CStr::as_ptr),
             name: name.as_ptr(),
             label: label.as_ptr(),

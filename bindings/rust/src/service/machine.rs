@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //! The trait of a service, and the dispatch of libleat-service's inputs to it.
+use super::run::Run;
 use super::sys::{self, c_text, failure, leat_action, leat_input, lent};
 use crate::Result;
 use crate::error::check;
@@ -78,6 +79,9 @@ pub enum CloseReason {
 pub struct Context<'a> {
     server: Handle,
     input: &'a leat_input,
+    /// Of the command within its run.
+    index: u32,
+    run: AssertUnwindSafe<&'a mut Run>,
 }
 
 impl Context<'_> {
@@ -88,7 +92,7 @@ impl Context<'_> {
 
     /// Of the record in `NAME.in`.
     pub fn offset(&self) -> u64 {
-        self.input.offset
+        self.input.offset + u64::from(self.index)
     }
 
     /// Of the logic that is in force.
@@ -123,26 +127,19 @@ impl Context<'_> {
 
     /// At most once for a command. Without it, the caller gets an empty reply.
     pub fn reply(&mut self, value: impl AsRef<[u8]>) -> Outcome {
-        self.act(sys::ACT_REPLY, value.as_ref(), leat_action::default())
-            .map_err(|_| "only apply can reply, and only once")?;
+        self.output(sys::ACT_REPLY, &[], value.as_ref(), 0).map_err(|_| "only apply can reply, and only once")?;
         Ok(())
     }
 
     /// The caller gets [`crate::Code::REJECTED`]. Changes of the state, events and timers are not undone.
     pub fn reject(&mut self, reason: &str) -> Outcome {
-        self.act(sys::ACT_REJECT, reason.as_bytes(), leat_action::default()).map_err(|_| "only apply can reject")?;
+        self.output(sys::ACT_REJECT, &[], reason.as_bytes(), 0).map_err(|_| "only apply can reject")?;
         Ok(())
     }
 
     /// Publishes an event exactly once. An empty key is none. With a session, its caller gets the event too.
     pub fn emit(&mut self, session: Option<u64>, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> Outcome {
-        let (key, id) = (key.as_ref(), session.unwrap_or(0));
-        let pointer = if key.is_empty() { null() } else { key.as_ptr() };
-        self.act(
-            sys::ACT_EMIT,
-            value.as_ref(),
-            leat_action { key: pointer, key_length: key.len(), id, ..Default::default() },
-        )?;
+        self.output(sys::ACT_EMIT, key.as_ref(), value.as_ref(), session.unwrap_or(0))?;
         Ok(())
     }
 
@@ -159,6 +156,15 @@ impl Context<'_> {
     /// Returns whether it was open. [`Service::on_session_close`] follows this input and its reply.
     pub fn close_session(&mut self, session: u64) -> bool {
         self.act(sys::ACT_CLOSE, &[], leat_action { id: session, ..Default::default() }) == Ok(1)
+    }
+
+    #[inline]
+    fn output(&mut self, kind: u32, key: &[u8], data: &[u8], id: u64) -> Result<()> {
+        if !self.run.add(kind, key, data, id) {
+            let pointer = if key.is_empty() { null() } else { key.as_ptr() };
+            self.act(kind, data, leat_action { key: pointer, key_length: key.len(), id, ..Default::default() })?;
+        }
+        Ok(())
     }
 
     #[inline]
@@ -181,6 +187,7 @@ pub struct Machine<S> {
     pub server: Handle,
     pub instances: [S; 2],
     factory: Box<dyn FnMut() -> S + Send>,
+    run: Run,
 }
 
 impl<S: Service> Machine<S> {
@@ -191,7 +198,7 @@ impl<S: Service> Machine<S> {
         mut factory: Box<dyn FnMut() -> S + Send>,
     ) -> Result<Self> {
         let (name, mut why, mut server) = (c_text(name)?, [0; 512], crate::sys::NULL);
-        let instances = [factory(), factory()];
+        let (instances, run) = ([factory(), factory()], Run::new());
         let options = sys::leat_server_options {
             size: size_of::<sys::leat_server_options>() as u32,
             flags,
@@ -201,10 +208,11 @@ impl<S: Service> Machine<S> {
             spin_ns: 0,
             explanation: why.as_mut_ptr(),
             explanation_bytes: why.len(),
+            run: run.raw,
         };
         // SAFETY: the strings outlive the call.
         match unsafe { sys::leat_server_open(&options, &mut server) } {
-            0 => Ok(Machine { server, instances, factory }),
+            0 => Ok(Machine { server, instances, factory, run }),
             error => Err(failure(error, &why)),
         }
     }
@@ -220,8 +228,11 @@ impl<S: Service> Machine<S> {
         if rc < 0 {
             return Err(failure(rc, value));
         }
-        let (bytes, mut context) = (Command { value, key }, Context { server: self.server, input: &input });
-        let outcome = catch_unwind(AssertUnwindSafe(|| self.dispatch(bytes, &mut context))).unwrap_or_else(|panic| {
+        let (bytes, service) = (Command { value, key }, &mut self.instances[input.instance as usize]);
+        let run = AssertUnwindSafe(&mut self.run);
+        let mut context = Context { server: self.server, input: &input, index: 0, run };
+        let dispatch = || Self::dispatch(service, &mut self.factory, bytes, &mut context);
+        let outcome = catch_unwind(AssertUnwindSafe(dispatch)).unwrap_or_else(|panic| {
             let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
             Err(text.unwrap_or("a panic").into())
         });
@@ -234,13 +245,22 @@ impl<S: Service> Machine<S> {
         Ok(Given { input, bytes, service: &self.instances[0] })
     }
 
-    fn dispatch(&mut self, command: Command, context: &mut Context) -> Outcome {
+    fn apply(service: &mut S, key: Option<&[u8]>, context: &mut Context) -> Outcome {
+        while let Some(place) = context.run.begin(context.index) {
+            // SAFETY: the input's data holds all commands of its run, until the next step.
+            let value = unsafe { lent(context.input.data.add(place.at as usize), place.length as usize) };
+            service.apply(Command { value: value.unwrap_or_default(), key }, context)?;
+            context.index += 1;
+        }
+        Ok(())
+    }
+
+    fn dispatch(service: &mut S, factory: &mut dyn FnMut() -> S, command: Command, context: &mut Context) -> Outcome {
         let input = context.input;
-        let service = &mut self.instances[input.instance as usize];
         // SAFETY: it is called only for an input that has an open descriptor.
         let file = || unsafe { BorrowedFd::borrow_raw(input.code) }.try_clone_to_owned().map(File::from);
         match input.kind {
-            sys::INPUT_COMMAND => service.apply(command, context),
+            sys::INPUT_COMMAND => Self::apply(service, command.key, context),
             sys::INPUT_TIMER => service.on_timer(input.id, context),
             sys::INPUT_SESSION_OPEN => {
                 service.on_session_open(input.session, &String::from_utf8_lossy(command.value), context)
@@ -253,7 +273,7 @@ impl<S: Service> Machine<S> {
                 Ok(sink.flush()?)
             }
             sys::INPUT_RESTORE => {
-                *service = (self.factory)();
+                *service = factory();
                 if input.code < 0 { Ok(()) } else { service.restore(&mut BufReader::new(file()?)) }
             }
             _ => Ok(()),

@@ -8,6 +8,7 @@ mod caller;
 mod events;
 mod harness;
 mod machine;
+mod run;
 mod server;
 mod shared;
 mod sys;

@@ -37,12 +37,20 @@ declare! {
     const ASK_READ: u32 = 1;
     const ASK_STOP: u32 = 2;
     const CALLER_EVENTS: u32 = 1;
+    const CALLER_DIRECT: u32 = 2;
+    const RUN_NO_KEY: u32 = u32::MAX;
     const REPLY_CALL: u32 = 1;
     const REPLY_EVENT: u32 = 2;
 
     struct leat_server_options {
         size: u32, flags: u32, socket: *const c_char, name: *const c_char, version: u64, spin_ns: u64,
-        explanation: *mut u8, explanation_bytes: usize
+        explanation: *mut u8, explanation_bytes: usize, run: *mut leat_server_run
+    }
+    struct leat_run_action { index: u32, kind: u32, length: u32, key_length: u32, id: u64 }
+    struct leat_run_command { at: u32, length: u32 }
+    struct leat_server_run {
+        count: u32, data_bytes: u32, index: u32, action_bytes: u32, commands: [leat_run_command; 1024],
+        actions: [u64; 16384]
     }
     struct leat_input {
         kind: u32, code: i32, data: *const u8, length: usize, key: *const u8, key_length: usize, offset: u64,

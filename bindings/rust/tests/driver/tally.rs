@@ -55,7 +55,15 @@ impl<const VERSION: u64> Service for Tally<VERSION> {
                 self.forgotten += 1;
                 self.forgotten.to_string()
             }
-            "crash" => std::panic::resume_unwind(Box::new("on purpose")),
+            "misuse" => {
+                context.reply("first")?;
+                let tries = [context.reply("second"), context.emit(None, "", vec![0; 1 << 20])];
+                return context.reject(&format!("{} refused", tries.iter().filter(|one| one.is_err()).count()));
+            }
+            "crash" => {
+                context.emit(None, "crash", "")?;
+                std::panic::resume_unwind(Box::new("on purpose"))
+            }
             _ => return context.reject("unknown verb"),
         };
         context.reply(reply)
@@ -265,7 +273,8 @@ impl Driver {
             ("open", ..) => {
                 let (client, label, timeout, session_timeout) = (attach()?, words[3], time(4), time(5));
                 let options = CallerOptions { label, timeout, session_timeout, in_flight_max: 256, events: true };
-                let caller = client.service(words[2], options)?;
+                let open = if words.len() > 6 { Client::service_direct } else { Client::service };
+                let caller = open(&client, words[2], options)?;
                 return Ok(self.calling.insert((client, words[2].into(), caller)).2.session().to_string());
             }
             ("call", Some((.., caller)), _) => return Ok(text(caller.call(rest(1))?).into()),

@@ -51,6 +51,15 @@ public final class Tally implements Service {
         return text.toString().getBytes(UTF_8);
     }
 
+    private static int failures(Runnable action) {
+        try {
+            action.run();
+            return 0;
+        } catch (IllegalStateException | LeatException error) {
+            return 1;
+        }
+    }
+
     @Override
     public long version() {
         return newest;
@@ -83,6 +92,11 @@ public final class Tally implements Service {
             case "zeros" -> context.reply(bytes("0".repeat(parseInt(rest))));
             case "clock" -> context.reply(bytes(System.nanoTime()));
             case "forget" -> context.reply(bytes(++forgotten));
+            case "misuse" -> {
+                context.reply(bytes("first"));
+                context.reject(failures(() -> context.reply(bytes("second")))
+                    + failures(() -> context.emit(null, new byte[1 << 20])) + " refused");
+            }
             case "crash" -> {
                 context.emit(bytes("crash"), bytes(""));
                 throw new ArithmeticException("on purpose");
@@ -165,7 +179,8 @@ public final class Tally implements Service {
 
         private void open(String[] w) {
             try (Client client = Client.attach(Path.of(w[1]))) {
-                caller = client.service(w[2], new CallerOptions().label(w[3]).timeout(time(w[4]))
+                CallerOptions options = w.length > 6 ? new CallerOptions().directReplies() : new CallerOptions();
+                caller = client.service(w[2], options.label(w[3]).timeout(time(w[4]))
                     .sessionTimeout(time(w[5])).inFlightMax(256).onEvent(heard::add)
                     .onConnection(news -> heard.add(news ? "up" : "down")).onEnd(why -> heard.add("ended")));
             }

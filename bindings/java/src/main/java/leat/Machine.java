@@ -150,9 +150,6 @@ final class Machine<S extends Service> {
 
     private void apply(S service) throws Exception {
         long data = input.getLong(Abi.Input.DATA);
-        if (run.count == 0) { // a library without runs
-            service.apply(commands.load(data, input.getLong(Abi.Input.LENGTH)), context);
-        }
         for (int index = 0; index < run.count; index++) {
             service.apply(run.begin(index, data, commands), context);
         }
