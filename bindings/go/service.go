@@ -185,14 +185,14 @@ func (m *machine[S]) open(socket, name string, flags C.uint32_t, factory func() 
 	var texts cStrings
 	var raw *C.struct_leat_server
 	defer texts.free()
-	options := C.struct_leat_server_options{size: C.sizeof_struct_leat_server_options, flags: flags,
+	base := C.struct_leat_server_options{size: C.sizeof_struct_leat_server_run_options, flags: flags,
 		socket: texts.add(socket), name: texts.add(name), version: C.uint64_t(factory().Version()),
 		explanation: texts.explanation(), explanation_bytes: explanationBytes}
-	options.run = (*C.struct_leat_server_run)(C.malloc(C.sizeof_struct_leat_server_run))
-	*options.run = C.struct_leat_server_run{}
-	if rc := C.leat_server_open(&options, &raw); rc < 0 {
+	options := C.struct_leat_server_run_options{base: base,
+		run: (*C.struct_leat_server_run)(C.malloc(C.sizeof_struct_leat_server_run))}
+	if rc := C.leat_server_open(&options.base, &raw); rc < 0 {
 		C.free(unsafe.Pointer(options.run))
-		return &Error{Code: Code(rc), text: C.GoString(options.explanation)}
+		return &Error{Code: Code(rc), text: C.GoString(base.explanation)}
 	}
 	*m = machine[S]{raw: raw, input: new(C.struct_leat_input), run: commandRun{raw: options.run}, factory: factory}
 	return nil

@@ -62,17 +62,17 @@ NATIVE(service_close)
 NATIVE(server_open)
 {
     char why[512] = "";
-    struct leat_server_options options = {
-        .size = sizeof(options), .explanation = why, .explanation_bytes = sizeof(why)};
-    if (!PyArg_ParseTuple(arguments, "zsIk", &options.socket, &options.name, &options.flags,
-                          &options.version))
+    struct leat_server_run_options options = {
+        .base = {.size = sizeof(options), .explanation = why, .explanation_bytes = sizeof(why)}};
+    if (!PyArg_ParseTuple(arguments, "zsIk", &options.base.socket, &options.base.name,
+                          &options.base.flags, &options.base.version))
         return NULL;
     struct server *server = calloc(1, sizeof(*server));
     if (!server)
         return PyErr_NoMemory();
     options.run = &server->run;
     PyThreadState *thread = PyEval_SaveThread();
-    int rc = leat_server_open(&options, &server->raw);
+    int rc = leat_server_open(&options.base, &server->raw);
     PyEval_RestoreThread(thread);
     if (rc == LEAT_OK)
         return PyCapsule_New(server, SERVER, NULL);

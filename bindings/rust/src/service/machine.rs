@@ -199,8 +199,8 @@ impl<S: Service> Machine<S> {
     ) -> Result<Self> {
         let (name, mut why, mut server) = (c_text(name)?, [0; 512], crate::sys::NULL);
         let (instances, run) = ([factory(), factory()], Run::new());
-        let options = sys::leat_server_options {
-            size: size_of::<sys::leat_server_options>() as u32,
+        let base = sys::leat_server_options {
+            size: size_of::<sys::leat_server_run_options>() as u32,
             flags,
             socket: socket.map_or(null(), CStr::as_ptr),
             name: name.as_ptr(),
@@ -208,10 +208,9 @@ impl<S: Service> Machine<S> {
             spin_ns: 0,
             explanation: why.as_mut_ptr(),
             explanation_bytes: why.len(),
-            run: run.raw,
         };
         // SAFETY: the strings outlive the call.
-        match unsafe { sys::leat_server_open(&options, &mut server) } {
+        match unsafe { sys::leat_server_open(&sys::leat_server_run_options { base, run: run.raw }, &mut server) } {
             0 => Ok(Machine { server, instances, factory, run }),
             error => Err(failure(error, &why)),
         }

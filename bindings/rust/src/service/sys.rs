@@ -44,8 +44,9 @@ declare! {
 
     struct leat_server_options {
         size: u32, flags: u32, socket: *const c_char, name: *const c_char, version: u64, spin_ns: u64,
-        explanation: *mut u8, explanation_bytes: usize, run: *mut leat_server_run
+        explanation: *mut u8, explanation_bytes: usize
     }
+    struct leat_server_run_options { base: leat_server_options, run: *mut leat_server_run }
     struct leat_run_action { index: u32, kind: u32, length: u32, key_length: u32, id: u64 }
     struct leat_run_command { at: u32, length: u32 }
     struct leat_server_run {
@@ -75,7 +76,7 @@ declare! {
 }
 
 unsafe extern "C" {
-    pub fn leat_server_open(options: &leat_server_options, server: &mut Handle) -> i32;
+    pub fn leat_server_open(options: &leat_server_run_options, server: &mut Handle) -> i32;
     pub fn leat_server_close(server: Handle);
     pub fn leat_server_next(server: Handle, ns: u64, input: &mut leat_input) -> i32;
     pub fn leat_server_act(server: Handle, action: &leat_action) -> i32;

@@ -264,6 +264,10 @@ final class Abi {
         int SPIN_NS = 32;
         int EXPLANATION = 40;
         int EXPLANATION_BYTES = 48;
+        int SIZEOF = 56;
+    }
+
+    interface ServerRunOptions {
         int RUN = 56;
         int SIZEOF = 64;
     }

@@ -61,10 +61,10 @@ final class Machine<S extends Service> {
     Machine(Path socket, String name, int flags, long spinNs, Supplier<S> factory) {
         this.factory = factory;
         try (Scope arena = new Scope()) {
-            Memory options = arena.allocate(Abi.ServerOptions.SIZEOF);
+            Memory options = arena.allocate(Abi.ServerRunOptions.SIZEOF);
             Memory why = arena.allocate(Native.Services.EXPLANATION_BYTES);
             Memory out = arena.allocate(Long.BYTES);
-            options.setInt(Abi.ServerOptions.SIZE, Abi.ServerOptions.SIZEOF);
+            options.setInt(Abi.ServerOptions.SIZE, Abi.ServerRunOptions.SIZEOF);
             options.setInt(Abi.ServerOptions.FLAGS, flags);
             options.setLong(Abi.ServerOptions.SOCKET, socket == null ? 0 : arena.name(socket.toString()).address());
             options.setLong(Abi.ServerOptions.NAME, arena.name(name).address());
@@ -72,7 +72,7 @@ final class Machine<S extends Service> {
             options.setLong(Abi.ServerOptions.SPIN_NS, spinNs);
             options.setLong(Abi.ServerOptions.EXPLANATION, why.address());
             options.setLong(Abi.ServerOptions.EXPLANATION_BYTES, why.byteSize());
-            options.setLong(Abi.ServerOptions.RUN, run.memory.address());
+            options.setLong(Abi.ServerRunOptions.RUN, run.memory.address());
             int rc = Native.Services.SERVER_OPEN.call(options.address(), out.address());
             if (rc < 0) {
                 throw new LeatException(rc, 0, Native.string(why.address()));
