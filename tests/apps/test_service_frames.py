@@ -147,6 +147,7 @@ def backups_keep_runs(cluster: Cluster) -> None:
         append(client, output, events(range(known + 4)))  # the output's clock can be behind that of the commands
         run(node, "backup", folder)
         append(client, commands, calls(900, b"b"))
+    run(node, "append", "--log", commands, data=b"a record behind a run")
     run(node, "backup", folder)
     equal(json.loads(Path(folder, "manifest.json").read_text())["format"], 7)
     frames, whole = ([read(node, log, 0, keeps) for log in (commands, output)] for keeps in (KEEP_RUNS, 0))

@@ -212,14 +212,21 @@ static int batch_add(struct import *import, const struct leat_record *record,
     return rc;
 }
 
+static int single_add(struct import *import, const struct leat_record *record,
+                      const struct backup_traits *traits)
+{
+    int rc = batch_end(import); /* of a run before it */
+    return rc != LEAT_OK ? rc
+                         : leat_restore_append_stored(import->client, import->log->restored_id,
+                                                      record, traits->is_keyed, BACKUP_PATIENCE_NS);
+}
+
 static void import_start(struct import *import, const struct leat_record *record,
                          const struct backup_traits *traits)
 {
     for (;;) {
-        int rc = import->packs || traits->is_compressed
-                     ? batch_add(import, record, traits)
-                     : leat_restore_append_stored(import->client, import->log->restored_id, record,
-                                                  traits->is_keyed, BACKUP_PATIENCE_NS);
+        int rc = import->packs || traits->is_compressed ? batch_add(import, record, traits)
+                                                        : single_add(import, record, traits);
         if (rc != LEAT_EAGAIN) {
             import->error = rc;
             return;
