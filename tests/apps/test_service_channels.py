@@ -119,6 +119,23 @@ def many_callers(cluster: Cluster) -> None:
     equal([accept(second), connect(node, log)], ["ECLOSED", "ENOTFOUND"])
 
 
+def few_descriptors(cluster: Cluster) -> None:
+    """Neither listeners nor their queues take the descriptors that the node needs."""
+    cluster.nodes[0].enter = ["prlimit", "--nofile=256:256"]
+    node = cluster.start()
+    log = create_service(cluster)[0]
+    first = listen(node, log)
+    waiting = list(iter(lambda: connect(node, log), "EAGAIN"))
+    check(0 < len(waiting) < 16, f"{len(waiting)} channels wait for one listener")
+    listeners = [first, *iter(lambda: listen(node, log), "EAGAIN")]
+    close(connect(node, log), *waiting)
+    run(node, "status")
+    for listener in listeners:
+        os.close(listener)
+    run(node, "append", data=b"x")
+
+
 if __name__ == "__main__":
     sys.exit(run_tests([("sd5 grants and seals", grants_and_seals, nodes(1, more=USERS)),
-                        ("many callers, full listeners and no descriptors", many_callers, nodes(1))]))
+                        ("many callers, full listeners and no descriptors", many_callers, nodes(1)),
+                        ("a node with few descriptors", few_descriptors, nodes(1))]))

@@ -16,7 +16,7 @@
 #define LEAT_HOLDERS_MAX 12u /* replicas of a log while it moves */
 
 /* Level 1 writes what release 0.1.0 reads. Level 2 adds CONFIG and CLUSTER frames. Level 3 adds
- * transactions and keys. Level 4 adds labels and TOPIC frames. Level 7 adds no frame: it allows a
+ * transactions and keys. Level 4 adds labels and TOPIC frames. Level 7 adds runs, and allows a
  * service to take format 2, whose commands only nodes of that level stamp (SV7). */
 #define LEAT_FEATURE_LEVEL_FIRST            1u
 #define LEAT_FEATURE_LEVEL_MEMBERSHIP       2u

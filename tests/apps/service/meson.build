@@ -29,3 +29,9 @@ foreach language : ['c', 'go', 'java', 'python', 'rust', 'java17', 'java21', 'ja
 endforeach
 test('service exchange', python, args: files('test_exchange.py'), depends: tally_depends + [leat_kafka, leat_keeper],
   env: apps_env, protocol: 'tap', timeout: 1200, is_parallel: false, suite: ['apps', 'unsanitized', 'slow'])
+
+foreach stage : ['short', 'slow']
+  test('service restores' + (stage == 'slow' ? ', slow' : ''), python, args: files('test_service_restores.py'),
+    depends: tally_depends + [leat_kafka], env: apps_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap', timeout: 600,
+    priority: 5, suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
+endforeach
