@@ -100,7 +100,7 @@ static int socket_bind(struct node_control *control, int listener, char *error,
         control->socket_inode = status.st_ino;
     }
     if (((status.st_mode & 0777) != mode && chmod(config->socket, mode) != 0) ||
-        listen(listener, 64) != 0) {
+        listen(listener, SOMAXCONN) != 0) {
         (void)snprintf(error, error_bytes, "%s: %s", config->socket, strerror(errno));
         unlink(config->socket);
         return LEAT_ESYSTEM;
