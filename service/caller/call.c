@@ -180,6 +180,7 @@ __attribute__((noinline)) static bool run_start(struct leat_caller *caller)
     if (caller->claim || caller->calls.error != LEAT_OK || !call_may_wait(caller) ||
         caller_flush(caller) != LEAT_OK || !leat_state(caller->client, LEAT_STATE_ATTACHED))
         return false;
+    caller_note(caller, CALLER_BEGAN_RUN);
     caller->run = leat_run_begin(caller->run_bytes, sizeof(caller->run_bytes));
     caller->sent_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE);
     const struct leat_run_record ack = {.tag = {.kind = TAG_ACK, .session = caller->calls.session},
@@ -269,7 +270,8 @@ static int64_t lock_and_offer(struct leat_caller *caller, struct span value, uin
     return number;
 }
 
-int64_t leat_caller_offer(struct leat_caller *caller, const void *data, size_t length)
+__attribute__((flatten)) int64_t leat_caller_offer(struct leat_caller *caller, const void *data,
+                                                   size_t length)
 {
     return lock_and_offer(caller, (struct span){data, length}, 0);
 }
@@ -289,7 +291,7 @@ int leat_caller_claim(struct leat_caller *caller, size_t length, void **ret_byte
 
 /* ---- replies ---- */
 
-static struct leat_reply take_reply(struct leat_caller *caller, struct queue *queue)
+static inline struct leat_reply take_reply(struct leat_caller *caller, struct queue *queue)
 {
     const struct queued_reply *reply = queue_at(queue, queue->head_pos);
     const uint8_t *key = (const uint8_t *)(reply + 1);

@@ -85,12 +85,20 @@ struct leat_caller {
     uint8_t run_bytes[RUN_BYTES];
 };
 
-enum caller_activity { CALLER_SENT = 1, CALLER_POLLED = 2, CALLER_WANTS_RING = 4 };
+enum caller_activity {
+    CALLER_SENT = 1,
+    CALLER_POLLED = 2,
+    CALLER_BEGAN_RUN = 4,
+    CALLER_WANTS_RING = 8,
+    CALLER_KEEPER_RESTS = 16, /* the two above must wake it */
+};
 
 static inline void caller_note(struct leat_caller *caller, enum caller_activity activity)
 {
-    if (!(atomic_load_explicit(&caller->activity, memory_order_relaxed) & activity))
-        atomic_fetch_or(&caller->activity, activity);
+    if (!(atomic_load_explicit(&caller->activity, memory_order_relaxed) & activity) &&
+        (atomic_fetch_or(&caller->activity, activity) & CALLER_KEEPER_RESTS) &&
+        activity >= CALLER_BEGAN_RUN)
+        system_signal(caller->keeper_wake);
 }
 
 static inline bool caller_has_ended(const struct leat_caller *caller)

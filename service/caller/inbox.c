@@ -110,6 +110,21 @@ static void reader_failed(struct leat_caller *caller, int error)
     }
 }
 
+/* After a reply to this caller, takes those that follow it directly in its run. */
+static void take_more_replies(struct leat_caller *caller)
+{
+    struct calls *calls = &caller->calls;
+    struct cursor *cursor = &caller->output;
+    struct span value;
+    if (cursor->offset != calls->output_offset || !cursor_is_in_run(cursor))
+        return;
+    while (calls->ended < calls->sent && !caller->has_lost_reply &&
+           cursor_take_reply(cursor, &value))
+        end_call(caller, LEAT_OK, cursor->offset - 1, value);
+    calls->output_offset = cursor->offset;
+    calls->command_hash = cursor->run.context.command_hash;
+}
+
 /* These two return 0 if more may be waiting, and otherwise why not. */
 static int read_output(struct leat_caller *caller)
 {
@@ -128,7 +143,10 @@ static int read_output(struct leat_caller *caller)
         rc = cursor_output(&caller->output, &output, &offset);
         if (rc != LEAT_OK)
             break;
-        deliver(caller, calls_take_output(calls, &output, offset), &output, offset);
+        enum delivery delivery = calls_take_output(calls, &output, offset);
+        deliver(caller, delivery, &output, offset);
+        if (delivery == DELIVER_REPLY && calls->error == LEAT_OK)
+            take_more_replies(caller);
         if (calls->route == ROUTE_LEAVING)
             take_stream(caller);
     }

@@ -17,8 +17,8 @@
 
 /* Silence is counted in looks, so that a stall of the whole host does not look like one. */
 #define LOOK_NS       (16 * MILLISECOND)
-#define OVERDUE_LOOKS 2u  /* while a durable call has no reply */
-#define IDLE_LOOKS    16u /* without a beat */
+#define OVERDUE_LOOKS 2u  /* without a beat, while a durable call has no reply */
+#define IDLE_LOOKS    16u /* without a beat, at any time */
 
 /* A ring that has served for a while is worth another attempt soon. */
 static void route_drop_ring(struct caller_route *route, uint64_t now_ns)
@@ -85,7 +85,9 @@ static bool ring_is_silent(struct leat_caller *caller, uint64_t now_ns)
         return false;
     uint64_t beats = atomic_load(&route->ring.header->beats);
     route->looked_ns = now_ns;
-    route->overdue_looks = caller->durable > caller->calls.ended ? route->overdue_looks + 1 : 0;
+    route->overdue_looks = beats == route->beats && caller->durable > caller->calls.ended
+                               ? route->overdue_looks + 1
+                               : 0;
     route->idle_looks = beats == route->beats ? route->idle_looks + 1 : 0;
     route->beats = beats;
     return route->overdue_looks >= OVERDUE_LOOKS || route->idle_looks >= IDLE_LOOKS ||
@@ -102,6 +104,7 @@ int route_read(struct leat_caller *caller, uint64_t now_ns)
                                    : ring_read(&route->ring, &caller->calls.stream, READ_BYTES);
     if (route->ring.position != position) {
         route->looked_ns = now_ns;
+        route->beats = atomic_load(&header->beats);
         route->overdue_looks = route->idle_looks = 0;
         return LEAT_OK;
     }
@@ -143,9 +146,7 @@ void route_step(struct leat_caller *caller, uint64_t now_ns)
                             (struct span){&calls->read, sizeof(calls->read)}) != LEAT_OK;
     else if (route_unacknowledged(caller) >= ACK_ALONE_BYTES)
         route_acknowledge(caller);
-    if (atomic_load_explicit(&caller->activity, memory_order_relaxed) ==
-            (CALLER_SENT | CALLER_POLLED) &&
-        route_wants_ring(caller))
+    if (route_wants_ring(caller))
         caller_note(caller, CALLER_WANTS_RING);
 }
 

@@ -16,6 +16,7 @@
 #define IN_FLIGHT          4096u
 #define IN_FLIGHT_MAX      32768u
 #define KEEPER_NS          (25 * MILLISECOND)
+#define KEEPER_REST_NS     (125 * MILLISECOND)
 #define CLOSE_NS           (2 * SECOND)
 
 static void send_close(struct leat_caller *caller)
@@ -52,13 +53,20 @@ static bool keep(struct leat_caller *caller)
     return has_more;
 }
 
-/* While the program both calls and polls, the keeper leaves the lock alone. */
+/* While the program both calls and polls, the keeper leaves the lock alone. If the program
+ * begins no runs either, which the keeper might have to send, it also wakes less often. */
 static void *keeper_run(void *context)
 {
     struct leat_caller *caller = context;
     while (!atomic_load(&caller->is_closing)) {
         bool has_more = false;
-        if (atomic_exchange(&caller->activity, 0) != (CALLER_SENT | CALLER_POLLED)) {
+        unsigned activity = atomic_exchange(&caller->activity, 0) & ~(unsigned)CALLER_KEEPER_RESTS;
+        if (activity == (CALLER_SENT | CALLER_POLLED) &&
+            atomic_fetch_or(&caller->activity, CALLER_KEEPER_RESTS) < CALLER_BEGAN_RUN) {
+            system_sleep(-1, caller->keeper_wake, KEEPER_REST_NS);
+            continue;
+        }
+        if ((activity & ~(unsigned)CALLER_BEGAN_RUN) != (CALLER_SENT | CALLER_POLLED)) {
             pthread_mutex_lock(&caller->lock);
             has_more = keep(caller);
             pthread_mutex_unlock(&caller->lock);

@@ -47,7 +47,7 @@ void direct_forget(struct machine *machine, struct session *session)
     session->route = (struct route){0};
 }
 
-int direct_end(struct machine *machine, struct session *session)
+__attribute__((noinline)) int direct_end(struct machine *machine, struct session *session)
 {
     const struct queue *kept = &session->kept;
     struct tag tag = {.kind = TAG_RING_BYTES, .session = session->id, .number = kept->head_pos};
@@ -86,14 +86,18 @@ static inline int keep_item(struct machine *machine, struct session *session,
     return LEAT_OK;
 }
 
-static int bound_kept(struct machine *machine, struct session *session)
+static bool keeps_too_much(const struct machine *machine, const struct session *session)
 {
-    return queue_bytes(&session->kept) > KEPT_BYTES || machine->kept_bytes > ALL_KEPT_BYTES
-               ? direct_end(machine, session)
-               : LEAT_OK;
+    return queue_bytes(&session->kept) > KEPT_BYTES || machine->kept_bytes > ALL_KEPT_BYTES;
 }
 
-int direct_reply(struct machine *machine, struct session *session, int16_t error, struct span value)
+static int bound_kept(struct machine *machine, struct session *session)
+{
+    return keeps_too_much(machine, session) ? direct_end(machine, session) : LEAT_OK;
+}
+
+__attribute__((flatten)) int direct_reply(struct machine *machine, struct session *session,
+                                          int16_t error, struct span value)
 {
     struct direct *direct = &machine->direct;
     const struct stream_item item = {.kind = TAG_REPLY, .error = error, .number = session->number};
@@ -108,7 +112,7 @@ int direct_reply(struct machine *machine, struct session *session, int16_t error
 
 /* All of the events precede any TAG_RING_END in the log, so no stream may end before it has all of
  * its own. */
-int direct_events(struct machine *machine)
+__attribute__((noinline)) int direct_events(struct machine *machine)
 {
     const struct queue *outbox = &machine->outbox;
     uint64_t end_pos = outbox->tail_pos, count = machine->input_output_count;
@@ -116,21 +120,22 @@ int direct_events(struct machine *machine)
     int rc = LEAT_OK;
     for (uint64_t pos = machine->input_pos; pos < end_pos && rc == LEAT_OK; count++) {
         const struct produced *entry = queue_at(outbox, pos);
-        const struct output event = output_decode(produced_span(entry));
-        struct session *session = sessions_find(&machine->sessions, event.head.tag.session);
-        assert(event.head.tag.kind == TAG_EVENT);
+        const struct leat_run_record event = produced_record(entry);
+        struct session *session = sessions_find(&machine->sessions, event.tag.session);
+        assert(event.tag.kind == TAG_EVENT);
         pos += produced_extent(entry);
         if (!session || session->route.ring == 0)
             continue;
         const struct stream_item item = {.kind = TAG_EVENT,
                                          .number = count - session->route.output_count};
-        rc = keep_item(machine, session, item, event.key, event.value);
-        is_full |= queue_bytes(&session->kept) > KEPT_BYTES || machine->kept_bytes > ALL_KEPT_BYTES;
+        rc = keep_item(machine, session, item, (struct span){event.key, event.key_bytes},
+                       (struct span){event.value, event.value_bytes});
+        is_full |= keeps_too_much(machine, session);
     }
     for (uint64_t pos = machine->input_pos; is_full && pos < end_pos && rc == LEAT_OK;) {
         const struct produced *entry = queue_at(outbox, pos);
         struct session *session =
-            sessions_find(&machine->sessions, output_decode(produced_span(entry)).head.tag.session);
+            sessions_find(&machine->sessions, produced_record(entry).tag.session);
         pos += produced_extent(entry);
         rc = session ? bound_kept(machine, session) : LEAT_OK;
     }

@@ -42,7 +42,7 @@ static const struct amendment *amendment_from(const struct machine *machine, uin
     return first;
 }
 
-static void follow_jumps(struct machine *machine)
+__attribute__((noinline)) static void follow_jumps(struct machine *machine)
 {
     uint64_t *offset = &machine->progress.output_offset;
     const struct amendment *jump;
@@ -518,18 +518,21 @@ int machine_next(struct machine *machine, struct leat_input *input)
     return rc;
 }
 
-int machine_end_call(struct machine *machine)
+__attribute__((flatten)) int machine_next_call(struct machine *machine, struct span value,
+                                               uint64_t deadline_ns)
 {
+    struct command *command = &machine->command;
     assert(machine->input_kind == LEAT_INPUT_COMMAND && machine->caller);
-    return end_input(machine);
-}
-
-void machine_begin_call(struct machine *machine)
-{
-    assert(machine->command.tag.number == machine->caller->number + 1);
-    machine->caller->number++;
+    int rc = end_input(machine);
+    if (rc != LEAT_OK)
+        return rc;
+    command->tag.number = ++machine->caller->number;
+    command->value = value;
+    command->deadline_ns = deadline_ns;
+    command->offset++;
     count_command(machine);
     begin_input(machine, LEAT_INPUT_COMMAND);
+    return LEAT_OK;
 }
 
 uint64_t machine_tick_ns(const struct machine *machine)

@@ -83,10 +83,9 @@ void machine_release(struct machine *machine);
 void machine_begin(struct machine *machine);
 /* Ends the previous input. Returns 1 with the record's next one, 0, or machine->error. */
 int machine_next(struct machine *machine, struct leat_input *input);
-/* A short cut from a call to the next one of its session, which has the same time and is known to
- * be the machine's next input. Set machine->command between the two. */
-int machine_end_call(struct machine *machine);
-void machine_begin_call(struct machine *machine);
+/* Ends a call, and begins the next one of its session. That has the next offset and the same time,
+ * and is known to be the machine's next input. Returns 0 or machine->error. */
+int machine_next_call(struct machine *machine, struct span value, uint64_t deadline_ns);
 /* The log time at which a quiet log needs a tick. */
 uint64_t machine_tick_ns(const struct machine *machine);
 
@@ -113,6 +112,20 @@ static inline size_t produced_extent(const struct produced *produced)
 static inline struct span produced_span(const struct produced *produced)
 {
     return produced ? (struct span){produced->stored, produced->length} : (struct span){0};
+}
+
+/* output_decode without its checks. */
+static inline struct leat_run_record produced_record(const struct produced *produced)
+{
+    const struct stored_prefix *prefix = (const struct stored_prefix *)produced->stored;
+    const uint8_t *value = produced->stored + prefix->value_at;
+    struct leat_run_record record = {.key = prefix->has_key ? prefix + 1 : NULL,
+                                     .key_bytes = prefix->key_bytes,
+                                     .value = value,
+                                     .value_bytes = produced->length - prefix->value_at};
+    _Static_assert(sizeof(record.tag) == sizeof(struct output_tag), "the same layout");
+    memcpy(&record.tag, value - sizeof(record.tag), sizeof(record.tag));
+    return record;
 }
 
 static inline void outbox_drop_first(struct machine *machine)

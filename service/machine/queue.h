@@ -33,7 +33,7 @@ static inline void *queue_at(const struct queue *queue, uint64_t pos)
     return queue->bytes + (pos - queue->base_pos);
 }
 
-static inline bool queue_make_room(struct queue *queue, size_t extent)
+__attribute__((noinline, unused)) static bool queue_make_room(struct queue *queue, size_t extent)
 {
     size_t used = queue_bytes(queue);
     if (used > 0)

@@ -23,7 +23,7 @@ struct ring_header {
     /* The process writes: */
     _Atomic uint64_t tail_pos;
     _Atomic uint64_t state;          /* enum ring_state */
-    _Atomic uint64_t beats;          /* rises while the process keeps up with the commands */
+    _Atomic uint64_t beats;          /* rises while the process keeps up with the others */
     _Atomic uint64_t output_offset;  /* no TAG_RING_BYTES or TAG_RING_END of this ring lies below */
     _Atomic uint64_t checked_number; /* RING_DOUBTED: the replies up to this call were published */
     uint64_t reserved[3];

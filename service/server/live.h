@@ -53,7 +53,7 @@ struct served_ring {
 
 struct rings {
     uint32_t count;
-    bool has_kept_up; /* since the last beat */
+    bool has_kept_up; /* with the commands or the published output, since the last beat */
     uint64_t beats, beat_ns;
     uint64_t begun; /* machine.rings_begun, at the last step */
     struct served_ring items[RINGS_MAX];

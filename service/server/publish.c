@@ -16,6 +16,55 @@ void output_reset(struct live *live)
     cursor_close(&live->outputs);
 }
 
+__attribute__((noinline)) static bool encode_any(struct leat_run_writer *run,
+                                                 const struct produced *entry)
+{
+    const struct leat_run_record record = produced_record(entry);
+    return leat_run_add(run, LEAT_RUN_OF_OUTPUT, &record);
+}
+
+/* The same bytes for the usual entry: the next reply of the same session, to the next command. */
+static inline bool encode_next_reply(struct leat_run_writer *run, const struct produced *entry)
+{
+    const struct stored_prefix *prefix = (const struct stored_prefix *)entry->stored;
+    const struct output_tag *head =
+        (const struct output_tag *)(entry->stored + OUTPUT_OVERHEAD) - 1;
+    const struct tag reply = {.kind = TAG_REPLY};
+    struct leat_run_context *context = &run->context;
+    size_t length = entry->length - OUTPUT_OVERHEAD;
+    if (prefix->has_key || memcmp(head, &reply, offsetof(struct tag, session)) != 0 ||
+        head->tag.session != context->session || head->tag.number != context->number + 1 ||
+        head->command_offset != context->command_offset + 1 || length > LEAT_RUN_FIELD_BYTES ||
+        (size_t)(run->end - run->at) < LEAT_RUN_ENTRY_BYTES + length)
+        return false;
+    const struct leat_run_entry first = {(uint16_t)length, TAG_REPLY, LEAT_RUN_NEAR};
+    uint8_t *to = leat_run_put(run->at, &first, sizeof(first));
+    *to++ = 1;
+    to = leat_run_put(to, &head->command_hash, sizeof(head->command_hash));
+    context->number++;
+    context->command_offset++;
+    context->command_hash = head->command_hash;
+    run->count++;
+    run->at = leat_run_put(to, head + 1, length);
+    return true;
+}
+
+/* Fills an empty run with the outputs from `pos` on, while their offsets follow each other from
+ * `offset`. Returns the position behind them. */
+static uint64_t outbox_encode(const struct queue *outbox, uint64_t pos, uint64_t offset,
+                              uint64_t count_max, struct leat_run_writer *run)
+{
+    const uint8_t *first = queue_at(outbox, pos), *at = first;
+    const uint8_t *end = queue_at(outbox, outbox->tail_pos);
+    for (uint64_t end_offset = offset + count_max; at < end && offset < end_offset; offset++) {
+        const struct produced *entry = (const struct produced *)at;
+        if (entry->offset != offset || !(encode_next_reply(run, entry) || encode_any(run, entry)))
+            break;
+        at += produced_extent(entry);
+    }
+    return pos + (uint64_t)(at - first);
+}
+
 /* ---- sending ---- */
 
 /* SR4: format 2 implies the feature level of runs. */
@@ -32,22 +81,7 @@ static uint64_t add_run(struct live *live, uint64_t offset, size_t bytes, uint64
 {
     const struct queue *outbox = &live->server.first.outbox;
     struct leat_run_writer run = leat_run_begin(live->run, lesser(bytes, sizeof(live->run)));
-    uint64_t end_pos = *pos;
-    while (end_pos < outbox->tail_pos) {
-        const struct produced *entry = queue_at(outbox, end_pos);
-        const struct output output = output_decode(produced_span(entry));
-        const struct tag *tag = &output.head.tag;
-        const struct leat_run_record record = {
-            .tag = {tag->kind, tag->flags, tag->error, tag->user, tag->session, tag->number,
-                    output.head.command_offset, output.head.command_hash},
-            .key = output.key.data,
-            .key_bytes = output.key.length,
-            .value = output.value.data,
-            .value_bytes = output.value.length};
-        if (entry->offset != offset + run.count || !leat_run_add(&run, LEAT_RUN_OF_OUTPUT, &record))
-            break;
-        end_pos += produced_extent(entry);
-    }
+    uint64_t end_pos = outbox_encode(outbox, *pos, offset, LEAT_RUN_RECORDS, &run);
     if (run.count < 2 ||
         leat_batch_add(live->client, live->run, leat_run_end(&run, LEAT_RUN_OF_OUTPUT)) != LEAT_OK)
         return 0;
@@ -140,6 +174,28 @@ static bool has_extra(struct live *live)
     return live->reference.offset != 0 && own->offset >= live->reference.output_offset;
 }
 
+/* Compares as much of the current run as the outbox has, by encoding that in the same way. False:
+ * the records must be compared one by one. */
+static bool confirm_run(struct live *live)
+{
+    struct cursor *cursor = &live->outputs;
+    struct queue *outbox = &live->server.first.outbox;
+    struct leat_run_writer own = leat_run_begin(live->run, sizeof(live->run));
+    const uint8_t *entries = own.at;
+    own.context = cursor->run.context;
+    uint64_t end_pos = outbox_encode(outbox, outbox->head_pos, cursor->offset,
+                                     cursor->end_offset - cursor->offset, &own);
+    size_t bytes = (size_t)(own.at - entries);
+    if (own.count == 0 || bytes > (size_t)(cursor->run.end - cursor->run.at) ||
+        memcmp(entries, cursor->run.at, bytes) != 0)
+        return false;
+    cursor->run.at += bytes;
+    cursor->run.context = own.context;
+    cursor->offset += own.count;
+    outbox->head_pos = end_pos;
+    return true;
+}
+
 /* Returns the reader's last error. EAGAIN: the log lacks the next output. */
 static int compare_output(struct live *live)
 {
@@ -157,6 +213,8 @@ static int compare_output(struct live *live)
         if (own && own->offset < live->trimmed_offset) {
             outbox_drop_first(machine);
             live->status.compared_offset = live->status.confirmed_offset = outbox_offset(machine);
+        } else if (own && cursor_is_in_run(&live->outputs) && confirm_run(live)) {
+            continue;
         } else if ((rc = cursor_output(&live->outputs, &published, &offset)) == LEAT_ETRIMMED) {
             live->trimmed_offset = leat_reader_offset(live->outputs.reader);
             rc = LEAT_OK;
@@ -177,6 +235,7 @@ int output_watch(struct live *live)
     (void)leat_log_info(live->client, live->output_log, &publisher->log);
     int rc = compare_output(live);
     bool is_missing = live->outputs.reader && rc == LEAT_EAGAIN;
+    live->rings.has_kept_up |= is_missing;
     if (is_missing && has_extra(live))
         found_mismatch(live, (struct output){0});
     rc = live_reader_failed(live, &live->outputs, rc);

@@ -98,8 +98,8 @@ static bool ring_serve(struct live *live, struct served_ring *served, bool is_be
     uint64_t position = ring->position;
     if (live->server.error != LEAT_OK && (!session || position == session->kept.tail_pos))
         return false; /* the process stops, and this caller has all that it can get */
-    if (is_beat)
-        atomic_store(&ring->header->beats, live->rings.beats);
+    if (is_beat)      /* only once, until the ring is used */
+        atomic_store(&ring->header->beats, session ? live->rings.beats : 1);
     if (!session)
         return !served->is_used && live->now_ns - served->moved_ns < UNUSED_NS;
     if (!served->is_used)
@@ -135,7 +135,7 @@ void rings_step(struct live *live)
     rings->begun = machine->rings_begun;
     if (live->status.state != PROCESS_SERVING)
         rings_close(live, false);
-    rings->has_kept_up |= live->reading == READING_AT_END;
+    rings->has_kept_up |= live->reading == READING_AT_END || live->publisher.state == PUBLISHER_ON;
     bool is_beat = is_due && rings->has_kept_up;
     if (is_due) {
         rings->beat_ns = live->now_ns + BEAT_NS;

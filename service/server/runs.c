@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Gives a program many commands at once (struct leat_server_run). The machine still takes one
- * record at a time: it follows the program when that calls next. So the program may only be shown
- * calls that the machine is sure to give, with no other input between them (SR2).
- * Tests: tests/service_sim, tests/bindings/test_services.py.
+ * Takes a session's consecutive calls without going through the driver. A program gets them one by
+ * one, or all at once (struct leat_server_run). In the second case the machine follows when the
+ * program calls next. So a run holds only calls that the machine is sure to give, with no other
+ * input between them (SR2). Tests: tests/service_sim, tests/bindings/test_services.py.
  */
 #include <assert.h>
 
 #include "server/server_private.h"
 
 #define COMMANDS_MAX SERVICE_LIMIT(LEAT_RUN_COMMANDS, 5u)
-#define SLOW_NS      (8 * MILLISECOND) /* a run's first reply waits for its last command */
+#define CLOCK_CALLS  SERVICE_LIMIT(16u, 2u) /* between two looks at the clock */
+#define SLOW_NS      (8 * MILLISECOND)      /* a run's first reply waits for its last command */
 
 /* False: another input, or the driver's work, must follow the current command. */
 static bool machine_goes_on(const struct machine *machine)
@@ -20,54 +21,90 @@ static bool machine_goes_on(const struct machine *machine)
            queue_bytes(&machine->outbox) < OUTBOX_BYTES;
 }
 
-static uint32_t run_look_ahead(const struct runs *runs, const struct machine *machine)
+/* False: the entry at `at` does not continue the run. */
+static inline bool run_peek(const struct leat_server *server, const uint8_t *at,
+                            struct span *ret_value, uint64_t *ret_deadline_ns)
 {
-    const struct command *first = &machine->command;
-    struct leat_run_reader ahead = runs->cursor->run;
-    uint64_t end_offset = lesser(runs->cursor->end_offset, machine->skip_offset);
-    uint32_t count = 1, most = (uint32_t)lesser(end_offset - first->offset, runs->limit);
-    for (; count < most; count++) {
-        const struct leat_run_record next = leat_run_next(&ahead, LEAT_RUN_OF_COMMANDS);
-        if (next.tag.kind != TAG_CALL || next.tag.session != first->tag.session ||
-            next.tag.number != first->tag.number + count ||
-            (next.deadline_ns != 0 && next.deadline_ns < machine->progress.time_ns))
-            break;
-        runs->shared->commands[count] = (struct leat_run_command){
-            (uint32_t)((const uint8_t *)next.value - (const uint8_t *)first->value.data),
-            (uint32_t)next.value_bytes};
-    }
-    return count;
+    return run_peek_call(at, server->runs.cursor->run.end, ret_value, ret_deadline_ns) &&
+           (*ret_deadline_ns == 0 || *ret_deadline_ns >= server->machine->progress.time_ns);
+}
+
+static void run_show(struct leat_server *server)
+{
+    struct leat_server_run *run = server->runs.shared;
+    struct span value = server->machine->command.value;
+    const uint8_t *first = value.data, *end;
+    uint64_t deadline_ns;
+    uint32_t count = 0;
+    do {
+        run->commands[count++] = (struct leat_run_command){
+            (uint32_t)((const uint8_t *)value.data - first), (uint32_t)value.length};
+        end = (const uint8_t *)value.data + value.length;
+    } while (count < server->runs.count && run_peek(server, end, &value, &deadline_ns));
+    run->count = server->runs.count = count;
+    run->data_bytes = (uint32_t)(end - first);
 }
 
 void run_begin(struct leat_server *server)
 {
     struct runs *runs = &server->runs;
     const struct machine *machine = server->machine;
-    struct leat_server_run *run = runs->shared;
     runs->count = 1;
     runs->began_ns = 0;
-    run->commands[0] = (struct leat_run_command){0, (uint32_t)machine->command.value.length};
-    if (runs->cursor && cursor_is_in_run(runs->cursor) && machine->command.tag.kind == TAG_CALL &&
-        machine->progress.format >= 2 && machine_goes_on(machine)) {
-        runs->count = run_look_ahead(runs, machine);
+    if (runs->cursor && cursor_is_in_run(runs->cursor) && machine->caller &&
+        machine->command.tag.error == 0 && machine->progress.format >= 2 &&
+        machine_goes_on(machine)) {
+        uint64_t end_offset = lesser(runs->cursor->end_offset, machine->skip_offset);
+        runs->count =
+            (uint32_t)greater(lesser(end_offset - machine->command.offset, runs->limit), 1);
         runs->began_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE);
     }
-    run->count = runs->count;
-    run->data_bytes = run->commands[runs->count - 1].at + run->commands[runs->count - 1].length;
+    if (runs->shared)
+        run_show(server);
 }
 
-/* False: the run has no such command, or the machine has stopped. */
-static inline bool run_move_to(struct leat_server *server, uint32_t index)
+/* False: the run has no further call, or the machine has stopped. */
+static inline bool run_advance(struct leat_server *server)
 {
     struct runs *runs = &server->runs;
-    struct machine *machine = server->machine;
-    if (index < runs->index || index >= runs->count)
+    struct span value;
+    uint64_t deadline_ns;
+    if (runs->index + 1 >= runs->count ||
+        !run_peek(server, runs->cursor->run.at, &value, &deadline_ns))
         return false;
-    for (; runs->index < index && machine_end_call(machine) == LEAT_OK; runs->index++) {
-        cursor_run_command(runs->cursor, SERVICE_FORMAT, &machine->command);
-        machine_begin_call(machine);
+    cursor_pass(runs->cursor, value);
+    runs->index++;
+    return machine_next_call(server->machine, value, deadline_ns) == LEAT_OK;
+}
+
+__attribute__((flatten)) bool run_give_next(struct leat_server *server, struct leat_input *input)
+{
+    const struct machine *machine = server->machine;
+    const struct command *command = &machine->command;
+    if (!machine_goes_on(machine) ||
+        (server->runs.index % CLOCK_CALLS == CLOCK_CALLS - 1 &&
+         system_clock_ns(CLOCK_MONOTONIC_COARSE) != server->runs.began_ns) ||
+        !run_advance(server))
+        return false;
+    atomic_store_explicit(&server->offset, command->offset, memory_order_relaxed);
+    *input = (struct leat_input){.kind = LEAT_INPUT_COMMAND,
+                                 .data = command->value.data,
+                                 .length = command->value.length,
+                                 .offset = command->offset,
+                                 .time_ns = machine->progress.time_ns,
+                                 .version = machine->progress.version,
+                                 .session = command->tag.session,
+                                 .user = command->tag.user};
+    return true;
+}
+
+static inline bool run_move_to(struct leat_server *server, uint32_t index)
+{
+    while (server->runs.index < index) {
+        if (!run_advance(server))
+            return false;
     }
-    return machine->error == LEAT_OK;
+    return server->runs.index == index;
 }
 
 static bool run_take_actions(struct leat_server *server, const uint8_t *at, size_t bytes)
@@ -124,15 +161,19 @@ void run_end(struct leat_server *server)
 {
     struct runs *runs = &server->runs;
     assert(runs->index < runs->count);
-    run_follow(server);
+    if (runs->shared) {
+        run_follow(server);
+        runs->shared->count = 0;
+        /* In this order, so that server_offset() is never too high. */
+        __atomic_store_n(&runs->shared->index, 0, __ATOMIC_RELAXED);
+        atomic_store_explicit(&server->offset, server->machine->command.offset,
+                              memory_order_release);
+    }
     if (runs->began_ns != 0) {
         uint64_t took_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE) - runs->began_ns;
-        runs->limit = took_ns > SLOW_NS
-                          ? runs->count * SLOW_NS / took_ns
-                          : lesser(greater(runs->limit, 2ull * runs->count), COMMANDS_MAX);
+        uint64_t count = runs->index + 1;
+        runs->limit = took_ns > SLOW_NS ? count * SLOW_NS / took_ns
+                                        : lesser(greater(runs->limit, 2 * count), COMMANDS_MAX);
     }
-    /* In this order, so that server_offset() is never too high. */
-    __atomic_store_n(&runs->shared->index, 0, __ATOMIC_RELAXED);
-    atomic_store_explicit(&server->offset, server->machine->command.offset, memory_order_release);
-    runs->shared->count = runs->count = runs->index = 0;
+    runs->count = runs->index = 0;
 }

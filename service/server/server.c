@@ -87,7 +87,8 @@ static int server_step(struct leat_server *server, struct leat_input *input)
     return rc;
 }
 
-int leat_server_next(struct leat_server *server, uint64_t timeout_ns, struct leat_input *input)
+__attribute__((noinline)) static int server_next(struct leat_server *server, uint64_t timeout_ns,
+                                                 struct leat_input *input)
 {
     if (server->error == LEAT_OK) {
         server->timeout_ns = timeout_ns;
@@ -95,7 +96,7 @@ int leat_server_next(struct leat_server *server, uint64_t timeout_ns, struct lea
         if (server->runs.count > 0)
             run_end(server);
         int rc = server_step(server, input);
-        if (server->runs.shared && rc > 0 && input->kind == LEAT_INPUT_COMMAND)
+        if (rc > 0 && input->kind == LEAT_INPUT_COMMAND)
             run_begin(server);
         if (rc == 0)
             *input = machine_input(server->machine, 0);
@@ -115,11 +116,20 @@ int leat_server_next(struct leat_server *server, uint64_t timeout_ns, struct lea
     return server->error;
 }
 
+int leat_server_next(struct leat_server *server, uint64_t timeout_ns, struct leat_input *input)
+{
+    if (server->runs.count > 1 && !server->runs.shared &&
+        !atomic_load_explicit(&server->is_asked_to_stop, memory_order_relaxed) &&
+        run_give_next(server, input))
+        return 1;
+    return server_next(server, timeout_ns, input);
+}
+
 int leat_server_act(struct leat_server *server, const struct leat_action *action)
 {
     if ((action->length > 0 && !action->data) || (action->key_length > 0 && !action->key))
         return LEAT_EINVAL;
-    if (server->runs.count > 0)
+    if (server->runs.shared && server->runs.count > 0)
         return run_act(server, action);
     if (server->file_kind == 0 || action->kind != LEAT_ACT_FAIL)
         return machine_act(server->machine, action);

@@ -34,7 +34,7 @@ struct driver {
 struct runs {
     struct leat_server_run *shared; /* NULL: the program takes one command at a time */
     struct cursor *cursor;          /* of the commands; NULL: every run has one */
-    uint32_t count;                 /* 0: the current input is no run */
+    uint32_t count;                 /* at most; 0: the current input is no command */
     uint32_t index;                 /* of the machine's command */
     uint64_t limit;                 /* of the next count; it falls when commands are slow */
     uint64_t began_ns;
@@ -75,6 +75,8 @@ static inline uint64_t server_offset(const struct leat_server *server)
 
 /* The machine has just given a command. */
 void run_begin(struct leat_server *server);
+/* For a program without a shared run. False: the run has ended. */
+bool run_give_next(struct leat_server *server, struct leat_input *input);
 /* These two first bring the machine to the program's command. */
 int run_act(struct leat_server *server, const struct leat_action *action);
 void run_end(struct leat_server *server);

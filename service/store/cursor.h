@@ -106,4 +106,52 @@ static inline int cursor_output(struct cursor *cursor, struct output *output, ui
     return LEAT_OK;
 }
 
+/* ---- short cuts for the usual entry, which has the session of the one before it and the next
+ * number. They return false for any other ---- */
+
+/* Describes the call at `at` of a run. The next entry follows its value. */
+static inline bool run_peek_call(const uint8_t *at, const uint8_t *end, struct span *ret_value,
+                                 uint64_t *ret_deadline_ns)
+{
+    struct leat_run_entry entry;
+    if ((size_t)(end - at) < sizeof(entry))
+        return false;
+    memcpy(&entry, at, sizeof(entry));
+    size_t head_bytes = sizeof(entry) + (entry.flags & LEAT_RUN_DEADLINE ? sizeof(uint64_t) : 0);
+    if (entry.kind != TAG_CALL || (entry.flags & ~LEAT_RUN_DEADLINE) ||
+        (size_t)(end - at) < head_bytes + entry.value_bytes)
+        return false;
+    *ret_value = (struct span){at + head_bytes, entry.value_bytes};
+    *ret_deadline_ns = 0;
+    if (entry.flags & LEAT_RUN_DEADLINE)
+        memcpy(ret_deadline_ns, at + sizeof(entry), sizeof(uint64_t));
+    return true;
+}
+
+static inline void cursor_pass(struct cursor *cursor, struct span value)
+{
+    cursor->run.at = (const uint8_t *)value.data + value.length;
+    cursor->run.context.number++;
+    cursor->offset++;
+}
+
+/* Takes a reply without an error. */
+static inline bool cursor_take_reply(struct cursor *cursor, struct span *ret_value)
+{
+    struct leat_run_reader *run = &cursor->run;
+    struct leat_run_entry entry;
+    const size_t head_bytes = sizeof(entry) + 1 + sizeof(uint64_t);
+    if (!cursor_is_in_run(cursor) || (size_t)(run->end - run->at) < head_bytes)
+        return false;
+    memcpy(&entry, run->at, sizeof(entry));
+    if (entry.kind != TAG_REPLY || entry.flags != LEAT_RUN_NEAR ||
+        (size_t)(run->end - run->at) < head_bytes + entry.value_bytes)
+        return false;
+    run->context.command_offset += run->at[sizeof(entry)];
+    memcpy(&run->context.command_hash, run->at + sizeof(entry) + 1, sizeof(uint64_t));
+    *ret_value = (struct span){run->at + head_bytes, entry.value_bytes};
+    cursor_pass(cursor, *ret_value);
+    return true;
+}
+
 #endif

@@ -15,7 +15,7 @@ service_sim = executable('leat-service-sim', 'callers.c', 'channels.c', 'checks.
   include_directories: service_includes, link_with: small_service, dependencies: base_dep,
   link_args: wrap_arguments + ['-Wl,--gc-sections'])
 
-test('sim services', service_sim, args: ['--seed', '1', '--count', '60', '--all-paths'], timeout: 300)
+test('sim services', service_sim, args: ['--seed', '1', '--count', '100', '--all-paths'], timeout: 300)
 test('sim services are deterministic', service_sim, args: ['--seed', '1', '--count', '4', '--twice'])
 test('sim services, fresh seeds', service_sim, args: ['--count', '1000', '--all-paths'], timeout: 3000,
   suite: ['slow', 'unsanitized'])

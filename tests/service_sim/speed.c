@@ -90,8 +90,12 @@ void scene_run(void)
         REQUIRE(call_is_logged(burst[0]), "SR3", "a lone call waits for a poll");
         finish(caller, burst[0], SECOND, "SR3");
     }
+    for (uint64_t count = random_below(80); count > 0; count--)
+        add_once(caller);
     for (unsigned i = 0; i < BURST; i++)
         burst[i] = offer(caller, i == bad ? VERB_FAIL : VERB_ADD, 1);
+    world_sleep(50 * MILLISECOND + PROMPT_NS);
+    REQUIRE(call_is_logged(burst[BURST - 1]), "SR3", "a run waits for a poll beyond its limit");
     for (unsigned i = 0; i < bad; i++)
         finish(caller, burst[i], SECOND, "SR2");
     AWAIT(processes_alive() == 0, 5, "SV11", "a process survives a failed input");

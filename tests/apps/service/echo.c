@@ -103,7 +103,7 @@ static struct {
     size_t bytes;
     bool wants_events;
     pthread_barrier_t barrier;
-    atomic_ulong logged, sleeps;
+    atomic_ulong logged;
 } load;
 
 static void make_calls(struct leat_caller *caller, struct request *request)
@@ -137,15 +137,14 @@ static void make_calls(struct leat_caller *caller, struct request *request)
 static void *call(void *unused)
 {
     struct leat_caller *caller;
-    struct rusage before, after;
     struct request *request = calloc(1, load.bytes);
+    static pthread_mutex_t opening = PTHREAD_MUTEX_INITIALIZER; /* an attach has a short timeout */
+    pthread_mutex_lock(&opening);
     int rc = leat_caller_open(&load.options, &caller, NULL);
+    pthread_mutex_unlock(&opening);
     require(request && rc == LEAT_OK, leat_error_text(rc));
     pthread_barrier_wait(&load.barrier);
-    getrusage(RUSAGE_THREAD, &before);
     make_calls(caller, request);
-    getrusage(RUSAGE_THREAD, &after);
-    load.sleeps += (unsigned long)(after.ru_nvcsw - before.ru_nvcsw);
     pthread_barrier_wait(&load.barrier);
     leat_caller_close(caller);
     free(request);
@@ -187,8 +186,8 @@ static void call_from_threads(char **words, bool wants_events)
     double began = meet(&before), seconds = meet(&after) - began;
     for (unsigned i = 0; i < count; i++)
         pthread_join(threads[i], NULL);
-    printf("{\"logged\": %lu, \"sleeps\": %lu, \"all_sleeps\": %ld, \"seconds\": %f}\n",
-           load.logged, load.sleeps, after - before, seconds);
+    printf("{\"logged\": %lu, \"sleeps\": %ld, \"seconds\": %f}\n", load.logged, after - before,
+           seconds);
 }
 
 int main(int argc, char **argv)

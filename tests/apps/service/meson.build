@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 tally = executable('tally', 'tally.c', 'tally_driver.c', dependencies: service_dep)
-service_echo = executable('echo', 'echo.c', dependencies: service_dep)
+service_echo = executable('echo', 'echo.c', dependencies: service_dep,
+  c_args: '-fno-lto') # so that the library's instructions are not counted as its own
 tally_depends = [leatd, leat, libservice, libjni, tally, service_echo, faultcalls]
 foreach name : ['budgets', 'callers', 'containment', 'failover', 'faults', 'loss', 'machine', 'sessions', 'snapshots']
   foreach stage : name == 'loss' ? ['slow'] : ['short', 'slow']
@@ -15,10 +16,15 @@ foreach name : ['budgets', 'callers', 'containment', 'failover', 'faults', 'loss
   endif
 endforeach
 
-foreach name : ['events', 'unit']
+foreach name : ['direct', 'events', 'unit']
   test('service ' + name, python, args: files('test_service_' + name + '.py'), depends: tally_depends, env: apps_env,
     protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'])
 endforeach
+
+test('service counts', python, args: [files('test_service_counts.py'), 'few'], depends: tally_depends, env: apps_env,
+  protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'])
+test('service sleeps', python, args: [files('test_service_counts.py'), 'sleeps'], depends: tally_depends, env: apps_env,
+  protocol: 'tap', timeout: 600, is_parallel: false, suite: ['apps', 'unsanitized', 'slow', 'quiet'])
 
 foreach language : ['c', 'go', 'java', 'python', 'rust', 'java17', 'java21', 'java25']
   foreach stage : language in ['java17', 'java21', 'java25'] ? ['slow'] : ['short', 'slow']

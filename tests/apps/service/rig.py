@@ -94,12 +94,12 @@ class Tally(Driver):
 
 
 class Service:
-    def __init__(self, cluster, *options, language="c", name=None):
+    def __init__(self, cluster, *options, language="c", name=None, segment="4MiB"):
         if not cluster.running():
             cluster.start()
         self.cluster, self.language, self.name = cluster, language, name or next(NAMES)
         if not name:
-            self.do("create", "--segment", "4MiB", *options)
+            self.do("create", "--segment", segment, *options)
 
     @property
     def node(self):

@@ -61,6 +61,20 @@ def sv9_equal_output_of_other_commands_halts(cluster):
     service.replay()
 
 
+def sd4_a_lost_call_ends_a_direct_session(cluster):
+    service, process, _ = exposed(cluster, "in")
+    caller = service.caller(direct=True)
+    with forgotten(cluster):
+        same(caller("call", "add 10"), ["11"], "the reply")
+        service.has_totals([1, 11])
+    process.fails("ERESTORED", "ended")
+    service.start().becomes("halted")
+    service.do("resume", "--accept-loss")
+    same(caller.hears(), "ended", "the old session")
+    same(service.caller(direct=True)("call", "add 2"), ["3"], "a new session's reply")
+    service.replay()
+
+
 def sv9_output_beyond_the_commands_halts(cluster):
     service, process, caller = exposed(cluster, "in")
     with forgotten(cluster):
@@ -139,4 +153,4 @@ if __name__ == "__main__":
     main((sv8_a_reply_needs_no_second_disk_write, nodes()), *((test, nodes(5)) for test in (
         sv9_equal_output_of_other_commands_halts, sv9_output_beyond_the_commands_halts,
         sv9_a_stale_snapshot_does_not_load, sv8_lost_output_is_produced_again,
-        sv9_output_whose_commands_are_trimmed_halts)))
+        sv9_output_whose_commands_are_trimmed_halts, sd4_a_lost_call_ends_a_direct_session)))

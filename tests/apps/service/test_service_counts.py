@@ -1,0 +1,98 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a call of 64 bytes costs, with 4,096 in flight: log bytes, instructions and sleeps (echo.c).
+
+cachegrind counts all of a program's instructions, except in echo.c's own loops. It would count `rep movsb` once for
+each byte, so libc copies with vectors instead. The process is the publisher and takes one command at a time, which is
+the most work."""
+import json
+import os
+import re
+import subprocess
+from pathlib import Path
+
+from rig import BUILD, Service, ask, check, main, nodes, same
+
+ECHO = Path(BUILD, "tests/apps/service/echo")
+CALLS, BYTES, KEY_BYTES = 100_000, 64, 8
+OWN_FUNCTIONS = {"main", "serve", "apply", "act", "make_calls"}
+
+
+def start(service, *words, under=()):
+    process = subprocess.Popen([*under, ECHO, words[0], service.name, *map(str, words[1:])], stdout=subprocess.PIPE,
+                               text=True, env={**os.environ, "LEAT_SOCKET": service.node.socket})
+    service.cluster.helpers.append(process)
+    return process
+
+
+def serve(service, mode="single", under=()):
+    process = start(service, "serve", mode, under=under)
+    same(process.stdout.readline(), "serves\n", "the process's first line")
+    return process
+
+
+def call(service, route, *more, callers=1, in_flight=4096, calls=CALLS, length=BYTES, under=()):
+    process = start(service, "call", route, callers, in_flight, calls, length, *more, under=under)
+    report = process.communicate()[0]
+    same(process.returncode, 0, "the callers' status")
+    return json.loads(report)
+
+
+def within(counts, budgets):
+    print("#", ", ".join(f"{name} {count:.2f}" for name, count in counts.items()))
+    check(all(0 < counts[name] <= budget for name, budget in budgets.items()), f"that exceeds {budgets}")
+
+
+def log_bytes(service, *load):
+    """The least of three loads, because a stall of the host sends direct replies through the log for a while."""
+    def ends():
+        service.call()
+        return [ask(service.node, "tail-position", f"{service.name}.{log}.0")["position"] for log in ("in", "out")]
+    positions = [ends()]
+    for _ in range(3):
+        call(service, *load)
+        positions.append(ends())
+    return [min(end - begin for begin, end in zip(log, log[1:])) / CALLS for log in zip(*positions)]
+
+
+def a_call_logs_few_bytes(cluster):
+    service = Service(cluster, segment="16MiB")
+    serve(service)
+    logged, direct = log_bytes(service, "logged"), log_bytes(service, "direct")
+    within({"command": max(logged[0], direct[0]), "logged reply": logged[1], "direct reply": direct[1],
+            "event's overhead": log_bytes(service, "direct", "events")[1] - BYTES - KEY_BYTES},
+           {"command": 72, "logged reply": 82, "direct reply": 1, "event's overhead": 24})
+
+
+def a_call_takes_few_instructions(cluster):
+    path, counts = Path(cluster.dir, "counts"), {}
+    counter = ["env", "GLIBC_TUNABLES=glibc.cpu.x86_rep_movsb_threshold=0x10000000",
+               "valgrind", "--log-file=/dev/null", "--tool=cachegrind", "--cache-sim=no", f"--cachegrind-out-file={path}"]
+
+    def total():
+        functions = re.findall(r"^fn=(.*)\n((?:\d+ \d+\n)+)", path.read_text("utf-8"), re.M)
+        return sum(int(count) for function, lines in functions if function.split(".")[0] not in OWN_FUNCTIONS
+                   for count in lines.split()[1::2]) / CALLS
+    for route in "logged", "direct":
+        service = Service(cluster)
+        process = serve(service, under=counter)
+        call(service, route)
+        process.terminate()
+        same(process.wait(), 0, "the process's status")
+        counts[f"process, {route}"] = total()
+        serve(service)
+        call(service, route, under=counter)
+        counts[f"caller, {route}"] = total()
+    within(counts, {name: 450 if "caller" in name else 900 for name in counts})
+
+
+def a_caller_among_128_sleeps_once_for_a_call(cluster):
+    """With its background thread. It needs a quiet host, since a caller also wakes for an overdue reply."""
+    service = Service(cluster)
+    serve(service)
+    report = call(service, "direct", callers=128, in_flight=1, calls=200)
+    within({"sleeps": report["sleeps"] / (128 * 200)}, {"sleeps": 1.3})
+
+
+if __name__ == "__main__":
+    main(*((test, nodes(1) | {"idle": "block"}) for test in (a_call_logs_few_bytes, a_call_takes_few_instructions,
+                                                              a_caller_among_128_sleeps_once_for_a_call)))
