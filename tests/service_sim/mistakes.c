@@ -85,12 +85,12 @@ void scene_rescue(void)
     struct resumption resumption;
     uint64_t limit = 0;
     create(2000, RETENTION_BYTES, 0);
-    const struct process *senior = process_serve((struct build){0});
+    const struct process *senior = process_serve((struct build){.node = 1});
     must_call(VERB_SET, 500, "liveness");
-    struct process *flawed = process_serve((struct build){.flaws = FLAW_FORGETS_LIMIT});
+    struct process *flawed = process_serve((struct build){.flaws = FLAW_FORGETS_LIMIT, .node = 2});
     caller_start(true);
     AWAIT(first_kept() > 2, 90, "SC4", "nothing is trimmed");
-    cluster.leader = (uint32_t)random_below(NODES);
+    cluster.leader = !one_in(4); /* mostly beside the flawed process, which then publishes */
     world_sleep(random_below(5 * SECOND));
     observed.may_halt = true;
     bool is_published = call_once(VERB_GET, 0, &limit) == LEAT_OK && limit != 500;
