@@ -145,12 +145,15 @@ def a_failure_within_a_run_spares_the_other_calls(cluster: Cluster, language: st
 
 def a_process_calls_the_library_once_for_many_commands(cluster: Cluster, language: str) -> None:
     service = Service(cluster, language=language)
-    process, commands = Counted(service), ["echo ".ljust(64, "x")] * 5 * IN_FLIGHT
+    process, commands, rounds = Counted(service), ["echo ".ljust(64, "x")] * IN_FLIGHT, 4
     with Burst(service) as burst:
-        burst(*commands[:IN_FLIGHT])
+        burst(*commands)
         before = process.crossings()
-        same(set(burst(*commands)), {"x" * 59}, "the replies")
-        each = (process.crossings() - before) / len(commands)
+        for _ in range(rounds):
+            with process.paused():  # or it would outrun this caller, and few calls would be in flight
+                burst.send(commands)
+            same(set(burst.take(IN_FLIGHT)), {"x" * 59}, "the replies")
+        each = (process.crossings() - before) / (rounds * IN_FLIGHT)
     print(f"# {each:.4f} crossings for each call")
     check(0 < each <= CROSSINGS_PER_CALL, f"the budget is {CROSSINGS_PER_CALL}")
     process("stop")
