@@ -88,8 +88,8 @@ final class Load {
 
     /** The stamp of the next append, or 0 if none may start now. None starts after the end. */
     long next() {
-        long due = dueNs();
         long now = System.nanoTime();
+        long due = rate == 0 ? now : dueNs();
         return isFull() || due > now || now >= toNs ? 0 : due;
     }
 

@@ -25,11 +25,11 @@ final class Run {
 
     /** Begins a command, and returns a copy of it. `data` is the input's. */
     ByteBuffer begin(int next, long data, Staging staging) {
-        int row = Abi.ServerRun.COMMANDS + next * Abi.RunCommand.SIZEOF;
+        long row = bytes.getLong(Abi.ServerRun.COMMANDS + next * Abi.RunCommand.SIZEOF);
         index = next;
         hasReply = false;
         bytes.putInt(Abi.ServerRun.INDEX, next);
-        return staging.load(data + bytes.getInt(row + Abi.RunCommand.AT), bytes.getInt(row + Abi.RunCommand.LENGTH));
+        return staging.load(data + (int) (row >>> 8 * Abi.RunCommand.AT), (int) (row >>> 8 * Abi.RunCommand.LENGTH));
     }
 
     /** Returns where in {@link #bytes} the key and the data belong, or 0 if C must take the action now (BD15). */
@@ -42,9 +42,9 @@ final class Run {
         }
         int at = Abi.ServerRun.ACTIONS + actionBytes;
         reservedBytes = (int) extent;
-        bytes.putInt(at + Abi.RunAction.INDEX, index).putInt(at + Abi.RunAction.KIND, kind)
-            .putInt(at + Abi.RunAction.LENGTH, length).putInt(at + Abi.RunAction.KEY_LENGTH, keyLength)
-            .putLong(at + Abi.RunAction.ID, id);
+        bytes.putLong(at + Abi.RunAction.INDEX, (long) kind << 32 | index); // two fields for one bounds check
+        bytes.putLong(at + Abi.RunAction.LENGTH, (long) keyLength << 32 | length);
+        bytes.putLong(at + Abi.RunAction.ID, id);
         return at + Abi.RunAction.SIZEOF;
     }
 

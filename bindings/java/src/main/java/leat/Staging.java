@@ -8,6 +8,9 @@ import java.nio.ByteOrder;
 final class Staging {
     private Memory memory = Memory.allocate(256);
     private ByteBuffer view = memory.bytes.asReadOnlyBuffer();
+    /** Of the last load. */
+    private ByteBuffer window;
+    private long windowAddress = -1;
 
     private Memory room(int length) {
         if (length > memory.byteSize()) {
@@ -30,7 +33,12 @@ final class Staging {
     /** A copy of C's memory, which stays readable for as long as a program keeps it. */
     ByteBuffer load(long address, long length) {
         if (length > 0) {
-            room((int) length).bytes.put(0, Memory.window(address), Memory.index(address), (int) length);
+            int index = Memory.index(address);
+            if (address - index != windowAddress) {
+                window = Memory.window(address);
+                windowAddress = address - index;
+            }
+            room((int) length).bytes.put(0, window, index, (int) length);
         }
         return view.clear().limit((int) length).order(ByteOrder.BIG_ENDIAN);
     }
