@@ -132,7 +132,9 @@ def readers_get_the_records(cluster: Cluster) -> None:
     equal(read(node, output, kept[1].time_ns, origin=FROM_TIME)[0].offset, 5)
     values = [f"{i:03}" for i in range(9)]
     equal([row["data"] for row in records(node, "--log", output, "-n", 6)], values[3:])
-    equal([row["data"] for row in records(node, "--topic", "s.out")], values)
+    for options in ("--consumer", "c"), ("--group", "g"):  # each resumes within a run
+        parts = [records(node, "--topic", "s.out", *options, "--count", count) for count in (3, 6)]
+        equal([row["data"] for part in parts for row in part], values)
     equal(brokers.kcat("-C", "-t", "s.out", "-e", "-o", "3", "-f", "%o %k %s\n").splitlines(),
           [f"{i} k {values[i]}" for i in range(3, 9)])
 
