@@ -182,6 +182,7 @@ __attribute__((noinline)) static bool run_start(struct leat_caller *caller)
         return false;
     caller_note(caller, CALLER_BEGAN_RUN);
     caller->run = leat_run_begin(caller->run_bytes, sizeof(caller->run_bytes));
+    caller->held_ns = 0;
     caller->sent_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE);
     const struct leat_run_record ack = {.tag = {.kind = TAG_ACK, .session = caller->calls.session},
                                         .value = read,

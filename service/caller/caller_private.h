@@ -59,10 +59,12 @@ struct leat_caller {
     uint64_t *deadlines_ns; /* by number */
     uint8_t *claim;         /* its tag */
     size_t claim_length;
-    uint64_t pumped;  /* `sent` at the last pump */
-    uint64_t durable; /* calls that are known to be in the log */
-    bool is_blocked;  /* the client has refused the last append */
-    bool polls_soon;  /* the program has polled after its last offers, before the keeper came */
+    uint64_t pumped;    /* `sent` at the last pump */
+    uint64_t durable;   /* calls that are known to be in the log */
+    bool is_blocked;    /* the client has refused the last append */
+    bool polls_soon;    /* the program has polled after its last offers, before the keeper came */
+    uint64_t peeked_ns; /* of the last poll without a timeout */
+    uint64_t held_ns;   /* such a poll first left the run open; 0: none has */
     struct leat_run_writer run; /* records that are not appended yet */
     uint64_t sent_ns;           /* by the coarse clock */
 

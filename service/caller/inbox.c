@@ -11,6 +11,7 @@
 
 #define PUMP_RECORDS SERVICE_LIMIT(4096u, 16u)
 #define RESULTS      64u
+#define HOLD_NS      (MILLISECOND / 5)
 #define REOPEN_NS    (10 * MILLISECOND)
 #define MISSES_MAX   20u /* of the output log in a row; they take about 2 s */
 #define INBOX_BYTES  SERVICE_LIMIT(16u << 20, 512u) /* above it, the output waits in its log */
@@ -201,13 +202,13 @@ static uint64_t next_deadline_ns(const struct leat_caller *caller)
                : UINT64_MAX;
 }
 
-bool caller_pump(struct leat_caller *caller)
+static bool pump(struct leat_caller *caller, bool holds_run)
 {
     static const char late[] = "no reply came in time: see 'leat service info'";
     uint64_t now_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE), inbox_pos = caller->inbox.tail_pos;
     uint64_t ended = caller->calls.ended;
     enum caller_state state = caller->calls.state;
-    bool is_flushed = caller_flush(caller) == LEAT_OK;
+    bool is_flushed = holds_run || caller_flush(caller) == LEAT_OK;
     take_results(caller);
     if (!is_flushed) /* the client may have attached again */
         (void)caller_flush(caller);
@@ -231,6 +232,24 @@ bool caller_pump(struct leat_caller *caller)
     return rc == LEAT_OK;
 }
 
+bool caller_pump(struct leat_caller *caller)
+{
+    return pump(caller, false);
+}
+
+/* A program that polls in a tight loop would send runs of a few calls. While its earlier calls are
+ * not durable yet, a later poll of that loop sends the run instead. */
+static bool may_hold_run(struct leat_caller *caller)
+{
+    if (caller->run.count == 0 || !caller->is_direct)
+        return false;
+    uint64_t now_ns = system_now_ns(), gap_ns = now_ns - caller->peeked_ns;
+    caller->peeked_ns = now_ns;
+    if (caller->held_ns == 0)
+        caller->held_ns = now_ns;
+    return now_ns - caller->held_ns + gap_ns < HOLD_NS && leat_in_flight(caller->client) > 0;
+}
+
 void caller_await(struct leat_caller *caller, bool (*is_done)(const struct leat_caller *),
                   uint64_t timeout_ns)
 {
@@ -238,7 +257,7 @@ void caller_await(struct leat_caller *caller, bool (*is_done)(const struct leat_
     caller_note(caller, CALLER_POLLED);
     caller->polls_soon |= caller->calls.sent > caller->pumped + 1;
     for (bool goes_on = true; goes_on;) {
-        bool has_more = caller_pump(caller);
+        bool has_more = pump(caller, timeout_ns == 0 && may_hold_run(caller));
         if (is_done(caller) || timeout_ns == 0)
             return;
         uint64_t now_ns = system_now_ns();

@@ -78,7 +78,8 @@ LEAT_API unsigned leat_caller_close(struct leat_caller *caller);
 /* Starts a call without waiting, and returns its number. After an error nothing was sent: EAGAIN
  * (poll, and try again), ETOOBIG, ENOSESSION, ENOMEM, EINVAL, EFORK. A call behind 32 unanswered
  * ones is sent when a poll looks for new replies, or within 50 ms. With LEAT_CALLER_DIRECT, that
- * can apply to all but the first call after a poll. */
+ * can apply to all but the first call after a poll, and a tight loop of polls without a timeout
+ * sends them only every 200 us. */
 LEAT_API int64_t leat_caller_offer(struct leat_caller *caller, const void *data, size_t length);
 
 /* Gives room for a command in shared memory. Fill it, and pass the same pointer and length to
