@@ -52,7 +52,7 @@ static int catalogue_fetch(const char *socket, struct client_catalogue *catalogu
 {
     struct client_reply reply;
     const struct leat_control_request request = client_request(LEAT_CONTROL_LOGS, 0);
-    int rc = client_logs_ask(socket, &request, NULL, CLIENT_ATTACH_NS, &reply);
+    int rc = client_ask_with_retries(socket, &request, CLIENT_ATTACH_NS, &reply);
     if (rc != LEAT_OK)
         return rc;
     rc = tables_read(&reply, catalogue);

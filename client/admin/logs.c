@@ -32,6 +32,24 @@ int client_logs_ask(const char *socket, const struct leat_control_request *reque
     return rc;
 }
 
+#define RETRY_FIRST_NS (CLIENT_MS / 4)
+#define RETRY_LAST_NS  (64 * CLIENT_MS)
+
+int client_ask_with_retries(const char *socket, const struct leat_control_request *request,
+                            uint64_t timeout_ns, struct client_reply *ret_reply)
+{
+    uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    for (uint64_t pause_ns = RETRY_FIRST_NS;; pause_ns *= pause_ns < RETRY_LAST_NS ? 2 : 1) {
+        int rc = client_logs_ask(socket, request, NULL, timeout_ns, ret_reply);
+        uint64_t next_ns = client_now_ns() + pause_ns;
+        if ((rc != LEAT_EAGAIN && rc != LEAT_ECLOSED) || next_ns + pause_ns >= deadline_ns ||
+            client_is_late(deadline_ns))
+            return rc;
+        client_sleep(pause_ns);
+        timeout_ns = deadline_ns - next_ns;
+    }
+}
+
 static int logs_change(const char *socket, struct leat_catalogue_payload *change,
                        uint64_t timeout_ns, uint32_t *ret_log, char *explanation,
                        size_t explanation_bytes)

@@ -16,4 +16,10 @@ void client_entry_fill(const struct leat_catalogue_row *row, struct leat_log_ent
 /* Waits until the log has a leader. Errors: EDEADLINE. */
 int client_log_await(const char *socket, uint32_t log, uint64_t deadline_ns);
 
+/* client_logs_ask for a request that may be repeated. It asks again while the node's backlog, its
+ * connections or a worker's queue are full, and then returns the last LEAT_EAGAIN or LEAT_ECLOSED.
+ */
+int client_ask_with_retries(const char *socket, const struct leat_control_request *request,
+                            uint64_t timeout_ns, struct client_reply *ret_reply);
+
 #endif

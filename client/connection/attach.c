@@ -7,6 +7,7 @@
  * Appends that the old ring's node had not answered are put into the new ring with their sequences,
  * so that the session sorts out which of them it has.
  */
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -242,6 +243,8 @@ void client_reconnect(struct leat_client *client, uint64_t timeout_ns)
 
 /* ---- attach and detach ---- */
 
+#define ATTACH_POLL_MS 20
+
 static uint64_t table_count_for(uint32_t in_flight_max)
 {
     uint64_t count = LEAT_RING_COMPLETIONS_MIN;
@@ -334,7 +337,12 @@ int leat_attach(const struct leat_options *options, struct leat_client **ret_cli
             leat_detach(client);
             return rc;
         }
-        if (client->state != CLIENT_UP)
+        /* Hundreds of clients that spin for their replies would starve the node. */
+        bool awaits_reply = client->state == CLIENT_ASKED || client->state == CLIENT_MAPPED;
+        if (awaits_reply && now_ns + ATTACH_POLL_MS * CLIENT_MS < deadline_ns &&
+            !client_task_current())
+            (void)poll(&(struct pollfd){.fd = client->socket, .events = POLLIN}, 1, ATTACH_POLL_MS);
+        else if (client->state != CLIENT_UP)
             client_await(client, &pace, 0, deadline_ns);
     }
     *ret_client = client;

@@ -7,45 +7,21 @@
 
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/param.h>
-#include <time.h>
 #include <unistd.h>
 
-#include "client_private.h"
-
-#define PAUSE_FIRST_NS (CLIENT_MS / 4)
-#define PAUSE_LAST_NS  (32 * CLIENT_MS)
+#include "admin/logs_private.h"
 
 _Static_assert(sizeof(((struct client_reply *)0)->brief) > sizeof(struct leat_uuid), "for a name");
 
-static int ask_once(const char *socket, const struct leat_control_request *request,
-                    uint64_t timeout_ns, struct client_reply *reply)
-{
-    int descriptor = client_connect_node(socket);
-    if (descriptor < 0)
-        return descriptor;
-    int rc = client_exchange(descriptor, request, reply, NULL, timeout_ns);
-    close(descriptor);
-    if (rc != LEAT_OK || reply->head.error == LEAT_OK)
-        return rc;
-    client_reply_close(reply);
-    return reply->head.error == LEAT_EINVAL ? LEAT_EVERSION : reply->head.error; /* unknown kind */
-}
-
-/* Asks again while the node's backlog, its connections or a worker's queue are full. */
 static int ask(const char *socket, const struct leat_control_request *request, uint64_t timeout_ns,
                struct client_reply *reply)
 {
-    uint64_t now_ns = client_now_ns(), deadline_ns = client_deadline(now_ns, timeout_ns);
-    for (uint64_t pause_ns = PAUSE_FIRST_NS; now_ns < deadline_ns; now_ns = client_now_ns()) {
-        int rc = ask_once(socket, request, deadline_ns - now_ns, reply);
-        if (rc != LEAT_EAGAIN && rc != LEAT_ECLOSED)
-            return rc == LEAT_EQUOTA ? LEAT_EAGAIN : rc;
-        (void)nanosleep(&(struct timespec){.tv_nsec = (long)MIN(pause_ns, deadline_ns - now_ns)},
-                        NULL);
-        pause_ns = MIN(2 * pause_ns, PAUSE_LAST_NS);
-    }
-    return LEAT_EDEADLINE;
+    int rc = client_ask_with_retries(socket, request, timeout_ns, reply);
+    if (rc == LEAT_EAGAIN || rc == LEAT_ECLOSED)
+        return LEAT_EDEADLINE;
+    if (rc == LEAT_EINVAL) /* the node does not know the request */
+        return LEAT_EVERSION;
+    return rc == LEAT_EQUOTA ? LEAT_EAGAIN : rc;
 }
 
 /* Takes the reply's descriptors over. */

@@ -36,7 +36,7 @@ service_adder = executable('service_adder', 'adder.c', dependencies: service_dep
 foreach name : ['guard', 'cli', 'backup', 'frames', 'channels']
   foreach stage : slow_tests.contains('test_service_' + name + '.py: ') ? ['short', 'slow'] : ['short']
     test('apps service_' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_service_' + name + '.py'),
-      depends: [kafka_depends, service_adder, libleat.get_shared_lib()], env: apps_env + {'LEAT_TEST_STAGE': stage},
+      depends: [kafka_depends, service_adder, service_echo, libleat.get_shared_lib()], env: apps_env + {'LEAT_TEST_STAGE': stage},
       protocol: 'tap', timeout: 600, priority: 5,
       suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
   endforeach

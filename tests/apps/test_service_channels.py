@@ -7,12 +7,13 @@ import os
 import resource
 import select
 import socket
+import subprocess
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
 from libleat import ADMIN, CALLER, READER, USERS, WAIT, Channel, acting_as, create_service, equal, lib, named, nodes
-from cluster import Cluster, Node, check, run_tests, skip_unless_root
+from cluster import BUILD, Cluster, Node, check, run_tests, skip_unless_root
 from members import add_client, run, until
 
 CALLERS, LISTENERS_PER_USER = 240, 32
@@ -119,6 +120,18 @@ def many_callers(cluster: Cluster) -> None:
     equal([accept(second), connect(node, log)], ["ECLOSED", "ENOTFOUND"])
 
 
+def callers_start_together(cluster: Cluster) -> None:
+    """Each attaches, finds the service and connects, so together they want more connections than the node has."""
+    node = cluster.start()
+    create_service(cluster)
+    echo, environment = f"{BUILD}/tests/apps/service/echo", os.environ | {"LEAT_SOCKET": node.socket}
+    cluster.helpers.append(subprocess.Popen([echo, "serve", "s", "runs"], env=environment, stdout=subprocess.PIPE))
+    cluster.helpers[-1].stdout.readline()
+    done = subprocess.run([echo, "call", "s", "direct", str(CALLERS), "1", "10", "64"], env=environment,
+                          capture_output=True, timeout=300, check=False)
+    check(done.returncode == 0, f"{done}")
+
+
 def few_descriptors(cluster: Cluster) -> None:
     """Neither listeners nor their queues take the descriptors that the node needs."""
     cluster.nodes[0].enter = ["prlimit", "--nofile=256:256"]
@@ -138,4 +151,5 @@ def few_descriptors(cluster: Cluster) -> None:
 if __name__ == "__main__":
     sys.exit(run_tests([("sd5 grants and seals", grants_and_seals, nodes(1, more=USERS)),
                         ("many callers, full listeners and no descriptors", many_callers, nodes(1)),
+                        ("callers start together", callers_start_together, nodes(1) | {"feature_level": 7}),
                         ("a node with few descriptors", few_descriptors, nodes(1))]))
