@@ -98,7 +98,7 @@ book=$("$leat" service call exchange book)
 [[ $book == "orders $orders resting 0 traded $filled "* ]] || fail "the book disagrees: $book"
 say "the trader has left, which cancelled its resting orders: $book"
 
-kcat -q -C -b "$broker" -t exchange.out -e | grep '^fill ' >"$work/fills" || fail 'kcat has read no fills'
+kcat -q -C -b "$broker" -t exchange.out -e | grep -a '^fill ' >"$work/fills" || fail 'kcat has read no fills'
 [ "$(awk '{ sum += $2 } END { print sum }' "$work/fills")" = "$filled" ] || fail 'the fills disagree with the replies'
 say "kcat -C -t exchange.out reads $(wc -l <"$work/fills") fills with the same $filled units, such as:"
 tail -n 3 "$work/fills" | sed 's/^/         /'

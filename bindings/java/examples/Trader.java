@@ -17,7 +17,7 @@ import leat.OutcomeUnknownException;
  * Pipelines each line of its input to a service, such as {@link Exchange}. For each it prints the session, the line's
  * number, and the reply or else "unknown" or "failed" with the reason. If the session ends, it opens another one.
  *
- * <p>Argument: SERVICE
+ * <p>Arguments: SERVICE [logged]. Replies are direct, unless the second one asks for them in the service's output.
  */
 public final class Trader {
     private Trader() { }
@@ -28,8 +28,9 @@ public final class Trader {
     }
 
     public static void main(String[] arguments) throws IOException {
-        if (arguments.length != 1) {
-            System.err.println("usage: Trader SERVICE");
+        boolean isLogged = arguments.length == 2 && "logged".equals(arguments[1]);
+        if (arguments.length != 1 && !isLogged) {
+            System.err.println("usage: Trader SERVICE [logged]");
             System.exit(2);
         }
         var input = new BufferedReader(new InputStreamReader(System.in, UTF_8));
@@ -38,7 +39,8 @@ public final class Trader {
             long number = 0;
             for (String line = input.readLine(); line != null;) {
                 var end = new CompletableFuture<LeatException>();
-                try (Caller caller = client.service(arguments[0], new CallerOptions().onEnd(end::complete))) {
+                CallerOptions options = new CallerOptions().onEnd(end::complete);
+                try (Caller caller = client.service(arguments[0], isLogged ? options : options.directReplies())) {
                     for (; line != null && !end.isDone(); line = input.readLine()) {
                         String head = caller.session() + " " + ++number + " ";
                         caller.callAsync(line.getBytes(UTF_8))
