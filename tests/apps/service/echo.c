@@ -138,10 +138,7 @@ static void *call(void *unused)
 {
     struct leat_caller *caller;
     struct request *request = calloc(1, load.bytes);
-    static pthread_mutex_t opening = PTHREAD_MUTEX_INITIALIZER; /* an attach has a short timeout */
-    pthread_mutex_lock(&opening);
     int rc = leat_caller_open(&load.options, &caller, NULL);
-    pthread_mutex_unlock(&opening);
     require(request && rc == LEAT_OK, leat_error_text(rc));
     pthread_barrier_wait(&load.barrier);
     make_calls(caller, request);
