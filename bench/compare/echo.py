@@ -23,9 +23,10 @@ KINDS = [LeatEcho, LeatLogged, AeronEcho, AeronWide]
 POINTS = {"single": SINGLE, "100k": Point(64, 4096, 100_000), "direct": FULL, "rate": FULL, "direct-32k": FULL,
           "book": ORDERS}
 BACKGROUND = Point(64, 4096, 10_000)
-# The rows that share two clusters. A snapshot comes last, because it enlarges the state.
+# The rows that share two clusters. A rate comes first, so that all rates follow the same warm-up. A snapshot comes
+# last, because it enlarges the state.
 GROUPS: list[tuple[type[Echo], type[Echo], list[str]]] = [
-    (LeatEcho, AeronEcho, ["single", "100k", "direct", "snapshot"]),
+    (LeatEcho, AeronEcho, ["direct", "single", "100k", "snapshot"]),
     (LeatLogged, AeronEcho, ["rate", "snapshot-logged"]),
     (LeatEcho, AeronWide, ["direct-32k"]), (LeatBook, AeronBook, ["book"])]
 FAILOVERS = {"failover": LeatFailover, "failover-logged": LoggedFailover}
