@@ -22,7 +22,7 @@ static int act_reply(struct machine *machine, struct span value, int16_t error)
     span_put(machine->reply.bytes, value);
     machine->has_reply = true;
     machine->reply_error = error;
-    machine->reply_length = value.length;
+    machine->reply_value = (struct span){machine->reply.bytes, value.length};
     return LEAT_OK;
 }
 

@@ -77,8 +77,7 @@ static inline int keep_item(struct machine *machine, struct session *session,
     if (!kept)
         return out_of_memory(machine);
     uint64_t *hash = (uint64_t *)kept + extent / sizeof(*hash) - 1;
-    memset(hash - 1, 0, sizeof(*hash));                 /* the padding */
-    __builtin_prefetch((const uint8_t *)hash + 512, 1); /* the queue is larger than the cache */
+    memset(hash - 1, 0, sizeof(*hash)); /* the padding */
     *kept = item;
     /* Again in one store, because the hash's load of this word would wait for several. */
     *(uint64_t *)kept = item.kind | (uint64_t)item.has_key << 8 |

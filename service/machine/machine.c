@@ -184,7 +184,7 @@ static void begin_input(struct machine *machine, uint32_t kind)
     machine->input_output_count = machine->direct.output_count;
     machine->has_reply = false;
     machine->reply_error = LEAT_OK;
-    machine->reply_length = 0;
+    machine->reply_value = (struct span){0};
 }
 
 static int give(struct machine *machine, struct leat_input *input, uint32_t kind,
@@ -483,8 +483,7 @@ static inline int end_input(struct machine *machine)
         (machine->input_pos != machine->outbox.tail_pos && direct_events(machine) != LEAT_OK))
         return machine->error;
     if (kind == LEAT_INPUT_COMMAND && (machine->has_reply || machine->caller))
-        return answer(machine, machine->reply_error,
-                      (struct span){machine->reply.bytes, machine->reply_length});
+        return answer(machine, machine->reply_error, machine->reply_value);
     if (kind == LEAT_INPUT_SESSION_OPEN && !is_closing(machine, machine->input_id)) {
         uint64_t format = machine->progress.format;
         return announce(machine, (struct tag){.kind = TAG_OPENED,

@@ -59,7 +59,7 @@ struct machine {
     struct session *caller; /* of the current command; NULL: it is no call */
     bool has_reply;
     int16_t reply_error;
-    size_t reply_length;
+    struct span reply_value; /* in `reply`, or in memory that outlasts the input */
     struct queue reply;
     struct queue closing; /* ids of the sessions that the program has closed */
 
@@ -144,6 +144,16 @@ static inline uint64_t outbox_offset(const struct machine *machine)
 /* ---- actions.c ---- */
 
 int machine_act(struct machine *machine, const struct leat_action *action);
+/* LEAT_ACT_REPLY without a copy, for bytes that stay until the command has ended. */
+static inline bool machine_lend_reply(struct machine *machine, struct span value)
+{
+    if (machine->has_reply || value.length > LEAT_OUTPUT_BYTES)
+        return false;
+    machine->has_reply = true;
+    machine->reply_value = value;
+    return true;
+}
+
 /* Stops the machine, and drops the current input's output. */
 void machine_fail(struct machine *machine, int error);
 

@@ -11,6 +11,8 @@
 #include <string.h>
 
 #define QUEUE_FIRST_BYTES (4u << 10)
+#define QUEUE_AHEAD_BYTES                                                                          \
+    1024u /* that are prefetched, since a busy queue is larger than the cache */
 
 struct queue {
     uint8_t *bytes;
@@ -70,7 +72,10 @@ static inline void *queue_add(struct queue *queue, size_t length)
         !queue_make_room(queue, extent))
         return NULL;
     queue->tail_pos += extent;
-    return queue_at(queue, queue->tail_pos - extent);
+    uint8_t *added = queue_at(queue, queue->tail_pos - extent);
+    __builtin_prefetch(added + QUEUE_AHEAD_BYTES, 1);
+    __builtin_prefetch(added + QUEUE_AHEAD_BYTES + 64, 1);
+    return added;
 }
 
 #endif

@@ -58,6 +58,8 @@ static uint64_t outbox_encode(const struct queue *outbox, uint64_t pos, uint64_t
     const uint8_t *end = queue_at(outbox, outbox->tail_pos);
     for (uint64_t end_offset = offset + count_max; at < end && offset < end_offset; offset++) {
         const struct produced *entry = (const struct produced *)at;
+        __builtin_prefetch(at + QUEUE_AHEAD_BYTES);
+        __builtin_prefetch(at + QUEUE_AHEAD_BYTES + 64);
         if (entry->offset != offset || !(encode_next_reply(run, entry) || encode_any(run, entry)))
             break;
         at += produced_extent(entry);

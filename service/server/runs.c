@@ -107,6 +107,20 @@ static inline bool run_move_to(struct leat_server *server, uint32_t index)
     return server->runs.index == index;
 }
 
+static int run_take_action(struct machine *machine, const struct leat_run_action *head,
+                           const uint8_t *key, size_t key_length)
+{
+    const struct leat_action action = {.kind = head->kind,
+                                       .data = key + key_length,
+                                       .length = head->length,
+                                       .key = head->key_length == LEAT_RUN_NO_KEY ? NULL : key,
+                                       .key_length = key_length,
+                                       .id = head->id};
+    return machine_act(machine, &action);
+}
+
+/* The program may use the buffer again during its current command, so that one's reply is copied.
+ */
 static bool run_take_actions(struct leat_server *server, const uint8_t *at, size_t bytes)
 {
     for (const uint8_t *end = at + bytes; at < end;) {
@@ -119,13 +133,10 @@ static bool run_take_actions(struct leat_server *server, const uint8_t *at, size
         if (key_length + head.length > (size_t)(end - at) || head.kind > LEAT_ACT_EMIT ||
             !run_move_to(server, head.index))
             return false;
-        const struct leat_action action = {.kind = head.kind,
-                                           .data = at + key_length,
-                                           .length = head.length,
-                                           .key = head.key_length == LEAT_RUN_NO_KEY ? NULL : at,
-                                           .key_length = key_length,
-                                           .id = head.id};
-        if (machine_act(server->machine, &action) != LEAT_OK)
+        bool is_lent =
+            head.kind == LEAT_ACT_REPLY && head.index < server->runs.shared->index &&
+            machine_lend_reply(server->machine, (struct span){at + key_length, head.length});
+        if (!is_lent && run_take_action(server->machine, &head, at, key_length) != LEAT_OK)
             return false;
         at += queue_extent(key_length + head.length);
     }

@@ -249,9 +249,7 @@ int step_skip(struct store *store, uint64_t offset, uint32_t input_kind, uint64_
     if (rc == LEAT_OK)
         command_read(reader, &record, SERVICE_FORMAT, &command);
     leat_reader_close(reader);
-    if (rc == LEAT_OK && input_kind == 0)
-        rc = caller_is_past(store, offset, end);
-    if (rc < 0)
+    if (rc != LEAT_OK || (input_kind == 0 && (rc = caller_is_past(store, offset, end)) < 0))
         return rc;
     struct skipping skipping = {{AMEND_SKIP, input_kind == LEAT_INPUT_COMMAND ? 0 : input_kind,
                                  input_id, offset, command.time_ns},

@@ -51,7 +51,7 @@ static void stop(int number)
 static void act(const struct leat_action *action)
 {
     const struct leat_run_action head = {run.index, action->kind, (uint32_t)action->length,
-                                         action->key ? 8 : LEAT_RUN_NO_KEY, action->id};
+                                         action->key_length > 0 ? 8 : LEAT_RUN_NO_KEY, action->id};
     size_t bytes = (sizeof(head) + action->key_length + action->length + 7) & ~7ul;
     char *to = (char *)run.actions + run.action_bytes;
     if (run.count == 0 || bytes > sizeof(run.actions) - run.action_bytes) {
@@ -59,7 +59,7 @@ static void act(const struct leat_action *action)
         return;
     }
     memcpy(to, &head, sizeof(head));
-    if (action->key)
+    if (action->key_length > 0)
         memcpy(to + sizeof(head), action->key, action->key_length);
     memcpy(to + sizeof(head) + action->key_length, action->data, action->length);
     run.action_bytes += (uint32_t)bytes;

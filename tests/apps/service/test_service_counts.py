@@ -66,7 +66,8 @@ def a_call_logs_few_bytes(cluster):
 def a_call_takes_few_instructions(cluster):
     path, counts = Path(cluster.dir, "counts"), {}
     counter = ["env", "GLIBC_TUNABLES=glibc.cpu.x86_rep_movsb_threshold=0x10000000",
-               "valgrind", "--log-file=/dev/null", "--tool=cachegrind", "--cache-sim=no", f"--cachegrind-out-file={path}"]
+               "valgrind", "--log-file=/dev/null", "--tool=cachegrind", "--cache-sim=no",
+               f"--cachegrind-out-file={path}"]
 
     def total():
         functions = re.findall(r"^fn=(.*)\n((?:\d+ \d+\n)+)", path.read_text("utf-8"), re.M)
@@ -95,4 +96,4 @@ def a_caller_among_128_sleeps_once_for_a_call(cluster):
 
 if __name__ == "__main__":
     main(*((test, nodes(1) | {"idle": "block"}) for test in (a_call_logs_few_bytes, a_call_takes_few_instructions,
-                                                              a_caller_among_128_sleeps_once_for_a_call)))
+                                                             a_caller_among_128_sleeps_once_for_a_call)))
