@@ -110,7 +110,7 @@ static int call_claim(struct leat_caller *caller, size_t length)
 {
     if (caller->calls.error != LEAT_OK)
         return caller->calls.error == LEAT_EFORK ? LEAT_EFORK : LEAT_ENOSESSION;
-    if (caller->calls.sent - caller->taken >= caller->in_flight_max)
+    if (caller->has_draft || caller->calls.sent - caller->taken >= caller->in_flight_max)
         return LEAT_EAGAIN;
     return refusal_of(caller, claim_begin(caller, length));
 }
@@ -178,7 +178,7 @@ __attribute__((noinline)) static bool run_start(struct leat_caller *caller)
 {
     const struct acknowledgement *read = &caller->calls.read;
     if (caller->claim || caller->calls.error != LEAT_OK || !call_may_wait(caller) ||
-        caller_flush(caller) != LEAT_OK || !leat_state(caller->client, LEAT_STATE_ATTACHED))
+        caller_flush(caller) != LEAT_OK)
         return false;
     caller_note(caller, CALLER_BEGAN_RUN);
     caller->run = leat_run_begin(caller->run_bytes, sizeof(caller->run_bytes));
@@ -202,7 +202,8 @@ static inline bool call_join_run(struct leat_caller *caller, struct span value,
                                          .deadline_ns = deadline_ns,
                                          .value = value.data,
                                          .value_bytes = value.length};
-    if (value.length > RUN_BYTES / 8 || caller->calls.sent - caller->taken >= caller->in_flight_max)
+    if (value.length > RUN_BYTES / 8 || !leat_state(caller->client, LEAT_STATE_ATTACHED) ||
+        caller->calls.sent - caller->taken >= caller->in_flight_max)
         return false;
     if (caller->run.count > 0 && leat_run_add(&caller->run, LEAT_RUN_OF_COMMANDS, &call))
         return true;
@@ -248,6 +249,13 @@ static int64_t call_offer(struct leat_caller *caller, struct span value, uint64_
 {
     if (value.length > 0 && !value.data)
         return LEAT_EINVAL;
+    if (caller->has_draft) {
+        if (value.data != caller->draft.bytes)
+            return caller->calls.error != LEAT_OK ? LEAT_ENOSESSION : LEAT_EAGAIN;
+        caller->has_draft = false;
+        if (value.length != caller->draft_length || deadline_ns != 0)
+            return LEAT_EINVAL;
+    }
     if (deadline_ns != 0 && !is_claimed(caller, value) && !takes_deadlines(caller))
         return LEAT_EVERSION;
     int rc =
@@ -277,15 +285,33 @@ __attribute__((flatten)) int64_t leat_caller_offer(struct leat_caller *caller, c
     return lock_and_offer(caller, (struct span){data, length}, 0);
 }
 
+/* The client has shown that it has room. A caller with direct replies must be able to ask for the
+ * log at any time, so it leaves the client free and gives memory of its own. */
+static int claim_give(struct leat_caller *caller, size_t length, void **ret_bytes)
+{
+    if (!caller->is_direct) {
+        *ret_bytes = caller->claim + sizeof(struct tagged);
+        return LEAT_OK;
+    }
+    claim_abort(caller);
+    if (length >= caller->draft.capacity && !queue_make_room(&caller->draft, length + 1))
+        return LEAT_ENOMEM;
+    caller->has_draft = true;
+    caller->draft_length = length;
+    *ret_bytes = caller->draft.bytes;
+    return LEAT_OK;
+}
+
 int leat_caller_claim(struct leat_caller *caller, size_t length, void **ret_bytes)
 {
     int rc = LEAT_OK;
     if (!caller_lock(caller))
         return LEAT_EFORK;
+    caller->has_draft &= ret_bytes != NULL;
     if (!ret_bytes && caller->claim)
         claim_abort(caller);
     else if (ret_bytes && (rc = call_claim(caller, length)) == LEAT_OK)
-        *ret_bytes = caller->claim + sizeof(struct tagged);
+        rc = claim_give(caller, length, ret_bytes);
     pthread_mutex_unlock(&caller->lock);
     return rc;
 }

@@ -59,6 +59,9 @@ struct leat_caller {
     uint64_t *deadlines_ns; /* by number */
     uint8_t *claim;         /* its tag */
     size_t claim_length;
+    struct queue draft; /* the room of a claim with direct replies */
+    size_t draft_length;
+    bool has_draft;
     uint64_t pumped;    /* `sent` at the last pump */
     uint64_t durable;   /* calls that are known to be in the log */
     bool is_blocked;    /* the client has refused the last append */

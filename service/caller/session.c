@@ -247,6 +247,7 @@ unsigned leat_caller_close(struct leat_caller *caller)
     if (caller->sleeper_wake >= 0)
         close(caller->sleeper_wake);
     free(caller->calls.stream.bytes);
+    free(caller->draft.bytes);
     free(caller->inbox.bytes);
     free(caller->given.bytes);
     free(caller->reply.bytes);

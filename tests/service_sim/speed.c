@@ -181,7 +181,12 @@ void scene_direct(void)
         world_kill(&local->program);
         process_start(local->build);
     }
-    add_once(caller);
+    struct call *call = offer(caller, VERB_ADD, 1);
+    void *room;
+    if (one_in(2)) /* a claim must not keep the caller from asking for the log */
+        REQUIRE(leat_caller_claim(caller, 8, &room) == LEAT_OK, "liveness", "a claim is refused");
+    finish(caller, call, FALLBACK_NS, "SD2");
+    (void)leat_caller_claim(caller, 0, NULL);
     AWAIT(add_once(caller) && add_once(caller), 8, "SD2", "the caller does not return to a ring");
     finish(caller, offer(caller, VERB_LEAVE, 0), SECOND, "SD2");
     require_reference_output();

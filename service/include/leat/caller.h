@@ -84,7 +84,8 @@ LEAT_API int64_t leat_caller_offer(struct leat_caller *caller, const void *data,
 
 /* Gives room for a command in shared memory. Fill it, and pass the same pointer and length to
  * leat_caller_offer, which ends the claim even if it fails. Until then, other claims and offers
- * give EAGAIN, and the session is not kept alive. A NULL `ret_bytes` abandons the claim. Errors: as
+ * give EAGAIN, and the session is not kept alive. With LEAT_CALLER_DIRECT, the room is private
+ * memory and the session stays alive. A NULL `ret_bytes` abandons the claim. Errors: as
  * leat_caller_offer. */
 LEAT_API int leat_caller_claim(struct leat_caller *caller, size_t length, void **ret_bytes);
 
