@@ -7,10 +7,11 @@ LEAT_TEST_PACKAGES names a folder of packages to test instead.
 import functools
 import json
 import os
+import shutil
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
-from cluster import Skip, check, run_tests  # noqa: E402
+from cluster import BUILD, Skip, check, run_tests  # noqa: E402
 from from_release import RELEASES, upgrade_release  # noqa: E402
 from hosts import Rack, run  # noqa: E402
 from members import Load, audit  # noqa: E402
@@ -71,6 +72,29 @@ def form(books, hosts):
     check(json.loads(hosts[1].shell("leat tail-position 1 --json").stdout)["next_offset"] > 0, "logbench's records")
 
 
+def start_service(hosts):
+    """The program uses the packaged libleat-service."""
+    hosts[0].shell("leat service create tally")
+    for host in hosts:
+        shutil.copy(os.path.join(BUILD, "tests/apps/service/tally"), f"/proc/{host.pid}/root/opt")
+        host.shell("echo 'COMMAND=/opt/tally tally 1' >/etc/leat/services/tally.env")
+        host.shell("systemctl enable --now leat-service@tally")
+    call_service(hosts[0], 1)
+
+
+def call_service(host, total):
+    reply = host.shell("leat service call tally 'add 1'").stdout
+    check(reply.split() == [str(total)], f"the service's reply on {host.name}: {reply}")
+
+
+def restart_service(hosts):
+    for host in hosts:
+        unit = host.shell("systemctl show leat-service@tally --property ActiveState,NRestarts").stdout.split()
+        check(sorted(unit) == ["ActiveState=active", "NRestarts=0"], f"the process outlives its node's upgrade: {unit}")
+        host.shell("systemctl restart leat-service@tally")
+    call_service(hosts[0], 2)
+
+
 def replace(books, lost, new):
     lost.power_off()
     del books.hosts[lost.name]
@@ -113,7 +137,7 @@ def add(books, new):
 
 def purge(host):
     host.shell("apt-get purge -y " + " ".join(PACKAGES))
-    host.shell("! test -e /usr/bin/leatd && ! systemctl is-active leat")
+    host.shell("! test -e /usr/bin/leatd && ! systemctl is-active leat leat-service@tally")
     host.shell("test -s /var/lib/leat/data/identity && test -s /etc/leat/leat.yaml")
 
 
@@ -129,7 +153,9 @@ def deploy(cluster):
         load = Load([one, two], [log], rate=25)  # it runs for many minutes, and Ansible needs the cores
         replace(books, three, four)
         load.advances()
+        start_service([one, two, four])
         upgrade(books, [one, two, four], os.path.join(cluster.dir, "next"))
+        restart_service([one, two, four])
         add(books, five)
         count_visits([one, two, four, five], 3)
         load.stop()
