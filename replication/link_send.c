@@ -45,14 +45,15 @@ static void entry_launch(struct leat_link *link, struct leat_link_entry *entry, 
     out->paced_ns = min_u64(from_ns + bytes * link->window.ns_per_kib / 1024, now_ns + trip_ns);
 }
 
-/* RD3: a short path that has never been congested needs no answer while half of the window is free:
+/* RD3: a short path without recent congestion needs no answer while half of the window is free:
  * the follower's acknowledgement of its write comes in time. Beyond that half the window grows, as
  * in the slow start of Linux. */
-static bool link_needs_answer(struct leat_link *link)
+static bool link_needs_answer(struct leat_link *link, uint64_t now_ns)
 {
     struct leat_link_sender *out = &link->out;
     const struct leat_window *window = &link->window;
-    if (window->bytes < CLEAR_BYTES || window->reduced_ns != 0 || window->ns_per_kib != 0 ||
+    bool was_congested = window->reduced_ns != 0 && now_ns - window->reduced_ns < LOSSY_NS;
+    if (window->bytes < CLEAR_BYTES || was_congested || window->ns_per_kib != 0 ||
         out->share_bytes[LEAT_LINK_LOG] != out->flying_bytes)
         return true;
     if (out->flying_bytes < window->bytes / 2)
@@ -81,7 +82,8 @@ struct leat_link_entry *leat_link_track(struct leat_link *link, uint64_t now_ns,
     trailer->sequence = out->next++;
     trailer->flags |= LEAT_LINK_RELIABLE;
     out->unasked_bytes += bytes;
-    if ((out->unasked_bytes >= link->window.bytes / LEAT_LINK_PARTS && link_needs_answer(link)) ||
+    if ((out->unasked_bytes >= link->window.bytes / LEAT_LINK_PARTS &&
+         link_needs_answer(link, now_ns)) ||
         out->next % ASK_EVERY == 0) {
         out->unasked_bytes = 0;
         entry->asks = true;

@@ -220,11 +220,33 @@ static void test_a_wrong_report_changes_nothing_outside_the_flight(void **state)
     assert_true(stream(20, 5) > 0);
 }
 
+/* Of a quarter of the window. */
+static unsigned count_questions(void)
+{
+    unsigned count = 0;
+    for (uint32_t i = 0; i < rig.from.window.bytes / 4 / BYTES; i++)
+        count += (send_new(LEAT_LINK_LOG).trailer.flags & LEAT_LINK_ASKS) != 0;
+    leat_link_give_up(&rig.from);
+    return count;
+}
+
+static void test_old_congestion_causes_no_questions(void **state)
+{
+    (void)state;
+    leat_link_reset(&rig.from, &config, 0);
+    rig.from.window.bytes = 200 * BYTES;
+    rig.from.window.reduced_ns = rig.now_ns;
+    assert_int_equal(count_questions(), 2);
+    rig.now_ns += 10000 * MS;
+    assert_int_equal(count_questions(), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(test_light_loss_keeps_the_window_open, setup),
         cmocka_unit_test_setup(test_heavy_loss_closes_it, setup),
+        cmocka_unit_test_setup(test_old_congestion_causes_no_questions, setup),
         cmocka_unit_test_setup(test_delay_loses_nothing, setup),
         cmocka_unit_test_setup(test_jitter_does_not_close_the_window, setup),
         cmocka_unit_test_setup(test_reordering_is_learned, setup),
