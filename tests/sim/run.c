@@ -306,6 +306,7 @@ static void run_load(void)
 {
     if (draw.counts) {
         run_until_load(load_is_ready);
+        world_run(world.now_ns + 200 * SIM_MS); /* the founding's probes and queries are no load */
         costs_begin();
     }
     clients_begin();
