@@ -515,7 +515,7 @@ int client_start(struct leat_client *client, uint32_t log_id, const void *data, 
  * by client_staged_publish() at the latest. */
 int client_stage(struct leat_client *client, uint32_t log_id, size_t length,
                  const struct client_wish *wish, uint64_t now_ns, uint8_t **ret_bytes);
-void client_staged_publish(struct leat_client *client, enum leat_ack ack);
+void client_staged_publish(struct leat_client *client, enum leat_ack ack, unsigned count);
 int client_claim(struct leat_client *client, uint32_t log_id, size_t length);
 /* Where the open claim's bytes are. */
 uint8_t *client_claimed(const struct leat_client *client);

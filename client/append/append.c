@@ -269,9 +269,7 @@ APPEND_STEP uint64_t append_enter(struct leat_client *client, struct client_log 
     uint64_t sequence = append_note(client, log, position, payload_bytes, wish, now_ns);
     uint64_t tail = position + leat_ring_extent(payload_bytes);
     bool is_durable = wish->ack == LEAT_ACK_DURABLE;
-    /* An event loop sleeps without a call, so nothing would end its burst. */
-    if (log->held > BURST_LOAD && is_durable && client->wake < 0 &&
-        client->rings.doorbells.are_open)
+    if (log->held > BURST_LOAD && is_durable && client->rings.doorbells.are_open)
         client_burst_publish(client, log, tail);
     else
         client_ring_publish(&client->rings, tail, is_durable);
@@ -337,10 +335,18 @@ int client_stage(struct leat_client *client, uint32_t log_id, size_t length,
     return append_stage(client, log_id, length, &plain, now_ns, ret_bytes);
 }
 
-void client_staged_publish(struct leat_client *client, enum leat_ack ack)
+void client_staged_publish(struct leat_client *client, enum leat_ack ack, unsigned count)
 {
-    if (client->linger.count == 0) /* else they were published when the linger began */
-        client_ring_publish(&client->rings, client->rings.tail, ack == LEAT_ACK_DURABLE);
+    struct client_rings *rings = &client->rings;
+    const struct client_log *log = &client->logs[client_at(client, client->next - 1)->log_place];
+    bool is_durable = ack == LEAT_ACK_DURABLE;
+    if (client->linger.count > 0) /* they were published when the linger began */
+        return;
+    /* One large call is no load: its caller may wait for it without another. */
+    if (log->held >= BURST_LOAD + count && is_durable && rings->doorbells.are_open)
+        client_burst_publish(client, log, rings->tail);
+    else
+        client_ring_publish(rings, rings->tail, is_durable);
 }
 
 /* A message keeps at least half of its timeout for the node. */

@@ -7,6 +7,16 @@
 #include "client_private.h"
 #include "leat/owner.h"
 
+/* A program that polls twice without an append between, and gets nothing, is waiting. An event
+ * loop may sleep after the first such poll (BU4). */
+static void poll_burst(struct leat_client *client, unsigned count)
+{
+    struct client_rings *rings = &client->rings;
+    if (count == 0 && (client->wake >= 0 || rings->tail == rings->doorbells.polled_pos))
+        client_burst_end(rings);
+    rings->doorbells.polled_pos = rings->tail;
+}
+
 /* In a task it only takes results: the leat_poll that resumed the task does the rest. */
 static unsigned poll_tasks(struct leat_client *client, struct leat_result *results, unsigned max,
                            bool arms)
@@ -18,23 +28,18 @@ static unsigned poll_tasks(struct leat_client *client, struct leat_result *resul
         client_take_completions(client, now_ns);
     client_drive(client, now_ns);
     unsigned count = client_take_results(client, results, max, now_ns);
+    poll_burst(client, count);
     arms &= count == 0;
     if (arms) /* before the tasks look, so that they miss nothing */
         client_arm(client, now_ns);
     if (!client->tasks.first)
         return count;
     client_tasks_run(client, now_ns);
-    if (arms)
+    if (arms) {
+        client_burst_end(&client->rings); /* a task may have begun one */
         client_remind(client, client->ready_first != 0 ? 0 : client_tasks_due_ns(client));
+    }
     return count;
-}
-
-/* A program that polls twice without an append between, and gets nothing, is waiting. */
-static void poll_burst(struct client_rings *rings, unsigned count)
-{
-    if (count == 0 && rings->tail == rings->doorbells.polled_pos)
-        client_burst_end(rings);
-    rings->doorbells.polled_pos = rings->tail;
 }
 
 int leat_poll(struct leat_client *client, struct leat_result *results, unsigned max)
@@ -48,7 +53,7 @@ int leat_poll(struct leat_client *client, struct leat_result *results, unsigned 
         client_take_completions(client, now_ns);
     client_drive(client, now_ns);
     unsigned count = client_take_results(client, results, max, now_ns);
-    poll_burst(&client->rings, count);
+    poll_burst(client, count);
     if (count == 0)
         client_arm(client, now_ns);
     return (int)count;

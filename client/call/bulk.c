@@ -207,9 +207,11 @@ int leat_bulk_append(struct leat_client *client, const void *records, size_t byt
     if (count == 0 && rc != LEAT_OK)
         return rc;
     if (count > 0)
-        client_staged_publish(client, ack);
+        client_staged_publish(client, ack, (unsigned)count);
     else
         client_linger_end(client);
+    if (count == 0 || rc != LEAT_OK) /* BU4 */
+        client_burst_end(&client->rings);
     *ret_used = used;
     return count;
 }

@@ -56,18 +56,20 @@ __attribute__((noinline)) static void burst_turn(struct leat_client *client,
 {
     struct client_rings *rings = &client->rings;
     struct client_doorbells *doorbells = &rings->doorbells;
-    uint64_t bytes = (tail - rings->tail) * (client->in_flight_max / 2);
+    uint64_t begin_pos = rings->shared->tail.value; /* staged records lie behind it */
+    uint64_t bytes = leat_ring_extent(client_at(client, client->next - 1)->payload_bytes) *
+                     (client->in_flight_max / 2);
     bytes = bytes < BURST_BYTES_MAX ? bytes : BURST_BYTES_MAX;
     bytes = bytes < client->ring_bytes / 4 ? bytes : client->ring_bytes / 4;
-    if (doorbells->burst_end_pos != 0 || rings->tail + bytes <= tail ||
+    if (doorbells->burst_end_pos != 0 || begin_pos + bytes <= tail ||
         client_at(client, client->next - 2)->log_place != log->place) {
         client_ring_publish(rings, tail, true);
         return;
     }
     doorbells->newest_is_durable = true;
     doorbells->burst_log_id = log->log_id;
-    doorbells->burst_end_pos = rings->tail + bytes;
-    __atomic_store_n(&rings->shared->burst.value, rings->tail + 1, __ATOMIC_RELEASE);
+    doorbells->burst_end_pos = begin_pos + bytes;
+    __atomic_store_n(&rings->shared->burst.value, begin_pos + 1, __ATOMIC_RELEASE);
     burst_continue(rings, tail);
 }
 

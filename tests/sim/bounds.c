@@ -87,6 +87,7 @@ static const struct sim_bounds table[] = {
     {"message_ns", 0, 1000000, SIM_ANY},
     {"txn_logs", 0, 4, SIM_ANY},
     {"flood_appends", 0, 1000000, SIM_ANY},
+    {"flood_bulk", 0, 1, SIM_ANY},
     {"flood_window", 0, 16384, SIM_ANY},
     {"append_ns", 0, 1000000, SIM_ANY},
     {"ring_kib", 0, 8192, SIM_POWER},

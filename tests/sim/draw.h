@@ -201,6 +201,7 @@
     X(txn_logs, "each transaction has one record for so many logs; 0: that is drawn")              \
     X(flood_ms, "a client appends as fast as it can; with counts, once")                           \
     X(flood_appends, "of a flood, at most")                                                        \
+    X(flood_bulk, "1: a counted flood uses leat_bulk_append")                                      \
     X(flood_window, "appends in flight during a flood")                                            \
     X(append_ns, "processor time of a client for each append of a flood")                          \
     X(ring_kib, "ring of a client; 0: 256")                                                        \

@@ -32,6 +32,7 @@ LIGHT = {"flood_ms": 0, "appends": 200}
 CASES = [
     case(budgets, "durable"),
     case(budgets, "on fast disks", write_us=50, write_jitter_us=20),
+    case(budgets, "in bulk", flood_bulk=1, write_us=50, write_jitter_us=20),
     case(budgets, "where replicated appends are allowed", replicated_ppm=1),
     case(nothing_waits, "at a follower", "bursts_held", logs=2, flood_appends=4 * WINDOW),
     case(nothing_waits, "with a small window", "bursts_held", in_flight=128, flood_window=128, flood_appends=WINDOW),

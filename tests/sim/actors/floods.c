@@ -160,8 +160,12 @@ static bool flood_collect(const struct flood *flood, bool waits)
 static struct flood flood_draw(struct sim_client *self)
 {
     if (draw.counts)
-        return (struct flood){
-            self, draw.flood_appends, (uint32_t)draw.logs, 0, LEAT_ACK_DURABLE, 10 * SIM_S, false};
+        return (struct flood){.self = self,
+                              .left = draw.flood_appends,
+                              .log = (uint32_t)draw.logs,
+                              .ack = LEAT_ACK_DURABLE,
+                              .timeout_ns = 10 * SIM_S,
+                              .is_bulk = draw.flood_bulk != 0};
     struct flood flood = {.self = self};
     flood.left = world_between(STREAM_FLOODS, 1, draw.flood_appends);
     flood.log = 1 + (uint32_t)world_draw(STREAM_FLOODS, draw.logs);
