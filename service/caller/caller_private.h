@@ -42,7 +42,8 @@ struct caller_route {
     uint32_t overdue_looks, idle_looks;
     uint64_t beats, looked_ns;
     uint64_t acknowledged_pos;
-    uint64_t joined_ns; /* 0: the ring is not used yet */
+    uint64_t backlog_ns; /* until then, replies are coming that did not fit into the ring */
+    uint64_t joined_ns;  /* 0: the ring is not used yet */
     uint64_t connect_ns, pause_ns;
 };
 
@@ -140,6 +141,8 @@ void route_connect(struct leat_caller *caller);
 void route_join(struct leat_caller *caller);
 /* Moves the ring's new bytes to calls.stream, or leaves the ring. EAGAIN: neither was due. */
 int route_read(struct leat_caller *caller, uint64_t now_ns);
+/* Output was trimmed unread, while the caller awaited neither a reply nor events. */
+void route_pass_trim(struct leat_caller *caller);
 /* Sends what is due. */
 void route_step(struct leat_caller *caller, uint64_t now_ns);
 void route_acknowledge(struct leat_caller *caller);

@@ -96,9 +96,10 @@ static bool may_read(const struct leat_caller *caller)
 static void reader_failed(struct leat_caller *caller, int error)
 {
     if (error == LEAT_ETRIMMED &&
-        (caller->wants_events || caller->calls.ended < caller->calls.sent ||
-         caller->calls.route != ROUTE_LOG)) {
+        (caller->wants_events || caller->calls.ended < caller->calls.sent)) {
         caller_end(caller, LEAT_ENOSESSION, "the output was trimmed before this caller read it");
+    } else if (error == LEAT_ETRIMMED) {
+        route_pass_trim(caller);
     } else if (client_error_is_final(error)) {
         caller_end(caller, error, leat_error_text(error));
     } else if (error == LEAT_ENOLOG || error == LEAT_ECLOSED) { /* the replica may have moved */
@@ -151,9 +152,9 @@ static int read_output(struct leat_caller *caller)
         if (calls->route == ROUTE_LEAVING)
             take_stream(caller);
     }
+    reader_failed(caller, rc);
     if (calls->route == ROUTE_RING) /* so that the others' output does not wake this caller */
         cursor_close(&caller->output);
-    reader_failed(caller, rc);
     return rc == LEAT_EROLLBACK || rc == LEAT_ETRIMMED ? LEAT_OK : rc;
 }
 
@@ -218,7 +219,8 @@ static bool pump(struct leat_caller *caller, bool holds_run)
     if (caller->is_direct)
         route_step(caller, now_ns);
     /* A reply that this caller was too slow to read is not late. */
-    while (rc != LEAT_OK && rc != LEAT_EBUSY && next_deadline_ns(caller) < now_ns)
+    while (rc != LEAT_OK && rc != LEAT_EBUSY && next_deadline_ns(caller) < now_ns &&
+           caller->route.backlog_ns < now_ns)
         end_call(caller, LEAT_EDEADLINE, UINT64_MAX, (struct span){late, sizeof(late) - 1});
     if (caller->wants_events && caller->calls.state == CALLER_OPEN)
         watch_connection(caller);

@@ -12,6 +12,7 @@
 #define RING_MAX_BYTES SERVICE_LIMIT(512u << 10, 328u)
 #define READ_BYTES     SERVICE_LIMIT(128u << 10, 136u) /* in one pump */
 #define CONNECT_NS     (150 * MILLISECOND)             /* keepalives wait meanwhile */
+#define BACKLOG_NS     SECOND /* for a backlog to come through the log instead */
 #define RETRY_MIN_NS   (10 * MILLISECOND)
 #define RETRY_MAX_NS   (2 * SECOND)
 
@@ -102,6 +103,8 @@ int route_read(struct leat_caller *caller, uint64_t now_ns)
     assert(caller->calls.route == ROUTE_RING && route->channel.memory);
     int rc = state == RING_DOUBTED ? LEAT_EDIFFERS
                                    : ring_read(&route->ring, &caller->calls.stream, READ_BYTES);
+    route->backlog_ns =
+        atomic_load(&header->end_pos) > route->ring.position ? now_ns + BACKLOG_NS : 0;
     if (route->ring.position != position) {
         route->looked_ns = now_ns;
         route->beats = atomic_load(&header->beats);
@@ -117,6 +120,16 @@ int route_read(struct leat_caller *caller, uint64_t now_ns)
     route_drop_ring(route, now_ns);
     route->owes_request = true;
     return LEAT_OK;
+}
+
+/* The answer to its last request may be gone, but that request decides the route of later calls. */
+void route_pass_trim(struct leat_caller *caller)
+{
+    enum route_state *state = &caller->calls.route;
+    if (*state == ROUTE_JOINING)
+        route_move(state, ROUTE_RING);
+    else if (*state == ROUTE_LEAVING && !caller->route.owes_request)
+        route_move(state, ROUTE_LOG);
 }
 
 /* The process beats in a new ring once it keeps up. */

@@ -26,7 +26,8 @@ struct ring_header {
     _Atomic uint64_t beats;          /* rises while the process keeps up with the others */
     _Atomic uint64_t output_offset;  /* no TAG_RING_BYTES or TAG_RING_END of this ring lies below */
     _Atomic uint64_t checked_number; /* RING_DOUBTED: the replies up to this call were published */
-    uint64_t reserved[3];
+    _Atomic uint64_t end_pos;        /* of the stream; above the tail while the rest does not fit */
+    uint64_t reserved[2];
     /* The caller writes: */
     _Atomic uint64_t head_pos;
     _Atomic uint64_t ticket; /* a new number for each sleep; 0: it is awake */

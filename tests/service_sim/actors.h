@@ -71,7 +71,7 @@ extern struct calls_made calls;
 
 /* A steady caller only adds, and keeps its session. The others do all that a caller can. */
 struct program *caller_start(bool is_steady);
-/* `node` is as in a build. The caller always takes events. */
+/* `node` is as in a build. */
 int caller_open(unsigned node, uint32_t flags, uint64_t timeout_ns, uint64_t session_timeout_ns,
                 struct leat_caller **ret_caller);
 struct call *call_new(enum verb verb, uint64_t amount);

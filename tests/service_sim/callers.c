@@ -84,7 +84,7 @@ int caller_open(unsigned node, uint32_t flags, uint64_t timeout_ns, uint64_t ses
 {
     const char socket[] = {(char)('0' + (node != 0 ? node - 1 : random_below(NODES))), 0};
     const struct leat_caller_options options = {.size = sizeof(options),
-                                                .flags = LEAT_CALLER_EVENTS | flags,
+                                                .flags = flags,
                                                 .socket = socket,
                                                 .name = "ledger",
                                                 .label = "trader",
@@ -100,7 +100,7 @@ int call_once(enum verb verb, uint64_t amount, uint64_t *ret_value)
 {
     struct leat_caller *caller;
     struct leat_reply reply;
-    int rc = caller_open(0, 0, 8 * SECOND, 0, &caller);
+    int rc = caller_open(0, LEAT_CALLER_EVENTS, 8 * SECOND, 0, &caller);
     if (rc != LEAT_OK)
         return rc;
     struct call *call = call_new(verb, amount);
@@ -183,10 +183,11 @@ static void *trader_run(void *context)
 {
     struct trader *trader = context;
     for (; !calls.are_stopped; world_sleep(random_below(SECOND))) {
-        if (caller_open(0, trader->program.is_old || one_in(3) ? 0 : LEAT_CALLER_DIRECT,
-                        trader->is_steady ? 0 : random_between(1, 6) * SECOND,
-                        trader->is_steady ? 0 : random_between(1, 12) * SECOND,
-                        &trader->caller) != LEAT_OK)
+        if (caller_open(
+                0,
+                LEAT_CALLER_EVENTS | (trader->program.is_old || one_in(3) ? 0 : LEAT_CALLER_DIRECT),
+                trader->is_steady ? 0 : random_between(1, 6) * SECOND,
+                trader->is_steady ? 0 : random_between(1, 12) * SECOND, &trader->caller) != LEAT_OK)
             continue;
         trader->sent = trader->ended = 0;
         trader->event_id = UINT64_MAX;

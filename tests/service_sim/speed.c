@@ -11,6 +11,7 @@
 
 #define PROMPT_NS   (15 * MILLISECOND)  /* for a record to reach the log */
 #define FALLBACK_NS (180 * MILLISECOND) /* the silence, a takeover, and their round trips */
+#define CALL_NS     (15 * SECOND)
 #define BURST       12u
 
 /* A process on each of the first nodes. The last one has the flaws, and the first publishes. */
@@ -27,7 +28,7 @@ static struct process *serve_nodes(unsigned count, unsigned flaws)
 static struct leat_caller *open_beside(const struct process *process, uint32_t flags)
 {
     struct leat_caller *caller;
-    int rc = caller_open(process->build.node, flags, 0, 0, &caller);
+    int rc = caller_open(process->build.node, flags, CALL_NS, 60 * SECOND, &caller);
     REQUIRE(rc == LEAT_OK, "liveness", "an open ends with %s", leat_error_name(rc));
     return caller;
 }
@@ -78,7 +79,8 @@ static uint64_t outputs_of_kind(uint8_t kind)
 void scene_run(void)
 {
     struct call *burst[BURST];
-    struct leat_caller *caller = open_beside(serve_nodes(2, 0), one_in(2) ? LEAT_CALLER_DIRECT : 0);
+    struct leat_caller *caller =
+        open_beside(serve_nodes(2, 0), LEAT_CALLER_EVENTS | (one_in(2) ? LEAT_CALLER_DIRECT : 0));
     uint64_t bad = random_below(BURST);
     for (unsigned round = 0; round < 8; round++) {
         for (unsigned i = 0; i < BURST; i++)
@@ -151,12 +153,38 @@ static void miss_event(struct leat_caller *caller, struct process *local)
     REQUIRE(take(caller, SECOND, "SD2").kind == LEAT_REPLY_EVENT, "SD2", "the event is lost");
 }
 
+/* The replies are ready in time, but do not fit into the ring of a caller that is paused. */
+static void read_late(struct leat_caller *caller)
+{
+    struct call *call = offer(caller, VERB_FLOOD, 8);
+    world_program()->paused_until_ns = world.now_ns + CALL_NS + SECOND;
+    world_sleep(0);
+    for (uint64_t i = 0; i < call->order.amount; i++)
+        REQUIRE(take(caller, SECOND, "SD2").kind == LEAT_REPLY_EVENT, "SD2", "a call ends early");
+    finish(caller, call, SECOND, "SD2");
+}
+
+/* An idle caller without events needs nothing of the output that is trimmed behind its back. */
+static void miss_trim(struct leat_caller *caller, struct process *local)
+{
+    const struct log *output = &cluster.logs[STORE_OUT];
+    local->program.paused_until_ns = world.now_ns + 8 * SECOND;
+    cluster.nodes[local->build.node - 1].down_until_ns = world.now_ns + 4 * SECOND;
+    struct leat_caller *busy = open_beside(&processes[0], 0);
+    for (unsigned i = 0; i < 50; i++)
+        add_once(busy);
+    cluster_trim(STORE_OUT, log_position(output, output->committed[LEAT_ACK_DURABLE]));
+    world_sleep(5 * SECOND);
+    add_once(caller);
+}
+
 /* The ring fails in one way. The replies go on through the log, and later through a new ring. */
 void scene_direct(void)
 {
     struct process *local = serve_nodes((unsigned)random_between(2, 3), 0);
-    struct leat_caller *caller = open_beside(local, LEAT_CALLER_DIRECT);
-    uint64_t variant = random_below(6);
+    uint64_t variant = random_below(8);
+    struct leat_caller *caller =
+        open_beside(local, LEAT_CALLER_DIRECT | (variant == 6 ? 0 : LEAT_CALLER_EVENTS));
     for (unsigned i = 0; i < (variant == 0 ? 0 : 40); i++)
         REQUIRE(add_once(caller), "SD1", "a reply comes through the log");
     world_sleep(SECOND / 10);
@@ -177,6 +205,10 @@ void scene_direct(void)
     } else if (variant == 4) {
         local->build.write_ns = SECOND;
         (void)step_snapshot(&operator_store, false, &(struct snapshot){0});
+    } else if (variant == 5) {
+        read_late(caller);
+    } else if (variant == 6) {
+        miss_trim(caller, local);
     } else {
         world_kill(&local->program);
         process_start(local->build);
