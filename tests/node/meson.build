@@ -14,6 +14,7 @@ wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram
     '-Wl,--wrap=leat_storage_repair_begin', '-Wl,--wrap=leat_storage_repair_abandon', '-Wl,--wrap=worker_log'],
   'dispatch': ['-Wl,--wrap=leat_port_receive', '-Wl,--wrap=leat_port_release', '-Wl,--wrap=worker_log',
     '-Wl,--wrap=leat_core_step'],
+  'lifecycle': ['-Wl,--wrap=leat_clock_monotonic_ns'],
   'pool': ['-Wl,--wrap=leat_pages_collapse'], 'resend': ['-Wl,--wrap=peers_transmit'],
   'cut': ['-Wl,--wrap=leat_storage_room_bytes'], 'rounds': ['-Wl,--wrap=leat_core_round_is_answered'],
   'trims': ['-Wl,--wrap=log_append', '-Wl,--wrap=log_publish', '-Wl,--wrap=leat_port_recall',

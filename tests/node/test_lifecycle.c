@@ -22,7 +22,8 @@ static struct node_lifecycle *life;
 
 /* ---- what else a node has ---- */
 
-uint64_t leat_clock_monotonic_ns(void)
+uint64_t __wrap_leat_clock_monotonic_ns(void);
+uint64_t __wrap_leat_clock_monotonic_ns(void)
 {
     return clock_ns;
 }
