@@ -136,7 +136,8 @@ struct control {
     uint64_t due_ns;          /* a snapshot or its check has been due since then; 0: none is */
     uint64_t rest_ns;         /* after a death, no snapshot is taken unasked until then */
     uint64_t timer_offset, timer_ns; /* the first deadline before that command; 0: none */
-    uint64_t reserved[16];
+    uint64_t has_direct_replies;     /* for good. No process writes to a ring before that (SV11) */
+    uint64_t reserved[15];
 
     struct snapshot snapshots[CONTROL_SNAPSHOTS]; /* oldest first */
     struct fault halt, failure, trouble;

@@ -71,7 +71,6 @@ static inline int keep_item(struct machine *machine, struct session *session,
     item.has_key = key.data != NULL;
     item.key_bytes = (uint32_t)key.length;
     item.value_bytes = value.length;
-    item.command_offset = machine->command.offset;
     size_t extent = stream_item_extent(&item);
     struct stream_item *kept = queue_add(&session->kept, extent);
     if (!kept)
@@ -149,7 +148,10 @@ int direct_acknowledge(struct machine *machine, struct session *session)
 {
     struct queue *kept = &session->kept;
     struct acknowledgement ack;
-    if (!acknowledgement_read(&machine->command, &ack) || ack.ring != session->route.ring)
+    if (machine->command.value.length != sizeof(ack))
+        return LEAT_OK;
+    memcpy(&ack, machine->command.value.data, sizeof(ack));
+    if (ack.ring != session->route.ring)
         return LEAT_OK;
     if (ack.position > kept->head_pos) {
         if (ack.position > kept->tail_pos || ack.position % sizeof(ack.hash) != 0 ||
@@ -159,6 +161,8 @@ int direct_acknowledge(struct machine *machine, struct session *session)
         machine->kept_bytes -= ack.position - kept->head_pos;
         kept->head_pos = ack.position;
         session->route.checked_number = ack.number;
+        if (kept->capacity > ALL_KEPT_BYTES / machine->sessions.count) /* its share of the memory */
+            queue_shrink(kept);
     }
     return machine->command.tag.kind == TAG_USE_LOG ? direct_end(machine, session) : LEAT_OK;
 }

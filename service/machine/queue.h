@@ -52,14 +52,19 @@ __attribute__((noinline, unused)) static bool queue_make_room(struct queue *queu
     return true;
 }
 
-/* Gives the memory of an empty queue back. */
+/* Gives memory back, if the queue uses little of it. */
 static inline void queue_shrink(struct queue *queue)
 {
-    if (queue_bytes(queue) > 0)
+    size_t used = queue_bytes(queue);
+    if (used > queue->capacity / 16)
+        return;
+    uint8_t *bytes = used > 0 ? malloc(used) : NULL;
+    if (bytes)
+        memcpy(bytes, queue_at(queue, queue->head_pos), used);
+    else if (used > 0)
         return;
     free(queue->bytes);
-    queue->bytes = NULL;
-    queue->capacity = 0;
+    *queue = (struct queue){bytes, used, queue->head_pos, queue->head_pos, queue->tail_pos};
 }
 
 /* Adds queue_extent(length) bytes, and may move the others. NULL: out of memory. */

@@ -19,7 +19,6 @@ struct stream_item {
     uint32_t key_bytes;
     uint64_t value_bytes;
     uint64_t number; /* of the call. Of an event: how far it lies behind the TAG_RING_BEGIN */
-    uint64_t command_offset;
 };
 
 /* The value of TAG_ACK and TAG_USE_LOG: how far the caller has read. */
@@ -27,25 +26,14 @@ struct acknowledgement {
     uint64_t ring;
     uint64_t position, hash; /* the hash is the 8 bytes before the position */
     uint64_t number;         /* of the last reply */
-    uint64_t command_offset; /* of the last item */
 };
 
-_Static_assert(sizeof(struct stream_item) == 32 && sizeof(struct acknowledgement) == 40,
+_Static_assert(sizeof(struct stream_item) == 24 && sizeof(struct acknowledgement) == 32,
                "stored formats");
 
 static inline size_t stream_item_extent(const struct stream_item *item)
 {
     return sizeof(*item) + queue_extent(item->key_bytes + item->value_bytes) + sizeof(uint64_t);
-}
-
-/* False: the command is no acknowledgement. */
-static inline bool acknowledgement_read(const struct command *command, struct acknowledgement *ack)
-{
-    if ((command->tag.kind != TAG_ACK && command->tag.kind != TAG_USE_LOG) ||
-        command->value.length != sizeof(*ack))
-        return false;
-    memcpy(ack, command->value.data, sizeof(*ack));
-    return true;
 }
 
 #endif

@@ -77,7 +77,6 @@ static inline const struct stream_item *calls_take_item(struct calls *calls,
         return NULL;
     calls->read.position = stream->head_pos += stream_item_extent(item);
     calls->read.hash = ((const uint64_t *)queue_at(stream, stream->head_pos))[-1];
-    calls->read.command_offset = item->command_offset;
     if (item->kind == TAG_REPLY)
         calls->read.number = item->number;
     *ret_delivery = item->kind == TAG_REPLY ? calls_take_reply(calls, item->number) : DELIVER_EVENT;

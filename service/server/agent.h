@@ -25,7 +25,8 @@ struct status {
     uint64_t timer_ns;         /* the first deadline; 0: none */
     uint64_t snapshots;        /* how many instructions for one it has ended */
     struct fault fault;        /* the generation or the revision has ended with it */
-    bool is_extra;             /* that fault is an output which the log lacks */
+    bool has_rings;
+    bool is_extra; /* that fault is an output which the log lacks */
 };
 
 struct instructions {
@@ -34,6 +35,7 @@ struct instructions {
     bool may_run;            /* the end of the load is reported (SC3) */
     bool is_held;            /* after a halt, until the others have compared the output again */
     bool is_relief;          /* the publisher has claimed a snapshot (SC4) */
+    bool may_fill_rings;     /* control.has_direct_replies */
     uint32_t successor_node; /* a standby there is ready to publish */
     uint64_t output_end, command_end; /* asked for in this order */
     uint64_t first_format;

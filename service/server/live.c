@@ -76,6 +76,7 @@ static void describe(struct live *live)
     const struct leat_log_info *log = &live->publisher.log;
     struct status *status = &live->status;
     status->role = role_now(live);
+    status->has_rings = live->rings.count > 0;
     status->leader_node = log->role == LEAT_ROLE_LEADER ? log->leader_node : 0;
     if (!live_runs(live) || machine->error != LEAT_OK)
         return;

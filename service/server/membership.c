@@ -104,6 +104,7 @@ static int report(struct store *store, struct control *draft, void *context)
     agent->report.has_work_due =
         view.own->takes_snapshots && (snapshot_is_wanted(&view) || check_is_owed(&view) ||
                                       snapshot_is_due(&view, agent->status.first_ns));
+    draft->has_direct_replies |= agent->status.has_rings;
     control_take_report(draft, &agent->report, store->control_time_ns, store->control_end);
     return LEAT_OK;
 }
@@ -168,7 +169,8 @@ static bool report_is_due(const struct agent *agent)
                        now->leader_node != then->leader_node || now->attempt != then->attempt ||
                        now->is_disputing != then->is_disputing || has_earlier_timer(agent);
     bool has_failed = agent->reported_ns + MEMBER_BEAT_NS < agent->report_ns;
-    bool is_urgent = has_changed || (!has_failed && claim_needs_report(agent));
+    bool has_first_ring = agent->status.has_rings && !agent->store.control.has_direct_replies;
+    bool is_urgent = has_changed || (!has_failed && (has_first_ring || claim_needs_report(agent)));
     return agent->report.fault.kind != FAULT_NONE ||
            system_now_ns() + (is_urgent ? MEMBER_BEAT_NS - REPORT_GAP_NS : 0) >= agent->report_ns;
 }
@@ -217,6 +219,7 @@ int agent_attend(struct agent *agent)
     agent->instructions.halt = agent->store.control.halt;
     review_hold(agent);
     agent->instructions.is_relief = is_relief(agent);
+    agent->instructions.may_fill_rings = agent->store.control.has_direct_replies;
     agent->instructions.successor_node = successor_node(&agent->store);
     agent_exchange(agent);
     return rc;

@@ -112,6 +112,11 @@ static bool ring_serve(struct live *live, struct served_ring *served, bool is_be
                               memory_order_relaxed);
     if (position == session->kept.tail_pos)
         return true;
+    /* A process that stops records its failure, which protects these replies from a skip too. */
+    if (!live->instructions.may_fill_rings && live->server.error == LEAT_OK) {
+        live_wake_at(live, live->now_ns + MILLISECOND);
+        return true;
+    }
     if (!ring_write(ring, &session->kept))
         return false;
     if (ring->position != position) {
@@ -135,6 +140,8 @@ void rings_step(struct live *live)
     rings->begun = machine->rings_begun;
     if (live->status.state != PROCESS_SERVING)
         rings_close(live, false);
+    if (rings->count > 0 && !live->status.has_rings)
+        live->exchange_ns = 0;
     rings->has_kept_up |= live->reading == READING_AT_END || live->publisher.state == PUBLISHER_ON;
     bool is_beat = is_due && rings->has_kept_up;
     if (is_due) {

@@ -5,7 +5,6 @@
  */
 #include <inttypes.h>
 
-#include "machine/stream.h"
 #include "store/step_common.h"
 
 /* ---- snapshots ---- */
@@ -127,31 +126,11 @@ static int output_is_past(struct store *store, uint64_t offset, uint32_t input_k
     return rc == LEAT_ETRIMMED ? 0 : rc;
 }
 
-/* Returns 1 if a caller has acknowledged a direct reply to the command at `offset`, or to a later
- * one. Such a reply can be ahead of all output. */
-static int caller_is_past(struct store *store, uint64_t offset, uint64_t end)
-{
-    struct leat_reader *reader;
-    struct leat_record record;
-    struct command command;
-    struct acknowledgement ack;
-    int rc = store_seek(store, STORE_IN, LEAT_FROM_OFFSET, offset, &reader, &record);
-    while (rc == LEAT_OK && record.offset + 1 < end &&
-           (rc = leat_reader_wait(reader, store->timeout_ns, &record)) == LEAT_OK) {
-        command_read(reader, &record, SERVICE_FORMAT, &command);
-        rc = acknowledgement_read(&command, &ack) && ack.position > 0 &&
-             ack.command_offset >= offset;
-    }
-    leat_reader_close(reader);
-    return rc;
-}
-
 struct skipping {
     struct amendment amendment;
     bool names_command; /* the operator has ruled out a timer and the end of a session */
     bool may_be_timer;  /* a timer fires at the record, and the operator has named no input */
     bool has_own_input; /* the record can give the program an input */
-    bool is_acknowledged;
 };
 
 /* False if the operator has named another input than the one that has failed. */
@@ -188,18 +167,18 @@ static int skip(struct store *store, struct control *draft, void *context)
             "offset %" PRIu64
             " holds no command: give --timer or --session, as 'leat service replay' advises",
             amendment.offset);
-    /* A caller can claim anything, so an operator who names the input overrules it. */
-    if (!has_failed && skipping->is_acknowledged)
-        return store_explain(store, LEAT_EINVAL,
-                             "a caller has got a direct reply from offset %" PRIu64
-                             " or later: 'leat service replay' tells which input fails. Then give "
-                             "--command, --timer or --session",
-                             amendment.offset);
     if (!has_failed && skipping->may_be_timer)
         return store_explain(store, LEAT_EINVAL,
                              "a timer fires at offset %" PRIu64 " before the command, and either "
                              "may kill the process: 'leat service replay' tells which. Then give "
                              "--timer ID or --command",
+                             amendment.offset);
+    /* A direct reply can be ahead of all output and reports. */
+    if (!has_failed && !is_named && !skipping->names_command && draft->has_direct_replies)
+        return store_explain(store, LEAT_EINVAL,
+                             "the call at offset %" PRIu64 " may have got a direct reply: 'leat "
+                             "service replay' tells which input kills the process. Then give its "
+                             "offset and --command",
                              amendment.offset);
     if (has_failed && !is_that_input(skipping, failure))
         return store_explain(store, LEAT_EINVAL, "another input has failed there: %s",
@@ -249,15 +228,14 @@ int step_skip(struct store *store, uint64_t offset, uint32_t input_kind, uint64_
     if (rc == LEAT_OK)
         command_read(reader, &record, SERVICE_FORMAT, &command);
     leat_reader_close(reader);
-    if (rc != LEAT_OK || (input_kind == 0 && (rc = caller_is_past(store, offset, end)) < 0))
+    if (rc != LEAT_OK)
         return rc;
     struct skipping skipping = {{AMEND_SKIP, input_kind == LEAT_INPUT_COMMAND ? 0 : input_kind,
                                  input_id, offset, command.time_ns},
                                 input_kind == LEAT_INPUT_COMMAND,
                                 input_kind == 0 && timer_fires_at(store, &command),
                                 command.tag.kind != TAG_TICK && command.tag.kind != TAG_KEEPALIVE &&
-                                    command.tag.kind < TAG_LIST && !tag_is_format(&command.tag),
-                                rc == 1};
+                                    command.tag.kind < TAG_LIST && !tag_is_format(&command.tag)};
     return control_change(store, skip, &skipping);
 }
 

@@ -128,6 +128,7 @@ void scene_quiet(void);
 void scene_full_disk(void);
 void scene_run(void);
 void scene_direct(void);
+void scene_answered(void);
 void scene_doubt(void);
 
 #endif

@@ -43,6 +43,7 @@ static const struct scene {
     {"run", scene_run, 2},
     {"direct", scene_direct, 4},
     {"doubt", scene_doubt, 2},
+    {"answered", scene_answered, 1},
 };
 #define SCENES (sizeof(scenes) / sizeof(scenes[0]))
 

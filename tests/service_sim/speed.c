@@ -224,6 +224,17 @@ void scene_direct(void)
     require_reference_output();
 }
 
+/* SV11: the only process dies directly after a reply, so no log shows that. */
+void scene_answered(void)
+{
+    struct process *local = serve_nodes(1, 0);
+    REQUIRE(add_once(open_beside(local, LEAT_CALLER_DIRECT)), "SD1",
+            "a reply comes through the log");
+    world_kill(&local->program);
+    REQUIRE(step_skip(&operator_store, local->offset - 1, 0, 0) == LEAT_EINVAL, "SV11",
+            "an answered call is skipped");
+}
+
 /* SD4: a standby with a wrong build fills the ring. It may die before it can find that out. */
 void scene_doubt(void)
 {

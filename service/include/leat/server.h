@@ -135,7 +135,7 @@ struct leat_action {
  * nothing else but their data:
  *
  *     for (uint32_t i = 0; i < run->count; i++) {
- *         run->index = i;
+ *         __atomic_store_n(&run->index, i, __ATOMIC_RELAXED);
  *         apply((const char *)input.data + run->commands[i].at, run->commands[i].length);
  *     }
  *
@@ -164,7 +164,7 @@ struct leat_run_command {
 struct leat_server_run {
     uint32_t count;        /* at least 1 for a command, and 0 for any other input */
     uint32_t data_bytes;   /* from input.data to the end of the last command */
-    uint32_t index;        /* the program sets it before it begins a command */
+    uint32_t index;        /* set before each command; the server's thread reports it */
     uint32_t action_bytes; /* the program raises it, and the library sets it to 0 */
     struct leat_run_command commands[LEAT_RUN_COMMANDS];
     uint64_t actions[LEAT_RUN_ACTION_BYTES / 8];

@@ -3,6 +3,7 @@
 import itertools
 
 from rig import DIGEST, REPLY, RING_BEGIN, RING_END, Service, main, nodes, same, until, words
+from test_service_budgets import memory
 from test_service_counts import call, serve
 
 
@@ -53,6 +54,16 @@ def replies_can_be_larger_than_the_ring(cluster):
     call(service, "direct", "events", callers=3, in_flight=64, calls=500, length=3001)
 
 
+def a_process_frees_acknowledged_replies(cluster):
+    service = Service(cluster)
+    process = service.serve()
+    callers = [service.caller(direct=True) for _ in range(40)]
+    before = memory(process.process, "RssAnon")
+    for caller in callers:
+        caller("call", "zeros 1000000")
+    until(lambda: memory(process.process, "RssAnon") < before + 25_000_000, "the process to free the replies")
+
+
 def a_replay_finds_a_wrong_direct_reply(cluster):
     service = Service(cluster)
     process, caller = service.serve(), service.caller(direct=True)
@@ -63,12 +74,12 @@ def a_replay_finds_a_wrong_direct_reply(cluster):
 
 
 def an_answered_call_is_not_skipped(cluster):
-    """The process dies at the next command, usually before it has logged a digest."""
+    """The process and the caller die, usually before a digest is logged."""
     service = Service(cluster)
-    process, caller = service.serve(), service.caller(direct=True, timeout_ms=3000)
+    process, caller = service.serve(), service.caller(direct=True)
     offset = int(caller("call", "who")[2])
-    caller.fails("EDEADLINE", "call", "die", outcome="unknown")
     process.kill()
+    caller.kill()
     service.refuses("skip", offset, saying=f"offset {offset}")
 
 
@@ -81,4 +92,5 @@ def format_1_logs_the_replies(cluster):
 if __name__ == "__main__":
     main((replies_outlive_the_local_process, nodes()),
          *((test, nodes(1)) for test in (replies_can_be_larger_than_the_ring, a_replay_finds_a_wrong_direct_reply,
-                                         an_answered_call_is_not_skipped, format_1_logs_the_replies)))
+                                         an_answered_call_is_not_skipped, format_1_logs_the_replies,
+                                         a_process_frees_acknowledged_replies)))
