@@ -140,8 +140,10 @@ void clients_end(struct client_table *clients, uint32_t owner, uint32_t log_inde
     if (number == CLIENT_NO_SLOT)
         return;
     struct leat_completion ended = *completion;
-    if (ended.error == LEAT_EUNKNOWN) { /* see log_recorded_error() */
-        const struct node_append append = client_append(client, client_slot_at(client, number));
+    const struct client_slot *slot = client_slot_at(client, number);
+    /* See log_recorded_error(). */
+    if (ended.error == LEAT_EUNKNOWN && (slot->kind & LEAT_RING_COMPRESSED)) {
+        const struct node_append append = client_append(client, slot);
         if (log_service_refuses_run(clients->logs->all[log_index], &append))
             ended.error = LEAT_EPERM;
     }
