@@ -261,6 +261,17 @@ static bool manifest_write(const struct backup *backup, const char *rest, const 
            fsync(backup->directory) == 0;
 }
 
+bool backup_holds_state(const struct backup_log *log)
+{
+    return log->label.flags & (LEAT_LABEL_SNAPSHOTS | LEAT_LABEL_CONTROL);
+}
+
+/* Release 0.4 would restore such a log at feature level 6, where nobody can append a run. */
+bool backup_needs_level_7(const struct backup_log *log)
+{
+    return log->has_service_format_2 || (backup_service_flag(log) && log->has_compressed);
+}
+
 int backup_save(const struct backup *backup, const char *name)
 {
     cJSON *root = cJSON_CreateObject();

@@ -24,17 +24,6 @@ bool backup_service_topic(const struct backup_log *marker, unsigned part,
     return true;
 }
 
-bool backup_holds_state(const struct backup_log *log)
-{
-    return log->label.flags & (LEAT_LABEL_SNAPSHOTS | LEAT_LABEL_CONTROL);
-}
-
-/* Release 0.4 would restore such a log at feature level 6, where nobody can append a run. */
-bool backup_needs_level_7(const struct backup_log *log)
-{
-    return log->has_service_format_2 || (backup_service_flag(log) && log->has_compressed);
-}
-
 /* Finds the selected partitions of the service whose commands are `commands`. A service's logs are
  * created in this order, and before those of a later service with its name. */
 static bool service_logs(struct backup *backup, struct backup_log *commands,
