@@ -100,6 +100,9 @@ def segments_reveal_lost_records(cluster):
 def kept_arena_covers_lost_records(cluster):
     node = cluster.start()
     data = b"".join(append(node, lines(f"record{i}", 100)) for i in range(5))
+    witnessed = witnessed_record(node)
+    data += append(node, b"last\n")
+    wait_for(lambda: witnessed_record(node) > witnessed, "the vote slots to vouch for the appends")
     node.kill()
     records = journal_records(node)
     zero_journal_from(node, records[len(records) // 2])
