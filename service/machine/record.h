@@ -236,7 +236,7 @@ static inline void output_encode(const struct output *output, uint8_t *to)
 static inline bool output_equals(const struct output *a, const struct output *b)
 {
     return memcmp(&a->head, &b->head, sizeof(a->head)) == 0 && !a->key.data == !b->key.data &&
-           span_equals(a->key, b->key) && span_equals(a->value, b->value);
+           (!a->key.data || span_equals(a->key, b->key)) && span_equals(a->value, b->value);
 }
 
 static inline struct tag tag_of_run(const struct leat_run_tag *tag)
