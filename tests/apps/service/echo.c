@@ -4,9 +4,11 @@
  *
  *     echo serve NAME single|runs
  *     echo call NAME logged|direct CALLERS IN_FLIGHT CALLS BYTES [events]
+ *     echo fork NAME
  *
  * A process prints a line when it serves, and ends at SIGTERM. Each caller is a thread that makes
  * CALLS calls and checks every reply. With "events", a call also emits its bytes, with a key of 8.
+ * "fork" checks that a child cannot add calls to the run that its parent has begun.
  */
 #include <leat/caller.h>
 #include <leat/server.h>
@@ -18,6 +20,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #define CALLERS_MAX 240u
 #define REPLIES     256u
@@ -187,11 +191,32 @@ static void call_from_threads(char **words, bool wants_events)
            seconds);
 }
 
+/* The caller's own thread may send a run before the fork, so there are several rounds. */
+static void call_from_children(const char *name)
+{
+    const struct leat_caller_options options = {.size = sizeof(options), .name = name};
+    const struct request request = {0};
+    struct leat_caller *caller;
+    require(leat_caller_open(&options, &caller, NULL) == LEAT_OK, "the session does not open");
+    for (unsigned round = 0; round < 10; round++) {
+        for (unsigned i = 0; i < 100; i++)
+            require(leat_caller_offer(caller, &request, sizeof(request)) > 0, "a call is refused");
+        int status;
+        pid_t child = fork();
+        if (child == 0)
+            _exit(leat_caller_offer(caller, &request, sizeof(request)) != LEAT_EFORK);
+        require(waitpid(child, &status, 0) == child && status == 0, "a child did not get EFORK");
+    }
+    leat_caller_close(caller);
+}
+
 int main(int argc, char **argv)
 {
     setvbuf(stdout, NULL, _IOLBF, 0);
-    require(argc == 4 || argc == 8 || argc == 9, "see the head of echo.c");
-    if (argc == 4)
+    require(argc == 3 || argc == 4 || argc == 8 || argc == 9, "see the head of echo.c");
+    if (argc == 3)
+        call_from_children(argv[2]);
+    else if (argc == 4)
         serve(argv[2], strcmp(argv[3], "runs") == 0);
     else
         call_from_threads(argv + 2, argc == 9);

@@ -4,7 +4,7 @@ import itertools
 
 from rig import DIGEST, REPLY, RING_BEGIN, RING_END, Service, main, nodes, same, until, words
 from test_service_budgets import memory
-from test_service_counts import call, serve
+from test_service_counts import call, serve, start
 
 
 def kinds(service, caller):
@@ -89,8 +89,14 @@ def format_1_logs_the_replies(cluster):
     same(call(service, "direct", calls=5000)["logged"], 5000, "the logged replies")
 
 
+def a_forked_child_cannot_join_a_run(cluster):
+    service = Service(cluster)
+    serve(service, "runs")
+    same(start(service, "fork").wait(), 0, "the caller's status")
+
+
 if __name__ == "__main__":
     main((replies_outlive_the_local_process, nodes()),
          *((test, nodes(1)) for test in (replies_can_be_larger_than_the_ring, a_replay_finds_a_wrong_direct_reply,
                                          an_answered_call_is_not_skipped, format_1_logs_the_replies,
-                                         a_process_frees_acknowledged_replies)))
+                                         a_process_frees_acknowledged_replies, a_forked_child_cannot_join_a_run)))
