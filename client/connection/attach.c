@@ -243,7 +243,7 @@ void client_reconnect(struct leat_client *client, uint64_t timeout_ns)
 
 /* ---- attach and detach ---- */
 
-#define ATTACH_POLL_MS 20
+#define ATTACH_POLL_MS 250 /* a reply ends the wait at once */
 
 static uint64_t table_count_for(uint32_t in_flight_max)
 {

@@ -17,6 +17,7 @@
 #define IN_FLIGHT_MAX      32768u
 #define KEEPER_NS          (25 * MILLISECOND)
 #define KEEPER_REST_NS     (125 * MILLISECOND)
+#define ATTACH_NS          (5 * SECOND)
 #define CLOSE_NS           (2 * SECOND)
 
 static void send_close(struct leat_caller *caller)
@@ -152,18 +153,33 @@ static int session_begin(struct leat_caller *caller, const char *label, uint64_t
     return caller->calls.state == CALLER_OPEN ? LEAT_OK : explain_silence(&caller->store);
 }
 
+/* A missing node fails the open after ATTACH_NS. One that accepts the connection and is only slow,
+ * because hundreds of callers start together, has the caller's whole timeout. */
+static int caller_attach(struct leat_caller *caller, const struct leat_caller_options *options,
+                         uint64_t deadline_ns)
+{
+    struct leat_options attach = {
+        .socket = options->socket,
+        .ring_bytes = LEAT_RING_ON_DEMAND,
+        .in_flight_max = (uint32_t)greater(2ull * caller->in_flight_max, 64),
+        .attach_timeout_ns = lesser(caller->timeout_ns, ATTACH_NS)};
+    for (;;) {
+        int rc = store_open(&caller->store, &attach, options->name, caller->timeout_ns);
+        uint64_t now_ns = system_now_ns();
+        if (rc != LEAT_EDEADLINE || now_ns >= deadline_ns)
+            return rc;
+        store_close(&caller->store);
+        attach.attach_timeout_ns = lesser(deadline_ns - now_ns, ATTACH_NS);
+    }
+}
+
 static int caller_connect(struct leat_caller *caller, const struct leat_caller_options *options)
 {
     struct store *store = &caller->store;
     uint64_t deadline_ns = time_after(system_now_ns(), caller->timeout_ns);
-    const struct leat_options attach = {
-        .socket = options->socket,
-        .ring_bytes = LEAT_RING_ON_DEMAND,
-        .in_flight_max = (uint32_t)greater(2ull * caller->in_flight_max, 64),
-        .attach_timeout_ns = lesser(caller->timeout_ns, 5 * SECOND)};
     if (caller->keeper_wake < 0 || caller->sleeper_wake < 0)
         return LEAT_ESYSTEM;
-    int rc = store_open(store, &attach, options->name, caller->timeout_ns);
+    int rc = caller_attach(caller, options, deadline_ns);
     if (rc == LEAT_OK)
         rc = store_end(store, STORE_OUT, &caller->calls.output_offset);
     caller->client = store->client;

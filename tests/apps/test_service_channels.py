@@ -6,11 +6,13 @@ import fcntl
 import os
 import resource
 import select
+import signal
 import socket
 import subprocess
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from libleat import ADMIN, CALLER, READER, USERS, WAIT, Channel, acting_as, create_service, equal, lib, named, nodes
 from cluster import BUILD, Cluster, Node, check, run_tests, skip_unless_root
@@ -132,6 +134,29 @@ def callers_start_together(cluster: Cluster) -> None:
     check(done.returncode == 0, f"{done}")
 
 
+def a_slow_node_has_the_whole_timeout(cluster: Cluster) -> None:
+    """The node is paused until the caller has given up its first attempt to attach, and has connected again."""
+    node = cluster.start()
+    create_service(cluster)
+    echo, environment = f"{BUILD}/tests/apps/service/echo", os.environ | {"LEAT_SOCKET": node.socket}
+    cluster.helpers.append(subprocess.Popen([echo, "serve", "s", "runs"], env=environment, stdout=subprocess.PIPE))
+    cluster.helpers[-1].stdout.readline()
+    node.process.send_signal(signal.SIGSTOP)
+    caller = subprocess.Popen([echo, "call", "s", "direct", "1", "1", "10", "64"], env=environment,
+                              stdout=subprocess.DEVNULL)
+    cluster.helpers.append(caller)
+    sockets: set[str] = set()
+
+    def has_connected_twice() -> bool:
+        with contextlib.suppress(FileNotFoundError):
+            sockets.update(name for path in Path(f"/proc/{caller.pid}/fd").iterdir()
+                           if int(path.name) > 2 and (name := os.readlink(path)).startswith("socket:"))
+        return len(sockets) > 1 or caller.poll() is not None
+    until(has_connected_twice, "the caller's second attempt")
+    node.process.send_signal(signal.SIGCONT)
+    equal(caller.wait(), 0)
+
+
 def few_descriptors(cluster: Cluster) -> None:
     """Neither listeners nor their queues take the descriptors that the node needs."""
     cluster.nodes[0].enter = ["prlimit", "--nofile=256:256"]
@@ -152,4 +177,6 @@ if __name__ == "__main__":
     sys.exit(run_tests([("sd5 grants and seals", grants_and_seals, nodes(1, more=USERS)),
                         ("many callers, full listeners and no descriptors", many_callers, nodes(1)),
                         ("callers start together", callers_start_together, nodes(1) | {"feature_level": 7}),
+                        ("a slow node has the whole timeout", a_slow_node_has_the_whole_timeout,
+                         nodes(1) | {"feature_level": 7}),
                         ("a node with few descriptors", few_descriptors, nodes(1))]))
