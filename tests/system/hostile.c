@@ -10,7 +10,8 @@
  *   churn COUNT            attaches, appends one record, lets go, that often
  *   glutton                fills its ring, takes nothing, holds on until stdin ends
  *   grab                   what can be done to every descriptor that it is passed?
- *   flood SECONDS SEED     garbage, unread replies, and more connections than it may have
+ *   flood SECONDS SEED     garbage, unread replies, and more connections than it may have, for at
+ *                          least that long and until its input ends
  *   stale                  a line on stdin, and it goes on in a ring whose node is gone
  *   busy SECONDS [LOG]     a full ring of the smallest records, all the time
  *   fence LOG              shuts everybody else out of the log and trims it, if it may; 0: one that

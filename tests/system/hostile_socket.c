@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdbool.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -283,6 +284,11 @@ static void flood_one(int socket, struct leat_rng *rng)
 
 /* Sockets that send and never read, as many that say nothing at all, and new ones in the place of
  * those that were hung up on. */
+static bool input_is_open(void)
+{
+    return poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, 0) == 0;
+}
+
 void hostile_flood(const char *path, double seconds, uint64_t seed)
 {
     static int sockets[FLOOD_SOCKETS];
@@ -291,7 +297,7 @@ void hostile_flood(const char *path, double seconds, uint64_t seed)
     for (unsigned i = 0; i < FLOOD_SOCKETS; i++)
         sockets[i] = -1;
     /* The test needs these amounts. If the node never allows them, the test times out. */
-    while (hostile_now_ns() < end_ns || sent <= 500 || connected <= 20) {
+    while (hostile_now_ns() < end_ns || sent <= 500 || connected <= 20 || input_is_open()) {
         unsigned i = (unsigned)(leat_rng_next(&rng) % FLOOD_SOCKETS);
         char unused;
         if (sockets[i] >= 0 && recv(sockets[i], &unused, 1, MSG_DONTWAIT | MSG_PEEK) == 0) {

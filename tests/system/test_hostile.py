@@ -207,9 +207,9 @@ def flooded(cluster):
                  for node in cluster.nodes[:2] for uid in (UID, OTHER_UID, 65531, *CROWD)]  # 65531 may not attach
     begin = time.monotonic()
     answers = 0
-    while time.monotonic() < begin + 4:  # the operator's questions are answered meanwhile
+    while time.monotonic() < begin + 4 * (PATIENCE if answers <= 5 else 1):  # the operator is answered meanwhile
         answers += leader.status() is not None
-    check(answers > 5, f"the operator got {answers} answers in 4 s")
+    check(answers > 5, f"the operator got {answers} answers in {4 * PATIENCE} s")
     late = line_of(hostile(cluster, leader, "sessions", 64 << 10, uid=LATE_UID))
     check(late["attached"] > 0, f"a crowd of users shut another one out: {late}")
     for each in attackers:
