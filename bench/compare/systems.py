@@ -90,7 +90,8 @@ class System:
 
     def last_words(self, number):
         with open(os.path.join(self.folder, f"node{number}.log"), encoding="utf-8", errors="replace") as file:
-            return (file.read().strip().splitlines() or ["no output"])[-1][:300]
+            lines = [line for line in file.read().strip().splitlines() if not line.startswith("\t")]  # Java's frames
+            return (lines or ["no output"])[-1][:300]
 
     def load(self, address, point, held, mode=""):
         """One JSON object of load.h, or Failed with the client's word. `held()` asks the system how many records it has:
