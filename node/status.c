@@ -98,8 +98,8 @@ static void status_add_links(const struct peer_table *peers, struct node_status 
             const struct node_link *link = &peer->links[other];
             if (!link->layer)
                 continue;
-            if (out->round_trip_ns < transport_trip_ns(link))
-                out->round_trip_ns = transport_trip_ns(link);
+            if (out->round_trip_ns < transport_rtt_ns(link))
+                out->round_trip_ns = transport_rtt_ns(link);
             if (link->is_reliable && link->layer->sent_total >= out->sent_most) {
                 out->window_bytes = link->layer->window.bytes;
                 out->sent_most = link->layer->sent_total;

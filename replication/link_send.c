@@ -6,57 +6,59 @@
 #include "core_private.h"
 #include "replication/link.h"
 
-#define WORDS         (LEAT_LINK_RING / 64)
-#define ASK_EVERY     LEAT_TABLE_SIZE(256u, 8u) /* messages */
-#define CLEAR_BYTES   (128u << 10)              /* of a window that only a heavy load has opened */
-#define BURST_NS      250000u                   /* at the pace, beside a 32nd of the round trip */
-#define PING_NS       100000u
-#define LOSSY_NS      10000000000u
-#define SILENT_NS     1000000000u
-#define SILENT_PINGS  8u
-#define BACKOFF_MAX   10u
-#define REORDER_DECAY 16u
+#define WORDS          (LEAT_LINK_RING / 64)
+#define ELICIT_EVERY   LEAT_TABLE_SIZE(256u, 8u) /* messages */
+#define CLEAR_BYTES    (128u << 10)              /* of a window that only a heavy load has opened */
+#define BURST_NS       250000u                   /* at the pace, beside a 32nd of the round trip */
+#define GRANULARITY_NS 100000u
+#define LOSSY_NS       10000000000u
+#define SILENT_NS      1000000000u
+#define SILENT_PROBES  8u
+#define BACKOFF_MAX    10u
+#define REORDER_DECAY  16u
 
 /* ---- sending ---- */
 
 uint32_t leat_link_bulk_bytes(const struct leat_link *link)
 {
-    uint32_t live_bytes = link->out.flying_bytes - link->out.share_bytes[LEAT_LINK_BULK];
+    uint32_t live_bytes = link->out.bytes_in_flight - link->out.share_bytes[LEAT_LINK_BULK];
     return link->window.is_queued && live_bytes > link->window.datagram_bytes
                ? 0
                : link->window.bytes / 4 * 3;
 }
 
-static void entry_launch(struct leat_link *link, struct leat_link_entry *entry, uint64_t now_ns,
-                         uint32_t number, uint32_t bytes)
+static void entry_on_sent(struct leat_link *link, struct leat_link_entry *entry, uint64_t now_ns,
+                          uint32_t number, uint32_t bytes)
 {
     struct leat_link_sender *out = &link->out;
     entry->sent_ns = now_ns;
     entry->number = number;
     entry->bytes = (uint16_t)bytes;
-    entry->state = LEAT_LINK_FLYING;
-    out->flying_bytes += bytes;
+    entry->state = LEAT_LINK_IN_FLIGHT;
+    out->bytes_in_flight += bytes;
     out->share_bytes[entry->share] += bytes;
     link->sent_total++;
-    if (link->window.ns_per_kib == 0)
+    if (link->window.pacing_ns_per_kib == 0)
         return;
-    uint64_t trip_ns = link->window.trip.least_ns;
-    uint64_t from_ns = max_u64(out->paced_ns, now_ns - min_u64(now_ns, BURST_NS + trip_ns / 32));
-    out->paced_ns = min_u64(from_ns + bytes * link->window.ns_per_kib / 1024, now_ns + trip_ns);
+    uint64_t rtt_ns = link->window.rtt.min_ns;
+    uint64_t from_ns = max_u64(out->paced_ns, now_ns - min_u64(now_ns, BURST_NS + rtt_ns / 32));
+    out->paced_ns =
+        min_u64(from_ns + bytes * link->window.pacing_ns_per_kib / 1024, now_ns + rtt_ns);
 }
 
 /* RD3: a short path without recent congestion needs no answer while half of the window is free:
  * the follower's acknowledgement of its write comes in time. Beyond that half the window grows, as
  * in the slow start of Linux. */
-static bool link_needs_answer(struct leat_link *link, uint64_t now_ns)
+static bool link_needs_ack(struct leat_link *link, uint64_t now_ns)
 {
     struct leat_link_sender *out = &link->out;
     const struct leat_window *window = &link->window;
-    bool was_congested = window->reduced_ns != 0 && now_ns - window->reduced_ns < LOSSY_NS;
-    if (window->bytes < CLEAR_BYTES || was_congested || window->ns_per_kib != 0 ||
-        out->share_bytes[LEAT_LINK_LOG] != out->flying_bytes)
+    bool was_congested =
+        window->recovery_start_ns != 0 && now_ns - window->recovery_start_ns < LOSSY_NS;
+    if (window->bytes < CLEAR_BYTES || was_congested || window->pacing_ns_per_kib != 0 ||
+        out->share_bytes[LEAT_LINK_LOG] != out->bytes_in_flight)
         return true;
-    if (out->flying_bytes < window->bytes / 2)
+    if (out->bytes_in_flight < window->bytes / 2)
         return false;
     out->limited_end = out->next;
     return true;
@@ -77,16 +79,16 @@ struct leat_link_entry *leat_link_track(struct leat_link *link, uint64_t now_ns,
     entry->share = (uint8_t)share;
     entry->copy = entry->losses = 0;
     entry->term = 0;
-    entry->asks = false;
-    entry_launch(link, entry, now_ns, number, bytes);
+    entry->ack_eliciting = false;
+    entry_on_sent(link, entry, now_ns, number, bytes);
     trailer->sequence = out->next++;
     trailer->flags |= LEAT_LINK_RELIABLE;
-    out->unasked_bytes += bytes;
-    if ((out->unasked_bytes >= link->window.bytes / LEAT_LINK_PARTS &&
-         link_needs_answer(link, now_ns)) ||
-        out->next % ASK_EVERY == 0) {
-        out->unasked_bytes = 0;
-        entry->asks = true;
+    out->unelicited_bytes += bytes;
+    if ((out->unelicited_bytes >= link->window.bytes / LEAT_LINK_PARTS &&
+         link_needs_ack(link, now_ns)) ||
+        out->next % ELICIT_EVERY == 0) {
+        out->unelicited_bytes = 0;
+        entry->ack_eliciting = true;
         trailer->flags |= LEAT_LINK_ASKS;
     }
     return entry;
@@ -94,70 +96,71 @@ struct leat_link_entry *leat_link_track(struct leat_link *link, uint64_t now_ns,
 
 /* ---- acknowledgements ---- */
 
-static void entry_land(struct leat_link_sender *out, const struct leat_link_entry *entry)
+static void entry_leave_flight(struct leat_link_sender *out, const struct leat_link_entry *entry)
 {
     LEAT_DASSERT(out->share_bytes[entry->share] >= entry->bytes);
-    out->flying_bytes -= entry->bytes;
+    out->bytes_in_flight -= entry->bytes;
     out->share_bytes[entry->share] -= entry->bytes;
 }
 
-static inline void entry_end(struct leat_link *link, struct leat_link_entry *entry)
+static inline void entry_release(struct leat_link *link, struct leat_link_entry *entry)
 {
     if (entry->state == LEAT_LINK_LOST)
         link->out.lost_count--;
     else
-        entry_land(&link->out, entry);
+        entry_leave_flight(&link->out, entry);
     if (entry->copy != 0)
         leat_link_buffer_give(link, entry->copy);
-    link->out.delivered_bytes += entry->bytes;
+    link->out.acked_bytes += entry->bytes;
 }
 
 /* The window learns only from messages that the receiver acknowledges at once. */
-__attribute__((noinline)) static void link_learn(struct leat_link *link, uint64_t now_ns,
-                                                 uint32_t sequence)
+__attribute__((noinline)) static void link_on_acked(struct leat_link *link, uint64_t now_ns,
+                                                    uint32_t sequence)
 {
     struct leat_link_sender *out = &link->out;
     const struct leat_link_entry *entry = leat_link_entry(link, sequence);
     if (entry->losses == 0)
-        leat_window_sample(&link->window, now_ns, now_ns - entry->sent_ns, out->flying_bytes);
-    leat_window_delivered(&link->window, entry->sent_ns, out->delivered_bytes,
-                          out->limited_end - sequence <= LEAT_LINK_RING);
-    out->delivered_bytes = 0;
+        leat_window_update_rtt(&link->window, now_ns, now_ns - entry->sent_ns,
+                               out->bytes_in_flight);
+    leat_window_on_acked(&link->window, entry->sent_ns, out->acked_bytes,
+                         out->limited_end - sequence <= LEAT_LINK_RING);
+    out->acked_bytes = 0;
 }
 
-/* Returns the newest sequence that asked, or `end`. */
+/* Returns the newest ack-eliciting sequence, or `end`. */
 static inline uint32_t link_raise_floor(struct leat_link *link, uint32_t end)
 {
-    uint32_t asked = end;
+    uint32_t elicited = end;
     for (uint32_t sequence = link->out.floor; sequence != end; sequence++) {
         struct leat_link_entry *entry = leat_link_entry(link, sequence);
         if (entry->state == LEAT_LINK_ARRIVED) {
             link->arrived[sequence / 64 % WORDS] &= ~(1ULL << sequence % 64);
             continue;
         }
-        entry_end(link, entry);
-        asked = entry->asks ? sequence : asked;
+        entry_release(link, entry);
+        elicited = entry->ack_eliciting ? sequence : elicited;
     }
     link->out.floor = end;
-    link->out.pings = 0;
-    return asked;
+    link->out.pto_count = 0;
+    return elicited;
 }
 
 void leat_link_take_ack(struct leat_link *link, uint64_t now_ns, uint32_t acked)
 {
     if (leat_link_is_settled(link, acked))
         return;
-    uint32_t asked = link_raise_floor(link, acked);
+    uint32_t elicited = link_raise_floor(link, acked);
     link->out.waited_ns = now_ns;
-    if (asked != acked)
-        link_learn(link, now_ns, asked);
+    if (elicited != acked)
+        link_on_acked(link, now_ns, elicited);
 }
 
 void leat_link_give_up(struct leat_link *link)
 {
     (void)link_raise_floor(link, link->out.next);
-    link->out.delivered_bytes = 0;
-    LEAT_ASSERT(link->out.flying_bytes == 0 && link->out.lost_count == 0);
+    link->out.acked_bytes = 0;
+    LEAT_ASSERT(link->out.bytes_in_flight == 0 && link->out.lost_count == 0);
 }
 
 /* ---- losses ---- */
@@ -173,33 +176,34 @@ static uint32_t link_skip_arrived(const struct leat_link *link, uint32_t sequenc
     }
 }
 
-static void entry_judge(struct leat_link *link, struct leat_link_entry *entry, uint64_t now_ns)
+static void entry_detect_loss(struct leat_link *link, struct leat_link_entry *entry,
+                              uint64_t now_ns)
 {
     struct leat_link_sender *out = &link->out;
-    uint64_t due_ns = entry->missed_ns + out->reorder_ns;
+    uint64_t due_ns = entry->missed_ns + out->reorder_window_ns;
     if (now_ns < due_ns) {
-        out->missed_due_ns = out->missed_due_ns ? min_u64(out->missed_due_ns, due_ns) : due_ns;
+        out->loss_time_ns = out->loss_time_ns ? min_u64(out->loss_time_ns, due_ns) : due_ns;
         return;
     }
-    entry_land(out, entry);
+    entry_leave_flight(out, entry);
     entry->state = LEAT_LINK_LOST;
     entry->losses += entry->losses < UINT8_MAX;
     out->lost_count++;
-    out->reorder_ns -= out->reorder_ns / REORDER_DECAY;
+    out->reorder_window_ns -= out->reorder_window_ns / REORDER_DECAY;
     out->lossy_until_ns = now_ns + LOSSY_NS;
     link->lost_total++;
-    leat_window_lost(&link->window, now_ns, entry->sent_ns, entry->bytes);
+    leat_window_on_lost(&link->window, now_ns, entry->sent_ns, entry->bytes);
 }
 
 /* LK3: only a report makes a message lost. Without one, this looks at those that were missed. */
-static void link_find_losses(struct leat_link *link, uint64_t now_ns,
-                             const struct leat_link_report *report)
+static void link_detect_losses(struct leat_link *link, uint64_t now_ns,
+                               const struct leat_link_report *report)
 {
-    link->out.missed_due_ns = 0;
+    link->out.loss_time_ns = 0;
     for (uint32_t sequence = link_skip_arrived(link, link->out.floor); sequence != link->out.next;
          sequence = link_skip_arrived(link, sequence + 1)) {
         struct leat_link_entry *entry = leat_link_entry(link, sequence);
-        if (entry->state == LEAT_LINK_FLYING) {
+        if (entry->state == LEAT_LINK_IN_FLIGHT) {
             if (report && !leat_link_precedes(report->newest, entry->number)) {
                 entry->state = LEAT_LINK_MISSED;
                 entry->missed_ns = now_ns;
@@ -208,7 +212,7 @@ static void link_find_losses(struct leat_link *link, uint64_t now_ns,
             }
         }
         if (entry->state == LEAT_LINK_MISSED)
-            entry_judge(link, entry, now_ns);
+            entry_detect_loss(link, entry, now_ns);
     }
 }
 
@@ -223,14 +227,14 @@ static void link_take_words(struct leat_link *link, uint64_t now_ns, const uint6
             uint32_t sequence = word * 64 + (uint32_t)__builtin_ctzll(news);
             if (leat_link_is_settled(link, sequence + 1))
                 continue;
-            entry_end(link, leat_link_entry(link, sequence));
+            entry_release(link, leat_link_entry(link, sequence));
             leat_link_entry(link, sequence)->state = LEAT_LINK_ARRIVED;
             link->arrived[word % WORDS] |= 1ULL << sequence % 64;
             newest = sequence;
         }
     }
     if (newest != out->next)
-        link_learn(link, now_ns, newest);
+        link_on_acked(link, now_ns, newest);
 }
 
 void leat_link_take_report(struct leat_link *link, uint64_t now_ns, uint32_t acked,
@@ -238,23 +242,24 @@ void leat_link_take_report(struct leat_link *link, uint64_t now_ns, uint32_t ack
                            uint32_t word_count)
 {
     struct leat_link_sender *out = &link->out;
-    uint64_t trip_ns = link->window.trip.smooth_ns;
+    uint64_t rtt_ns = link->window.rtt.smoothed_ns;
     if (report->duplicates > 0)
-        out->reorder_ns = min_u64(2 * out->reorder_ns + trip_ns / 4, trip_ns + 10ULL * PING_NS);
+        out->reorder_window_ns =
+            min_u64(2 * out->reorder_window_ns + rtt_ns / 4, rtt_ns + 10ULL * GRANULARITY_NS);
     if (acked != out->floor)
         return;
-    out->pings = 0;
+    out->pto_count = 0;
     link_take_words(link, now_ns, words, word_count);
     /* A receiver that was reset has forgotten what it held. */
     (void)link_raise_floor(link, link_skip_arrived(link, out->floor));
-    link_find_losses(link, now_ns, report);
+    link_detect_losses(link, now_ns, report);
 }
 
 /* The oldest message holds all others up, so it waits for neither the window nor the pace. */
 bool leat_link_next_lost(struct leat_link *link, uint64_t now_ns, uint32_t *io_sequence)
 {
     const struct leat_link_sender *out = &link->out;
-    bool has_room = out->flying_bytes < link->window.bytes && out->paced_ns <= now_ns;
+    bool has_room = out->bytes_in_flight < link->window.bytes && out->paced_ns <= now_ns;
     while (out->lost_count > 0 && (has_room || *io_sequence == out->floor)) {
         LEAT_ASSERT(*io_sequence != out->next);
         if (leat_link_entry(link, *io_sequence)->state == LEAT_LINK_LOST)
@@ -271,8 +276,8 @@ void leat_link_repair(struct leat_link *link, uint64_t now_ns, uint32_t sequence
     LEAT_ASSERT(entry->state == LEAT_LINK_LOST);
     link->out.lost_count--;
     link->out.waited_ns = now_ns;
-    entry->asks = true;
-    entry_launch(link, entry, now_ns, number, bytes);
+    entry->ack_eliciting = true;
+    entry_on_sent(link, entry, now_ns, number, bytes);
     leat_link_stamp(link, ret_trailer);
     ret_trailer->sequence = sequence;
     ret_trailer->flags |= LEAT_LINK_RELIABLE | LEAT_LINK_ASKS | LEAT_LINK_AGAIN;
@@ -281,33 +286,33 @@ void leat_link_repair(struct leat_link *link, uint64_t now_ns, uint32_t sequence
 /* ---- the timer ---- */
 
 /* A link without recent losses waits until Raft's own question has had its answer. */
-static uint64_t link_ping_ns(const struct leat_link *link)
+static uint64_t link_probe_timeout_ns(const struct leat_link *link)
 {
     const struct leat_link_sender *out = &link->out;
     uint64_t heartbeat_ns = link->config.heartbeat_ns;
-    uint64_t margin_ns = out->waited_ns < out->lossy_until_ns ? PING_NS : heartbeat_ns / 2;
-    return out->waited_ns + link->window.trip.smooth_ns + 2 * link->window.trip.deviation_ns +
-           min_u64(margin_ns << min_u64(out->pings, BACKOFF_MAX), heartbeat_ns);
+    uint64_t margin_ns = out->waited_ns < out->lossy_until_ns ? GRANULARITY_NS : heartbeat_ns / 2;
+    return out->waited_ns + link->window.rtt.smoothed_ns + 2 * link->window.rtt.variation_ns +
+           min_u64(margin_ns << min_u64(out->pto_count, BACKOFF_MAX), heartbeat_ns);
 }
 
 enum leat_link_timeout leat_link_tick(struct leat_link *link, uint64_t now_ns)
 {
     struct leat_link_sender *out = &link->out;
-    if (out->missed_due_ns != 0 && now_ns >= out->missed_due_ns)
-        link_find_losses(link, now_ns, NULL);
-    if (out->floor == out->next || now_ns < link_ping_ns(link))
+    if (out->loss_time_ns != 0 && now_ns >= out->loss_time_ns)
+        link_detect_losses(link, now_ns, NULL);
+    if (out->floor == out->next || now_ns < link_probe_timeout_ns(link))
         return LEAT_LINK_WAITS;
-    if (out->pings >= SILENT_PINGS && now_ns - out->pinged_ns >= SILENT_NS) {
+    if (out->pto_count >= SILENT_PROBES && now_ns - out->first_probe_ns >= SILENT_NS) {
         for (uint32_t sequence = out->floor; sequence != out->next; sequence++)
             link->lost_total += leat_link_entry(link, sequence)->state < LEAT_LINK_LOST;
         leat_link_give_up(link);
         leat_window_restart(&link->window);
         return LEAT_LINK_IS_SILENT;
     }
-    if (out->pings++ == 0)
-        out->pinged_ns = now_ns;
+    if (out->pto_count++ == 0)
+        out->first_probe_ns = now_ns;
     out->waited_ns = now_ns;
-    return LEAT_LINK_PINGS;
+    return LEAT_LINK_PROBES;
 }
 
 uint64_t leat_link_deadline_ns(const struct leat_link *link, uint64_t now_ns)
@@ -315,8 +320,8 @@ uint64_t leat_link_deadline_ns(const struct leat_link *link, uint64_t now_ns)
     const struct leat_link_sender *out = &link->out;
     if (out->floor == out->next)
         return UINT64_MAX;
-    uint64_t due_ns = link_ping_ns(link);
-    if (out->missed_due_ns != 0)
-        due_ns = min_u64(due_ns, out->missed_due_ns);
+    uint64_t due_ns = link_probe_timeout_ns(link);
+    if (out->loss_time_ns != 0)
+        due_ns = min_u64(due_ns, out->loss_time_ns);
     return out->paced_ns > now_ns ? min_u64(due_ns, out->paced_ns) : due_ns;
 }

@@ -283,7 +283,7 @@ void log_nak(struct node_log *log, uint64_t now_ns)
         assembler->gap_since_ns = now_ns;
     if (begin != assembler->nak_begin)
         assembler->nak_wait_ns =
-            2 * NAK_DELAY_NS + transport_trip_ns(log_link(log, log->core.leader));
+            2 * NAK_DELAY_NS + transport_rtt_ns(log_link(log, log->core.leader));
     if (now_ns - assembler->gap_since_ns < NAK_DELAY_NS ||
         now_ns - assembler->nak_sent_ns < assembler->nak_wait_ns)
         return;

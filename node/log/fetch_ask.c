@@ -25,7 +25,7 @@ static void ask_end(struct log_table *logs, struct fetch_ask *ask, int error)
 /* A link takes up to three round trips for a repair. */
 static uint64_t ask_due_ns(const struct node_log *log, const struct node_fetch *fetch)
 {
-    return log->env->now_ns + RETRY_NS + 3 * transport_trip_ns(log_link(log, fetch->source));
+    return log->env->now_ns + RETRY_NS + 3 * transport_rtt_ns(log_link(log, fetch->source));
 }
 
 static void ask_send(struct node_log *log, struct fetch_ask *ask)

@@ -341,9 +341,10 @@ void heartbeat_take(struct log_table *logs, unsigned index, const struct leat_wi
         uint64_t path_ns = logs->round_trip_ns;
         if (link->layer && heartbeat->sent_ns <= logs->env->now_ns) {
             struct leat_window *window = &link->layer->window;
-            leat_window_sample(window, logs->env->now_ns, logs->env->now_ns - heartbeat->sent_ns,
-                               link->layer->out.flying_bytes);
-            path_ns = window->trip.smooth_ns > path_ns ? window->trip.smooth_ns : path_ns;
+            leat_window_update_rtt(window, logs->env->now_ns,
+                                   logs->env->now_ns - heartbeat->sent_ns,
+                                   link->layer->out.bytes_in_flight);
+            path_ns = window->rtt.smoothed_ns > path_ns ? window->rtt.smoothed_ns : path_ns;
         }
         /* it heard this node within that time: both directions work, however long they are */
         if (logs->env->now_ns - heartbeat->sent_ns <

@@ -150,7 +150,7 @@ static bool link_lacks_set(const struct log_table *logs, const struct node_link 
 {
     return logs->led_count > 0 && logs->led_count <= NODE_LOGS_MANY &&
            link->told_counter != logs->led_counter && !logs_link_is_silent(logs, link) &&
-           transport_trip_ns(link) < logs->env->config->heartbeat_ns;
+           transport_rtt_ns(link) < logs->env->config->heartbeat_ns;
 }
 
 /* When the next hello or heartbeat is due. A peer that lacks the set of led logs gets it sooner. */
@@ -235,7 +235,7 @@ static uint64_t links_newest_time(const struct log_table *logs, uint32_t most, u
  */
 static void links_follow_round_trip(struct log_table *logs)
 {
-    uint64_t trip_ns = transport_majority_trip_ns(logs->peers);
+    uint64_t trip_ns = transport_majority_rtt_ns(logs->peers);
     if (logs->count <= NODE_LOGS_MANY && trip_ns != 0 &&
         (logs->round_trip_ns != 0 || trip_ns > logs->env->config->heartbeat_ns / 4))
         logs->round_trip_ns = trip_ns;

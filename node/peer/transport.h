@@ -56,7 +56,7 @@ void transport_tick(struct peer_table *peers, bool ends_pass, transport_rebuild 
 /* Something long goes to the worker `other` again and again, and seems not to arrive. */
 void transport_doubt_path(struct peer_table *peers, unsigned peer, unsigned other);
 /* The round trip within which a majority of the live nodes answers. */
-uint64_t transport_majority_trip_ns(const struct peer_table *peers);
+uint64_t transport_majority_rtt_ns(const struct peer_table *peers);
 
 static inline uint32_t transport_bytes(const struct leat_wire_header *header)
 {
@@ -85,9 +85,9 @@ __attribute__((always_inline)) static inline bool transport_is_full(struct peer_
     return true;
 }
 
-static inline uint64_t transport_trip_ns(const struct node_link *link)
+static inline uint64_t transport_rtt_ns(const struct node_link *link)
 {
-    return link->layer ? link->layer->window.trip.smooth_ns : 0;
+    return link->layer ? link->layer->window.rtt.smoothed_ns : 0;
 }
 
 /* A mark behind all that was sent so far. */

@@ -103,8 +103,8 @@ static void transport_tick_link(struct peer_table *peers, unsigned peer, unsigne
     }
     if (!ends_pass)
         return;
-    if (layer->in.owes != 0 || timeout == LEAT_LINK_PINGS)
-        transport_report(peers, peer, other, timeout == LEAT_LINK_PINGS);
+    if (layer->in.owes != 0 || timeout == LEAT_LINK_PROBES)
+        transport_report(peers, peer, other, timeout == LEAT_LINK_PROBES);
     uint64_t due_ns = leat_link_deadline_ns(layer, now_ns);
     link->is_timed = due_ns != UINT64_MAX;
     if (link->is_timed)
@@ -150,7 +150,7 @@ void transport_doubt_path(struct peer_table *peers, unsigned peer, unsigned othe
         peers_transmit(peers, peer, other, &head.header, padding, LEAT_PORT_NO_ARENA, 0);
 }
 
-uint64_t transport_majority_trip_ns(const struct peer_table *peers)
+uint64_t transport_majority_rtt_ns(const struct peer_table *peers)
 {
     uint64_t sorted[LEAT_NODES_MAX] = {0}; /* this node is the first */
     unsigned count = 1;
@@ -160,9 +160,9 @@ uint64_t transport_majority_trip_ns(const struct peer_table *peers)
         if (!link->known || !link->layer || peer->is_client || !peers_is_live(peers, peer))
             continue;
         unsigned at = count++;
-        for (; at > 1 && sorted[at - 1] > link->layer->window.trip.least_ns; at--)
+        for (; at > 1 && sorted[at - 1] > link->layer->window.rtt.min_ns; at--)
             sorted[at] = sorted[at - 1];
-        sorted[at] = link->layer->window.trip.least_ns;
+        sorted[at] = link->layer->window.rtt.min_ns;
     }
     return sorted[peers->cluster_size / 2 < count ? peers->cluster_size / 2 : count - 1];
 }

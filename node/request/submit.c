@@ -323,7 +323,7 @@ __attribute__((noinline)) static void client_forward_check(struct client_table *
     const struct node_link *link = log_link(log, log->core.leader);
     struct node_append oldest = client_append(client, client_slot_at(client, of_log->first));
     bool is_due = log->env->now_ns - of_log->forwarded_ns >
-                  CLIENT_FORWARD_RETRY_NS + 2 * transport_trip_ns(link);
+                  CLIENT_FORWARD_RETRY_NS + 2 * transport_rtt_ns(link);
     if (of_log->asked_sequence != 0 &&
         (!transport_has_passed(link, of_log->asked_mark) || !(of_log->is_answered || is_due)))
         return;

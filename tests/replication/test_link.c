@@ -146,7 +146,7 @@ static void test_delay_loses_nothing(void **state)
     for (unsigned i = 0; i < 100; i++) {
         rig.now_ns = leat_link_deadline_ns(&rig.from, rig.now_ns);
         assert_int_equal(leat_link_tick(&rig.from, rig.now_ns - 1), LEAT_LINK_WAITS);
-        assert_int_equal(leat_link_tick(&rig.from, rig.now_ns), LEAT_LINK_PINGS);
+        assert_int_equal(leat_link_tick(&rig.from, rig.now_ns), LEAT_LINK_PROBES);
     }
     assert_int_equal(rig.from.lost_total, 0);
     assert_int_equal(leat_link_tick(&rig.from, rig.now_ns + 1000 * MS), LEAT_LINK_IS_SILENT);
@@ -160,8 +160,8 @@ static void test_jitter_does_not_close_the_window(void **state)
     (void)state;
     for (unsigned i = 0; i < 100; i++) {
         rig.now_ns += 10 * MS;
-        leat_window_sample(window, rig.now_ns, i % 10 == 0 ? MS : 8 * MS, window->bytes);
-        leat_window_delivered(window, rig.now_ns - MS, window->bytes / 8, true);
+        leat_window_update_rtt(window, rig.now_ns, i % 10 == 0 ? MS : 8 * MS, window->bytes);
+        leat_window_on_acked(window, rig.now_ns - MS, window->bytes / 8, true);
     }
     assert_true(window->bytes > 1u << 20);
 }
@@ -200,7 +200,7 @@ static void test_bulk_data_yields_and_does_not_starve(void **state)
     (void)state;
     while (leat_link_may_send(&rig.from, rig.now_ns, LEAT_LINK_BULK))
         (void)send_new(LEAT_LINK_BULK);
-    assert_true(rig.from.out.flying_bytes < rig.from.window.bytes / 4 * 3 + BYTES);
+    assert_true(rig.from.out.bytes_in_flight < rig.from.window.bytes / 4 * 3 + BYTES);
     leat_link_give_up(&rig.from);
     while (leat_link_may_send(&rig.from, rig.now_ns, LEAT_LINK_LOG))
         (void)send_new(LEAT_LINK_LOG);
@@ -235,7 +235,7 @@ static void test_old_congestion_causes_no_questions(void **state)
     (void)state;
     leat_link_reset(&rig.from, &config, 0);
     rig.from.window.bytes = 200 * BYTES;
-    rig.from.window.reduced_ns = rig.now_ns;
+    rig.from.window.recovery_start_ns = rig.now_ns;
     assert_int_equal(count_questions(), 2);
     rig.now_ns += 10000 * MS;
     assert_int_equal(count_questions(), 0);

@@ -3,7 +3,8 @@
  * Repair and order for the messages between two workers (docs/internals/transport.md). A reliable
  * message keeps its sequence when it is sent again, and each transmission has a new number.
  *
- *   FLYING --a later number has arrived--> MISSED --reorder_ns--> LOST --sent again--> FLYING
+ *   IN_FLIGHT --a later number has arrived--> MISSED --reorder_window_ns--> LOST
+ *   LOST --sent again--> IN_FLIGHT
  *   any of these --acknowledged--> ARRIVED
  *
  * A link may give a message up, so no record's safety depends on it. Pure: the caller has the
@@ -26,7 +27,7 @@
 
 /* Each has an eighth of the window, whatever the others send. */
 enum leat_link_share { LEAT_LINK_LOG, LEAT_LINK_REQUEST, LEAT_LINK_BULK, LEAT_LINK_SHARES };
-enum leat_link_state { LEAT_LINK_FLYING, LEAT_LINK_MISSED, LEAT_LINK_LOST, LEAT_LINK_ARRIVED };
+enum leat_link_state { LEAT_LINK_IN_FLIGHT, LEAT_LINK_MISSED, LEAT_LINK_LOST, LEAT_LINK_ARRIVED };
 
 /* Buffers for the copies that a worker's links keep. They are numbered from 1. */
 struct leat_link_pool {
@@ -53,7 +54,7 @@ struct leat_link_entry {
     uint8_t state;
     uint8_t share;
     uint8_t losses;
-    bool asks;
+    bool ack_eliciting; /* the receiver acknowledges it at once */
     /* The caller's, for a message without a copy. */
     uint32_t term; /* 0: nothing can be sent again */
     uint32_t log_id;
@@ -64,15 +65,15 @@ struct leat_link_sender {
     uint32_t floor, next;
     uint32_t origin;      /* the sequence of entries[0], so that a quiet link touches few */
     uint32_t limited_end; /* `next` when the window last held something back */
-    uint32_t flying_bytes, share_bytes[LEAT_LINK_SHARES];
-    uint32_t unasked_bytes, delivered_bytes;
+    uint32_t bytes_in_flight, share_bytes[LEAT_LINK_SHARES];
+    uint32_t unelicited_bytes, acked_bytes;
     uint32_t lost_count;
-    uint32_t pings; /* without an answer */
-    uint64_t pinged_ns;
+    uint32_t pto_count; /* probe timeouts without an answer */
+    uint64_t first_probe_ns;
     uint64_t waited_ns; /* the last progress, repair or ping */
     uint64_t paced_ns;
-    uint64_t missed_due_ns; /* 0: no entry is MISSED */
-    uint64_t reorder_ns;
+    uint64_t loss_time_ns; /* 0: no entry is MISSED */
+    uint64_t reorder_window_ns;
     uint64_t lossy_until_ns;
 };
 
@@ -144,7 +145,7 @@ leat_link_may_send(struct leat_link *link, uint64_t now_ns, enum leat_link_share
     if (out->next - out->floor >= LEAT_LINK_MESSAGES_MAX / 8 * 7 ||
         (share != LEAT_LINK_LOG && !leat_link_has_buffer(link) && out->next != out->floor))
         return false;
-    if (out->paced_ns <= now_ns && (out->flying_bytes < limit ||
+    if (out->paced_ns <= now_ns && (out->bytes_in_flight < limit ||
                                     out->share_bytes[share] < link->window.bytes / LEAT_LINK_PARTS))
         return out->lost_count == 0;
     if (limit != 0)
@@ -190,7 +191,7 @@ void leat_link_repair(struct leat_link *link, uint64_t now_ns, uint32_t sequence
                       uint32_t bytes, struct leat_link_trailer *ret_trailer);
 void leat_link_give_up(struct leat_link *link);
 
-enum leat_link_timeout { LEAT_LINK_WAITS, LEAT_LINK_PINGS, LEAT_LINK_IS_SILENT };
+enum leat_link_timeout { LEAT_LINK_WAITS, LEAT_LINK_PROBES, LEAT_LINK_IS_SILENT };
 enum leat_link_timeout leat_link_tick(struct leat_link *link, uint64_t now_ns);
 /* UINT64_MAX: everything is acknowledged. */
 uint64_t leat_link_deadline_ns(const struct leat_link *link, uint64_t now_ns);

@@ -10,10 +10,10 @@
 #include <stdint.h>
 
 /* All zeros before the first sample. */
-struct leat_round_trip {
-    uint64_t smooth_ns, deviation_ns, latest_ns;
-    uint64_t least_ns;      /* of this period and the last */
-    uint64_t next_least_ns; /* of this one */
+struct leat_rtt {
+    uint64_t smoothed_ns, variation_ns, latest_ns;
+    uint64_t min_ns;      /* of this period and the last */
+    uint64_t next_min_ns; /* of this one */
     uint64_t period_end_ns;
 };
 
@@ -21,26 +21,26 @@ struct leat_window {
     uint32_t bytes;
     bool is_queued; /* so much that bulk data makes way */
     uint32_t datagram_bytes;
-    int32_t credit_bytes;  /* that may be lost without a reduction */
-    bool is_starting;      /* it grows by half in each round trip */
-    uint64_t ns_per_kib;   /* the pace; 0: none */
-    uint64_t queue_ns;     /* the longest delay that it may add */
-    uint64_t queued_ns;    /* since when every sample has shown more; 0: the last did not */
-    uint32_t queued_bytes; /* in flight at that time */
+    int32_t credit_bytes;       /* that may be lost without a reduction */
+    bool in_slow_start;         /* it grows by half in each round trip */
+    uint64_t pacing_ns_per_kib; /* the pace; 0: none */
+    uint64_t queue_ns;          /* the longest delay that it may add */
+    uint64_t queued_ns;         /* since when every sample has shown more; 0: the last did not */
+    uint32_t queued_bytes;      /* in flight at that time */
     uint64_t excused_ns;
-    uint64_t reduced_ns;
-    struct leat_round_trip trip;
+    uint64_t recovery_start_ns;
+    struct leat_rtt rtt;
 };
 
 void leat_window_init(struct leat_window *window, uint32_t datagram_bytes, uint64_t queue_ns);
 /* After a silence: from the smallest size. */
 void leat_window_restart(struct leat_window *window);
-void leat_window_sample(struct leat_window *window, uint64_t now_ns, uint64_t round_trip_ns,
-                        uint32_t flying_bytes);
+void leat_window_update_rtt(struct leat_window *window, uint64_t now_ns, uint64_t latest_rtt_ns,
+                            uint32_t bytes_in_flight);
 /* `was_limit`: the window held something back after these bytes were sent. */
-void leat_window_delivered(struct leat_window *window, uint64_t sent_ns, uint32_t bytes,
-                           bool was_limit);
-void leat_window_lost(struct leat_window *window, uint64_t now_ns, uint64_t sent_ns,
-                      uint32_t bytes);
+void leat_window_on_acked(struct leat_window *window, uint64_t sent_ns, uint32_t bytes,
+                          bool was_limit);
+void leat_window_on_lost(struct leat_window *window, uint64_t now_ns, uint64_t sent_ns,
+                         uint32_t bytes);
 
 #endif

@@ -20,10 +20,10 @@ static bool is_repeated_question(const struct leat_link *link, const struct leat
 /* Returns the buffers that the link holds. */
 static uint32_t layer_look(unsigned node, struct leat_link *link)
 {
-    uint32_t flying_bytes = 0, lost = 0, questions = 0, buffers = link->in.held_count;
+    uint32_t bytes_in_flight = 0, lost = 0, questions = 0, buffers = link->in.held_count;
     for (uint32_t sequence = link->out.floor; sequence != link->out.next; sequence++) {
         const struct leat_link_entry *entry = leat_link_entry(link, sequence);
-        flying_bytes += entry->state < LEAT_LINK_LOST ? entry->bytes : 0;
+        bytes_in_flight += entry->state < LEAT_LINK_LOST ? entry->bytes : 0;
         lost += entry->state == LEAT_LINK_LOST;
         buffers += entry->state != LEAT_LINK_ARRIVED && entry->copy != 0;
         reached.link_repairs += entry->losses > 0;
@@ -31,9 +31,9 @@ static uint32_t layer_look(unsigned node, struct leat_link *link)
     }
     if (questions > TXN_QUESTIONS)
         world_fail("TX14", "a link of node %u has %u repeated questions", node + 1, questions);
-    if (flying_bytes != link->out.flying_bytes || lost != link->out.lost_count)
+    if (bytes_in_flight != link->out.bytes_in_flight || lost != link->out.lost_count)
         world_fail("LK8", "a link of node %u counts %u bytes in flight, and has %u", node + 1,
-                   link->out.flying_bytes, flying_bytes);
+                   link->out.bytes_in_flight, bytes_in_flight);
     reached.link_holds += link->in.held_count > 0;
     reached.full_link += link->out.next - link->out.floor == LEAT_LINK_MESSAGES_MAX;
     reached.full_link_pool += !leat_link_has_buffer(link);
