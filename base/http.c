@@ -1,19 +1,84 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See base/http.h. Tests: tests/system/test_metrics.py.
+ * See base/http.h. A connection ends with its answer. The one that takes the last place closes the
+ * oldest that only waits, so silent clients never keep a request out. Tests:
+ * tests/system/test_metrics.py.
  */
 #include "base/http.h"
 
 #include <inttypes.h>
 #include <microhttpd.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
+
+#include "base/now.h"
 
 #define CONNECTIONS_MAX 16u
 #define IDLE_SECONDS    10u
+#define ANSWER_NS       1000000000u /* for a client to take its answer, if places are short */
+
+struct place {
+    struct MHD_Connection *connection; /* NULL: the place is free */
+    int descriptor;
+    uint64_t since_ns; /* of the connection, or of its answer */
+    bool is_answered;
+};
 
 static struct MHD_Daemon *server;
 static struct leat_http http;
+static struct place places[CONNECTIONS_MAX]; /* the server's thread's */
+
+static struct place *place_of(const struct MHD_Connection *connection)
+{
+    for (unsigned i = 0; i < CONNECTIONS_MAX; i++) {
+        if (places[i].connection == connection)
+            return &places[i];
+    }
+    return NULL;
+}
+
+static bool place_is_idle(const struct place *place, uint64_t now_ns)
+{
+    int unread = 0;
+    if (place->is_answered)
+        return now_ns - place->since_ns >= ANSWER_NS;
+    return ioctl(place->descriptor, FIONREAD, &unread) != 0 || unread == 0;
+}
+
+/* libmicrohttpd sees the end of the stream, and closes the connection. */
+static void places_make_room(const struct place *newest)
+{
+    const struct place *oldest = NULL;
+    for (const struct place *place = places; place < places + CONNECTIONS_MAX; place++) {
+        if (place != newest && (!oldest || place->since_ns < oldest->since_ns) &&
+            place_is_idle(place, newest->since_ns))
+            oldest = place;
+    }
+    if (oldest)
+        (void)shutdown(oldest->descriptor, SHUT_RDWR);
+}
+
+static void on_connection(void *context, struct MHD_Connection *connection, void **own,
+                          enum MHD_ConnectionNotificationCode event)
+{
+    bool has_started = event == MHD_CONNECTION_NOTIFY_STARTED;
+    struct place *place = place_of(has_started ? NULL : connection);
+    (void)context, (void)own;
+    if (!place)
+        return;
+    *place = (struct place){0};
+    if (!has_started)
+        return;
+    place->connection = connection;
+    place->descriptor =
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+    place->since_ns = leat_now_ns(CLOCK_MONOTONIC);
+    if (!place_of(NULL))
+        places_make_room(place);
+}
 
 static unsigned answer(const char *method, const char *path, FILE *out)
 {
@@ -56,6 +121,11 @@ static enum MHD_Result serve(void *context, struct MHD_Connection *connection, c
         MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
     enum MHD_Result result = MHD_queue_response(connection, status, response);
     MHD_destroy_response(response);
+    struct place *place = place_of(connection);
+    if (place) {
+        place->is_answered = true;
+        place->since_ns = leat_now_ns(CLOCK_MONOTONIC);
+    }
     return result;
 }
 
@@ -67,11 +137,16 @@ bool leat_http_start(const struct leat_http *settings, int *ret_descriptor)
         flags |= http.is_dual_stack ? MHD_USE_DUAL_STACK : MHD_USE_IPv6;
     server = MHD_start_daemon(flags, 0, NULL, NULL, serve, NULL, MHD_OPTION_SOCK_ADDR,
                               &http.address, MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS_MAX,
-                              MHD_OPTION_PER_IP_CONNECTION_LIMIT, http.connections_per_client,
+                              MHD_OPTION_NOTIFY_CONNECTION, on_connection, NULL,
                               MHD_OPTION_CONNECTION_TIMEOUT, IDLE_SECONDS, MHD_OPTION_END);
-    if (server && ret_descriptor)
+    if (!server)
+        return false;
+    /* A connection arrives with its request, so a burst of them does not look silent. */
+    (void)setsockopt(MHD_get_daemon_info(server, MHD_DAEMON_INFO_LISTEN_FD)->listen_fd, IPPROTO_TCP,
+                     TCP_DEFER_ACCEPT, &(int){1}, sizeof(int));
+    if (ret_descriptor)
         *ret_descriptor = MHD_get_daemon_info(server, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
-    return server != NULL;
+    return true;
 }
 
 void leat_http_run(void)

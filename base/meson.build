@@ -3,7 +3,7 @@ inc_base = include_directories('include')
 base_sources = files(
   'access.c', 'assert.c', 'batch.c', 'crc.c', 'decompress.c', 'descriptors.c', 'error.c', 'frame.c', 'histogram.c',
   'label.c', 'lineage.c', 'log_names.c', 'membership.c', 'pages.c', 'parse.c', 'parse_instant.c', 'parse_option.c',
-  'pack.c', 'records.c', 'rng.c', 'stack.c', 'suggest.c',
+  'pack.c', 'records.c', 'rng.c', 'spool.c', 'stack.c', 'suggest.c',
   'grants.c', 'scatter.c', 'segment_check.c', 'tier.c', 'topic_frame.c', 'txn.c', 'uuid.c')
 codec_deps = [dependency('zlib'), dependency('snappy'), dependency('liblz4'), dependency('libzstd')]
 base_lib = static_library('leat_base', base_sources, c_args: whole_objects,

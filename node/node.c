@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A node's life: threads, signals, stopping. Worker 0 runs on the process' first thread, the others
- * on their own; beside them the control thread (control.c), a helper that prepares segments, the
- * lifecycle thread (lifecycle.c) and a supervisor that waits for signals and leads the way out:
+ * on their own; beside them the control thread (control.c), the helper (helper.c), the lifecycle
+ * thread (lifecycle.c) and a supervisor that waits for signals and leads the way out:
  *
  *   SERVING -> DRAINING (SIGTERM: no new appends, leadership handed over by every worker)
  *           -> CLOSING (no packets taken any more, the disks catch up: D = M) -> STOPPED
@@ -24,6 +24,7 @@
 #include "base/assert.h"
 #include "control.h"
 #include "handshaker.h"
+#include "helper.h"
 #include "lifecycle.h"
 #include "open_files.h"
 #include "pager.h"
@@ -35,14 +36,11 @@
 #include "sleep.h"
 #include "worker.h"
 
-#define NODE_DRAIN_NS        5000000000u
-#define NODE_TRANSFER_NS     50000000u
-#define NODE_SLEEP_NS        50000u
-#define NODE_SLEEP_LONGEST   4000000u /* or a quarter of the time between heartbeats */
-#define NODE_PREPARE_IDLE_NS 3000000
-#define NODE_POLL_NS         5000u /* without work, before it sleeps until its disk is done */
-#define NODE_REST_NS         10000000u
-#define NODE_REST_PIECE_NS   1000000u
+#define NODE_DRAIN_NS      5000000000u
+#define NODE_TRANSFER_NS   50000000u
+#define NODE_SLEEP_NS      50000u
+#define NODE_SLEEP_LONGEST 4000000u /* or a quarter of the time between heartbeats */
+#define NODE_POLL_NS       5000u    /* without work, before it sleeps until its disk is done */
 
 enum node_phase { NODE_SERVING, NODE_DRAINING, NODE_CLOSING, NODE_STOPPED };
 
@@ -80,8 +78,8 @@ struct node {
     int stop_signal;          /* which one; SIGUSR1 is worker 0's, for a restart */
     bool restarts;            /* by worker 0: it has sent that */
     atomic_bool control_gone; /* by the supervisor: every client is detached */
-    atomic_bool helper_stop;
-    pthread_t supervisor, helper;
+    pthread_t supervisor;
+    struct node_helper helper;
     struct node_pause background[NODE_BACKGROUND_THREADS];
     struct node_pager pager;
 };
@@ -92,56 +90,7 @@ static void node_wake_workers(const struct node *node)
         leat_doorbell_ring(&node->lanes[i].sleep.bell);
 }
 
-/* ---- the threads beside the workers ---- */
-
-/* A step of each worker's storage; the most pressing of what they did. */
-static enum leat_storage_step helper_step(struct node *node)
-{
-    enum leat_storage_step did = LEAT_STORAGE_IDLE;
-    for (uint32_t i = 0; i < node->lane_count; i++) {
-        enum leat_storage_step step = leat_storage_prepare_step(node->lanes[i].worker->env.storage);
-        if (step != LEAT_STORAGE_IDLE)
-            leat_doorbell_ring(&node->lanes[i].sleep.bell);
-        if (did == LEAT_STORAGE_IDLE || step == LEAT_STORAGE_WORKED)
-            did = step;
-    }
-    return did;
-}
-
-/* What nobody waits for gets a quarter of the time, or half where a step takes long: on the disk,
- * and on cores that the workers share with it, it comes between appends (ADR 0071). */
-static void helper_rest(const struct node *node, uint64_t rest_ns)
-{
-    bool pressed = false;
-    rest_ns = rest_ns < NODE_REST_NS ? rest_ns : NODE_REST_NS;
-    while (rest_ns > 0 && !pressed) {
-        uint64_t piece_ns = rest_ns < NODE_REST_PIECE_NS ? rest_ns : NODE_REST_PIECE_NS;
-        node_rest(piece_ns);
-        rest_ns -= piece_ns;
-        for (uint32_t i = 0; i < node->lane_count; i++)
-            pressed |= leat_storage_is_pressed(node->lanes[i].worker->env.storage);
-    }
-}
-
-static void *node_helper(void *context)
-{
-    struct node *node = context;
-    struct node_pause *pause = &node->background[NODE_BACKGROUND_STORAGE];
-    pause->pause_ns = NODE_PREPARE_IDLE_NS;
-    while (!atomic_load(&node->helper_stop)) {
-        uint64_t begin_ns = leat_clock_monotonic_ns();
-        logger_flush(&node->out);
-        enum leat_storage_step did = helper_step(node);
-        if (did == LEAT_STORAGE_IDLE) {
-            node_pause(pause, false);
-            continue;
-        }
-        pause->rounds = 0;
-        if (did == LEAT_STORAGE_AHEAD)
-            helper_rest(node, 3 * (leat_clock_monotonic_ns() - begin_ns));
-    }
-    return NULL;
-}
+/* ---- the supervisor ---- */
 
 static void node_signals(sigset_t *set)
 {
@@ -163,7 +112,7 @@ static void *node_supervise(void *context)
     node_signals(&set);
     do
         sigwait(&set, &node->stop_signal);
-    while (node->stop_signal == SIGHUP && logger_reopen(&node->out, node->config));
+    while (node->stop_signal == SIGHUP && logger_reopen(&node->out));
     atomic_store(&node->stop_wanted, true);
     node_wake_workers(node);
     while (atomic_load(&node->phase) < NODE_CLOSING) {
@@ -383,12 +332,17 @@ static int node_start_front(struct node *node)
 
 static int node_start_threads(struct node *node)
 {
-    if (handshaker_start(node->handshaker) != LEAT_OK ||
-        pthread_create(&node->helper, NULL, node_helper, node) != 0 ||
+    node->helper.count = node->lane_count;
+    node->helper.pause = &node->background[NODE_BACKGROUND_STORAGE];
+    for (uint32_t i = 0; i < node->lane_count; i++) {
+        node->helper.storages[i] = node->lanes[i].worker->env.storage;
+        node->helper.bells[i] = &node->lanes[i].sleep.bell;
+    }
+    if (handshaker_start(node->handshaker) != LEAT_OK || helper_start(&node->helper) != LEAT_OK ||
         pthread_create(&node->supervisor, NULL, node_supervise, node) != 0)
         return LEAT_ENOMEM;
     report_start(node->lanes[0].worker);
-    logger_defer(&node->out, true);
+    node->out.starting = false;
     for (uint32_t i = 1; i < node->lane_count; i++) {
         if (pthread_create(&node->lanes[i].thread, NULL, lane_run, &node->lanes[i]) != 0)
             return LEAT_ENOMEM;
@@ -412,10 +366,7 @@ static int node_stop_clean(struct node *node)
     for (uint32_t i = 1; i < node->lane_count; i++)
         pthread_join(node->lanes[i].thread, NULL);
     pthread_join(node->supervisor, NULL);
-    atomic_store(&node->helper_stop, true);
-    leat_doorbell_ring(&node->background[NODE_BACKGROUND_STORAGE].bell);
-    pthread_join(node->helper, NULL);
-    logger_defer(&node->out, false);
+    helper_stop(&node->helper);
     for (uint32_t i = 0; i < node->lane_count; i++) {
         int one = lane_stop_clean(&node->lanes[i]);
         rc = rc == LEAT_OK ? one : rc;
@@ -438,12 +389,7 @@ static int node_serve(struct node *node)
     if (rc != LEAT_OK)
         return rc;
     lane_run(&node->lanes[0]);
-    int fatal = atomic_load(&node->fatal);
-    if (fatal) { /* the process ends here: nothing may leave any more but the reason */
-        logger_defer(&node->out, false);
-        return LEAT_EFENCED;
-    }
-    return node_stop_clean(node);
+    return atomic_load(&node->fatal) ? LEAT_EFENCED : node_stop_clean(node);
 }
 
 /* A queue to and from each worker before it. */
@@ -557,17 +503,29 @@ static int node_consume_recovery(struct node *node)
     return rc;
 }
 
+static int node_open_log(struct node *node)
+{
+    char error[LEAT_CONFIG_TEXT_BYTES + 128];
+    int rc = logger_open(&node->out, node->config);
+    if (rc == LEAT_OK && leat_spool_start(node->out.spool))
+        return LEAT_OK;
+    if (rc != LEAT_OK && node->out.has_file)
+        (void)snprintf(error, sizeof(error), "log.file: cannot open %s: %s%s",
+                       node->config->log_file, strerror(errno),
+                       errno == ENOENT ? ": create its directory, or run 'leat format'" : "");
+    else
+        (void)snprintf(error, sizeof(error), "cannot start the log's thread: %s", strerror(errno));
+    leat_stderr_say("leatd", error);
+    return LEAT_ESYSTEM;
+}
+
 static int node_open(struct node *node, const struct leat_config *config)
 {
     sigset_t set;
     node->config = config;
-    int rc = logger_open(&node->out, config);
-    if (rc != LEAT_OK) {
-        fprintf(stderr, "leatd: log.file: cannot open %s: %s%s\n", config->log_file,
-                strerror(errno),
-                errno == ENOENT ? ": create its directory, or run 'leat format'" : "");
+    int rc = node_open_log(node);
+    if (rc != LEAT_OK)
         return rc;
-    }
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN); /* a write past a limit shall fail, and fence */
     node_signals(&set);
@@ -588,19 +546,22 @@ int leat_node_run(const struct leat_config *config)
 {
     struct node *node = aligned_alloc(_Alignof(struct node), sizeof(*node));
     if (!node) {
-        fprintf(stderr, "leatd: out of memory\n");
+        leat_stderr_say("leatd", "out of memory");
         return LEAT_ENOMEM;
     }
     memset(node, 0, sizeof(*node));
     int rc = node_open(node, config);
-    if (rc != LEAT_OK)
+    if (rc != LEAT_OK) {
+        logger_close(&node->out);
         return rc;
+    }
     for (uint32_t i = 0; i < config->worker_count && rc == LEAT_OK; i++)
         rc = node_make_lane(node, i);
     if (rc == LEAT_OK && node->recovery_is_new)
         rc = node_consume_recovery(node);
     if (rc == LEAT_OK)
         rc = node_serve(node);
+    (void)leat_spool_drain(node->out.spool); /* the reason, whatever happens next */
     if (atomic_load(&node->fatal)) /* nothing is taken down: the caller ends the process at once */
         return LEAT_EFENCED;
     pager_stop(&node->pager);

@@ -5,6 +5,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/file.h>
@@ -14,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/http.h"
+#include "base/spool.h"
 #include "gateway_private.h"
 
 #define ATTACH_TRIES 12 /* of 5 s each: the node may be starting too */
@@ -53,8 +55,10 @@ void gateway_ready(void)
     }
     health_start();
     struct gateway_address address = gateway_local_address(NULL);
-    printf(strchr(address.host, ':') ? "%s: ready at [%s]:%u\n" : "%s: ready at %s:%u\n",
-           gateway_program->name, address.host, address.port);
+    /* Under a service manager, stdout is the same pipe as stderr, and may be full. */
+    if (poll(&(struct pollfd){.fd = STDOUT_FILENO, .events = POLLOUT}, 1, 0) != 0)
+        printf(strchr(address.host, ':') ? "%s: ready at [%s]:%u\n" : "%s: ready at %s:%u\n",
+               gateway_program->name, address.host, address.port);
     (void)fflush(stdout);
     (void)sd_notify(0, "READY=1");
 }
@@ -198,6 +202,7 @@ static void on_early_signal(int number)
 static int gateway_run(void)
 {
     struct rlimit files;
+    leat_stderr_start();
     (void)signal(SIGTERM, on_early_signal);
     (void)signal(SIGINT, on_early_signal);
     (void)signal(SIGHUP, SIG_IGN);

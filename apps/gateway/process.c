@@ -5,6 +5,7 @@
  */
 #include <stdarg.h>
 
+#include "base/spool.h"
 #include "gateway_private.h"
 
 const struct gateway_program *gateway_program;
@@ -20,7 +21,7 @@ __attribute__((format(printf, 1, 0))) static void say(const char *format, va_lis
 {
     char line[1024];
     (void)vsnprintf(line, sizeof(line), format, arguments);
-    (void)fprintf(stderr, "%s: %s\n", gateway_program->name, line);
+    leat_stderr_say(gateway_program->name, line);
 }
 
 void gateway_say(const char *format, ...)

@@ -10,6 +10,7 @@
 
 #include "base/http.h"
 #include "base/parse_option.h"
+#include "base/spool.h"
 #include "tiering.h"
 
 #define GO_ON          (-1)
@@ -165,6 +166,7 @@ int main(int count, char **arguments)
         return exit_code;
     keeper.memory_bytes = memory_mib << 20;
     keeper.bytes_per_s = rate_mib << 20;
+    leat_stderr_start();
     sigemptyset(&signals);
     sigaddset(&signals, SIGTERM);
     sigaddset(&signals, SIGINT);

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/spool.h"
 #include "keeper.h"
 
 #define WARNINGS     16u /* in WARNING_MS */
@@ -38,7 +39,7 @@ void keeper_say(const char *format, ...)
     va_start(arguments, format);
     (void)vsnprintf(line, sizeof(line), format, arguments);
     va_end(arguments);
-    (void)fprintf(stderr, "%s: %s\n", program_invocation_short_name, line);
+    leat_stderr_say(program_invocation_short_name, line);
 }
 
 void keeper_warn(const char *format, ...)

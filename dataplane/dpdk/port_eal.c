@@ -31,6 +31,7 @@
 #include <rte_version.h>
 
 #include "base/assert.h"
+#include "base/spool.h"
 #include "card.h"
 #include "dataplane/host.h"
 #include "leat/error.h"
@@ -59,8 +60,7 @@ static ssize_t eal_log_write(void *cookie, const char *text, size_t bytes)
     (void)cookie;
     struct port_log_capture *capture = eal_capture;
     if (capture == NULL) {
-        ssize_t written = write(STDERR_FILENO, text, bytes);
-        (void)written; /* nobody to tell */
+        leat_stderr_put(text, bytes);
         return (ssize_t)bytes;
     }
     for (size_t at = 0; at < bytes;) {

@@ -106,16 +106,22 @@ bool leat_audit_command(const struct leat_config *config, const char *action, co
 
 /* ---- the node's file ---- */
 
-static int file_open(const char *path)
+/* The node's own log takes a line if there is no file, or if the file cannot be written. */
+static void line_to_log(void *context, const char *line, size_t bytes)
 {
-    return open(path, O_WRONLY | O_CREAT | O_APPEND | O_NONBLOCK | O_CLOEXEC, 0640);
+    const struct control_audit *audit = context;
+    struct node_logger *out = audit->out;
+    if (out)
+        logger_audit(out, line, (int)bytes - 1);
 }
 
 int audit_open(struct node_control *control, char *error, unsigned error_bytes)
 {
     const char *path = control->config->audit_file;
-    control->audit.descriptor = path[0] ? file_open(path) : -1;
-    if (path[0] == 0 || control->audit.descriptor >= 0)
+    if (path[0] == 0)
+        return LEAT_OK;
+    control->audit.spool = leat_spool_open(path, line_to_log, &control->audit);
+    if (control->audit.spool && leat_spool_start(control->audit.spool))
         return LEAT_OK;
     (void)snprintf(error, error_bytes, "log.audit: cannot open %s: %s", path, strerror(errno));
     return LEAT_ESYSTEM;
@@ -123,22 +129,22 @@ int audit_open(struct node_control *control, char *error, unsigned error_bytes)
 
 void audit_close(struct node_control *control)
 {
-    if (control->audit.descriptor >= 0)
-        close(control->audit.descriptor);
+    leat_spool_close(control->audit.spool);
+    control->audit.spool = NULL;
 }
 
-/* The node's own log takes the line if there is no file, or if the file cannot be written. */
 static void line_write(struct node_control *control, cJSON *line)
 {
     char *text = leat_json_print(line);
-    struct node_logger *out = control->audit.out;
     cJSON_Delete(line);
-    if (control->audit.descriptor >= 0)
-        logger_follow(control->audit.descriptor, control->config->audit_file);
-    bool is_written =
-        text && control->audit.descriptor >= 0 && text_append(control->audit.descriptor, text);
-    if (text && !is_written && out)
-        logger_audit(out, text);
+    if (!text)
+        return;
+    size_t bytes = strlen(text);
+    text[bytes] = '\n';
+    if (control->audit.spool)
+        leat_spool_put(control->audit.spool, text, bytes + 1);
+    else
+        line_to_log(&control->audit, text, bytes + 1);
     free(text);
 }
 
@@ -184,6 +190,11 @@ void audit_tick(struct node_control *control, bool is_last)
     control->audit.reported_ns = control->now_ns;
     for (unsigned i = 0; i < AUDIT_BUDGETS; i++)
         budget_report(control, &control->audit.budgets[i]);
+    struct node_logger *out = control->audit.out;
+    if (control->audit.spool)
+        leat_spool_tick(control->audit.spool);
+    if (out)
+        leat_spool_tick(out->spool);
 }
 
 /* ---- requests ---- */

@@ -471,7 +471,6 @@ int node_control_start(const struct leat_config *config, const struct leat_uuid 
     control->socket_checked_ns = control->now_ns;
     control->listener = -1;
     control->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    control->audit.descriptor = -1;
     int rc = LEAT_ESYSTEM;
     if (control->wake < 0)
         snprintf(error, error_bytes, "the control socket: %s", strerror(errno));

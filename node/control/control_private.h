@@ -103,7 +103,7 @@ struct audit_budget {
 };
 
 struct control_audit {
-    int descriptor;                  /* of log.audit; -1: none */
+    struct leat_spool *spool;        /* of log.audit; NULL: none */
     struct node_logger *_Atomic out; /* takes the lines otherwise; NULL: nothing does */
     uint64_t reported_ns;
     struct audit_budget budgets[AUDIT_BUDGETS];

@@ -11,6 +11,7 @@ import sys
 from gateways import PATIENCE, Gateway, certificate, check, program, run_gateway_tests, start_gateways, wait_for
 from resp import Client, code_of, encode, expect
 from cluster import LEAT, Grant, library, must_run
+from test_metrics import full_pipe, get
 
 READ, APPEND = 1, 2
 
@@ -194,10 +195,22 @@ def test_limits(cluster):
     wait_for(lambda: gateway.metric("waiters") == 0, "the waiter to leave")
 
 
+def test_blocked_output(cluster):
+    cluster.start()
+    gateway = Gateway(cluster.nodes[0], "kv", metrics=True)
+    gateway.enter = full_pipe(cluster)
+    gateway.spawn()
+    wait_for(lambda: get("127.0.0.1", "/health", port=gateway.metrics_port)[0] == 200, "a healthy gateway")
+    gateway.process.terminate()
+    expect(gateway.process.wait(60 * PATIENCE), 0)
+    gateway.process = None
+
+
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([
         ("options, readiness and a deleted log", test_options, {"count": 1}),
         ("users, TLS and grants", test_users, {}),
         ("beyond loopback, groups, guessing and a new certificate", test_access, {"count": 1}),
         ("limits, back-pressure, metrics and a node's restart", test_limits, {"count": 1}),
+        ("a gateway starts and stops while nobody reads its output", test_blocked_output, {"count": 1}),
     ]))

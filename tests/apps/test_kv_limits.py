@@ -74,12 +74,14 @@ def test_memory(cluster):
     client("SET", "k", "x" * 500000)
     hoarder.socket.sendall(encode("GET", "k") * 200)
     wait_for(lambda: small.metric("connections_overflowed_total") == 1, "the largest connection to be closed")
-    check(is_cut_off(hoarder) and "--client-memory" in small.said(), small.said())
+    check(is_cut_off(hoarder), small.said())
+    wait_for(lambda: "--client-memory" in small.said(), "the reason in the log")
     listener("SUBSCRIBE", "news")
     for _ in range(100):
         client("PUBLISH", "news", "x" * 500000)
     wait_for(lambda: usual.metric("connections_overflowed_total") == 1, "the idle subscriber to be closed")
-    check(is_cut_off(listener) and "32 MiB of messages" in usual.said(), usual.said())
+    check(is_cut_off(listener), usual.said())
+    wait_for(lambda: "32 MiB of messages" in usual.said(), "the reason in the log")
     expect([client("STRLEN", "k"), usual.metric("channels")], [500000, 0])
 
 

@@ -63,6 +63,7 @@ def actions(cluster):
     check(len(lines(audit_path(two))) == count, f"allowed use is not audited: {lines(audit_path(two))[count:]}")
     os.rename(audit_path(two), audit_path(two) + ".1")
     run(two, "log", "rm", "orders", "--yes")
+    wait_for(lambda: os.path.exists(audit_path(two)) and lines(audit_path(two)), "a line in a new file")
     check([line["action"] for line in lines(audit_path(two))] == ["log rm"], "a rotated file is replaced")
 
 

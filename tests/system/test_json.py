@@ -7,7 +7,7 @@ import os
 import sys
 
 from cluster import check, library, read_file, run_tests
-from members import run, settings
+from members import run, settings, until
 
 TWO_WEEKS_NS = 14 * 24 * 3600 * 10**9
 # A double would print the first with an exponent, round the second to 15 digits, and not hold the others.
@@ -43,6 +43,7 @@ def integers_are_exact(cluster):
     run(node, "topic", "create", "events", "--partitions", 2, "--retention-age", "336h")
     shows(node, TWO_WEEKS_NS, "log info orders", "log ls", "status", "topic info events")
     check(TWO_WEEKS_NS in integers(library().status(node.socket)), "leat_status()")
+    until(lambda: "topic create" in read_file(audit), "the audit's lines")
     file_has(audit, TWO_WEEKS_NS)
     run(node, "append", "--log", "orders", data=b"one\n")
     for epoch in EPOCHS:

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """metrics.listen, the files of deploy/monitoring, and what leatd tells systemd."""
+import contextlib
 import ctypes
 import http.client
 import json
@@ -13,7 +14,7 @@ import subprocess
 import sys
 import urllib.parse
 
-from cluster import LEATD, PATIENCE, Options, check, library, must_run, run_tests
+from cluster import BUILD, LEATD, PATIENCE, Options, check, library, must_run, run_tests
 from members import address, create, healthy, lead, run, settings, until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -157,6 +158,47 @@ def clients_hold_every_connection(cluster):
     node.stop()
 
 
+def full_pipe(cluster):
+    """Returns a prefix that gives a program a full pipe for its output."""
+    path = os.path.join(cluster.dir, "pipe")
+    os.mkfifo(path)
+    ends = os.open(path, os.O_RDWR | os.O_NONBLOCK)
+    with contextlib.suppress(BlockingIOError):
+        while os.write(ends, bytes(4096)):
+            pass
+    return ["sh", "-c", f'exec "$@" >{path} 2>&1', "sh"]
+
+
+def blocked_output(cluster):
+    node = cluster.nodes[0]
+    node.enter = full_pipe(cluster)
+    host = start(cluster)[1][node.id]
+    keeper = subprocess.Popen([*node.enter, os.path.join(BUILD, "apps/keeper/leat-keeper"), "--socket", node.socket,
+                               "--metrics", f"{host}:{PORT + 1}"])
+    cluster.helpers.append(keeper)
+    run(node, "log", "create", "orders", "--segment", "1MiB")
+    run(node, "append", "--log", "orders", data=(b"x" * 999 + b"\n") * 4000)
+    check([get(host, path)[0] for path in ("/metrics", "/health")] == [200, 200], "metrics and health")
+    until(lambda: get(host, "/health", port=PORT + 1)[0] == 200, "the keeper's first round")
+    keeper.terminate()
+    node.stop()
+    check(keeper.wait(30 * PATIENCE) == 0, "the keeper does not stop")
+
+
+def silent_connections(cluster):
+    """If timeouts made room, they would close all sixteen, and leave fewer than the newest twelve."""
+    host = start(cluster)[1][1]
+    with contextlib.ExitStack() as stack:
+        silent = []
+        for _ in range(36):
+            silent.append(stack.enter_context(socket.create_connection((host, PORT))))
+            silent[-1].sendall(b"GET /hea")
+            check(get(host, "/health")[0] == 200, "health")
+        for connection in silent[-12:]:
+            connection.sendall(b"lth HTTP/1.0\r\n\r\n")
+            check(b" 200 " in connection.recv(100), "a slow client is not answered")
+
+
 def prometheus_alerts(cluster):
     leader, hosts = start(cluster)
     config = os.path.join(cluster.dir, "prometheus.yml")
@@ -190,6 +232,8 @@ TESTS = [
     ("each alert fires for its fault", rules, settings(1)),
     ("systemd hears of readiness and liveness", systemd_is_told, settings(workers=2)),
     ("the watchdog and metrics work beside 256 clients", clients_hold_every_connection, settings(1)),
+    ("a node and a keeper work and stop while nobody reads their output", blocked_output, settings(1)),
+    ("silent connections keep no request out", silent_connections, settings(1)),
     ("Prometheus alerts when a node is killed", prometheus_alerts, settings()),
 ]
 

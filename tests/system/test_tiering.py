@@ -250,7 +250,8 @@ def another_store(cluster):
     until(lambda: ask(two, "health", code=None)["objects_lost"], "a sweep of the other store")
     data += append(two, log, 4, "later")
     until(lambda: wrong.metric("backlog_bytes") >= 3 * MIB, "a backlog")
-    check(wrong.says("the same --store") and not other.names() and two.now(log)["stored_end"] == stored_end,
+    until(lambda: wrong.says("the same --store"), "the keeper's warning")
+    check(not other.names() and two.now(log)["stored_end"] == stored_end,
           f"the other store has {other.names()}")
     wrong.stop()
     *_, lost, still_local = store.segments()

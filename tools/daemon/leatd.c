@@ -16,6 +16,7 @@
 #include "base/descriptors.h"
 #include "base/http.h"
 #include "base/parse.h"
+#include "base/spool.h"
 #include "base/suggest.h"
 #include "daemon.h"
 #include "dataplane/host.h"
@@ -160,7 +161,9 @@ static int run(const struct leat_config *config)
      * default, glibc moves them to the heap after the first free(), and calloc() clears them. */
     mallopt(M_MMAP_THRESHOLD, 512 << 10);
     mallopt(M_TRIM_THRESHOLD, 2 << 20);
+    leat_stderr_start();
     int rc = start_beside(config) ? leat_node_run(config) : LEAT_ESYSTEM;
+    leat_stderr_drain();
     if (rc == LEAT_EFENCED)
         _exit(EXIT_FENCED); /* threads may still be in the kernel: nothing more may happen here */
     notify_stop();

@@ -462,11 +462,8 @@ static bool health_write(const void *context, FILE *out)
 
 bool metrics_start(const struct leat_config *config)
 {
-    struct leat_http http = {.metrics = metrics_write,
-                             .health = health_write,
-                             .context = config,
-                             .connections_per_client = 4,
-                             .is_dual_stack = true};
+    struct leat_http http = {
+        .metrics = metrics_write, .health = health_write, .context = config, .is_dual_stack = true};
     errno = EINVAL;
     if (config->metrics_listen[0] == 0 ||
         (leat_config_listen_address(config->metrics_listen, &http.address) &&

@@ -17,9 +17,8 @@ struct leat_http {
     bool (*metrics)(const void *context, FILE *out);
     bool (*health)(const void *context, FILE *out);
     const void *context;
-    unsigned connections_per_client; /* 0: no limit */
-    bool is_dual_stack;              /* [::] takes IPv4 too */
-    bool takes_any_method;           /* and not only GET and HEAD */
+    bool is_dual_stack;    /* [::] takes IPv4 too */
+    bool takes_any_method; /* and not only GET and HEAD */
 };
 
 /* Without `ret_descriptor` the server has its own thread. With it, call leat_http_run() when that

@@ -13,7 +13,7 @@ import sys
 from decimal import Decimal
 
 from clients import HERE, connect, equal, error_of, new_database, rows
-from gateways import Gateway, check, run_gateway_tests
+from gateways import Gateway, check, run_gateway_tests, wait_for
 from members import run, settings
 
 WEIGHTS_SHA256 = "d5dca7556400f55ab74d2d662fe18c3dfe23f688106ee47cc98fbe802903bebd"
@@ -81,7 +81,7 @@ def first_format(cluster):
     db = connect(gateway)
     for condition in "name = 'ȘTEFAN'", "code = 'a'":
         equal(rows(db, f"SELECT name FROM person WHERE {condition} ORDER BY id"), [("Ștefan",), ("ștefan",)])
-    check("unique key 'name' of table 'person' has rows that are now equal" in gateway.said(), gateway.said())
+    wait_for(lambda: "unique key 'name' of table 'person' has rows that are now equal" in gateway.said(), "a warning")
     check("has duplicates" in rows(db, "SHOW CREATE TABLE person")[0][1], "the definition hides the duplicates")
     repair = "ALTER TABLE person MODIFY name VARCHAR(20)"
     equal(error_of(rows, db, repair), 1062)

@@ -378,6 +378,16 @@ pid_t __wrap_getpid(void)
     return sim_current ? sim_current->process->pid : 1;
 }
 
+/* Lines are written at once. A thread that they woke would make a run differ with --trace. */
+/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names */
+bool __wrap_leat_spool_start(void *spool);
+bool __wrap_leat_spool_start(void *spool)
+{
+    (void)spool;
+    return true;
+}
+/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+
 /* An assertion of the product: the run has failed, the thread stays where it is. */
 void __wrap_leat_assert_fail(const char *expression, const char *file, int line);
 void __wrap_leat_assert_fail(const char *expression, const char *file, int line)
