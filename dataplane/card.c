@@ -10,6 +10,7 @@
 
 #define CARD_TEXT_BYTES      32
 #define CARD_DIRECTORY_BYTES 256u
+#define CARD_CLASS_NETWORK   0x02u
 
 /* The first line of a file; empty if it cannot be read. */
 static const char *card_read(const char *directory, const char *name, char text[CARD_TEXT_BYTES])
@@ -72,6 +73,9 @@ void card_look(const char *address, struct card *ret_card)
     if (card_read(directory, "numa_node", text)[0] != 0)
         ret_card->numa_node = (int)strtol(text, NULL, 10);
     ret_card->vendor = (unsigned)strtoul(card_read(directory, "vendor", text), NULL, 16);
+    ret_card->device = (unsigned)strtoul(card_read(directory, "device", text), NULL, 16);
+    ret_card->is_network =
+        strtoul(card_read(directory, "class", text), NULL, 16) >> 16 == CARD_CLASS_NETWORK;
     card_link(directory, "driver", ret_card->driver);
     card_link(directory, "iommu_group", ret_card->group);
     if (strcmp(ret_card->driver, "vfio-pci") == 0)

@@ -22,10 +22,11 @@ enum card_access {
 
 struct card {
     enum card_access access;
-    int numa_node;   /* or CARD_ANY_NODE */
-    char driver[32]; /* empty: none */
-    char group[32];  /* of the IOMMU; empty: none */
-    unsigned vendor;
+    int numa_node;           /* or CARD_ANY_NODE */
+    char driver[32];         /* empty: none */
+    char group[32];          /* of the IOMMU; empty: none */
+    unsigned vendor, device; /* 0: not known */
+    bool is_network;         /* by its PCI class */
 };
 
 void card_look(const char *address, struct card *ret_card);

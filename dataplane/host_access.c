@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -27,42 +28,71 @@
 
 /* ---- DPDK's driver ---- */
 
-static bool has_plugin(const char *name)
+/* A driver lists its cards in a string for dpdk-pmdinfo, as "[VENDOR, DEVICE, ..." in decimal. */
+static bool plugin_lists(const char *path, const char *id)
 {
-    char pattern[PATH_MAX];
-    glob_t found = {.gl_pathc = 0};
-    WRITE(pattern, LEAT_DPDK_PLUGINS "/librte_net_%s.so*", name);
-    bool is_found = glob(pattern, 0, NULL, &found) == 0;
-    globfree(&found);
+    struct stat file = {.st_size = 0};
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    size_t bytes = fstat(fd, &file) == 0 ? (size_t)file.st_size : 0;
+    void *content = mmap(NULL, bytes, PROT_READ, MAP_PRIVATE, fd, 0);
+    close(fd);
+    if (content == MAP_FAILED)
+        return false;
+    bool lists = memmem(content, bytes, id, strlen(id)) != NULL;
+    munmap(content, bytes);
+    return lists;
+}
+
+static bool has_plugin(const struct card *seen)
+{
+    char id[32];
+    glob_t plugins = {.gl_pathc = 0};
+    bool is_found = false;
+    if (seen->device != 0)
+        WRITE(id, "[%u, %u, ", seen->vendor, seen->device);
+    else
+        WRITE(id, "[%u, ", seen->vendor);
+    (void)glob(LEAT_DPDK_PLUGINS "/librte_net_*.so*", 0, NULL, &plugins);
+    for (size_t i = 0; i < plugins.gl_pathc && !is_found; i++)
+        is_found = plugin_lists(plugins.gl_pathv[i], id);
+    globfree(&plugins);
     return is_found;
 }
 
-/* Judges by the vendor alone. LEAT_DPDK_PLUGINS is empty in a static build. */
-static bool lacks_driver(const char *card, unsigned vendor, struct leat_objection *ret_objection)
+/* A static build, whose LEAT_DPDK_PLUGINS is empty, judges by the vendor alone. */
+static bool lacks_driver(const char *card, const struct card *seen,
+                         struct leat_objection *ret_objection)
 {
     static const struct {
         unsigned vendor;
-        const char *name;
-    } plugins[] = {{CARD_VENDOR_MELLANOX, "mlx5"},
-                   {0x14e4, "bnxt"},
-                   {0x1d0f, "ena"},
-                   {VENDOR_VIRTIO, "virtio"}};
+        const char *names;
+    } packages[] = {{VENDOR_INTEL, "(e1000|igc|ixgbe|i40e|iavf|ice)"},
+                    {CARD_VENDOR_MELLANOX, "mlx5"},
+                    {0x14e4, "bnxt"},
+                    {0x1924, "sfc"},
+                    {0x1d0f, "ena"},
+                    {VENDOR_VIRTIO, "virtio"}};
     if (LEAT_DPDK_PLUGINS[0] == 0) {
-        if (vendor == VENDOR_INTEL || vendor == VENDOR_VIRTIO)
+        if (seen->vendor == VENDOR_INTEL || seen->vendor == VENDOR_VIRTIO)
             return false;
         WRITE(ret_objection->text,
               "this build has no driver for %s, only for Intel and virtio cards", card);
         WRITE(ret_objection->fix, "meson configure build -Ddpdk=shared  # or install the packages");
         return true;
     }
-    for (size_t i = 0; i < sizeof(plugins) / sizeof(plugins[0]); i++) {
-        if (plugins[i].vendor != vendor || has_plugin(plugins[i].name))
-            continue;
-        WRITE(ret_objection->text, "DPDK has no driver for %s installed", card);
-        WRITE(ret_objection->fix, "apt-get install '^librte-net-%s-?[0-9]+$'", plugins[i].name);
-        return true;
+    if (has_plugin(seen))
+        return false;
+    WRITE(ret_objection->text, "DPDK has no driver for %s (%04x:%04x) installed", card,
+          seen->vendor, seen->device);
+    WRITE(ret_objection->fix, "apt-cache search librte-net-  # and install the card's driver");
+    for (size_t i = 0; i < sizeof(packages) / sizeof(packages[0]); i++) {
+        if (packages[i].vendor == seen->vendor)
+            WRITE(ret_objection->fix, "apt-get install '^librte-net-%s-?[0-9]+$'",
+                  packages[i].names);
     }
-    return false;
+    return true;
 }
 
 /* ---- the device file ---- */
@@ -158,10 +188,8 @@ static bool shares_group(const char *card, const char *path, struct leat_objecti
             continue;
         WRITE(ret_objection->text, "%s shares its IOMMU group with %s, which is bound to %s", card,
               address, other.driver);
-        WRITE(ret_objection->fix,
-              "lspci -k -s %s  # bind it to vfio-pci if the host does not need it, or move the "
-              "card to another slot",
-              address);
+        WRITE(ret_objection->fix, "lspci -k -s %s  # %smove the card to another slot", address,
+              other.is_network ? "bind it to vfio-pci if the host does not need it, or " : "");
     }
     globfree(&members);
     return is_shared;
@@ -172,7 +200,7 @@ bool leat_host_blocks_card(const char *card, uid_t user, struct leat_objection *
     char path[DEVICE_PATH_BYTES];
     struct card seen;
     card_look(card, &seen);
-    if (lacks_driver(card, seen.vendor, ret_objection))
+    if (lacks_driver(card, &seen, ret_objection))
         return true;
     if (seen.vendor == CARD_VENDOR_MELLANOX)
         return lacks_verbs(card, user, ret_objection);

@@ -153,6 +153,14 @@ bool leat_host_uses_card(const char *card, struct leat_objection *ret_objection)
     glob_t interfaces;
     const char *use = NULL;
     card_look(card, &seen);
+    if (seen.access != CARD_ABSENT && !seen.is_network) {
+        *ret_objection = (struct leat_objection){
+            .fix = "lspci -D -d ::0200  # and name one of these: addresses differ between hosts"};
+        (void)snprintf(ret_objection->text, sizeof(ret_objection->text),
+                       "%s is no network card, and is bound to %s", card,
+                       seen.driver[0] ? seen.driver : "no driver");
+        return true;
+    }
     /* A card loses its virtual functions when it leaves its kernel driver. An mlx5 stays there. */
     bool will_leave = seen.access == CARD_KERNEL && seen.vendor != CARD_VENDOR_MELLANOX;
     card_list(card, will_leave ? "{.,virtio*,virtfn*}/net/*" : "net/*", &interfaces);

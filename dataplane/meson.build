@@ -26,7 +26,8 @@ dataplane_host_lib = static_library('leat_dataplane_host', 'buffers.c', 'card.c'
 dataplane_port_lib = static_library('leat_dataplane_port',
   'dpdk/port_bell.c', 'dpdk/port_device.c', 'dpdk/port_dma.c', 'dpdk/port_eal.c', 'dpdk/port_handover.c',
   'dpdk/port_memif.c', 'dpdk/port_open.c', 'dpdk/port_peers.c', 'dpdk/port_plugins.c', 'dpdk/port_receive.c',
-  'dpdk/port_references.c', 'dpdk/port_reset.c', 'dpdk/port_send.c', 'dpdk/port_sockets.c', 'dpdk/port_steer.c',
+  'dpdk/port_references.c', 'dpdk/port_reset.c', 'dpdk/port_send.c', 'dpdk/port_silence.c',
+  'dpdk/port_sockets.c', 'dpdk/port_steer.c',
   'dpdk/port_watch.c', 'dpdk/port_xdp.c',
   c_args: whole_objects + ['-DLEAT_DPDK_SHARED=@0@'.format(dpdk_shared.to_int())],
   include_directories: [inc_dataplane, inc_dataplane_private],
@@ -39,7 +40,7 @@ dpdk_drivers = ['mempool_ring', 'bus_vdev', 'net_memif', 'net_af_packet', 'net_a
 dpdk_card_drivers = ['bus_pci', 'net_e1000', 'net_igc', 'net_ixgbe', 'net_i40e', 'net_iavf', 'common_iavf', 'net_ice',
   'net_virtio']
 dpdk_libraries = ['ethdev', 'net', 'mbuf', 'mempool', 'hash', 'rcu', 'ring', 'meter', 'pci', 'eal', 'log', 'argparse',
-  'kvargs', 'telemetry', 'security', 'cryptodev', 'vhost', 'dmadev']
+  'kvargs', 'telemetry', 'security', 'cryptodev', 'vhost', 'dmadev', 'timer']
 dpdk_dir = dpdk_dep.get_variable('libdir')
 dpdk_suffix = dpdk_shared ? 'so' : 'a'
 dpdk_files = {}

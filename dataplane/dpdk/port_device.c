@@ -389,6 +389,7 @@ static int device_configure(struct port_host *host, struct port_device *device)
     struct rte_eth_conf conf = {0};
     if (rte_eth_dev_info_get(device->ethdev, &info) != 0)
         return LEAT_ESYSTEM;
+    bool is_ena = strcmp(info.driver_name, "net_ena") == 0;
     if (host->kind == LEAT_PORT_PCI) {
         conf.rxmode.mtu = host->mtu_bytes;
         device_offloads(device, &info, &conf);
@@ -401,6 +402,9 @@ static int device_configure(struct port_host *host, struct port_device *device)
     }
     if (device->handle == NULL) { /* not after a reset, when other threads read both */
         device->handle = info.device;
+        device->reset.may_repeat = is_ena || strcmp(info.driver_name, "net_iavf") == 0 ||
+                                   strcmp(info.driver_name, "net_ixgbe_vf") == 0;
+        host->watch.runs_timers |= is_ena;
         device->chains &= (info.tx_offload_capa & RTE_ETH_TX_OFFLOAD_MULTI_SEGS) != 0;
     }
     if (device->chains)
@@ -410,7 +414,6 @@ static int device_configure(struct port_host *host, struct port_device *device)
         return LEAT_EINVAL;
     /* ENA's driver knows the link only from events, and does not pass rxmode.mtu to the card. Other
      * drivers are polled, which also works where a card's interrupts do not. */
-    bool is_ena = strcmp(info.driver_name, "net_ena") == 0;
     conf.intr_conf.lsc = is_ena;
     if (rte_eth_dev_configure(device->ethdev, device->rx_queue_count, device->tx_queue_count,
                               &conf) != 0)
@@ -463,6 +466,8 @@ int port_device_restart(struct port_device *device)
     int rc = rte_eth_dev_reset(device->ethdev);
     if (rc == -ENOTSUP) /* such a driver resets the card when it stops and starts it */
         rc = stopped;
+    else if (rc != 0 && !device->reset.may_repeat)
+        return LEAT_ECLOSED;
     rc = rc == 0 ? device_configure(device->host, device) : LEAT_ESYSTEM;
     if (device->tx_queue_count < tx_queue_count) { /* the workers keep their send queues */
         device->tx_queue_count = tx_queue_count;
@@ -547,13 +552,17 @@ void port_device_close_all(struct port_host *host)
     struct port_log_capture capture;
     unsigned count = host->kind != LEAT_PORT_MEMIF ? host->device_count : 0;
     port_log_capture_begin(&capture);
-    for (unsigned i = 0; i < count; i++)
-        (void)device_stop(&host->devices[i]);
+    for (unsigned i = 0; i < count; i++) {
+        if (!host->devices[i].reset.is_abandoned)
+            (void)device_stop(&host->devices[i]);
+    }
     port_log_capture_end();
     port_dma_close(host);
     port_log_capture_begin(&capture);
     for (unsigned i = 0; i < count; i++) {
         struct port_device *device = &host->devices[i];
+        if (device->reset.is_abandoned)
+            continue;
         if (host->kind == LEAT_PORT_PCI)
             rte_eal_hotplug_remove("pci", device->name);
         else

@@ -18,6 +18,7 @@
  *   port_bell.c    doorbells between sleeping nodes of memif links
  *   port_sockets.c the kernel sockets of af_packet and af_xdp, for a sleeping worker
  *   port_reset.c   starts a card again after it was reset
+ *   port_silence.c notices a card that has stopped receiving
  *   port_xdp.c     the XDP program that leaves the host's traffic to the kernel
  *   port_watch.c   what is looked at now and then, off the workers: links, MTUs, the device's drops
  */
@@ -59,10 +60,13 @@ struct port_reset {
     atomic_uint seen[LEAT_WORKERS_MAX]; /* each worker's copy of `round`, made outside any burst */
     atomic_bool done;                   /* by the thread */
     atomic_uint count;                  /* of completed recoveries */
-    enum { PORT_RESET_IDLE, PORT_RESET_WAITING, PORT_RESET_WORKING } state;
+    enum { PORT_RESET_IDLE, PORT_RESET_WAITING, PORT_RESET_WORKING, PORT_RESET_ABANDONED } state;
     unsigned failed_looks; /* in a row, at the card's statistics */
     pthread_t thread;
     atomic_bool cancelled;
+    bool may_repeat;       /* its driver takes another reset after one that failed */
+    bool is_abandoned;     /* by the thread, before `done`: the driver must not be called again */
+    atomic_bool has_heard; /* a peer, since worker 0's last look */
 };
 
 /* A device, shared by the workers. Workers write only to its `reset`. */
@@ -109,6 +113,7 @@ struct port_lane {
     uint64_t taken;         /* frames, by the device */
     uint64_t taken_seen;    /* at the last look */
     unsigned stalled_looks; /* in a row, with frames queued and none taken */
+    bool has_heard;         /* a peer, since the last look */
     struct port_recall recall;
     struct port_bell_page *bells; /* the peer's; NULL: it has none */
     struct leat_doorbell bell;    /* of the peer's worker that receives from this one */
@@ -173,6 +178,18 @@ struct port_watch {
     sem_t stop;
     bool has_thread;
     unsigned grace_looks; /* that are left for the first card's link to come up */
+    bool runs_timers;     /* a driver needs DPDK's timers */
+    atomic_bool switches; /* by worker 0: the other card is to send, if it has a link */
+};
+
+/* How long the active card has received nothing: see port_silence.c. Worker 0's. */
+struct port_silence {
+    unsigned device;      /* the index of the one that is watched */
+    bool has_heard;       /* since it became active and got its link */
+    bool is_on_trial;     /* it replaces a silent card, and has not heard a peer yet */
+    unsigned looks;       /* in a row */
+    unsigned doublings;   /* of the looks that a card is given */
+    unsigned sound_looks; /* since the last reset */
 };
 
 /* What the ports of one node's workers share. */
@@ -203,6 +220,7 @@ struct port_host {
     struct port_references *references[LEAT_WORKERS_MAX]; /* outlive a worker's port too */
     struct port_dma dma;
     struct port_watch watch;
+    struct port_silence silence;
 };
 
 struct leat_port {
@@ -303,6 +321,14 @@ void port_reset_if_stalled(struct port_lane *lane);
 /* On the watch thread, at each look. True: the card is out of service and must not be touched. */
 bool port_reset_step(struct port_device *device);
 
+/* True if any card of the process was given up. */
+bool port_reset_has_abandoned(void);
+
+/* --- port_silence.c */
+
+/* On each worker of a card, at each of its looks. */
+void port_silence_look(struct leat_port *port);
+
 /* --- port_xdp.c */
 
 /* Claims the host's interface, and builds the program for the node's address. The caller closes
@@ -322,7 +348,8 @@ int port_device_open_all(struct port_host *host, const struct leat_port_config *
                          unsigned error_bytes);
 void port_device_close_all(struct port_host *host);
 
-/* Resets a card that no worker uses, and starts it again. Returns 0 or a negative error. */
+/* Resets a card that no worker uses, and starts it again. Returns 0 or a negative error.
+ * LEAT_ECLOSED: the driver is left in a state in which no call is safe. */
 int port_device_restart(struct port_device *device);
 
 struct rte_mempool *port_device_pool(const struct port_host *host, const char *name, unsigned queue,

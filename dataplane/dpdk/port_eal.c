@@ -126,6 +126,8 @@ void port_eal_explain(const char *address, char *error, unsigned error_bytes)
     if (card.access == CARD_ABSENT)
         snprintf(error + used, left, "; there is no card %s: name one that `lspci -D` lists",
                  address);
+    else if (leat_host_uses_card(address, &objection))
+        snprintf(error, error_bytes, "opening the port: %s: %s", objection.text, objection.fix);
     else if (card.access == CARD_KERNEL && strncmp(card.driver, "mlx", 3) != 0)
         snprintf(error + used, left,
                  "; %s is bound to %s: run `driverctl set-override %s vfio-pci`", address,
@@ -322,7 +324,8 @@ void leat_dataplane_stop(void)
     struct port_log_capture capture; /* its complaints at the end are of no use to anybody */
     port_memif_stop();
     port_log_capture_begin(&capture);
-    rte_eal_cleanup();
+    if (!port_reset_has_abandoned()) /* it would close that card */
+        rte_eal_cleanup();
     port_log_capture_end();
     rte_openlog_stream(NULL);
     fclose(eal_log);

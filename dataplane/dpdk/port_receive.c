@@ -88,9 +88,13 @@ static enum receive_fate receive_one(struct leat_port *port, struct port_lane *l
         return RECEIVE_DONE;
     }
     uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
+    uint64_t arp_before = port->counters.rx_arp;
     switch (leat_net_receive(&port->net, &port->counters, frame, rte_pktmbuf_data_len(mbuf),
                              receive_checksum(mbuf), &datagram)) {
     case LEAT_NET_NOTHING:
+        /* ARP to this card alone answers a request of this node. */
+        lane->has_heard |=
+            port->counters.rx_arp != arp_before && !(frame[0] & RTE_ETHER_GROUP_ADDR);
         port_handover_learned(port);
         return RECEIVE_DONE;
     case LEAT_NET_REPLY:
@@ -104,6 +108,7 @@ static enum receive_fate receive_one(struct leat_port *port, struct port_lane *l
         port->counters.rx_drop_source++;
         return RECEIVE_DONE;
     }
+    lane->has_heard = true;
     port_keep_source(mbuf, datagram.source);
     if (datagram.worker != port->worker)
         return receive_hand_over(port, &datagram, mbuf) ? RECEIVE_HANDED_OVER : RECEIVE_DONE;
@@ -216,6 +221,8 @@ static void receive_look(struct leat_port *port, uint64_t now_ns)
     }
     if (!port_is_memif(port))
         receive_follow_active(port);
+    if (port->config.kind == LEAT_PORT_PCI)
+        port_silence_look(port);
     while (leat_net_arp_due(&port->net, now_ns, request)) {
         port_send_frame(port, &port->lanes[port->active], request, sizeof(request));
         port->counters.tx_arp++;

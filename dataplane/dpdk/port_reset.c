@@ -12,6 +12,9 @@
  * Intel's drivers of physical functions report no reset, and their statistics never fail. So a card
  * is also reset when it has a link and one of its send queues stays full.
  *
+ * A driver whose reset fails may have freed what it still points to, as ice and i40e have. Such a
+ * card is ABANDONED: nothing calls its driver again, not even to close it.
+ *
  * Threads: the watch thread, and one for each reset. Tests: tests/pci.
  */
 #include "port_dpdk.h"
@@ -21,9 +24,13 @@
 
 #include <rte_log.h>
 
+#include "leat/error.h"
+
 #define RESET_RETRY_LOOKS 10u /* between attempts */
 /* A count of looks and not a time, so that a worker that was paused does not blame the card. */
 #define RESET_STALLED_LOOKS 10u
+
+static atomic_bool has_abandoned;
 
 static int reset_event(uint16_t ethdev, enum rte_eth_event_type type, void *argument, void *unused)
 {
@@ -66,6 +73,19 @@ void port_reset_if_stalled(struct port_lane *lane)
         port_reset_ask(lane->device, "has a link and has taken no frame for a second");
 }
 
+static void reset_abandon(struct port_device *device)
+{
+    RTE_LOG(ERR, USER1, "card %s could not be reset, and is out of service: restart this node\n",
+            device->name);
+    device->reset.is_abandoned = true;
+    atomic_store(&has_abandoned, true);
+}
+
+bool port_reset_has_abandoned(void)
+{
+    return atomic_load(&has_abandoned);
+}
+
 static void *reset_run(void *argument)
 {
     static const struct timespec look = {.tv_nsec = PORT_LOOK_NS};
@@ -73,7 +93,10 @@ static void *reset_run(void *argument)
     for (unsigned looks = 0; !atomic_load(&device->reset.cancelled); looks++) {
         if (looks % RESET_RETRY_LOOKS == 0) {
             atomic_store(&device->reset.wanted, NULL);
-            if (port_device_restart(device) == 0)
+            int rc = port_device_restart(device);
+            if (rc == LEAT_ECLOSED)
+                reset_abandon(device);
+            if (rc == 0 || rc == LEAT_ECLOSED)
                 break;
             RTE_LOG(ERR, USER1, "card %s does not start after a reset; retrying\n", device->name);
         }
@@ -109,9 +132,9 @@ bool port_reset_step(struct port_device *device)
             reset->state = PORT_RESET_WORKING;
     } else if (reset->state == PORT_RESET_WORKING && atomic_load(&reset->done)) {
         pthread_join(reset->thread, NULL);
-        atomic_fetch_add(&reset->count, 1);
+        atomic_fetch_add(&reset->count, !reset->is_abandoned);
         reset->failed_looks = 0;
-        reset->state = PORT_RESET_IDLE;
+        reset->state = reset->is_abandoned ? PORT_RESET_ABANDONED : PORT_RESET_IDLE;
     }
     return reset->state != PORT_RESET_IDLE;
 }

@@ -6,7 +6,8 @@
  *
  * Of an interface and its backup, the active one stays active until its link is down and the
  * other's is up. A link that returns may not forward yet, so nothing switches back to it. A card's
- * link comes up seconds after its start, so the first card gets that time before a failover.
+ * link comes up seconds after its start, so the first card gets that time before a failover. A card
+ * that is being reset counts as down.
  *
  * The virtual drivers of kernel interfaces do not follow their interface: it is asked itself.
  * memif's links are port_memif.c's; here only their drops are read.
@@ -21,6 +22,8 @@
 
 #include <rte_alarm.h>
 #include <rte_cycles.h>
+#include <rte_lcore.h>
+#include <rte_timer.h>
 
 #include "base/assert.h"
 #include "base/now.h"
@@ -28,6 +31,7 @@
 
 #define WATCH_FAILED_LOOKS_MAX 10u /* then the card is reset */
 #define WATCH_GRACE_LOOKS      50u
+#define WATCH_DEFAULT_TIMERS   0u /* the id of the lists that rte_timer_reset() uses */
 
 static struct port_host *watch_hosts[PORT_COUNT_MAX]; /* the control thread's */
 static unsigned watch_count;
@@ -83,9 +87,10 @@ static void watch_host(struct port_host *host)
         up[i] = host->kind == LEAT_PORT_PCI ? watch_pci(&host->devices[i])
                                             : watch_interface(host, &host->devices[i]);
     unsigned active = atomic_load(&host->active) & 1;
+    bool switches = atomic_exchange(&host->watch.switches, false);
     if (host->watch.grace_looks > 0)
         host->watch.grace_looks = up[0] ? 0 : host->watch.grace_looks - 1;
-    else if (!up[active] && up[1 - active])
+    else if ((switches || !up[active]) && up[1 - active])
         atomic_store(&host->active, 1 - active);
     for (unsigned i = 0; i < 1u + host->has_backup; i++)
         atomic_store_explicit(&host->devices[i].up, up[i], memory_order_release);
@@ -122,16 +127,35 @@ static void watch_remove(void *argument)
         rte_eal_alarm_cancel(watch_alarm, NULL);
 }
 
+static void watch_timer_fires(struct rte_timer *timer)
+{
+    timer->f(timer, timer->arg);
+}
+
+/* ENA's watchdog is a timer. The driver sets it on the main lcore, where a worker runs, and it
+ * moves to the lcore that has run it. */
+static void watch_timers(void)
+{
+    unsigned lcores[] = {rte_get_main_lcore(), rte_lcore_id()};
+    (void)rte_timer_alt_manage(WATCH_DEFAULT_TIMERS, lcores, RTE_DIM(lcores), watch_timer_fires);
+}
+
 static void *watch_cards(void *argument)
 {
     struct port_host *host = argument;
+    bool has_lcore = host->watch.runs_timers && rte_thread_register() == 0;
     for (;;) {
         uint64_t until_ns = leat_now_ns(CLOCK_MONOTONIC) + PORT_LOOK_NS;
         struct timespec until = {(time_t)(until_ns / NS_PER_S), (long)(until_ns % NS_PER_S)};
         if (sem_clockwait(&host->watch.stop, CLOCK_MONOTONIC, &until) == 0)
-            return NULL;
+            break;
+        if (has_lcore)
+            watch_timers();
         watch_host(host);
     }
+    if (has_lcore)
+        rte_thread_unregister();
+    return NULL;
 }
 
 /* On the control thread, whose cores and signal mask the new thread inherits. */

@@ -49,6 +49,23 @@ static bool peer_shares_name(const struct leat_port_config *config)
     return false;
 }
 
+static bool is_loopback(uint32_t ipv4)
+{
+    return ipv4 >> 24 == IN_LOOPBACKNET;
+}
+
+static bool has_remote_peer(const struct leat_port_config *config)
+{
+    for (unsigned i = 0; i < config->peer_count; i++) {
+        uint32_t ipv4 = config->peers[i].ipv4;
+        if (config->peers[i].host && udp_name_resolve(config->peers[i].host, &ipv4) != 0)
+            continue;
+        if (ipv4 != 0 && !is_loopback(ipv4))
+            return true;
+    }
+    return false;
+}
+
 static int open_address(const struct leat_port_config *config, struct sockaddr_in *ret_address,
                         char *error, unsigned error_bytes)
 {
@@ -61,7 +78,8 @@ static int open_address(const struct leat_port_config *config, struct sockaddr_i
                  config->host, gai_strerror(rc));
         return LEAT_ESYSTEM;
     }
-    if (config->host && ipv4 == OPEN_HOSTNAME_IPV4 && !peer_shares_name(config))
+    if (config->host && is_loopback(ipv4) && !peer_shares_name(config) &&
+        (ipv4 == OPEN_HOSTNAME_IPV4 || has_remote_peer(config)))
         ipv4 = INADDR_ANY; /* other hosts know this one by another address */
     *ret_address = (struct sockaddr_in){.sin_family = AF_INET,
                                         .sin_port = htons(config->udp_port_base + config->worker),

@@ -17,12 +17,13 @@
 #include "base/assert.h"
 #include "port_dpdk.h"
 
-#define BAR_ADDRESS   0xe4a00000u /* of the first card; the others follow */
-#define BAR_BYTES     4096u
-#define QUEUES_MAX    8u /* of each kind, between two resets */
-#define QUEUE_DEPTH   1024u
-#define ETHER_BYTES   14u
-#define REPLACES_DPDK __attribute__((visibility("default"), used))
+#define BAR_ADDRESS      0xe4a00000u /* of the first card; the others follow */
+#define BAR_BYTES        4096u
+#define QUEUES_MAX       8u /* of each kind, between two resets */
+#define QUEUE_DEPTH      1024u
+#define KEEP_ALIVE_STEPS 100u /* of 2 ms */
+#define ETHER_BYTES      14u
+#define REPLACES_DPDK    __attribute__((visibility("default"), used))
 
 /* Registers, as indexes of words. A base takes two. */
 enum {
@@ -45,6 +46,7 @@ enum {
     STATUS_READY = 1,
     STATUS_RESETTING = 8,
     GROUP_LINK = 1,
+    EVENT_KEEP_ALIVE = 4,
     DIRECTION_SEND = 1
 };
 enum {
@@ -121,7 +123,7 @@ struct send_queue {
 
 /* What a reset clears. */
 struct state {
-    uint16_t commands, events, queue_count, completions_count;
+    uint16_t commands, events, queue_count, completions_count, steps;
     uint32_t mtu_bytes;
     bool reports_link, reported_link;
     struct send_queue queues[QUEUES_MAX];
@@ -174,7 +176,7 @@ static void model_describe(const struct model *model, unsigned feature, uint32_t
     } else if (feature == RSS_TABLE) {
         words[0] = 16u << 16; /* 2^0 to 2^16 entries */
     } else if (feature == EVENTS) {
-        words[0] = GROUP_LINK;
+        words[0] = GROUP_LINK | 1u << EVENT_KEEP_ALIVE;
     }
 }
 
@@ -234,7 +236,7 @@ static void model_answer(struct model *model)
     }
 }
 
-static void model_report_link(struct model *model)
+static void model_report(struct model *model)
 {
     struct state *state = &model->state;
     unsigned depth = (uint16_t)model->registers[EVENTS_DEPTH];
@@ -242,10 +244,16 @@ static void model_report_link(struct model *model)
     bool is_started = false;
     for (unsigned i = 0; i < state->queue_count; i++)
         is_started |= state->queues[i].descriptors != NULL;
-    if (!is_started || !state->reports_link || state->reported_link == model->card->has_link)
+    bool has_link = model->card->has_link;
+    bool tells_link = state->reports_link && state->reported_link != has_link;
+    bool keeps_alive = ++state->steps % KEEP_ALIVE_STEPS == 0 && !model->card->is_mute;
+    if (!is_started || (!tells_link && !keeps_alive))
         return;
     struct event *event = (struct event *)ring_of(model, EVENTS_BASE) + state->events % depth;
-    event->has_link = state->reported_link = !state->reported_link;
+    event->group = tells_link ? 0 : EVENT_KEEP_ALIVE;
+    if (tells_link)
+        event->has_link = state->reported_link = has_link;
+    model->card->keep_alives += !tells_link;
     event->phase = phase_of(state->events++, depth);
     (void)eventfd_write(model->interrupt, 1);
 }
@@ -271,14 +279,14 @@ static void *model_run(void *argument)
     for (; !ends; usleep(2000)) {
         if (model->registers[CONTROL] & CONTROL_RESET) {
             model->state = (struct state){.mtu_bytes = 1500};
-            model->card->is_hung = false;
+            model->card->is_hung = model->card->is_mute = false;
             model->registers[COMMANDS_DOORBELL] = 0;
             model->registers[STATUS] = STATUS_READY | STATUS_RESETTING;
             continue;
         }
         model->registers[STATUS] = STATUS_READY;
         model_answer(model);
-        model_report_link(model);
+        model_report(model);
         for (unsigned i = 0; i < model->state.queue_count; i++)
             model_send(model, &model->state.queues[i],
                        (uint16_t)model->registers[QUEUE_DOORBELLS + i]);

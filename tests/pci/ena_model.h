@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A model of Amazon's ENA card, for DPDK's own driver. It has the registers, the admin queue with
- * its interrupt, link events and send queues. It receives nothing, and has no offloads and no
- * low-latency queues. Its layouts follow the driver's headers.
+ * its interrupt, link events, keep-alives and send queues. It receives nothing, and has no
+ * offloads and no low-latency queues. Its layouts follow the driver's headers.
  *
  * DPDK finds the cards in a made-up sysfs, and sees no card of the machine. Each has a thread.
  */
@@ -18,7 +18,9 @@ struct ena_card {
     /* the test's */
     atomic_bool has_link;
     atomic_bool is_hung; /* it sends nothing until it is reset */
+    atomic_bool is_mute; /* it sends no keep-alive until it is reset */
     /* the card's */
+    atomic_uint keep_alives;
     atomic_uint frames;     /* that it sent; it drops those above its MTU */
     atomic_uint statistics; /* requests for them */
 };

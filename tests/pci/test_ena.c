@@ -96,6 +96,20 @@ static void a_card_that_stops_sending_is_reset(void **state)
     assert_int_equal(counters->device_resets, 1);
 }
 
+/* The driver's watchdog waits for three seconds, in which the card sends at most fifteen. */
+static void a_card_without_keep_alives_is_reset(void **state)
+{
+    (void)state;
+    open_port(true, false);
+    first->is_mute = true;
+    UNTIL(counters->device_resets == 1);
+    unsigned goal = first->keep_alives + 22;
+    UNTIL(first->keep_alives >= goal);
+    assert_int_equal(counters->device_resets, 1);
+    first->is_mute = true;
+    UNTIL(counters->device_resets == 2);
+}
+
 static void the_backup_replaces_a_hung_card_and_not_a_late_one(void **state)
 {
     (void)state;
@@ -123,6 +137,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(the_card_sends_jumbo_frames_and_is_watched, close_port),
         cmocka_unit_test_teardown(a_card_that_stops_sending_is_reset, close_port),
+        cmocka_unit_test_teardown(a_card_without_keep_alives_is_reset, close_port),
         cmocka_unit_test_teardown(the_backup_replaces_a_hung_card_and_not_a_late_one, close_port),
         cmocka_unit_test_teardown(the_backup_replaces_a_card_that_never_has_a_link, close_port),
     };

@@ -17,7 +17,7 @@ from large_records import copied_once  # noqa: E402
 from members import MIB, ask, lead, run, spawn, until  # noqa: E402
 
 HERE = os.path.join(BUILD, "tests", "pci")
-LAZY, VIRTIO, PLAIN = "ffff:00:01.0", "ffff:00:02.0", "ffff:00:03.0"
+LAZY, VIRTIO, PLAIN, BRITTLE = (f"ffff:00:0{kind}.0" for kind in range(1, 5))
 SETTINGS = {"workers": 2, "idle": "sleep", "segment": "1MiB", "arena": "4MiB", "window": "1MiB",
             "largest_entry": "64KiB", "more": "placement: {balance_after: 0}\n", **CALM}
 REFUSAL = "its arena is not registered for DMA, so its payloads are copied: "
@@ -39,10 +39,10 @@ def start(node: Node, card: str, more: str = "") -> None:
     node.answer()
 
 
-def start_all(cluster: Cluster, more: str = "") -> "subprocess.Popen[str]":
+def start_all(cluster: Cluster, more: str = "", first: str = LAZY) -> "subprocess.Popen[str]":
     """Returns the switch. Each socket's server starts before its client."""
     one, two, three = cluster.nodes
-    start(one, LAZY, ", backup: 'ffff:00:01.1'" + more)
+    start(one, first, f", backup: '{first[:-1]}1'{more}")
     start(two, LAZY, more)
     ports = [f"net_virtio_user{i},mac=02:00:00:00:00:0{i},queue_size=1024,path={path}"
              for i, path in enumerate((socket_of(one), socket_of(one, 1), socket_of(two)))]
@@ -213,6 +213,45 @@ def failover(cluster: Cluster) -> None:
     settle(cluster)
 
 
+def deaf_card(cluster: Cluster, card: str) -> Node:
+    switch = start_all(cluster, first=card)
+    one = cluster.nodes[0]
+    run(one, "append", data=b"before\n")
+    cluster.level()
+    switch.send_signal(signal.SIGHUP)
+    until(lambda: port(one)["failovers"] == 2, "both workers to fail over")
+    run(one, "append", "--timeout", 60 * PATIENCE, data=b"after\n")
+    until(lambda: one.says("has stopped receiving"), "the reason")
+    return one
+
+
+def stops_receiving(cluster: Cluster) -> None:
+    one = deaf_card(cluster, LAZY)
+    until(lambda: port(one)["device_resets"] == 1, "the silent card to be reset")
+    check([port(node)["device_resets"] for node in cluster.nodes] == [1, 0, 0], "a sound card was reset")
+    settle(cluster)
+
+
+def failed_reset(cluster: Cluster) -> None:
+    one = deaf_card(cluster, BRITTLE)
+    until(lambda: one.says("is out of service"), "the card to be given up")
+    settle(cluster)
+
+
+def left_alone(cluster: Cluster) -> None:
+    """The node's ARP requests for its dead peers count the time: one for each peer and worker in two seconds."""
+    start_all(cluster)
+    one, two, three = cluster.nodes
+    run(one, "append", data=b"before\n")
+    cluster.level()
+    two.kill()
+    three.kill()
+    until(lambda: port(one)["failovers"] == 4, "a trial of the backup, and the return", 60)
+    asked = port(one)["tx_arp"]
+    until(lambda: port(one)["tx_arp"] >= asked + 12 + 4 * 7, "the announcements, and twice the trial's time", 60)
+    check((port(one)["device_resets"], port(one)["failovers"]) == (1, 4), f"{port(one)}")
+
+
 def limit(cluster: Cluster) -> None:
     node = cluster.nodes[0]
     start(node, LAZY)
@@ -252,6 +291,9 @@ sys.exit(run_tests([
      {**SETTINGS, "window": "4MiB", "arena": "16MiB"}),
     ("a deletion, a truncation and a wrap wait for what the card holds", recalls, SETTINGS),
     ("a card that lost its link is reset to free the arena, while its backup sends", failover, SETTINGS),
+    ("a card that stops receiving is reset, while its backup takes over", stops_receiving, SETTINGS),
+    ("a driver whose reset has failed is not called again", failed_reset, SETTINGS),
+    ("a node that loses all its peers resets its card only once", left_alone, SETTINGS),
     ("arenas beyond the maximum are copied, with one warning", limit, ALONE),
     ("a driver without multi-segment sending copies, with one warning", plain_driver, ALONE),
     ("net.zero_copy: false registers nothing", turned_off, ALONE),

@@ -7,6 +7,8 @@
  *                 drivers do. It aborts if the payload has changed by then.
  *   ffff:00:02.F  virtio-user. It maps nothing, because its other end sees only DPDK's memory.
  *   ffff:00:03.F  vhost, which does not admit that it sends a frame from several buffers.
+ *   ffff:00:04.F  vhost, whose reset fails. It aborts at any later reset, stop or removal, which
+ *                 would use freed memory in the ice driver.
  *
  * A port's `iface` or `path` gets the suffix .F, so that a backup has a socket of its own.
  */
@@ -23,7 +25,7 @@
 #define DESCRIPTORS 1024u
 #define NAME_BYTES  32u
 
-enum card_kind { CARD_LAZY = '1', CARD_VIRTIO = '2', CARD_PLAIN = '3' };
+enum card_kind { CARD_LAZY = '1', CARD_VIRTIO = '2', CARD_PLAIN = '3', CARD_BRITTLE = '4' };
 
 struct ring {
     unsigned next;
@@ -34,6 +36,7 @@ struct ring {
 
 static enum card_kind kind; /* of all cards of the process */
 static struct ring rings[CARDS_MAX][QUEUES_MAX];
+static bool is_broken[CARDS_MAX];
 
 #define WRAPPED(type, name, ...)                                                                   \
     type __real_##name(__VA_ARGS__);                                                               \
@@ -45,6 +48,7 @@ WRAPPED(int, rte_eth_dev_get_port_by_name, const char *name, uint16_t *ret_port)
 WRAPPED(int, rte_eth_dev_info_get, uint16_t port, struct rte_eth_dev_info *ret_info);
 WRAPPED(int, rte_eth_dev_start, uint16_t port);
 WRAPPED(int, rte_eth_dev_stop, uint16_t port);
+WRAPPED(int, rte_eth_dev_reset, uint16_t port);
 WRAPPED(int, rte_dev_dma_map, struct rte_device *device, void *bytes, uint64_t iova, size_t length);
 
 static char function_of(const char *address)
@@ -74,6 +78,7 @@ int __wrap_rte_eal_hotplug_remove(const char *bus, const char *address)
 {
     char name[NAME_BYTES];
     (void)bus;
+    LEAT_ASSERT(!is_broken[function_of(address) - '0']);
     return __real_rte_eal_hotplug_remove("vdev", name_of(address, name));
 }
 
@@ -148,10 +153,18 @@ int __wrap_rte_eth_dev_start(uint16_t port)
     return __real_rte_eth_dev_start(port);
 }
 
+int __wrap_rte_eth_dev_reset(uint16_t port)
+{
+    LEAT_ASSERT(!is_broken[port]);
+    is_broken[port] = kind == CARD_BRITTLE;
+    return is_broken[port] ? -ENXIO : __real_rte_eth_dev_reset(port);
+}
+
 /* A node that stops has unmapped the arenas of all workers but the first, so nothing is compared.
  */
 int __wrap_rte_eth_dev_stop(uint16_t port)
 {
+    LEAT_ASSERT(!is_broken[port]);
     for (unsigned i = 0; i < QUEUES_MAX * DESCRIPTORS; i++) {
         struct rte_mbuf **held = &rings[port][i / DESCRIPTORS].held[i % DESCRIPTORS];
         if (*held != NULL)

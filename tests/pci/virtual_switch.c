@@ -4,7 +4,8 @@
  * port where it last saw the address, floods ARP, and drops the rest. A frame keeps its queue.
  *
  *   virtual_switch EAL-ARGUMENTS     prints "ready", and runs until it is killed
- *   SIGUSR1   cuts off the sender on port 0, or connects it again
+ *   SIGUSR1   cuts off the IPv4 of port 0, or connects it again
+ *   SIGHUP    delivers nothing to port 0 any more, whose other end keeps its link
  *   SIGUSR2   closes port 0, whose other end loses its link
  */
 #include <signal.h>
@@ -24,7 +25,7 @@
 #define AT_SOURCE   29u /* the last bytes of the IPv4 addresses in a frame */
 #define AT_TARGET   33u
 
-static volatile sig_atomic_t is_cut, is_closed;
+static volatile sig_atomic_t is_cut, is_deaf, is_closed;
 static uint16_t first_port, port_count;
 static uint16_t port_of[UINT8_MAX + 1];
 static struct rte_mempool *pool;
@@ -33,6 +34,8 @@ static void note_signal(int number)
 {
     if (number == SIGUSR1)
         is_cut = !is_cut;
+    else if (number == SIGHUP)
+        is_deaf = 1;
     else
         is_closed = 1;
 }
@@ -53,7 +56,7 @@ static void port_start(uint16_t port)
 
 static void deliver(uint16_t port, uint16_t queue, struct rte_mbuf *frame)
 {
-    if (frame != NULL && (port < first_port || (port == 0 && is_cut) ||
+    if (frame != NULL && (port < first_port || (port == 0 && is_deaf) ||
                           rte_eth_tx_burst(port, queue, &frame, 1) == 0))
         rte_pktmbuf_free(frame);
 }
@@ -63,8 +66,8 @@ static void forward(uint16_t from, uint16_t queue, struct rte_mbuf *frame)
     const uint8_t *bytes = rte_pktmbuf_mtod(frame, const uint8_t *);
     if (((unsigned)bytes[12] << 8 | bytes[13]) == RTE_ETHER_TYPE_VLAN)
         bytes += LEAT_NET_TAG_BYTES;
-    unsigned type = from == 0 && is_cut ? 0 : (unsigned)bytes[12] << 8 | bytes[13];
-    if (type == RTE_ETHER_TYPE_IPV4) {
+    unsigned type = (unsigned)bytes[12] << 8 | bytes[13];
+    if (type == RTE_ETHER_TYPE_IPV4 && !(is_cut && (from == 0 || port_of[bytes[AT_TARGET]] == 0))) {
         port_of[bytes[AT_SOURCE]] = from;
         deliver(port_of[bytes[AT_TARGET]], queue, frame);
         return;
@@ -103,6 +106,7 @@ int main(int argc, char **argv)
         port_start(port);
     (void)signal(SIGUSR1, note_signal);
     (void)signal(SIGUSR2, note_signal);
+    (void)signal(SIGHUP, note_signal);
     (void)puts("ready");
     (void)fflush(stdout);
     for (;;) {

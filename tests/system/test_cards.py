@@ -20,17 +20,18 @@ PCI = f"{{kind: pci, interface: '{CARD}'}}"
 UNUSED = os.path.join(os.path.dirname(__file__), "../../deploy/ansible/roles/leat/files/unused.sh")
 INTERFACES = "\nprintf 'link add up0 type veth peer up1\nlink set up0 up\nlink set up1 up\n' | ip -batch -\n"
 ADDRESS = "ip address add 10.5.0.1/24 dev up0"
-MLX5 = sysfs({f"{HOME}/vendor": "0x15b3", f"{HOME}/net/up0/mtu": "1500"}, {f"{HOME}/driver": "../mlx5_core"})
+NETWORK = {f"{HOME}/class": "0x020000"}
+MLX5 = sysfs({**NETWORK, f"{HOME}/vendor": "0x15b3", f"{HOME}/net/up0/mtu": "1500"}, {f"{HOME}/driver": "../mlx5_core"})
 
 
-def guards(node: Node, script: str, *cards: str) -> tuple[bool, bool]:
+def guards(node: Node, script: str, *cards: str, why: str = "the host uses") -> tuple[bool, bool]:
     """Whether leatd and the playbook refuse the host that `script` makes up."""
     skip_unless_root("for namespaces")
     script += f"\n{LEATD} --check -c {node.config} >&2 || echo leatd $?" \
               f"\nsh -s 10.77.0.1 {' '.join(cards)} <{UNUSED} || echo playbook"
     done = subprocess.run(["unshare", "--mount", "--net", "sh", "-ec", script], capture_output=True, text=True,
                           timeout=60 * PATIENCE, check=False)
-    check(done.returncode == 0 and done.stderr.count("the host uses") == done.stdout.count("\n"), f"{done}")
+    check(done.returncode == 0 and done.stderr.count(why) == done.stdout.count("\n"), f"{done}")
     return "leatd 2" in done.stdout, "playbook" in done.stdout
 
 
@@ -50,9 +51,31 @@ def every_use(cluster: Cluster) -> None:
                 "ip route add default nexthop dev up1 nexthop dev up0"):
         check(guards(node, MLX5 + INTERFACES + use, CARD) == (True, True), f"not refused: {use}")
     for vendor, child, used in ("0x1af4", "virtio0", True), ("0x8086", "virtfn3", True), ("0x15b3", "virtfn3", False):
-        host = sysfs({f"{HOME}/vendor": vendor, f"{HOME}/{child}/net/up0/mtu": "1500"}, {}) + INTERFACES + ADDRESS
+        host = sysfs({**NETWORK, f"{HOME}/vendor": vendor, f"{HOME}/{child}/net/up0/mtu": "1500"}, {})
+        host += INTERFACES + ADDRESS
         check(guards(node, host, CARD) == (used, used), f"{vendor} with {child}")
         check(("driverctl" in str(doctor(node.config, host)["card"])) != used, "doctor would unbind the uplink")
+
+
+def disk(cluster: Cluster) -> None:
+    node = cluster.nodes[0]
+    host = sysfs({f"{HOME}/class": "0x010802", f"{HOME}/vendor": "0x8086"}, {f"{HOME}/driver": "../nvme"})
+    check(guards(node, host, CARD, why="is no network card") == (True, True), "a disk is taken for a card")
+    found = doctor(node.config, host)
+    expect(found, "card", "error", "is no network card", "nvme")
+    check("driverctl" not in str(found), "doctor would unbind the disk")
+
+
+def ice_package(cluster: Cluster) -> None:
+    node, folder = cluster.nodes[0], "/lib/firmware/intel/ice/ddp"
+    host = sysfs({**NETWORK, f"{HOME}/vendor": "0x8086", f"{HOME}/device": "0x159b"},
+                 {f"{HOME}/driver": "../uio_pci_generic"})
+    host += f"\ncd {cluster.dir}; mount -t tmpfs none /mnt; mkdir /mnt/upper /mnt/work\n" \
+            "mount -t overlay none -o lowerdir=/lib,upperdir=/mnt/upper,workdir=/mnt/work /lib\n" \
+            f"mkdir -p /lib/firmware; mount -t tmpfs none /lib/firmware; mkdir -p {folder}\n"
+    expect(doctor(node.config, host), "card", "error", "ice.pkg, which is missing")
+    expect(doctor(node.config, f"{host}: >{folder}/ice.pkg.xz"), "card", "warning", "compressed")
+    check("ice.pkg" not in str(doctor(node.config, f"{host}: >{folder}/ice.pkg")), "the package is not found")
 
 
 def own_address(cluster: Cluster) -> None:
@@ -72,13 +95,13 @@ def unusable(cluster: Cluster) -> None:
 
     def found(neighbour: str, owner: int) -> Any:
         group = "kernel/iommu_groups/7"
-        host = sysfs({f"{HOME}/vendor": "0x8086", f"{group}/devices/{OTHER}": ""},
+        host = sysfs({**NETWORK, f"{HOME}/vendor": "0x8086", f"{group}/devices/{OTHER}": ""},
                      {f"{HOME}/driver": "../vfio-pci", f"{HOME}/iommu_group": f"/sys/{group}",
                       f"bus/pci/devices/{OTHER}/driver": f"../{neighbour}"})
         return doctor(node.config, f"{host}\nmount -t tmpfs none /dev; mkdir /dev/vfio /dev/shm; umask 0\n"
                                    f": >/dev/vfio/vfio; umask 77; : >/dev/vfio/7; chown {owner} /dev/vfio/7")
     expect(found("vfio-pci", 0), "card", "error", "chown 64123 /dev/vfio/7")
-    expect(found("nvme", 64123), "card", "error", f"IOMMU group with {OTHER}", "nvme")
+    expect(found("nvme", 64123), "card", "error", f"IOMMU group with {OTHER}", "nvme", "# move the card")
     rows = found("pcieport", 64123)["card"]
     check([row["status"] for row in rows] == ["ok"], f"{rows}")
 
@@ -134,6 +157,8 @@ ON_A_CARD = {"count": 1, "net": PCI}
 TESTS = [
     ("leatd, doctor and the playbook refuse the host's uplink", uplink, ON_A_CARD),
     ("every kind of use protects a card", every_use, ON_A_CARD),
+    ("leatd, doctor and the playbook refuse a disk at the card's address", disk, ON_A_CARD),
+    ("doctor looks for an E810's package", ice_package, ON_A_CARD),
     ("the host keeps its main address", own_address, {"count": 1, "net": "{kind: af_xdp, interface: up0}"}),
     ("doctor objects to a card that cannot be opened", unusable, ON_A_CARD),
     ("the link test measures a sound link", sound_link, {}),

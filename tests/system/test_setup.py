@@ -202,7 +202,8 @@ def quota_and_stolen_time(cluster):
 def cards_and_cores(cluster):
     config = init(cluster, "rack", "--hosts", "10.0.0.1", "--net", "pci", "--interface", CARD, "--cores", "0")[0]
     card, pages = f"bus/pci/devices/{CARD}", "kernel/mm/hugepages/hugepages-2048kB"
-    files = {f"{card}/vendor": "0x8086", f"{card}/numa_node": "1", "devices/system/node/online": "0-1",
+    files = {f"{card}/vendor": "0x8086", f"{card}/class": "0x020000", f"{card}/numa_node": "1",
+             "devices/system/node/online": "0-1",
              "devices/system/node/node1/cpulist": "8-15", "devices/system/cpu/isolated": "",
              "devices/system/cpu/cpu0/cpufreq/scaling_governor": "powersave", f"{pages}/free_hugepages": "2"}
     expect(doctor(config, sysfs({}, {})), "card", "error", "no PCI device")
@@ -229,6 +230,7 @@ def cards_and_cores(cluster):
 def second_port(cluster):
     node, other = cluster.nodes[0], "0000:af:00.0"
     files = {"devices/system/node/online": "0-1", "devices/system/node/node1/cpulist": "8-15",
+             f"bus/pci/devices/{other}/class": "0x020000",
              f"bus/pci/devices/{other}/vendor": "0x8086", f"bus/pci/devices/{other}/numa_node": "1"}
     cluster.write_config(node, net=f"{{kind: pci, interface: '{CARD}', backup: '{other}'}}")
     found = doctor(node.config, sysfs(files, {f"bus/pci/devices/{other}/driver": "../ice"}))
@@ -239,6 +241,35 @@ def second_port(cluster):
     found = doctor(node.config, sysfs({"class/net/eth0/mtu": "1500"}, {}))
     expect(found, "card", "ok", "eth0")
     expect(found, "card", "error", "no interface eth1", "net.backup")
+
+
+def run_as_root(cluster):
+    if os.geteuid() != 0:
+        raise Skip("needs root")
+    node = cluster.nodes[0]
+    node.format()
+    subprocess.run(["chown", "-R", "64123:64123", node.data], check=True)
+    node.start()
+    cluster.leader()
+    leat("log", "create", "orders", "--segment", "1MiB", "--socket", node.socket)
+    node.stop()
+    check(node.says("belongs to user 64123"), "leatd does not warn")
+    found = doctor(node.config)
+    expect(found, "filesystem", "error", f"chown -R 64123:64123 {node.data}")
+    for row in found["filesystem"]:
+        if row.get("fix", "").startswith("chown"):
+            subprocess.run(row["fix"], shell=True, check=True)
+    check("chown" not in str(doctor(node.config)["filesystem"]), "the advice does not help")
+
+
+def key_is_hidden(cluster):
+    home = os.path.dirname(init(cluster, "keys", "--hosts", "127.0.0.1")[0])
+    host = "mount -t tmpfs none /mnt; mkdir /mnt/upper /mnt/work\n" \
+           "mount -t overlay none -o lowerdir=/etc,upperdir=/mnt/upper,workdir=/mnt/work /etc\n" \
+           f"mkdir -p /etc/leat; mount -t tmpfs none /etc/leat; cp -p {home}/* /etc/leat\n"
+    expect(doctor("/etc/leat/node1.yaml", host), "encryption", "warning", "can read /etc/leat/node1.key")
+    found = doctor("/etc/leat/node1.yaml", host + "ln -s node1.key /etc/leat/node.key")
+    check("can read" not in str(found["encryption"]), f"{found['encryption']}")
 
 
 def check_knows_the_workers(cluster):
@@ -278,6 +309,8 @@ TESTS = [
     ("doctor judges cards, pages and cores", cards_and_cores, settings(1)),
     ("doctor reports dm-crypt under the data and swap", at_rest, settings(1)),
     ("doctor checks the second port", second_port, {"count": 1}),
+    ("doctor repairs a run as root", run_as_root, settings(1)),
+    ("doctor notices a key that the units do not hide", key_is_hidden, settings(1)),
     ("leatd --check compares worker.count with the data directory", check_knows_the_workers, settings(1)),
     ("doctor tests the paths to the peers", paths, settings(1)),
 ]

@@ -14,6 +14,7 @@ import sys
 
 from cluster import LEAT, check, library, must_run, run_tests, skip_unless_root, wait_for, write_file
 from test_namespaces import counted, grows, load, records, settle_large
+from test_setup import doctor, expect
 from wires import Wires, ip
 
 UDP = "{kind: udp}"
@@ -99,6 +100,21 @@ def one_host_beside_dpdk(cluster):
         cluster.nodes[1].enter = cluster.nodes[0].enter
         cluster.start()
         lose_each_in_turn(cluster)
+
+
+def own_name_on_loopback(cluster):
+    with wired(cluster) as wires:
+        for node, own in zip(cluster.nodes, ("127.0.0.1", "127.0.1.1", "127.0.0.2")):
+            hosts = os.path.join(cluster.dir, f"hosts{node.id}")
+            write_file(hosts, "".join(f"{own if i == node.id else f'10.77.0.{i}'} db{i}.test\n" for i in (1, 2, 3)))
+            give_address(wires, node, f"10.77.0.{node.id}/24")
+            node.enter += ["sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', hosts]
+        configure(cluster, [f"host: db{i}.test" for i in (1, 2, 3)], [UDP] * 3)
+        cluster.start()
+        for node in cluster.nodes[:2]:
+            found = doctor(node.config, before=node.enter)
+            check(not [row for row in found["path"] if row["status"] == "error"], f"{found['path']}")
+            expect(found, "path", "ok", "node 3 (db3.test) answers")
 
 
 def routed_with_names(cluster):
@@ -276,6 +292,7 @@ TESTS = [
     ("udp: a UDP node and two DPDK nodes survive the loss of each", beside_dpdk, {}),
     ("udp: two nodes on one address beside a DPDK node", one_host_beside_dpdk, {"workers": 2}),
     ("udp: routed, with names that appear late and change", routed_with_names, {}),
+    ("udp: each host's own name resolves to loopback", own_name_on_loopback, {}),
     ("udp: a small MTU and a full queue are reported", narrow_and_slow_link, {}),
     ("udp: two workers, three nodes on one address", workers_on_one_address, {"workers": 2}),
     ("udp: small socket buffers cause no loss storm", small_buffers, {}),

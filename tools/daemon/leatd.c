@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/descriptors.h"
@@ -140,6 +141,20 @@ static bool spares_host(const struct leat_config *config, const char *path)
     return !cuts_off;
 }
 
+/* Some nodes need root for their port, so this is no refusal. */
+static void warn_of_root(const struct leat_config *config)
+{
+    char text[2 * LEAT_CONFIG_TEXT_BYTES];
+    struct stat data;
+    if (geteuid() != 0 || stat(config->data_dir, &data) != 0 || data.st_uid == 0)
+        return;
+    (void)snprintf(text, sizeof(text),
+                   "warning: %s belongs to user %u, who cannot start this node after a run as "
+                   "root: leat doctor then prints the chown that repairs it",
+                   config->data_dir, (unsigned)data.st_uid);
+    leat_stderr_say("leatd", text);
+}
+
 /* The threads beside the node inherit a mask without signals: the node's supervisor takes them. */
 static bool start_beside(const struct leat_config *config)
 {
@@ -162,6 +177,7 @@ static int run(const struct leat_config *config)
     mallopt(M_MMAP_THRESHOLD, 512 << 10);
     mallopt(M_TRIM_THRESHOLD, 2 << 20);
     leat_stderr_start();
+    warn_of_root(config);
     int rc = start_beside(config) ? leat_node_run(config) : LEAT_ESYSTEM;
     leat_stderr_drain();
     if (rc == LEAT_EFENCED)

@@ -18,8 +18,9 @@ struct leat_objection {
     char fix[192]; /* a shell command that is safe to paste, perhaps with a comment */
 };
 
-/* True if a kernel interface of the card has an address, a route, a master or an interface on top.
- * The link-local IPv6 address that every interface gets does not count. */
+/* True if the device is no network card, or if a kernel interface of the card has an address, a
+ * route, a master or an interface on top. The link-local IPv6 address that every interface gets
+ * does not count. Ask before advising another driver. */
 bool leat_host_uses_card(const char *card, struct leat_objection *ret_objection);
 
 enum leat_host_address {

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include <glob.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <pwd.h>
@@ -16,6 +17,8 @@
 #define INTERFACE     "/sys/class/net/%s"
 #define HUGE_PAGES    "/sys/kernel/mm/hugepages/hugepages-%ukB/%s"
 #define VENDOR_MLX    "0x15b3"
+#define VENDOR_INTEL  "0x8086"
+#define ICE_PACKAGE   "/lib/firmware/{updates/,}intel/ice/ddp/ice{,-????????????????}.pkg"
 #define HUGE_PAGE_MIB 2u
 
 /* The last part of what a link of the card points to; "" if there is no such link. */
@@ -74,6 +77,44 @@ static void check_access(struct doctor *doctor, const char *card)
         object(doctor, DOCTOR_WARNING, &objection);
 }
 
+static bool is_e800(const char *card)
+{
+    static const unsigned long ids[][2] = {{0x124c, 0x124f}, {0x151d, 0x151d}, {0x1591, 0x1593},
+                                           {0x1599, 0x159b}, {0x1888, 0x1888}, {0x188a, 0x189a},
+                                           {0x579c, 0x579f}};
+    char text[DOCTOR_TEXT_BYTES];
+    bool is_listed = false;
+    (void)doctor_read(text, PCI_DEVICE "/device", card);
+    unsigned long id = strtoul(text, NULL, 16);
+    for (size_t i = 0; i < sizeof(ids) / sizeof(ids[0]); i++)
+        is_listed |= id >= ids[i][0] && id <= ids[i][1];
+    return is_listed;
+}
+
+static bool has_file(const char *pattern)
+{
+    glob_t found = {.gl_pathc = 0};
+    bool is_found = glob(pattern, GLOB_BRACE, NULL, &found) == 0;
+    globfree(&found);
+    return is_found;
+}
+
+/* Only a DPDK that was built with libarchive reads a compressed package. */
+static void check_ice_package(struct doctor *doctor, const char *card)
+{
+    if (!is_e800(card) || has_file(ICE_PACKAGE) ||
+        strstr(doctor->config->arguments, "safe-mode-support=1"))
+        return;
+    bool is_compressed = has_file(ICE_PACKAGE ".{xz,zst}");
+    doctor_say(doctor, "card", is_compressed ? DOCTOR_WARNING : DOCTOR_ERROR,
+               "the driver of %s needs /lib/firmware/intel/ice/ddp/ice.pkg, which is %s", card,
+               is_compressed ? "compressed" : "missing");
+    doctor_fix(doctor,
+               "ls /lib/firmware/intel/ice/ddp  # and %s it, or add safe-mode-support=1 to "
+               "net.arguments",
+               is_compressed ? "decompress" : "install");
+}
+
 static void check_address(struct doctor *doctor)
 {
     const struct leat_config *config = doctor->config;
@@ -103,6 +144,8 @@ static void check_pci(struct doctor *doctor, const char *key, const char *card)
     } else if (strcmp(driver, wanted) == 0 || (!is_mellanox && strstr(driver, "uio"))) {
         doctor_say(doctor, "card", DOCTOR_OK, "%s is bound to %s", card, driver);
         check_access(doctor, card);
+        if (strcmp(vendor, VENDOR_INTEL) == 0)
+            check_ice_package(doctor, card);
     } else {
         doctor_say(doctor, "card", DOCTOR_ERROR, "%s is bound to %s, expected %s", card,
                    driver[0] ? driver : "no driver", wanted);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
 #include <fcntl.h>
+#include <ftw.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <linux/magic.h>
@@ -17,11 +18,12 @@
 
 #include "doctor/doctor.h"
 
-#define FLUSHES        41u
-#define FLUSH_SLOW_NS  2000000u
-#define BLOCK_BYTES    4096u
-#define FREE_LEAST     10u /* percent */
-#define SYSTEM_UID_MAX 999u
+#define FLUSHES          41u
+#define FLUSH_SLOW_NS    2000000u
+#define BLOCK_BYTES      4096u
+#define FREE_LEAST       10u /* percent */
+#define SYSTEM_UID_MAX   999u
+#define WALK_DESCRIPTORS 8
 
 /* The directory, or the nearest one above it that exists. */
 static void existing(const char *path, char found[PATH_MAX])
@@ -93,17 +95,58 @@ static void check_file_system(struct doctor *doctor, const char *path)
     }
 }
 
+static struct {
+    uid_t owner;
+    char path[PATH_MAX]; /* of the first file that another user owns */
+} owner_walk;
+
+static int owner_visit(const char *path, const struct stat *file, int kind, struct FTW *place)
+{
+    if (kind == FTW_NS || strcmp(path + place->base, "lost+found") == 0)
+        return FTW_SKIP_SUBTREE;
+    /* The top may be a mount point or a directory that several users share. */
+    if (file->st_uid == owner_walk.owner || (place->level == 0 && kind != FTW_F))
+        return FTW_CONTINUE;
+    (void)snprintf(owner_walk.path, sizeof(owner_walk.path), "%s", path);
+    return FTW_STOP;
+}
+
+/* What a run as root has left in the directories of the node's user. */
+static void check_files(struct doctor *doctor, const struct stat *data)
+{
+    const struct leat_config *config = doctor->config;
+    const char *const places[] = {config->data_dir, config->arena_dir, config->log_file,
+                                  config->audit_file};
+    char top[PATH_MAX];
+    owner_walk.owner = data->st_uid;
+    for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
+        if (!realpath(places[i], top) ||
+            nftw(top, owner_visit, WALK_DESCRIPTORS, FTW_PHYS | FTW_ACTIONRETVAL) != FTW_STOP)
+            continue;
+        doctor_say(doctor, "filesystem", i == 0 ? DOCTOR_ERROR : DOCTOR_WARNING,
+                   "%s does not belong to user %u, who owns the data directory: did leatd run as "
+                   "root?",
+                   owner_walk.path, (unsigned)data->st_uid);
+        doctor_fix(doctor, "chown -R %u:%u %s", (unsigned)data->st_uid, (unsigned)data->st_gid,
+                   top);
+    }
+}
+
 /* A directory that root formatted is the usual reason why the service does not start. */
 static void check_owner(struct doctor *doctor)
 {
     struct stat status;
     const char *path = doctor->config->data_dir;
     const struct passwd *user = getpwnam("leat");
-    if (!user || doctor->pid != 0 || strncmp(doctor->config->path, "/etc/leat/", 10) != 0 ||
-        stat(path, &status) != 0 || status.st_uid == user->pw_uid)
+    if (doctor->pid != 0 || stat(path, &status) != 0)
         return;
-    doctor_say(doctor, "filesystem", DOCTOR_ERROR, "%s does not belong to the user leat", path);
-    doctor_fix(doctor, "chown -R leat:leat %s %s", path, doctor->config->arena_dir);
+    if (user && strncmp(doctor->config->path, "/etc/leat/", 10) == 0 &&
+        status.st_uid != user->pw_uid) {
+        doctor_say(doctor, "filesystem", DOCTOR_ERROR, "%s does not belong to the user leat", path);
+        doctor_fix(doctor, "chown -R leat:leat %s %s", path, doctor->config->arena_dir);
+    } else if (status.st_uid != 0) {
+        check_files(doctor, &status);
+    }
 }
 
 static void check_arenas(struct doctor *doctor)

@@ -2,10 +2,13 @@
  *
  * leat doctor: are the links to other nodes encrypted? See doctor.h.
  */
+#include <string.h>
 #include <sys/stat.h>
 
 #include "doctor/doctor.h"
 #include "node/node.h"
+
+#define HIDDEN_KEY "/etc/leat/node.key" /* InaccessiblePaths of the units in debian/ */
 
 /* Root can read any key, but the node runs as the owner of its data directory. */
 static bool check_key_owner(struct doctor *doctor)
@@ -21,6 +24,23 @@ static bool check_key_owner(struct doctor *doctor)
                path);
     doctor_fix(doctor, "chown %u %s", (unsigned)data.st_uid, path);
     return false;
+}
+
+/* The gateways, the keeper and services have the node's user, and only their units hide its key. */
+static void check_key_is_hidden(struct doctor *doctor)
+{
+    struct stat key;
+    struct stat hidden;
+    const char *path = doctor->config->security.key;
+    if (strncmp(doctor->config->path, "/etc/leat/", 10) != 0 ||
+        strncmp(path, "/var/lib/leat/", 14) == 0 || stat(path, &key) != 0 ||
+        (stat(HIDDEN_KEY, &hidden) == 0 && hidden.st_dev == key.st_dev &&
+         hidden.st_ino == key.st_ino))
+        return;
+    doctor_say(doctor, "encryption", DOCTOR_WARNING,
+               "the gateways, the keeper and services can read %s: their units hide " HIDDEN_KEY,
+               path);
+    doctor_fix(doctor, "ln -sb %s " HIDDEN_KEY " && systemctl try-restart 'leat-*'", path);
 }
 
 void doctor_links(struct doctor *doctor)
@@ -57,4 +77,6 @@ void doctor_links(struct doctor *doctor)
     } else {
         doctor_say(doctor, "encryption", DOCTOR_SKIPPED, "the node has no links to other nodes");
     }
+    if (leat_config_is_secure(config))
+        check_key_is_hidden(doctor);
 }

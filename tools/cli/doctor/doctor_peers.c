@@ -118,8 +118,34 @@ static void path_judge(struct doctor *doctor, const struct peer *peer, int descr
     }
 }
 
-static void check_path(struct doctor *doctor, const struct peer *peer,
-                       const struct sockaddr_in *own)
+static bool is_loopback(const struct sockaddr_in *address)
+{
+    return ntohl(address->sin_addr.s_addr) >> 24 == IN_LOOPBACKNET;
+}
+
+/* For a node whose own address is on loopback, and a peer beyond it. If a name gave that address,
+ * the node binds all addresses, unless no peer's name resolved at its start. False: no path. */
+static bool leaves_loopback(struct doctor *doctor, const struct peer *peer, struct in_addr own)
+{
+    const struct leat_config *config = doctor->config;
+    const char *host = config->nodes[leat_config_node_index(config, config->node_id)].host;
+    if (host[0] == 0) {
+        doctor_say(doctor, "path", DOCTOR_ERROR,
+                   "this node's ip, %s, is a loopback address, which cannot reach node %" PRIu32,
+                   inet_ntoa(own), peer->id);
+        doctor_fix(doctor, "ip -brief address  # and give this node one of the others");
+    } else if (peer->row && cli_json_number(peer->row, "up") == 0) {
+        doctor_say(doctor, "path", DOCTOR_WARNING,
+                   "this node's name, %s, resolves to the loopback address %s, which may be why "
+                   "node %" PRIu32 " is not heard",
+                   host, inet_ntoa(own), peer->id);
+        doctor_fix(doctor, "editor /etc/hosts  # give %s its real address, and restart the node",
+                   host);
+    }
+    return host[0] != 0;
+}
+
+static void check_path(struct doctor *doctor, const struct peer *peer, struct sockaddr_in own)
 {
     struct sockaddr_in address;
     const int whole = IP_PMTUDISC_DO;
@@ -128,6 +154,11 @@ static void check_path(struct doctor *doctor, const struct peer *peer,
                    "the name of node %" PRIu32 ", %s, does not resolve", peer->id, peer->name);
         doctor_fix(doctor, "echo 'ADDRESS %s' >>/etc/hosts", peer->name);
         return;
+    }
+    if (is_loopback(&own) && !is_loopback(&address)) {
+        if (!leaves_loopback(doctor, peer, own.sin_addr))
+            return;
+        own.sin_addr.s_addr = htonl(INADDR_ANY);
     }
     int descriptor = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, IPPROTO_ICMP);
     bool is_raw = descriptor < 0;
@@ -138,7 +169,7 @@ static void check_path(struct doctor *doctor, const struct peer *peer,
         return;
     }
     if (setsockopt(descriptor, IPPROTO_IP, IP_MTU_DISCOVER, &whole, sizeof(whole)) == 0 &&
-        bind(descriptor, (const struct sockaddr *)own, sizeof(*own)) == 0 &&
+        bind(descriptor, (const struct sockaddr *)&own, sizeof(own)) == 0 &&
         connect(descriptor, (const struct sockaddr *)&address, sizeof(address)) == 0) {
         path_judge(doctor, peer, descriptor, is_raw);
     } else {
@@ -210,12 +241,12 @@ void doctor_peers(struct doctor *doctor)
             continue;
         check_heard(doctor, &peer);
         if (pings)
-            check_path(doctor, &peer, &own);
+            check_path(doctor, &peer, own);
     }
     for (uint32_t i = 0; pings && !doctor->view && i < config->node_count; i++) {
         struct peer peer = {config->nodes[i].id, name_of(&config->nodes[i], text), NULL};
         if (peer.id != config->node_id)
-            check_path(doctor, &peer, &own);
+            check_path(doctor, &peer, own);
     }
     if (doctor->status)
         check_short_paths(doctor);

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# Fails if the host uses the node's address or one of its cards. Changes nothing. It judges cards
-# as dataplane/host_network.c does, but needs no installed Leat.
+# Fails if the host uses the node's address or one of its cards, or if a card is another kind of
+# device. Changes nothing. It judges cards as dataplane/host_network.c does, but needs no Leat.
 #
 # Usage: unused.sh IP [CARD...]
 set -eu
@@ -15,6 +15,7 @@ fi
 shift
 for card; do
   cd "/sys/bus/pci/devices/$card" || refuse "there is no card $card: name one that lspci -D lists"
+  grep -q '^0x02' class || refuse "$card is no network card: name one that lspci -D -d ::0200 lists on this host"
   for path in net/* virtio*/net/* virtfn*/net/*; do
     [ -e "$path" ] || continue
     case $(cat vendor):$path in 0x15b3:virtfn*) continue ;; esac # an mlx5 keeps its virtual functions

@@ -117,6 +117,7 @@
     - name: Bind each card to vfio-pci, unless it is an mlx5
       ansible.builtin.shell: |
         cd /sys/bus/pci/devices/{{ item | quote }} || exit 1
+        grep -q '^0x02' class || { echo "this is no network card" >&2; exit 1; }
         [ "$(cat vendor)" != 0x15b3 ] || exit 0
         case $(basename "$(readlink driver)") in vfio-pci | *uio*) exit 0 ;; esac
         if [ ! -e iommu_group ] && ! grep -qs Y /sys/module/vfio/parameters/enable_unsafe_noiommu_mode; then
