@@ -451,6 +451,7 @@ static int node_make_lane(struct node *node, uint32_t number)
     worker->logs.usage = number == 0 ? NULL : node->lanes[0].worker->logs.usage;
     worker->env.lineage = number == 0 ? NULL : node->lanes[0].worker->env.lineage;
     worker->peers.standing = &node->lanes[0].worker->peers.own_standing;
+    worker->peers.transport.port = &node->lanes[0].worker->peers.transport.own_port;
     if (node_make_queues(node, number) != LEAT_OK)
         return lane_without_memory(node, number);
     leat_idle_init(&lane->idle, node->config->idle, NODE_SLEEP_NS,

@@ -59,8 +59,6 @@ static void pass_take_life(struct node_worker *worker, const struct leat_storage
     case LEAT_STORAGE_READ:
         if (event->cookie == &worker->logs.retention)
             retention_read_done(&worker->logs, event->result);
-        else if (event->cookie == &worker->logs.repair_serve)
-            repair_read_done(&worker->logs, event->result);
         else if (event->cookie == &worker->txns.fetch)
             part_read_done(&worker->txns, event->result);
         else
@@ -102,10 +100,6 @@ static unsigned pass_storage(struct node_worker *worker)
         case LEAT_STORAGE_READ:
             if (events[i].cookie == &worker->logs.retention) {
                 retention_read_done(&worker->logs, events[i].result);
-                break;
-            }
-            if (events[i].cookie == &worker->logs.repair_serve) {
-                repair_read_done(&worker->logs, events[i].result);
                 break;
             }
             if (events[i].cookie == &worker->txns.fetch) {

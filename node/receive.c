@@ -154,7 +154,7 @@ static void pass_take_of_log(struct node_worker *worker, const struct leat_packe
     else if (view->header->kind == LEAT_WIRE_FETCH)
         fetch_take(log, index, view);
     else if (view->header->kind == LEAT_WIRE_REPAIR)
-        repair_take(&worker->logs, log, index, view);
+        repair_take(log, index, view);
     else if (view->header->kind == LEAT_WIRE_REPAIR_DATA)
         repair_take_data(&worker->logs, log, index, view);
     else

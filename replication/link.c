@@ -9,7 +9,8 @@
 #include "base/assert.h"
 
 #define WORDS        (LEAT_LINK_RING / 64)
-#define REPORT_EVERY 16u /* messages behind a gap */
+#define REPORT_EVERY 16u  /* messages behind a gap */
+#define JITTER_PARTS 256u /* of a heartbeat, which the operator chose to suit the hosts */
 
 uint16_t leat_link_buffer_take(struct leat_link *link, uint32_t bytes)
 {
@@ -73,6 +74,7 @@ void leat_link_reset(struct leat_link *link, const struct leat_link_config *conf
     link->in = (struct leat_link_receiver){0};
     link->out = (struct leat_link_sender){.floor = first, .next = first, .limited_end = first};
     leat_window_init(&link->window, config->datagram_bytes, config->queue_ns);
+    leat_bulk_window_init(&link->bulk, config->datagram_bytes, config->heartbeat_ns / JITTER_PARTS);
 }
 
 enum leat_link_verdict leat_link_receive(struct leat_link *link,

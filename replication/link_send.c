@@ -6,26 +6,19 @@
 #include "core_private.h"
 #include "replication/link.h"
 
-#define WORDS          (LEAT_LINK_RING / 64)
-#define ELICIT_EVERY   LEAT_TABLE_SIZE(256u, 8u) /* messages */
-#define CLEAR_BYTES    (128u << 10)              /* of a window that only a heavy load has opened */
-#define BURST_NS       250000u                   /* at the pace, beside a 32nd of the round trip */
-#define GRANULARITY_NS 100000u
-#define LOSSY_NS       10000000000u
-#define SILENT_NS      1000000000u
-#define SILENT_PROBES  8u
-#define BACKOFF_MAX    10u
-#define REORDER_DECAY  16u
+#define WORDS           (LEAT_LINK_RING / 64)
+#define ELICIT_EVERY    LEAT_TABLE_SIZE(256u, 8u) /* messages */
+#define CLEAR_BYTES     (128u << 10) /* of a window that only a heavy load has opened */
+#define BURST_NS        250000u      /* at the pace, beside a 32nd of the round trip */
+#define LOSSY_PROBE_NS  100000u
+#define LOSSY_NS        10000000000u
+#define SILENT_NS       1000000000u
+#define SILENT_PROBES   8u
+#define BACKOFF_MAX     10u
+#define ACK_DELAY_DECAY 32u
+#define REORDER_DECAY   16u
 
 /* ---- sending ---- */
-
-uint32_t leat_link_bulk_bytes(const struct leat_link *link)
-{
-    uint32_t live_bytes = link->out.bytes_in_flight - link->out.share_bytes[LEAT_LINK_BULK];
-    return link->window.is_queued && live_bytes > link->window.datagram_bytes
-               ? 0
-               : link->window.bytes / 4 * 3;
-}
 
 static void entry_on_sent(struct leat_link *link, struct leat_link_entry *entry, uint64_t now_ns,
                           uint32_t number, uint32_t bytes)
@@ -86,6 +79,8 @@ struct leat_link_entry *leat_link_track(struct leat_link *link, uint64_t now_ns,
     out->unelicited_bytes += bytes;
     if ((out->unelicited_bytes >= link->window.bytes / LEAT_LINK_PARTS &&
          link_needs_ack(link, now_ns)) ||
+        (share == LEAT_LINK_BULK && out->bulk_yields &&
+         out->unelicited_bytes >= link->bulk.bytes / 4) ||
         out->next % ELICIT_EVERY == 0) {
         out->unelicited_bytes = 0;
         entry->ack_eliciting = true;
@@ -123,6 +118,9 @@ __attribute__((noinline)) static void link_on_acked(struct leat_link *link, uint
     if (entry->losses == 0)
         leat_window_update_rtt(&link->window, now_ns, now_ns - entry->sent_ns,
                                out->bytes_in_flight);
+    if (entry->losses == 0 && entry->share == LEAT_LINK_BULK)
+        leat_bulk_window_on_acked(&link->bulk, now_ns, entry->sent_ns, out->acked_bytes,
+                                  out->share_bytes[LEAT_LINK_BULK] + out->acked_bytes);
     leat_window_on_acked(&link->window, entry->sent_ns, out->acked_bytes,
                          out->limited_end - sequence <= LEAT_LINK_RING);
     out->acked_bytes = 0;
@@ -146,12 +144,24 @@ static inline uint32_t link_raise_floor(struct leat_link *link, uint32_t end)
     return elicited;
 }
 
+static void link_on_answer(struct leat_link *link, uint64_t now_ns)
+{
+    struct leat_link_sender *out = &link->out;
+    uint64_t waited_ns = now_ns - out->awaited_ns;
+    uint64_t delay_ns = waited_ns - min_u64(waited_ns, link->window.rtt.smoothed_ns);
+    out->is_awaiting = false;
+    out->ack_delay_ns = max_u64(out->ack_delay_ns - out->ack_delay_ns / ACK_DELAY_DECAY,
+                                min_u64(delay_ns, link->config.heartbeat_ns));
+}
+
 void leat_link_take_ack(struct leat_link *link, uint64_t now_ns, uint32_t acked)
 {
     if (leat_link_is_settled(link, acked))
         return;
     uint32_t elicited = link_raise_floor(link, acked);
     link->out.waited_ns = now_ns;
+    if (link->out.is_awaiting && leat_link_is_settled(link, link->out.awaited_end))
+        link_on_answer(link, now_ns);
     if (elicited != acked)
         link_on_acked(link, now_ns, elicited);
 }
@@ -160,6 +170,7 @@ void leat_link_give_up(struct leat_link *link)
 {
     (void)link_raise_floor(link, link->out.next);
     link->out.acked_bytes = 0;
+    link->out.is_awaiting = false;
     LEAT_ASSERT(link->out.bytes_in_flight == 0 && link->out.lost_count == 0);
 }
 
@@ -245,7 +256,7 @@ void leat_link_take_report(struct leat_link *link, uint64_t now_ns, uint32_t ack
     uint64_t rtt_ns = link->window.rtt.smoothed_ns;
     if (report->duplicates > 0)
         out->reorder_window_ns =
-            min_u64(2 * out->reorder_window_ns + rtt_ns / 4, rtt_ns + 10ULL * GRANULARITY_NS);
+            min_u64(2 * out->reorder_window_ns + rtt_ns / 4, rtt_ns + 10ULL * LOSSY_PROBE_NS);
     if (acked != out->floor)
         return;
     out->pto_count = 0;
@@ -290,9 +301,22 @@ static uint64_t link_probe_timeout_ns(const struct leat_link *link)
 {
     const struct leat_link_sender *out = &link->out;
     uint64_t heartbeat_ns = link->config.heartbeat_ns;
-    uint64_t margin_ns = out->waited_ns < out->lossy_until_ns ? GRANULARITY_NS : heartbeat_ns / 2;
+    uint64_t margin_ns = out->waited_ns < out->lossy_until_ns ? LOSSY_PROBE_NS : heartbeat_ns / 2;
     return out->waited_ns + link->window.rtt.smoothed_ns + 2 * link->window.rtt.variation_ns +
            min_u64(margin_ns << min_u64(out->pto_count, BACKOFF_MAX), heartbeat_ns);
+}
+
+/* LK12: the probe hides when the answer would have come, so the next one waits twice as long.
+ * Hosts that stall therefore get about one needless probe in 22 answers at most. */
+static bool link_probes_early(struct leat_link *link, uint64_t now_ns)
+{
+    struct leat_link_sender *out = &link->out;
+    if (!out->is_awaiting || now_ns < leat_link_early_probe_ns(link))
+        return false;
+    out->is_awaiting = false;
+    out->ack_delay_ns =
+        min_u64(2 * out->ack_delay_ns + LEAT_LINK_GRANULARITY_NS, link->config.heartbeat_ns);
+    return true;
 }
 
 enum leat_link_timeout leat_link_tick(struct leat_link *link, uint64_t now_ns)
@@ -300,8 +324,11 @@ enum leat_link_timeout leat_link_tick(struct leat_link *link, uint64_t now_ns)
     struct leat_link_sender *out = &link->out;
     if (out->loss_time_ns != 0 && now_ns >= out->loss_time_ns)
         link_detect_losses(link, now_ns, NULL);
-    if (out->floor == out->next || now_ns < link_probe_timeout_ns(link))
+    if (out->floor == out->next)
         return LEAT_LINK_WAITS;
+    if (now_ns < link_probe_timeout_ns(link))
+        return link_probes_early(link, now_ns) ? LEAT_LINK_PROBES : LEAT_LINK_WAITS;
+    out->is_awaiting = false;
     if (out->pto_count >= SILENT_PROBES && now_ns - out->first_probe_ns >= SILENT_NS) {
         for (uint32_t sequence = out->floor; sequence != out->next; sequence++)
             link->lost_total += leat_link_entry(link, sequence)->state < LEAT_LINK_LOST;
@@ -321,6 +348,8 @@ uint64_t leat_link_deadline_ns(const struct leat_link *link, uint64_t now_ns)
     if (out->floor == out->next)
         return UINT64_MAX;
     uint64_t due_ns = link_probe_timeout_ns(link);
+    if (out->is_awaiting)
+        due_ns = min_u64(due_ns, leat_link_early_probe_ns(link));
     if (out->loss_time_ns != 0)
         due_ns = min_u64(due_ns, out->loss_time_ns);
     return out->paced_ns > now_ns ? min_u64(due_ns, out->paced_ns) : due_ns;

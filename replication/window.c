@@ -15,8 +15,10 @@
 #define DEBT_DATAGRAMS       2
 #define PERIOD_NS            5000000000u
 #define OUTLIER_NS           1000000u
-#define BULK_QUEUE_NS        2000000u
 #define PACED_FROM_NS        500000u /* the acknowledgements of a shorter path pace it enough */
+#define BULK_DATAGRAMS_MIN   2u
+#define BULK_QUEUED_ROUNDS   3u  /* a stalled process delays one round, and a queue all of them */
+#define BULK_QUEUE_PARTS     16u /* bulk data may lengthen the round trip by one of so many */
 
 static uint32_t window_min_bytes(const struct leat_window *window)
 {
@@ -28,7 +30,6 @@ static void window_set(struct leat_window *window, uint64_t bytes)
     const struct leat_rtt *rtt = &window->rtt;
     window->bytes = (uint32_t)min_u64(max_u64(bytes, window_min_bytes(window)), WINDOW_BYTES_MAX);
     LEAT_ASSERT(window->bytes > 0);
-    window->is_queued = rtt->latest_ns > rtt->min_ns + BULK_QUEUE_NS;
     uint64_t spread_ns = window->in_slow_start ? rtt->min_ns / 2 : rtt->min_ns * 4 / 5;
     window->pacing_ns_per_kib = rtt->min_ns < PACED_FROM_NS ? 0 : spread_ns * 1024 / window->bytes;
 }
@@ -130,4 +131,57 @@ void leat_window_on_lost(struct leat_window *window, uint64_t now_ns, uint64_t s
         window->credit_bytes = least;
     if (window->credit_bytes < 0 && sent_ns >= window->recovery_start_ns)
         window_on_congestion(window, now_ns);
+}
+
+/* ---- bulk data ---- */
+
+static void bulk_window_set(struct leat_bulk_window *window, uint64_t bytes)
+{
+    window->bytes = (uint32_t)min_u64(
+        max_u64(bytes, (uint64_t)BULK_DATAGRAMS_MIN * window->datagram_bytes), WINDOW_BYTES_MAX);
+}
+
+void leat_bulk_window_init(struct leat_bulk_window *window, uint32_t datagram_bytes,
+                           uint64_t tolerance_ns)
+{
+    *window = (struct leat_bulk_window){
+        .datagram_bytes = datagram_bytes, .in_slow_start = true, .tolerance_ns = tolerance_ns};
+    bulk_window_set(window, 0);
+}
+
+/* A lasting queue is drained: the window shrinks to a little less than the path holds. */
+static void bulk_window_on_queue(struct leat_bulk_window *window, uint64_t now_ns, uint64_t sent_ns)
+{
+    const struct leat_rtt *rtt = &window->rtt;
+    window->queued_min_ns = window->queued_rounds == 0
+                                ? rtt->latest_ns
+                                : min_u64(window->queued_min_ns, rtt->latest_ns);
+    if (window->queued_rounds > 0 && sent_ns < window->round_start_ns)
+        return;
+    window->round_start_ns = now_ns;
+    if (++window->queued_rounds < BULK_QUEUED_ROUNDS)
+        return;
+    uint64_t path_ns = rtt->min_ns - rtt->min_ns / BULK_QUEUE_PARTS;
+    window->queued_rounds = 0;
+    window->in_slow_start = false;
+    LEAT_ASSERT(window->queued_min_ns > 0);
+    uint64_t share = min_u64(1024 * path_ns / window->queued_min_ns, 1024);
+    bulk_window_set(window, window->bytes * share / 1024);
+}
+
+void leat_bulk_window_on_acked(struct leat_bulk_window *window, uint64_t now_ns, uint64_t sent_ns,
+                               uint32_t bytes, uint32_t in_flight)
+{
+    struct leat_rtt *rtt = &window->rtt;
+    rtt_update(rtt, now_ns, max_u64(now_ns - sent_ns, 1));
+    if (rtt->latest_ns > rtt->min_ns + rtt->min_ns / BULK_QUEUE_PARTS + window->tolerance_ns) {
+        bulk_window_on_queue(window, now_ns, sent_ns);
+        return;
+    }
+    window->queued_rounds = 0;
+    if (in_flight < window->bytes / 2)
+        return;
+    uint64_t step =
+        window->in_slow_start ? window->bytes / 2 : window->datagram_bytes / 2 + window->bytes / 32;
+    bulk_window_set(window, window->bytes + step * min_u64(bytes, window->bytes) / window->bytes);
 }

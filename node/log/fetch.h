@@ -50,6 +50,8 @@ void fetch_ask_tick(struct log_table *logs);
 /* ---- fetch_serve.c ---- */
 
 void fetch_take(struct node_log *log, unsigned peer, const struct leat_wire_view *view);
+/* Serves a REPAIR from the disk, whether the segment is verified or not. */
+int fetch_serve_unverified(struct node_log *log, unsigned peer, const struct leat_wire_view *view);
 /* False: the read is not a fetch's. */
 bool fetch_read_done(struct log_table *logs, const struct leat_storage_event *event);
 /* Returns the work done. */

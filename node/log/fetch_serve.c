@@ -53,18 +53,43 @@ static struct fetch_serve *serve_place(const struct node_log *log, uint32_t node
     return place;
 }
 
+/* NULL: the request is dropped. */
+static struct fetch_serve *serve_begin(struct node_log *log, unsigned peer,
+                                       const struct leat_wire_view *view)
+{
+    const struct leat_wire_repair *asked = view->body;
+    struct fetch_serve *serve = serve_place(log, view->header->from_node, asked->begin_pos);
+    if (!serve)
+        return NULL;
+    *serve = (struct fetch_serve){.log_id = log->id,
+                                  .node_id = view->header->from_node,
+                                  .peer = peer,
+                                  .block_pos = block_of(asked->begin_pos),
+                                  .position = asked->begin_pos,
+                                  .end_pos = asked->end_pos,
+                                  .asked_ns = log->env->now_ns};
+    log->table->fetch.count++;
+    return serve;
+}
+
 static int serve_read(struct node_log *log, struct fetch_serve *serve)
+{
+    serve->buffer = worker_catchup_take(log->table);
+    if (!serve->buffer)
+        return LEAT_EAGAIN;
+    int rc = leat_storage_read(log->env->storage, log->index, serve->block_pos,
+                               (uint32_t)(block_end(serve->end_pos) - serve->block_pos),
+                               serve->buffer, serve);
+    serve->is_reading = rc == LEAT_OK;
+    return rc;
+}
+
+static int serve_read_verified(struct node_log *log, struct fetch_serve *serve)
 {
     int rc = leat_storage_prove(log->env->storage, log->index, serve->position);
     if (rc != LEAT_OK)
         return rc == LEAT_ECORRUPT ? LEAT_EDAMAGED : rc;
-    serve->buffer = worker_catchup_take(log->table);
-    if (!serve->buffer)
-        return LEAT_EAGAIN;
-    rc = leat_storage_read(log->env->storage, log->index, serve->block_pos,
-                           (uint32_t)(block_end(serve->end_pos) - serve->block_pos), serve->buffer,
-                           serve);
-    serve->is_reading = rc == LEAT_OK;
+    rc = serve_read(log, serve);
     return rc == LEAT_ETRIMMED ? LEAT_ENOTFOUND : rc;
 }
 
@@ -72,23 +97,21 @@ void fetch_take(struct node_log *log, unsigned peer, const struct leat_wire_view
 {
     const struct leat_wire_repair *asked = view->body;
     int rc = serve_judge(log, asked);
-    struct fetch_serve *serve =
-        rc == LEAT_OK ? serve_place(log, view->header->from_node, asked->begin_pos) : NULL;
-    if (serve) {
-        *serve = (struct fetch_serve){.log_id = log->id,
-                                      .node_id = view->header->from_node,
-                                      .peer = peer,
-                                      .block_pos = block_of(asked->begin_pos),
-                                      .position = asked->begin_pos,
-                                      .end_pos = asked->end_pos,
-                                      .asked_ns = log->env->now_ns};
-        log->table->fetch.count++;
-        if (serve->position < node_arena_low(&log->arena) &&
-            (rc = serve_read(log, serve)) != LEAT_OK)
-            serve_end(log->table, serve);
-    }
+    struct fetch_serve *serve = rc == LEAT_OK ? serve_begin(log, peer, view) : NULL;
+    if (serve && serve->position < node_arena_low(&log->arena) &&
+        (rc = serve_read_verified(log, serve)) != LEAT_OK)
+        serve_end(log->table, serve);
     if (rc != LEAT_OK && rc != LEAT_EAGAIN)
         serve_refuse(log, peer, asked->begin_pos, rc);
+}
+
+int fetch_serve_unverified(struct node_log *log, unsigned peer, const struct leat_wire_view *view)
+{
+    struct fetch_serve *serve = serve_begin(log, peer, view);
+    int rc = serve ? serve_read(log, serve) : LEAT_OK;
+    if (rc != LEAT_OK)
+        serve_end(log->table, serve);
+    return rc == LEAT_EAGAIN ? LEAT_OK : rc;
 }
 
 /* NULL: the log or the node that asked is gone. */

@@ -88,9 +88,10 @@ struct node_send {
     struct leat_message header; /* the newest APPEND for that peer */
     struct node_interval range;
     struct node_interval resend;
-    bool reading;         /* a catch-up read from disk is in flight */
-    uint64_t retry_ns;    /* not before: the last read failed */
-    uint8_t *read_buffer; /* one of the worker's catch-up buffers, while it is used; else NULL */
+    uint64_t bulk_end_pos; /* the peer catches up to here: no append waits for these bytes */
+    bool reading;          /* a catch-up read from disk is in flight */
+    uint64_t retry_ns;     /* not before: the last read failed */
+    uint8_t *read_buffer;  /* one of the worker's catch-up buffers, while it is used; else NULL */
     struct node_interval halves[2]; /* what each half of it holds: one is sent, one read ahead */
     uint32_t read_half;             /* of the last read, which began at its `begin` */
     uint64_t again_pos; /* where the peer ended when it needed it, and how often it did */

@@ -72,14 +72,6 @@ struct node_repair {
     uint64_t pause_until_ns;
 };
 
-/* A peer's request that is being served; `buffer` NULL: none. */
-struct node_repair_serve {
-    uint8_t *buffer;
-    uint32_t log_id;
-    unsigned peer;
-    uint64_t block_pos, begin_pos, end_pos;
-};
-
 /* What a log that sleeps listens for; neither: it has more to do when it is due. */
 struct node_sleeper {
     bool known;                     /* else it was not due since it went to sleep */
@@ -136,7 +128,6 @@ struct log_table {
     uint8_t *catchup;      /* NODE_CATCHUPS_MAX buffers of NODE_CATCHUP_BYTES */
     uint32_t catchup_used; /* one bit each */
     struct node_retention retention;
-    struct node_repair_serve repair_serve;
     struct node_repair repair;
     struct fetch_table fetch;
     struct pages_table pages;
@@ -289,11 +280,9 @@ void retention_read_done(struct log_table *logs, int64_t result);
 void repair_note(struct node_log *log, uint64_t begin_pos, uint64_t end_pos);
 void repair_tick(struct log_table *logs);
 void repair_done(struct node_log *log, uint64_t base_pos, int64_t result);
-void repair_take(struct log_table *logs, struct node_log *log, unsigned peer,
-                 const struct leat_wire_view *view);
+void repair_take(struct node_log *log, unsigned peer, const struct leat_wire_view *view);
 void repair_take_data(struct log_table *logs, struct node_log *log, unsigned peer,
                       const struct leat_wire_view *view);
-void repair_read_done(struct log_table *logs, int64_t result);
 
 static inline struct node_link *log_link(const struct node_log *log, unsigned member)
 {

@@ -8,8 +8,8 @@
  *   queue: (log, segment) -> asking peer p for [position, + window) -> whole -> REPAIRED
  *                                 ^ no progress, or not this log: p + 1
  *
- * The other half serves such requests: one read at a time per worker, of durable bytes only; what
- * it sends is verified by who asked. Worker's thread. Tests: tests/system/test_repair.py.
+ * The other half admits such requests, for durable bytes only. fetch_serve.c sends them as bulk
+ * data, and who asked verifies them. Worker's thread. Tests: tests/system/test_repair.py.
  */
 #include <string.h>
 
@@ -209,66 +209,22 @@ static void repair_refuse(struct node_log *log, unsigned peer, uint64_t begin_po
     peers_send(log, peer, LEAT_WIRE_REPAIR_DATA, &body, sizeof(body), NULL, 0);
 }
 
-void repair_take(struct log_table *logs, struct node_log *log, unsigned peer,
-                 const struct leat_wire_view *view)
+void repair_take(struct node_log *log, unsigned peer, const struct leat_wire_view *view)
 {
     const struct leat_wire_repair *asked = view->body;
-    struct node_repair_serve *serve = &logs->repair_serve;
-    uint64_t block_pos = asked->begin_pos & ~(uint64_t)(LEAT_BLOCK_BYTES - 1);
     uint64_t block_end =
         (asked->end_pos + LEAT_BLOCK_BYTES - 1) & ~(uint64_t)(LEAT_BLOCK_BYTES - 1);
-    if (serve->buffer || asked->end_pos - asked->begin_pos > REPAIR_WINDOW_BYTES)
-        return; /* it asks again */
+    if (asked->end_pos - asked->begin_pos > REPAIR_WINDOW_BYTES)
+        return;
     if (log_is_cache(log) || log->core.diverged || asked->end_pos > log->core.commit_d ||
         asked->end_pos > log->core.durable_pos ||
         leat_segment_base(&log->shape, asked->begin_pos) + log->shape.segment_bytes < block_end) {
         repair_refuse(log, peer, asked->begin_pos, LEAT_ENOTFOUND);
         return;
     }
-    serve->buffer = worker_catchup_take(logs);
-    if (!serve->buffer)
-        return;
-    int rc = leat_storage_read(logs->env->storage, log->index, block_pos,
-                               (uint32_t)(block_end - block_pos), serve->buffer, serve);
-    if (rc != LEAT_OK) {
-        worker_catchup_give(logs, serve->buffer);
-        serve->buffer = NULL;
-        if (rc != LEAT_EAGAIN)
-            repair_refuse(log, peer, asked->begin_pos,
-                          rc == LEAT_ETRIMMED && asked->begin_pos >= log_first_pos(log)
-                              ? LEAT_ENOTFOUND
-                              : rc);
-        return;
-    }
-    serve->log_id = log->id;
-    serve->peer = peer;
-    serve->block_pos = block_pos;
-    serve->begin_pos = asked->begin_pos;
-    serve->end_pos = asked->end_pos;
-}
-
-void repair_read_done(struct log_table *logs, int64_t result)
-{
-    struct node_repair_serve *serve = &logs->repair_serve;
-    struct node_log *log = worker_log(logs, serve->log_id);
-    uint32_t room = 0;
-    if (log)
-        room = path_datagram_bytes(logs->peers, serve->peer) -
-               (uint32_t)sizeof(struct leat_wire_header) -
-               (uint32_t)sizeof(struct leat_link_trailer) -
-               (uint32_t)sizeof(struct leat_wire_repair_data);
-    if (log && result < (int64_t)(serve->end_pos - serve->block_pos))
-        repair_refuse(log, serve->peer, serve->begin_pos, LEAT_EDAMAGED);
-    else if (log) {
-        for (uint64_t at = serve->begin_pos; at < serve->end_pos;) {
-            uint64_t left = serve->end_pos - at;
-            uint32_t bytes = left < room ? (uint32_t)left : room & ~7u;
-            struct leat_wire_repair_data body = {.begin_pos = at};
-            peers_send(log, serve->peer, LEAT_WIRE_REPAIR_DATA, &body, sizeof(body),
-                       serve->buffer + (at - serve->block_pos), bytes);
-            at += bytes;
-        }
-    }
-    worker_catchup_give(logs, serve->buffer);
-    serve->buffer = NULL;
+    int rc = fetch_serve_unverified(log, peer, view);
+    if (rc != LEAT_OK)
+        repair_refuse(log, peer, asked->begin_pos,
+                      rc == LEAT_ETRIMMED && asked->begin_pos >= log_first_pos(log) ? LEAT_ENOTFOUND
+                                                                                    : rc);
 }

@@ -18,6 +18,7 @@
 #define SEND_PROOF_RETRY_NS    5000000u
 #define SEND_DEAD_NS           100000000u /* of silence, beside an election timeout */
 #define SEND_DEAD_HEARTBEAT_NS 30000000u
+#define SEND_BULK_BYTES        LEAT_TABLE_SIZE(16u << 10, 2u << 10) /* a shorter lag is no catch-up */
 #define SEND_DOUBT_READS       8u
 #define SEND_STALLS            4u /* so often the very next bytes a peer needs, though it answers */
 
@@ -34,9 +35,13 @@ static void send_track(struct node_log *log, struct node_link *link, struct tran
         transport_keep(log->peers, link, &head->header, payload, LEAT_LINK_BULK);
         return;
     }
-    struct leat_link_entry *entry = transport_track(log->peers, link, &head->header, LEAT_LINK_LOG);
+    bool is_bulk = message->begin_pos < log->sends[message->to].bulk_end_pos && payload;
+    struct leat_link_entry *entry =
+        transport_track(log->peers, link, &head->header, is_bulk ? LEAT_LINK_BULK : LEAT_LINK_LOG);
     if (!entry)
         return;
+    if (payload && message->end_pos > log->core.commit_d)
+        transport_sent_records(log->peers, link, &head->header);
     entry->term = message->term;
     entry->log_id = log->id;
     entry->position = message->begin_pos;
@@ -69,8 +74,11 @@ send_datagram(struct node_log *log, const struct leat_message *message, const vo
 {
     unsigned peer = log->peers->of_member[message->to];
     if (log->peers->collects_items) {
-        if (payload_bytes >= LEAT_PORT_REFERENCE_BYTES_MIN && arena != LEAT_PORT_NO_ARENA)
-            items_make_way(log->peers, peer, log->id); /* an item would be a copy */
+        /* An item would be a copy, and would count as live traffic. */
+        if ((payload_bytes >= LEAT_PORT_REFERENCE_BYTES_MIN && arena != LEAT_PORT_NO_ARENA) ||
+            (payload && message->begin_pos < log->sends[message->to].bulk_end_pos &&
+             message->kind == LEAT_MESSAGE_APPEND))
+            items_make_way(log->peers, peer, log->id);
         else if (items_add(log->peers, peer, log->id, log->generation, message, payload))
             return;
     }
@@ -150,6 +158,8 @@ void log_send_message(struct node_log *log, const struct leat_message *message)
         (message->kind == LEAT_MESSAGE_APPEND || message->kind == LEAT_MESSAGE_VOTE_REQUEST) &&
         send_spares_peer(log, message->to))
         return;
+    if (message->kind == LEAT_MESSAGE_APPEND_ACK && message->memory_pos > log->core.commit_d)
+        transport_note_live(log->peers, 0);
     const void *runs = NULL;
     uint32_t bytes = 0;
     if (message->kind == LEAT_MESSAGE_RECONCILE_REPLY) {
@@ -178,6 +188,11 @@ void log_send_append(struct node_log *log, const struct leat_message *message)
     send->header.flags &= (uint8_t)~LEAT_MESSAGE_CLEARS;
     struct node_interval *range = &send->range;
     bool waits = range->begin < range->end;
+    /* LK10: the core offers committed bytes only to a peer that has fallen behind. They are bulk
+     * data, and so is what commits while they wait. */
+    if (message->begin_pos + SEND_BULK_BYTES < log->core.commit_d ||
+        (waits && range->begin < send->bulk_end_pos))
+        send->bulk_end_pos = log->core.commit_d;
     /* A retransmission does not rewind a range that is still leaving. A frame that takes longer to
      * send than the timer runs would never arrive. */
     bool overtakes = message->request != 0 && message->end_pos >= range->end;
@@ -403,7 +418,9 @@ send_range(struct node_log *log, unsigned member, struct node_interval *range, u
         message.flags |= LEAT_MESSAGE_WAKEFUL;
     while (range->begin < range->end && sent < burst) {
         bool is_on_disk = range->begin < arena_low;
-        if (transport_is_full(log->peers, peer, link, is_on_disk ? LEAT_LINK_BULK : LEAT_LINK_LOG))
+        if (is_on_disk || range->begin < send->bulk_end_pos
+                ? transport_is_full(log->peers, peer, link, LEAT_LINK_BULK)
+                : transport_is_full(log->peers, peer, link, LEAT_LINK_LOG))
             break;
         const uint8_t *bytes = log_at(log, range->begin);
         uint64_t end = range->end;

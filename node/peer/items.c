@@ -33,7 +33,9 @@ __attribute__((noinline)) static void items_send(struct peer_table *peers, unsig
         transport_keep(peers, link, &head.header, items->bytes, LEAT_LINK_LOG);
     else if (link->is_reliable)
         (void)transport_stamp(link, &head.header);
-    items->has_appends = false;
+    if (link->is_reliable && items->has_records)
+        transport_sent_records(peers, link, &head.header);
+    items->has_appends = items->has_records = false;
     peers_transmit(peers, index, items->worker, &head.header, items->bytes, LEAT_PORT_NO_ARENA, 0);
     items->used_bytes = items->room_bytes = 0;
     peers->has_items &= ~(1ULL << index);
@@ -94,6 +96,7 @@ bool items_add(struct peer_table *peers, unsigned index, uint32_t log_id, uint32
     items->used_bytes += item_bytes;
     items->last_log_id = log_id;
     items->has_appends |= message->kind == LEAT_MESSAGE_APPEND;
+    items->has_records |= message->kind == LEAT_MESSAGE_APPEND && payload_bytes > 0;
     return true;
 }
 

@@ -91,7 +91,7 @@ struct node_items {
     uint32_t room_bytes; /* 0 while there is none */
     uint32_t worker;
     uint32_t last_log_id;
-    bool has_appends;
+    bool has_appends, has_records;
     uint64_t to_incarnation;
     uint8_t bytes[LEAT_TABLE_SIZE(8192u, 320u)];
 };
@@ -147,12 +147,31 @@ struct node_standing {
     struct leat_uuid next_disk; /* and with this disk; zero: with its present one */
 };
 
+/* What a worker has sent for live appends. It alone writes this cache line. */
+struct node_live_traffic {
+    _Alignas(64) _Atomic uint64_t bytes;
+    _Atomic uint64_t sent_ns;
+};
+
+/* What the workers of a node share about its port (transport_budget.c). */
+struct node_port_budget {
+    _Alignas(64) struct node_live_traffic *workers[LEAT_WORKERS_MAX]; /* set before they run */
+    _Atomic uint64_t spent_bytes; /* by any worker: of the credit for bulk data, */
+    _Atomic uint64_t spent_ns;    /* and when last */
+};
+
 struct node_transport {
     uint64_t due_ns;
     uint64_t busy;  /* a bit for each index whose links may have something due */
     uint64_t waits; /* times that a window held a message back */
     struct leat_link_pool pool;
     struct transport_memory *memory;
+    struct node_port_budget *port; /* worker 0's `own_port` */
+    uint64_t surveyed_ns;          /* when the next two were taken from the workers' `live` */
+    uint64_t earned_bytes;
+    bool is_port_live;
+    struct node_live_traffic live;
+    struct node_port_budget own_port;
 };
 
 struct sealer;

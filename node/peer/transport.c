@@ -10,6 +10,7 @@ void transport_open(struct peer_table *peers, struct transport_memory *memory)
 {
     uint32_t buffer_bytes = (peers->env->config->mtu_bytes + 63u) & ~63u;
     peers->transport.memory = memory;
+    peers->transport.port->workers[peers->env->number] = &peers->transport.live;
     peers->transport.pool =
         (struct leat_link_pool){.bytes = memory->pool,
                                 .buffer_bytes = buffer_bytes,
@@ -52,6 +53,8 @@ struct leat_link_entry *transport_track(struct peer_table *peers, struct node_li
         link->is_timed = true;
         transport_wake(peers, link, 0);
     }
+    if (share == LEAT_LINK_BULK)
+        transport_charge_bulk(peers, transport_bytes(header));
     return leat_link_track(link->layer, peers->env->now_ns, (uint32_t)header->number,
                            transport_bytes(header), share, trailer);
 }
@@ -102,7 +105,10 @@ bool transport_take(struct peer_table *peers, struct node_link *link,
     struct leat_link *layer = link->layer;
     link->is_reliable = true;
     if (trailer->flags & LEAT_LINK_ACKS) {
+        bool was_awaiting = layer->out.is_awaiting;
         leat_link_take_ack(layer, peers->env->now_ns, trailer->acked);
+        if (peers->env->waitset && was_awaiting && !layer->out.is_awaiting)
+            transport_wake(peers, link, peers->env->now_ns); /* a stale timer would end a sleep */
         if (view->header->kind == LEAT_WIRE_LINK && !(trailer->flags & LEAT_LINK_RELIABLE)) {
             leat_link_take_report(layer, peers->env->now_ns, trailer->acked, view->body,
                                   (const void *)view->payload, view->payload_bytes / 8);

@@ -58,6 +58,19 @@ void transport_doubt_path(struct peer_table *peers, unsigned peer, unsigned othe
 /* The round trip within which a majority of the live nodes answers. */
 uint64_t transport_majority_rtt_ns(const struct peer_table *peers);
 
+/* transport_budget.c. True: the link's bulk data must wait for the port's live traffic. */
+bool transport_bulk_yields(struct peer_table *peers, const struct node_link *link);
+void transport_charge_bulk(struct peer_table *peers, uint32_t bytes);
+
+/* An append waits for what is being sent. Its `bytes` earn credit for bulk data. */
+static inline void transport_note_live(struct peer_table *peers, uint32_t bytes)
+{
+    struct node_live_traffic *live = &peers->transport.live;
+    uint64_t before = atomic_load_explicit(&live->bytes, memory_order_relaxed);
+    atomic_store_explicit(&live->bytes, before + bytes, memory_order_relaxed);
+    atomic_store_explicit(&live->sent_ns, peers->env->now_ns, memory_order_relaxed);
+}
+
 static inline uint32_t transport_bytes(const struct leat_wire_header *header)
 {
     return (uint32_t)sizeof(*header) + header->body_bytes + header->payload_bytes;
@@ -71,13 +84,25 @@ static inline void transport_wake(struct peer_table *peers, const struct node_li
         peers->transport.due_ns = due_ns;
 }
 
+/* After a message with live records was tracked. The peer answers it without being asked. */
+static inline void transport_sent_records(struct peer_table *peers, struct node_link *link,
+                                          const struct leat_wire_header *header)
+{
+    bool was_awaiting = link->layer->out.is_awaiting;
+    transport_note_live(peers, transport_bytes(header));
+    leat_link_await_answer(link->layer, peers->env->now_ns);
+    if (!was_awaiting) /* else the timer is set, for an earlier time */
+        transport_wake(peers, link, leat_link_early_probe_ns(link->layer));
+}
+
 /* Whoever can wait for a later pass asks before each message. */
 __attribute__((always_inline)) static inline bool transport_is_full(struct peer_table *peers,
                                                                     unsigned peer,
                                                                     const struct node_link *link,
                                                                     enum leat_link_share share)
 {
-    if (!link->is_reliable || leat_link_may_send(link->layer, peers->env->now_ns, share))
+    if (!link->is_reliable || ((share != LEAT_LINK_BULK || !transport_bulk_yields(peers, link)) &&
+                               leat_link_may_send(link->layer, peers->env->now_ns, share)))
         return leat_port_is_full(peers->env->port, peer);
     peers->transport.waits++;
     if (link->layer->out.paced_ns > peers->env->now_ns)

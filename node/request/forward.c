@@ -135,8 +135,10 @@ static bool forward_piece(struct node_log *log, const struct leat_uuid *client,
         datagram.body.flags |= LEAT_FORWARD_WIDE | top << LEAT_FORWARD_WIDE_SHIFT;
     }
     struct node_link *link = peers_link(log->peers, peer, log->id);
-    if (link->is_reliable)
+    if (link->is_reliable) {
         transport_keep(log->peers, link, &datagram.header, payload, LEAT_LINK_REQUEST);
+        transport_sent_records(log->peers, link, &datagram.header);
+    }
     /* the client may change its bytes meanwhile: the CRC is over what is copied out last,
      * so a torn piece is refused at the leader and the client's own loss */
     return peers_transmit(log->peers, peer, peers_worker_of(&log->peers->all[peer], log->id),

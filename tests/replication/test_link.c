@@ -241,6 +241,60 @@ static void test_old_congestion_causes_no_questions(void **state)
     assert_int_equal(count_questions(), 0);
 }
 
+/* Bulk data fills the window, and returns after `rtt_ns`. */
+static void bulk_round(uint64_t rtt_ns)
+{
+    struct leat_bulk_window *window = &rig.from.bulk;
+    rig.now_ns += rtt_ns;
+    leat_bulk_window_on_acked(window, rig.now_ns, rig.now_ns - rtt_ns, window->bytes,
+                              window->bytes);
+}
+
+static void test_bulk_data_drains_a_queue_and_outlasts_a_stall(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 12; i++)
+        bulk_round(MS);
+    uint32_t open_bytes = rig.from.bulk.bytes;
+    assert_true(open_bytes > 100 * BYTES);
+    bulk_round(50 * MS);
+    assert_int_equal(rig.from.bulk.bytes, open_bytes);
+    bulk_round(2 * MS);
+    bulk_round(2 * MS);
+    assert_in_range(rig.from.bulk.bytes, open_bytes / 3, open_bytes / 2);
+    for (unsigned i = 0; i < 100; i++)
+        bulk_round(2 * MS);
+    assert_int_equal(rig.from.bulk.bytes, 2 * BYTES);
+}
+
+/* One message, which the peer answers after `delay_ns`. Returns the probes that it caused. */
+static unsigned answer_after(uint64_t delay_ns)
+{
+    uint64_t answer_ns = rig.now_ns + delay_ns;
+    unsigned probes = 0;
+    arrive(send_new(LEAT_LINK_LOG));
+    leat_link_await_answer(&rig.from, rig.now_ns);
+    while (leat_link_deadline_ns(&rig.from, rig.now_ns) < answer_ns) {
+        rig.now_ns = leat_link_deadline_ns(&rig.from, rig.now_ns);
+        probes += leat_link_tick(&rig.from, rig.now_ns) == LEAT_LINK_PROBES;
+    }
+    rig.now_ns = answer_ns;
+    leat_link_take_ack(&rig.from, rig.now_ns, rig.to.in.next);
+    return probes;
+}
+
+static void test_the_first_probe_follows_the_answers(void **state)
+{
+    unsigned probes = 0;
+    (void)state;
+    for (unsigned i = 0; i < 1000; i++)
+        probes += answer_after(i % 3 == 0 ? MS / 4 : MS / 200);
+    assert_in_range(probes, 1, 5);
+    for (unsigned i = 0; i < 200; i++)
+        assert_int_equal(answer_after(MS / 200), 0);
+    assert_int_equal(answer_after(MS / 20), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -252,6 +306,8 @@ int main(void)
         cmocka_unit_test_setup(test_reordering_is_learned, setup),
         cmocka_unit_test_setup(test_the_receiver_skips_what_is_given_up, setup),
         cmocka_unit_test_setup(test_bulk_data_yields_and_does_not_starve, setup),
+        cmocka_unit_test_setup(test_bulk_data_drains_a_queue_and_outlasts_a_stall, setup),
+        cmocka_unit_test_setup(test_the_first_probe_follows_the_answers, setup),
         cmocka_unit_test_setup(test_a_wrong_report_changes_nothing_outside_the_flight, setup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -192,6 +192,9 @@
     X(port_mbit, "profile traffic: rate of a port of the switch")                                  \
     X(queue_kib, "queue of that port, or of a link with bandwidth_kib_ms")                         \
     X(far_us, "profile traffic: more delay to and from node 3")                                    \
+    X(own_port, "profile traffic: 1 if the sender's card has that rate, and the switch is faster") \
+    X(behind_kib, "profile traffic: node 3 is down for so much, and returns as the streams begin") \
+    X(other_log, "profile traffic: 1 if what it misses is of another log than the stream")         \
     X(drop_nth, "profile traffic: this long datagram of the client's node is lost")                \
     X(counts, "1: the run ends with its load, and prints the messages that it caused")             \
     X(outage, "with counts, as the load begins: 1: node 3 dies; 2: all restart; 3: two die")       \

@@ -76,6 +76,35 @@ def deep_queue(_, **settings):
     at_most(run(queue_kib=8192, **settings)["queued_ns"], 5e6)
 
 
+def lone_loss(_, **settings):
+    """The round trip is 4 us, and nothing follows the lost datagram."""
+    counts = run(port_mbit=25000, delay_us=2, in_flight=1, appends=100, record_bytes=1000, gap_us=2000, drop_nth=50,
+                 **settings)
+    assert counts["dropped"] == 1
+    at_most(counts["repair_ns"], 100e3)
+
+
+def busy_hosts(_, **settings):
+    """Workers sleep and are preempted, and nothing is lost. Each append crosses three links."""
+    counts = run(port_mbit=25000, delay_us=2, in_flight=1, appends=1000, record_bytes=1000, via=1, **settings)
+    at_most(counts["probes"] / 3000, 1 / 22)
+
+
+def catch_up(_, port_mbit, delay_us, behind_kib, **settings):
+    """Node 3 returns, and all that the leader sends passes its own port. One small append is in flight."""
+    live = {"own_port": 1, "port_mbit": port_mbit, "delay_us": delay_us, "in_flight": 1, "record_bytes": 64}
+    counts = run(**live, behind_kib=behind_kib, **settings)
+    assert counts["caught_up_appends"] >= 300, "too few appends for a percentile"
+    at_most(counts["p99_ns"] / run(**live)["p99_ns"], 2)
+    at_most(0.5, behind_kib * 1024 * 8000 / port_mbit / counts["caught_up_ns"])
+
+
+def catch_up_in_a_flood(_, **settings):
+    """Live appends alone would fill the port. Node 3 gains on them all the same."""
+    counts = run(own_port=1, behind_kib=1024, appends=3000, in_flight=32, **settings)
+    at_most(counts["caught_up_ns"] / counts["ns"], 0.75)
+
+
 RATES = 1000, 25000
 CASES = [
     *((stream, {"port_mbit": rate, "delay_us": delay, "via": via})
@@ -91,6 +120,12 @@ CASES = [
     *((loss, {"port_mbit": rate, "delay_us": 10, "via": 1}) for rate in RATES),
     (distant_follower, {"port_mbit": 1000, "delay_us": 10, "via": 0}),
     (stuck_disk, {"stuck_ms": 600}),
+    *((lone_loss, {"via": via}) for via in (0, 1)),
+    (busy_hosts, {"yields": 2}),
+    (catch_up, {"port_mbit": 25000, "delay_us": 2, "behind_kib": 24000}),  # from the disk, then from the arena
+    (catch_up, {"port_mbit": 1000, "delay_us": 10, "behind_kib": 4000}),
+    (catch_up, {"port_mbit": 25000, "delay_us": 2, "behind_kib": 12000, "other_log": 1, "workers": 2}),
+    (catch_up_in_a_flood, {"port_mbit": 1000}),
     (deep_queue, {"port_mbit": 1000}),
 ]
 

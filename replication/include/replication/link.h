@@ -23,7 +23,8 @@
 /* Unacknowledged messages. The last eighth is for those that do not ask the window. */
 #define LEAT_LINK_MESSAGES_MAX LEAT_TABLE_SIZE((LEAT_LINK_REPORT_WORDS - 1) * 64, 48u)
 
-#define LEAT_LINK_PARTS 8u /* of the window: a share, and the bytes of an acknowledgement */
+#define LEAT_LINK_PARTS          8u /* of the window: a share, and the bytes of an acknowledgement */
+#define LEAT_LINK_GRANULARITY_NS 10000u /* of the probe timer */
 
 /* Each has an eighth of the window, whatever the others send. */
 enum leat_link_share { LEAT_LINK_LOG, LEAT_LINK_REQUEST, LEAT_LINK_BULK, LEAT_LINK_SHARES };
@@ -75,6 +76,11 @@ struct leat_link_sender {
     uint64_t loss_time_ns; /* 0: no entry is MISSED */
     uint64_t reorder_window_ns;
     uint64_t lossy_until_ns;
+    uint32_t awaited_end; /* LK12: behind the newest message whose answer is due; see is_awaiting */
+    bool is_awaiting;
+    bool bulk_yields;      /* the caller's: the port carries live traffic */
+    uint64_t awaited_ns;   /* when that message was sent */
+    uint64_t ack_delay_ns; /* the recent peak of what such answers took beyond the round trip */
 };
 
 enum leat_link_debt { LEAT_LINK_OWES_ACK = 1, LEAT_LINK_OWES_REPORT = 2 };
@@ -92,6 +98,7 @@ struct leat_link {
     struct leat_link_sender out;
     struct leat_link_receiver in;
     struct leat_window window;
+    struct leat_bulk_window bulk;
     uint32_t buffer_count;
     uint64_t sent_total, lost_total;
     uint64_t arrived[LEAT_LINK_RING / 64]; /* a bit for each ARRIVED entry */
@@ -134,22 +141,40 @@ static inline void leat_link_stamp(struct leat_link *link, struct leat_link_trai
     link->in.owes &= ~(uint32_t)LEAT_LINK_OWES_ACK;
 }
 
-/* What bulk data may fill of the window. 0: only its share. */
-uint32_t leat_link_bulk_bytes(const struct leat_link *link);
+/* LK10: may more bulk data leave through a port that carries live traffic? */
+static inline bool leat_link_bulk_has_room(const struct leat_link *link)
+{
+    return link->out.share_bytes[LEAT_LINK_BULK] + link->bulk.datagram_bytes / 2 < link->bulk.bytes;
+}
+
+/* LK12. The first probe for a message whose answer is due. */
+static inline uint64_t leat_link_early_probe_ns(const struct leat_link *link)
+{
+    const struct leat_rtt *rtt = &link->window.rtt;
+    return link->out.awaited_ns + rtt->smoothed_ns + 2 * rtt->variation_ns +
+           link->out.ack_delay_ns + link->out.ack_delay_ns / 2 + LEAT_LINK_GRANULARITY_NS;
+}
+
+/* The message that was tracked last carries records, so the peer will answer it by itself. */
+static inline void leat_link_await_answer(struct leat_link *link, uint64_t now_ns)
+{
+    link->out.is_awaiting = true;
+    link->out.awaited_end = link->out.next;
+    link->out.awaited_ns = now_ns;
+}
 
 __attribute__((always_inline)) static inline bool
 leat_link_may_send(struct leat_link *link, uint64_t now_ns, enum leat_link_share share)
 {
     struct leat_link_sender *out = &link->out;
-    uint32_t limit = share == LEAT_LINK_BULK ? leat_link_bulk_bytes(link) : link->window.bytes;
+    uint32_t limit = share == LEAT_LINK_BULK ? link->window.bytes / 4 * 3 : link->window.bytes;
     if (out->next - out->floor >= LEAT_LINK_MESSAGES_MAX / 8 * 7 ||
         (share != LEAT_LINK_LOG && !leat_link_has_buffer(link) && out->next != out->floor))
         return false;
     if (out->paced_ns <= now_ns && (out->bytes_in_flight < limit ||
                                     out->share_bytes[share] < link->window.bytes / LEAT_LINK_PARTS))
         return out->lost_count == 0;
-    if (limit != 0)
-        out->limited_end = out->next;
+    out->limited_end = out->next;
     return false;
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A link's round trip, congestion window and pace (docs/internals/transport.md). Pure.
+ * A link's round trip, its two windows and its pace (docs/internals/transport.md). Pure.
  * Tests: tests/replication/test_link.c, tests/sim/test_links.py.
  */
 #ifndef LEAT_REPLICATION_WINDOW_H
@@ -19,7 +19,6 @@ struct leat_rtt {
 
 struct leat_window {
     uint32_t bytes;
-    bool is_queued; /* so much that bulk data makes way */
     uint32_t datagram_bytes;
     int32_t credit_bytes;       /* that may be lost without a reduction */
     bool in_slow_start;         /* it grows by half in each round trip */
@@ -32,6 +31,19 @@ struct leat_window {
     struct leat_rtt rtt;
 };
 
+/* LK10: the bulk data that may be in flight while the port also carries live traffic. It follows
+ * the delay in queues, like LEDBAT (RFC 6817), so it opens no further than the path is long. */
+struct leat_bulk_window {
+    uint32_t bytes;
+    uint32_t datagram_bytes;
+    uint32_t queued_rounds; /* round trips in a row in which every sample showed a queue */
+    bool in_slow_start;
+    uint64_t tolerance_ns; /* the hosts' jitter, which is no queue */
+    uint64_t round_start_ns;
+    uint64_t queued_min_ns; /* the shortest sample of those rounds */
+    struct leat_rtt rtt;    /* of bulk data, whose datagrams are long */
+};
+
 void leat_window_init(struct leat_window *window, uint32_t datagram_bytes, uint64_t queue_ns);
 /* After a silence: from the smallest size. */
 void leat_window_restart(struct leat_window *window);
@@ -42,5 +54,11 @@ void leat_window_on_acked(struct leat_window *window, uint64_t sent_ns, uint32_t
                           bool was_limit);
 void leat_window_on_lost(struct leat_window *window, uint64_t now_ns, uint64_t sent_ns,
                          uint32_t bytes);
+
+void leat_bulk_window_init(struct leat_bulk_window *window, uint32_t datagram_bytes,
+                           uint64_t tolerance_ns);
+/* Bulk data that was sent at `sent_ns` is acknowledged. `in_flight` includes its `bytes`. */
+void leat_bulk_window_on_acked(struct leat_bulk_window *window, uint64_t now_ns, uint64_t sent_ns,
+                               uint32_t bytes, uint32_t in_flight);
 
 #endif

@@ -11,21 +11,25 @@
 struct node_worker;
 struct leat_wire_header;
 
-#define FIRST_STREAM 2u /* a log id that the ledger does not know */
-#define TRAFFIC_NS   (5 * SIM_S)
+#define FIRST_STREAM       2u /* a log id that the ledger does not know */
+#define TRAFFIC_NS         (5 * SIM_S)
+#define LATENCIES_MAX      8192u
+#define BACKLOG_RECORD_KIB 16u
 
 /* actors/senders.c. They begin when `counts` is set. */
 struct sim_senders {
-    bool counts;
-    unsigned ready, done;
-    uint64_t began_ns, ended_ns; /* of the first that was done */
+    bool counts, fills; /* `fills`: node 3 is down, and its backlog may be appended */
+    unsigned ready, filled, done;
+    uint64_t began_ns, ended_ns;          /* of the first that was done */
+    uint64_t latencies_ns[LATENCIES_MAX]; /* of stream 0 */
+    unsigned latency_count;
 };
 extern struct sim_senders senders;
 /* `context` is the node that leads the stream. */
 void *sender_main(void *context);
 
 /* traffic.c */
-bool traffic_is_led(unsigned stream);
+bool traffic_is_led(unsigned node, uint32_t log_id);
 void traffic_draw(void);
 /* Takes the place of a run's faults and audits. */
 void traffic_run(void);

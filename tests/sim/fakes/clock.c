@@ -138,6 +138,6 @@ void leat_idle_step(struct leat_idle *idle, uint64_t now_ns, unsigned work_count
     if (work_count > 0)
         return;
     sim_current->idle = sim_current->works = true;
-    thread_wait(world.now_ns + idle->longest_ns);
+    thread_wait(world.now_ns + sleep_idle_ns(idle));
     sim_current->idle = false;
 }

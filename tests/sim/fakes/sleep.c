@@ -153,6 +153,17 @@ void sleep_check_pass(const struct node_worker *worker, unsigned work)
     thread->sleep.worker = worker;
 }
 
+/* A spinning worker sees a link's timer at once. Its other timers are far longer than a pass. */
+uint64_t sleep_idle_ns(const struct leat_idle *idle)
+{
+    const struct node_worker *worker = sim_current->sleep.worker;
+    if (idle->strategy != LEAT_IDLE_SPIN || !worker ||
+        worker->peers.transport.due_ns >= worker->env.now_ns + idle->longest_ns)
+        return idle->longest_ns;
+    uint64_t due_ns = worker->peers.transport.due_ns, now_ns = worker->env.now_ns;
+    return due_ns > now_ns + PASS_NS ? due_ns - now_ns : PASS_NS;
+}
+
 /* ---- preemption ---- */
 
 void sleep_preempt(uint32_t ppm)

@@ -6,6 +6,7 @@
 #ifndef LEAT_SIM_SLEEP_H
 #define LEAT_SIM_SLEEP_H
 
+#include "dataplane/idle.h"
 #include "system.h"
 
 struct leat_record;
@@ -19,6 +20,8 @@ void sleep_preempt(uint32_t ppm);
 
 /* After each pass. */
 void sleep_check_pass(const struct node_worker *worker, unsigned work);
+/* For how long a worker that does not block may go without a pass. */
+uint64_t sleep_idle_ns(const struct leat_idle *idle);
 
 /* sleep_client.c: leat_wait() and leat_reader_wait(), with preemption and the check of WK3. */
 int sleep_wait(struct leat_client *client, struct leat_result *results, unsigned max,
