@@ -22,7 +22,8 @@ client_sources = files(
   'cut/completions.c', 'cut/cut.c',
   'tier/local_bytes.c', 'tier/supply.c', 'tier/sweep.c', 'tier/tier.c', 'tier/upload.c')
 # The simulator does not need these.
-call_sources = files('admin/placements.c', 'admin/version.c', 'call/admin.c', 'connection/channel.c')
+call_sources = files('admin/placements.c', 'admin/version.c', 'call/admin.c', 'compact/overdue.c',
+  'connection/channel.c')
 cc.has_header('xxhash.h', required: true) # compact/key_table.c compiles it in
 libleat = both_libraries('leat', client_sources, call_sources,
   c_args: whole_objects + ['-DLEAT_VERSION="@0@"'.format(meson.project_version())],

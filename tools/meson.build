@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # They link with all that a node is, and see the headers of their row in ARCHITECTURE.md.
 node_links = node_dep.partial_dependency(link_args: true, links: true)
-leatd_sources = files('daemon/leatd.c', 'daemon/link_test.c', 'daemon/metrics.c', 'daemon/notify.c', 'daemon/restart.c')
+leatd_sources = files('daemon/compaction.c', 'daemon/leatd.c', 'daemon/link_test.c', 'daemon/metrics.c', 'daemon/notify.c',
+  'daemon/restart.c')
 leatd_deps = [client_dep, cjson_dep, http_dep, systemd_dep]
 leatd = executable('leatd', leatd_sources,
   c_args: version_args + whole_objects, include_directories: [inc_leat, inc_base, inc_dataplane, inc_node, inc_storage],
@@ -30,7 +31,7 @@ leat = executable('leat', 'cli/leat.c',
   'cli/service/service_trim.c',
   'cli/lock/leat_lock.c', 'cli/lock/lock_keeper.c', 'cli/lock/lock_link.c',
   'cli/node/leat_admin.c', 'cli/node/leat_health.c', 'cli/node/leat_join.c', 'cli/node/leat_node.c',
-  'cli/node/leat_status.c',
+  'cli/node/health_compaction.c', 'cli/node/leat_status.c',
   'cli/offline/leat_offline.c', 'cli/offline/leat_recover.c', 'cli/offline/leat_replica.c',
   'cli/setup/leat_cert.c', 'cli/setup/leat_config.c',
   'cli/cluster/cluster.c', 'cli/cluster/cluster_change.c', 'cli/cluster/cluster_config.c',

@@ -17,7 +17,6 @@
 
 #define SECOND_NS      (1000 * CLIENT_MS)
 #define MEMORY_BYTES   (384 * TOPIC_MIB)
-#define DUE_SEGMENTS   4u
 #define OPEN_RUN_NS    (30 * SECOND_NS) /* without a record; then another may take over */
 #define DROP_SHARE     4u  /* of the time that records stay, between two runs that only drop some */
 #define LATE_SHARE     16u /* of the longest lag, between two runs that it makes due */
@@ -212,12 +211,10 @@ static bool has_work(const struct compaction *compaction, uint64_t cut, uint64_t
                compaction->spared_bytes + compaction->settings.settings.segment_bytes / 2;
 }
 
-/* The new bytes must exceed the image, so that work stays linear. */
 static uint64_t due_bytes(const struct compaction *compaction)
 {
-    uint64_t least = DUE_SEGMENTS * compaction->settings.settings.segment_bytes;
-    uint64_t image_bytes = compaction->view.manifest.chunk_bytes;
-    return image_bytes > least ? image_bytes : least;
+    return compaction_due_bytes(compaction->settings.settings.segment_bytes,
+                                compaction->view.manifest.chunk_bytes);
 }
 
 /* Returns 1, 0 or an error. */

@@ -6,6 +6,7 @@
  *   merge.c        the previous image and the new records become the next image
  *   key_table.c    the newest offset of each new key
  *   image_write.c  appends an image
+ *   overdue.c      notices that no run happens
  *   refill.c       a partition that ends below its image's cut
  *
  * Tests: tests/system/test_compaction.py, tests/sim/.
@@ -14,6 +15,15 @@
 #define LEAT_CLIENT_COMPACT_PRIVATE_H
 
 #include "topic/image_private.h"
+
+#define DUE_SEGMENTS 4u
+
+/* The new bytes that make a run due. They must exceed the image, so that work stays linear. */
+static inline uint64_t compaction_due_bytes(uint64_t segment_bytes, uint64_t image_bytes)
+{
+    uint64_t least = DUE_SEGMENTS * segment_bytes;
+    return image_bytes > least ? image_bytes : least;
+}
 
 /* ---- key_table.c ---- */
 

@@ -135,6 +135,14 @@ groups:
           summary: "Log {{ $labels.log }} exceeds its local bytes, because uploads are late."
           action: "Check leat-keeper on {{ $labels.instance }}, and the object store."
 
+      - alert: LeatCompactionOverdue
+        expr: leat_uncompacted_partitions > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partitions that {{ $labels.instance }} leads are not compacted in time."
+          action: "leat health names them. Check leat-keeper on that host."
+
       - alert: LeatObjectsLost
         expr: leat_log_objects_lost == 1
         labels: {severity: critical}

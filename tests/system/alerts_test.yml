@@ -33,6 +33,7 @@ tests:
       - {series: leat_log_blocked, values: 0x20}
       - {series: leat_cluster_behind_logs, values: 0x20}
       - {series: leat_cluster_crowded_logs, values: 0x20}
+      - {series: leat_uncompacted_partitions, values: 0x20}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 20m, exp_samples: []}
 
@@ -61,6 +62,7 @@ tests:
       - {series: leat_log_blocked, values: 0x20}
       - {series: leat_cluster_behind_logs, values: 1x20}
       - {series: leat_cluster_crowded_logs, values: 1x20}
+      - {series: leat_uncompacted_partitions, values: 1x20}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -81,6 +83,7 @@ tests:
           - {labels: '{alertname="LeatLogStalled"}', value: 1}
           - {labels: '{alertname="LeatReplicaBehind"}', value: 1}
           - {labels: '{alertname="LeatRackCrowded"}', value: 1}
+          - {labels: '{alertname="LeatCompactionOverdue"}', value: 1}
   - name: services
     interval: 1m
     input_series:

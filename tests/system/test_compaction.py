@@ -2,17 +2,21 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compacted topics and leat-keeper, on real nodes."""
 import ctypes
+import json
 import os
 import random
 import socket
+import struct
 import subprocess
 import sys
 import urllib.error
 import urllib.request
 
-from cluster import BUILD, LEAT, PATIENCE, Cluster, check, library, run_tests
+from cluster import BUILD, LEAT, PATIENCE, Cluster, check, library, run_tests, write_file
 from members import MIB, ask, by_id, healthy, move, refused, run, settings, until
 from readers import TIMEOUT, attach, call, make
+from test_clock import WallClock
+from test_metrics import samples, start
 from test_recover import lose, recover_all
 from test_topics import records, topic
 from tap import fresh_seed
@@ -140,6 +144,39 @@ def limits_make_a_compaction_due(cluster: Cluster) -> None:
     until(lambda: len(keys()) < 150, "the oldest keys to go")
     check(keys() == list(range(150 - 81, 150)), f"81 records are the fewest that fill 2 MiB: {keys()}")
     check(sized.compact(node)["dropped_records"] == 0, "another run drops more")
+
+
+def overdue_is_reported(cluster: Cluster) -> None:
+    """Only leat health's clock runs ahead, until the node's does too."""
+    node = cluster.nodes[0]
+    clock = WallClock(node)
+    shifted = node.enter
+    host = start(cluster)[1][node.id]
+    late, big = Table(node, "--compact-within", "1m", name="late"), Table(node, name="big")
+    Table(node, "--compact-within", "1m", name="empty")
+    Table(node, name="idle").churn(node, 1)
+    late.write(node, ["key", "key"], width=1)
+    big.churn(node, 14)
+    ahead = [*shifted, f"LEAT_WALL_SHIFT={cluster.dir}/ahead"]
+
+    def overdue(seconds: int) -> list[str]:
+        write_file(f"{cluster.dir}/ahead", struct.pack("q", seconds), "wb")
+        done = run(node, "health", "--json", enter=ahead, code=None)
+        names = sorted(row["name"] for row in json.loads(done.stdout)["uncompacted"])
+        check(done.returncode == 1 or not names, f"exit {done.returncode} with {names}")
+        return names
+    until(lambda: overdue(1000) == ["big.0", "late.0"], "both partitions to be overdue")
+    check(overdue(100) == ["late.0"] and overdue(-1000) == [], "young records are overdue")
+    check(samples(host)["leat_uncompacted_partitions"] == 0, "the metric counts young records")
+    clock.shift(1000)
+    until(lambda: samples(host)["leat_uncompacted_partitions"] == 2, "the metric")
+    run(node, "topic", "configure", "big", "--compact-lag", "1h")
+    check(overdue(1000) == ["late.0"], "records within the lag are overdue")
+    run(node, "topic", "configure", "big", "--compact-lag", "0s")
+    for table in late, big:
+        table.compact(node)
+    check(overdue(10**6) == [], "a compacted partition is overdue")
+    until(lambda: samples(host)["leat_uncompacted_partitions"] == 0, "the metric to fall")
 
 
 def the_keeper_works_by_itself(cluster):
@@ -346,6 +383,7 @@ TESTS = [
     ("young records and new tombstones stay", lag_and_tombstones, settings(1)),
     ("the keeper compacts, and reports a loss", the_keeper_works_by_itself, settings(1)),
     ("a size limit and a longest lag make a compaction due", limits_make_a_compaction_due, settings(1)),
+    ("health and a metric report compaction that does not happen", overdue_is_reported, settings(1)),
     ("a grown topic keeps its tombstones under any settings", grown_topic, settings(1)),
     ("a retention uncovers no older value in a grown topic", grown_topic_expires, settings(1)),
     ("backups hold the table", backups_hold_the_table, settings(1)),

@@ -14,6 +14,9 @@
 /* metrics.c: serves metrics.listen, if it is set. False after a message on stderr. */
 bool metrics_start(const struct leat_config *config);
 
+/* compaction.c: the last count of overdue partitions. It starts the next, and does not wait. */
+unsigned compaction_overdue(const struct leat_config *config);
+
 /* notify.c: readiness and the watchdog, if systemd asks for them. False after a message. */
 bool notify_start(const struct leat_config *config);
 void notify_stop(void);

@@ -359,6 +359,9 @@ static bool metrics_write(const void *context, FILE *out)
         put_space(out, config, "leat_filesystem_free_bytes", false);
         put_logs(out, member(status, "logs"));
         put_cluster(out, view);
+        leat_metric(out, "leat", "uncompacted_partitions",
+                    "Partitions led here whose compaction is overdue, as of the last scrape.",
+                    compaction_overdue(config));
     }
     cJSON_Delete(status);
     cJSON_Delete(view);

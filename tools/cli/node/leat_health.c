@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "common/leat_view.h"
+#include "node/health_compaction.h"
 #include "service/commands.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
@@ -33,6 +34,7 @@ static const char help[] =
     "  behind            a replica is missing, catches up, or is not heard by the log's leader\n"
     "  damaged           a replica is corrupt, has diverged, or has segments to repair\n"
     "  backlog           a log exceeds its --local-bytes, because its uploads fail or are slow\n"
+    "  uncompacted       a partition that the user may read is overdue for its compaction\n"
     "  objects-lost      the object store lacks segments of a log\n"
     "  crowded           a log's replicas share a rack, although other racks have nodes\n"
     "\n"
@@ -126,6 +128,7 @@ static const struct problem problems[] = {
     {"behind", "behind", put_nodes, true},
     {"damaged", "damaged", put_nodes, false},
     {"backlog", "backlog", put_keeper, true},
+    {"uncompacted", "uncompacted", cli_compaction_health_put, false},
     {"objects_lost", "objects-lost", put_keeper, false},
     {"crowded", "crowded", put_crowded, false},
 };
@@ -320,6 +323,8 @@ int cli_health(int count, char **arguments)
             break;
         cJSON *report = report_make(view);
         bool is_final = looks == LOOKS_MAX || cli_interrupted || !report_may_be_outdated(report);
+        if (is_final)
+            cli_compaction_health(&common, view, report);
         if (is_final)
             exit_code = cli_service_health(&common, view, report);
         bool healthy = cli_json_number(report, "healthy") != 0;
