@@ -33,7 +33,7 @@ bool leat_node_row_is_sane(const struct leat_node_row *row)
     if (row->state == LEAT_NODE_FREE)
         return memcmp(row, &free_row, sizeof(*row)) == 0;
     return row->node_id != 0 && row->state <= LEAT_NODE_LEAVING &&
-           (row->flags & ~(LEAT_NODE_DRAINED | LEAT_NODE_CLIENT)) == 0 &&
+           (row->flags & ~(LEAT_NODE_DRAINED | LEAT_NODE_CLIENT | LEAT_NODE_PREFERRED)) == 0 &&
            row->rack[LEAT_RACK_BYTES - 1] == 0 && row->address.host[LEAT_HOST_BYTES - 1] == 0;
 }
 

@@ -90,6 +90,16 @@ static bool address_read(const char *text, struct leat_node_address *address)
     return address->ipv4 != 0 && address->ipv4 >> 28 < 14; /* not any, multicast or broadcast */
 }
 
+static int rack_fill(const char *rack, struct leat_node_row *row, char *explanation,
+                     size_t explanation_bytes)
+{
+    if (name_copy(rack, NAME_LETTERS "/:", row->rack, sizeof(row->rack)))
+        return LEAT_OK;
+    return client_invalid(explanation, explanation_bytes,
+                          "the rack is '%.64s', expected at most %u letters, digits or .-_/:", rack,
+                          LEAT_RACK_BYTES - 1);
+}
+
 static int row_fill(const struct leat_new_node *node, struct leat_node_row *row, char *explanation,
                     size_t explanation_bytes)
 {
@@ -105,10 +115,8 @@ static int row_fill(const struct leat_new_node *node, struct leat_node_row *row,
                               "the address is '%.120s', expected a host's IPv4 address, or a host "
                               "name of at most %u bytes",
                               address, LEAT_HOST_BYTES - 1);
-    if (node->rack && !name_copy(node->rack, NAME_LETTERS "/:", row->rack, sizeof(row->rack)))
-        return client_invalid(explanation, explanation_bytes,
-                              "the rack is '%.64s', expected at most %u letters, digits or .-_/:",
-                              node->rack, LEAT_RACK_BYTES - 1);
+    if (node->rack && rack_fill(node->rack, row, explanation, explanation_bytes) != LEAT_OK)
+        return LEAT_EINVAL;
     row->node_id = node->node;
     row->replaces = node->replaces;
     row->flags = node->flags != 0 ? LEAT_NODE_CLIENT : 0;
@@ -172,6 +180,18 @@ int leat_cluster_drain(const char *socket, uint32_t node, int drained, char *exp
 {
     return operate_on_node(socket, LEAT_CLUSTER_DRAIN, node, drained ? LEAT_NODE_DRAINED : 0,
                            explanation, explanation_bytes);
+}
+
+int client_prefer_rack(const char *socket, const char *rack, bool is_preferred, char *explanation,
+                       size_t explanation_bytes)
+{
+    struct leat_cluster_request request = {.operation = LEAT_CLUSTER_PREFER,
+                                           .node.flags = is_preferred ? LEAT_NODE_PREFERRED : 0};
+    int rc = rack_fill(rack, &request.node, explanation, explanation_bytes);
+    if (rc == LEAT_OK) /* an older release would only call the operation unknown */
+        rc = client_check_level(socket, LEAT_FEATURE_LEVEL_PREFERRED_RACKS, "a preferred rack",
+                                explanation, explanation_bytes);
+    return rc != LEAT_OK ? rc : operate(socket, &request, NULL, explanation, explanation_bytes);
 }
 
 int leat_cluster_revoke(const char *socket, uint32_t node, uint64_t below_serial, char *explanation,

@@ -440,6 +440,11 @@ resumes the wait.
 *node drain* _NODE_ [*--end*]
 	Transfers the leadership of all logs away from the node, or lets it lead again.
 
+*node prefer* *--rack* _NAME_ [*--end*]
+	Makes the rack one of those whose nodes should lead, or ends that. Other nodes then lead a log
+	only while none of its replicas in those racks can. It returns when the setting is stored, and
+	leaders follow after _placement.balance_after_. It needs feature level 7.
+
 *node upgrade* [*--level* _N_] [*--force*]
 	Raises the cluster's feature level to _N_, by default the highest.
 	Older versions cannot run in the cluster afterwards. Without *--force*, it refuses while a

@@ -71,6 +71,7 @@ node has stopped serving: removed, banned or not_joined. *expelled_text* says so
 
 *nodes*
 	*id*, *state* (joining, active or leaving), *client*, *drained*, *up*, *address*, *port*, *rack*,
+	*preferred* (its rack should lead),
 	*feature_level* (the highest that it supports; 0 if unknown), *replaces*, the numbers of
 	*replicas* and *leaders*, and the *token* of a joining node. *disk_bytes* and *disk_free_bytes* are
 	0 if they are not known. *disk_full*, *disk_stuck* and *unreported* are as in *leat health*.

@@ -82,7 +82,7 @@ static bool log_apply_cluster(struct node_worker *worker, const struct node_log 
         worker->catalogue.version++; /* no grant and no node has changed */
     else
         catalogue_changed(&worker->catalogue);
-    if (payload->effect == LEAT_EFFECT_NODE || payload->effect == LEAT_EFFECT_LEVEL)
+    if (payload->effect != LEAT_EFFECT_PLACE && payload->effect != LEAT_EFFECT_CREATE)
         worker->peers.probe_due_ns = 0; /* the peers follow the table then */
     if (leat_uuid_is_zero(&payload->request))
         return true;

@@ -5,6 +5,7 @@
  * Tests: tests/node/test_placement.c.
  */
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -107,6 +108,46 @@ static int judge_revoke(const struct change *change)
     if (asked->serial_min > row->serial_min)
         row->serial_min = asked->serial_min;
     return guard_revocation(change, (unsigned)index, row->serial_min);
+}
+
+/* ---- racks that should lead ---- */
+
+/* Each rack's name once, as far as there is room. */
+static const char *racks_text(const struct node_catalogue *catalogue, char *text, size_t bytes)
+{
+    size_t used = 0;
+    for (uint64_t left = UINT64_MAX; left != 0 && used < bytes;) {
+        const char *rack = catalogue->nodes[node_take(&left)].rack;
+        left &= ~racks_named(catalogue, rack);
+        if (rack[0] != 0)
+            used += (size_t)snprintf(text + used, bytes - used, "%s%s", used ? ", " : "", rack);
+    }
+    return used > 0 ? text : "none: set 'rack' in each node's own entry of its configuration";
+}
+
+static int judge_prefer(const struct change *change)
+{
+    const struct node_catalogue *catalogue = change->catalogue;
+    const struct leat_node_row *asked = &change->request->node;
+    uint64_t nodes = racks_named(catalogue, asked->rack);
+    char racks[128];
+    if (catalogue->feature_level < LEAT_FEATURE_LEVEL_PREFERRED_RACKS)
+        return change_refuse(
+            change, LEAT_EINVAL,
+            "a preferred rack needs feature level %u: run 'leat node upgrade' first",
+            LEAT_FEATURE_LEVEL_PREFERRED_RACKS);
+    if (nodes == 0)
+        return change_refuse(change, LEAT_EINVAL, "no node is in rack '%.*s'; the racks are %s",
+                             (int)LEAT_RACK_BYTES, asked->rack,
+                             racks_text(catalogue, racks, sizeof(racks)));
+    if (leat_node_is_preferred(asked) && (nodes & ~catalogue_client_nodes(catalogue)) == 0)
+        return change_refuse(change, LEAT_EINVAL,
+                             "rack '%s' has only client nodes, which never lead: choose another",
+                             asked->rack);
+    change->payload->effect = LEAT_EFFECT_PREFER;
+    change->payload->node.flags = asked->flags & LEAT_NODE_PREFERRED;
+    memcpy(change->payload->node.rack, catalogue->nodes[node_take(&nodes)].rack, LEAT_RACK_BYTES);
+    return LEAT_OK;
 }
 
 /* ---- nodes that join ---- */
@@ -418,6 +459,8 @@ int changes_judge(const struct node_catalogue *catalogue, const struct node_heal
         return request->node.node_id != 0 ? judge_cancel_node(&change) : judge_cancel_move(&change);
     case LEAT_CLUSTER_DRAIN:
         return judge_drain(&change);
+    case LEAT_CLUSTER_PREFER:
+        return judge_prefer(&change);
     case LEAT_CLUSTER_REVOKE:
         return judge_revoke(&change);
     case LEAT_CLUSTER_MOVE:

@@ -177,6 +177,22 @@ static void apply_succession(struct node_catalogue *catalogue, const struct leat
         catalogue->nodes[stays].state = LEAT_NODE_ACTIVE;
 }
 
+static void node_set_preferred(struct leat_node_row *row, bool is_preferred)
+{
+    row->flags &= (uint8_t)~LEAT_NODE_PREFERRED;
+    row->flags |= is_preferred ? LEAT_NODE_PREFERRED : 0;
+}
+
+static int apply_prefer(struct node_catalogue *catalogue, const struct leat_node_row *asked)
+{
+    uint64_t nodes = racks_named(catalogue, asked->rack);
+    if (catalogue->feature_level < LEAT_FEATURE_LEVEL_PREFERRED_RACKS || nodes == 0)
+        return LEAT_ECORRUPT;
+    while (nodes != 0)
+        node_set_preferred(&catalogue->nodes[node_take(&nodes)], leat_node_is_preferred(asked));
+    return LEAT_OK;
+}
+
 static int apply_node(struct node_catalogue *catalogue, unsigned index,
                       const struct leat_node_row *row)
 {
@@ -194,7 +210,10 @@ static int apply_node(struct node_catalogue *catalogue, unsigned index,
                   leat_node_is_client(row) != leat_node_is_client(&before))
         return LEAT_ECORRUPT;
     apply_succession(catalogue, &before, row);
+    /* PL5: the preference belongs to the rack, so a node that joins or moves takes its rack's. */
+    bool is_preferred = (racks_named(catalogue, row->rack) & racks_preferred(catalogue)) != 0;
     catalogue->nodes[index] = *row;
+    node_set_preferred(&catalogue->nodes[index], is_preferred);
     if (is_new)
         catalogue->last_node_id = row->node_id;
     return LEAT_OK;
@@ -289,6 +308,8 @@ int catalogue_apply_cluster(struct node_catalogue *catalogue,
         return apply_placement(catalogue, payload);
     case LEAT_EFFECT_CREATE:
         return apply_create(catalogue, payload);
+    case LEAT_EFFECT_PREFER:
+        return apply_prefer(catalogue, &payload->node);
     default:
         return LEAT_ECORRUPT;
     }

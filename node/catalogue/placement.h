@@ -6,7 +6,7 @@
  *   placement.c  reading them, and applying CLUSTER frames
  *   planner.c    where replicas and leaders should go
  *   rebalance.c  when a log that has all of its replicas moves
- *   racks.c      how replicas are spread over racks
+ *   racks.c      how replicas are spread over racks, and which racks should lead
  *   changes.c    what an operator's or a node's request changes
  *   guards.c     and which of those would end a quorum or overfill a node
  */
@@ -128,6 +128,10 @@ static inline unsigned racks_count(const struct node_racks *racks, uint64_t node
     return node_set_count(racks->mates[node] & nodes);
 }
 
+/* The nodes of the rack with that name. The empty name has none. */
+uint64_t racks_named(const struct node_catalogue *catalogue, const char name[LEAT_RACK_BYTES]);
+/* The nodes of the racks that should lead. */
+uint64_t racks_preferred(const struct node_catalogue *catalogue);
 void racks_of(const struct node_catalogue *catalogue, struct node_racks *ret_racks);
 /* The candidates that would widen the spread of `nodes` in the place of `from`. */
 uint64_t racks_wider(const struct node_racks *racks, uint64_t nodes, unsigned from,

@@ -213,16 +213,18 @@ uint64_t planner_choose_fitting(const struct node_catalogue *catalogue,
 
 /* ---- leaders ---- */
 
+/* PL6: other racks lead only while no node of a preferred one can. */
 static uint64_t may_lead(const struct node_catalogue *catalogue, const struct node_health *health,
                          uint64_t nodes)
 {
-    uint64_t result = 0;
+    uint64_t result = 0, preferred = 0;
     for (uint64_t left = nodes & ~health->dead; left != 0;) {
         unsigned node = node_take(&left);
         bool leaves = catalogue->nodes[node].state != LEAT_NODE_ACTIVE;
         result |= is_drained(catalogue, node) || leaves ? 0 : node_bit(node);
+        preferred |= leat_node_is_preferred(&catalogue->nodes[node]) ? result & node_bit(node) : 0;
     }
-    return result;
+    return (preferred & health->live) != 0 ? preferred : result;
 }
 
 /* Each such step evens out the workers, or else the nodes, so the steps end. */

@@ -7,6 +7,22 @@
 
 #include "placement.h"
 
+uint64_t racks_named(const struct node_catalogue *catalogue, const char name[LEAT_RACK_BYTES])
+{
+    uint64_t nodes = 0;
+    for (unsigned i = 0; i < LEAT_NODES_MAX && name[0] != 0; i++)
+        nodes |= strncmp(name, catalogue->nodes[i].rack, LEAT_RACK_BYTES) == 0 ? node_bit(i) : 0;
+    return nodes;
+}
+
+uint64_t racks_preferred(const struct node_catalogue *catalogue)
+{
+    uint64_t nodes = 0;
+    for (unsigned i = 0; i < LEAT_NODES_MAX; i++)
+        nodes |= leat_node_is_preferred(&catalogue->nodes[i]) ? node_bit(i) : 0;
+    return nodes;
+}
+
 void racks_of(const struct node_catalogue *catalogue, struct node_racks *ret_racks)
 {
     uint64_t left = ~catalogue_nodes_in(catalogue, LEAT_NODE_FREE);

@@ -239,7 +239,7 @@ static const char *action_of(const union leat_control_packet *request)
         [LEAT_CLUSTER_REMOVE] = "node remove",      [LEAT_CLUSTER_CANCEL] = "cancel",
         [LEAT_CLUSTER_DRAIN] = "node drain",        [LEAT_CLUSTER_MOVE] = "log move",
         [LEAT_CLUSTER_CREATE] = "log create",       [LEAT_CLUSTER_REVOKE] = "cert revoke",
-        [LEAT_CLUSTER_UNPIN] = "log unpin",
+        [LEAT_CLUSTER_UNPIN] = "log unpin",         [LEAT_CLUSTER_PREFER] = "node prefer",
     };
     static const char *const of_topic[] = {
         [LEAT_TOPIC_CREATE] = "topic create",
@@ -349,6 +349,10 @@ static void add_cluster(cJSON *line, const struct leat_cluster_request *request,
         cJSON_AddTrueToObject(line, "forced");
     if (request->operation == LEAT_CLUSTER_DRAIN)
         cJSON_AddBoolToObject(line, "drained", (request->node.flags & LEAT_NODE_DRAINED) != 0);
+    if (request->operation == LEAT_CLUSTER_PREFER) {
+        add_untrusted(line, "rack", request->node.rack, sizeof(request->node.rack));
+        cJSON_AddBoolToObject(line, "preferred", leat_node_is_preferred(&request->node));
+    }
     if (request->operation == LEAT_CLUSTER_REVOKE)
         leat_json_add_integer(line, "below_serial", request->node.serial_min);
     if (request->operation != LEAT_CLUSTER_MOVE)

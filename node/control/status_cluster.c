@@ -248,6 +248,7 @@ static cJSON *view_node_json(const struct node_status *status, unsigned index,
     cJSON_AddStringToObject(object, "state", states[row->state]);
     cJSON_AddBoolToObject(object, "client", leat_node_is_client(row));
     cJSON_AddBoolToObject(object, "drained", (row->flags & LEAT_NODE_DRAINED) != 0);
+    cJSON_AddBoolToObject(object, "preferred", leat_node_is_preferred(row));
     cJSON_AddBoolToObject(object, "up", up);
     add_address(object, status->config, row);
     add(object, "feature_level", feature_level);

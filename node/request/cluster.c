@@ -256,6 +256,9 @@ static void cluster_audit(const struct request_table *requests,
     else if (operation == LEAT_CLUSTER_UNPIN)
         logger_line(out, LEAT_LOG_INFO, "log %" PRIu32 " is unpinned, by the operator",
                     request->log_id);
+    else if (operation == LEAT_CLUSTER_PREFER)
+        logger_line(out, LEAT_LOG_INFO, "rack %s is %spreferred for leaders, by the operator",
+                    request->node.rack, leat_node_is_preferred(&request->node) ? "" : "no longer ");
     else if (operation == LEAT_CLUSTER_REVOKE)
         logger_line(out, LEAT_LOG_INFO,
                     "node %" PRIu32 " has its certificates below serial %" PRIu64

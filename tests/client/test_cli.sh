@@ -224,6 +224,7 @@ contains "an append" '^{"appended":0,.*"log":1}' "$dir/out"
 for command in append tail tail-position fence status 'session ls' counters transfer amnesia trim format \
     'log create' 'log ls' 'log info' 'log configure' 'log trim' 'log rm' inspect verify health 'log move' \
     'node ls' 'node add' 'node replace' 'node remove' 'node cancel' 'node wait' 'node drain' 'node upgrade' \
+    'node prefer' \
     'topic create' 'topic ls' 'topic info' 'topic configure' 'topic allow' 'topic rm' 'consumer ls' 'consumer rm' txn 'txn ls'; do
     # shellcheck disable=SC2086 # a command is one word or two
     expect "$command --help" 0 "$leat" $command --help

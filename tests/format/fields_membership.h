@@ -29,7 +29,7 @@ static const struct field leat_cluster_payload_fields[] = {
     F(leat_cluster_payload, index, "NODE: the row of the node table"),
     F(leat_cluster_payload, result, "the request's answer; LEVEL: the new feature level"),
     F(leat_cluster_payload, request, "identifies the request; zero: the leader's own decision"),
-    F(leat_cluster_payload, node, "NODE: the new row"),
+    F(leat_cluster_payload, node, "NODE: the new row; PREFER: its rack and flags"),
     F(leat_cluster_payload, placement, "PLACE and CREATE: the log's placement"),
     F(leat_cluster_payload, row, "CREATE: the log's catalogue row"),
 };

@@ -44,13 +44,13 @@
     N(LEAT_EFFECT_NODE)                                                                            \
     N(LEAT_EFFECT_LEVEL)                                                                           \
     N(LEAT_EFFECT_PLACE)                                                                           \
-    N(LEAT_EFFECT_CREATE)
+    N(LEAT_EFFECT_CREATE) N(LEAT_EFFECT_PREFER)
 #define NODE_STATES(N)                                                                             \
     N(LEAT_NODE_FREE)                                                                              \
     N(LEAT_NODE_JOINING)                                                                           \
     N(LEAT_NODE_ACTIVE)                                                                            \
     N(LEAT_NODE_LEAVING)
-#define NODE_FLAGS(N) N(LEAT_NODE_DRAINED) N(LEAT_NODE_CLIENT)
+#define NODE_FLAGS(N) N(LEAT_NODE_DRAINED) N(LEAT_NODE_CLIENT) N(LEAT_NODE_PREFERRED)
 #define CLUSTER_OPERATIONS(N)                                                                      \
     N(LEAT_CLUSTER_UPGRADE)                                                                        \
     N(LEAT_CLUSTER_ADD)                                                                            \
@@ -60,7 +60,7 @@
     N(LEAT_CLUSTER_MOVE)                                                                           \
     N(LEAT_CLUSTER_CREATE)                                                                         \
     N(LEAT_CLUSTER_DESCRIBE)                                                                       \
-    N(LEAT_CLUSTER_MOVED) N(LEAT_CLUSTER_REVOKE) N(LEAT_CLUSTER_UNPIN)
+    N(LEAT_CLUSTER_MOVED) N(LEAT_CLUSTER_REVOKE) N(LEAT_CLUSTER_UNPIN) N(LEAT_CLUSTER_PREFER)
 #define TOPIC_OPERATIONS(N)                                                                        \
     N(LEAT_TOPIC_CREATE)                                                                           \
     N(LEAT_TOPIC_GROW)                                                                             \

@@ -324,6 +324,42 @@ def drained_node_leads_nothing(cluster):
     conclude(cluster)
 
 
+def site_is_lost(cluster):
+    """Five nodes on the sites a, a, b, b and c. Site c is distant, and its client appends throughout."""
+    cluster.start()
+    distant = cluster.nodes[4]
+    run(distant, "node", "upgrade")
+    logs = [1, create(distant, "three", 3)]
+    alone = create(distant, "alone", on=[5])
+    refused(distant, "node", "prefer", "--rack", "x", saying=["no node is in rack 'x'", "a, b, c"])
+    refused(distant, "node", "prefer", "--rack", "a b", saying=["'a b'", "letters"])
+    run(distant, "node", "prefer", code=2)
+
+    def are_led_by(*ids):
+        now = leaders(distant)
+        return now.pop(alone) == 5 and set(now.values()) <= set(ids)
+
+    def preferred(node):
+        return [row["id"] for row in view(node)["nodes"] if row["preferred"]]
+    run(distant, "node", "prefer", "--rack", "a")
+    check(run(distant, "node", "ls").stdout.count(b"preferred") == 2, "the table of node ls")
+    until(lambda: are_led_by(1, 2), "site a to lead")
+    load = Load([distant], logs)
+    for node in cluster.nodes[:2]:
+        node.kill()
+    until(lambda: are_led_by(3, 4, 5), "the other sites to lead")
+    load.advances()
+    run(distant, "node", "prefer", "--rack", "b")
+    until(lambda: are_led_by(3, 4), "site b to lead")
+    run(distant, "node", "prefer", "--rack", "b", "--end")
+    for node in cluster.nodes[:2]:
+        node.start()
+    until(lambda: are_led_by(1, 2), "leadership to return to site a")
+    check(preferred(cluster.nodes[0]) == [1, 2], "the preference after a restart")
+    load.stop()
+    conclude(cluster)
+
+
 def leaders_are_balanced(cluster):
     """Twelve logs on three nodes with two workers each, after a restart and after a join."""
     cluster.start()
@@ -382,6 +418,8 @@ TESTS = [
     ("a node returns after its replicas were rebuilt", healed_node_returns,
      settings(5, dead_after="3s", mirror_idle="200ms")),
     ("a drained node leads nothing", drained_node_leads_nothing, settings()),
+    ("a site is lost, and leadership returns to the preferred one", site_is_lost,
+     settings(5, racks="aabbc", balance_after="300ms")),
     ("leaders are balanced over nodes and workers", leaders_are_balanced, settings(workers=2, balance_after="300ms")),
     ("health lists a damaged replica", health_lists_damage, settings()),
 ]

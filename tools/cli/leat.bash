@@ -48,7 +48,7 @@ _leat() {
       [ "$command" != consumer ] || words='ls rm'
       [ "$command" != config ] || words=init
       [ "$command" != cert ] || words='init issue ls revoke'
-      [ "$command" != node ] || words='ls add replace remove cancel wait drain upgrade'
+      [ "$command" != node ] || words='ls add replace remove cancel wait drain prefer upgrade'
       mapfile -t COMPREPLY < <(compgen -W "$words" -- "$word")
       return
     fi
@@ -104,6 +104,7 @@ _leat() {
     'node remove' | 'node rm') options='--no-wait --timeout' ;;
     'node upgrade') options='--level' ;;
     'node drain') options='--end --no-wait --timeout' ;;
+    'node prefer') options='--rack --end' ;;
     'node wait') options=--timeout ;;
     status) options='--log --watch' logs=true ;;
     'session ls' | 'session list' | sessions) options=--log logs=true ;;

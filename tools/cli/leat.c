@@ -75,6 +75,7 @@ static const char usage[] =
     "  node cancel    cancel a node's join, replacement or removal\n"
     "  node wait      wait until such a change is complete\n"
     "  node drain     move leadership away from a node\n"
+    "  node prefer    choose the racks or sites that should lead\n"
     "  node upgrade   raise the cluster's feature level\n"
     "\n"
     "  health         list nodes that are down and logs that are at risk\n"
@@ -179,6 +180,7 @@ static const struct command {
     {"node cancel", cli_node_cancel},
     {"node wait", cli_node_wait},
     {"node drain", cli_node_drain},
+    {"node prefer", cli_node_prefer},
     {"node upgrade", cli_node_upgrade},
     {"health", cli_health},
     {"status", cli_status},

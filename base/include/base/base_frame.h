@@ -160,6 +160,8 @@ enum leat_cluster_effect {
     LEAT_EFFECT_LEVEL = 2,  /* the feature level becomes `result`; the node table takes effect */
     LEAT_EFFECT_PLACE = 3,  /* `placement` replaces its log's */
     LEAT_EFFECT_CREATE = 4, /* a new log: `row` and `placement` */
+    LEAT_EFFECT_PREFER =
+        5, /* the nodes of `node.rack` take LEAT_NODE_PREFERRED from `node.flags` */
 };
 
 /* The `index` of a PLACE by a forced recovery, from feature level 4 on. */

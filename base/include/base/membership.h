@@ -16,8 +16,9 @@
 #define LEAT_HOLDERS_MAX 12u /* replicas of a log while it moves */
 
 /* Level 1 writes what release 0.1.0 reads. Level 2 adds CONFIG and CLUSTER frames. Level 3 adds
- * transactions and keys. Level 4 adds labels and TOPIC frames. Level 7 adds runs, and allows a
- * service to take format 2, whose commands only nodes of that level stamp (SV7). */
+ * transactions and keys. Level 4 adds labels and TOPIC frames. Level 7 adds runs and preferred
+ * racks, and allows a service to take format 2, whose commands only nodes of that level stamp
+ * (SV7). */
 #define LEAT_FEATURE_LEVEL_FIRST            1u
 #define LEAT_FEATURE_LEVEL_MEMBERSHIP       2u
 #define LEAT_FEATURE_LEVEL_TRANSACTIONS     3u
@@ -26,6 +27,7 @@
 #define LEAT_FEATURE_LEVEL_PACKED           6u
 #define LEAT_FEATURE_LEVEL_CLIENT_NODES     6u
 #define LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2 7u
+#define LEAT_FEATURE_LEVEL_PREFERRED_RACKS  7u
 #define LEAT_FEATURE_LEVEL_MAX              LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2
 
 /* A replica's name is the placement version that added it (MB6). A mirror is a copy for the clients
@@ -69,8 +71,9 @@ enum leat_node_state {
 };
 
 enum leat_node_flag {
-    LEAT_NODE_DRAINED = 1, /* it hands over the logs that it leads */
-    LEAT_NODE_CLIENT = 2,  /* it never holds a replica (CN1) */
+    LEAT_NODE_DRAINED = 1,   /* it hands over the logs that it leads */
+    LEAT_NODE_CLIENT = 2,    /* it never holds a replica (CN1) */
+    LEAT_NODE_PREFERRED = 4, /* its rack should lead; equal for all nodes of a rack (PL5) */
 };
 
 struct leat_node_address {
@@ -101,6 +104,12 @@ _Static_assert(sizeof(struct leat_node_row) == 192, "no padding");
 static inline bool leat_node_is_client(const struct leat_node_row *row)
 {
     return row && (row->flags & LEAT_NODE_CLIENT) != 0;
+}
+
+/* `row` may be NULL. */
+static inline bool leat_node_is_preferred(const struct leat_node_row *row)
+{
+    return row && (row->flags & LEAT_NODE_PREFERRED) != 0;
 }
 
 /* ---- placement ---- */
@@ -152,7 +161,8 @@ enum leat_cluster_operation {
     /* Of operators. */
     LEAT_CLUSTER_REVOKE = 10, /* node.node_id, node.serial_min */
     LEAT_CLUSTER_UNPIN = 11,  /* log_id: the planner may move it again */
-    LEAT_CLUSTER_OPERATION_LAST = LEAT_CLUSTER_UNPIN,
+    LEAT_CLUSTER_PREFER = 12, /* node.rack; node.flags: LEAT_NODE_PREFERRED, or 0 to end it */
+    LEAT_CLUSTER_OPERATION_LAST = LEAT_CLUSTER_PREFER,
 };
 
 /* Goes to the leader of log 0, which answers with CLUSTER frames or a refusal. */

@@ -39,6 +39,9 @@ int client_check_level(const char *socket, uint32_t level, const char *feature, 
 /* client_raise_level(), which old clients do not prevent if it `is_forced`. */
 int client_upgrade(const char *socket, uint32_t level, bool is_forced, uint32_t *ret_level,
                    char *explanation, size_t explanation_bytes);
+/* Lets the nodes of a rack lead before others, or ends that. Errors: as leat_cluster_drain. */
+int client_prefer_rack(const char *socket, const char *rack, bool is_preferred, char *explanation,
+                       size_t explanation_bytes);
 /* client_upgrade() to the highest level up to `level_max` that the cluster accepts. */
 int client_upgrade_up_to(const char *socket, uint32_t level_max, bool is_forced,
                          uint32_t *ret_level, char *explanation, size_t explanation_bytes);

@@ -164,6 +164,18 @@ static void do_drain(void)
             .node = {.node_id = node + 1, .flags = ends ? 0 : LEAT_NODE_DRAINED}});
 }
 
+/* It is refused for a node without a rack, and below feature level 7. */
+static void do_prefer(void)
+{
+    const struct leat_node_row *row = roster_row(any_active(NULL));
+    struct leat_cluster_request request = {.operation = LEAT_CLUSTER_PREFER};
+    if (!row)
+        return;
+    memcpy(request.node.rack, row->rack, LEAT_RACK_BYTES);
+    request.node.flags = leat_node_is_preferred(row) ? 0 : LEAT_NODE_PREFERRED;
+    ask(&request);
+}
+
 /* One at a time: two nodes that have both moved find each other only through a third. */
 static void do_readdress(void)
 {
@@ -253,6 +265,7 @@ void reshape_once(void)
         {RESHAPE_MOVE, do_move},     {RESHAPE_REPLACE, do_replace},
         {RESHAPE_REMOVE, do_remove}, {RESHAPE_CANCEL, do_cancel},
         {RESHAPE_DRAIN, do_drain},   {RESHAPE_READDRESS, do_readdress},
+        {RESHAPE_DRAIN, do_prefer},
     };
     unsigned chosen = (unsigned)any(sizeof(choices) / sizeof(choices[0]));
     while (draw.reshapes != 0 && !(draw.reshapes & choices[chosen].kind))

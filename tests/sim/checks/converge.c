@@ -434,6 +434,21 @@ static bool is_drained(unsigned node)
     return roster_row(node) && roster_row(node)->flags & LEAT_NODE_DRAINED;
 }
 
+/* PL6: the planner chooses a leader in a preferred rack, if the log has a voter there. */
+static bool log_follows_racks(uint32_t id)
+{
+    const struct leat_log_config *config = configs_committed(id);
+    if (leat_node_is_preferred(roster_row(roster.placements[id].leader_id - 1)))
+        return true;
+    for (unsigned i = 0; i < config->count; i++) {
+        unsigned node = configs_host(config, i);
+        if (leat_node_is_preferred(roster_row(node)) && roster_state(node) == LEAT_NODE_ACTIVE &&
+            !is_drained(node) && !is_excused(node))
+            return false;
+    }
+    return true;
+}
+
 /* A drained node leads only if every voter is drained. With balance, the preferred node leads. */
 static bool log_is_led_well(uint32_t id, unsigned leader)
 {
@@ -485,6 +500,8 @@ static bool log_converged(uint32_t id, const char **ret_why)
         return true; /* a move may need the node that is away */
     if (!log_is_placed(id, leader))
         return explain(ret_why, id, leader, "the voters or the names differ from the placement");
+    if (!log_follows_racks(id))
+        return explain(ret_why, id, leader, "the placement's leader is in no preferred rack");
     return log_is_led_well(id, leader) ||
            explain(ret_why, id, leader, "it leads, and is drained or not preferred");
 }

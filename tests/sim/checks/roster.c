@@ -125,6 +125,28 @@ static void node_look(const struct leat_node_row *before, const struct leat_node
         world_fail("CN1", "node %u replaces a node of another kind", row->node_id);
 }
 
+/* PL5 */
+static uint8_t rack_preference(const char *rack)
+{
+    for (unsigned i = 0; i < LEAT_NODES_MAX && rack[0] != 0; i++) {
+        if (strcmp(rack, roster.nodes[i].rack) == 0)
+            return roster.nodes[i].flags & LEAT_NODE_PREFERRED;
+    }
+    return 0;
+}
+
+static void prefer_commit(const struct leat_node_row *asked)
+{
+    if (roster.level < LEAT_FEATURE_LEVEL_PREFERRED_RACKS)
+        world_fail("PL5", "a rack is preferred at feature level %u", roster.level);
+    world_trace("table: %s has preference %u", asked->rack, leat_node_is_preferred(asked));
+    for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
+        struct leat_node_row *row = &roster.nodes[i];
+        if (strcmp(asked->rack, row->rack) == 0)
+            row->flags = (row->flags & ~LEAT_NODE_PREFERRED) | asked->flags;
+    }
+}
+
 static void node_free(unsigned index)
 {
     unsigned node = roster.nodes[index].node_id - 1;
@@ -161,7 +183,9 @@ static void node_commit(unsigned index, const struct leat_node_row *row)
     reached.nodes_joined +=
         roster.nodes[index].state == LEAT_NODE_JOINING && row->state == LEAT_NODE_ACTIVE;
     succession_commit(&roster.nodes[index], row);
+    uint8_t preferred = rack_preference(row->rack);
     roster.nodes[index] = *row;
+    roster.nodes[index].flags = (row->flags & ~LEAT_NODE_PREFERRED) | preferred;
     if (row->node_id != 0)
         row_trace(row);
     if (row->node_id <= roster.last_node_id)
@@ -291,6 +315,8 @@ static void cluster_commit(const struct leat_cluster_payload *payload)
         node_commit(payload->index, &payload->node);
     else if (payload->effect == LEAT_EFFECT_LEVEL)
         roster.is_on = true;
+    else if (payload->effect == LEAT_EFFECT_PREFER)
+        prefer_commit(&payload->node);
     else
         placement_commit(&payload->placement);
 }

@@ -305,6 +305,7 @@ int cli_node_replace(int count, char **arguments);
 int cli_node_remove(int count, char **arguments);
 int cli_node_cancel(int count, char **arguments);
 int cli_node_drain(int count, char **arguments);
+int cli_node_prefer(int count, char **arguments);
 int cli_node_upgrade(int count, char **arguments);
 int cli_node_wait(int count, char **arguments);
 int cli_health(int count, char **arguments);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * leat node ls, remove, cancel, drain, upgrade and wait. See leat_view.h.
+ * leat node ls, remove, cancel, drain, prefer, upgrade and wait. See leat_view.h.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -52,6 +52,20 @@ static const char drain_help[] =
     "  leat node drain 2\n"
     "  leat node drain 2 --end\n";
 
+static const char prefer_help[] =
+    "usage: leat node prefer --rack NAME [--end] " COMMON_USAGE "\n"
+    "Lets the nodes of a rack or site lead. Once any rack is preferred, other nodes lead a log "
+    "only\n"
+    "while none of its replicas in a preferred rack can. Repeat it for each rack. Leaders follow\n"
+    "after placement.balance_after. leat node ls shows the preference. Needs feature level 7.\n"
+    "\n"
+    "  --rack NAME  a rack from leat node ls\n"
+    "  --end        end that rack's preference\n"
+    "\n"
+    "examples:\n"
+    "  leat node prefer --rack east\n"
+    "  leat node prefer --rack east --end\n";
+
 static const char upgrade_help[] =
     "usage: leat node upgrade [--level N] [--force] " COMMON_USAGE "\n"
     "Raises the cluster's feature level, after every node has been restarted with the new "
@@ -83,6 +97,8 @@ static void ls_put_notes(const cJSON *view, const cJSON *node)
 {
     if (cli_json_number(node, "client"))
         printf("  client");
+    if (cli_json_number(node, "preferred"))
+        printf("  preferred");
     if (cli_json_number(node, "drained"))
         printf("  drained");
     if (cli_json_number(node, "disk_full"))
@@ -283,6 +299,34 @@ int cli_node_drain(int count, char **arguments)
     goal.node = node.id;
     return cli_wait_and_tell(&common, &goal, about_node(node.id, "is drained", done),
                              about_node(node.id, "is draining", started));
+}
+
+int cli_node_prefer(int count, char **arguments)
+{
+    struct cli_common common = {
+        .name = "node prefer", .help = prefer_help, .changes_catalogue = true};
+    char explanation[512] = "";
+    char done[128];
+    const char *rack = NULL;
+    bool end = false;
+    const struct cli_option options[] = {{"rack", CLI_TEXT, &rack, NULL},
+                                         {"end", CLI_FLAG, &end, NULL}};
+    int exit_code = cli_read(&common, options, 2, count, arguments);
+    if (common.done)
+        return exit_code;
+    if (common.operand_count != 0)
+        return cli_operands_at_most(&common, 0, "--rack NAME");
+    if (!rack)
+        return cli_usage(&common, "--rack is missing, expected a rack from leat node ls");
+    exit_code = cli_view_refresh(&common);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    int rc = client_prefer_rack(common.socket, rack, !end, explanation, sizeof(explanation));
+    if (rc != LEAT_OK)
+        return cli_changed(&common, rc, explanation);
+    (void)snprintf(done, sizeof(done), "rack %s is %spreferred for leaders", rack,
+                   end ? "no longer " : "");
+    return cli_operated(&common, LEAT_OK, done);
 }
 
 int cli_node_upgrade(int count, char **arguments)
