@@ -174,7 +174,8 @@ struct leat_client {
     uint32_t reopens;          /* MAPPED: place + 1 of the log that is asked for; 0: READY is */
     uint64_t looked_ns;
     uint64_t driven_ns;
-    char refusal[128]; /* the node's explanation of the last failed attach */
+    uint64_t pulse_offset_ns; /* from the node's clock to this one: time namespaces may differ */
+    char refusal[128];        /* the node's explanation of the last failed attach */
     uint64_t asked_ns;
     uint64_t retry_ns;
     uint64_t backoff_ns;

@@ -373,6 +373,7 @@ static void pass_begin(struct node_worker *worker)
     if (worker->env.now_ns >= worker->peers.probe_due_ns) {
         links_probe(&worker->logs, wall_ns);
         expulsion_follow(worker);
+        clients_pulse(&worker->clients);
     }
     worker->env.stamp_ns =
         leat_cluster_clock_time(&worker->peers.clock, worker->env.now_ns, wall_ns);

@@ -128,6 +128,14 @@ func (c *Client) IsNodeUp() bool {
 	return c.isIn(C.LEAT_STATE_NODE_UP)
 }
 
+// IsInContact reports whether the node runs, and knows a leader of each log that this client reads.
+// This tells a node that is hung or cut off from a quiet log.
+func (c *Client) IsInContact() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.isIn(C.LEAT_STATE_NODE_UP) && !c.isIn(C.LEAT_STATE_NODE_SILENT|C.LEAT_STATE_NO_LEADER)
+}
+
 // Close is Shutdown within [Options.Timeout].
 func (c *Client) Close() error { return c.Shutdown(context.Background()) }
 

@@ -5,7 +5,9 @@
  */
 #include <unistd.h>
 
-#include "client_private.h"
+#include "read/reader_private.h"
+
+#define SILENT_NS (3000 * CLIENT_MS)
 
 /* An idle client may not have attached again yet, so this also tries a connection of its own. */
 static bool node_is_up(const struct leat_client *client)
@@ -16,6 +18,24 @@ static bool node_is_up(const struct leat_client *client)
     if (socket >= 0)
         close(socket);
     return socket != LEAT_ENONODE;
+}
+
+/* The rings of the last attach stay mapped. A node of release 0.4 or earlier has no pulse. */
+static bool node_is_silent(const struct leat_client *client)
+{
+    uint64_t pulse_ns = client->rings.answers ? client_load(&client->rings.answers->pulse_ns) : 0;
+    return pulse_ns != 0 &&
+           (int64_t)(client_now_ns() - client->pulse_offset_ns - pulse_ns) > (int64_t)SILENT_NS;
+}
+
+static bool reader_lacks_leader(const struct leat_client *client)
+{
+    for (const struct leat_reader *reader = client->readers; reader; reader = reader->next_open) {
+        if (reader->arena && !client_arena_is_deleted(reader->arena) &&
+            client_load(&reader->arena->leadership.leader_node) == 0)
+            return true;
+    }
+    return false;
 }
 
 static bool is_opening(const struct leat_client *client)
@@ -34,6 +54,10 @@ unsigned leat_state(const struct leat_client *client, unsigned flags)
         return 0;
     if ((flags & LEAT_STATE_NODE_UP) && node_is_up(client))
         state |= LEAT_STATE_NODE_UP;
+    if ((flags & LEAT_STATE_NODE_SILENT) && node_is_silent(client))
+        state |= LEAT_STATE_NODE_SILENT;
+    if ((flags & LEAT_STATE_NO_LEADER) && reader_lacks_leader(client))
+        state |= LEAT_STATE_NO_LEADER;
     if ((flags & LEAT_STATE_BUSY) && (client->first != client->next || client_tasks_linger(client)))
         state |= LEAT_STATE_BUSY;
     if ((flags & LEAT_STATE_OPENING) && is_opening(client))

@@ -171,6 +171,7 @@ static void drive_mapped(struct leat_client *client, uint64_t now_ns)
     else
         client_rings_unmap(client, &before);
     client->state = CLIENT_UP;
+    client->pulse_offset_ns = client_now_ns() - client_load(&client->rings.answers->pulse_ns);
     if (client->identity == CLIENT_ID_FRESH)
         client->identity = CLIENT_ID_GOOD;
     client->attach_count++;

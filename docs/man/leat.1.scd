@@ -178,7 +178,8 @@ node without a replica, *tail* reads older segments from a replica.
 	counted from 1 at the oldest record that the log holds.
 
 *-f*, *--follow*
-	Keeps waiting for new records.
+	Keeps waiting for new records. It warns on stderr if the node hangs or is down for 5 s, or knows no
+	leader for 2 s. Another line says when that is over.
 
 *--from* *start*|*end*|_OFFSET_|*-*_N_|[*time:*]_WHEN_
 	Where to start. *-*_N_ means *-n* _N_. _WHEN_ selects the first record that is not older. A plain

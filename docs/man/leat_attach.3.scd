@@ -62,6 +62,14 @@ ended in time fails with LEAT_ECLOSED, and its outcome is unknown.
 LEAT_STATE_NODE_UP
 	A node listens at the socket. After a reader's timeout, this tells a quiet log from a dead node.
 
+LEAT_STATE_NODE_SILENT
+	The node has shown this client no sign of life for 3 s: it hangs or is down, or the client has not
+	attached again since its restart. It never holds with a node of release 0.4 or earlier.
+
+LEAT_STATE_NO_LEADER
+	The node knows no leader of a log that has an open reader, so newer records may be missing. The
+	node is cut off, the log has no majority, or an election is under way.
+
 LEAT_STATE_BUSY
 	Appends, or members that leave their groups, need further calls of *leat_poll*.
 

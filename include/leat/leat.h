@@ -131,6 +131,8 @@ enum leat_state_flag {
     LEAT_STATE_OPENING = 4, /* it is attaching again, or asking the node about a log or a feature */
     LEAT_STATE_ATTACHED = 8, /* it was attached at the last leat_poll */
     LEAT_STATE_WOKEN = 16,   /* the node makes leat_poll_fd readable at once (worker.idle: block) */
+    LEAT_STATE_NODE_SILENT = 32, /* no sign of life for 3 s: the node hangs, or is down */
+    LEAT_STATE_NO_LEADER = 64,   /* the node knows no leader of a log that has an open reader */
 };
 
 /* Returns those of `flags` that hold now. It does not wait. None holds in a child after fork(). */

@@ -130,10 +130,21 @@ int clients_attach(struct client_table *clients, struct node_rings *rings)
         return LEAT_EAGAIN;
     }
     rings->slot = (uint32_t)(client - clients->all);
+    __atomic_store_n(&rings->answers->pulse_ns, clients->env->now_ns, __ATOMIC_RELAXED);
     handover_attach(clients, rings);
     if (clients->env->lineage)
         rings->answers->lineage = *clients->env->lineage;
     return LEAT_OK;
+}
+
+void clients_pulse(const struct client_table *clients)
+{
+    for (uint32_t i = 0; i < clients->high; i++) {
+        const struct node_client *client = &clients->all[i];
+        if (client->rings && client->home == clients->env->number)
+            __atomic_store_n(&client->rings->answers->pulse_ns, clients->env->now_ns,
+                             __ATOMIC_RELAXED);
+    }
 }
 
 uint32_t clients_unended(const struct client_table *clients, const struct node_rings *rings)

@@ -81,6 +81,8 @@ uint32_t clients_owner(const struct client_table *clients, const struct node_log
 struct node_client *clients_enter(struct client_table *clients, struct node_rings *rings,
                                   uint32_t home);
 int clients_attach(struct client_table *clients, struct node_rings *rings);
+/* Shows its own clients that this worker runs. With each round of probes. */
+void clients_pulse(const struct client_table *clients);
 /* OK or NODE_COMMAND_LATER. */
 int clients_detach(struct client_table *clients, struct node_command *command);
 /* One more worker has let go of the client's rings. */

@@ -81,6 +81,30 @@ def appends_that_nobody_waits_for_survive_a_restart(stage):
             driver("close")
 
 
+def a_reader_tells_a_hung_or_cut_off_node_from_a_quiet_log(stage):
+    reader = stage.driver()
+    with running_cluster(**SMALL) as cluster:
+        own, *others = cluster.nodes
+        reader("close")
+        reader.attach(own)
+        reader("open", "quiet", "log", "default", "first", "follow")
+
+        def becomes(state, what):
+            with reader.timeout(20):
+                wait_for(lambda: reader.read("quiet", 1) == [] and reader("contact") == [state], what)
+            same(reader("node"), ["up"], what)
+        becomes("up", "a quiet log")
+        own.pause()
+        wait_for(lambda: reader("contact") == ["down"], "a hung node")
+        same(reader("node"), ["up"], "a hung node")
+        own.go_on()
+        becomes("up", "a node that runs again")
+        for node in others:
+            node.kill()
+        becomes("down", "a node without its peers")
+        reader("close")
+
+
 def a_close_waits_out_an_election(stage):
     leader = stage.cluster.leader()
     one = stage.driver(leader.id % 3)
@@ -93,4 +117,4 @@ def a_close_waits_out_an_election(stage):
 
 SHORT = [a_chain_stops_at_its_first_failed_condition, every_flush_and_the_close_report_an_unnoticed_failure,
          appends_that_nobody_waits_for_survive_a_restart]
-SLOW = [a_close_waits_out_an_election]
+SLOW = [a_close_waits_out_an_election, a_reader_tells_a_hung_or_cut_off_node_from_a_quiet_log]

@@ -453,8 +453,12 @@ static void a_client_comes_and_goes_without_a_look_at_other_logs(void **state)
 {
     static struct leat_sessions sessions;
     static struct client_slot slot;
-    struct node_rings rings = {
-        .client = {{1}}, .connection = 70, .slots = &slot, .completion_count = 1};
+    static struct leat_ring_node answers;
+    struct node_rings rings = {.client = {{1}},
+                               .connection = 70,
+                               .answers = &answers,
+                               .slots = &slot,
+                               .completion_count = 1};
     const struct leat_session_row row = {.session = 1, .client = rings.client};
     const struct leat_base_head head = {.session_count = 1};
     const struct leat_session_closed closed = {0};

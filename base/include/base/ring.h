@@ -107,7 +107,8 @@ struct leat_ring_node {
     uint64_t ring_bytes;
     uint64_t completion_count;
     uint64_t session_closed; /* 1: a session of this client was closed; set by any worker */
-    uint64_t reserved[11];
+    uint64_t pulse_ns;       /* the worker's monotonic clock, a few times a second; 0: never */
+    uint64_t reserved[10];
     struct leat_ring_word head;            /* record bytes given back; release by node */
     struct leat_ring_word completion_tail; /* release by node; acquire by client */
     struct leat_ring_word closed;          /* a negative enum leat_error: the node let go */

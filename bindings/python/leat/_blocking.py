@@ -247,6 +247,10 @@ class Client:
         """Whether a node listens at the socket."""
         return self._connection.is_in(_native.STATE_NODE_UP)
 
+    def is_in_contact(self) -> bool:
+        """Whether the node runs, and knows a leader of each log that this client reads."""
+        return self._connection.is_in_contact()
+
     def log(self, name: str, *, timeout: float | None = None) -> Log:
         rows = self._connection.run(self._connection.admin(_native.ADMIN_LOG_OPEN, timeout, name))
         return Log(self._connection, name, log=rows[0][1])

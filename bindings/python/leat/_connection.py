@@ -169,6 +169,10 @@ class Connection(ABC):
             self.check()
             return _native.state(self.handle, state)
 
+    def is_in_contact(self) -> bool:
+        return self.is_in(_native.STATE_NODE_UP) and not (
+            self.is_in(_native.STATE_NODE_SILENT) or self.is_in(_native.STATE_NO_LEADER))
+
     def check(self) -> None:
         if self.is_forked:
             raise Forked(_native.EFORK)

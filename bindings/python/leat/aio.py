@@ -269,6 +269,9 @@ class Client:
     def is_node_up(self) -> bool:
         return self._connection.is_in(_native.STATE_NODE_UP)
 
+    def is_in_contact(self) -> bool:
+        return self._connection.is_in_contact()
+
     async def log(self, name: str, *, timeout: float | None = None) -> Log:
         rows = await self._connection.run(self._connection.admin(_native.ADMIN_LOG_OPEN, timeout, name))
         return Log(self._connection, name, log=rows[0][1])

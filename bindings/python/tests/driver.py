@@ -54,6 +54,9 @@ class Driver:
     def flush(self) -> None:
         self.client.flush(timeout=self.seconds)
 
+    def contact(self) -> Words:
+        return ["up" if self.client.is_in_contact() else "down"]
+
     def node(self) -> Words:
         return ["up" if self.client.is_node_up() else "down"]
 

@@ -176,6 +176,16 @@ impl Client {
         self.0.0.lock().is_ok_and(|state| state.is_in(sys::STATE_NODE_UP))
     }
 
+    /// Whether the node runs, and knows a leader of each log that this client reads.
+    /// This tells a node that is hung or cut off from a quiet log.
+    pub fn is_in_contact(&self) -> bool {
+        self.0.0.lock().is_ok_and(|state| {
+            state.is_in(sys::STATE_NODE_UP)
+                && !state.is_in(sys::STATE_NODE_SILENT)
+                && !state.is_in(sys::STATE_NO_LEADER)
+        })
+    }
+
     /// Flushes, and then closes the connection for all its handles, also after an error. It blocks the thread.
     pub fn close_within(&self, timeout: Duration) -> std::result::Result<(), Undelivered> {
         self.0.0.close_within(timeout)

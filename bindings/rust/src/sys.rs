@@ -86,6 +86,8 @@ declare! {
     const STATE_NODE_UP: u32 = 1;
     const STATE_BUSY: u32 = 2;
     const STATE_OPENING: u32 = 4;
+    const STATE_NODE_SILENT: u32 = 32;
+    const STATE_NO_LEADER: u32 = 64;
     const CHAINED: u64 = 1 << 63;
     const END_OK: u32 = 0;
     const END_NO: u32 = 1;

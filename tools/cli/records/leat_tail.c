@@ -203,8 +203,11 @@ static int tail_all(const struct cli_common *common, struct tail_run *run,
                     struct leat_reader *reader)
 {
     struct leat_record record;
+    struct cli_contact contact = {0};
     while (!cli_interrupted && run->printed < run->count) {
         bool end = false;
+        if (run->follow)
+            cli_watch_contact(common, run->client, &contact);
         int rc = leat_reader_next(reader, &record);
         if (rc == LEAT_ENONODE || (rc == LEAT_EAGAIN && run->follow)) {
             fflush(stdout);

@@ -377,8 +377,11 @@ static int read_one(struct tail *tail, bool *ret_is_done)
 static int read_all(struct tail *tail)
 {
     bool is_done = false;
+    struct cli_contact contact = {0};
     while (!is_done && !cli_interrupted && !ferror(stdout) &&
            tail->printed < tail->options->count) {
+        if (tail->options->follow)
+            cli_watch_contact(tail->common, tail->client, &contact);
         int exit_code = read_one(tail, &is_done);
         if (exit_code != CLI_OK)
             return exit_code;

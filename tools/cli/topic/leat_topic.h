@@ -8,6 +8,7 @@
  *   leat_consumer.c  leat consumer
  *   leat_group.c     leat group; topic_lag.c has what it shares with leat consumer
  *   tail_topic.c     leat tail with --topic, --consumer or --group
+ *   tail_contact.c   its warning about a node that is hung or cut off
  *   tail_output.c    how leat tail prints a record
  *   leat_txn.c       leat txn; txn_list.c has leat txn ls
  *
@@ -112,6 +113,18 @@ void cli_add_settings(const struct cli_common *common, cJSON *object,
 void cli_settings_print(const struct cli_common *common, const struct leat_log_entry *entry);
 /* Asks on a terminal before a "log" or "topic" is deleted. Elsewhere it refuses. */
 int cli_confirm_deletion(const struct cli_common *common, const char *name, const char *kind);
+
+/* ---- tail_contact.c ---- */
+
+struct cli_contact {
+    uint64_t looked_ns;
+    uint64_t lost_ns; /* 0: it is not lost */
+    bool has_warned;
+};
+
+/* Before each read of a reader that follows. `contact` begins zeroed. */
+void cli_watch_contact(const struct cli_common *common, const struct leat_client *client,
+                       struct cli_contact *contact);
 
 /* ---- tail_output.c ---- */
 

@@ -90,6 +90,7 @@ var commands = map[string]func(w []string){
 	},
 	"close":        func([]string) { check(client.Shutdown(ctx)) },
 	"flush":        func([]string) { check(client.Flush(ctx)) },
+	"contact":      func([]string) { sayUp(client.IsInContact()) },
 	"node":         func([]string) { sayUp(client.IsNodeUp()) },
 	"submit":       func(w []string) { log(w[0]).StartAll(ctx, parse(w[1:]...)) },
 	"timeout":      func(w []string) { timeout = time.Duration(number(w[0])) * time.Millisecond },

@@ -162,6 +162,7 @@ impl Driver {
         let mut append = |messages: &[Message]| self.append(command, w, messages);
         match command {
             "append" | "produce" => with_messages(&w[w.len() - 1..], &mut append),
+            "contact" => Ok(if self.client().is_in_contact() { "up" } else { "down" }.into()),
             "node" => Ok(if self.client().is_node_up() { "up" } else { "down" }.into()),
             "why" => self
                 .run("end", w)

@@ -44,6 +44,8 @@ final class Abi {
     static final int ACK_REPLICATED = 2;
     static final int STATE_NODE_UP = 1;
     static final int STATE_BUSY = 2;
+    static final int STATE_NODE_SILENT = 32;
+    static final int STATE_NO_LEADER = 64;
     static final long CHAINED = 1L << 63;
     static final int END_OK = 0;
     static final int END_NO = 1;

@@ -165,6 +165,15 @@ public final class Client implements AutoCloseable {
     }
 
     /**
+     * Whether the node runs, and knows a leader of each log that this client reads. This tells a node that is hung
+     * or cut off from a quiet log.
+     */
+    public boolean isInContact() {
+        return connection.get(
+            () -> connection.isIn(Abi.STATE_NODE_UP) && !connection.isIn(Abi.STATE_NODE_SILENT | Abi.STATE_NO_LEADER));
+    }
+
+    /**
      * Waits for all earlier appends.
      *
      * @throws UndeliveredException for those that are late, or that have failed unnoticed

@@ -130,6 +130,7 @@ public final class Driver {
             }
             case "close" -> client.close();
             case "flush" -> client.flush();
+            case "contact" -> say(client.isInContact() ? "up" : "down");
             case "node" -> say(client.isNodeUp() ? "up" : "down");
             case "timeout" -> timeout = Duration.ofMillis(parseLong(w[1]));
             case "create-log" -> client.createLog(w[1], new Settings().acceptReplicated());
