@@ -187,6 +187,11 @@ static int command_of_log(struct node_worker *worker, struct node_log *log,
     case NODE_COMMAND_LOG_CONFIGURE:
         log_configure(log, command);
         log_place(log, command->placement);
+        if (log->stand_in.replica) {
+            worker_wake(log->stand_in.replica);
+            log_configure(log->stand_in.replica, command);
+            log_place(log->stand_in.replica, command->placement);
+        }
         return LEAT_OK;
     default:
         return LEAT_EINVAL;

@@ -14,6 +14,7 @@ node_folders = {
            'transport_repair.c'],
   'secure': ['attempt.c', 'handshaker.c', 'requirement.c', 'sessions.c'],
   'log': ['campaigns.c', 'pager.c', 'pages.c', 'pages_free.c', 'pages_fold.c', 'pages_share.c', 'pool.c', 'walks.c',
+          'stand_in.c',
           'absence.c', 'arena.c', 'assemble.c', 'balance.c', 'cut.c', 'dma.c', 'heartbeats.c', 'history.c', 'holds.c', 'links.c', 'log.c',
           'base_config.c', 'log_access.c', 'log_batch.c', 'log_client.c', 'log_pack.c', 'log_service.c', 'members.c', 'peer_changes.c', 'reconfigure.c', 'repair.c', 'retention.c', 'send.c', 'slow_disk.c',
           'reports.c', 'usage.c', 'fetch_ask.c', 'fetch_serve.c', 'first.c', 'tiering.c', 'worker_logs.c'],

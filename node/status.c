@@ -51,6 +51,8 @@ static void status_fill_log(const struct node_log *log, struct node_status_log *
         uint8_t i = leat_member_take(&left);
         unsigned at = out->peer_count++;
         out->peers[at].node_id = peers_node_id(log->peers, i);
+        if (core->peers[i].misnamed)
+            continue;
         out->peers[at].matched = core->peers[i].matched;
         out->peers[at].amnesiac = core->peers[i].amnesiac;
         out->peers[at].damaged = core->peers[i].damaged;
@@ -271,7 +273,7 @@ static void status_fill_all(const struct node_worker *worker, struct node_status
     uint32_t filled = 0, i = status->cursor;
     for (; i < worker->logs.count && filled < STATUS_LOGS_PER_PASS; i++) {
         const struct node_log *log = worker->logs.all[i];
-        if (!log || status->log_count == NODE_LOGS_MAX)
+        if (!log || log->stand_in.cache || status->log_count == NODE_LOGS_MAX)
             continue;
         status_fill_log(log, &status->logs[status->log_count++]);
         status->workers[worker->env.number].log_count++;

@@ -369,6 +369,19 @@ void leat_core_retire(struct leat_core *core)
     core->retired = true;
 }
 
+void leat_core_hand_over(struct leat_core *from, struct leat_core *to, uint64_t now_ns)
+{
+    LEAT_ASSERT(from->role == LEAT_FOLLOWER && to->role == LEAT_FOLLOWER);
+    LEAT_ASSERT(to->leader == LEAT_CORE_NOBODY && now_ns >= max_u64(from->now_ns, to->now_ns));
+    from->now_ns = to->now_ns = now_ns;
+    core_follow(from, from->term, LEAT_CORE_NOBODY, 0);
+    from->retired = true;
+    to->retired = false;
+    /* TC6: a late reply to the other copy tells an old end of the leader's log. */
+    to->request = max_u64(to->request, from->request);
+    election_reset_timer(to);
+}
+
 void leat_core_campaign_soon(struct leat_core *core)
 {
     if (core->role == LEAT_FOLLOWER && core->leader == LEAT_CORE_NOBODY)

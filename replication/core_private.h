@@ -87,7 +87,7 @@ static inline bool members_is_addressed(const struct leat_core *core,
            (message->kind != LEAT_MESSAGE_VOTE_REQUEST &&
             message->kind != LEAT_MESSAGE_VOTE_REPLY && message->kind != LEAT_MESSAGE_TIMEOUT_NOW);
 }
-/* MB6, at a leader. False: the sender is a voter under another name. Admits a guest. */
+/* MB6, at a leader. False: the sender is a voter under another replica's name. Admits a guest. */
 bool members_admit_other(struct leat_core *core, const struct leat_message *message);
 static inline bool members_admit(struct leat_core *core, const struct leat_message *message)
 {
@@ -96,6 +96,7 @@ static inline bool members_admit(struct leat_core *core, const struct leat_messa
             !peer->misnamed) ||
            members_admit_other(core, message);
 }
+void members_note_trio(struct leat_core *core);
 void members_set_guests(struct leat_core *core, uint64_t guests);
 void members_expire_guests(struct leat_core *core);
 void members_vote_persisted(struct leat_core *core);

@@ -17,6 +17,7 @@ bool core_note_incarnation(struct leat_core *core, uint8_t index, uint64_t incar
         peer->incarnation = incarnation;
         peer->owes_vote_reply = false;
         members_forget_match(peer);
+        members_note_trio(core);
     }
     return incarnation == peer->incarnation;
 }
@@ -59,6 +60,7 @@ void leader_begin(struct leat_core *core)
         members_forget_match(&core->peers[i]);
         core->peers[i].heard_ns = core->now_ns;
     }
+    members_note_trio(core);
     if (core->amnesiac)
         core->peers[core->config.self].clearing_round = ++core->round;
 }
@@ -140,7 +142,7 @@ void leader_ack(struct leat_core *core, const struct leat_message *ack)
     peer->known_commit_r = max_u64(peer->known_commit_r, ack->commit_r);
     peer->known_commit_d = max_u64(peer->known_commit_d, ack->commit_d);
     peer->next_pos = max_u64(peer->next_pos, peer->memory_pos);
-    if (ack->round <= core->round)
+    if (ack->round <= core->round && !peer->misnamed)
         peer->round_acked = max_u64(peer->round_acked, ack->round);
     leader_note_loss(core, peer, ack->flags);
     if (peer->backoff != 0 && !leader_awaits(core, peer))
@@ -178,7 +180,8 @@ void leader_reconcile_request(struct leat_core *core, const struct leat_message 
 void leader_transfer(struct leat_core *core, uint8_t to)
 {
     if (core->role != LEAT_LEADER || to >= LEAT_NODES_MAX || !(core->voters.mask >> to & 1) ||
-        to == core->config.self || core->transfer_to != LEAT_CORE_NOBODY)
+        to == core->config.self || core->peers[to].misnamed ||
+        core->transfer_to != LEAT_CORE_NOBODY)
         return;
     core->transfer_to = to;
     core->transfer_sent_ns = 0;
@@ -242,7 +245,8 @@ void leader_tick(struct leat_core *core)
     for (uint64_t left = core->followers; left != 0;) {
         unsigned i = leat_member_take(&left);
         struct leat_core_peer *peer = &core->peers[i];
-        if (leader_hears(core, peer) || core->now_ns - peer->heard_ns < core->patience_ns)
+        if (!peer->misnamed &&
+            (leader_hears(core, peer) || core->now_ns - peer->heard_ns < core->patience_ns))
             heard |= member_bit(i);
         leader_retransmit(core, peer);
     }
@@ -443,7 +447,7 @@ static void leader_emit_transfer(struct leat_core *core, struct leat_core_effect
     if (core->transfer_to == LEAT_CORE_NOBODY)
         return;
     const struct leat_core_peer *peer = &core->peers[core->transfer_to];
-    if (!peer->matched || peer->memory_pos != core->memory_pos ||
+    if (!leat_core_peer_counts(peer) || peer->memory_pos != core->memory_pos ||
         (core->transfer_sent_ns != 0 &&
          core->now_ns - core->transfer_sent_ns < core->config.retransmit_ns))
         return;

@@ -62,6 +62,17 @@ static void members_take_names(struct leat_core *core, const struct leat_core_me
     }
 }
 
+/* A misnamed voter takes quorum_position() off its short path. */
+void members_note_trio(struct leat_core *core)
+{
+    uint64_t left = core->voters.mask;
+    core->is_trio = core->voters.count == 3 && mask_count(left) == 3 && core->old_voters.count == 0;
+    for (unsigned i = 0; core->is_trio && i < 3; i++) {
+        core->trio[i] = leat_member_take(&left);
+        core->is_trio = !core->peers[core->trio[i]].misnamed;
+    }
+}
+
 void leat_core_set_members(struct leat_core *core, const struct leat_core_members *members)
 {
     uint64_t both = members->voters | members->old_voters, all = both | members->learners;
@@ -84,18 +95,16 @@ void leat_core_set_members(struct leat_core *core, const struct leat_core_member
     core->knows_members = knows_voters && mask_count(members->learners) == members->learner_count;
     core->is_voter = both >> core->config.self & 1;
     core->is_member = all >> core->config.self & 1;
-    core->is_trio = knows_voters && members->voter_count == 3 && members->old_count == 0;
-    uint64_t left = members->voters;
-    for (unsigned i = 0; core->is_trio && i < 3; i++)
-        core->trio[i] = leat_member_take(&left);
-    for (left = dropped; left != 0;) /* their clients go on, and they learn of the commit */
+    for (uint64_t left = dropped;
+         left != 0;) /* their clients go on, and they learn of the commit */
         core->peers[leat_member_take(&left)].spoke_ns = core->now_ns;
-    for (left = both | dropped; left != 0;) {
+    for (uint64_t left = both | dropped; left != 0;) {
         struct leat_core_peer *peer = &core->peers[leat_member_take(&left)];
         peer->paced_ns = 0;
         if (peer->misnamed)
             members_forget_match(peer);
     }
+    members_note_trio(core);
     members_set_guests(core, core->guests | dropped);
 }
 
@@ -133,7 +142,8 @@ bool leat_core_may_reconfigure(const struct leat_core *core)
 
 static bool member_is_heard(const struct leat_core *core, const struct leat_core_peer *peer)
 {
-    return peer->matched && core->now_ns - peer->heard_ns < core->config.election_min_ns;
+    return leat_core_peer_counts(peer) &&
+           core->now_ns - peer->heard_ns < core->config.election_min_ns;
 }
 
 uint64_t leat_core_caught_up(const struct leat_core *core)
@@ -142,7 +152,7 @@ uint64_t leat_core_caught_up(const struct leat_core *core)
     for (uint64_t left = core->members & core->followers; left != 0;) {
         unsigned i = leat_member_take(&left);
         const struct leat_core_peer *peer = &core->peers[i];
-        if (member_is_heard(core, peer) && !peer->misnamed && !peer->amnesiac && !peer->damaged &&
+        if (member_is_heard(core, peer) && !peer->amnesiac && !peer->damaged &&
             peer->durable_pos >= core->members_end &&
             peer->durable_pos + core->config.window_bytes >= core->commit_d)
             ready |= member_bit(i);
@@ -177,7 +187,7 @@ static void members_admit_guest(struct leat_core *core, const struct leat_messag
 }
 
 /* A learner of log 0 reads its new name from log 0 itself, so it gets frames under its former name
- * too. What it acknowledges under that name never counts. */
+ * too. A voter's tail cache gets them as well (TC5). What they acknowledge never counts. */
 bool members_admit_other(struct leat_core *core, const struct leat_message *message)
 {
     struct leat_core_peer *peer = &core->peers[message->from];
@@ -186,11 +196,13 @@ bool members_admit_other(struct leat_core *core, const struct leat_message *mess
         members_admit_guest(core, message);
         return true;
     }
-    if (!(core->learners >> message->from & 1))
+    bool stands_in = message->from_name == LEAT_NAME_MIRROR && !core->config.is_catalogue;
+    if (misnamed && !stands_in && !(core->learners >> message->from & 1))
         return false;
     if (misnamed != peer->misnamed || message->memory_pos < peer->memory_pos)
         members_forget_match(peer);
     peer->misnamed = misnamed;
+    members_note_trio(core);
     return true;
 }
 

@@ -80,7 +80,8 @@ half_position(const struct leat_core *core, const struct leat_core_half *half, b
     uint64_t sorted[LEAT_MEMBERS_MAX] = {0};
     unsigned count = 0;
     for (uint64_t left = half->mask; left != 0;) {
-        uint64_t value = member_position(core, leat_member_take(&left), durable);
+        unsigned member = leat_member_take(&left);
+        uint64_t value = core->peers[member].misnamed ? 0 : member_position(core, member, durable);
         unsigned at = count++;
         for (; at > 0 && sorted[at - 1] < value; at--)
             sorted[at] = sorted[at - 1];

@@ -99,12 +99,12 @@ static uint32_t life_free_index(const struct leat_storage *storage)
 }
 
 static int life_check(const struct leat_storage *storage, const struct leat_format_log *log,
-                      uint32_t generation)
+                      uint32_t generation, bool has_files)
 {
     if (!leat_log_sizes_are_legal(log->segment_bytes, log->arena_bytes, log->entry_bytes_max) ||
         log->log_id % storage->identity.worker_count != storage->config.worker || log->log_id == 0)
         return LEAT_EINVAL;
-    for (uint32_t i = 0; i < storage->log_count; i++) {
+    for (uint32_t i = 0; i < storage->log_count && has_files; i++) {
         if (storage->logs[i].state != LOG_FREE && storage->logs[i].log_id == log->log_id &&
             storage->logs[i].generation == generation)
             return LEAT_EEXISTS;
@@ -149,13 +149,13 @@ static void life_init(struct leat_storage *storage, struct log *log,
 
 /* Takes a free index. Returns the extent of the genesis frame, or an error. */
 static int life_begin(struct leat_storage *storage, const struct leat_storage_create *create,
-                      uint32_t *ret_index)
+                      bool has_files, uint32_t *ret_index)
 {
     uint32_t generation = create->log.generation ? create->log.generation : 1;
     LEAT_ASSERT(storage->serving && (uintptr_t)create->arena_bytes % LEAT_BLOCK_BYTES == 0);
     if (storage->fenced)
         return LEAT_EFENCED;
-    int rc = life_check(storage, &create->log, generation);
+    int rc = life_check(storage, &create->log, generation, has_files);
     if (rc != LEAT_OK)
         return rc;
     uint32_t index = life_free_index(storage);
@@ -178,7 +178,7 @@ static int life_begin(struct leat_storage *storage, const struct leat_storage_cr
 int leat_storage_lend(struct leat_storage *storage, const struct leat_storage_create *create,
                       uint32_t *ret_index)
 {
-    int extent = life_begin(storage, create, ret_index);
+    int extent = life_begin(storage, create, false, ret_index);
     if (extent < 0)
         return extent;
     storage->logs[*ret_index].state = LOG_LENT;
@@ -196,7 +196,7 @@ int leat_storage_log_create(struct leat_storage *storage, const struct leat_stor
                             uint32_t *ret_index)
 {
     uint32_t index;
-    int extent = life_begin(storage, create, &index);
+    int extent = life_begin(storage, create, true, &index);
     if (extent < 0)
         return extent;
     struct log *log = &storage->logs[index];

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A copy of the wrong kind makes way: a tail cache for a replica (TC1), or a mirror for a tail
- * cache. Its clients are disconnected, as by a restart. They attach again, wait in mirrors.c for
- * the new copy, and submit their appends again. Worker's thread. Tests:
- * tests/system/test_caches.py, tests/sim/.
+ * cache. So does a replica for a cache that stands in (stand_in.h). Its clients are disconnected,
+ * as by a restart. They attach again, wait in mirrors.c for the new copy, and submit their appends
+ * again. Worker's thread. Tests: tests/system/test_caches.py, tests/sim/.
  */
 #include "worker.h"
 
@@ -21,8 +21,8 @@ bool caches_vacate(struct node_worker *worker, struct node_log *log)
 {
     const struct leat_core *core = &log->core;
     uint64_t any = 0;
-    if (core->name != LEAT_NAME_MIRROR || core->name_wanted != LEAT_NAME_MIRROR ||
-        core->role == LEAT_LEADER)
+    bool is_named = core->name != LEAT_NAME_MIRROR || core->name_wanted != LEAT_NAME_MIRROR;
+    if ((is_named && !log->stand_in.is_wanted) || core->role != LEAT_FOLLOWER)
         return false;
     log->group.leaves = true;
     for (uint32_t i = 0; i < worker->clients.high; i++) {

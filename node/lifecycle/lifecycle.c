@@ -101,8 +101,8 @@ uint32_t running_find(const struct node_lifecycle *life, uint32_t log_id)
     return at < life->running_count && life->running[at].log_id == log_id ? at : UINT32_MAX;
 }
 
-static uint32_t running_add(struct node_lifecycle *life, const struct node_log *log,
-                            uint32_t log_id, uint32_t worker)
+static uint32_t running_add(struct node_lifecycle *life, struct node_log *log, uint32_t log_id,
+                            uint32_t worker)
 {
     LEAT_ASSERT(life->running_count < 2 * NODE_LOGS_MAX);
     uint32_t at = running_place(life, log_id);
@@ -255,6 +255,39 @@ static int life_prepare(struct node_lifecycle *life, struct node_log *log,
     return LEAT_EQUOTA;
 }
 
+static void slot_fill_creation(const struct node_lifecycle *life, struct life_slot *slot,
+                               const struct leat_catalogue_row *row, struct node_log *log)
+{
+    memset(&slot->command, 0, sizeof(slot->command));
+    slot->command.kind = NODE_COMMAND_LOG_CREATE;
+    slot->command.log_id = row->log_id;
+    slot->command.change.row = *row;
+    slot->command.log = log;
+    slot->founding = life->catalogue.placements[row - life->catalogue.rows];
+    slot->command.founding = catalogue_has_nodes(&life->catalogue) ? &slot->founding : NULL;
+}
+
+/* The worker refuses the cache until the replica's clients have left. */
+static void life_offer_stand_in(struct node_lifecycle *life, struct life_running *running,
+                                const struct leat_catalogue_row *row)
+{
+    static struct logger_rate rate;
+    struct life_slot *slot = slot_free(life, running->worker);
+    char error[512];
+    if (!running->stand_in && !life_prepare_stand_in(life, running, row, error, sizeof(error))) {
+        logger_limited(life->out, &rate, leat_clock_monotonic_ns(), LEAT_LOG_ERROR,
+                       "log %u (%s): no tail cache can stand in for this replica: %s; will retry",
+                       row->log_id, row->name, error);
+        running->convert_ns = leat_clock_monotonic_ns() + LIFE_RETRY_NS;
+        return;
+    }
+    slot_fill_creation(life, slot, row, running->stand_in);
+    slot->placement = running->placement;
+    slot->command.placement = &slot->placement;
+    slot->command.topic.label.role = running->is_service ? LEAT_LABEL_SERVICE : LEAT_LABEL_PLAIN;
+    slot_start(life, slot);
+}
+
 static void life_create_log(struct node_lifecycle *life, const struct leat_catalogue_row *row)
 {
     uint32_t worker = row->log_id % life->config->worker_count;
@@ -272,13 +305,7 @@ static void life_create_log(struct node_lifecycle *life, const struct leat_catal
         retry_later(&life->creating, row->log_id);
         return;
     }
-    memset(&slot->command, 0, sizeof(slot->command));
-    slot->command.kind = NODE_COMMAND_LOG_CREATE;
-    slot->command.log_id = row->log_id;
-    slot->command.change.row = *row;
-    slot->command.log = log;
-    slot->founding = life->catalogue.placements[row - life->catalogue.rows];
-    slot->command.founding = catalogue_has_nodes(&life->catalogue) ? &slot->founding : NULL;
+    slot_fill_creation(life, slot, row, log);
     uint32_t at = running_add(life, log, row->log_id, worker);
     running_told(life, at, row, slot);
     life_choose_kind(life, log, &life->running[at]);
@@ -350,7 +377,12 @@ static void life_finish(struct node_lifecycle *life, struct life_slot *slot)
     life->deletes[running->worker] &= !deletes;
     slot->busy = false;
     life->left = true;
-    if (command->kind == NODE_COMMAND_LOG_CREATE && command->error != LEAT_OK) {
+    if (command->log && command->log == running->stand_in) {
+        running->stands_in = command->error == LEAT_OK;
+        running->convert_ns = leat_clock_monotonic_ns() + LIFE_CONVERT_NS;
+        if (deletes)
+            life_free_stand_in(life, running);
+    } else if (command->kind == NODE_COMMAND_LOG_CREATE && command->error != LEAT_OK) {
         static struct logger_rate rate;
         logger_limited(life->out, &rate, leat_clock_monotonic_ns(), LEAT_LOG_ERROR,
                        "log %u (%s) cannot be created on this node: %s; will retry",
@@ -396,6 +428,8 @@ static bool life_delete_some(struct node_lifecycle *life)
         uint32_t id = life->running[i].log_id, worker = life->running[i].worker;
         bool is_gone = id >= 2 && id <= catalogue_last_id(&life->catalogue) &&
                        !catalogue_find(&life->catalogue, id);
+        if (life->running[i].stand_in && !life->running[i].stands_in)
+            continue;
         bool converts = !is_gone && life_is_misfit(life, &life->running[i]);
         if (converts && now_ns < life->running[i].convert_ns) {
             life->next_ns = earlier(life->next_ns, life->running[i].convert_ns);
@@ -449,6 +483,26 @@ static bool life_create_some(struct node_lifecycle *life)
     return left;
 }
 
+static bool life_stand_in_some(struct node_lifecycle *life)
+{
+    bool left = false;
+    for (uint32_t i = 0; i < life->running_count && life->has_stand_ins; i++) {
+        struct life_running *running = &life->running[i];
+        const struct leat_catalogue_row *row = catalogue_find(&life->catalogue, running->log_id);
+        bool is_wanted = row && running->log->stand_in.is_wanted;
+        if (running->stands_in || (!is_wanted && !running->stand_in))
+            continue;
+        left = true;
+        if (running->has_command || leat_clock_monotonic_ns() < running->convert_ns)
+            continue;
+        if (!is_wanted)
+            life_free_stand_in(life, running);
+        else if (slot_free(life, running->worker))
+            life_offer_stand_in(life, running, row);
+    }
+    return life->has_stand_ins = left;
+}
+
 /* What may make room comes first: a creation that fails for want of it is tried again for ever. */
 static bool life_start_some(struct node_lifecycle *life)
 {
@@ -460,6 +514,7 @@ static bool life_start_some(struct node_lifecycle *life)
         return left;
     left |= life_configure_some(life);
     left |= life_create_some(life);
+    left |= life_stand_in_some(life);
     if (catalogue_has_nodes(&life->catalogue)) /* mirrors fall idle without any event */
         life->next_ns = earlier(life->next_ns, leat_clock_monotonic_ns() + LIFE_CHECK_NS);
     return left;
@@ -503,6 +558,7 @@ static void *lifecycle_thread(void *context)
             atomic_store(&life->workers[0]->peers.own_standing.is_current, true);
         life_tell_leader(life);
         life->has_waiters = life_has_waiters(life);
+        life->left |= life_hears_of_stand_ins(life);
         if (life->left || life->has_waiters || leat_clock_monotonic_ns() >= life->next_ns)
             life->left = life_start_some(life);
         node_pause(life->pause, life->left || life->reports || life_is_busy(life));
@@ -530,7 +586,7 @@ int lifecycle_start(const struct leat_config *config, struct node_logger *out,
     memcpy(life->workers, workers, config->worker_count * sizeof(*workers));
     for (uint32_t w = 0; w < config->worker_count; w++) {
         for (uint32_t i = 0; i < workers[w]->logs.count; i++) {
-            const struct node_log *log = workers[w]->logs.all[i];
+            struct node_log *log = workers[w]->logs.all[i];
             if (!log)
                 continue;
             running_add(life, log, log->id, w);

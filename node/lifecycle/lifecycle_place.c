@@ -33,13 +33,13 @@ bool life_is_member(const struct node_lifecycle *life)
 static bool life_has_room(const struct node_lifecycle *life, uint64_t arena_bytes)
 {
     for (uint32_t i = 0; i < life->running_count; i++)
-        arena_bytes += life->running[i].arena_bytes;
+        arena_bytes += life->running[i].arena_bytes * (life->running[i].stand_in ? 2 : 1);
     return arena_bytes <= life->workers[0]->env.arena_budget_bytes;
 }
 
 static bool life_is_mirror(const struct node_lifecycle *life, const struct life_running *running)
 {
-    return running->log_id != 0 && running->placement.leader_id != 0 &&
+    return running->log_id != 0 && running->placement.leader_id != 0 && !running->stand_in &&
            placement_name(&running->placement, life->config->node_id) == LEAT_NAME_MIRROR;
 }
 
@@ -147,21 +147,73 @@ static bool life_wants_cache(const struct node_lifecycle *life, const struct lif
            (row >= 0 && leat_node_is_client(&life->catalogue.nodes[row]));
 }
 
-void life_choose_kind(const struct node_lifecycle *life, struct node_log *log,
-                      struct life_running *running)
+static void life_make_cache(struct node_log *log)
 {
-    if (!life_wants_cache(life, running))
-        return;
-    log->group.is_cache = running->is_cache = true;
+    log->group.is_cache = true;
     log_dma_close(log); /* a cache never leads */
     log->arena.header->flags |= LEAT_ARENA_CACHE;
     unlink(log->arena.path); /* it ends with this process */
     snprintf(log->arena.path, sizeof(log->arena.path), "/proc/self/fd/%d", log->arena.descriptor);
 }
 
+void life_choose_kind(const struct node_lifecycle *life, struct node_log *log,
+                      struct life_running *running)
+{
+    running->is_cache = life_wants_cache(life, running);
+    if (running->is_cache)
+        life_make_cache(log);
+}
+
+bool life_prepare_stand_in(struct node_lifecycle *life, struct life_running *running,
+                           const struct leat_catalogue_row *row, char *error, unsigned error_bytes)
+{
+    struct node_worker *worker = life->workers[running->worker];
+    if (!life_has_room(life, running->arena_bytes) || !life_has_place(life, running->worker)) {
+        life->wanted_bytes = running->arena_bytes;
+        (void)life_makes_place(life, running->worker);
+        snprintf(error, error_bytes, "no room in memory.budget or among a worker's logs");
+        return false;
+    }
+    struct node_log *log = log_new(&worker->logs);
+    snprintf(error, error_bytes, "out of memory");
+    if (!log)
+        return false;
+    log->arena.is_second = true;
+    log->stand_in.replica = running->log;
+    if (log_prepare(log, worker, &life->boot, row, error, error_bytes) != LEAT_OK) {
+        unlink(log->arena.path);
+        log_free(log);
+        return false;
+    }
+    life_make_cache(log);
+    running->stand_in = log;
+    life->worker_logs[running->worker]++;
+    return true;
+}
+
+void life_free_stand_in(struct node_lifecycle *life, struct life_running *running)
+{
+    log_free(running->stand_in);
+    running->stand_in = NULL;
+    running->stands_in = false;
+    life->worker_logs[running->worker]--;
+}
+
+bool life_hears_of_stand_ins(struct node_lifecycle *life)
+{
+    uint32_t before = life->stand_in_changes;
+    life->stand_in_changes = 0;
+    for (uint32_t w = 0; w < life->config->worker_count; w++)
+        life->stand_in_changes += life->workers[w]->logs.stand_in_changes;
+    life->has_stand_ins |= life->stand_in_changes != before;
+    return life->stand_in_changes != before;
+}
+
 bool life_is_misfit(const struct node_lifecycle *life, const struct life_running *running)
 {
     const struct node_log *log = running->log;
+    if (running->stand_in)
+        return running->stands_in && !log->stand_in.is_wanted;
     if (running->placement.leader_id == 0)
         return false;
     bool wants_cache = life_wants_cache(life, running);

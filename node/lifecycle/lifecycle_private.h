@@ -34,7 +34,9 @@ struct life_running {
     uint64_t retention_bytes, retention_ns; /* as the worker was told, */
     bool is_service;
     struct log_placement placement; /* and so is this */
-    const struct node_log *log;     /* only its atomic words are read here */
+    struct node_log *log;           /* only its atomic words are read here */
+    struct node_log *stand_in;      /* a tail cache for it (stand_in.h); NULL: none */
+    bool stands_in;                 /* the worker has taken that */
 };
 
 /* Those that failed are tried again one after another, after a pause each time that one fails: the
@@ -70,11 +72,13 @@ struct node_lifecycle {
     struct node_command report[LIFE_REPORTS]; /* to the leader of log 0; likewise */
     uint32_t reports;                         /* how many of them are in flight */
     uint64_t report_ns;                       /* none is begun before, after one has failed */
-    uint32_t report_from;    /* the place in `running` after the last one that was reported */
-    bool has_moves;          /* as of the last round: a log here is moving */
-    uint64_t wanted_bytes;   /* an arena that the last round could not create */
-    uint32_t wanted_workers; /* a bit for each worker on which it found no place */
-    bool has_waiters;        /* as of this round: a client waits for a mirror */
+    uint32_t report_from;      /* the place in `running` after the last one that was reported */
+    bool has_moves;            /* as of the last round: a log here is moving */
+    uint64_t wanted_bytes;     /* an arena that the last round could not create */
+    uint32_t wanted_workers;   /* a bit for each worker on which it found no place */
+    bool has_waiters;          /* as of this round: a client waits for a mirror */
+    uint32_t stand_in_changes; /* the sum of the workers' */
+    bool has_stand_ins;        /* one may have to be created, or freed */
     bool stored_expulsion;
     bool renewed_histories;
     bool refused_disk; /* the node table pins another disk for this node, as logged */
@@ -102,7 +106,13 @@ bool life_is_idle_mirror(const struct node_lifecycle *life, const struct life_ru
 /* Makes a new log a tail cache, if that is the copy that this node should have. */
 void life_choose_kind(const struct node_lifecycle *life, struct node_log *log,
                       struct life_running *running);
-/* The copy is of the wrong kind for its placement (caches.c). */
+/* Makes the arena of a cache that stands in for the log. False: `error` says why not. */
+bool life_prepare_stand_in(struct node_lifecycle *life, struct life_running *running,
+                           const struct leat_catalogue_row *row, char *error, unsigned error_bytes);
+void life_free_stand_in(struct node_lifecycle *life, struct life_running *running);
+/* A worker has changed its mind about a stand-in since the last call. */
+bool life_hears_of_stand_ins(struct node_lifecycle *life);
+/* The copy that serves is of the wrong kind (caches.c). */
 bool life_is_misfit(const struct node_lifecycle *life, const struct life_running *running);
 /* Tells log 0 of this node, and of moves that are complete.  */
 void life_tell_leader(struct node_lifecycle *life);

@@ -486,8 +486,9 @@ void log_begin_created(struct node_worker *worker, struct node_log *log, uint64_
     const uint8_t *genesis = log_at(log, 0);
     struct leat_storage_log_info info = {.vote_term = 0, .voted_for = LEAT_VOTED_NONE};
     uint32_t node_id = log->env->config->node_id;
-    info.replica.name =
-        placement->leader_id != 0 ? placement_name(placement, node_id) : LEAT_NAME_FOUNDER;
+    info.replica.name = log_is_cache(log)           ? LEAT_NAME_MIRROR
+                        : placement->leader_id != 0 ? placement_name(placement, node_id)
+                                                    : LEAT_NAME_FOUNDER;
     struct leat_recovered recovered = {.kind = LEAT_RECOVERED_DISK, .durable_pos = genesis_end};
     struct boot_walk walk = {.worker = worker, .log = log, .commit_d = genesis_end};
     uint64_t extent;
@@ -504,6 +505,8 @@ void log_begin_created(struct node_worker *worker, struct node_log *log, uint64_
                                               : first->replicas[log->id % first->count].node_id;
     if (leader_id == node_id)
         leat_core_campaign_soon(&log->core); /* so that leaders of many logs are spread */
+    if (log->stand_in.replica)
+        stand_in_begin(log);
     worker_add_log(log->table, log);
 }
 

@@ -48,6 +48,9 @@ int life_create(struct node_worker *worker, struct node_command *command)
         .arena = log->arena.header->arena,
         .boot = log->arena.header->boot,
     };
+    if (log->stand_in.replica && !(log->stand_in.replica->stand_in.is_wanted &&
+                                   caches_vacate(worker, log->stand_in.replica)))
+        return LEAT_EAGAIN;
     if (command->founding) {
         worker->peers.probe_due_ns = 0; /* the peers follow the node table first (MB10) */
         create.name = placement_name(command->placement, worker->env.config->node_id);
@@ -127,6 +130,8 @@ int life_delete(struct node_worker *worker, struct node_command *command)
     leat_port_recall(worker->env.port, log->index, UINT64_MAX);
     worker_remove_log(&worker->logs, log);
     worker->logs.led_changed = true;
+    if (log->stand_in.replica)
+        stand_in_end(log);
     worker->deletion = command;
     worker->deletion_asked = false;
     command->log = log;

@@ -139,7 +139,8 @@ int node_arena_open(struct node_arena *arena, const char *directory, const struc
     int rc = node_arena_directory(directory, node, path, sizeof(path), error, error_bytes);
     if (rc != LEAT_OK)
         return rc;
-    snprintf(arena->path, sizeof(arena->path), "%s/log-%u.arena", path, info->log_id);
+    snprintf(arena->path, sizeof(arena->path), "%s/log-%u.%s", path, info->log_id,
+             arena->is_second ? "cache" : "arena");
     int fd = open(arena->path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     struct stat status;
     off_t bytes = (off_t)leat_arena_file_bytes(info->arena_bytes);

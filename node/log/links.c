@@ -131,7 +131,8 @@ static void peers_raise_pins(struct log_table *logs, struct node_peer *peer, str
     link->pinned_ns = logs->env->now_ns;
     for (uint32_t id = 0; id < 2; id++) {
         const struct node_log *log = worker_log(logs, id);
-        if (!log || log->core.role != LEAT_LEADER || !log->core.peers[peer->member].matched)
+        if (!log || log->core.role != LEAT_LEADER ||
+            !leat_core_peer_counts(&log->core.peers[peer->member]))
             continue;
         uint64_t durable = log->core.peers[peer->member].durable_pos;
         if (durable > log->core.commit_d)

@@ -38,6 +38,7 @@
 #include "replication/core.h"
 #include "replication/leases.h"
 #include "replication/sessions.h"
+#include "stand_in.h"
 
 #define NODE_INTERVALS_MAX LEAT_TABLE_SIZE(64u, 2u)
 #define NODE_NO_CLIENT     UINT32_MAX
@@ -62,6 +63,7 @@ struct node_arena {
     uint64_t arena_bytes;
     uint64_t referable_bytes; /* the card may read so many before the log's end (dma.c) */
     int descriptor;           /* read-write, the worker's */
+    bool is_second;           /* of a stand-in: the replica has the usual path */
     char path[320];
 };
 
@@ -322,6 +324,7 @@ struct node_log {
     struct log_tiering tiering;
     struct node_term_search search;
     struct log_admission admission;
+    struct log_stand_in stand_in;
 };
 
 /* Of log_group.unused_ns; 1: no client ever used the log. */

@@ -10,6 +10,7 @@
  *   balance.c      leaders that hand over to spread the load
  *   absence.c      what follows when a pass comes late
  *   slow_disk.c    and when a leader's disk does
+ *   stand_in.c     and when a follower's disk takes no more
  *   repair.c       damaged segments, fetched from peers
  *   reports.c      damage and rebuilds, for the cluster view of other nodes
  *   usage.c        free disk space and the logs' sizes, of all nodes
@@ -146,6 +147,7 @@ struct log_table {
     struct leat_wire_led reigns[NODE_LOGS_MAX]; /* by index; term 0: the log does not lead */
     struct report_table reports;
     struct hold_table holds;
+    _Atomic uint32_t stand_in_changes; /* of any log_stand_in.is_wanted */
     struct log_pool pool;
     /* by connection and index: the logs that may have it among their users */
     uint64_t opened[NODE_CLIENTS_MAX][NODE_LOGS_MAX / 64];
@@ -195,6 +197,9 @@ static inline uint64_t logs_pace_ns(const struct log_table *logs)
 struct node_log *worker_log(const struct log_table *logs, uint32_t log_id);
 void worker_add_log(struct log_table *logs, struct node_log *log);
 void worker_remove_log(struct log_table *logs, struct node_log *log);
+/* A hidden log stays in the table, but is not found by its id. */
+void worker_hide_log(struct log_table *logs, struct node_log *log);
+void worker_show_log(struct log_table *logs, struct node_log *log);
 /* The log shall be gone over in this pass; what depends on the pass is made anew for it. */
 void worker_wake(struct node_log *log);
 /* Before a core takes an input while its log may sleep. */

@@ -23,13 +23,20 @@
 
 /* ---- asking ---- */
 
+/* The copy that has the log's files. */
+static struct node_log *repair_log(const struct log_table *logs, uint32_t log_id)
+{
+    struct node_log *log = worker_log(logs, log_id);
+    return log && log->stand_in.replica ? log->stand_in.replica : log;
+}
+
 /* Of what is being repaired storage tells the end; the others may be of segments that left. */
 static void repair_leave_trimmed(struct log_table *logs)
 {
     struct node_repair *repair = &logs->repair;
     uint32_t kept = repair->asking;
     for (uint32_t i = kept; i < repair->count; i++) {
-        const struct node_log *log = worker_log(logs, repair->queue[i].log_id);
+        const struct node_log *log = repair_log(logs, repair->queue[i].log_id);
         if (log && repair->queue[i].base_pos >= log->core.base_pos)
             repair->queue[kept++] = repair->queue[i];
     }
@@ -128,7 +135,7 @@ void repair_tick(struct log_table *logs)
     struct node_repair *repair = &logs->repair;
     if (repair->count == 0 || logs->env->now_ns < repair->pause_until_ns)
         return;
-    struct node_log *log = worker_log(logs, repair->queue[0].log_id);
+    struct node_log *log = repair_log(logs, repair->queue[0].log_id);
     if (!log || !repair_has_source(log)) {
         repair_drop_first(repair); /* deleted; or nobody has a copy: it is said, and stays */
         return;
@@ -160,6 +167,7 @@ void repair_take_data(struct log_table *logs, struct node_log *log, unsigned pee
     fetch_take_data(log, peer, view);
     if (!repair->asking || peer != repair->peer || log->id != repair->queue[0].log_id)
         return;
+    log = repair_log(logs, log->id);
     if (data->error != LEAT_OK) {
         repair_next_peer(logs, log);
         return;

@@ -59,6 +59,7 @@ static uint32_t report_leader_flags(const struct node_log *log)
 
 uint32_t reports_own_flags(const struct node_log *log)
 {
+    log = log->stand_in.replica ? log->stand_in.replica : log;
     const struct leat_core *core = &log->core;
     uint32_t flags = core->role == LEAT_LEADER ? report_leader_flags(log) : 0;
     bool follows = core->role == LEAT_FOLLOWER && core->leader != LEAT_CORE_NOBODY;
@@ -67,7 +68,7 @@ uint32_t reports_own_flags(const struct node_log *log)
     if (core->damaged || core->diverged ||
         leat_storage_damaged_segments(log->env->storage, log->index) > 0)
         flags |= LEAT_REPLICA_DAMAGED;
-    if (core->is_voter && (core->durable_pos < report_due_pos(log) ||
+    if (core->is_voter && (core->durable_pos < report_due_pos(log) || log->stand_in.cache ||
                            (follows && (!core->reconciled || core->amnesiac || core->uncertain))))
         flags |= LEAT_REPLICA_BEHIND;
     return flags;
@@ -79,7 +80,8 @@ static bool report_is_behind(const struct node_log *log, uint8_t member)
     const struct leat_core_peer *peer = &log->core.peers[member];
     uint64_t heard_ns = peers_link(log->peers, log->peers->of_member[member], log->id)->answered_ns;
     heard_ns = peer->heard_ns > heard_ns ? peer->heard_ns : heard_ns;
-    return !peer->matched || peer->amnesiac || peer->durable_pos < report_due_pos(log) ||
+    return !leat_core_peer_counts(peer) || peer->amnesiac ||
+           peer->durable_pos < report_due_pos(log) ||
            log->env->now_ns - heard_ns > REPORTS_LATE_NS + log->env->config->election_max_ns;
 }
 
@@ -87,7 +89,7 @@ static struct leat_wire_replica report_of_follower(const struct node_log *log, u
 {
     const struct leat_core *core = &log->core;
     uint64_t end_pos = core->commit_d;
-    uint64_t durable_pos = core->peers[member].durable_pos;
+    uint64_t durable_pos = core->peers[member].misnamed ? 0 : core->peers[member].durable_pos;
     struct leat_wire_replica replica = {.log_id = log->id,
                                         .node_id = peers_node_id(log->peers, member)};
     /* NOLINTNEXTLINE(clang-analyzer-core.BitwiseShift): a member is a bit of a 64-bit set */

@@ -28,7 +28,10 @@ static bool survey_visit(struct log_table *logs, uint32_t index)
     if (is_sampled)
         pool_visit(log);
     bool visited = balance_visit(logs, index);
-    visited |= reports_visit(logs, index, is_sampled);
+    if (reports_visit(logs, index, is_sampled)) { /* a replica that is behind is among those */
+        stand_in_visit(log);
+        visited = true;
+    }
     visited |= holds_visit(logs, index);
     if (!logs_bound_clock(logs))
         return visited || is_sampled;

@@ -54,24 +54,35 @@ struct node_log *worker_log(const struct log_table *logs, uint32_t log_id)
     return index ? logs->all[index - 1] : NULL;
 }
 
+void worker_hide_log(struct log_table *logs, struct node_log *log)
+{
+    LEAT_ASSERT(worker_log(logs, log->id) == log);
+    place_free(logs, place_find(logs, log->id));
+}
+
+void worker_show_log(struct log_table *logs, struct node_log *log)
+{
+    LEAT_ASSERT(logs->all[log->index] == log && !worker_log(logs, log->id));
+    logs->places[place_find(logs, log->id)] = (uint16_t)(log->index + 1);
+    logs->led_changed = true; /* peers may have named it in their sets already */
+    worker_wake(log);
+}
+
 void worker_add_log(struct log_table *logs, struct node_log *log)
 {
     LEAT_ASSERT(log->index < NODE_LOGS_MAX && !logs->all[log->index]);
-    LEAT_ASSERT(!worker_log(logs, log->id));
     logs->all[log->index] = log;
-    logs->places[place_find(logs, log->id)] = (uint16_t)(log->index + 1);
     while (log->index >= logs->count) /* a log with a lower index may still be in creation */
         logs->due_ns[logs->count++] = UINT64_MAX;
     logs->due_ns[log->index] = UINT64_MAX;
     logs->group_due_ns[log->index / NODE_DUE_GROUP] = logs->due_next_ns = 0;
-    logs->led_changed = true; /* peers may have named it in their sets already */
-    worker_wake(log);
+    worker_show_log(logs, log);
 }
 
 void worker_remove_log(struct log_table *logs, struct node_log *log)
 {
     LEAT_ASSERT(logs->all[log->index] == log);
-    place_free(logs, place_find(logs, log->id));
+    worker_hide_log(logs, log);
     logs->all[log->index] = NULL;
     logs_note_reign(log, 0);
     logs->due_ns[log->index] = UINT64_MAX;

@@ -55,7 +55,7 @@ static int operate_transfer(struct node_log *log, uint64_t request, uint32_t to_
         snprintf(text, text_bytes, "log %u has no other replica", log->id);
         return LEAT_EINVAL;
     }
-    if (to < 0 || !core->peers[to].matched) {
+    if (to < 0 || !leat_core_peer_counts(&core->peers[to])) {
         snprintf(text, text_bytes, "the target is not a follower that has caught up");
         return LEAT_EINVAL;
     }

@@ -164,6 +164,10 @@ static void tail_step(struct request_table *requests, struct node_tail_question 
         tail_finish(requests, question, LEAT_EREMOVED);
         return;
     }
+    if (log && log->group.leaves) { /* its client is dismissed only after an answer */
+        tail_finish(requests, question, LEAT_EAGAIN);
+        return;
+    }
     if (!log || requests->env->now_ns - question->began_ns > TAIL_DEADLINE_NS) {
         tail_finish(requests, question,
                     !log                                                         ? LEAT_ENOLOG

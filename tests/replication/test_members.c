@@ -171,6 +171,50 @@ static void learners_guests_and_other_names_do_not_count(void **state)
     assert_true(leat_core_may_reconfigure(&core));
 }
 
+static void a_voters_cache_is_served_and_never_counted(void **state)
+{
+    (void)state;
+    lead(0x2);
+    acknowledge(1, LEAT_NAME_MIRROR);
+    assert_true(core.peers[1].matched);
+    assert_int_equal(core.commit_r, END);
+    assert_int_equal(leat_core_best_voter(&core, UINT64_MAX), -1);
+    step((struct leat_core_input){.kind = LEAT_INPUT_TRANSFER, .peer = 1});
+    assert_true(leat_core_may_append(&core));
+    acknowledge(1, 0);
+    assert_int_equal(core.commit_d, END + 80);
+    assert_true(core.is_trio);
+}
+
+static void hear_leader(void)
+{
+    step((struct leat_core_input){
+        .kind = LEAT_INPUT_HEARTBEAT, .peer = 1, .term = 1, .incarnation = 1});
+    poll();
+}
+
+/* The reply was made when the leader's log was shorter than the replica's is now. */
+static void a_late_reply_to_the_other_copy_is_dropped(void **state)
+{
+    static const struct leat_run run = {.term = 1};
+    static struct leat_core replica;
+    (void)state;
+    replica = core;
+    hear_leader();
+    const struct leat_message late = {.kind = LEAT_MESSAGE_RECONCILE_REPLY,
+                                      .from = 1,
+                                      .term = 1,
+                                      .request = core.reconcile_request,
+                                      .end_pos = END - 8,
+                                      .run_count = 1};
+    leat_core_hand_over(&core, &replica, now_ns);
+    core = replica;
+    hear_leader();
+    hear(late, &run);
+    assert_false(core.reconciled || core.diverged);
+    assert_int_equal(core.memory_pos, END);
+}
+
 static void one_intact_vote_of_two_elects(void **state)
 {
     (void)state;
@@ -309,6 +353,8 @@ int main(void)
         cmocka_unit_test_setup(a_joint_configuration_needs_both_halves, set_up),
         cmocka_unit_test_setup(learners_guests_and_other_names_do_not_count, set_up),
         cmocka_unit_test_setup(a_dropped_voter_of_log_0_is_kept_until_it_knows, set_up),
+        cmocka_unit_test_setup(a_voters_cache_is_served_and_never_counted, set_up),
+        cmocka_unit_test_setup(a_late_reply_to_the_other_copy_is_dropped, set_up),
         cmocka_unit_test_setup(one_intact_vote_of_two_elects, set_up),
         cmocka_unit_test_setup(a_removed_leader_hands_over_once, set_up),
         cmocka_unit_test_setup(a_reused_index_does_not_inherit_a_vote, set_up),

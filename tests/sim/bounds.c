@@ -26,6 +26,8 @@ static const struct sim_bounds table[] = {
     {"joiners", 0, LEAT_NODES_MAX - 1, SIM_ANY},
     {"idle_logs", 0, 1000, SIM_ANY},
     {"disaster", 0, 1, SIM_ANY},
+    {"sick_disk", 0, 2, SIM_ANY},
+    {"sick_end", 0, 6, SIM_ANY},
     {"racks", 0, 16, SIM_ANY},
     {"mirror_idle_ms", 1, 60 * MINUTE_MS, SIM_ANY},
     {"rebuild_kib_s", 0, 1u << 20, SIM_ANY},

@@ -8,6 +8,7 @@
 #include "floods.h"
 #include "profile.h"
 #include "scenes.h"
+#include "stand_ins.h"
 #include "backups.h"
 #include "tiers.h"
 #include "world.h"
@@ -388,6 +389,7 @@ void draw_make(const struct sim_overrides *overrides)
         draw.queue_kib = world_log_uniform(STREAM_RELEASES, 4, 64);
     draw_depth();
     draw_beside();
+    stand_ins_draw(!scene_is_strict());
     if (!scene_is_strict())
         backups_draw();
     if (draw.scene == 0)

@@ -175,6 +175,8 @@
     X(reissue_ms, "a node's certificate is replaced")                                              \
     X(stream_ms, "a program that uses topics is killed or paused; 0: there are none")              \
     X(client_nodes, "added after the joiners, with wall clocks a day ahead; not drawn")            \
+    X(sick_disk, "at the end, a voter's disk is stuck (1) or full (2) for two arenas")             \
+    X(sick_end, "then: 2 its node is killed, 3 stopped; 4 new leader; 5 no majority; 6 trim")      \
     X(full_mirrors, "1: placement.mirrors is full")                                                \
     X(segment_cache_kib, "memory.segment_cache")                                                   \
     X(tier_ms, "a keeper is killed or paused, or the store is down; 0: no log is tiered")          \

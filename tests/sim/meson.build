@@ -25,7 +25,7 @@ sim_sources = files(
   'checks/check_names.c', 'checks/check_rules.c', 'checks/check_said.c', 'checks/check_txn.c', 'checks/check_words.c',
   'checks/configs.c', 'checks/converge.c', 'checks/copies.c', 'checks/digests.c', 'checks/expulsion.c',
   'checks/client_nodes.c', 'checks/footprint.c', 'checks/ledger.c', 'checks/overflows.c', 'checks/roster.c', 'checks/sealing.c',
-  'checks/check_transport.c', 'checks/costs.c', 'checks/traffic.c', 'actors/senders.c',
+  'checks/check_transport.c', 'checks/costs.c', 'checks/traffic.c', 'actors/senders.c', 'actors/witness.c', 'faults/stand_ins.c',
   'checks/spread.c', 'checks/check_tier.c', 'checks/check_cut.c', 'checks/check_holds.c', 'actors/backups.c',
   'actors/answers.c', 'actors/client.c', 'actors/guests.c', 'actors/operator.c', 'actors/owners.c', 'actors/passing.c',
   'actors/reader.c', 'actors/reshape.c', 'actors/restore.c', 'actors/streams.c', 'actors/streams_catalogue.c',
@@ -117,6 +117,10 @@ foreach name, sets : {'the feature level waits for a node': ['late_topics=1'],
     args += ['--set', set]
   endforeach
   test('sim, ' + name, leat_sim, args: args, suite: ['sim', 'unsanitized'], timeout: 300)
+endforeach
+foreach name, kind : {'stuck': '1', 'full': '2'}
+  test('sim, a host with a ' + name + ' disk', leat_sim, suite: ['sim', 'unsanitized'], timeout: 300,
+    args: sim_args + ['--seed', '1', '--seeds', '6', '--profile', 'bare', '--set', 'upgrade_ms=1', '--set', 'sick_disk=' + kind])
 endforeach
 foreach name, args : {'changes': ['--profile', 'transactions'], 'forced recoveries': ['--scene', 'disaster']}
   args += sim_args + ['--set', 'client_nodes=2']

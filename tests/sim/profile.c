@@ -38,6 +38,7 @@ static const struct {
     {SIM_flush_error_ppm, DISK},
     {SIM_stuck_ms, DISK},
     {SIM_full_ms, DISK},
+    {SIM_sick_disk, DISK},
     {SIM_crash_ms, PROCESS},
     {SIM_power_ms, PROCESS},
     {SIM_stop_ms, PROCESS},

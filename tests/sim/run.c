@@ -18,6 +18,7 @@
 #include "reader.h"
 #include "reshape.h"
 #include "roster.h"
+#include "stand_ins.h"
 #include "streams.h"
 #include "backups.h"
 #include "tiers.h"
@@ -369,6 +370,8 @@ static void run_phases(void)
     if (!run_until(converged, CONVERGE_NS, &why) && !world.failed)
         world_fail("L3", "a healed cluster does not take each client's last append: %s", why);
     run_stuck();
+    if (stand_ins_run())
+        (void)converges("a cluster whose sick disk works again");
     clients_stop();
     followers_stop();
     if (world.failed)

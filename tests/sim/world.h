@@ -45,6 +45,7 @@ enum sim_stream {
     STREAM_BACKUPS,
     STREAM_RELEASES,
     STREAM_FLOODS,
+    STREAM_STAND_INS,
     STREAM_COUNT,
 };
 

@@ -31,7 +31,7 @@ system_depends = [leatd, leat, leat_keeper, logbench, ledger, abuse, hostile, se
   transact, waiter, bank, old_reader, topic_programs, async_client, owner]
 foreach name, bound : {'caches': 400, 'client_nodes': 600, 'tiering': 900, 'sparse': 400,
     'disk': 600, 'namespaces': 300, 'repair': 400, 'failure': 600, 'storage': 300, 'packets': 300,
-    'readers': 400, 'levels': 240,
+    'readers': 400, 'sick_host': 400, 'levels': 240,
     'topics': 400, 'backup_history': 400, 'consumers': 400, 'json': 120, 'histories': 400, 'owners': 400, 'packing': 120, 'backup_verdicts': 400,
     'bad_input': 240, 'typed_input': 240, 'tail': 240, 'append': 240, 'logs': 400, 'cli': 240, 'hostile': 300,
     'demo': 300, 'access': 240, 'grants': 240, 'audit': 240, 'sessions': 240, 'clock': 240, 'environment': 240, 'limits': 240,

@@ -54,12 +54,8 @@ def all_disks_are_full(cluster, is_leader_first=False):
         check(not (is_leader_first and leader in current), f"the first leader is not behind: {durable}")
         end = ask(current[0], "tail-position", 1)["next_offset"]
         for node in cluster.nodes:
-            if node in current or node.now(1)["next_offset"] == end:
-                run(node, "tail-position", 1)
-                check(end > 0 and offsets(node, 1) == list(range(end)), f"the records on node {node.id}")
-            else:
-                refused(node, "tail-position", 1, saying=[f"disk of node {node.id} is full"], code=3)
-                check(offsets(node, 1) == list(range(node.now(1)["next_offset"])), f"the records on node {node.id}")
+            run(node, "tail-position", 1)
+            check(end > 0 and offsets(node, 1) == list(range(end)), f"the records on node {node.id}")
         backup = os.path.join(cluster.dir, "backup")
         run(current[0], "backup", backup)
         check(subprocess.run([LEAT, "backup", "--verify", backup], capture_output=True).returncode == 0, "the backup")
@@ -189,12 +185,13 @@ def new_node_takes_replicas(cluster):
     conclude(cluster)
 
 
+NO_ROOM = {"budget": "4MiB"}  # for a tail cache that would stand in (test_sick_host.py)
 TESTS = [
     ("all disks are full: health fails, and reads and backups go on", all_disks_are_full, settings()),
     ("all disks are full, and the leader's was first", lambda cluster: all_disks_are_full(cluster, True), settings()),
     ("one disk is full: its node serves what it has, and counts for no quorum", one_disk_is_full,
-     settings(workers=2)),
-    ("a tail query on a full follower names the disk", tail_query_names_the_disk, settings()),
+     settings(workers=2) | NO_ROOM),
+    ("a tail query on a full follower names the disk", tail_query_names_the_disk, settings() | NO_ROOM),
     ("deleting the log that found no space ends the shortage", deleted_log_ends_the_shortage, settings(1)),
     ("stuck disks fail health", disk_is_stuck, settings()),
     ("moves, new logs and self-healing avoid a small disk", placement_knows_disks, settings(5, dead_after="1s")),

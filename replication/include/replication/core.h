@@ -197,7 +197,7 @@ struct leat_core_peer {
     uint64_t incarnation; /* newest seen; 0 never */
     /* as a leader sees it, for this term and incarnation */
     bool matched;  /* it reconciled: memory_pos and durable_pos are its own words */
-    bool misnamed; /* a learner, whose words came under another name than `name` (MB6) */
+    bool misnamed; /* its words came under another name than `name`, and never count (MB6) */
     bool amnesiac;
     bool damaged;
     bool notice;     /* owed an APPEND, if only an empty one */
@@ -235,6 +235,12 @@ struct leat_core_peer {
     uint64_t vote_reply_request;
     uint64_t vote_reply_after; /* vote record that justifies it; 0: none */
 };
+
+/* Its positions are those of the replica that the configuration lists. */
+static inline bool leat_core_peer_counts(const struct leat_core_peer *peer)
+{
+    return peer->matched && !peer->misnamed;
+}
 
 struct leat_core_counters {
     uint64_t elections;
@@ -296,7 +302,7 @@ struct leat_core {
     uint64_t owed;        /* peers that may be owed a vote reply or the term */
     uint64_t members_end; /* of the configuration's frame */
     uint8_t trio[3];      /* the voters, if is_trio */
-    bool is_trio;         /* there are three, each with an index, and no old ones */
+    bool is_trio;         /* there are three, each with an index, none misnamed, and no old ones */
     bool is_voter;
     bool is_member;
     bool knows_members; /* each has an index */
@@ -450,6 +456,10 @@ static inline uint8_t leat_core_reachable_leader(const struct leat_core *core)
 /* From now on it wins no election, not even the one that it stands in: its node stops, and a new
  * leader would begin to write. It goes on voting, and leading if it leads. */
 void leat_core_retire(struct leat_core *core);
+
+/* Another copy on the same node takes the log's messages from now on. `from` follows no leader and
+ * does not campaign, until it is handed the log again. */
+void leat_core_hand_over(struct leat_core *from, struct leat_core *to, uint64_t now_ns);
 
 /* When poll wants to be called again though nothing happens. */
 uint64_t leat_core_deadline_ns(const struct leat_core *core);

@@ -55,6 +55,7 @@
     X(holds_kept)                                                                                  \
     X(holds_broken)                                                                                \
     X(tiers)                                                                                       \
+    X(stand_ins)                                                                                   \
     X(caches)                                                                                      \
     X(objects_supplied)                                                                            \
     X(objects_deleted)                                                                             \

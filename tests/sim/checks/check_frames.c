@@ -105,7 +105,8 @@ static void trim_look(unsigned node, const struct node_log *log, uint64_t trim_p
 }
 
 /* TC1: a tail cache makes way only on a node that log 0 has given a replica, and a full copy only
- * where mirrors are tail caches. The node may apply a placement long after it was replaced. */
+ * where mirrors are tail caches. The node may apply a placement long after it was replaced. A
+ * replica and its stand-in make way for each other. */
 bool __real_caches_vacate(struct node_worker *worker, struct node_log *log);
 bool __wrap_caches_vacate(struct node_worker *worker, struct node_log *log);
 bool __wrap_caches_vacate(struct node_worker *worker, struct node_log *log)
@@ -113,7 +114,8 @@ bool __wrap_caches_vacate(struct node_worker *worker, struct node_log *log)
     unsigned node = sim_current->process->host->number;
     bool is_vacant = __real_caches_vacate(worker, log);
     if (log->group.leaves && log->id < ROSTER_LOGS_MAX &&
-        (log_is_cache(log) ? roster.was_placed[log->id][node] : !draw.full_mirrors))
+        (log->stand_in.replica || log->stand_in.is_wanted ||
+         (log_is_cache(log) ? roster.was_placed[log->id][node] : !draw.full_mirrors)))
         times.converted_ns[node][log->id] = world.now_ns;
     return is_vacant;
 }

@@ -10,6 +10,7 @@
 #include "disaster.h"
 #include "expulsion.h"
 #include "sleep.h"
+#include "stand_ins.h"
 #include "starts.h"
 
 #define DRAIN_NS (4 * SIM_S) /* a node takes five before it stops with something in memory only */
@@ -23,7 +24,8 @@ const struct node_log *check_log_of(unsigned node, uint32_t log)
 {
     const struct node_worker *worker = check_workers[node][log % draw.workers];
     for (uint32_t i = 0; worker && i < worker->logs.count; i++) {
-        if (worker->logs.all[i] && worker->logs.all[i]->id == log)
+        if (worker->logs.all[i] && worker->logs.all[i]->id == log &&
+            !worker->logs.all[i]->stand_in.replica)
             return worker->logs.all[i];
     }
     return NULL;
@@ -89,7 +91,7 @@ static void logs_list(const struct node_worker *worker, struct node_log *ret_log
         ret_logs[id] = NULL;
     for (uint32_t i = 0; i < worker->logs.count; i++) {
         struct node_log *log = worker->logs.all[i];
-        if (log && ledger_follows(log->id))
+        if (log && ledger_follows(log->id) && !log->stand_in.replica)
             ret_logs[log->id] = log;
     }
 }
@@ -106,6 +108,8 @@ static void logs_look(unsigned node, const struct node_worker *worker)
             check_names_created(node, logs[id]);
         if (logs[id])
             check_log(node, logs[id]);
+        if (logs[id] && logs[id]->stand_in.cache)
+            stand_ins_check(node, logs[id]->stand_in.cache);
     }
 }
 

@@ -249,6 +249,8 @@ static void message_look(unsigned node, const struct leat_wire_header *wire, uin
         return;
     message.to = (uint8_t)(wire->to_node - 1);
     struct replica *replica = &check_replicas[node][log_id];
+    if (message.kind == LEAT_MESSAGE_APPEND_ACK && replica->log && replica->log->stand_in.cache)
+        return; /* TC5: the replica has promised nothing by it */
     asked_look(node, &message, log_id);
     if (cluster.nodes[node].lost)
         return; /* nobody may listen, whatever else it says */

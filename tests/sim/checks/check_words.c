@@ -8,6 +8,7 @@
 
 #include "check_private.h"
 #include "map.h"
+#include "stand_ins.h"
 #include "storage/peek.h"
 
 /* What a node acknowledged to another, of one log. */
@@ -205,6 +206,12 @@ static void match_look(unsigned node, const struct node_log *log)
         if (i == node || !peer->matched || cluster.nodes[i].lost ||
             (word->term == core->term && word->incarnation > peer->incarnation))
             continue;
+        if (stand_ins_were_used(i, log->id) && peer->misnamed) {
+            if (peer->round_acked != 0)
+                world_fail("TC5", "node %u leads log %u and counts a round of node %u's cache",
+                           node + 1, log->id, i + 1);
+            continue;
+        }
         uint32_t name = config->replicas[configs_find(config, i)].name;
         if (check_replicas[i][log->id].newest_name <= name && !peer->misnamed)
             world_fail("MB6",

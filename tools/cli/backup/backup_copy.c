@@ -46,7 +46,7 @@ static int log_end(const struct cli_common *common, struct leat_client *client, 
     int exit_code = cli_mirror_await(common, client, log);
     if (exit_code != CLI_OK)
         return exit_code;
-    int rc = leat_tail(client, log, LEAT_ACK_DURABLE, &end_pos, ret_end);
+    int rc = cli_ask_end(client, log, LEAT_ACK_DURABLE, &end_pos, ret_end);
     return rc == LEAT_OK ? CLI_OK : cli_fail_error(common, rc);
 }
 

@@ -108,7 +108,7 @@ static int log_visit(struct plan *plan, size_t index, bool scans)
     if (exit_code == CLI_OK)
         exit_code = cli_mirror_await(common, client, log);
     if (exit_code == CLI_OK) {
-        int rc = leat_tail(client, log, LEAT_ACK_DURABLE, NULL, &end);
+        int rc = cli_ask_end(client, log, LEAT_ACK_DURABLE, NULL, &end);
         if (rc == LEAT_OK && scans && end > plan->tails[index])
             rc = log_scan(plan, index, client, end);
         exit_code = rc == LEAT_OK ? CLI_OK : cli_fail_error(common, rc);

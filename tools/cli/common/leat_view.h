@@ -86,6 +86,10 @@ int cli_view_refresh(const struct cli_common *common);
 int cli_copy_state(const struct cli_common *common, uint32_t log, cJSON **ret_state);
 /* The log's durable end, confirmed by a quorum. A node without a copy creates a mirror. */
 int cli_log_end(const struct cli_common *common, uint32_t log, uint64_t *ret_position);
+/* leat_tail(), which goes on if the node replaces its copy of the log and the client attaches
+ * again. */
+int cli_ask_end(struct leat_client *client, uint32_t log, enum leat_ack level,
+                uint64_t *ret_position, uint64_t *ret_offset);
 /* If this node reads the log through a mirror, waits while the mirror copies what is committed. */
 int cli_mirror_await(const struct cli_common *common, struct leat_client *client, uint32_t log);
 

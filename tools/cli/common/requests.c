@@ -7,7 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/now.h"
 #include "common/leat_view.h"
+
+#define REATTACH_NS       3000000000u
+#define REATTACH_PAUSE_NS 10000000
 
 #define ATTACH_NS 2000000000u
 
@@ -87,6 +91,22 @@ int cli_view(const struct cli_common *common, cJSON **ret_view)
     return rc == LEAT_OK ? CLI_OK : cli_fail_look(common, rc);
 }
 
+int cli_ask_end(struct leat_client *client, uint32_t log, enum leat_ack level,
+                uint64_t *ret_position, uint64_t *ret_offset)
+{
+    uint64_t until_ns = 0;
+    for (;;) {
+        int rc = leat_tail(client, log, level, ret_position, ret_offset);
+        if (until_ns == 0)
+            until_ns = leat_now_ns(CLOCK_MONOTONIC) + REATTACH_NS;
+        if (rc != LEAT_EAGAIN || cli_interrupted || leat_now_ns(CLOCK_MONOTONIC) >= until_ns ||
+            leat_state(client, LEAT_STATE_NODE_UP | LEAT_STATE_NODE_SILENT) != LEAT_STATE_NODE_UP)
+            return rc;
+        (void)leat_poll(client, NULL, 0);
+        (void)nanosleep(&(struct timespec){.tv_nsec = REATTACH_PAUSE_NS}, NULL);
+    }
+}
+
 /* *ret_rc is the answer of leat_tail(). */
 static int tail_ask(const struct cli_common *common, uint32_t log, uint64_t *ret_position,
                     int *ret_rc)
@@ -95,7 +115,7 @@ static int tail_ask(const struct cli_common *common, uint32_t log, uint64_t *ret
     int exit_code = cli_attach(common, &client);
     if (exit_code != CLI_OK)
         return exit_code;
-    int rc = leat_tail(client, log, LEAT_ACK_DURABLE, ret_position, NULL);
+    int rc = cli_ask_end(client, log, LEAT_ACK_DURABLE, ret_position, NULL);
     leat_detach(client);
     *ret_rc = rc == LEAT_EDEADLINE ? LEAT_ENOLEADER : rc;
     return CLI_OK;

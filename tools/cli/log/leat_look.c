@@ -274,7 +274,7 @@ int cli_tail_position(int count, char **arguments)
         exit_code = cli_attach(&common, &client);
     if (exit_code != CLI_OK)
         return exit_code;
-    int rc = leat_tail(client, log, level, &position, &offset);
+    int rc = cli_ask_end(client, log, level, &position, &offset);
     leat_detach(client);
     if (rc != LEAT_OK)
         return cli_fail_look(&common, rc);
