@@ -20,6 +20,11 @@
 
 /* ---- sending ---- */
 
+uint32_t leat_link_bulk_bytes(const struct leat_link *link)
+{
+    return link->window.bytes / 4 * 3;
+}
+
 static void entry_on_sent(struct leat_link *link, struct leat_link_entry *entry, uint64_t now_ns,
                           uint32_t number, uint32_t bytes)
 {

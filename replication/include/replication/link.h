@@ -141,6 +141,9 @@ static inline void leat_link_stamp(struct leat_link *link, struct leat_link_trai
     link->in.owes &= ~(uint32_t)LEAT_LINK_OWES_ACK;
 }
 
+/* What bulk data may fill of the congestion window. */
+uint32_t leat_link_bulk_bytes(const struct leat_link *link);
+
 /* LK10: may more bulk data leave through a port that carries live traffic? */
 static inline bool leat_link_bulk_has_room(const struct leat_link *link)
 {
@@ -167,7 +170,7 @@ __attribute__((always_inline)) static inline bool
 leat_link_may_send(struct leat_link *link, uint64_t now_ns, enum leat_link_share share)
 {
     struct leat_link_sender *out = &link->out;
-    uint32_t limit = share == LEAT_LINK_BULK ? link->window.bytes / 4 * 3 : link->window.bytes;
+    uint32_t limit = share == LEAT_LINK_BULK ? leat_link_bulk_bytes(link) : link->window.bytes;
     if (out->next - out->floor >= LEAT_LINK_MESSAGES_MAX / 8 * 7 ||
         (share != LEAT_LINK_LOG && !leat_link_has_buffer(link) && out->next != out->floor))
         return false;
