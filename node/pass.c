@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "fitness.h"
 #include "rounds.h"
 #include "seal.h"
 #include "worker.h"
@@ -156,7 +157,7 @@ static void pass_role_changed(struct node_log *log, const struct leat_core_effec
     log->table->led_changed = true;
     logs_note_reign(log, core->role == LEAT_LEADER ? core->term : 0);
     log_tell_leadership(log);
-    log->leading.preferred_ns = 0;
+    log->leading.preferred_ns = log->leading.unfit_ns = 0;
     uint32_t leader = peers_node_id(log->peers, core->leader);
     logger_line(log->env->out, LEAT_LOG_INFO,
                 "log %u: %s in term %u, leader %u, end %lu, durable %lu, commit %lu%s%s", log->id,
@@ -314,6 +315,8 @@ static void pass_log(struct node_worker *worker, struct node_log *log, unsigned 
     if (log->core.role == LEAT_LEADER) {
         log_publish(log);
         tail_lead(&worker->requests, log);
+    } else if (worker->env.now_ns >= log->core.election_deadline_ns) {
+        fitness_defer_campaign(log);
     }
     log_nak(log, worker->env.now_ns);
     leat_core_hold(&log->core, log_hold_ns(log));

@@ -117,10 +117,13 @@ __attribute__((noinline)) static void pass_take_note(struct node_worker *worker,
 
 __attribute__((noinline)) static void pass_take_greeting(struct node_worker *worker,
                                                          const struct leat_packet *packet,
-                                                         const struct leat_wire_view *view)
+                                                         const struct leat_wire_view *view,
+                                                         bool is_direct)
 {
-    if (view->header->kind == LEAT_WIRE_CONFLICT ||
-        !peers_take_hello(&worker->logs, packet->peer, view))
+    if (view->header->kind == LEAT_WIRE_HELLO &&
+        peers_take_hello(&worker->logs, packet->peer, view))
+        worker->peers.all[packet->peer].monitor.was_heard |= is_direct;
+    else if (is_direct)
         (void)links_hear_conflict(&worker->logs, packet, view);
 }
 
@@ -187,12 +190,13 @@ __attribute__((noinline)) static void pass_deliver_held(struct node_worker *work
 }
 
 /* False for a heartbeat: a node that hears no more than those may sleep as if it heard nothing. */
-static bool pass_take_message(struct node_worker *worker, const struct leat_packet *packet,
-                              const struct leat_wire_view *view)
+__attribute__((always_inline)) static inline bool
+pass_take_message(struct node_worker *worker, const struct leat_packet *packet,
+                  const struct leat_wire_view *view, bool is_direct)
 {
     unsigned index = packet->peer;
     if (view->header->kind == LEAT_WIRE_HELLO || view->header->kind == LEAT_WIRE_CONFLICT) {
-        pass_take_greeting(worker, packet, view);
+        pass_take_greeting(worker, packet, view, is_direct);
         return true;
     }
     struct node_link *link = &worker->peers.all[index].links[view->header->worker];
@@ -201,6 +205,8 @@ static bool pass_take_message(struct node_worker *worker, const struct leat_pack
         return true;
     }
     if (view->header->kind == LEAT_WIRE_HEARTBEAT) {
+        link->heartbeats_heard += is_direct;
+        worker->peers.all[index].monitor.was_heard |= is_direct;
         heartbeat_take(&worker->logs, index, view);
         return false;
     }
@@ -228,6 +234,27 @@ static bool pass_take_message(struct node_worker *worker, const struct leat_pack
     if (is_linked && link->layer->in.held_count > 0)
         pass_deliver_held(worker, packet->peer, link);
     return true;
+}
+
+/* The kinds of wire_fitness.h. A relayed message has no packet that could be retained. */
+__attribute__((noinline)) static bool pass_take_monitoring(struct node_worker *worker,
+                                                           const struct leat_packet *packet,
+                                                           const struct leat_wire_view *view)
+{
+    const struct node_link *link = &worker->peers.all[packet->peer].links[view->header->worker];
+    if (view->header->kind == LEAT_WIRE_RELAY) {
+        struct leat_wire_view inner;
+        int origin = relay_take(&worker->peers, packet->peer, packet->was_sealed, view, &inner);
+        const struct leat_packet relayed = {.peer = (uint16_t)origin};
+        return origin < 0 || pass_take_message(worker, &relayed, &inner, false);
+    }
+    if (!link->known || view->header->from_incarnation != link->incarnation)
+        peers_hear_stranger(&worker->logs, packet->peer, view->header);
+    else if (view->header->kind == LEAT_WIRE_FITNESS)
+        monitor_take_report(&worker->peers, packet->peer, view);
+    else
+        monitor_take_train(&worker->peers, packet->peer, view);
+    return view->header->kind == LEAT_WIRE_TRAIN && view->payload_bytes > 0; /* more is coming */
 }
 
 /* The view is valid until the next call. */
@@ -299,7 +326,9 @@ static bool pass_take_packet(struct node_worker *worker, const struct leat_packe
             drop = LEAT_WIRE_DROP_WORKER;
         if (drop >= 0)
             worker->env.drops[drop]++;
-        works |= drop >= 0 || pass_take_message(worker, packet, &view);
+        works |= drop >= 0 || (view.header->kind >= LEAT_WIRE_FITNESS
+                                   ? pass_take_monitoring(worker, packet, &view)
+                                   : pass_take_message(worker, packet, &view, true));
         at += view.extent_bytes;
     } while (at < packet->length_bytes);
     return works;
@@ -339,6 +368,8 @@ static bool pass_receive_burst(struct node_worker *worker, unsigned *work)
     bool awaits_more = false;
     if (count == 0)
         return false;
+    if (count == LEAT_PORT_BURST_MAX)
+        worker->peers.monitor.backlog_ns = worker->env.now_ns;
     for (unsigned i = 0; i < count; i++) {
         if (!worker->peers.sealer || pass_unseal(worker, &packets[i]))
             *work += pass_take_packet(worker, &packets[i]);

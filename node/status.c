@@ -79,6 +79,7 @@ static void status_fill_peers(struct node_worker *worker, struct node_status *st
         status->peers[at].feature_level =
             peers_ignores_probes(peer) ? LEAT_FEATURE_LEVEL_FIRST : peer->feature_level;
         status->peers[at].oldest_library = peer->oldest_library;
+        status->peers[at].relay_id = peer->via != 0 ? worker->peers.all[peer->via - 1].node_id : 0;
         status->peers[at].worker_count = peer->worker_count;
         status->peers[at].incarnation = link->incarnation;
         status->peers[at].heard_ago_ns = worker->env.now_ns - link->heard_ns;
@@ -140,6 +141,7 @@ static void status_fill_worker(struct node_worker *worker, struct node_status_wo
     out->rests = worker->rests;
     out->sleeps = worker->sleeps;
     out->client_violations = worker->clients.violations;
+    out->relayed = worker->peers.monitor.relayed;
     out->short_paths = worker->peers.short_paths;
     out->unsent_without_key = worker->peers.sealer ? worker->peers.sealer->unsent : 0;
     out->absences = worker->logs.absence.count;

@@ -2,10 +2,12 @@
  *
  * A worker's part of the cluster view: for the logs that it would host, who leads them and what is
  * reported about their replicas. It goes over its own logs, then its peers' sets of led logs, then
- * its peers' reports. A pass takes a slice of the first two. Worker's thread. Tests:
+ * its peers' reports and links. A pass takes a slice of the first two. Worker's thread. Tests:
  * tests/node/test_view.c.
  */
 #include "status.h"
+
+#include <string.h>
 
 #include "worker.h"
 
@@ -83,6 +85,49 @@ static uint32_t view_fill_peer(const struct peer_table *peers, const struct node
     return count;
 }
 
+static void view_add_bad_link(struct node_status *status, uint32_t one, uint32_t other,
+                              uint32_t troubles)
+{
+    const struct node_status_bad_link link = {
+        {one < other ? one : other, one < other ? other : one}, troubles & LEAT_TROUBLE_NAMED};
+    uint32_t at = 0;
+    while (at < status->bad_link_count &&
+           memcmp(status->bad_links[at].node_ids, link.node_ids, sizeof(link.node_ids)) != 0)
+        at++;
+    if (link.troubles == 0 || at == STATUS_BAD_LINKS_MAX)
+        return;
+    if (at == status->bad_link_count)
+        status->bad_links[status->bad_link_count++] = link;
+    status->bad_links[at].troubles |= link.troubles;
+}
+
+/* A node that has just died still counts as live, and all its links are cut. */
+static bool view_hears(const struct peer_table *peers, uint8_t member)
+{
+    return member == peers->env->self ||
+           (peers->node_ids[member] != 0 &&
+            peers_silent_ns(peers, &peers->all[peers->of_member[member]]) <
+                peers->env->config->election_max_ns &&
+            view_is_live(peers, member));
+}
+
+/* This worker's own links, and those that its peers report. */
+static void view_fill_links(const struct peer_table *peers, struct node_status *status)
+{
+    for (unsigned i = 0; i < peers->count; i++) {
+        const struct node_peer *peer = &peers->all[i];
+        const struct monitor_report *report = monitor_report_of(peers, peer);
+        if (peer->node_id == 0 || !view_hears(peers, peer->member))
+            continue;
+        view_add_bad_link(status, peers->env->config->node_id, peer->node_id, peer->monitor.both);
+        for (uint8_t member = 0; report && member < LEAT_NODES_MAX; member++) {
+            if (report->routes[member].both != 0 && view_hears(peers, member))
+                view_add_bad_link(status, peer->node_id, peers->node_ids[member],
+                                  report->routes[member].both);
+        }
+    }
+}
+
 void node_view_fill(const struct node_worker *worker, struct node_status *status)
 {
     const struct log_table *logs = &worker->logs;
@@ -106,5 +151,6 @@ void node_view_fill(const struct node_worker *worker, struct node_status *status
         if (report_is_current(&logs->reports.heard[i], worker->env.now_ns))
             view_report(status, &logs->reports.heard[i].replica);
     }
+    view_fill_links(&worker->peers, status);
     status->cursor = STATUS_CURSOR_END;
 }

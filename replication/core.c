@@ -382,6 +382,13 @@ void leat_core_hand_over(struct leat_core *from, struct leat_core *to, uint64_t 
     election_reset_timer(to);
 }
 
+void leat_core_step_down(struct leat_core *core, uint64_t now_ns)
+{
+    LEAT_ASSERT(core->role == LEAT_LEADER && now_ns >= core->now_ns);
+    core->now_ns = now_ns;
+    core_follow(core, core->term, LEAT_CORE_NOBODY, 0);
+}
+
 void leat_core_campaign_soon(struct leat_core *core)
 {
     if (core->role == LEAT_FOLLOWER && core->leader == LEAT_CORE_NOBODY)

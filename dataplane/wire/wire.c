@@ -16,6 +16,7 @@
 #include "base/assert.h"
 #include "base/crc.h"
 #include "dataplane/wire_cut.h"
+#include "dataplane/wire_fitness.h"
 #include "dataplane/wire_items.h"
 #include "base/records.h"
 
@@ -42,6 +43,9 @@ static const uint16_t wire_body_bytes[LEAT_WIRE_KIND_LAST + 1] = {
     [LEAT_WIRE_NOTE] = sizeof(struct leat_wire_note),
     [LEAT_WIRE_CONFLICT] = sizeof(struct leat_wire_conflict),
     [LEAT_WIRE_LINK] = sizeof(struct leat_link_report),
+    [LEAT_WIRE_FITNESS] = sizeof(struct leat_wire_fitness),
+    [LEAT_WIRE_TRAIN] = sizeof(struct leat_wire_train),
+    [LEAT_WIRE_RELAY] = sizeof(struct leat_wire_relay),
 };
 
 static bool wire_body_fits(const struct leat_wire_header *header)
@@ -291,6 +295,12 @@ static bool wire_conflict_is_valid(const struct leat_wire_conflict *conflict,
                (conflict->finding == LEAT_CONFLICT_OUTDATED ? sizeof(struct leat_uuid) : 0);
 }
 
+static bool wire_relay_is_valid(const struct leat_wire_relay *relay, uint32_t payload_bytes)
+{
+    return relay->reserved == 0 && relay->hops >= 1 && relay->hops <= LEAT_RELAY_HOPS_MAX &&
+           payload_bytes >= sizeof(struct leat_wire_header);
+}
+
 static bool wire_body_is_valid(const struct leat_wire_header *header, const void *body,
                                const uint8_t *payload)
 {
@@ -336,6 +346,12 @@ static bool wire_body_is_valid(const struct leat_wire_header *header, const void
         return wire_note_is_valid(body, header->payload_bytes);
     case LEAT_WIRE_LINK:
         return header->version == LEAT_WIRE_VERSION_LINK;
+    case LEAT_WIRE_FITNESS:
+        return header->payload_bytes % sizeof(struct leat_wire_route) == 0;
+    case LEAT_WIRE_TRAIN:
+        return true;
+    case LEAT_WIRE_RELAY:
+        return wire_relay_is_valid(body, header->payload_bytes);
     case LEAT_WIRE_CUT:
         return leat_wire_cut_is_valid(body, header->payload_bytes);
     case LEAT_WIRE_CONFLICT:
@@ -411,11 +427,12 @@ __attribute__((flatten)) int leat_wire_parse(const void *bytes, uint32_t length_
                       cluster, self_node, ret_view);
 }
 
-/* True if the payload holds log bytes or records. Their readers need no alignment. */
+/* True if the payload holds log bytes, records or padding. Their readers need no alignment. */
 static bool wire_payload_is_data(const struct leat_wire_header *header)
 {
     return wire_payload_has_chain(header, header + 1) || header->kind == LEAT_WIRE_LOGS ||
-           header->kind == LEAT_WIRE_FORWARD || header->kind == LEAT_WIRE_REPAIR_DATA;
+           header->kind == LEAT_WIRE_FORWARD || header->kind == LEAT_WIRE_REPAIR_DATA ||
+           header->kind == LEAT_WIRE_TRAIN;
 }
 
 int leat_wire_parse_unaligned(const void *bytes, uint32_t length_bytes,

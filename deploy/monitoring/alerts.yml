@@ -43,6 +43,38 @@ groups:
           summary: "{{ $value }} logs have a replica that is missing or behind on a running node."
           action: "Run leat health, and check that node's disk and network."
 
+      - alert: LeatLinkCut
+        expr: max by (job) (leat_cluster_bad_links{cause="cut"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} links are cut in one direction or both."
+          action: "leat health names them. Check the cables, switches and firewalls between those nodes."
+
+      - alert: LeatLinkSlow
+        expr: max by (job) (leat_cluster_bad_links{cause="slow"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} links are much slower than the others."
+          action: "leat health names them. Check the ports' negotiated speed."
+
+      - alert: LeatLinkLossy
+        expr: max by (job) (leat_cluster_bad_links{cause="lossy"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} links lose many datagrams."
+          action: "leat health names them. Check the cables, and the ports' error counters."
+
+      - alert: LeatLinkMtuSmall
+        expr: max by (job) (leat_cluster_bad_links{cause="small_mtu"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} links no longer carry datagrams of net.mtu bytes."
+          action: "leat health names them. Check the MTU of each switch and tunnel on the way."
+
       - alert: LeatRackCrowded
         expr: max by (job) (leat_cluster_crowded_logs) > 0
         for: 15m

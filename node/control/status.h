@@ -71,9 +71,17 @@ struct node_status_link {
     uint64_t round_trip_ns, window_bytes, sent, lost, sent_most;
 };
 
+#define STATUS_BAD_LINKS_MAX 256u /* further ones are left out */
+
+/* A link between two nodes that are up, as either has reported it. */
+struct node_status_bad_link {
+    uint32_t node_ids[2]; /* ascending */
+    uint32_t troubles;    /* of LEAT_TROUBLE_NAMED */
+};
+
 struct node_status_worker {
     uint32_t clients, log_count;
-    uint64_t passes, busy_passes, rests, sleeps, client_violations, short_paths;
+    uint64_t passes, busy_passes, rests, sleeps, client_violations, short_paths, relayed;
     uint64_t absences, absence_max_ns;
     uint64_t unsent_without_key;
     uint64_t drops[LEAT_WIRE_DROP_COUNT];
@@ -131,6 +139,7 @@ struct node_status {
         bool up, known, refused, heard, is_client;
         uint32_t feature_level; /* 0: not known */
         uint32_t worker_count;
+        uint32_t relay_id; /* the node through which worker 0 sends to it; 0: none */
         uint64_t incarnation, heard_ago_ns;
         uint64_t serial; /* of its certificate; 0: there is no session */
         uint32_t mark;   /* the newest of this node's that is known to be on its disk (marks.c) */
@@ -151,7 +160,9 @@ struct node_status {
     struct node_status_part parts[STATUS_PARTS_MAX];
     struct node_catalogue catalogue;          /* names, sizes, retention; filled by worker 0 */
     struct node_view_log view[LEAT_LOGS_MAX]; /* by row of the catalogue */
-    struct node_space space;                  /* for the cluster view */
+    uint32_t bad_link_count;
+    struct node_status_bad_link bad_links[STATUS_BAD_LINKS_MAX];
+    struct node_space space; /* for the cluster view */
 };
 
 /* status_cluster.c: node_status_json() of the cluster view. */

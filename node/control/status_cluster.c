@@ -13,6 +13,7 @@
 #include "base/tier_control.h"
 #include "forced.h"
 #include "placement.h"
+#include "replication/fitness.h"
 #include "status.h"
 #include "storage/join.h"
 
@@ -289,6 +290,22 @@ static void add_conflicts(cJSON *root, const struct node_status *status)
     }
 }
 
+static void add_bad_links(cJSON *root, const struct node_status *status)
+{
+    cJSON *links = cJSON_AddArrayToObject(root, "bad_links");
+    for (uint32_t i = 0; i < status->bad_link_count; i++) {
+        const struct node_status_bad_link *link = &status->bad_links[i];
+        cJSON *object = cJSON_CreateObject(), *ids = cJSON_AddArrayToObject(object, "nodes");
+        for (unsigned end = 0; end < 2; end++)
+            cJSON_AddItemToArray(ids, cJSON_CreateNumber(link->node_ids[end]));
+        cJSON_AddBoolToObject(object, "cut", (link->troubles & LEAT_TROUBLE_CUT) != 0);
+        cJSON_AddBoolToObject(object, "slow", (link->troubles & LEAT_TROUBLE_SLOW) != 0);
+        cJSON_AddBoolToObject(object, "lossy", (link->troubles & LEAT_TROUBLE_LOSSY) != 0);
+        cJSON_AddBoolToObject(object, "small_mtu", (link->troubles & LEAT_TROUBLE_SMALL_MTU) != 0);
+        cJSON_AddItemToArray(links, object);
+    }
+}
+
 static void add_recovering(cJSON *root, const struct node_status *status)
 {
     cJSON *ids = cJSON_AddArrayToObject(root, "recovering");
@@ -347,6 +364,7 @@ char *status_cluster_json(struct node_status *status)
         cJSON_AddItemToArray(
             nodes, view_node_json(status, (unsigned)catalogue_node(catalogue, ids[i]), &counts));
     add_conflicts(root, status);
+    add_bad_links(root, status);
     add_recovering(root, status);
     char *text = leat_json_print(root);
     cJSON_Delete(root);

@@ -288,6 +288,7 @@ static void status_counters_json(cJSON *root, const struct node_status_worker *w
     add(root, "clients", worker->clients);
     add(root, "client_violations", worker->client_violations);
     add(root, "short_paths", worker->short_paths);
+    add(root, "relayed", worker->relayed);
     add(root, "absences", worker->absences);
     add(root, "absence_max_ns", worker->absence_max_ns);
 }
@@ -338,6 +339,7 @@ static void status_sum(const struct node_status *status, struct node_status_work
         sum->clients += one->clients;
         sum->client_violations += one->client_violations;
         sum->short_paths += one->short_paths;
+        sum->relayed += one->relayed;
         sum->unsent_without_key += one->unsent_without_key;
         sum->absences += one->absences;
         sum->absence_max_ns = larger(sum->absence_max_ns, one->absence_max_ns);
@@ -374,6 +376,7 @@ static void status_peers_json(cJSON *root, const struct node_status *status)
         add(peer, "incarnation", status->peers[i].incarnation);
         add(peer, "mark", status->peers[i].mark);
         add(peer, "heard_ms_ago", status->peers[i].heard_ago_ns / 1000000);
+        add(peer, "relay", status->peers[i].relay_id);
         add(peer, "round_trip_ns", status->peers[i].link.round_trip_ns);
         add(peer, "window_bytes", status->peers[i].link.window_bytes);
         add(peer, "messages_sent", status->peers[i].link.sent);

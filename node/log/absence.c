@@ -81,7 +81,9 @@ uint64_t absence_patience_ns(const struct node_log *log)
     uint64_t patience_ns = absence_expected_ns(log->table);
     if (patience_ns <= log->env->config->election_min_ns || core->leader == LEAT_CORE_NOBODY)
         return 0;
-    bool is_gone = core->role != LEAT_LEADER &&
-                   !leat_port_peer_is_up(log->env->port, log->peers->of_member[core->leader]);
+    bool is_gone =
+        core->role != LEAT_LEADER &&
+        !leat_port_peer_is_up(log->env->port,
+                              peers_next_hop(log->peers, log->peers->of_member[core->leader]));
     return is_gone ? 0 : patience_ns;
 }

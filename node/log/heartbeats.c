@@ -200,6 +200,7 @@ void heartbeat_send(struct log_table *logs, unsigned index, unsigned other, uint
             heartbeat.led_count = left < room ? left : room;
             heartbeat.led_total = logs->led_count;
         }
+        monitor_count_heartbeat(logs->peers, index, other);
         peers_header(logs->peers, index, LEAT_WIRE_HEARTBEAT, &header);
         peers_send_link(logs->peers, index, other, &header, &heartbeat, sizeof(heartbeat),
                         logs->led + heartbeat.led_first,

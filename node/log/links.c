@@ -171,7 +171,8 @@ uint64_t links_deadline_ns(const struct log_table *logs)
 
 static uint64_t links_next_ns(const struct log_table *logs)
 {
-    uint64_t due_ns = UINT64_MAX;
+    /* The monitor's tick shares a wake-up with heartbeats if one comes soon enough. */
+    uint64_t due_ns = logs->peers->monitor.due_ns + monitor_tick_ns(logs->peers) / 4;
     for (unsigned i = 0; i < logs->peers->count; i++) {
         const struct node_peer *peer = &logs->peers->all[i];
         for (unsigned other = 0; other == 0 || other < peer->worker_count; other++) {
@@ -201,7 +202,8 @@ static void peers_tick_link(struct log_table *logs, unsigned index, unsigned oth
         return;
     link->heartbeat_sent_ns = logs->env->now_ns;
     /* MB12: a peer that has restarted may not know this address, and then takes only a HELLO */
-    if (logs->env->now_ns - link->heard_ns >= HELLO_SILENT_NS &&
+    bool is_cut = logs->peers->all[index].monitor.both & LEAT_TROUBLE_CUT;
+    if ((is_cut || logs->env->now_ns - link->heard_ns >= HELLO_SILENT_NS) &&
         logs->env->now_ns - link->hello_sent_ns >= HELLO_INTERVAL_NS)
         links_send_hello(logs, index, other, true);
     heartbeat_send(logs, index, other, 0, logs->env->now_ns);
@@ -219,6 +221,9 @@ void peers_tick(struct log_table *logs)
                 peers_tick_link(logs, i, other);
         }
     }
+    if (logs->env->now_ns >= logs->peers->monitor.due_ns)
+        monitor_tick(logs->peers, (logs->disk_full ? LEAT_FITNESS_DISK_FULL : 0u) |
+                                      (logs->disk_stuck ? LEAT_FITNESS_DISK_STUCK : 0u));
     logs->links_due_ns = links_next_ns(logs);
 }
 

@@ -461,11 +461,6 @@ bool log_has_no_space(const struct node_log *log)
 
 /* ---- handing over ---- */
 
-int log_best_follower(const struct node_log *log)
-{
-    return leat_core_best_voter(&log->core, UINT64_MAX);
-}
-
 void log_transfer(struct node_log *log, int member)
 {
     LEAT_ASSERT(member >= 0 && member < (int)LEAT_NODES_MAX);

@@ -206,6 +206,9 @@ struct log_leading {
     uint64_t transfer_request; /* the last that began a transfer here, */
     uint32_t transfer_tries;   /* and how often */
     uint64_t preferred_ns;     /* since when the preferred leader could take over; 0: it cannot */
+    uint64_t unfit_ns;   /* since when this leader is unfit, and a fit voter could take over */
+    uint32_t unfit_term; /* in which it has tried a transfer for that reason */
+    uint64_t left_ns;    /* when it last stepped down for that reason */
     struct node_tail tail_asked;
 };
 
@@ -532,7 +535,8 @@ bool log_base_matches(struct node_log *log, const struct leat_frame *frame);
  * never find what the first ones leave. */
 uint64_t log_share(const struct node_log *log, bool here);
 void log_rebuild_tail(struct node_log *log);
-/* The voting follower that is furthest, by member index; -1: none has reconciled. */
+/* fitness.c. The furthest among the fittest voting followers, by member index; -1: none has
+ * reconciled. */
 int log_best_follower(const struct node_log *log);
 /* Asks the core to hand leadership to a member. */
 void log_transfer(struct node_log *log, int member);

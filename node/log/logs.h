@@ -7,7 +7,8 @@
  *   walks.c        housekeeping, a few logs in each pass
  *   links.c        what the links to peers need from the logs
  *   heartbeats.c   which logs lead and who hears them, said for all at once (G4)
- *   balance.c      leaders that hand over to spread the load
+ *   fitness.c      which voter should lead
+ *   balance.c      leaders that hand over to a fitter voter, or to spread the load
  *   absence.c      what follows when a pass comes late
  *   slow_disk.c    and when a leader's disk does
  *   stand_in.c     and when a follower's disk takes no more

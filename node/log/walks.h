@@ -29,7 +29,7 @@ struct walk_table {
     struct walk_cursor cursors[WALK_KINDS];
     uint32_t sample_index;   /* the survey measures a range of logs that begins here */
     uint32_t transfers_left; /* for balance, in this survey */
-    bool balances, is_drained;
+    bool balances;
     uint64_t newest_time_ns; /* of the logs that it has passed */
 };
 

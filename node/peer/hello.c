@@ -31,6 +31,17 @@ void peers_send_hello(struct peer_table *peers, const struct hello_logs *own, un
     header.version = hello.recovery != 0 ? LEAT_WIRE_VERSION_NAMES : LEAT_WIRE_VERSION;
     peers_send_link(peers, peer, other, &header, &hello, sizeof(hello), NULL, 0);
     peers->all[peer].links[other].hello_sent_ns = peers->env->now_ns;
+    if (peers->all[peer].via == 0)
+        return;
+    /* MB12: the link may only seem cut, because the peer lacks this node's address. */
+    struct {
+        struct leat_wire_header header;
+        struct leat_wire_hello body;
+    } direct = {.body = hello};
+    peers_header(peers, peer, LEAT_WIRE_HELLO, &direct.header);
+    direct.header.version = header.version;
+    direct.header.body_bytes = sizeof(hello);
+    (void)peers_transmit_direct(peers, peer, other, &direct.header, NULL);
 }
 
 static void peers_refuse(struct peer_table *peers, uint32_t node_id, struct node_link *link,
@@ -185,6 +196,8 @@ void peers_greet(struct peer_table *peers, unsigned index, const struct leat_wir
         peer->feature_level = peer->wire_version = 0; /* it may run another release now */
         peer->probes = false;
         peer->mute_ns = peer->mute_heard_ns = 0;
+        link->fitness_flags = 0;
+        monitor_forget(peers, index);
     }
     (void)replay_take(&link->taken, view->header->number);
     transport_reset(peers, index, other);

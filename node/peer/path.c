@@ -39,8 +39,12 @@ uint32_t path_datagram_bytes(struct peer_table *peers, unsigned index)
         peer->is_short = false;
         leat_port_bundle_limit(peers->env->port, index, UINT32_MAX);
     }
+    if (peer->via != 0)
+        most = leat_port_datagram_bytes_max(peers->env->port, peer->via - 1u);
     if (peer->is_short && most > PATH_SHORT_BYTES)
         most = PATH_SHORT_BYTES;
+    if (peer->via != 0)
+        most -= LEAT_RELAY_OVERHEAD_BYTES;
     return peers->sealer ? most - LEAT_SEALED_OVERHEAD_BYTES : most;
 }
 

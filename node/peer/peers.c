@@ -32,18 +32,34 @@ void peers_header(struct peer_table *peers, unsigned peer, unsigned kind,
     header->number = ++peers->all[peer].sent_count;
 }
 
-int peers_transmit(struct peer_table *peers, unsigned peer, unsigned to_worker,
-                   struct leat_wire_header *header, const void *payload, uint32_t arena,
-                   uint64_t payload_pos)
+__attribute__((always_inline)) static inline int
+transmit_by_route(struct peer_table *peers, unsigned peer, unsigned to_worker,
+                  struct leat_wire_header *header, const void *payload, uint32_t arena,
+                  uint64_t payload_pos, bool may_relay)
 {
     if (peers->env->is_expelled && header->kind != LEAT_WIRE_CONFLICT)
         return LEAT_OK; /* as if it were lost */
     leat_wire_seal(header, header + 1, payload);
+    if (may_relay && peers->all[peer].via != 0 && !(LEAT_WIRE_DIRECT_KINDS >> header->kind & 1))
+        return relay_send(peers, peer, to_worker, header, payload);
     if (peers->sealer)
         return seal_stage(peers, peer, to_worker, header, payload);
     return leat_port_send(peers->env->port, peer, to_worker, header,
                           (uint32_t)sizeof(*header) + header->body_bytes, payload,
                           header->payload_bytes, arena, payload_pos);
+}
+
+int peers_transmit(struct peer_table *peers, unsigned peer, unsigned to_worker,
+                   struct leat_wire_header *header, const void *payload, uint32_t arena,
+                   uint64_t payload_pos)
+{
+    return transmit_by_route(peers, peer, to_worker, header, payload, arena, payload_pos, true);
+}
+
+int peers_transmit_direct(struct peer_table *peers, unsigned peer, unsigned to_worker,
+                          struct leat_wire_header *header, const void *payload)
+{
+    return transmit_by_route(peers, peer, to_worker, header, payload, LEAT_PORT_NO_ARENA, 0, false);
 }
 
 void peers_send_link(struct peer_table *peers, unsigned peer, unsigned to_worker,

@@ -11,6 +11,7 @@
  *   seal.h        encryption
  *   conflict.h    nodes of another history
  *   path.c        what the way to a peer carries
+ *   monitor.h     which links are bad, and the routes around them
  *
  * `peer` is an index of peer_table.all, `other` a worker of that peer. Worker's thread.
  */
@@ -25,6 +26,7 @@
 #include "directory.h"
 #include "env.h"
 #include "forced.h"
+#include "monitor.h"
 #include "replay.h"
 #include "replication/cluster_clock.h"
 #include "replication/core.h"
@@ -51,6 +53,8 @@ struct node_link {
     uint64_t hello_sent_ns;
     uint64_t heartbeat_sent_ns;
     uint64_t heard_ns;
+    uint32_t heartbeats_sent, heartbeats_heard; /* directly, for the monitor */
+    uint32_t fitness_flags;                     /* of its newest FITNESS message */
     uint64_t pinned_ns;
     uint32_t mark_given; /* to be written there and said back (marks.c); 0: none */
     uint64_t mark_given_ns;
@@ -109,6 +113,7 @@ struct node_peer {
     uint32_t outsider_id; /* who has borrowed the free place (outsiders.c); 0: nobody */
     uint64_t sent_count;  /* messages to it */
     uint8_t member;       /* its index in the logs' cores */
+    uint8_t via;          /* the index of the relay for it, plus one; 0: none */
     bool is_client;       /* by the node table */
     uint8_t worker_count; /* 0: not known yet */
     uint32_t budget_mib;  /* likewise; of its memory.budget */
@@ -136,6 +141,7 @@ struct node_peer {
     uint64_t added_ns;
     uint64_t retired_ns; /* when the node table was first found without it */
     struct node_items items;
+    struct monitor_peer monitor;
 };
 
 /* What the workers of a node share about MB15. */
@@ -185,6 +191,7 @@ struct peer_table {
     bool collects_items;               /* until items_flush() */
     uint64_t has_items;                /* a bit for each index */
     struct node_transport transport;
+    struct node_monitor monitor;
     uint64_t probe_due_ns;
     uint32_t founding_level;            /* this node's */
     struct node_library oldest_library; /* of this node's clients, for the replies to probes */
@@ -239,6 +246,12 @@ static inline bool link_is_needed(const struct peer_table *peers, const struct n
 static inline uint32_t peers_node_id(const struct peer_table *peers, uint8_t member)
 {
     return member < LEAT_NODES_MAX ? peers->node_ids[member] : 0;
+}
+
+/* The index at whose port queue the peer's messages leave. */
+static inline unsigned peers_next_hop(const struct peer_table *peers, unsigned peer)
+{
+    return peers->all[peer].via != 0 ? peers->all[peer].via - 1u : peer;
 }
 
 /* Whom the index's datagrams name: a node of the roster, or an outsider. */
@@ -307,6 +320,9 @@ void peers_header(struct peer_table *peers, unsigned peer, unsigned kind,
 int peers_transmit(struct peer_table *peers, unsigned peer, unsigned to_worker,
                    struct leat_wire_header *header, const void *payload, uint32_t arena,
                    uint64_t payload_pos);
+/* Over the peer's own link, also if it has a relay. */
+int peers_transmit_direct(struct peer_table *peers, unsigned peer, unsigned to_worker,
+                          struct leat_wire_header *header, const void *payload);
 void peers_send_link(struct peer_table *peers, unsigned peer, unsigned to_worker,
                      const struct leat_wire_header *header, const void *body, uint16_t body_bytes,
                      const void *payload, uint32_t payload_bytes);

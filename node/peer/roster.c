@@ -114,6 +114,12 @@ bool peers_is_live(const struct peer_table *peers, const struct node_peer *peer)
 
 /* ---- addresses ---- */
 
+/* A peer that is heard only through a relay may have another address. */
+static bool roster_hears_directly(const struct peer_table *peers, const struct node_peer *peer)
+{
+    return peers_is_live(peers, peer) && !(peer->monitor.inbound & LEAT_TROUBLE_CUT);
+}
+
 /* False: that source has no address for the peer. */
 static bool roster_address(const struct peer_table *peers, const struct node_peer *peer,
                            enum peer_address source, struct leat_port_peer *ret_peer)
@@ -231,6 +237,8 @@ static void roster_free(struct peer_table *peers, unsigned index)
             transport_reset(peers, index, other);
     }
     memset(peer, 0, sizeof(*peer));
+    for (unsigned i = 0; i < peers->count; i++)
+        peers->all[i].via = peers->all[i].via == index + 1 ? 0 : peers->all[i].via;
 }
 
 static bool roster_keeps(struct peer_table *peers, struct node_peer *peer, bool at_start)
@@ -338,7 +346,7 @@ void peers_follow_table(struct peer_table *peers, const struct node_directory_ta
             roster_drop_other_disk(peers, peer);
         if (!roster_keeps(peers, peer, at_start))
             roster_free(peers, i);
-        else if (!peers_is_live(peers, peer) && peers->env->config->net != LEAT_NET_MEMIF &&
+        else if (!roster_hears_directly(peers, peer) && peers->env->config->net != LEAT_NET_MEMIF &&
                  peers->env->now_ns - peer->address_ns >= ROSTER_ADDRESS_NS)
             roster_use_address(peers, i, peer->address + 1u);
     }
@@ -359,7 +367,7 @@ static bool roster_may_have_moved(const struct peer_table *peers, const struct n
                                   const struct leat_wire_hello *hello)
 {
     const struct leat_uuid *disk = peers_known_disk(peers, peer->node_id);
-    return !peers_is_live(peers, peer) && (!disk || leat_uuid_equal(disk, &hello->node));
+    return !roster_hears_directly(peers, peer) && (!disk || leat_uuid_equal(disk, &hello->node));
 }
 
 int peers_take_stranger(struct peer_table *peers, const struct leat_packet *packet,
@@ -415,7 +423,7 @@ void peers_propose_address(struct peer_table *peers, const struct leat_packet *p
         peer = roster_add(peers, node_id);
     if (!peer)
         (void)outsiders_admit(peers, packet, node_id, worker_count, false);
-    if (!peer || !peers->admits_strangers || peers_is_live(peers, peer))
+    if (!peer || !peers->admits_strangers || roster_hears_directly(peers, peer))
         return;
     leat_port_source(peers->env->port, packet, &peer->heard_ipv4, &peer->heard_port);
     peer->heard_workers = worker_count;

@@ -103,7 +103,7 @@ __attribute__((always_inline)) static inline bool transport_is_full(struct peer_
 {
     if (!link->is_reliable || ((share != LEAT_LINK_BULK || !transport_bulk_yields(peers, link)) &&
                                leat_link_may_send(link->layer, peers->env->now_ns, share)))
-        return leat_port_is_full(peers->env->port, peer);
+        return leat_port_is_full(peers->env->port, peers_next_hop(peers, peer));
     peers->transport.waits++;
     if (link->layer->out.paced_ns > peers->env->now_ns)
         transport_wake(peers, link, link->layer->out.paced_ns);
@@ -113,6 +113,11 @@ __attribute__((always_inline)) static inline bool transport_is_full(struct peer_
 static inline uint64_t transport_rtt_ns(const struct node_link *link)
 {
     return link->layer ? link->layer->window.rtt.smoothed_ns : 0;
+}
+
+static inline uint64_t transport_min_rtt_ns(const struct node_link *link)
+{
+    return link->layer ? link->layer->window.rtt.min_ns : 0;
 }
 
 /* A mark behind all that was sent so far. */

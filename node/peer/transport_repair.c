@@ -95,7 +95,7 @@ static void transport_tick_link(struct peer_table *peers, unsigned peer, unsigne
         return;
     }
     for (uint32_t sequence = layer->out.floor; leat_link_next_lost(layer, now_ns, &sequence);) {
-        if (leat_port_is_full(peers->env->port, peer)) {
+        if (leat_port_is_full(peers->env->port, peers_next_hop(peers, peer))) {
             transport_wake(peers, link, now_ns + REPAIR_RETRY_NS);
             break;
         }

@@ -41,6 +41,7 @@ struct table {
 
 #include "fields.h"
 #include "fields_cut.h"
+#include "fields_fitness.h"
 #include "fields_link.h"
 #include "fields_membership.h"
 #include "fields_sealed.h"
@@ -126,6 +127,10 @@ static const struct table tables[] = {
     TABLE(leat_wire_copy),
     TABLE(leat_link_trailer),
     TABLE(leat_link_report),
+    TABLE(leat_wire_fitness),
+    TABLE(leat_wire_route),
+    TABLE(leat_wire_train),
+    TABLE(leat_wire_relay),
     TABLE(leat_wire_cut),
     TABLE(leat_cut_row),
     TABLE(leat_hold),

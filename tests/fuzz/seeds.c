@@ -14,6 +14,7 @@
 #include "base/run.h"
 #include "dataplane/wire.h"
 #include "dataplane/wire_cut.h"
+#include "dataplane/wire_fitness.h"
 #include "dataplane/wire_items.h"
 #include "fuzz.h"
 #include "net.h"
@@ -167,6 +168,10 @@ static void put_kind(unsigned kind)
     const struct leat_wire_item items[2] = {{.log_id = 1, .kind = LEAT_MESSAGE_APPEND},
                                             {.log_id = 2, .kind = LEAT_MESSAGE_APPEND_ACK}};
     const uint8_t bytes[24] = {0};
+    const struct leat_wire_route route = {.node_id = 3, .cost = 2, .hops = 2};
+    const struct leat_wire_header inner = {.kind = LEAT_WIRE_HELLO};
+    if (kind >= LEAT_WIRE_FITNESS)
+        wire_version = LEAT_WIRE_VERSION_FITNESS;
 #define PUT(type, payload, payload_bytes, ...)                                                     \
     do {                                                                                           \
         struct type body = {__VA_ARGS__};                                                          \
@@ -234,6 +239,15 @@ static void put_kind(unsigned kind)
         put_message(kind, (const uint32_t[6]){[5] = LEAT_LINK_ACKS}, 24, &(const uint64_t){2}, 8);
         wire_version = LEAT_WIRE_VERSION;
         break;
+    case LEAT_WIRE_FITNESS:
+        PUT(leat_wire_fitness, &route, sizeof(route), .to_incarnation = 1, .train_bytes = 4096);
+        break;
+    case LEAT_WIRE_TRAIN:
+        PUT(leat_wire_train, bytes, sizeof(bytes), .asked_ns = 1);
+        break;
+    case LEAT_WIRE_RELAY:
+        PUT(leat_wire_relay, &inner, sizeof(inner), .to_node = 1, .hops = 1);
+        break;
     case LEAT_WIRE_CUT:
         PUT(leat_wire_cut, NULL, 0, .run = 1, .attempt = 1, .step = LEAT_CUT_PAUSE);
         break;
@@ -253,6 +267,7 @@ void seeds_wire(void)
         snprintf(name, sizeof(name), "kind-%02u", kind);
         seed_end("wire", name);
     }
+    wire_version = LEAT_WIRE_VERSION;
     seed_u8(0);
     put_log_message(LEAT_MESSAGE_RECONCILE_REPLY);
     put_kind(LEAT_WIRE_ADMINISTERED);

@@ -27,3 +27,8 @@ void peers_send_link(struct peer_table *peers, unsigned peer, unsigned to_worker
     (void)peers, (void)peer, (void)to_worker, (void)header;
     (void)body, (void)body_bytes, (void)payload, (void)payload_bytes;
 }
+
+void monitor_count_heartbeat(struct peer_table *peers, unsigned index, unsigned other)
+{
+    (void)peers, (void)index, (void)other;
+}

@@ -10,6 +10,7 @@
 #include "ledger.h"
 #include "reshape.h"
 #include "scenes.h"
+#include "sickness.h"
 
 #define MINUTE_MS 60000u
 #define MTU_LEAST 1280u
@@ -96,6 +97,11 @@ static const struct sim_bounds table[] = {
     {"flood_window", 0, 16384, SIM_ANY},
     {"append_ns", 0, 1000000, SIM_ANY},
     {"ring_kib", 0, 8192, SIM_POWER},
+    {"sickness", 0, SICK_DEAD, SIM_ANY},
+    {"sick_mbit", 0, 100000, SIM_ANY},
+    {"sick_all", 0, 1, SIM_ANY},
+    {"sick_follower", 0, 1, SIM_ANY},
+    {"counts_sickness", 0, 1, SIM_ANY},
     {"loose", 0, 1, SIM_ANY},
     {"encrypt", 0, 2, SIM_ANY},
     {"epoch_bits", 0, 24, SIM_ANY},

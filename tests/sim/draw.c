@@ -9,6 +9,7 @@
 #include "profile.h"
 #include "scenes.h"
 #include "stand_ins.h"
+#include "sickness.h"
 #include "backups.h"
 #include "tiers.h"
 #include "world.h"
@@ -387,6 +388,10 @@ void draw_make(const struct sim_overrides *overrides)
         draw.old_nodes = world_between(STREAM_RELEASES, 1, draw.nodes);
     if (draw.scene == 0 && draw.bandwidth_kib_ms > 0) /* congestion control fills no deep queue */
         draw.queue_kib = world_log_uniform(STREAM_RELEASES, 4, 64);
+    if (world_draw(STREAM_SICKNESS, 2))
+        draw.sickness = world_between(STREAM_SICKNESS, SICK_NONE + 1, SICK_LIVENESS_LAST);
+    draw.sick_mbit = world_between(STREAM_SICKNESS, 2, 10);
+    draw.sick_loss_ppm = world_between(STREAM_SICKNESS, 250000, 400000);
     draw_depth();
     draw_beside();
     stand_ins_draw(!scene_is_strict());

@@ -210,6 +210,13 @@
     X(flood_window, "appends in flight during a flood")                                            \
     X(append_ns, "processor time of a client for each append of a flood")                          \
     X(ring_kib, "ring of a client; 0: 256")                                                        \
+    X(sickness, "enum sickness: a lasting fault of one node, after the other faults")              \
+    X(sick_mbit, "rate of a sick port")                                                            \
+    X(sick_loss_ppm, "of a lossy link")                                                            \
+    X(sick_ms, "profile sick: how long the fault lasts")                                           \
+    X(sick_all, "profile sick: 1 if every node has it")                                            \
+    X(sick_follower, "profile sick: 1 if a follower has it")                                       \
+    X(counts_sickness, "1: the run is that of the profile sick")                                   \
     X(loose, "1: about a fourth of the scene's numbers are drawn instead")
 
 struct sim_draw {

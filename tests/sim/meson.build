@@ -20,7 +20,7 @@ sim_sources = files(
   'fakes/epoll.c', 'fakes/store.c', 'fakes/syncfs.c', 'fakes/thread.c', 'fakes/tls.c',
   'faults/aim.c', 'faults/detours.c', 'faults/disaster.c', 'faults/dishonest.c', 'faults/faults.c', 'faults/former.c',
   'faults/garble.c', 'faults/hurt.c', 'faults/loss.c', 'faults/notes.c', 'faults/rot.c', 'faults/scribble.c',
-  'faults/starts.c', 'faults/window.c',
+  'faults/sickness.c', 'checks/recovery_rate.c', 'actors/sick_client.c', 'faults/starts.c', 'faults/window.c',
   'checks/check.c', 'checks/check_base.c', 'checks/check_frames.c', 'checks/check_journal.c', 'checks/check_lives.c',
   'checks/check_names.c', 'checks/check_rules.c', 'checks/check_said.c', 'checks/check_txn.c', 'checks/check_words.c',
   'checks/configs.c', 'checks/converge.c', 'checks/copies.c', 'checks/digests.c', 'checks/expulsion.c',
@@ -131,6 +131,10 @@ foreach name, args : {'changes': ['--profile', 'transactions'], 'forced recoveri
 endforeach
 test('sim links', python, args: files('test_links.py'), depends: leat_sim, env: system_env, protocol: 'tap', timeout: 300,
   suite: ['sim', 'unsanitized'])
+test('sim sick nodes', python, args: files('test_sick.py'), depends: leat_sim, env: system_env, protocol: 'tap',
+  timeout: 300, suite: ['sim', 'unsanitized'])
+test('sim sick nodes, every fault', python, args: [files('test_sick.py'), '--slow'], depends: leat_sim, env: system_env,
+  protocol: 'tap', timeout: 900, suite: ['sim', 'unsanitized', 'slow'])
 test('sim timers', python, args: files('test_timers.py'), depends: leat_sim, env: system_env, protocol: 'tap',
   timeout: 300, suite: ['sim', 'unsanitized'])
 test('sim rounds', python, args: files('test_rounds.py'), depends: leat_sim, env: system_env, protocol: 'tap',

@@ -8,6 +8,7 @@
 #include "draw.h"
 #include "scenes.h"
 #include "sealing.h"
+#include "sickness.h"
 #include "streams.h"
 #include "tiers.h"
 #include "traffic.h"
@@ -20,6 +21,7 @@ static const struct {
 } faults[] = {
     {SIM_loss_ppm, NETWORK},
     {SIM_old_nodes, NETWORK},
+    {SIM_sickness, NETWORK},
     {SIM_burst_ppm, NETWORK},
     {SIM_twice_ppm, NETWORK},
     {SIM_replay_ppm, NETWORK},
@@ -114,6 +116,7 @@ static const struct {
     {"bare", "a short run of three nodes, with only the faults that --scene and --set add", 0},
     {"traffic", "bare, but streams cross a switch with finite queues, and are counted", 0},
     {"load", "three nodes in a rack, with only what --set adds: their messages are counted", 0},
+    {"sick", "a rack in which one node falls sick: its rate and leader changes are counted", 0},
 };
 #define PROFILES (sizeof(profiles) / sizeof(profiles[0]))
 
@@ -200,6 +203,8 @@ void profile_apply(unsigned profile)
     }
     if (!strcmp(profiles[profile].name, "load"))
         costs_draw();
+    if (!strcmp(profiles[profile].name, "sick"))
+        recovery_rate_draw();
     if (profile_encrypts(profile))
         sealing_draw();
     if (!strcmp(profiles[profile].name, "topics"))

@@ -18,6 +18,7 @@
 #include "reader.h"
 #include "reshape.h"
 #include "roster.h"
+#include "sickness.h"
 #include "stand_ins.h"
 #include "streams.h"
 #include "backups.h"
@@ -211,6 +212,23 @@ static void run_detours(void)
     (void)converges("a cluster whose links are back");
 }
 
+/* L5: one node's port or link stays bad. Appends end, and sound nodes lead. */
+static void run_sick(void)
+{
+    const char *why = "";
+    if (world.failed || !sickness_phase_begin())
+        return;
+    if (!run_until(sickness_is_handled, CONVERGE_NS, &why) && !world.failed) {
+        clients_trace();
+        check_trace();
+        world_fail("L5", "one node is sick, and %s", why);
+    }
+    sickness_phase_watch();
+    sickness_end();
+    if (!run_until(converged, CONVERGE_NS, &why) && !world.failed)
+        world_fail("L1", "a cluster whose sick node has recovered does not converge: %s", why);
+}
+
 static void run_start(void)
 {
     const char *why = "";
@@ -330,6 +348,10 @@ static void run_phases(void)
         traffic_run();
         return;
     }
+    if (draw.counts_sickness) {
+        recovery_rate_run();
+        return;
+    }
     operators_begin();
     passing_begin();
     create_logs();
@@ -370,6 +392,7 @@ static void run_phases(void)
     if (!run_until(converged, CONVERGE_NS, &why) && !world.failed)
         world_fail("L3", "a healed cluster does not take each client's last append: %s", why);
     run_stuck();
+    run_sick();
     if (stand_ins_run())
         (void)converges("a cluster whose sick disk works again");
     clients_stop();

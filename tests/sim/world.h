@@ -46,6 +46,7 @@ enum sim_stream {
     STREAM_RELEASES,
     STREAM_FLOODS,
     STREAM_STAND_INS,
+    STREAM_SICKNESS, /* lasting faults of one node */
     STREAM_COUNT,
 };
 

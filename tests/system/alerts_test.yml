@@ -61,6 +61,10 @@ tests:
       - {series: leat_log_stalled, values: 1x20}
       - {series: leat_log_blocked, values: 0x20}
       - {series: leat_cluster_behind_logs, values: 1x20}
+      - {series: 'leat_cluster_bad_links{cause="cut"}', values: 1x20}
+      - {series: 'leat_cluster_bad_links{cause="slow"}', values: 1x20}
+      - {series: 'leat_cluster_bad_links{cause="lossy"}', values: 1x20}
+      - {series: 'leat_cluster_bad_links{cause="small_mtu"}', values: 1x20}
       - {series: leat_cluster_crowded_logs, values: 1x20}
       - {series: leat_uncompacted_partitions, values: 1x20}
     promql_expr_test:
@@ -82,6 +86,10 @@ tests:
           - {labels: '{alertname="LeatDiskStuck"}', value: 1}
           - {labels: '{alertname="LeatLogStalled"}', value: 1}
           - {labels: '{alertname="LeatReplicaBehind"}', value: 1}
+          - {labels: '{alertname="LeatLinkCut"}', value: 1}
+          - {labels: '{alertname="LeatLinkSlow"}', value: 1}
+          - {labels: '{alertname="LeatLinkLossy"}', value: 1}
+          - {labels: '{alertname="LeatLinkMtuSmall"}', value: 1}
           - {labels: '{alertname="LeatRackCrowded"}', value: 1}
           - {labels: '{alertname="LeatCompactionOverdue"}', value: 1}
   - name: services

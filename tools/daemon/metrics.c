@@ -34,6 +34,7 @@ static const struct metric node_metrics[] = {
     {"leat_worker_busy_passes_total", NULL, "busy_passes", "Passes that found work."},
     {"leat_worker_stalls_total", NULL, "absences", "Times that a worker stalled."},
     {"leat_short_paths_total", NULL, "short_paths", "Times that a path dropped large datagrams."},
+    {"leat_relayed_messages_total", NULL, "relayed", "Messages passed on between other nodes."},
     {"leat_received_datagrams_total", "port", "rx_packets", "Datagrams received."},
     {"leat_received_bytes_total", "port", "rx_bytes", "Bytes of datagrams received."},
     {"leat_sent_datagrams_total", "port", "tx_packets", "Datagrams sent."},
@@ -294,6 +295,19 @@ static int replicas_up(const cJSON *view, const cJSON *log, const char *name)
     return count;
 }
 
+static void put_bad_links(FILE *out, const cJSON *view)
+{
+    static const char *const causes[] = {"cut", "slow", "lossy", "small_mtu"};
+    leat_metric_family(out, "leat_cluster_bad_links",
+                       "Links between two running nodes that have this fault.");
+    for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]); i++) {
+        const cJSON *link;
+        int count = 0;
+        cJSON_ArrayForEach(link, member(view, "bad_links")) count += number(link, causes[i]) != 0;
+        put_sample(out, "leat_cluster_bad_links", LABELS("cause", causes[i]), count);
+    }
+}
+
 static void put_cluster(FILE *out, const cJSON *view)
 {
     const cJSON *item;
@@ -304,6 +318,7 @@ static void put_cluster(FILE *out, const cJSON *view)
                    LABELS("node", id_text(item, "id", id), "rack", text(item, "rack"), "state",
                           number(item, "client") != 0 ? "client" : text(item, "state")),
                    number(item, "up"));
+    put_bad_links(out, view);
     int short_count = 0;
     int moving_count = 0;
     int behind_count = 0;

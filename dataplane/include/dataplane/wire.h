@@ -29,6 +29,7 @@
  *   FETCH       struct leat_wire_repair    -; to a node that reads version 15
  *   CUT         struct leat_wire_cut       see wire_cut.h; version 16
  *   LINK        struct leat_link_report    its words; padding if it is reliable; version 17
+ *   FITNESS, TRAIN, RELAY                  see wire_fitness.h; version 18
  *
  * In version 17, a struct leat_link_trailer ends the body, and `body_bytes` includes it.
  *
@@ -47,16 +48,17 @@
 #include "base/message.h"
 #include "base/uuid.h"
 
-#define LEAT_WIRE_MAGIC          0x5441454cu /* "LEAT" */
-#define LEAT_WIRE_VERSION        13u         /* of every message that it can express */
-#define LEAT_WIRE_VERSION_NAMES  14u         /* adds replicas' names and requests about nodes */
-#define LEAT_WIRE_VERSION_RELAY  15u /* adds relayed notes, packs, CONFLICT, USAGE and LOGS */
-#define LEAT_WIRE_VERSION_CUT    16u /* adds CUT */
-#define LEAT_WIRE_VERSION_LINK   17u /* adds LINK and the trailer */
-#define LEAT_WIRE_VERSION_MAX    LEAT_WIRE_VERSION_LINK
-#define LEAT_WIRE_NUMBER_BITS    48u
-#define LEAT_WIRE_ALIGN          8u /* where a message in a datagram begins: a multiple of it */
-#define LEAT_WIRE_TEXT_BYTES_MAX 256u
+#define LEAT_WIRE_MAGIC           0x5441454cu /* "LEAT" */
+#define LEAT_WIRE_VERSION         13u         /* of every message that it can express */
+#define LEAT_WIRE_VERSION_NAMES   14u         /* adds replicas' names and requests about nodes */
+#define LEAT_WIRE_VERSION_RELAY   15u /* adds relayed notes, packs, CONFLICT, USAGE and LOGS */
+#define LEAT_WIRE_VERSION_CUT     16u /* adds CUT */
+#define LEAT_WIRE_VERSION_LINK    17u /* adds LINK and the trailer */
+#define LEAT_WIRE_VERSION_FITNESS 18u /* adds FITNESS, TRAIN and RELAY */
+#define LEAT_WIRE_VERSION_MAX     LEAT_WIRE_VERSION_FITNESS
+#define LEAT_WIRE_NUMBER_BITS     48u
+#define LEAT_WIRE_ALIGN           8u /* where a message in a datagram begins: a multiple of it */
+#define LEAT_WIRE_TEXT_BYTES_MAX  256u
 
 /* The payload of an ADMIN with a struct leat_topic_request, which omits its last zeros. */
 #define LEAT_WIRE_ADMIN_TOPIC_BYTES_MIN 400u
@@ -86,7 +88,10 @@ enum leat_wire_kind {
     LEAT_WIRE_FETCH = 20,
     LEAT_WIRE_CUT = 21,
     LEAT_WIRE_LINK = 22,
-    LEAT_WIRE_KIND_LAST = LEAT_WIRE_LINK,
+    LEAT_WIRE_FITNESS = 23,
+    LEAT_WIRE_TRAIN = 24,
+    LEAT_WIRE_RELAY = 25,
+    LEAT_WIRE_KIND_LAST = LEAT_WIRE_RELAY,
 };
 
 struct leat_wire_header {

@@ -461,6 +461,9 @@ void leat_core_retire(struct leat_core *core);
  * does not campaign, until it is handed the log again. */
 void leat_core_hand_over(struct leat_core *from, struct leat_core *to, uint64_t now_ns);
 
+/* The leader becomes a follower of nobody in the same term, as if it had lost its majority. */
+void leat_core_step_down(struct leat_core *core, uint64_t now_ns);
+
 /* When poll wants to be called again though nothing happens. */
 uint64_t leat_core_deadline_ns(const struct leat_core *core);
 

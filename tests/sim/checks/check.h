@@ -75,6 +75,7 @@
     X(txn_relayed)                                                                                 \
     X(txn_late_at_new_leader)                                                                      \
     X(link_repairs)                                                                                \
+    X(relayed)                                                                                     \
     X(link_holds)                                                                                  \
     X(full_link)                                                                                   \
     X(full_link_pool)                                                                              \

@@ -287,6 +287,24 @@ static void items_look(unsigned node, const struct leat_wire_header *wire,
     }
 }
 
+/* A relayed message is checked where it begins. Its sender counts as heard where it ends. */
+/* NOLINTNEXTLINE(misc-no-recursion) */
+static void relay_look(unsigned node, const struct sim_process *process,
+                       const struct leat_wire_header *wire, const struct leat_wire_relay *relay,
+                       const struct leat_wire_header *inner)
+{
+    uint32_t head_bytes = (uint32_t)sizeof(*inner) + inner->body_bytes;
+    if (relay->hops > LEAT_RELAY_HOPS_MAX)
+        world_fail("FT5", "node %u relays a message that has crossed %u links", node + 1,
+                   relay->hops);
+    if (relay->hops == 1)
+        check_sent(node, process, inner, head_bytes, (const uint8_t *)inner + head_bytes);
+    reached.relayed += relay->hops > 1;
+    if (relay->to_node == wire->to_node && inner->from_node - 1 < SIM_HOSTS_MAX)
+        check_heard(relay->to_node - 1, inner->from_node - 1);
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): a relayed message holds no RELAY */
 void check_sent(unsigned node, const struct sim_process *process, const void *header,
                 uint32_t bytes, const void *payload)
 {
@@ -303,6 +321,8 @@ void check_sent(unsigned node, const struct sim_process *process, const void *he
     expulsion_check_sent(node, wire.worker, wire.kind);
     if (!cluster.nodes[node].lost)
         life_look(node, &wire);
+    if (wire.kind == LEAT_WIRE_RELAY)
+        relay_look(node, process, &wire, body, payload);
     if (transport_is_copy(header))
         return;
     if (wire.kind == LEAT_WIRE_LOGS)

@@ -3,6 +3,7 @@
  * See traffic.h.
  */
 #include "check_private.h"
+#include "faults.h"
 #include "starts.h"
 #include "traffic.h"
 
@@ -61,7 +62,7 @@ void check_transport(unsigned node, const struct node_worker *worker)
     }
     if (buffers != TRANSPORT_POOL_BYTES / peers->transport.pool.buffer_bytes)
         world_fail("LK8", "the links of node %u have lost a buffer, or share one", node + 1);
-    if (peers->short_paths > 0 && network_only_delays())
+    if (peers->short_paths > 0 && network_only_delays() && fault_counts.sick == 0)
         world_fail("LK6", "node %u shortens datagrams, and every path carries long ones", node + 1);
 }
 

@@ -381,7 +381,8 @@ int leat_disk_submit(struct leat_disk *disk)
         uint64_t jitter_ns = world_exponential(STREAM_DISK, disk_faults.jitter_ns);
         if (disk_faults.jitter_most_ns > 0 && jitter_ns > disk_faults.jitter_most_ns)
             jitter_ns = disk_faults.jitter_most_ns;
-        request->due_ns = world.now_ns + disk_faults.write_ns + jitter_ns;
+        request->due_ns =
+            world.now_ns + disk_faults.write_ns + disk->host->write_delay_ns + jitter_ns;
         bool is_slow = world_chance(STREAM_DISK, disk_faults.slow_ppm);
         fault_counts.slow += is_slow;
         if (is_slow)

@@ -6,11 +6,14 @@
 
 #include <string.h>
 
+#include "base/compare.h"
 #include "cluster.h"
 #include "datagram.h"
 #include "draw.h"
 #include "faults.h"
 #include "traffic.h"
+
+#define PORT_QUEUE_BYTES (128u << 10)
 
 static struct sim_link links[SIM_HOSTS_MAX][SIM_HOSTS_MAX];
 struct sim_network network = {.links = links};
@@ -120,6 +123,18 @@ static bool link_loses(struct sim_link *link, uint32_t bytes)
     return bytes > 600 && world_chance(STREAM_NETWORK, network.mtu_ppm) && ++fault_counts.too_long;
 }
 
+/* Returns how long the datagram stays in the port's queue, or UINT64_MAX if that is full. */
+static uint64_t port_wait_ns(struct sim_port *port, uint32_t bytes)
+{
+    if (port->mbit == 0)
+        return 0;
+    uint64_t queued_ns = port->free_ns > world.now_ns ? port->free_ns - world.now_ns : 0;
+    if (queued_ns * port->mbit / 8000 + bytes > PORT_QUEUE_BYTES)
+        return UINT64_MAX;
+    port->free_ns = world.now_ns + queued_ns + bytes * 8000ULL / port->mbit;
+    return port->free_ns - world.now_ns;
+}
+
 static void repeat(const struct datagram *datagram, uint64_t at_ns, uint32_t *counts)
 {
     struct datagram *copy = datagram_copy(datagram);
@@ -136,7 +151,10 @@ void network_transmit(struct datagram *datagram)
     if (world_chance(STREAM_NETWORK, network.replay_ppm))
         repeat(datagram, world.now_ns + world_draw(STREAM_NETWORK, network.replay_ns + 1),
                &fault_counts.replay);
-    if (link_loses(link, datagram->length_bytes)) {
+    uint64_t wait_ns =
+        larger(port_wait_ns(&network.ports[datagram->from][0], datagram->length_bytes),
+               port_wait_ns(&network.ports[datagram->to][1], datagram->length_bytes));
+    if (wait_ns == UINT64_MAX || link_loses(link, datagram->length_bytes)) {
         network.lost++;
         datagram_free(datagram);
         return;
@@ -147,5 +165,5 @@ void network_transmit(struct datagram *datagram)
         world_at(world.now_ns + network.delay_ns, port_deliver, datagram_of_strangers(datagram), 0);
     if (world_chance(STREAM_NETWORK, network.damage_ppm))
         datagram_damage(datagram);
-    world_at(link_delay(link, datagram->length_bytes), port_deliver, datagram, 0);
+    world_at(link_delay(link, datagram->length_bytes) + wait_ns, port_deliver, datagram, 0);
 }

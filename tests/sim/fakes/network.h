@@ -23,6 +23,12 @@ struct sim_link {
     uint64_t last_ns; /* when the last one arrives: none comes before, but for reordering */
 };
 
+/* One direction of a host's port, which all its links share. */
+struct sim_port {
+    uint64_t mbit; /* 0: no bound */
+    uint64_t free_ns;
+};
+
 /* Of all links, as the run drew them; the healing turns all off. */
 struct sim_network {
     uint64_t delay_ns;  /* least */
@@ -42,6 +48,7 @@ struct sim_network {
     uint64_t stray_ppm;    /* datagrams beside which a stranger's comes */
     uint64_t card_ns;      /* payloads are read up to so much after they were sent; 0: copied */
     struct sim_link (*links)[SIM_HOSTS_MAX]; /* by sender and receiver */
+    struct sim_port ports[SIM_HOSTS_MAX][2]; /* sending, receiving */
     uint64_t power_cut_ns[SIM_HOSTS_MAX];    /* a host's last: what waited in its card is lost */
     uint64_t sent, sent_bytes, delivered, lost;
 };

@@ -44,6 +44,7 @@ struct sim_host {
     uint32_t rewrite_ppm;     /* writes of segments that are lost where something lay before */
     uint32_t rewrite_run_ppm; /* of the next such one of the segment, after one that was lost */
     uint32_t read_error_ppm;
+    uint64_t write_delay_ns; /* added to each request */
     uint64_t stuck_until_ns; /* its disk does nothing until then */
 };
 

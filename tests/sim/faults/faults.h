@@ -47,6 +47,7 @@ extern struct sim_disk_faults disk_faults;
     X(too_long, N8)                                                                                \
     X(clog, N9)                                                                                    \
     X(lag, N9)                                                                                     \
+    X(sick, N9)                                                                                    \
     X(overflow, N9)                                                                                \
     X(full_queue, N10)                                                                             \
     X(stray, N11)                                                                                  \

@@ -25,6 +25,10 @@ static const char help[] =
     "  down              a node is silent (client nodes and joining nodes are not counted)\n"
     "  disk-full         a node has no space for the next segment of a log\n"
     "  disk-stuck        a write of a node has been in flight for seconds\n"
+    "  cut-link          two nodes run, but one does not hear the other directly\n"
+    "  slow-link         a link is over four times slower than the cluster's others\n"
+    "  lossy-link        a link loses many datagrams\n"
+    "  small-mtu         a link no longer carries datagrams of net.mtu bytes\n"
     "  unreported        a node has not reported its state since it started\n"
     "  leaderless        a log has no leader\n"
     "  stalled           a log's appends do not commit, or too few of its replicas can write\n"
@@ -114,11 +118,21 @@ static void put_conflict(const cJSON *finding)
     printf("%s%s %s", address[0] ? " at " : "", address, cli_json_string(finding, "text"));
 }
 
+static void put_link(const cJSON *finding)
+{
+    struct cli_ids ids = cli_ids_of(finding, "nodes");
+    printf("between nodes %u and %u", ids.ids[0], ids.ids[1]);
+}
+
 static const struct problem problems[] = {
     {"conflicts", "conflict", put_conflict, false},
     {"down", "down", NULL, false},
     {"disk_full", "disk-full", NULL, false},
     {"disk_stuck", "disk-stuck", NULL, false},
+    {"cut_links", "cut-link", put_link, true},
+    {"slow_links", "slow-link", put_link, true},
+    {"lossy_links", "lossy-link", put_link, true},
+    {"small_mtu_links", "small-mtu", put_link, true},
     {"unreported", "unreported", NULL, true},
     {"leaderless", "leaderless", put_nothing, false},
     {"stalled", "stalled", put_stalled, true},
@@ -138,7 +152,7 @@ static const struct problem problems[] = {
 struct nodes {
     unsigned active_count;
     uint64_t own_id;
-    struct cli_ids down;
+    struct cli_ids checked, down;
     struct cli_ids unwritable;
 };
 
@@ -172,6 +186,7 @@ static void node_check(cJSON *report, const cJSON *node, struct nodes *nodes)
     uint32_t id = (uint32_t)cli_json_number(node, "id");
     if (cli_node_is(node, "joining") || (cli_json_number(node, "client") && id != nodes->own_id))
         return;
+    cli_ids_add(&nodes->checked, id);
     if (!cli_json_number(node, "up")) {
         cli_ids_add(&nodes->down, id);
         cJSON_AddItemToArray(findings_of(report, "down"), cJSON_CreateNumber(id));
@@ -182,6 +197,24 @@ static void node_check(cJSON *report, const cJSON *node, struct nodes *nodes)
     }
     if (cli_json_number(node, "disk_full") || cli_json_number(node, "disk_stuck"))
         cli_ids_add(&nodes->unwritable, id);
+}
+
+static void link_check(cJSON *report, const cJSON *link, const struct nodes *nodes)
+{
+    static const char *const causes[][2] = {{"cut", "cut_links"},
+                                            {"slow", "slow_links"},
+                                            {"lossy", "lossy_links"},
+                                            {"small_mtu", "small_mtu_links"}};
+    struct cli_ids ends = cli_ids_of(link, "nodes");
+    if (!cli_ids_has(&nodes->checked, ends.ids[0]) || !cli_ids_has(&nodes->checked, ends.ids[1]))
+        return;
+    for (size_t i = 0; i < COUNT(causes); i++) {
+        if (!cli_json_number(link, causes[i][0]))
+            continue;
+        cJSON *finding = cJSON_CreateObject();
+        cli_ids_put(finding, "nodes", &ends);
+        cJSON_AddItemToArray(findings_of(report, causes[i][1]), finding);
+    }
 }
 
 static void log_check_appends(cJSON *report, const cJSON *log, const struct nodes *nodes)
@@ -253,6 +286,7 @@ static cJSON *report_make(const cJSON *view)
     cJSON_ArrayForEach(item, findings_of(view, "conflicts"))
         cJSON_AddItemToArray(findings_of(report, "conflicts"), cJSON_Duplicate(item, true));
     cJSON_ArrayForEach(item, cli_view_nodes(view)) node_check(report, item, &nodes);
+    cJSON_ArrayForEach(item, findings_of(view, "bad_links")) link_check(report, item, &nodes);
     cJSON_ArrayForEach(item, cli_view_logs(view))
     {
         log_check_appends(report, item, &nodes);
@@ -284,6 +318,8 @@ static void problem_print(const cJSON *report, const struct problem *problem)
         if (problem->put_detail == put_conflict) {
             printf("node %" PRIu64, cli_json_number(finding, "node"));
             put_conflict(finding);
+        } else if (problem->put_detail == put_link) {
+            put_link(finding);
         } else if (problem->put_detail) {
             printf("log %" PRIu64 ", %s", cli_json_number(finding, "log"),
                    cli_json_string(finding, "name"));

@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See fitness.h.
+ */
+#include "replication/fitness.h"
+
+#include "core_private.h"
+
+#define TRAIN_FIRST_BYTES (16u << 10)
+#define LOSS_SHARE        25u /* one heartbeat in so many, */
+#define LOSS_MARGIN       4u  /* and so many more, are a bad sample */
+#define MILLION           1000000u
+
+/* FT3. A rating that may not change yet waits one sample before it. */
+static void rating_take(struct leat_rating *rating, bool contradicts, bool may_change)
+{
+    LEAT_ASSERT(rating->against < LEAT_FITNESS_SAMPLES);
+    if (!contradicts)
+        rating->against = 0;
+    else if (rating->against + 1u < LEAT_FITNESS_SAMPLES)
+        rating->against++;
+    else if (may_change)
+        *rating = (struct leat_rating){.is_bad = !rating->is_bad};
+}
+
+static uint64_t threshold_of(uint32_t floor, uint32_t reference)
+{
+    return max_u64(floor, (uint64_t)LEAT_FITNESS_TIMES * reference);
+}
+
+void leat_rating_compare(struct leat_rating *rating, uint32_t sample, uint32_t floor,
+                         struct leat_reference reference)
+{
+    uint64_t threshold = threshold_of(floor, reference.value);
+    if (rating->is_bad)
+        rating_take(rating, sample < threshold / 2, true);
+    else
+        rating_take(rating, reference.value != 0 && sample >= threshold,
+                    reference.fresh != 0 && sample >= threshold_of(floor, reference.fresh));
+}
+
+/* ---- trains ---- */
+
+uint32_t leat_train_ask(struct leat_link_health *health, uint64_t now_ns)
+{
+    health->train = (struct leat_train){.asked_ns = now_ns};
+    return health->train_bytes != 0 ? health->train_bytes : TRAIN_FIRST_BYTES;
+}
+
+/* FT1: only a gap in which the receiver waited is the link's. */
+void leat_train_arrive(struct leat_train *train, uint64_t now_ns, uint32_t bytes,
+                       uint64_t backlog_ns)
+{
+    if (train->count > 0 && backlog_ns < train->last_ns) {
+        train->gaps_ns += now_ns - train->last_ns;
+        train->longest_gap_ns = max_u64(train->longest_gap_ns, now_ns - train->last_ns);
+    }
+    train->last_ns = now_ns;
+    train->datagram_bytes = bytes;
+    train->count++;
+}
+
+static uint32_t unit_ns(uint64_t elapsed_ns, uint64_t bytes)
+{
+    return (uint32_t)min_u64(min_u64(elapsed_ns, UINT32_MAX) * LEAT_TRAIN_UNIT_BYTES / bytes,
+                             UINT32_MAX);
+}
+
+/* FT1: the gaps without their longest, which may be a stall, are a lower bound of the link's time.
+ * The time since the request is an upper bound. The first accuses, and the second is a reference.
+ */
+static void train_time(struct leat_link_health *health, uint64_t now_ns,
+                       const struct leat_train_limits *limits)
+{
+    const struct leat_train *train = &health->train;
+    uint64_t waited_ns = now_ns - train->asked_ns, size = train->datagram_bytes;
+    health->least_ns = unit_ns(train->gaps_ns - train->longest_gap_ns, (train->count - 2) * size);
+    health->most_ns = (uint32_t)max_u64(
+        unit_ns(waited_ns - min_u64(waited_ns, limits->min_rtt_ns), train->count * size),
+        max_u64(health->least_ns, 1));
+    if (health->best_ns == 0 || health->most_ns < health->best_ns)
+        health->best_ns = health->most_ns;
+    health->measured_ns = now_ns;
+    leat_rating_compare(&health->slow, health->least_ns, limits->floor_ns, limits->reference);
+    if (health->slow.is_bad && health->slow.against == 0)
+        health->was_faster = health->best_ns <= health->least_ns / LEAT_FITNESS_TIMES;
+    uint64_t fits = limits->budget_ns * LEAT_TRAIN_UNIT_BYTES / max_u64(health->least_ns, 1);
+    health->train_bytes =
+        (uint32_t)max_u64(min_u64(fits, min_u64(2 * size * train->count, LEAT_TRAIN_BYTES_MAX)), 1);
+}
+
+/* A train's last message is short. If it comes alone, the path loses long datagrams. */
+void leat_train_end(struct leat_link_health *health, uint64_t now_ns,
+                    const struct leat_train_limits *limits)
+{
+    struct leat_train *train = &health->train;
+    LEAT_ASSERT(train->asked_ns != 0 && train->asked_ns <= now_ns);
+    bool is_small = train->count == 0 || train->datagram_bytes < health->datagram_bytes;
+    health->datagram_bytes = (uint32_t)max_u64(health->datagram_bytes, train->datagram_bytes);
+    rating_take(&health->small_mtu, is_small != health->small_mtu.is_bad, true);
+    if (train->count >= LEAT_TRAIN_DATAGRAMS_MIN - 1)
+        train_time(health, now_ns, limits);
+    else
+        health->slow.against = 0;
+    train->asked_ns = 0;
+}
+
+/* ---- loss ---- */
+
+void leat_health_take_loss(struct leat_link_health *health, uint32_t sent, uint32_t heard,
+                           uint32_t reference_ppm)
+{
+    LEAT_ASSERT(sent >= LEAT_LOSS_SAMPLE_MIN);
+    uint32_t lost = sent > heard ? sent - heard : 0, limit = LOSS_MARGIN + sent / LOSS_SHARE;
+    health->loss_ppm =
+        (uint32_t)((3 * (uint64_t)health->loss_ppm + (uint64_t)lost * MILLION / sent) / 4);
+    rating_take(&health->lossy, health->lossy.is_bad ? lost < limit / 2 : lost >= limit, true);
+    uint64_t times = health->loses_more ? LEAT_FITNESS_TIMES / 2 : LEAT_FITNESS_TIMES;
+    health->loses_more = health->lossy.is_bad && health->loss_ppm >= times * reference_ppm;
+}
+
+/* ---- the result ---- */
+
+static unsigned avoidance_of(const struct leat_rating *rating)
+{
+    if (!rating->is_bad)
+        return 0;
+    return LEAT_TROUBLE_AVOID | (rating->against == 0 ? LEAT_TROUBLE_CONFIRMED : 0u);
+}
+
+unsigned leat_health_troubles(const struct leat_link_health *health, bool may_be_slower)
+{
+    unsigned troubles = avoidance_of(&health->slow) | avoidance_of(&health->small_mtu);
+    if (health->loses_more)
+        troubles |= avoidance_of(&health->lossy);
+    if (health->slow.is_bad && (!may_be_slower || health->was_faster))
+        troubles |= LEAT_TROUBLE_SLOW;
+    return troubles | (health->lossy.is_bad ? LEAT_TROUBLE_LOSSY : 0u) |
+           (health->small_mtu.is_bad ? LEAT_TROUBLE_SMALL_MTU : 0u);
+}

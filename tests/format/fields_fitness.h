@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The fields of the messages that measure links and route around bad ones, as in fields.h.
+ */
+#include "dataplane/wire_fitness.h"
+#include "field.h"
+
+static const struct field leat_wire_fitness_fields[] = {
+    F(leat_wire_fitness, to_incarnation, "the receiver's"),
+    F(leat_wire_fitness, sent_ns, "by the sender's clock"),
+    F(leat_wire_fitness, flags,
+      "1 DISK_FULL, 2 DISK_STUCK, 4 DISK_SLOW, 8 RELAPSED, 16 TESTING, 32 FRESH, 64 INCOMPLETE"),
+    F(leat_wire_fitness, heartbeats, "sent directly on this link, replies included; it wraps"),
+    F(leat_wire_fitness, train_bytes, "that the receiver shall send now; 0: none"),
+    F(leat_wire_fitness, train_ns, "for 32 KiB on the sender's median link; 0: not known"),
+    F(leat_wire_fitness, loss_ppm, "on the sender's median link"),
+    F(leat_wire_fitness, write_us, "of the sender's recent writes; 0: not known"),
+};
+
+static const struct field leat_wire_route_fields[] = {
+    F(leat_wire_route, node_id, "the link's other end"),
+    F(leat_wire_route, inbound,
+      "1 CUT, 2 SLOW, 4 LOSSY, 8 SMALL_MTU, 16 AVOID, 32 CONFIRMED, 64 NO_RELAY"),
+    F(leat_wire_route, both, "likewise, for both directions"),
+    F(leat_wire_route, cost, "of the sender's route to that node; 255: it offers none"),
+    F(leat_wire_route, hops, "links of that route"),
+};
+
+static const struct field leat_wire_train_fields[] = {
+    F(leat_wire_train, asked_ns, "the request's sent_ns; 0: it stands for a relayed heartbeat"),
+};
+
+static const struct field leat_wire_relay_fields[] = {
+    F(leat_wire_relay, to_node, "the receiver of the message within"),
+    F(leat_wire_relay, to_worker, "likewise"),
+    F(leat_wire_relay, hops, "links that it has crossed on arrival"),
+    F(leat_wire_relay, reserved, "zero"),
+};

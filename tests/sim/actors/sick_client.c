@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The programs of the profile "sick". See sickness.h.
+ */
+#include <inttypes.h>
+
+#include "client.h"
+#include "cluster.h"
+#include "leat/leat.h"
+#include "sickness.h"
+
+#define RECORD_BYTES 1000u
+
+struct sick_load sick_load;
+
+void *sick_creator_main(void *context)
+{
+    const struct leat_log_entry entry = {.name = "sick",
+                                         .segment_bytes = 1u << 20,
+                                         .arena_bytes = 8u << 20,
+                                         .entry_bytes_max = 64u << 10,
+                                         .retention_bytes = 16u << 20};
+    uint32_t id = 0;
+    while (!operator_has_upgraded() ||
+           leat_log_create(cluster_socket(0), &entry, SIM_S, &id, NULL, 0) != LEAT_OK)
+        thread_sleep(20 * SIM_MS);
+    sick_load.is_created = id == SICK_LOG;
+    return context;
+}
+
+void *sick_client_main(void *context)
+{
+    static const uint8_t record[RECORD_BYTES];
+    const struct sim_node *node = context;
+    const struct leat_options options = {.socket = cluster_socket(node->host.number)};
+    struct leat_client *client = NULL;
+    struct leat_result result;
+    if (leat_attach(&options, &client) != LEAT_OK)
+        return NULL;
+    for (uint64_t started = 0;; thread_sleep(sick_load.gap_ns)) {
+        for (; leat_poll(client, &result, 1) == 1; sick_load.ended++) {
+            if (result.error == LEAT_OK ? result.offset != sick_load.ended
+                                        : result.error != LEAT_EUNKNOWN)
+                world_fail("C1", "append %" PRIu64 " ends with error %d at offset %" PRIu64,
+                           sick_load.ended, result.error, result.offset);
+        }
+        for (; started - sick_load.ended < sick_load.in_flight &&
+               leat_append_start(client, SICK_LOG, record, sizeof(record), LEAT_ACK_DURABLE,
+                                 SICK_WAIT_NS, 0, NULL) == LEAT_OK;
+             started++)
+            process_wake_workers(node->process);
+    }
+}

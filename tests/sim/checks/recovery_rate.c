@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The profile "sick" (sickness.h). One client keeps appends in flight to one log. The preferred
+ * leader of that log falls sick, or with sick_all every node does. The run prints the rate five
+ * seconds later, and how often leaders changed until the fault ended after sick_ms.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "check_private.h"
+#include "client.h"
+#include "costs.h"
+#include "faults.h"
+#include "sickness.h"
+
+#define AFTER_NS  (5 * SIM_S)
+#define WINDOW_NS (200 * SIM_MS)
+#define SETTLE_NS (4 * SIM_S) /* for every link's first train */
+
+static struct {
+    unsigned leaders[SICK_LOG + 1];
+    uint64_t changes[SICK_LOG + 1];
+} all;
+
+void recovery_rate_draw(void)
+{
+    costs_draw();
+    draw.counts = draw.message_ns = 0;
+    draw.logs = draw.rack_timers = draw.counts_sickness = 1;
+    draw.in_flight = 32;
+    draw.balance_after_ms = 1000;
+    draw.sickness = SICK_SLOW_SENDING;
+    draw.sick_mbit = 10;
+    draw.sick_loss_ppm = 200000;
+    draw.sick_ms = 9000;
+}
+
+/* By the highest term. -1: nobody leads. */
+static int leader_of(uint32_t id)
+{
+    int leader = -1;
+    uint32_t term = 0;
+    for (unsigned node = 0; node < cluster.count; node++) {
+        const struct node_log *log = check_log_of(node, id);
+        if (log && log->core.role == LEAT_LEADER && log->core.term > term) {
+            leader = (int)node;
+            term = log->core.term;
+        }
+    }
+    return leader;
+}
+
+/* Returns the appends that ended meanwhile. */
+static uint64_t run_for(uint64_t span_ns, uint64_t in_flight, uint64_t gap_ns)
+{
+    uint64_t ended = sick_load.ended;
+    sick_load.in_flight = in_flight;
+    sick_load.gap_ns = gap_ns;
+    for (uint64_t until_ns = world.now_ns + span_ns; !world.ending && world.now_ns < until_ns;) {
+        world_run(world.now_ns + SIM_MS);
+        for (uint32_t id = 0; id <= SICK_LOG; id++) {
+            int leader = leader_of(id);
+            all.changes[id] += leader >= 0 && (unsigned)leader != all.leaders[id];
+            all.leaders[id] = leader >= 0 ? (unsigned)leader : all.leaders[id];
+        }
+    }
+    return sick_load.ended - ended;
+}
+
+static uint64_t run_lightly(uint64_t span_ns)
+{
+    return run_for(span_ns, 1, 10 * SIM_MS);
+}
+
+static bool leaders_are_preferred(void)
+{
+    for (uint32_t id = 0; id <= SICK_LOG; id++) {
+        if (leader_of(id) + 1 != (int)roster.placements[id].leader_id)
+            return false;
+    }
+    return sick_load.is_created;
+}
+
+static void await_preferred_leaders(const char *when)
+{
+    for (uint64_t until_ns = world.now_ns + SICK_WAIT_NS;
+         !world.ending && !leaders_are_preferred();) {
+        if (world.now_ns > until_ns)
+            world_fail("L1", "the preferred nodes do not lead %s", when);
+        (void)run_lightly(100 * SIM_MS);
+    }
+}
+
+/* What any sound node's health would list. */
+static unsigned troubles_named(unsigned sick)
+{
+    unsigned troubles = 0;
+    for (unsigned node = 0; node < cluster.count; node++) {
+        const struct node_worker *worker = node == sick ? NULL : check_workers[node][0];
+        for (unsigned i = 0; worker && i < worker->peers.count; i++)
+            troubles |= worker->peers.all[i].monitor.both;
+    }
+    return troubles & LEAT_TROUBLE_NAMED;
+}
+
+static uint64_t most_changes(void)
+{
+    uint64_t most = 0;
+    for (uint32_t id = 0; id <= SICK_LOG; id++) {
+        most = all.changes[id] > most ? all.changes[id] : most;
+        all.changes[id] = 0;
+    }
+    return most;
+}
+
+void recovery_rate_run(void)
+{
+    faults_begin(); /* none is drawn, but this gives the links and disks their times */
+    operators_begin();
+    process_start(&cluster.nodes[0].host, sick_creator_main, NULL);
+    await_preferred_leaders("at first");
+    unsigned leader = all.leaders[SICK_LOG], host = (leader + 1) % cluster.count;
+    /* A link's fault lies between the client's host and the leader. */
+    bool is_link = draw.sickness >= SICK_CUT && draw.sickness <= SICK_CHAIN;
+    unsigned sick = is_link ? host : (leader + 2 * (unsigned)draw.sick_follower) % cluster.count;
+    process_start(&cluster.nodes[host].host, sick_client_main, &cluster.nodes[host]);
+    (void)run_lightly(SETTLE_NS);
+    (void)run_for(WINDOW_NS, draw.in_flight, 50 * SIM_US);
+    (void)most_changes();
+    for (unsigned node = 0; node < cluster.count; node++) {
+        if (node == sick || draw.sick_all)
+            sickness_begin((enum sickness)draw.sickness, node, leader);
+    }
+    /* This much saturates a sick port, and costs the simulator less. */
+    (void)run_for(AFTER_NS - WINDOW_NS, draw.in_flight, 8 * SIM_MS);
+    (void)run_for(WINDOW_NS, draw.in_flight, 50 * SIM_US);
+    uint64_t appends = run_for(WINDOW_NS, draw.in_flight, 50 * SIM_US);
+    bool is_local = all.leaders[SICK_LOG] == host;
+    (void)run_lightly(draw.sick_ms * SIM_MS - AFTER_NS - WINDOW_NS);
+    bool has_stayed = all.changes[SICK_LOG] == 0;
+    uint64_t changes = most_changes();
+    unsigned troubles = troubles_named(sick);
+    bool leads = leader_of(SICK_LOG) == (int)sick;
+    sickness_end();
+    if (draw.sickness != SICK_DEAD)
+        await_preferred_leaders("after the fault");
+    for (uint64_t until_ns = world.now_ns + SICK_WAIT_NS;
+         !world.ending && draw.sickness != SICK_DEAD && troubles_named(sick) != 0;) {
+        if (world.now_ns > until_ns)
+            world_fail("L5", "a link is still reported after its fault");
+        (void)run_lightly(100 * SIM_MS);
+    }
+    printf("sick: {\"rate\": %" PRIu64 ", \"changes\": %" PRIu64
+           ", \"troubles\": %u, \"leads\": %d, \"stayed\": %d, \"local\": %d, "
+           "\"changes_afterwards\": %" PRIu64 "}\n",
+           (uint64_t)(appends * SIM_S / WINDOW_NS), changes, troubles, leads, has_stayed, is_local,
+           most_changes());
+    (void)fflush(stdout);
+}

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Lasting faults of one node's port, links or disk. sickness.c keeps one node sick in a run's
+ * liveness phase (L5). checks/recovery_rate.c is the profile "sick", which counts what such a fault
+ * costs. test_sick.py has its budgets.
+ */
+#ifndef LEAT_SIM_SICKNESS_H
+#define LEAT_SIM_SICKNESS_H
+
+#include "world.h"
+
+enum sickness {
+    SICK_NONE,
+    SICK_SLOW_SENDING, /* its port has sick_mbit in that direction */
+    SICK_SLOW_RECEIVING,
+    SICK_LOSSY,     /* all its links lose sick_loss_ppm */
+    SICK_SMALL_MTU, /* they lose long datagrams */
+    /* These concern only its link to one partner. */
+    SICK_CUT,
+    SICK_CUT_SENDING,
+    SICK_CUT_RECEIVING,
+    SICK_LOSSY_LINK,
+    SICK_LIVENESS_LAST = SICK_LOSSY_LINK,
+    SICK_CHAIN, /* it reaches only one node, and that one does not reach the partner */
+    SICK_SLOW_DISK,
+    SICK_STUCK_DISK,
+    SICK_DEAD,
+};
+
+void sickness_begin(enum sickness sickness, unsigned node, unsigned partner);
+/* Of all nodes. A dead one stays dead. */
+void sickness_end(void);
+
+/* L5. False: the run has no room for a sick node. */
+bool sickness_phase_begin(void);
+bool sickness_is_handled(const char **ret_why);
+/* For as long as the balancer would need, the sick node must get no log back. */
+void sickness_phase_watch(void);
+
+/* The profile. The run takes the place of a run's faults and audits. */
+void recovery_rate_draw(void);
+void recovery_rate_run(void);
+
+#define SICK_LOG     2u /* an id that the ledger does not know */
+#define SICK_WAIT_NS (60 * SIM_S)
+
+/* actors/sick_client.c. The client fills its window after each `gap_ns`. */
+struct sick_load {
+    bool is_created;
+    uint64_t in_flight, gap_ns, ended;
+};
+extern struct sick_load sick_load;
+void *sick_creator_main(void *context);
+/* `context` is its node. */
+void *sick_client_main(void *context);
+
+#endif
