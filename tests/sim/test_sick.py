@@ -81,6 +81,17 @@ def everyone(_, fault, **settings):
     assert counts["rate"] > 0 and counts["changes"] == 0
 
 
+def relapse(_):
+    """A node that fails again waits twice as long for its logs."""
+    assert run("slow_sending", sick_then=1, balance_after_ms=4000)["relapse_ms"] >= 7000
+
+
+def election(_):
+    """The leader dies while one follower is sick. The simulator checks that the other one wins."""
+    for seed in range(SEED, SEED + 8):
+        assert run("slow_sending", seed, sick_follower=1, sick_mbit=1000, sick_then=2, sick_ms=5200)["stayed"]
+
+
 SHORT = [
     (leader, {"fault": "slow_sending"}),
     (leader, {"fault": "lossy_port"}),
@@ -103,6 +114,8 @@ CASES = [
     (everyone, {"fault": "slow_sending", "sick_mbit": 100}),
     (everyone, {"fault": "lossy_port", "sick_loss_ppm": 50000}),
     (everyone, {"fault": "slow_disk"}),
+    (relapse, {}),
+    (election, {}),
 ]
 
 if __name__ == "__main__":

@@ -11,6 +11,7 @@ RULES = """
 table ip leat {
     set cut { type ipv4_addr . ipv4_addr; }
     chain input { type filter hook input priority 0; ip saddr . ip daddr @cut drop; }
+    chain faults { type filter hook input priority 0; }
 }
 """
 
@@ -39,6 +40,15 @@ def cut(cluster, *pairs):
 
 def mend():
     nft("flush", "set", "ip", "leat", "cut")
+
+
+def drop(rule):
+    """Adds a rule of nftables, such as "ip saddr 127.1.1.1 meta length > 700"."""
+    nft("add", "rule", "ip", "leat", "faults", f"meta l4proto udp {rule} drop")
+
+
+def drop_nothing():
+    nft("flush", "chain", "ip", "leat", "faults")
 
 
 def lose(percent):

@@ -36,7 +36,7 @@ foreach name, bound : {'caches': 400, 'client_nodes': 600, 'tiering': 900, 'spar
     'bad_input': 240, 'typed_input': 240, 'tail': 240, 'append': 240, 'logs': 400, 'cli': 240, 'hostile': 300,
     'demo': 300, 'access': 240, 'grants': 240, 'audit': 240, 'sessions': 240, 'clock': 240, 'environment': 240, 'limits': 240,
     'lost_files': 300, 'divergence': 300, 'restore': 240, 'cluster': 240, 'udp': 300, 'network': 300, 'block': 240,
-    'encryption': 600, 'cert': 240, 'txn': 400, 'txn_links': 300, 'backup_txn': 400, 'backup_cut': 400, 'bank': 600,
+    'encryption': 600, 'cert': 240, 'txn': 400, 'txn_links': 300, 'bad_links': 400, 'backup_txn': 400, 'backup_cut': 400, 'bank': 600,
     'membership': 600, 'placement': 600, 'recover': 400, 'backup': 400, 'setup': 200, 'cards': 300, 'metrics': 400,
     'copies': 300, 'async': 240, 'health': 400, 'space': 400, 'write_path': 300, 'topic_rows': 400, 'groups': 600, 'compaction': 900}
   foreach stage : slow_tests.contains('test_' + name + '.py: ') ? ['short', 'slow'] : ['short']

@@ -17,6 +17,8 @@
 #define WINDOW_NS (200 * SIM_MS)
 #define SETTLE_NS (4 * SIM_S) /* for every link's first train */
 
+enum { THEN_RELAPSE = 1, THEN_LEADER_DIES };
+
 static struct {
     unsigned leaders[SICK_LOG + 1];
     uint64_t changes[SICK_LOG + 1];
@@ -113,6 +115,43 @@ static uint64_t most_changes(void)
     return most;
 }
 
+/* FT7. Returns the time from the fault's end until the preferred nodes lead. */
+static uint64_t relapse(unsigned sick)
+{
+    sickness_begin((enum sickness)draw.sickness, sick, sick);
+    for (uint64_t until_ns = world.now_ns + SICK_WAIT_NS;
+         !world.ending && leader_of(SICK_LOG) == (int)sick && world.now_ns < until_ns;)
+        (void)run_lightly(100 * SIM_MS);
+    sickness_end();
+    uint64_t ended_ns = world.now_ns;
+    await_preferred_leaders("after the second fault");
+    return world.now_ns - ended_ns;
+}
+
+/* FT8 */
+static void kill_leader(unsigned leader, unsigned sick)
+{
+    sickness_begin(SICK_DEAD, leader, leader);
+    for (unsigned i = 0; i < 1000 && !world.ending; i++) {
+        (void)run_lightly(SIM_MS);
+        if (leader_of(SICK_LOG) == (int)sick)
+            world_fail("FT8", "node %u is sick, and was elected before a sound node", sick + 1);
+    }
+    if (leader_of(SICK_LOG) < 0)
+        world_fail("L1", "nobody leads a second after the leader's death");
+}
+
+static void await_recovery(unsigned sick)
+{
+    await_preferred_leaders("after the fault");
+    for (uint64_t until_ns = world.now_ns + SICK_WAIT_NS;
+         !world.ending && troubles_named(sick) != 0;) {
+        if (world.now_ns > until_ns)
+            world_fail("L5", "a link is still reported after its fault");
+        (void)run_lightly(100 * SIM_MS);
+    }
+}
+
 void recovery_rate_run(void)
 {
     faults_begin(); /* none is drawn, but this gives the links and disks their times */
@@ -141,19 +180,17 @@ void recovery_rate_run(void)
     uint64_t changes = most_changes();
     unsigned troubles = troubles_named(sick);
     bool leads = leader_of(SICK_LOG) == (int)sick;
+    if (draw.sick_then == THEN_LEADER_DIES)
+        kill_leader(leader, sick);
     sickness_end();
-    if (draw.sickness != SICK_DEAD)
-        await_preferred_leaders("after the fault");
-    for (uint64_t until_ns = world.now_ns + SICK_WAIT_NS;
-         !world.ending && draw.sickness != SICK_DEAD && troubles_named(sick) != 0;) {
-        if (world.now_ns > until_ns)
-            world_fail("L5", "a link is still reported after its fault");
-        (void)run_lightly(100 * SIM_MS);
-    }
-    printf("sick: {\"rate\": %" PRIu64 ", \"changes\": %" PRIu64
-           ", \"troubles\": %u, \"leads\": %d, \"stayed\": %d, \"local\": %d, "
-           "\"changes_afterwards\": %" PRIu64 "}\n",
+    if (draw.sickness != SICK_DEAD && draw.sick_then != THEN_LEADER_DIES)
+        await_recovery(sick);
+    uint64_t changes_afterwards = most_changes();
+    uint64_t relapse_ns = draw.sick_then == THEN_RELAPSE ? relapse(sick) : 0;
+    printf("sick: {\"rate\": %" PRIu64 ", \"changes\": %" PRIu64 ", \"troubles\": %u, "
+           "\"leads\": %d, \"stayed\": %d, \"local\": %d, \"changes_afterwards\": %" PRIu64
+           ", \"relapse_ms\": %" PRIu64 "}\n",
            (uint64_t)(appends * SIM_S / WINDOW_NS), changes, troubles, leads, has_stayed, is_local,
-           most_changes());
+           changes_afterwards, (uint64_t)(relapse_ns / SIM_MS));
     (void)fflush(stdout);
 }
