@@ -66,15 +66,17 @@ static uint32_t unit_ns(uint64_t elapsed_ns, uint64_t bytes)
                              UINT32_MAX);
 }
 
-/* FT1: the gaps without their longest, which may be a stall, are a lower bound of the link's time.
- * The time since the request is an upper bound. The first accuses, and the second is a reference.
+/* FT1: the gaps are a lower bound of the link's time, without their longest, which may be a stall,
+ * and without the sender's own time. The time since the request is an upper bound. The first
+ * accuses, and the second is a reference.
  */
-static void train_time(struct leat_link_health *health, uint64_t now_ns,
+static void train_time(struct leat_link_health *health, uint64_t now_ns, uint64_t sending_ns,
                        const struct leat_train_limits *limits)
 {
     const struct leat_train *train = &health->train;
     uint64_t waited_ns = now_ns - train->asked_ns, size = train->datagram_bytes;
-    health->least_ns = unit_ns(train->gaps_ns - train->longest_gap_ns, (train->count - 2) * size);
+    uint64_t gaps_ns = train->gaps_ns - train->longest_gap_ns;
+    health->least_ns = unit_ns(gaps_ns - min_u64(gaps_ns, sending_ns), (train->count - 2) * size);
     health->most_ns = (uint32_t)max_u64(
         unit_ns(waited_ns - min_u64(waited_ns, limits->min_rtt_ns), train->count * size),
         max_u64(health->least_ns, 1));
@@ -90,7 +92,7 @@ static void train_time(struct leat_link_health *health, uint64_t now_ns,
 }
 
 /* A train's last message is short. If it comes alone, the path loses long datagrams. */
-void leat_train_end(struct leat_link_health *health, uint64_t now_ns,
+void leat_train_end(struct leat_link_health *health, uint64_t now_ns, uint64_t sending_ns,
                     const struct leat_train_limits *limits)
 {
     struct leat_train *train = &health->train;
@@ -99,7 +101,7 @@ void leat_train_end(struct leat_link_health *health, uint64_t now_ns,
     health->datagram_bytes = (uint32_t)max_u64(health->datagram_bytes, train->datagram_bytes);
     rating_take(&health->small_mtu, is_small != health->small_mtu.is_bad, true);
     if (train->count >= LEAT_TRAIN_DATAGRAMS_MIN - 1)
-        train_time(health, now_ns, limits);
+        train_time(health, now_ns, sending_ns, limits);
     else
         health->slow.against = 0;
     train->asked_ns = 0;

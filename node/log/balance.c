@@ -67,7 +67,7 @@ static uint64_t balance_successors(const struct node_log *log)
     for (uint64_t left = log->core.voters.mask & log->core.followers; left != 0;) {
         uint8_t member = leat_member_take(&left);
         const struct leat_core_peer *peer = &log->core.peers[member];
-        if (peer->matched && !peer->misnamed && !peer->amnesiac && !peer->damaged &&
+        if (leat_core_peer_counts(peer) && !peer->amnesiac && !peer->damaged &&
             peer->durable_pos + log->core.config.window_bytes >= log->core.commit_d)
             members |= leat_member_bit(member);
     }

@@ -44,7 +44,7 @@ void monitor_count_heartbeat(struct peer_table *peers, unsigned index, unsigned 
     struct node_peer *peer = &peers->all[index];
     peer->links[other].heartbeats_sent++;
     if (peer->via != 0 && peer->wire_version >= LEAT_WIRE_VERSION_FITNESS)
-        monitor_send_short(peers, index, other, 0);
+        monitor_send_short(peers, index, other);
 }
 
 void monitor_note_handover(struct peer_table *peers)

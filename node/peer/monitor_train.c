@@ -4,11 +4,13 @@
  * datagrams back to back, outside the link layer's window, and then a short one. See monitor.h.
  */
 #include "base/compare.h"
+#include ""
 #include "seal.h"
 #include "transport.h"
 
 #define TURN_NS         1000000000u /* between trains while nothing is in doubt */
 #define TURN_TIMES      100u        /* as long as the last train took, if that is more */
+#define TRAIN_PARTS     8u
 #define LOST_NS         1000000000u
 #define BUDGET_NS_MAX   4000000u
 #define FLOOR_NS        128000u  /* for a unit: 2 Gbit/s */
@@ -72,23 +74,30 @@ uint64_t monitor_choose_trains(struct peer_table *peers, int median, bool anyone
 
 /* ---- sending ---- */
 
-static void train_send(struct peer_table *peers, unsigned index, unsigned other, uint64_t asked_ns,
-                       uint32_t padding_bytes)
+static void train_send(struct peer_table *peers, unsigned index, unsigned other,
+                       struct leat_wire_train body, uint32_t padding_bytes)
 {
     static const uint8_t padding[LEAT_PORT_MTU_MAX];
-    const struct leat_wire_train body = {asked_ns};
     struct leat_wire_header header;
     peers_header(peers, index, LEAT_WIRE_TRAIN, &header);
     header.version = LEAT_WIRE_VERSION_FITNESS;
     peers_send_link(peers, index, other, &header, &body, sizeof(body), padding, padding_bytes);
 }
 
-void monitor_send_short(struct peer_table *peers, unsigned index, unsigned other, uint64_t asked_ns)
+void monitor_send_short(struct peer_table *peers, unsigned index, unsigned other)
 {
-    train_send(peers, index, other, asked_ns, 0);
+    train_send(peers, index, other, (struct leat_wire_train){0}, 0);
 }
 
-/* The datagrams are as long as the port allows, also while path.c shortens all others. */
+static void train_flush(struct peer_table *peers)
+{
+    if (peers->sealer)
+        seal_flush(peers);
+    leat_port_flush(peers->env->port);
+}
+
+/* The datagrams are as long as the port allows, also while path.c shortens all others. They leave
+ * in several parts, because a traffic shaper lets one offloaded burst pass as a whole. */
 void monitor_send_train(struct peer_table *peers, unsigned index, unsigned other,
                         const struct leat_wire_fitness *request)
 {
@@ -100,17 +109,22 @@ void monitor_send_train(struct peer_table *peers, unsigned index, unsigned other
     if (request->sent_ns == 0 || peers->monitor.trains_sent == MONITOR_TRAINS_MAX)
         return;
     peers->monitor.trains_sent++;
-    for (; sent < count && !leat_port_is_full(peers->env->port, index); sent++)
-        train_send(peers, index, other, request->sent_ns,
-                   size - (uint32_t)sizeof(struct train_head));
+    struct leat_wire_train body = {.asked_ns = request->sent_ns};
+    uint64_t began_ns = leat_clock_monotonic_ns();
+    while (sent < count && !leat_port_is_full(peers->env->port, index)) {
+        train_send(peers, index, other, body, size - (uint32_t)sizeof(struct train_head));
+        if (++sent % larger(count / TRAIN_PARTS, 1) == 0 || sent == count)
+            train_flush(peers);
+    }
+    body.sending_ns = leat_clock_monotonic_ns() - began_ns;
     if (sent > 0)
-        monitor_send_short(peers, index, other, request->sent_ns);
+        train_send(peers, index, other, body, 0);
 }
 
 /* ---- receiving ---- */
 
 static void train_end(struct peer_table *peers, struct node_peer *peer,
-                      const struct node_link *link)
+                      const struct node_link *link, uint64_t sending_ns)
 {
     const struct leat_config *config = peers->env->config;
     const struct leat_train_limits limits = {
@@ -118,7 +132,7 @@ static void train_end(struct peer_table *peers, struct node_peer *peer,
         .floor_ns = config->idle == LEAT_IDLE_SPIN ? FLOOR_NS : FLOOR_SHARED_NS,
         .budget_ns = least(config->election_min_ns / 8, BUDGET_NS_MAX),
         .min_rtt_ns = transport_min_rtt_ns(link)};
-    leat_train_end(&peer->monitor.health, peers->env->now_ns, &limits);
+    leat_train_end(&peer->monitor.health, peers->env->now_ns, sending_ns, &limits);
 }
 
 void monitor_take_train(struct peer_table *peers, unsigned index, const struct leat_wire_view *view)
@@ -136,5 +150,5 @@ void monitor_take_train(struct peer_table *peers, unsigned index, const struct l
         leat_train_arrive(train, peers->env->now_ns, transport_bytes(view->header),
                           peers->monitor.backlog_ns);
     else if (body->asked_ns == train->asked_ns)
-        train_end(peers, peer, link);
+        train_end(peers, peer, link, body->sending_ns);
 }

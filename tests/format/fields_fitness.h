@@ -28,6 +28,7 @@ static const struct field leat_wire_route_fields[] = {
 
 static const struct field leat_wire_train_fields[] = {
     F(leat_wire_train, asked_ns, "the request's sent_ns; 0: it stands for a relayed heartbeat"),
+    F(leat_wire_train, sending_ns, "in the last message: the time that sending the others took"),
 };
 
 static const struct field leat_wire_relay_fields[] = {

@@ -66,7 +66,7 @@ static void nothing_below_the_floor_is_slow(void **state)
 }
 
 struct arrivals {
-    uint32_t count, gap_ns, stall_ns;
+    uint32_t count, gap_ns, stall_ns, sending_ns;
     bool is_busy; /* the receiver has a backlog all along */
 };
 
@@ -79,7 +79,7 @@ static void take_trains(struct leat_link_health *health, struct arrivals arrival
             now_ns += arrivals.gap_ns + (i == 5 ? arrivals.stall_ns : 0);
             leat_train_arrive(&health->train, now_ns, DATAGRAM, arrivals.is_busy ? now_ns : 0);
         }
-        leat_train_end(health, now_ns, &limits);
+        leat_train_end(health, now_ns, arrivals.sending_ns, &limits);
     }
 }
 
@@ -112,6 +112,15 @@ static void a_stall_is_not_the_links(void **state)
     take_trains(&health, (struct arrivals){.count = DATAGRAMS, .gap_ns = US, .stall_ns = 20 * MS});
     assert_int_equal(leat_health_troubles(&health, false), 0);
     assert_true(health.most_ns > 20 * MS); /* and it is no reference for the others */
+}
+
+static void a_slow_sender_is_not_the_links(void **state)
+{
+    (void)state;
+    struct leat_link_health health = {0};
+    take_trains(&health,
+                (struct arrivals){.count = DATAGRAMS, .gap_ns = MS, .sending_ns = 15 * MS});
+    assert_int_equal(leat_health_troubles(&health, false), 0);
 }
 
 static void a_backlog_is_not_the_links(void **state)
@@ -157,6 +166,7 @@ int main(void)
         cmocka_unit_test(a_slow_link_is_avoided_until_it_is_fast),
         cmocka_unit_test(a_distant_link_is_named_only_if_it_was_faster),
         cmocka_unit_test(a_stall_is_not_the_links),
+        cmocka_unit_test(a_slow_sender_is_not_the_links),
         cmocka_unit_test(a_backlog_is_not_the_links),
         cmocka_unit_test(a_last_message_alone_shows_a_small_mtu),
         cmocka_unit_test(loss_is_named_always_and_avoided_if_others_lose_less),

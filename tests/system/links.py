@@ -26,9 +26,13 @@ def enter_namespace():
         os.execvp("unshare", ["unshare", "--net", sys.executable, *sys.argv])
 
 
-def nft(*words):
+def require_namespace():
     if os.environ.get("LEAT_TEST_NAMESPACE") != str(os.getpid()):
         raise Skip("cutting a link needs a network namespace")
+
+
+def nft(*words):
+    require_namespace()
     subprocess.run(["nft", *words], check=True)
 
 
@@ -45,6 +49,12 @@ def mend():
 def drop(rule):
     """Adds a rule of nftables, such as "ip saddr 127.1.1.1 meta length > 700"."""
     nft("add", "rule", "ip", "leat", "faults", f"meta l4proto udp {rule} drop")
+
+
+def send_singly():
+    """Loopback passes a burst as one packet, unless it is told to divide it as a card does."""
+    require_namespace()
+    subprocess.run(["ip", "link", "set", "lo", "gso_max_segs", "1"], check=True)
 
 
 def drop_nothing():

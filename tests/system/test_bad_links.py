@@ -28,7 +28,7 @@ def append_over_a_cut_link(cluster, leader, cut):
     load = Load([host])
     cut(host)
     until(lambda: pairs(third, "cut_links") == [sorted([host.id, leader.id])], "health to name the link")
-    run(host, "append", data=b"a new program\n")
+    Load([host]).stop()  # a program that attaches during the fault
     run(host, "tail-position", 1)
     load.stop()
     check(third.answer()["relayed"] > 0, "the third node has relayed nothing")
@@ -74,6 +74,7 @@ def sick_leader(cluster, problem, begin, end):
     host = cluster.follower()
     load = Load([host])
     try:
+        links.send_singly()
         begin(address(cluster, leader.id))
         until(lambda: pairs(host, problem) == links_of(cluster, leader), f"health to list {problem}")
         cluster.leader(but=leader)
@@ -98,7 +99,6 @@ def slow_port(cluster):
     def begin(ip):
         links.nft(f"add table ip slow; add chain ip slow out {{ type filter hook output priority 0; }}; "
                   f"add rule ip slow out ip saddr {ip} meta priority set 1:1")
-        must_run("ip", "link", "set", "lo", "gso_max_segs", "1")
         must_run("tc", "-batch", "-", input="qdisc add dev lo root handle 1: htb\n"
                  "class add dev lo parent 1: classid 1:1 htb rate 10mbit quantum 1500\n")
     sick_leader(cluster, "slow_links", begin, lambda: links.nft("delete table ip slow"))

@@ -49,7 +49,8 @@ struct leat_wire_route {
 _Static_assert(sizeof(struct leat_wire_route) == 8, "no padding");
 
 struct leat_wire_train {
-    uint64_t asked_ns; /* 0: it stands for a heartbeat that was relayed */
+    uint64_t asked_ns;   /* 0: it stands for a heartbeat that was relayed */
+    uint64_t sending_ns; /* in the last message: how long the sender needed for the others */
 };
 
 struct leat_wire_relay {

@@ -79,7 +79,8 @@ uint32_t leat_train_ask(struct leat_link_health *health, uint64_t now_ns);
 /* `backlog_ns`: when the receiver last had more datagrams than it could take at once. */
 void leat_train_arrive(struct leat_train *train, uint64_t now_ns, uint32_t bytes,
                        uint64_t backlog_ns);
-void leat_train_end(struct leat_link_health *health, uint64_t now_ns,
+/* `sending_ns`: how long the sender took to hand the train to its port. */
+void leat_train_end(struct leat_link_health *health, uint64_t now_ns, uint64_t sending_ns,
                     const struct leat_train_limits *limits);
 
 #define LEAT_LOSS_SAMPLE_MIN 64u /* heartbeats */
