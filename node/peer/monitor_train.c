@@ -4,7 +4,7 @@
  * datagrams back to back, outside the link layer's window, and then a short one. See monitor.h.
  */
 #include "base/compare.h"
-#include ""
+#include "dataplane/clock.h"
 #include "seal.h"
 #include "transport.h"
 
