@@ -28,6 +28,10 @@ void directory_publish(struct node_directory_table *table, const struct node_cat
     atomic_thread_fence(memory_order_release);
     __atomic_store_n(&directory->feature_level, catalogue->feature_level, __ATOMIC_RELAXED);
     __atomic_store_n(&directory->last_node_id, catalogue->last_node_id, __ATOMIC_RELAXED);
+    uint32_t has_preferred_racks = 0;
+    for (unsigned i = 0; i < LEAT_NODES_MAX; i++)
+        has_preferred_racks |= leat_node_is_preferred(&catalogue->nodes[i]);
+    __atomic_store_n(&directory->has_preferred_racks, has_preferred_racks, __ATOMIC_RELAXED);
     words_copy(directory->nodes, catalogue->nodes, sizeof(directory->nodes));
     atomic_store_explicit(&table->version, version + 2, memory_order_release);
 }

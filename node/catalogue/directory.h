@@ -12,6 +12,7 @@
 struct node_directory {
     uint32_t feature_level; /* 0: there is no table yet */
     uint32_t last_node_id;
+    uint32_t has_preferred_racks; /* 1 or 0 */
     struct leat_node_row nodes[LEAT_NODES_MAX];
 };
 

@@ -25,8 +25,9 @@ static enum fitness_rank rank_of(const struct node_log *log, uint32_t node_id, b
         return FITNESS_DRAINED;
     if (has_bad_disk || (bad_links != 0 && reached < leat_quorum_size(voters->count)))
         return FITNESS_UNFIT;
-    /* A node outside the racks that should lead gets FITNESS_REMOTE here. */
-    return FITNESS_FIT;
+    return log->peers->directory.has_preferred_racks && !leat_node_is_preferred(row)
+               ? FITNESS_REMOTE
+               : FITNESS_FIT;
 }
 
 static uint32_t flags_of(const struct node_log *log, unsigned member)

@@ -360,6 +360,21 @@ def site_is_lost(cluster):
     conclude(cluster)
 
 
+def handover_stays_in_preferred_racks(cluster):
+    """The racks are a, a, b, b and c. The balancer moves one log a second, so the handover chooses for the rest."""
+    one = cluster.start()
+    run(one, "node", "upgrade")
+    run(one, "node", "prefer", "--rack", "b")
+    one = cluster.nodes[0]
+    logs = [0, 1] + [create(one, f"log{i}") for i in range(3)]
+    for log in logs:
+        lead(one, log)
+    until(lambda: {3, 4} & set(leaders(one).values()), "node 1 to find a node of rack b fit")
+    one.stop()
+    until(lambda: not {0, 1} & set(leaders(cluster.nodes[4]).values()), "other leaders")
+    check(set(leaders(cluster.nodes[4]).values()) <= {3, 4}, f"{leaders(cluster.nodes[4])}")
+
+
 def leaders_are_balanced(cluster):
     """Twelve logs on three nodes with two workers each, after a restart and after a join."""
     cluster.start()
@@ -419,6 +434,8 @@ TESTS = [
      settings(5, dead_after="3s", mirror_idle="200ms")),
     ("a drained node leads nothing", drained_node_leads_nothing, settings()),
     ("a site is lost, and leadership returns to the preferred one", site_is_lost,
+     settings(5, racks="aabbc", balance_after="300ms")),
+    ("a stopping node hands over to a preferred rack", handover_stays_in_preferred_racks,
      settings(5, racks="aabbc", balance_after="300ms")),
     ("leaders are balanced over nodes and workers", leaders_are_balanced, settings(workers=2, balance_after="300ms")),
     ("health lists a damaged replica", health_lists_damage, settings()),
