@@ -457,6 +457,8 @@ resumes the wait.
 	arrays of node ids _down_, _disk_full_, _disk_stuck_ and _unreported_, and the arrays of logs
 	_leaderless_, _stalled_, _blocked_, _restoring_, _under_replicated_, _behind_, _damaged_,
 	_backlog_, _uncompacted_, _objects_lost_ and _crowded_.
+	The arrays _cut_links_, _slow_links_, _lossy_links_ and _small_mtu_links_ list links, each with
+	its two _nodes_.
 	The array _services_ has the problems of services, each with _name_, _problem_ and _text_.
 	The array _conflicts_ lists nodes of another history, each with _node_, _address_, _found_,
 	_said_, _stopped_ and _text_.

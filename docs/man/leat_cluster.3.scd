@@ -85,6 +85,10 @@ node has stopped serving: removed, banned or not_joined. *expelled_text* says so
 	after an operator's move. The array *behind*, and *stalled*, *blocked* and *crowded*, are as in
 	*leat health*.
 
+*bad_links*
+	Links between two running nodes that have a fault: the two *nodes*, and *cut*, *slow*, *lossy* and
+	*small_mtu*. At most 256 are listed.
+
 *conflicts*
 	Nodes of another history that this node hears: *node*, *address* (empty for a listed node), *found*
 	(what this node holds against it), *said* (the reverse), *stopped* and *text*.
