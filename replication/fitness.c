@@ -6,9 +6,9 @@
 
 #include "core_private.h"
 
-#define TRAIN_FIRST_BYTES (16u << 10)
-#define LOSS_SHARE        25u /* one heartbeat in so many, */
-#define LOSS_MARGIN       4u  /* and so many more, are a bad sample */
+#define TRAIN_FIRST_BYTES (4u << 10) /* the link may be very slow */
+#define LOSS_SHARE        25u        /* one heartbeat in so many, */
+#define LOSS_MARGIN       4u         /* and so many more, are a bad sample */
 #define MILLION           1000000u
 
 /* FT3. A rating that may not change yet waits one sample before it. */
@@ -43,6 +43,8 @@ void leat_rating_compare(struct leat_rating *rating, uint32_t sample, uint32_t f
 
 uint32_t leat_train_ask(struct leat_link_health *health, uint64_t now_ns)
 {
+    if (health->train.asked_ns != 0) /* the last one was lost, perhaps for its size */
+        health->train_bytes = 0;
     health->train = (struct leat_train){.asked_ns = now_ns};
     return health->train_bytes != 0 ? health->train_bytes : TRAIN_FIRST_BYTES;
 }

@@ -47,7 +47,6 @@ static void balance_give_up(struct node_log *log, struct fitness_choice choice)
     logger_limited(log->env->out, &rate, log->env->now_ns, LEAT_LOG_WARNING,
                    "log %u: another node has a better disk or better links: %s", log->id,
                    has_tried ? "stepping down" : "transferring leadership");
-    monitor_note_handover(log->peers);
     log->leading.unfit_term = log->core.term;
     if (!has_tried) {
         balance_transfer(log,
@@ -115,7 +114,7 @@ static void balance_spread(struct node_log *log, enum fitness_rank own)
     }
     if (!has_lasted(&log->leading.preferred_ns, target >= 0, log->env->now_ns,
                     log->env->config->placement.balance_after_ns) ||
-        logs->walks.transfers_left == 0)
+        logs->walks.transfers_left == 0 || fitness_is_in_doubt(log, (unsigned)target))
         return;
     logs->walks.transfers_left--;
     logs->balanced_ns = log->env->now_ns;

@@ -10,7 +10,6 @@
 #include "replication/quorum.h"
 
 #define DISK_CANNOT_WRITE (LEAT_FITNESS_DISK_FULL | LEAT_FITNESS_DISK_STUCK)
-#define DISK_TROUBLES     (DISK_CANNOT_WRITE | LEAT_FITNESS_DISK_SLOW)
 #define DEFERRED_TIMEOUTS 4u
 
 /* ---- ranks ---- */
@@ -44,7 +43,8 @@ static enum fitness_rank rank_of_peer(const struct node_log *log, unsigned membe
     bool is_unknown = report ? (report->figures.flags & LEAT_FITNESS_INCOMPLETE) != 0
                              : peer->wire_version >= LEAT_WIRE_VERSION_FITNESS;
     uint64_t bad_links = is_unknown ? UINT64_MAX : report ? report->avoided : 0;
-    return rank_of(log, peer->node_id, flags_of(log, member) & DISK_TROUBLES, bad_links);
+    return rank_of(log, peer->node_id, flags_of(log, member) & LEAT_FITNESS_DISK_TROUBLES,
+                   bad_links);
 }
 
 /* FT3: a leader is accused only by what its newest samples confirm. Whether its disk is full or
@@ -60,6 +60,11 @@ enum fitness_rank fitness_of_leader(const struct node_log *log)
 bool fitness_has_relapsed(const struct node_log *log, unsigned member)
 {
     return flags_of(log, member) & LEAT_FITNESS_RELAPSED;
+}
+
+bool fitness_is_in_doubt(const struct node_log *log, unsigned member)
+{
+    return flags_of(log, member) & LEAT_FITNESS_TESTING;
 }
 
 /* ---- successors ---- */
@@ -95,8 +100,8 @@ __attribute__((noinline)) void fitness_defer_campaign(struct node_log *log)
     const struct leat_config *config = log->env->config;
     uint64_t now_ns = log->env->now_ns,
              led_ns = larger(core->leader_heard_ns, log->leading.left_ns);
-    enum fitness_rank own =
-        rank_of(log, config->node_id, monitor->own.flags & DISK_TROUBLES, monitor->avoided);
+    enum fitness_rank own = rank_of(
+        log, config->node_id, monitor->own.flags & LEAT_FITNESS_DISK_TROUBLES, monitor->avoided);
     if (own == FITNESS_FIT || core->role != LEAT_FOLLOWER || !core->is_voter || led_ns == 0 ||
         now_ns - led_ns >= DEFERRED_TIMEOUTS * config->election_max_ns + config->patience_ns)
         return;

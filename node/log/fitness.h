@@ -25,6 +25,8 @@ enum fitness_rank fitness_of_leader(const struct node_log *log);
 struct fitness_choice fitness_choose(const struct node_log *log, uint64_t among);
 /* FT7: the balancer leaves that voter alone for now. */
 bool fitness_has_relapsed(const struct node_log *log, unsigned member);
+/* That voter suspects one of its links, and will know within a few ticks. */
+bool fitness_is_in_doubt(const struct node_log *log, unsigned member);
 /* For a follower whose election timeout has passed: it waits if a fitter voter could win. */
 void fitness_defer_campaign(struct node_log *log);
 

@@ -62,6 +62,5 @@ void slow_disk_watch(struct node_log *log)
     logger_limited(log->env->out, &rate, log->env->now_ns, LEAT_LOG_WARNING,
                    "log %u: this node's disk is %lu KiB behind: transferring leadership", log->id,
                    (unsigned long)(behind_bytes >> 10));
-    monitor_note_handover(log->peers);
     log_transfer(log, best);
 }

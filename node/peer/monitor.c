@@ -47,19 +47,6 @@ void monitor_count_heartbeat(struct peer_table *peers, unsigned index, unsigned 
         monitor_send_short(peers, index, other);
 }
 
-void monitor_note_handover(struct peer_table *peers)
-{
-    struct node_monitor *monitor = &peers->monitor;
-    uint64_t now_ns = peers->env->now_ns, after_ns = peers->env->config->placement.balance_after_ns;
-    uint64_t since_ns = now_ns - monitor->handed_over_ns;
-    if (monitor->handed_over_ns == 0 || since_ns > RELAPSE_NS + (after_ns << RELAPSES_MAX))
-        monitor->relapses = 0;
-    else if (since_ns >= after_ns && monitor->relapses < RELAPSES_MAX)
-        monitor->relapses++;
-    monitor->handed_over_ns = now_ns;
-    monitor->relapsed_until_ns = now_ns + (after_ns << monitor->relapses) - after_ns;
-}
-
 /* ---- this worker's figures ---- */
 
 static bool peer_is_watched(const struct peer_table *peers, const struct node_peer *peer)
@@ -235,6 +222,38 @@ static bool links_judge(struct peer_table *peers)
 
 /* ---- the tick ---- */
 
+/* Its disk is bad, or most of its links are. A cut link may be a dead peer, and does not count. */
+static bool worker_is_sick(const struct peer_table *peers)
+{
+    unsigned links = 0, bad = 0;
+    for (unsigned i = 0; i < peers->count; i++) {
+        const struct node_peer *peer = &peers->all[i];
+        if (peer->node_id == 0 || peer->is_client)
+            continue;
+        links++;
+        bad += (peer->monitor.both & (LEAT_TROUBLE_AVOID | LEAT_TROUBLE_CUT)) == LEAT_TROUBLE_AVOID;
+    }
+    return 2 * bad > links || (peers->monitor.own.flags & LEAT_FITNESS_DISK_TROUBLES);
+}
+
+/* FT7. A fault that returns before the balancer could have acted is still the same one. */
+static void relapses_count(struct peer_table *peers)
+{
+    struct node_monitor *monitor = &peers->monitor;
+    uint64_t now_ns = peers->env->now_ns, after_ns = peers->env->config->placement.balance_after_ns;
+    uint64_t well_ns = now_ns - monitor->sick_ns;
+    if (worker_is_sick(peers)) {
+        if (monitor->sick_ns == 0 || well_ns > RELAPSE_NS + (after_ns << RELAPSES_MAX))
+            monitor->relapses = 0;
+        else if (well_ns >= after_ns && monitor->relapses < RELAPSES_MAX)
+            monitor->relapses++;
+        monitor->sick_ns = now_ns;
+        monitor->relapsed_until_ns = now_ns + (after_ns << monitor->relapses) - after_ns;
+    }
+    if (now_ns < monitor->relapsed_until_ns)
+        monitor->own.flags |= LEAT_FITNESS_RELAPSED;
+}
+
 static void disk_log_change(struct peer_table *peers, uint32_t former_flags)
 {
     static _Thread_local struct logger_rate rate;
@@ -259,8 +278,8 @@ __attribute__((noinline)) void monitor_tick(struct peer_table *peers, uint32_t d
                     now_ns - peers->all[median].monitor.health.measured_ns <= FRESH_TICKS * tick_ns;
     monitor->own.flags = disk_flags | (links_judge(peers) ? LEAT_FITNESS_TESTING : 0u) |
                          (is_fresh ? LEAT_FITNESS_FRESH : 0u) |
-                         (monitor->slow_disk.is_bad ? LEAT_FITNESS_DISK_SLOW : 0u) |
-                         (now_ns < monitor->relapsed_until_ns ? LEAT_FITNESS_RELAPSED : 0u);
+                         (monitor->slow_disk.is_bad ? LEAT_FITNESS_DISK_SLOW : 0u);
+    relapses_count(peers);
     disk_log_change(peers, former_flags);
     bool anyone_tests = references_gather(peers) & LEAT_FITNESS_TESTING;
     for (unsigned i = 0; i < peers->count; i++) {

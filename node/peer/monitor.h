@@ -59,7 +59,7 @@ struct node_monitor {
     uint32_t trains_sent; /* in this tick */
     struct leat_rating slow_disk;
     uint64_t write_count, write_sum_ns, written_ns;
-    uint64_t handed_over_ns, relapsed_until_ns;
+    uint64_t sick_ns, relapsed_until_ns; /* the last tick at which it was sick; FT7 */
     uint32_t relapses;
     uint64_t relayed; /* messages of other nodes */
 };
@@ -74,8 +74,6 @@ unsigned monitor_worker(const struct peer_table *peers, const struct node_peer *
 void monitor_forget(struct peer_table *peers, unsigned index);
 /* A heartbeat or a reply is about to be sent. */
 void monitor_count_heartbeat(struct peer_table *peers, unsigned index, unsigned other);
-/* This worker has given a log away because it is unfit (FT7). */
-void monitor_note_handover(struct peer_table *peers);
 
 /* monitor_report.c */
 /* NULL: the peer has not reported lately. */

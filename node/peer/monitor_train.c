@@ -11,7 +11,8 @@
 #define TURN_NS         1000000000u /* between trains while nothing is in doubt */
 #define TURN_TIMES      100u        /* as long as the last train took, if that is more */
 #define TRAIN_PARTS     8u
-#define LOST_NS         1000000000u
+#define LOST_TICKS      8u /* without its last message: a train is lost */
+#define LOST_NS_MAX     1000000000u
 #define BUDGET_NS_MAX   4000000u
 #define FLOOR_NS        128000u  /* for a unit: 2 Gbit/s */
 #define FLOOR_SHARED_NS 1600000u /* 160 Mbit/s, where the scheduler also spaces datagrams */
@@ -26,8 +27,9 @@ struct train_head {
 static bool train_may_be_asked(const struct peer_table *peers, const struct node_peer *peer)
 {
     const struct leat_train *train = &peer->monitor.health.train;
+    uint64_t lost_ns = least(LOST_TICKS * monitor_tick_ns(peers), LOST_NS_MAX);
     return monitor_report_of(peers, peer) && !(peer->monitor.both & LEAT_TROUBLE_CUT) &&
-           (train->asked_ns == 0 || peers->env->now_ns - train->asked_ns >= LOST_NS);
+           (train->asked_ns == 0 || peers->env->now_ns - train->asked_ns >= lost_ns);
 }
 
 /* A slow link spends at most a hundredth of its time on these. */

@@ -67,6 +67,7 @@ static void mb12_a_silent_peer_is_greeted(void **state)
     struct node_peer *peer = &worker.peers.all[worker.peers.count++];
     peer->worker_count = 1;
     peer->links[0].known = true;
+    worker.peers.monitor.due_ns = UINT64_MAX; /* it would need a disk */
     worker.env.now_ns = SECOND_NS / 2;
     peers_tick(&worker.logs);
     assert_int_equal(hellos, 0);

@@ -45,11 +45,6 @@ void log_transfer(struct node_log *log, int member)
     handed_over = log == &leader && member == 1;
 }
 
-void monitor_note_handover(struct peer_table *peers)
-{
-    (void)peers;
-}
-
 static int setup(void **state)
 {
     (void)state;

@@ -20,11 +20,14 @@ enum leat_wire_fitness_flag {
     LEAT_FITNESS_DISK_FULL = 1,
     LEAT_FITNESS_DISK_STUCK = 2,
     LEAT_FITNESS_DISK_SLOW = 4,
-    LEAT_FITNESS_RELAPSED = 8,    /* it lost its logs again soon after it had got them back */
+    LEAT_FITNESS_RELAPSED = 8,    /* it was sick again soon after it had recovered */
     LEAT_FITNESS_TESTING = 16,    /* it suspects a link: all shall measure theirs now */
     LEAT_FITNESS_FRESH = 32,      /* train_ns was just measured */
     LEAT_FITNESS_INCOMPLETE = 64, /* the datagram has no room for all routes */
 };
+
+#define LEAT_FITNESS_DISK_TROUBLES                                                                 \
+    (LEAT_FITNESS_DISK_FULL | LEAT_FITNESS_DISK_STUCK | LEAT_FITNESS_DISK_SLOW)
 
 /* A figure of 0 is not known. A receiver ignores unknown flags. */
 struct leat_wire_fitness {

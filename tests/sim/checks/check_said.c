@@ -11,6 +11,7 @@
 #include "expulsion.h"
 #include "files.h"
 #include "map.h"
+#include "seal.h"
 #include "traffic.h"
 
 #define PASSES_TO_HEAR 4u
@@ -297,6 +298,12 @@ static void relay_look(unsigned node, const struct sim_process *process,
     if (relay->hops > LEAT_RELAY_HOPS_MAX)
         world_fail("FT5", "node %u relays a message that has crossed %u links", node + 1,
                    relay->hops);
+    const struct node_worker *worker = check_workers[node][wire->worker];
+    for (unsigned i = 0; worker && worker->peers.sealer && i < worker->peers.count; i++) {
+        const struct seal_peer *next = &worker->peers.sealer->peers[i];
+        if (worker->peers.all[i].node_id == wire->to_node && !next->sends_sealed)
+            world_fail("FT6", "node %u encrypts, and relays in cleartext", node + 1);
+    }
     if (relay->hops == 1)
         check_sent(node, process, inner, head_bytes, (const uint8_t *)inner + head_bytes);
     reached.relayed += relay->hops > 1;

@@ -119,9 +119,7 @@ static uint64_t most_changes(void)
 static uint64_t relapse(unsigned sick)
 {
     sickness_begin((enum sickness)draw.sickness, sick, sick);
-    for (uint64_t until_ns = world.now_ns + SICK_WAIT_NS;
-         !world.ending && leader_of(SICK_LOG) == (int)sick && world.now_ns < until_ns;)
-        (void)run_lightly(100 * SIM_MS);
+    (void)run_lightly(AFTER_NS);
     sickness_end();
     uint64_t ended_ns = world.now_ns;
     await_preferred_leaders("after the second fault");
