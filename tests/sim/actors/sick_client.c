@@ -44,6 +44,9 @@ void *sick_client_main(void *context)
                 world_fail("C1", "append %" PRIu64 " ends with error %d at offset %" PRIu64,
                            sick_load.ended, result.error, result.offset);
         }
+        /* Whole batches. A sliding window splits into rounds by chance, and its rate varies. */
+        if (started != sick_load.ended)
+            continue;
         for (; started - sick_load.ended < sick_load.in_flight &&
                leat_append_start(client, SICK_LOG, record, sizeof(record), LEAT_ACK_DURABLE,
                                  SICK_WAIT_NS, 0, NULL) == LEAT_OK;
