@@ -10,7 +10,7 @@ node_folders = {
                 'forced.c', 'forced_plan.c', 'guards.c', 'labels.c', 'racks.c', 'rebalance.c', 'tally.c', 'topic_apply.c',
                 'topic_judge.c'],
   'peer': ['conflict.c', 'founding.c', 'gate.c', 'hello.c', 'items.c', 'marks.c', 'outsiders.c', 'path.c', 'peers.c', 'probe.c',
-           'configured.c', 'monitor.c', 'monitor_report.c', 'monitor_train.c', 'relay.c', 'replay.c', 'roster.c', 'seal.c',
+           'configured.c', 'monitor.c', 'monitor_report.c', 'monitor_train.c', 'relay.c', 'replay.c', 'roster.c', 'route.c', 'seal.c',
            'transport.c', 'transport_budget.c', 'transport_repair.c'],
   'secure': ['attempt.c', 'handshaker.c', 'requirement.c', 'sessions.c'],
   'log': ['campaigns.c', 'pager.c', 'pages.c', 'pages_free.c', 'pages_fold.c', 'pages_share.c', 'pool.c', 'walks.c',

@@ -2,7 +2,7 @@
 # They link with all that a node is, and see the headers of their row in ARCHITECTURE.md.
 node_links = node_dep.partial_dependency(link_args: true, links: true)
 leatd_sources = files('daemon/compaction.c', 'daemon/leatd.c', 'daemon/link_test.c', 'daemon/metrics.c', 'daemon/notify.c',
-  'daemon/restart.c')
+  'daemon/no_codecs.c', 'daemon/restart.c')
 leatd_deps = [client_dep, cjson_dep, http_dep, systemd_dep]
 leatd = executable('leatd', leatd_sources,
   c_args: version_args + whole_objects, include_directories: [inc_leat, inc_base, inc_dataplane, inc_node, inc_storage],

@@ -16,6 +16,7 @@
 #define TOLD_MOST     LEAT_TABLE_SIZE(16u, 2u) /* logs of one heartbeat, where they look up sets */
 #define ASKS_MOST     4u                       /* for a set that was sent in full as often */
 #define SILENT_SET_NS 25000000u                /* between sets for a peer that does not answer */
+#define CUT_SET_NS    250000000u               /* and once its link counts as cut */
 
 /* ---- what a log hears ---- */
 
@@ -167,6 +168,11 @@ void heartbeat_update_led(struct log_table *logs)
     logs->led_hash = leat_crc32c(0, logs->led, count * sizeof(logs->led[0]));
 }
 
+static uint64_t silent_set_ns(const struct node_peer *peer)
+{
+    return peer->monitor.inbound & LEAT_TROUBLE_CUT ? CUT_SET_NS : SILENT_SET_NS;
+}
+
 void heartbeat_send(struct log_table *logs, unsigned index, unsigned other, uint32_t flags,
                     uint64_t sent_ns)
 {
@@ -175,8 +181,8 @@ void heartbeat_send(struct log_table *logs, unsigned index, unsigned other, uint
     /* The receiver ignores a reply's set, so a long one is left out. */
     bool is_brief = (flags & LEAT_HEARTBEAT_REPLY) && logs->count > NODE_LOGS_MANY;
     /* A dead peer would get 80 KB for 10,000 logs in each of the rack profile's milliseconds. */
-    is_brief |=
-        logs_link_is_silent(logs, link) && logs->env->now_ns - link->set_sent_ns < SILENT_SET_NS;
+    is_brief |= logs_link_is_silent(logs, link) &&
+                logs->env->now_ns - link->set_sent_ns < silent_set_ns(&logs->peers->all[index]);
     bool full = !is_brief && (link->asked || link->told_counter != logs->led_counter);
     if (full)
         link->set_sent_ns = logs->env->now_ns;

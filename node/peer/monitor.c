@@ -22,15 +22,6 @@ uint64_t monitor_tick_ns(const struct peer_table *peers)
     return larger(least(config->election_max_ns, TICK_NS_MAX), TICK_NS_MIN);
 }
 
-unsigned monitor_worker(const struct peer_table *peers, const struct node_peer *peer)
-{
-    for (unsigned other = 0; other < peer->worker_count; other++) {
-        if (link_is_needed(peers, peer, other))
-            return other;
-    }
-    return 0;
-}
-
 void monitor_forget(struct peer_table *peers, unsigned index)
 {
     struct monitor_peer *monitor = &peers->all[index].monitor;
@@ -222,7 +213,7 @@ static bool links_judge(struct peer_table *peers)
 
 /* ---- the tick ---- */
 
-/* Its disk is bad, or most of its links are. A cut link may be a dead peer, and does not count. */
+/* Its disk is bad, or most of its links are. */
 static bool worker_is_sick(const struct peer_table *peers)
 {
     unsigned links = 0, bad = 0;
@@ -231,7 +222,7 @@ static bool worker_is_sick(const struct peer_table *peers)
         if (peer->node_id == 0 || peer->is_client)
             continue;
         links++;
-        bad += (peer->monitor.both & (LEAT_TROUBLE_AVOID | LEAT_TROUBLE_CUT)) == LEAT_TROUBLE_AVOID;
+        bad += (peer->monitor.both & LEAT_TROUBLE_AVOID) != 0;
     }
     return 2 * bad > links || (peers->monitor.own.flags & LEAT_FITNESS_DISK_TROUBLES);
 }
@@ -271,6 +262,8 @@ __attribute__((noinline)) void monitor_tick(struct peer_table *peers, uint32_t d
     uint32_t former_flags = monitor->own.flags;
     monitor->due_ns = now_ns + tick_ns;
     monitor->trains_sent = 0;
+    if (peers->env->draining) /* a node that stops no longer takes every message */
+        return;
     measure_disk(peers);
     (void)median_link(peers, true, &monitor->own.loss_ppm);
     int median = median_link(peers, false, &monitor->own.train_ns);

@@ -6,7 +6,8 @@
  *   monitor.c         the tick, references and ratings
  *   monitor_report.c  FITNESS messages
  *   monitor_train.c   packet trains
- *   relay.c           routes, and RELAY messages
+ *   route.c           the way to each peer
+ *   relay.c           RELAY messages
  *
  * No record's safety depends on any of it. Worker's thread. Tests: tests/sim/test_sick.py,
  * tests/system/test_links.py.
@@ -68,8 +69,6 @@ struct node_monitor {
 uint64_t monitor_tick_ns(const struct peer_table *peers);
 /* Due at monitor.due_ns. `disk_flags`: LEAT_FITNESS_DISK_FULL and LEAT_FITNESS_DISK_STUCK. */
 void monitor_tick(struct peer_table *peers, uint32_t disk_flags);
-/* The worker of the peer whose link stands for all that this worker has to it. */
-unsigned monitor_worker(const struct peer_table *peers, const struct node_peer *peer);
 /* The peer has a new incarnation. */
 void monitor_forget(struct peer_table *peers, unsigned index);
 /* A heartbeat or a reply is about to be sent. */
@@ -93,9 +92,13 @@ void monitor_send_short(struct peer_table *peers, unsigned index, unsigned other
 void monitor_take_train(struct peer_table *peers, unsigned index,
                         const struct leat_wire_view *view);
 
+/* route.c */
+void relay_choose_route(struct peer_table *peers, unsigned index);
+
 /* relay.c */
 bool relay_is_possible(struct peer_table *peers, unsigned index);
-void relay_choose_route(struct peer_table *peers, unsigned index);
+/* The worker of the peer whose link stands for all that this worker has to it. */
+unsigned monitor_worker(const struct peer_table *peers, const struct node_peer *peer);
 /* In place of peers_transmit_direct(), for a finished message to a peer with a relay. */
 int relay_send(struct peer_table *peers, unsigned index, unsigned to_worker,
                const struct leat_wire_header *header, const void *payload);

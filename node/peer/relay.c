@@ -1,17 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Routes around bad links, by distance vectors. A relayed message travels whole within a RELAY
+ * A relayed message travels whole within a RELAY
  * message, which is sealed for each link anew. The link layer lies above, and repairs from end to
  * end, so a relay keeps nothing. See monitor.h.
  */
 #include <string.h>
 
-#include "base/assert.h"
 #include "seal.h"
-
-#define COST_AVOIDED (LEAT_RELAY_HOPS_MAX + 1) /* any way over good links is cheaper */
-
-/* ---- routes ---- */
 
 /* FT6: a node that encrypts relays only over sealed links. */
 bool relay_is_possible(struct peer_table *peers, unsigned index)
@@ -22,49 +17,14 @@ bool relay_is_possible(struct peer_table *peers, unsigned index)
            (seal_peer(peers, index)->sends_sealed && seal_peer(peers, index)->hears_sealed);
 }
 
-static unsigned link_cost(const struct node_peer *peer)
+unsigned monitor_worker(const struct peer_table *peers, const struct node_peer *peer)
 {
-    unsigned troubles = peer->monitor.both;
-    return troubles & LEAT_TROUBLE_CUT     ? LEAT_ROUTE_NONE
-           : troubles & LEAT_TROUBLE_AVOID ? COST_AVOIDED
-                                           : 1;
-}
-
-/* NULL: the peer cannot be a relay. */
-static const struct monitor_report *relay_report(const struct peer_table *peers,
-                                                 const struct node_peer *relay)
-{
-    const struct monitor_report *report = monitor_report_of(peers, relay);
-    bool is_usable = report && !(report->figures.flags & LEAT_FITNESS_INCOMPLETE) &&
-                     !relay->is_client && !(relay->monitor.both & LEAT_TROUBLE_NO_RELAY);
-    return is_usable ? report : NULL;
-}
-
-/* FT4: the cheapest way. Among equals that is the link itself, and then the present relay. */
-void relay_choose_route(struct peer_table *peers, unsigned index)
-{
-    struct node_peer *peer = &peers->all[index];
-    unsigned cost = link_cost(peer), hops = 1, via = 0;
-    for (unsigned i = 0; i < peers->count && link_cost(peer) > 1; i++) {
-        const struct monitor_report *report = relay_report(peers, &peers->all[i]);
-        if (i == index || !report || report->routes[peer->member].hops >= LEAT_RELAY_HOPS_MAX)
-            continue;
-        unsigned through = link_cost(&peers->all[i]) + report->routes[peer->member].cost;
-        if (through < cost || (through == cost && via != 0 && i + 1 == peer->via)) {
-            cost = through;
-            hops = report->routes[peer->member].hops + 1u;
-            via = i + 1;
-        }
+    for (unsigned other = 0; other < peer->worker_count; other++) {
+        if (link_is_needed(peers, peer, other))
+            return other;
     }
-    LEAT_ASSERT(via != index + 1 && cost <= LEAT_ROUTE_NONE);
-    if (via != peer->via)
-        peer->short_until_ns = 0; /* that was another path */
-    peer->via = (uint8_t)via;
-    peer->monitor.cost = (uint8_t)cost;
-    peer->monitor.hops = (uint8_t)hops;
+    return 0;
 }
-
-/* ---- messages ---- */
 
 static int relay_pass_on(struct peer_table *peers, unsigned index, struct leat_wire_relay body,
                          const void *message, uint32_t message_bytes)

@@ -10,6 +10,8 @@ void transport_open(struct peer_table *peers, struct transport_memory *memory)
 {
     uint32_t buffer_bytes = (peers->env->config->mtu_bytes + 63u) & ~63u;
     peers->transport.memory = memory;
+    if (peers->env->number == 0)
+        peers->transport.port = &peers->transport.own_port;
     peers->transport.port->workers[peers->env->number] = &peers->transport.live;
     peers->transport.pool =
         (struct leat_link_pool){.bytes = memory->pool,

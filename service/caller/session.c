@@ -158,11 +158,11 @@ static int session_begin(struct leat_caller *caller, const char *label, uint64_t
 static int caller_attach(struct leat_caller *caller, const struct leat_caller_options *options,
                          uint64_t deadline_ns)
 {
-    struct leat_options attach = {
-        .socket = options->socket,
-        .ring_bytes = LEAT_RING_ON_DEMAND,
-        .in_flight_max = (uint32_t)greater(2ull * caller->in_flight_max, 64),
-        .attach_timeout_ns = lesser(caller->timeout_ns, ATTACH_NS)};
+    struct leat_options attach = {.socket = options->socket,
+                                  .ring_bytes = LEAT_RING_ON_DEMAND,
+                                  .in_flight_max =
+                                      (uint32_t)greater(2ull * caller->in_flight_max, 64),
+                                  .attach_timeout_ns = lesser(caller->timeout_ns, ATTACH_NS)};
     for (;;) {
         int rc = store_open(&caller->store, &attach, options->name, caller->timeout_ns);
         uint64_t now_ns = system_now_ns();

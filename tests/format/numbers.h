@@ -159,9 +159,10 @@
     N(LEAT_WIRE_NOTE)                                                                              \
     N(LEAT_WIRE_CONFLICT)                                                                          \
     N(LEAT_WIRE_USAGE)                                                                             \
+                                                                                                   \
     N(LEAT_WIRE_LOGS)                                                                              \
-    N(LEAT_WIRE_FETCH) N(LEAT_WIRE_CUT) N(LEAT_WIRE_LINK) N(LEAT_WIRE_FITNESS) N(LEAT_WIRE_TRAIN)  \
-        N(LEAT_WIRE_RELAY)
+    N(LEAT_WIRE_FETCH)                                                                             \
+    N(LEAT_WIRE_CUT) N(LEAT_WIRE_LINK) N(LEAT_WIRE_FITNESS) N(LEAT_WIRE_TRAIN) N(LEAT_WIRE_RELAY)
 #define CONFLICTS(N)                                                                               \
     N(LEAT_CONFLICT_NONE)                                                                          \
     N(LEAT_CONFLICT_REMOVED)                                                                       \

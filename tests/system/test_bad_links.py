@@ -43,6 +43,7 @@ def cut_link(cluster):
         low, high = sorted([host.id, leader.id])
         check(f"between nodes {low} and {high}".encode() in run(third, "health", code=1).stdout, "the table")
         check(samples(hosts[third.id])['leat_cluster_bad_links{cause="cut"}'] == 1, "the metric")
+        check(f"through node {third.id}".encode() in run(host, "status").stdout, "the status")
         until(lambda: host.says(f"is cut; sending through node {third.id}"), "the host's log to name the relay")
     finally:
         links.mend()

@@ -100,6 +100,8 @@ static void put_links(FILE *out, const cJSON *root)
                     cli_about_ns(cli_json_number(peer, "heard_ms_ago") * 1000000, heard));
         else
             fprintf(out, ", no contact yet");
+        if (cli_json_number(peer, "relay"))
+            fprintf(out, ", through node %" PRIu64, cli_json_number(peer, "relay"));
         put_link_figures(out, peer);
         fprintf(out, "%s\n",
                 cli_json_number(peer, "refused") ? ", REFUSED (see this node's log)" : "");
