@@ -150,7 +150,8 @@ static void peers_raise_pins(struct log_table *logs, struct node_peer *peer, str
 static bool link_lacks_set(const struct log_table *logs, const struct node_link *link)
 {
     return logs->led_count > 0 && logs->led_count <= NODE_LOGS_MANY &&
-           link->told_counter != logs->led_counter && !logs_link_is_silent(logs, link) &&
+           link->told_counter != logs->led_counter &&
+           logs->env->now_ns - link->heard_ns <= 2 * logs->env->config->heartbeat_ns &&
            transport_rtt_ns(link) < logs->env->config->heartbeat_ns;
 }
 
