@@ -155,7 +155,7 @@ placement:
   rebuild_rate: 100MiB
   # A leader hands over to the log's preferred node once that node's replica has been intact for this
   # long. Replicas are rebalanced onto a node that has been up for this long. 0 turns both off, except
-  # for the spread over racks.
+  # for the spread over racks. With 0, a leader with slow or lossy links or a slow disk keeps its logs too.
   balance_after: 30s
   # What a node keeps of a log that its clients use and that it has no replica of: cache (the log's
   # end, in memory) or full (all of it, on disk).

@@ -73,11 +73,11 @@ static uint64_t balance_successors(const struct node_log *log)
     return members;
 }
 
-/* True: a fitter node is about to get the log. */
+/* True: a fitter node is about to get the log. With balance_after 0, an operator places leaders. */
 static bool balance_unfit(struct node_log *log, enum fitness_rank own)
 {
     struct fitness_choice choice = {.rank = FITNESS_UNFIT};
-    if (own == FITNESS_UNFIT)
+    if (own == FITNESS_UNFIT && log->env->config->placement.balance_after_ns != 0)
         choice = fitness_choose(log, balance_successors(log));
     uint64_t wanted_ns = larger(UNFIT_TICKS * monitor_tick_ns(log->peers), UNFIT_NS_MIN);
     bool has_better = choice.rank < FITNESS_UNFIT;

@@ -81,6 +81,12 @@ def everyone(_, fault, **settings):
     assert counts["rate"] > 0 and counts["changes"] == 0
 
 
+def placed_by_hand(_):
+    """With balance_after 0, the fault is named and the leader stays."""
+    counts = run("slow_sending", sick_mbit=1000, balance_after_ms=0)
+    assert (counts["troubles"], counts["changes"]) == (SLOW, 0)
+
+
 def relapse(_):
     """A node that fails again waits twice as long for its logs."""
     assert run("slow_sending", sick_then=1, balance_after_ms=4000)["relapse_ms"] >= 7000
@@ -114,6 +120,7 @@ CASES = [
     (everyone, {"fault": "slow_sending", "sick_mbit": 100}),
     (everyone, {"fault": "lossy_port", "sick_loss_ppm": 50000}),
     (everyone, {"fault": "slow_disk"}),
+    (placed_by_hand, {}),
     (relapse, {}),
     (election, {}),
 ]

@@ -109,9 +109,9 @@ TESTS = [
     ("a host appends over a cut link, which health names", cut_link, settings()),
     ("one direction is cut between nodes that encrypt", one_direction_with_encryption, settings()),
     ("a dead node has no cut links", dead_node_has_no_cut_links, settings()),
-    ("a leader with a lossy port hands over", lossy_port, settings() | QUICK),
-    ("a leader behind a small MTU hands over", small_mtu, settings()),
-    ("a leader with a slow port hands over", slow_port, settings()),
+    ("a leader with a lossy port hands over", lossy_port, settings(balance_after="60s") | QUICK),
+    ("a leader behind a small MTU hands over", small_mtu, settings(balance_after="60s")),
+    ("a leader with a slow port hands over", slow_port, settings(balance_after="60s")),
 ]
 
 if __name__ == "__main__":

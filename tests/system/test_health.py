@@ -69,7 +69,7 @@ class CutRelay(Relay):
 
 
 def unheard_replica(cluster):
-    """Node 2 hears both others, but the leader does not reach node 3."""
+    """Node 2 hears both others, and relays between the leader and node 3, which is therefore not behind."""
     with CutRelay(cluster) as relay:
         for node in cluster.nodes:
             cluster.write_config(node, addresses=relay.addresses(node))
@@ -78,9 +78,7 @@ def unheard_replica(cluster):
         lead(one, 1)
         healthy(two)
         relay.cut = {1, 3}
-        until(lambda: {"log": 1, "name": "default", "nodes": [3]} in problems(two).get("behind", []),
-              "node 2 to report the replica")
-        check("down" not in problems(two), "node 2 hears every node")
+        until(lambda: problems(two) == {"cut_links": [{"nodes": [1, 3]}]}, "node 2 to report the link alone")
         relay.cut = frozenset()
         healthy(two)
 
@@ -132,7 +130,7 @@ TESTS = [
     ("the spread over racks is restored after an outage", racks_are_restored,
      settings(5, racks="abcab", dead_after="1s", mirror_idle="200ms")),
     ("a pinned log stays in a crowded rack, and health reports it", pin_is_kept, settings(5, racks="abcab")),
-    ("a replica that its leader does not hear is behind", unheard_replica, settings()),
+    ("a replica that its leader does not hear directly has a cut link", unheard_replica, settings()),
     ("an undecided transaction blocks a log", undecided_transaction, settings()),
     ("a revocation or a CA that would end the quorum is refused", certificates_keep_the_quorum, settings()),
 ]

@@ -77,7 +77,8 @@ static uint64_t run_lightly(uint64_t span_ns)
 static bool leaders_are_preferred(void)
 {
     for (uint32_t id = 0; id <= SICK_LOG; id++) {
-        if (leader_of(id) + 1 != (int)roster.placements[id].leader_id)
+        if (draw.balance_after_ms == 0 ? leader_of(id) < 0
+                                       : leader_of(id) + 1 != (int)roster.placements[id].leader_id)
             return false;
     }
     return sick_load.is_created;

@@ -105,7 +105,8 @@ bool sickness_phase_begin(void)
             well[count++] = node;
     }
     if (draw.sickness == SICK_NONE || draw.sickness > SICK_LIVENESS_LAST || count < 3 ||
-        draw.old_nodes > 0 || draw.encrypt == 2 || cluster.cloned)
+        draw.old_nodes > 0 || draw.encrypt == 2 || cluster.cloned ||
+        (port_is_sick() && draw.balance_after_ms == 0))
         return false;
     unsigned at = (unsigned)world_draw(STREAM_SICKNESS, count);
     sick_node = well[at];
@@ -186,7 +187,7 @@ static uint64_t transfers_to_sick_node(void)
 
 void sickness_phase_watch(void)
 {
-    if (!port_is_sick() || draw.jitter_us > JITTER_US_MAX || draw.balance_after_ms == 0)
+    if (!port_is_sick() || draw.jitter_us > JITTER_US_MAX)
         return;
     world_run(world.now_ns + SIM_S); /* for transfers that had begun */
     uint64_t until_ns = world.now_ns + SIM_S + draw.balance_after_ms * SIM_MS;
