@@ -27,6 +27,7 @@ node_folders = {
               'rings.c', 'segments.c', 'segments_table.c', 'status_cluster.c', 'status_json.c'],
   # apply/ and lifecycle/ see the worker too, so they are part of its archive.
   '.': ['apply/apply.c', 'lifecycle/caches.c', 'lifecycle/expulsion.c', 'lifecycle/lifecycle.c', 'lifecycle/lifecycle_place.c',
+        'lifecycle/lifecycle_stand_in.c',
         'lifecycle/log_boot.c', 'lifecycle/log_life.c', 'lifecycle/mirrors.c', 'lifecycle/removed.c',
         'boot.c', 'commands.c', 'format.c', 'helper.c', 'node.c', 'pass.c', 'port_config.c', 'preflight.c', 'receive.c', 'recover.c',
         'port_alone.c', 'rejoin.c', 'report.c', 'sleep.c', 'status.c', 'status_view.c', 'trace.c'],

@@ -40,6 +40,7 @@ struct node_parked {
     bool awaits_catalogue;        /* first (CN3) */
     uint64_t since_ns;
     _Atomic uint32_t wanted_log;  /* for the lifecycle thread; 0: none */
+    _Atomic uint32_t led_log;     /* the same, once its leader is known to serve a stand-in */
     _Atomic uint32_t refused_log; /* from it: there is no room for that one */
 };
 
@@ -65,6 +66,7 @@ struct node_worker {
     bool deletion_asked;      /* of storage */
     struct node_command *creations[NODE_LIFE_COMMANDS]; /* logs that storage makes; NULL: free */
     struct node_command *deletion;                      /* a log that ends */
+    uint64_t cache_request; /* the highest request number of a deleted tail cache (TC6) */
     struct node_trace trace;
     struct leat_core_effects effects; /* of the log that is being gone over */
     struct node_commands commands[NODE_COMMAND_QUEUES];

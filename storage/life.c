@@ -105,8 +105,8 @@ static int life_check(const struct leat_storage *storage, const struct leat_form
         log->log_id % storage->identity.worker_count != storage->config.worker || log->log_id == 0)
         return LEAT_EINVAL;
     for (uint32_t i = 0; i < storage->log_count && has_files; i++) {
-        if (storage->logs[i].state != LOG_FREE && storage->logs[i].log_id == log->log_id &&
-            storage->logs[i].generation == generation)
+        if (storage->logs[i].state != LOG_FREE && storage->logs[i].state != LOG_LENT &&
+            storage->logs[i].log_id == log->log_id && storage->logs[i].generation == generation)
             return LEAT_EEXISTS;
     }
     return LEAT_OK;

@@ -28,7 +28,6 @@
 
 #define LIFE_PAUSE_NS   2000000
 #define LIFE_ROW_NS     2000u /* between two rounds, for each row that they look at */
-#define LIFE_RETRY_NS   1000000000u
 #define LIFE_CONVERT_NS 20000000u
 #define LIFE_CHECK_NS   1000000000u
 #define LIFE_HELD_SHARE 4u /* of memory.budget, that a user may hold of deleted logs */
@@ -101,8 +100,8 @@ uint32_t running_find(const struct node_lifecycle *life, uint32_t log_id)
     return at < life->running_count && life->running[at].log_id == log_id ? at : UINT32_MAX;
 }
 
-static uint32_t running_add(struct node_lifecycle *life, struct node_log *log, uint32_t log_id,
-                            uint32_t worker)
+uint32_t running_add(struct node_lifecycle *life, struct node_log *log, uint32_t log_id,
+                     uint32_t worker)
 {
     LEAT_ASSERT(life->running_count < 2 * NODE_LOGS_MAX);
     uint32_t at = running_place(life, log_id);
@@ -134,7 +133,7 @@ static void running_told(struct node_lifecycle *life, uint32_t at,
     slot->command.placement = &slot->placement;
 }
 
-static void running_remove(struct node_lifecycle *life, uint32_t log_id)
+void running_remove(struct node_lifecycle *life, uint32_t log_id)
 {
     uint32_t at = running_find(life, log_id);
     LEAT_ASSERT(at != UINT32_MAX);
@@ -205,9 +204,7 @@ static void retry_later(struct life_retries *retries, uint32_t log_id)
     retries->next_ns = leat_clock_monotonic_ns() + LIFE_RETRY_NS;
 }
 
-/* True: not now, but next_ns is not after its time. */
-static bool life_waits(struct node_lifecycle *life, const struct life_retries *retries,
-                       uint32_t log_id)
+bool life_waits(struct node_lifecycle *life, const struct life_retries *retries, uint32_t log_id)
 {
     if (!retries->failed[log_id % NODE_LOGS_MAX] || retries->next_ns <= leat_clock_monotonic_ns())
         return false;
@@ -216,8 +213,7 @@ static bool life_waits(struct node_lifecycle *life, const struct life_retries *r
     return true;
 }
 
-/* NULL: all of the worker's are busy. */
-static struct life_slot *slot_free(struct node_lifecycle *life, uint32_t worker)
+struct life_slot *slot_free(struct node_lifecycle *life, uint32_t worker)
 {
     struct life_slot *slot = life->slots[worker];
     if (life->busy_slots[worker] == NODE_LIFE_COMMANDS)
@@ -227,13 +223,14 @@ static struct life_slot *slot_free(struct node_lifecycle *life, uint32_t worker)
     return slot;
 }
 
-static void slot_start(struct node_lifecycle *life, struct life_slot *slot)
+void slot_start(struct node_lifecycle *life, struct life_slot *slot)
 {
     struct life_running *running = &life->running[running_find(life, slot->command.log_id)];
     uint32_t worker = running->worker;
     running->has_command = true;
     life->busy_slots[worker]++;
     slot->busy = true;
+    slot->began_ns = leat_clock_monotonic_ns();
     while (
         !node_commands_push(&life->workers[worker]->commands[NODE_QUEUE_LIFECYCLE], &slot->command))
         life_pause();
@@ -255,8 +252,8 @@ static int life_prepare(struct node_lifecycle *life, struct node_log *log,
     return LEAT_EQUOTA;
 }
 
-static void slot_fill_creation(const struct node_lifecycle *life, struct life_slot *slot,
-                               const struct leat_catalogue_row *row, struct node_log *log)
+void slot_fill_creation(const struct node_lifecycle *life, struct life_slot *slot,
+                        const struct leat_catalogue_row *row, struct node_log *log)
 {
     memset(&slot->command, 0, sizeof(slot->command));
     slot->command.kind = NODE_COMMAND_LOG_CREATE;
@@ -267,33 +264,15 @@ static void slot_fill_creation(const struct node_lifecycle *life, struct life_sl
     slot->command.founding = catalogue_has_nodes(&life->catalogue) ? &slot->founding : NULL;
 }
 
-/* The worker refuses the cache until the replica's clients have left. */
-static void life_offer_stand_in(struct node_lifecycle *life, struct life_running *running,
-                                const struct leat_catalogue_row *row)
-{
-    static struct logger_rate rate;
-    struct life_slot *slot = slot_free(life, running->worker);
-    char error[512];
-    if (!running->stand_in && !life_prepare_stand_in(life, running, row, error, sizeof(error))) {
-        logger_limited(life->out, &rate, leat_clock_monotonic_ns(), LEAT_LOG_ERROR,
-                       "log %u (%s): no tail cache can stand in for this replica: %s; will retry",
-                       row->log_id, row->name, error);
-        running->convert_ns = leat_clock_monotonic_ns() + LIFE_RETRY_NS;
-        return;
-    }
-    slot_fill_creation(life, slot, row, running->stand_in);
-    slot->placement = running->placement;
-    slot->command.placement = &slot->placement;
-    slot->command.topic.label.role = running->is_service ? LEAT_LABEL_SERVICE : LEAT_LABEL_PLAIN;
-    slot_start(life, slot);
-}
-
-static void life_create_log(struct node_lifecycle *life, const struct leat_catalogue_row *row)
+void life_create_log(struct node_lifecycle *life, const struct leat_catalogue_row *row,
+                     enum life_creation kind)
 {
     uint32_t worker = row->log_id % life->config->worker_count;
     struct life_slot *slot = slot_free(life, worker);
     char error[512];
     struct node_log *log = log_new(&life->workers[worker]->logs);
+    if (log)
+        log->arena.is_second = kind == LIFE_INTERIM;
     int rc = log ? life_prepare(life, log, row, error, sizeof(error)) : LEAT_ENOMEM;
     if (rc != LEAT_OK) {
         static struct logger_rate rate;
@@ -308,10 +287,14 @@ static void life_create_log(struct node_lifecycle *life, const struct leat_catal
     slot_fill_creation(life, slot, row, log);
     uint32_t at = running_add(life, log, row->log_id, worker);
     running_told(life, at, row, slot);
+    life->running[at].is_interim = kind == LIFE_INTERIM;
+    log->stand_in.is_claimed = kind == LIFE_ASIDE;
     life_choose_kind(life, log, &life->running[at]);
     if (!log_is_cache(log))
         removed_watch_arena(life->removed, log->arena.path, log->arena.descriptor);
     slot_start(life, slot);
+    if (kind == LIFE_ASIDE)
+        life_set_aside(life, slot);
 }
 
 /* Tells the worker of a running log what retention and placement it has now. False: it has it
@@ -358,6 +341,9 @@ static void life_delete_log(struct node_lifecycle *life, uint32_t log_id, uint32
 
 static void life_forget(struct node_lifecycle *life, const struct node_command *command)
 {
+    struct life_slot *aside = life_aside(life, command->log_id);
+    if (aside)
+        aside->command.log->stand_in.served_pos = command->log->stand_in.served_pos;
     if (!log_is_cache(command->log)) {
         removed_forget_arena(life->removed, command->log->arena.path);
         unlink(command->log->arena.path);
@@ -409,7 +395,8 @@ static void life_settle(struct node_lifecycle *life)
     for (uint32_t w = 0; w < life->config->worker_count; w++) {
         for (unsigned i = 0; i < NODE_LIFE_COMMANDS && life->busy_slots[w] > 0; i++) {
             struct life_slot *slot = &life->slots[w][i];
-            if (slot->busy && atomic_load_explicit(&slot->command.done, memory_order_acquire))
+            if (slot->busy && atomic_load_explicit(&slot->command.done, memory_order_acquire) &&
+                (!slot->is_aside || life_settle_aside(life, slot)))
                 life_finish(life, slot);
         }
     }
@@ -469,38 +456,18 @@ static bool life_create_some(struct node_lifecycle *life)
         const struct leat_catalogue_row *row = &life->catalogue.rows[at];
         if (row->log_id == 0 || (row->flags & LEAT_CATALOGUE_DELETED) ||
             running_find(life, row->log_id) != UINT32_MAX || !life_wants(life, at) ||
-            life_waits(life, &life->creating, row->log_id))
+            life_aside(life, row->log_id) || life_waits(life, &life->creating, row->log_id))
             continue;
         left = true;
         uint32_t worker = row->log_id % life->config->worker_count;
         bool is_retry = life->creating.failed[row->log_id % NODE_LOGS_MAX];
-        if (life->deletes[worker] || !slot_free(life, worker) ||
+        if (life->deletes[worker] || life->busy_slots[worker] >= LIFE_CREATIONS ||
             (is_retry && life->busy_slots[worker] > 0) || life_makes_place(life, worker))
             continue;
         life->create_from = at + 1;
-        life_create_log(life, row);
+        life_create_log(life, row, LIFE_PLAIN);
     }
     return left;
-}
-
-static bool life_stand_in_some(struct node_lifecycle *life)
-{
-    bool left = false;
-    for (uint32_t i = 0; i < life->running_count && life->has_stand_ins; i++) {
-        struct life_running *running = &life->running[i];
-        const struct leat_catalogue_row *row = catalogue_find(&life->catalogue, running->log_id);
-        bool is_wanted = row && running->log->stand_in.is_wanted;
-        if (running->stands_in || (!is_wanted && !running->stand_in))
-            continue;
-        left = true;
-        if (running->has_command || leat_clock_monotonic_ns() < running->convert_ns)
-            continue;
-        if (!is_wanted)
-            life_free_stand_in(life, running);
-        else if (slot_free(life, running->worker))
-            life_offer_stand_in(life, running, row);
-    }
-    return life->has_stand_ins = left;
 }
 
 /* What may make room comes first: a creation that fails for want of it is tried again for ever. */
@@ -513,6 +480,7 @@ static bool life_start_some(struct node_lifecycle *life)
     if (!life_is_member(life))
         return left;
     left |= life_configure_some(life);
+    left |= life_interim_some(life);
     left |= life_create_some(life);
     left |= life_stand_in_some(life);
     if (catalogue_has_nodes(&life->catalogue)) /* mirrors fall idle without any event */

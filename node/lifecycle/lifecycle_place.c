@@ -30,10 +30,11 @@ bool life_is_member(const struct node_lifecycle *life)
 
 /* ---- mirrors ---- */
 
-static bool life_has_room(const struct node_lifecycle *life, uint64_t arena_bytes)
+bool life_has_room(const struct node_lifecycle *life, uint64_t arena_bytes)
 {
     for (uint32_t i = 0; i < life->running_count; i++)
-        arena_bytes += life->running[i].arena_bytes * (life->running[i].stand_in ? 2 : 1);
+        arena_bytes += life->running[i].arena_bytes *
+                       (life->running[i].stand_in || life->running[i].is_interim ? 2 : 1);
     return arena_bytes <= life->workers[0]->env.arena_budget_bytes;
 }
 
@@ -63,7 +64,7 @@ static const struct life_running *life_spare_mirror(const struct node_lifecycle 
     return oldest;
 }
 
-static bool life_has_place(const struct node_lifecycle *life, uint32_t worker)
+bool life_has_place(const struct node_lifecycle *life, uint32_t worker)
 {
     return life->worker_logs[worker] < leat_storage_logs_max(life->workers[worker]->env.storage);
 }
@@ -119,8 +120,7 @@ bool life_wants(struct node_lifecycle *life, uint32_t index)
 
 bool life_has_waiters(const struct node_lifecycle *life)
 {
-    for (uint32_t w = 0; w < life->config->worker_count && catalogue_has_nodes(&life->catalogue);
-         w++) {
+    for (uint32_t w = 0; w < life->config->worker_count; w++) {
         for (unsigned i = 0; i < NODE_PARKED_MAX; i++) {
             if (atomic_load_explicit(&life->workers[w]->parking.places[i].wanted_log,
                                      memory_order_relaxed) != 0)
@@ -159,7 +159,7 @@ static void life_make_cache(struct node_log *log)
 void life_choose_kind(const struct node_lifecycle *life, struct node_log *log,
                       struct life_running *running)
 {
-    running->is_cache = life_wants_cache(life, running);
+    running->is_cache = running->is_interim || life_wants_cache(life, running);
     if (running->is_cache)
         life_make_cache(log);
 }
@@ -214,6 +214,15 @@ bool life_is_misfit(const struct node_lifecycle *life, const struct life_running
     const struct node_log *log = running->log;
     if (running->stand_in)
         return running->stands_in && !log->stand_in.is_wanted;
+    if (running->is_interim) {
+        const struct life_slot *slot = life_aside(life, running->log_id);
+        if (slot && atomic_load_explicit(&slot->command.done, memory_order_acquire) &&
+            slot->command.error == LEAT_OK)
+            return true;
+        if (!life_is_mirror(life, running))
+            return log_is_unused(atomic_load_explicit(&log->group.unused_ns, memory_order_relaxed),
+                                 leat_clock_monotonic_ns(), life->config);
+    }
     if (running->placement.leader_id == 0)
         return false;
     bool wants_cache = life_wants_cache(life, running);

@@ -2,8 +2,9 @@
  *
  * Between the files of the lifecycle thread:
  *
- *   lifecycle.c        creates, configures and deletes logs
- *   lifecycle_place.c  which logs this node should have, and what it reports to log 0
+ *   lifecycle.c           creates, configures and deletes logs
+ *   lifecycle_place.c     which logs this node should have, and what it reports to log 0
+ *   lifecycle_stand_in.c  tail caches for replicas that the disk holds up
  */
 #ifndef LEAT_NODE_LIFECYCLE_PRIVATE_H
 #define LEAT_NODE_LIFECYCLE_PRIVATE_H
@@ -13,14 +14,10 @@
 #include "held.h"
 #include "lifecycle.h"
 
-#define LIFE_REPORTS (NODE_ADMIN_REQUESTS / 2)
-
-struct life_slot {
-    struct node_command command;
-    struct log_placement placement; /* the command points to these */
-    struct leat_placement_row founding;
-    bool busy;
-};
+#define LIFE_REPORTS  (NODE_ADMIN_REQUESTS / 2)
+#define LIFE_RETRY_NS 1000000000u
+/* Creations that wait for the disk leave a slot for tail caches. */
+#define LIFE_CREATIONS LEAT_TABLE_SIZE(NODE_LIFE_COMMANDS - 1, NODE_LIFE_COMMANDS)
 
 struct life_running {
     uint32_t log_id;
@@ -28,6 +25,7 @@ struct life_running {
     uint32_t owner_uid;
     bool has_command; /* in one of the slots */
     bool is_cache;    /* as in the log, which would cost each round a cache miss */
+    bool is_interim;  /* that cache serves until this node's replica is created */
     uint32_t row_flags;
     uint64_t convert_ns; /* its conversion is not tried again before */
     uint64_t arena_bytes;
@@ -37,6 +35,22 @@ struct life_running {
     struct node_log *log;           /* only its atomic words are read here */
     struct node_log *stand_in;      /* a tail cache for it (stand_in.h); NULL: none */
     bool stands_in;                 /* the worker has taken that */
+};
+
+struct life_slot {
+    struct node_command command;
+    struct log_placement placement; /* the command points to these */
+    struct leat_placement_row founding;
+    bool busy;
+    uint64_t began_ns;
+    bool is_aside;             /* it creates a replica that is not in `running` (TC9) */
+    struct life_running aside; /* that replica's entry */
+};
+
+enum life_creation {
+    LIFE_PLAIN,
+    LIFE_INTERIM, /* a tail cache, until the replica is created */
+    LIFE_ASIDE,   /* the replica, while that cache serves */
 };
 
 /* Those that failed are tried again one after another, after a pause each time that one fails: the
@@ -79,6 +93,7 @@ struct node_lifecycle {
     bool has_waiters;          /* as of this round: a client waits for a mirror */
     uint32_t stand_in_changes; /* the sum of the workers' */
     bool has_stand_ins;        /* one may have to be created, or freed */
+    bool has_interims;         /* one may be in `running` */
     bool stored_expulsion;
     bool renewed_histories;
     bool refused_disk; /* the node table pins another disk for this node, as logged */
@@ -89,6 +104,33 @@ struct node_lifecycle {
     uint64_t round_ns;                      /* no round begins before */
 };
 
+/* The new entry comes before another one with this id, so that it is the one that is found. */
+uint32_t running_add(struct node_lifecycle *life, struct node_log *log, uint32_t log_id,
+                     uint32_t worker);
+void running_remove(struct node_lifecycle *life, uint32_t log_id);
+/* True: not now, but next_ns is not after its time. */
+bool life_waits(struct node_lifecycle *life, const struct life_retries *retries, uint32_t log_id);
+/* NULL: all of the worker's are busy. */
+struct life_slot *slot_free(struct node_lifecycle *life, uint32_t worker);
+void slot_fill_creation(const struct node_lifecycle *life, struct life_slot *slot,
+                        const struct leat_catalogue_row *row, struct node_log *log);
+void slot_start(struct node_lifecycle *life, struct life_slot *slot);
+/* Needs a free slot. */
+void life_create_log(struct node_lifecycle *life, const struct leat_catalogue_row *row,
+                     enum life_creation kind);
+
+/* Both start what the slots allow. True: something is left to be done. */
+bool life_stand_in_some(struct node_lifecycle *life);
+bool life_interim_some(struct node_lifecycle *life);
+/* Takes the replica that the slot creates out of `running`. */
+void life_set_aside(struct node_lifecycle *life, struct life_slot *slot);
+/* The slot that has set this log's replica aside; NULL: none. */
+struct life_slot *life_aside(const struct node_lifecycle *life, uint32_t log_id);
+/* Its command is done. True: it has failed, and is to be finished like any other. */
+bool life_settle_aside(struct node_lifecycle *life, struct life_slot *slot);
+
+bool life_has_room(const struct node_lifecycle *life, uint64_t arena_bytes);
+bool life_has_place(const struct node_lifecycle *life, uint32_t worker);
 /* Where the catalogue puts the log of rows[index]; all zeros below feature level 2. */
 struct log_placement life_placement(const struct node_lifecycle *life, uint32_t index);
 /* MB10: the node table has this node, with this disk. Always true below feature level 2. */

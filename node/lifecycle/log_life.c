@@ -24,6 +24,10 @@ static void life_serve(struct node_worker *worker, struct node_command *command,
     struct node_log *log = command->log;
     log_configure(log, command);
     log_begin_created(worker, log, genesis_end, command->placement);
+    if (log->core.request < worker->cache_request) /* TC6 */
+        log->core.request = worker->cache_request;
+    if (stand_in_is_behind(log))
+        mirrors_mark_copying(log);
     logger_line(worker->env.out, LEAT_LOG_INFO, "log %u (%s): created on worker %u%s", row->log_id,
                 row->name, worker->env.number,
                 log_is_cache(log)                    ? ", as a tail cache"
@@ -48,6 +52,10 @@ int life_create(struct node_worker *worker, struct node_command *command)
         .arena = log->arena.header->arena,
         .boot = log->arena.header->boot,
     };
+    if (log->stand_in.genesis_end != 0) { /* it was set aside */
+        life_serve(worker, command, log->stand_in.genesis_end);
+        return LEAT_OK;
+    }
     if (log->stand_in.replica && !(log->stand_in.replica->stand_in.is_wanted &&
                                    caches_vacate(worker, log->stand_in.replica)))
         return LEAT_EAGAIN;
@@ -85,7 +93,9 @@ void life_created(struct node_worker *worker, const struct leat_storage_event *e
     struct node_command *command = worker->creations[place];
     worker->creations[place] = NULL;
     command->error = (int32_t)event->result;
-    if (event->result == LEAT_OK)
+    if (event->result == LEAT_OK && atomic_exchange(&command->log->stand_in.is_claimed, true))
+        command->log->stand_in.genesis_end = event->sequence; /* TC9 */
+    else if (event->result == LEAT_OK)
         life_serve(worker, command, event->sequence);
     atomic_store_explicit(&command->done, true, memory_order_release);
 }
@@ -130,8 +140,13 @@ int life_delete(struct node_worker *worker, struct node_command *command)
     leat_port_recall(worker->env.port, log->index, UINT64_MAX);
     worker_remove_log(&worker->logs, log);
     worker->logs.led_changed = true;
-    if (log->stand_in.replica)
+    stand_in_note_end(log);
+    if (log_is_cache(log) && worker->cache_request < log->core.request)
+        worker->cache_request = log->core.request;
+    if (log->stand_in.replica) {
         stand_in_end(log);
+        mirrors_mark_copying(log->stand_in.replica);
+    }
     worker->deletion = command;
     worker->deletion_asked = false;
     command->log = log;

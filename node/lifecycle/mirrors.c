@@ -10,10 +10,12 @@
 
 #define PARKED_NS 1500000000u /* libleat waits for two seconds */
 
-/* A log that some peer leads, by its heartbeats. */
-static bool mirrors_hear_leader(struct node_worker *worker, uint32_t log_id)
+/* A log that some peer leads, by its heartbeats. The peer's release supports this feature level. */
+static bool mirrors_hear_leader(struct node_worker *worker, uint32_t log_id, uint32_t level)
 {
     for (unsigned i = 0; i < worker->peers.count; i++) {
+        if (worker->peers.all[i].feature_level < level)
+            continue;
         const struct node_link *link = peers_link(&worker->peers, i, log_id);
         for (uint32_t at = 0; link->known && link->set_is_held && at < link->set_count; at++) {
             if (link->set[at].log_id == log_id)
@@ -67,7 +69,7 @@ int mirrors_park(struct node_worker *worker, struct node_command *command)
     if (rc != LEAT_OK)
         return rc;
     if (command->kind == NODE_COMMAND_TAIL && command->position == LEAT_CONTROL_TAIL_ANY)
-        return mirrors_hear_leader(worker, command->log_id) ? LEAT_OK : LEAT_ENOLEADER;
+        return mirrors_hear_leader(worker, command->log_id, 0) ? LEAT_OK : LEAT_ENOLEADER;
     if (command->kind == NODE_COMMAND_AMNESIA_ACCEPT ||
         command->kind == NODE_COMMAND_DAMAGE_ACCEPT) {
         snprintf(command->text, command->text_bytes, "this node has no replica of log %u",
@@ -104,7 +106,8 @@ static bool mirror_is_ready(const struct node_log *log)
 void mirrors_mark_copying(struct node_log *log)
 {
     uint32_t *flags = &log->arena.header->flags;
-    if (!(log->core.voters.mask >> log->core.config.self & 1) && !mirror_is_ready(log))
+    bool is_voter = !log_is_cache(log) && (log->core.voters.mask >> log->core.config.self & 1);
+    if ((!is_voter && !mirror_is_ready(log)) || stand_in_is_behind(log))
         __atomic_fetch_or(flags, LEAT_ARENA_COPYING, __ATOMIC_RELEASE);
     else if (*flags & LEAT_ARENA_COPYING)
         __atomic_fetch_and(flags, ~(uint32_t)LEAT_ARENA_COPYING, __ATOMIC_RELEASE);
@@ -159,6 +162,9 @@ static int parked_verdict(struct node_worker *worker, struct node_parked *parked
     }
     if (mirrors_judge(worker, command) == LEAT_ENOLOG)
         return LEAT_ENOLOG;
+    if (!log && atomic_load_explicit(&parked->led_log, memory_order_relaxed) == 0 &&
+        mirrors_hear_leader(worker, command->log_id, LEAT_FEATURE_LEVEL_STAND_INS))
+        atomic_store_explicit(&parked->led_log, command->log_id, memory_order_relaxed);
     if (is_late && worker->logs.disk_full && !worker->peers.is_client &&
         worker->env.config->placement.mirrors == LEAT_MIRRORS_FULL) {
         snprintf(command->text, command->text_bytes,
@@ -182,6 +188,7 @@ struct node_command *mirrors_release(struct node_worker *worker, int *ret_error)
             continue;
         parked->command = NULL;
         atomic_store_explicit(&parked->wanted_log, 0, memory_order_relaxed);
+        atomic_store_explicit(&parked->led_log, 0, memory_order_relaxed);
         worker->parking.count--;
         return command;
     }

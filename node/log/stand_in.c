@@ -96,6 +96,17 @@ void stand_in_visit(struct node_log *log)
     log->table->stand_in_changes++;
 }
 
+void stand_in_note_end(struct node_log *log)
+{
+    log->stand_in.served_pos =
+        max_u64(log->stand_in.served_pos, max_u64(log->applied.position, log->told_commit_r));
+}
+
+bool stand_in_is_behind(const struct node_log *log)
+{
+    return log->applied.position < log->stand_in.served_pos;
+}
+
 void stand_in_begin(struct node_log *cache)
 {
     struct node_log *replica = cache->stand_in.replica;
@@ -104,6 +115,8 @@ void stand_in_begin(struct node_log *cache)
     worker_wake(replica);
     leat_core_hand_over(&replica->core, &cache->core, replica->env->now_ns);
     replica->stand_in.cache = cache;
+    stand_in_note_end(replica);
+    cache->stand_in.served_pos = replica->stand_in.served_pos;
     worker_hide_log(replica->table, replica);
     logger_line(replica->env->out, LEAT_LOG_WARNING,
                 "log %u: this node's disk takes no more at position %lu: a tail cache serves the "
@@ -120,6 +133,7 @@ void stand_in_end(struct node_log *cache)
     if (replica->env->closing)
         leat_core_retire(&replica->core);
     replica->stand_in.cache = NULL;
+    replica->stand_in.served_pos = cache->stand_in.served_pos;
     replica->stand_in.is_wanted = false;
     replica->stand_in.since_ns = 0;
     replica->group.leaves = false;

@@ -22,6 +22,11 @@ struct log_stand_in {
     _Atomic bool is_wanted;   /* of a replica, for the lifecycle thread */
     uint64_t since_ns;        /* the replica stands still, or the cache has no leader; 0: no */
     uint64_t memory_pos, durable_pos; /* of the replica at that time */
+    uint64_t served_pos; /* the end that another copy has shown to this host's clients (TC10) */
+    /* Of a replica in creation. Whoever sets it first decides: the worker begins the replica, or
+     * the lifecycle thread sets it aside (TC9). */
+    _Atomic bool is_claimed;
+    uint64_t genesis_end; /* not 0: it was set aside, and has its files now */
 };
 
 /* For the survey. */
@@ -30,5 +35,9 @@ void stand_in_visit(struct node_log *log);
 void stand_in_begin(struct node_log *cache);
 /* The cache has left the table, and its replica takes the id again. */
 void stand_in_end(struct node_log *cache);
+/* The copy stops serving: served_pos takes in its own end. */
+void stand_in_note_end(struct node_log *log);
+/* TC10: this copy ends before what the host's clients have seen. */
+bool stand_in_is_behind(const struct node_log *log);
 
 #endif

@@ -94,6 +94,70 @@ def full_disk_restarts(cluster):
         check(not three.now(1)["cache"] and run(three, "tail", 1).stdout == data, "the replica's records")
 
 
+def log_is_created_meanwhile(cluster, fail, recover, has_node_table):
+    one, _, three = cluster.nodes
+    with disks(cluster, [three], 64) as disk_of:
+        cluster.start()
+        healthy(one)
+        if has_node_table:
+            run(one, "node", "upgrade")
+        healthy(three)
+        fail(disk_of[three])
+        new, gone = (ask(one, "log", "create", name, "--segment", "1MiB", "--arena", "2MiB")["log"]
+                     for name in ("new", "gone"))
+        data = append(one, new, 1, "elsewhere") + append(three, new, 3, "here")
+        append(three, gone, 1, "gone")
+        run(three, "tail-position", new)
+        check(three.now(new)["cache"], "a tail cache stands in")
+        check(run(three, "tail", new).stdout == data, "the records")
+        until(lambda: {"log": new, "name": "new", "nodes": [3]} in problems(one).get("behind", []),
+              "the missing replica to be reported")
+        run(one, "log", "rm", gone, "--yes")
+        recover(disk_of[three])
+        healthy(one)
+        until(lambda: [row["log"] for row in three.answer()["logs"] if row["log"] > 1] == [new], "one log to be left")
+        check(not three.now(new)["cache"], "a healthy node has a cache for its replica")
+        one.kill()
+        data += append(three, new, 1, "with this replica")
+        run(three, "tail-position", new)
+        check(run(three, "tail", new).stdout == data, "the replica's records")
+
+
+def created_on_hung_disk(cluster):
+    log_is_created_meanwhile(cluster, lambda disk: disk.freeze(), lambda disk: disk.thaw(), False)
+
+
+def created_on_full_disk(cluster):
+    log_is_created_meanwhile(cluster, lambda disk: disk.fill(), lambda disk: disk.make_room(), True)
+
+
+def end_does_not_go_back(cluster):
+    one, two, three = cluster.nodes
+    with disks(cluster, [three], 64) as disk_of:
+        cluster.start()
+        lead(one, 1)
+        disk_of[three].freeze()
+        run(three, "append", data=b"in memory\n")
+        until(lambda: three.answer()["disk_stuck"], "the disk to be reported")
+        shown = run(three, "tail", 1)
+        check(shown.stdout == b"in memory\n" and not shown.stderr, f"a replica that advances: {shown}")
+        last = append(three, 1, 8, "during")[-LINE:]
+        run(three, "tail-position", 1)
+        shown = run(three, "tail", 1, "-n", 1)
+        check(three.now(1)["cache"] and shown.stdout == last, "the cache's last record")
+        check(not shown.stderr, f"a warning although the cache advances: {shown.stderr}")
+        one.pause()  # the replica returns, and cannot catch up
+        two.pause()
+        disk_of[three].thaw()
+        until(lambda: not three.now(1)["cache"], "the replica to return")
+        shown = run(three, "tail", 1, "-n", 1, code=1)
+        check(not shown.stdout, "a record before the end that this host has served")
+        one.go_on()
+        two.go_on()
+        healthy(one)
+        check(run(three, "tail", 1, "-n", 1).stdout == last, "the replica's last record")
+
+
 def readers_say_what_they_miss(cluster):
     one, two, three = cluster.nodes
     cluster.start()
@@ -127,6 +191,9 @@ def readers_say_what_they_miss(cluster):
 TESTS = [
     ("a host goes on while the disk of its leader hangs", leaders_disk_hangs, settings()),
     ("a host goes on with a full disk, also after a restart", full_disk_restarts, settings()),
+    ("a host uses a log that is created while its disk hangs", created_on_hung_disk, settings()),
+    ("a host uses a log that is created while its disk is full", created_on_full_disk, settings()),
+    ("a log's end does not go back when the replica returns", end_does_not_go_back, settings()),
     ("readers say when their node is hung or cut off", readers_say_what_they_miss, settings()),
 ]
 

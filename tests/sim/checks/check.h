@@ -56,6 +56,7 @@
     X(holds_broken)                                                                                \
     X(tiers)                                                                                       \
     X(stand_ins)                                                                                   \
+    X(interim_caches)                                                                              \
     X(caches)                                                                                      \
     X(objects_supplied)                                                                            \
     X(objects_deleted)                                                                             \

@@ -31,6 +31,7 @@ void check_names_created(unsigned node, const struct node_log *log)
     world_trace("node %u creates log %u under the name %d", node + 1, log->id, (int)log->core.name);
     replica->name = LEAT_NAME_MIRROR;
     reached.caches += log_is_cache(log);
+    reached.interim_caches += log_is_cache(log) && log->arena.is_second;
     reached.mirrors += !is_named(log->core.name);
 }
 

@@ -197,6 +197,9 @@ bool cli_lacks_quorum(const cJSON *root, char text[CLI_QUORUM_BYTES]);
 bool cli_quorum_problem(const struct cli_common *common, uint32_t log, char text[CLI_QUORUM_BYTES]);
 /* True if this node's copy of the log waits for a disk that is full or stuck. */
 bool cli_disk_problem(const struct cli_common *common, uint32_t log, char text[CLI_QUORUM_BYTES]);
+/* The same, unless the copy still has all that is committed in its memory. */
+bool cli_disk_stops_reads(const struct cli_common *common, uint32_t log,
+                          char text[CLI_QUORUM_BYTES]);
 /* For a reader that has reached the end of these logs. */
 void cli_warn_if_restoring(const struct cli_common *common, const uint32_t *logs, uint32_t count);
 /* The text of cli_quorum_problem() if it can explain `error`, else NULL. */

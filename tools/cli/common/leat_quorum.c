@@ -89,7 +89,8 @@ bool cli_quorum_problem(const struct cli_common *common, uint32_t log, char text
     return found;
 }
 
-bool cli_disk_problem(const struct cli_common *common, uint32_t log, char text[CLI_QUORUM_BYTES])
+static bool disk_problem(const struct cli_common *common, uint32_t log, bool is_for_reads,
+                         char text[CLI_QUORUM_BYTES])
 {
     char *json;
     if (leat_status_log(common->socket, log, &json) != LEAT_OK)
@@ -99,7 +100,10 @@ bool cli_disk_problem(const struct cli_common *common, uint32_t log, char text[C
     const cJSON *state = cJSON_GetArrayItem(cJSON_GetObjectItemCaseSensitive(root, "logs"), 0);
     bool is_full = cli_json_number(root, "disk_full");
     bool found = (is_full || cli_json_number(root, "disk_stuck")) &&
+                 !cli_json_number(state, "cache") &&
                  cli_json_number(state, "durable") < cli_json_number(state, "memory");
+    if (is_for_reads && cli_json_number(state, "has_leader_commit"))
+        found = false;
     if (found)
         (void)snprintf(text, CLI_QUORUM_BYTES,
                        "the disk of node %" PRIu64 " is %s, so its copy of log %" PRIu32
@@ -108,6 +112,17 @@ bool cli_disk_problem(const struct cli_common *common, uint32_t log, char text[C
                        is_full ? "free some space" : "repair it");
     cJSON_Delete(root);
     return found;
+}
+
+bool cli_disk_problem(const struct cli_common *common, uint32_t log, char text[CLI_QUORUM_BYTES])
+{
+    return disk_problem(common, log, false, text);
+}
+
+bool cli_disk_stops_reads(const struct cli_common *common, uint32_t log,
+                          char text[CLI_QUORUM_BYTES])
+{
+    return disk_problem(common, log, true, text);
 }
 
 void cli_warn_if_restoring(const struct cli_common *common, const uint32_t *logs, uint32_t count)

@@ -140,7 +140,7 @@ static void tail_explain_end(const struct cli_common *common, struct tail_run *r
     struct leat_reader *reader;
     if ((leat_log_info(run->client, run->log, &info) == LEAT_OK && info.leader_node == 0 &&
          cli_quorum_problem(common, run->log, text)) ||
-        cli_disk_problem(common, run->log, text))
+        cli_disk_stops_reads(common, run->log, text))
         cli_warn(common, "newer records may be missing (%s)", text);
     if (!run->follow)
         cli_warn_if_restoring(common, &run->log, 1);
