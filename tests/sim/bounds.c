@@ -101,7 +101,7 @@ static const struct sim_bounds table[] = {
     {"sick_mbit", 0, 100000, SIM_ANY},
     {"sick_all", 0, 1, SIM_ANY},
     {"sick_follower", 0, 1, SIM_ANY},
-    {"sick_then", 0, 2, SIM_ANY},
+    {"sick_then", 0, 3, SIM_ANY},
     {"counts_sickness", 0, 1, SIM_ANY},
     {"loose", 0, 1, SIM_ANY},
     {"encrypt", 0, 2, SIM_ANY},

@@ -215,7 +215,7 @@
     X(sick_loss_ppm, "of a lossy link")                                                            \
     X(sick_ms, "profile sick: how long the fault lasts")                                           \
     X(sick_all, "profile sick: 1 if every node has it")                                            \
-    X(sick_then, "profile sick: 1 if the fault comes back, 2 if the leader dies during it")        \
+    X(sick_then, "profile sick: 1 the fault comes back, 2 the leader dies, 3 the relay dies")      \
     X(sick_follower, "profile sick: 1 if a follower has it")                                       \
     X(counts_sickness, "1: the run is that of the profile sick")                                   \
     X(loose, "1: about a fourth of the scene's numbers are drawn instead")

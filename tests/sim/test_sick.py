@@ -81,10 +81,21 @@ def everyone(_, fault, **settings):
     assert counts["rate"] > 0 and counts["changes"] == 0
 
 
+def deep_backlog(_, **settings):
+    """No follower gets every byte within a transfer's time, so the leader must step down."""
+    counts = run("slow_sending", sick_mbit=100, **settings)
+    assert not counts["leads"] and counts["changes"] == 1 and counts["rate"] > 100000
+
+
 def placed_by_hand(_):
     """With balance_after 0, the fault is named and the leader stays."""
     counts = run("slow_sending", sick_mbit=1000, balance_after_ms=0)
     assert (counts["troubles"], counts["changes"]) == (SLOW, 0)
+
+
+def relay_dies(_):
+    """The lossy link has just been mended. The simulator checks that the leader stays."""
+    assert run("lossy_link", sick_then=3, sick_ms=5200)["stayed"]
 
 
 def relapse(_):
@@ -112,6 +123,7 @@ CASES = [
     (leader, {"fault": "lossy_port", "nodes": 5, "workers": 2}),
     (leader, {"fault": "slow_sending", "rack_timers": 0, "sick_ms": 15000}),
     (leader, {"fault": "slow_sending", "sick_ms": 40000}),
+    (deep_backlog, {"in_flight": 1024}),
     *((link, {"fault": fault}) for fault in OF_A_LINK),
     (link, {"fault": "cut_link", "encrypt": 1}),
     (link, {"fault": "cut_receiving", "rack_timers": 0}),
@@ -121,6 +133,7 @@ CASES = [
     (everyone, {"fault": "lossy_port", "sick_loss_ppm": 50000}),
     (everyone, {"fault": "slow_disk"}),
     (placed_by_hand, {}),
+    (relay_dies, {}),
     (relapse, {}),
     (election, {}),
 ]

@@ -17,7 +17,7 @@
 #define WINDOW_NS (200 * SIM_MS)
 #define SETTLE_NS (4 * SIM_S) /* for every link's first train */
 
-enum { THEN_RELAPSE = 1, THEN_LEADER_DIES };
+enum { THEN_RELAPSE = 1, THEN_LEADER_DIES, THEN_RELAY_DIES };
 
 static struct {
     unsigned leaders[SICK_LOG + 1];
@@ -182,7 +182,15 @@ void recovery_rate_run(void)
     if (draw.sick_then == THEN_LEADER_DIES)
         kill_leader(leader, sick);
     sickness_end();
-    if (draw.sickness != SICK_DEAD && draw.sick_then != THEN_LEADER_DIES)
+    if (draw.sick_then == THEN_RELAY_DIES) { /* before the mended link is rated as good */
+        sickness_begin(SICK_DEAD, (leader + 2) % cluster.count, leader);
+        for (unsigned i = 0; i < 500 && !world.ending; i++) {
+            (void)run_lightly(SIM_MS);
+            if (leader_of(SICK_LOG) != (int)leader)
+                world_fail("FT4", "the death of a relay that is not needed deposes the leader");
+        }
+    }
+    if (draw.sickness != SICK_DEAD && draw.sick_then < THEN_LEADER_DIES)
         await_recovery(sick);
     uint64_t changes_afterwards = most_changes();
     uint64_t relapse_ns = draw.sick_then == THEN_RELAPSE ? relapse(sick) : 0;
