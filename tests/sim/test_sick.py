@@ -81,10 +81,10 @@ def everyone(_, fault, **settings):
     assert counts["rate"] > 0 and counts["changes"] == 0
 
 
-def deep_backlog(_, **settings):
-    """No follower gets every byte within a transfer's time, so the leader must step down."""
-    counts = run("slow_sending", sick_mbit=100, **settings)
-    assert not counts["leads"] and counts["changes"] == 1 and counts["rate"] > 100000
+def before_the_balancer(_):
+    """The handover does not wait for balance_after."""
+    counts = run("slow_sending", sick_mbit=100, balance_after_ms=20000)
+    assert not counts["leads"] and counts["changes"] == 1
 
 
 def placed_by_hand(_):
@@ -123,7 +123,7 @@ CASES = [
     (leader, {"fault": "lossy_port", "nodes": 5, "workers": 2}),
     (leader, {"fault": "slow_sending", "rack_timers": 0, "sick_ms": 15000}),
     (leader, {"fault": "slow_sending", "sick_ms": 40000}),
-    (deep_backlog, {"in_flight": 1024}),
+    (before_the_balancer, {}),
     *((link, {"fault": fault}) for fault in OF_A_LINK),
     (link, {"fault": "cut_link", "encrypt": 1}),
     (link, {"fault": "cut_receiving", "rack_timers": 0}),

@@ -260,7 +260,8 @@ static void small_set(unsigned node, uint32_t bytes_max)
 static void small_end(void *context, uint64_t node)
 {
     (void)context;
-    small_set((unsigned)node, 0);
+    if (fault_counts.sick == 0) /* or it would mend a link of the sick node */
+        small_set((unsigned)node, 0);
 }
 
 /* Of UDP; the least that every path carries is 548. */
