@@ -4,6 +4,8 @@ apps_crypto_dep = dependency('libcrypto')
 public_client_dep = declare_dependency(link_with: libleat.get_static_lib(), include_directories: inc_leat,
   dependencies: base_dep.partial_dependency(link_args: true, links: true))
 
+subdir('remote')
+
 inc_service = include_directories('include')
 inc_service_private = include_directories('.', '../base/include')
 single_log_sources = files('single_log/append.c', 'single_log/barrier.c', 'single_log/host.c', 'single_log/inquiry.c',
