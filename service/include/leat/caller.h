@@ -30,6 +30,7 @@ enum leat_caller_flag {
     /* Replies come through shared memory from a process on the caller's node, and are not logged.
      * While there is no such process, or the service has format 1, they come through the log. */
     LEAT_CALLER_DIRECT = 2,
+    LEAT_CALLER_TLS = 4, /* to gateways, with the system's certificates unless there is a ca_file */
 };
 
 struct leat_caller_options {
@@ -45,6 +46,16 @@ struct leat_caller_options {
     uint32_t reserved_word;
     char *explanation; /* gets one line about why leat_caller_open failed; may be NULL */
     size_t explanation_bytes;
+};
+
+/* For a caller that reaches the service through leat-grpc, and needs no node on its host. Pass
+ * `base` to leat_caller_open, with the size of this struct. */
+struct leat_caller_remote_options {
+    struct leat_caller_options base;
+    const char *gateways; /* "HOST:PORT,HOST:PORT"; NULL: the caller is a local one */
+    const char *user;     /* NULL: no login */
+    const char *password;
+    const char *ca_file; /* in PEM, to verify the gateways; it implies LEAT_CALLER_TLS */
 };
 
 enum leat_reply_kind {
