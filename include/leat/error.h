@@ -76,7 +76,8 @@ extern "C" {
     X(LEAT_ERETENTION, -58, "the log's retention could destroy the service's state: remove it")    \
     X(LEAT_EREJECTED, -59, "the service did not accept the command")                               \
     X(LEAT_EDIFFERS, -60, "the service's output does not match its commands")                      \
-    X(LEAT_EMALFORMED, -61, "a compressed batch is malformed: the reader continues behind it")
+    X(LEAT_EMALFORMED, -61, "a compressed batch is malformed: the reader continues behind it")     \
+    X(LEAT_ENOPROCESS, -62, "no process of the service answers queries on this node")
 
 enum leat_error {
 #define LEAT_ERROR_ENUM(name, value, sentence) name = value,
