@@ -14,7 +14,9 @@ single_log_sources = files('single_log/append.c', 'single_log/barrier.c', 'singl
 service_runtime_sources = files(
   'caller/call.c', 'caller/inbox.c', 'caller/route.c', 'caller/session.c',
   'machine/actions.c', 'machine/direct.c',
-  'machine/fault.c', 'machine/image.c', 'machine/machine.c', 'machine/sessions.c', 'machine/timers.c',
+  'machine/fault.c', 'machine/image.c', 'machine/machine.c', 'machine/remote.c', 'machine/sessions.c',
+  'machine/timers.c',
+  'proxy/deliver.c', 'proxy/proxy.c', 'proxy/send.c',
   'protocol/calls.c', 'protocol/control_record.c', 'protocol/members.c', 'protocol/publisher.c', 'protocol/snapshots.c',
   'protocol/ring.c', 'protocol/states.c',
   'server/agent.c', 'server/dispute.c', 'server/file.c', 'server/harness.c', 'server/live.c', 'server/load.c',

@@ -30,7 +30,7 @@ struct kept_range {
     uint64_t head_pos, tail_pos;
 };
 
-_Static_assert(sizeof(struct trailer) == 80 && SESSION_1_BYTES == 40 && SESSION_BYTES == 344 &&
+_Static_assert(sizeof(struct trailer) == 80 && SESSION_1_BYTES == 40 && SESSION_BYTES == 376 &&
                    sizeof(struct direct) == 32 && sizeof(struct timer) == 16,
                "stored formats");
 

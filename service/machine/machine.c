@@ -287,29 +287,46 @@ static int take_closing(struct machine *machine, struct leat_input *input)
     return take_close(machine, input, session, END_BY_SERVICE);
 }
 
-static int take_open(struct machine *machine, struct leat_input *input, const struct tag *tag)
+/* `session` has its user, and what is particular to its kind of caller. */
+static int take_open(struct machine *machine, struct leat_input *input, struct session *session,
+                     struct span label)
 {
-    const struct span label = machine->command.value;
+    const struct tag *tag = &machine->command.tag;
     if (is_skipped(machine, 0, 0))
         return refuse_session(machine, tag->session, LEAT_EREJECTED);
     if (machine->sessions.count == SESSIONS_MAX)
         return refuse_session(machine, tag->session, LEAT_ESESSIONS);
-    struct session session = {
-        .id = tag->session,
-        .heard_ns = machine->progress.time_ns,
-        .timeout_ns =
-            machine->has_lasting_sessions
-                ? UINT64_MAX
-                : lesser(greater(tag->number, SESSION_TIMEOUT_MIN_NS), SESSION_TIMEOUT_MAX_NS),
-        .user = tag->user};
+    session->id = tag->session;
+    session->heard_ns = machine->progress.time_ns;
+    session->timeout_ns =
+        machine->has_lasting_sessions ? UINT64_MAX : session_timeout_ns(tag->number);
     if (machine->progress.format >= 2) { /* a snapshot of format 1 has no place for these */
-        session.opened_ns = machine->progress.time_ns;
-        session.reads_runs = tag->error & OPEN_READS_RUNS;
-        session.label_bytes = (uint8_t)lesser(label.length, SESSION_LABEL_BYTES);
-        span_put((uint8_t *)session.label, (struct span){label.data, session.label_bytes});
+        session->opened_ns = machine->progress.time_ns;
+        session->reads_runs = (tag->error & OPEN_READS_RUNS) || session_is_remote(session);
+        session->label_bytes = (uint8_t)lesser(label.length, SESSION_LABEL_BYTES);
+        span_put((uint8_t *)session->label, (struct span){label.data, session->label_bytes});
     }
-    return give_record(machine, input, LEAT_INPUT_SESSION_OPEN,
-                       sessions_insert(&machine->sessions, &session));
+    give_record(machine, input, LEAT_INPUT_SESSION_OPEN,
+                sessions_insert(&machine->sessions, session));
+    input->data = label.data;
+    input->length = label.length;
+    return 1;
+}
+
+/* SN1. */
+static int take_remote_open(struct machine *machine, struct leat_input *input,
+                            const struct tag *tag)
+{
+    const struct span value = machine->command.value;
+    struct session session = {0};
+    uint32_t user;
+    if (!remote_attach(machine, &session.remote, &user) ||
+        sessions_find(&machine->sessions, tag->session))
+        return 0;
+    session.user = user;
+    return take_open(machine, input, &session,
+                     (struct span){(const uint8_t *)value.data + sizeof(struct attachment),
+                                   value.length - sizeof(struct attachment)});
 }
 
 /* SV7. */
@@ -320,10 +337,12 @@ static int take_session_record(struct machine *machine, struct leat_input *input
     if (tag->session == 0 || tag->session > INT64_MAX)
         return 0;
     if (tag->kind == TAG_OPEN)
-        return session ? 0 : take_open(machine, input, tag);
+        return session ? 0
+                       : take_open(machine, input, &(struct session){.user = tag->user},
+                                   machine->command.value);
     if (!session)
         return tag->kind == TAG_CLOSE ? 0 : refuse_session(machine, tag->session, LEAT_ENOSESSION);
-    if (session->user != tag->user)
+    if (session_is_remote(session) ? !remote_admits(machine, session) : session->user != tag->user)
         return 0;
     if (tag->kind == TAG_CLOSE)
         return take_close(machine, input, session,
@@ -344,7 +363,8 @@ static int take_route_record(struct machine *machine, struct leat_input *input,
                              const struct tag *tag)
 {
     struct session *session = sessions_find(&machine->sessions, tag->session);
-    if (machine->progress.format < 2 || (session && session->user != tag->user))
+    if (machine->progress.format < 2 ||
+        (session && (session->user != tag->user || session_is_remote(session))))
         return 0;
     if (!session)
         return refuse_session(machine, tag->session, LEAT_ENOSESSION);
@@ -393,6 +413,7 @@ static int list_sessions(struct machine *machine)
     for (uint32_t i = 0; i < machine->sessions.count && rc == LEAT_OK; i++) {
         const struct session *session = &machine->sessions.items[i];
         const struct tag tag = {.kind = TAG_LISTED,
+                                .error = (int16_t)session->remote.epoch,
                                 .user = (uint32_t)session->user,
                                 .session = session->id,
                                 .number = session->number};
@@ -435,6 +456,13 @@ static int take_record(struct machine *machine, struct leat_input *input)
     case TAG_ACK:
     case TAG_USE_LOG:
         return take_route_record(machine, input, tag);
+    case TAG_OPEN_REMOTE:
+        return take_remote_open(machine, input, tag);
+    case TAG_RESUME:
+        return remote_resume(machine);
+    case TAG_HEARD:
+        remote_hear(machine);
+        return 0;
     case TAG_VERSION:
         return tag_is_format(tag) ? take_format(machine, tag) : take_version(machine, input, tag);
     case TAG_EVICT:

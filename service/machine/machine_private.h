@@ -49,4 +49,14 @@ int direct_events(struct machine *machine);
 int direct_acknowledge(struct machine *machine, struct session *session);
 int direct_digest(struct machine *machine);
 
+/* ---- remote.c ---- */
+
+/* Reads the attachment of a TAG_OPEN_REMOTE or TAG_RESUME, and takes its slot from an earlier
+ * session. False: the record does not count. */
+bool remote_attach(struct machine *machine, struct remote *ret_remote, uint32_t *ret_user);
+/* False: this record of a remote session does not count. */
+bool remote_admits(struct machine *machine, struct session *session);
+int remote_resume(struct machine *machine);
+void remote_hear(struct machine *machine);
+
 #endif

@@ -54,6 +54,10 @@ enum tag_kind {
     TAG_USE_RING = 9, /* number: the ring's id */
     TAG_ACK = 10,     /* value: struct acknowledgement */
     TAG_USE_LOG = 11, /* likewise */
+    /* Format 2, from a gateway (remote.h): */
+    TAG_OPEN_REMOTE = 12, /* number: the timeout; value: struct attachment, then the label */
+    TAG_RESUME = 13,      /* value: struct attachment */
+    TAG_HEARD = 14,       /* session: the gateway's id; value: one bit for each slot */
     /* NAME.out */
     TAG_REPLY = 16, /* number: of the call */
     TAG_EVENT = 17,
@@ -68,6 +72,7 @@ enum tag_kind {
     TAG_RING_BYTES = 25, /* value: a piece of its stream; number: that piece's position */
     TAG_RING_END = 26,   /* number: the stream's length. Replies are logged again from here */
     TAG_DIGEST = 27,     /* value: a hash of the direct replies from the command `number` on */
+    TAG_RESUMED = 28,    /* number: of the session's last call; value: struct resumed */
     /* NAME.snap and NAME.ctl */
     TAG_PIECE = 32,   /* session: the snapshot's id; number: the piece's first byte */
     TAG_CONTROL = 33, /* number: the format; session: how far back the last whole record is */
@@ -80,7 +85,7 @@ enum tag_kind {
 struct tag {
     uint8_t kind;
     uint8_t flags;
-    int16_t error; /* of an output */
+    int16_t error; /* of an output. A remote session's commands and TAG_LISTED: its epoch */
     uint32_t user;
     uint64_t session;
     uint64_t number;

@@ -10,7 +10,7 @@
 #define LEAT_SERVICE_SESSIONS_H
 
 #include "machine/queue.h"
-#include "machine/record.h"
+#include "machine/remote.h"
 
 #define SESSIONS_MAX            SERVICE_LIMIT(4096u, 6u)
 #define SESSION_LABEL_BYTES     255u
@@ -39,6 +39,7 @@ struct session {
     char label[SESSION_LABEL_BYTES];
     uint64_t reads_runs;
     struct route route;
+    struct remote remote;
     /* A snapshot stores this separately: */
     struct queue kept; /* the part of its stream that is not acknowledged */
 };
@@ -51,6 +52,16 @@ struct sessions {
     uint64_t safe_ns;     /* none expires earlier. It only saves work */
     struct session items[SESSIONS_MAX];
 };
+
+static inline bool session_is_remote(const struct session *session)
+{
+    return session->remote.epoch != 0;
+}
+
+static inline uint64_t session_timeout_ns(uint64_t asked_ns)
+{
+    return lesser(greater(asked_ns, SESSION_TIMEOUT_MIN_NS), SESSION_TIMEOUT_MAX_NS);
+}
 
 /* Where the session is, or would be inserted. */
 uint32_t sessions_place(const struct sessions *sessions, uint64_t id);

@@ -109,23 +109,29 @@ static void take_route(struct calls *calls, const struct output *output, uint64_
 
 /* ---- the log ---- */
 
-static void take_closed(struct calls *calls, const struct tag *tag)
+struct closure closure_of(const struct tag *tag)
 {
     if (tag->error == LEAT_ESESSIONS)
-        calls_fail(calls, tag->error, "the service has too many sessions");
-    else if (tag->error == LEAT_EREJECTED)
-        calls_fail(calls, tag->error, "an operator has skipped it");
-    else if (tag->error == LEAT_EDEADLINE)
-        calls_fail(calls, LEAT_ENOSESSION,
-                   "it expired, because the service heard nothing for its timeout");
-    else if (tag->error == LEAT_EDIFFERS)
+        return (struct closure){tag->error, "the service has too many sessions"};
+    if (tag->error == LEAT_EREJECTED)
+        return (struct closure){tag->error, "an operator has skipped it"};
+    if (tag->error == LEAT_EDEADLINE)
+        return (struct closure){LEAT_ENOSESSION,
+                                "it expired, because the service heard nothing for its timeout"};
+    if (tag->error == LEAT_ECLOSED)
+        return (struct closure){LEAT_ENOSESSION, tag->number == LEAT_CLOSED_BY_OPERATOR
+                                                     ? "an operator has closed it"
+                                                     : "the service has closed it"};
+    return (struct closure){LEAT_ENOSESSION, "the service has lost it, or some of its calls"};
+}
+
+static void take_closed(struct calls *calls, const struct tag *tag)
+{
+    const struct closure closure = closure_of(tag);
+    if (tag->error == LEAT_EDIFFERS)
         calls_doubt(calls, tag->number);
-    else if (tag->error == LEAT_ECLOSED)
-        calls_fail(calls, LEAT_ENOSESSION,
-                   tag->number == LEAT_CLOSED_BY_OPERATOR ? "an operator has closed it"
-                                                          : "the service has closed it");
     else
-        calls_fail(calls, LEAT_ENOSESSION, "the service has lost it, or some of its calls");
+        calls_fail(calls, closure.error, closure.why);
     if (calls->state == CALLER_FAILED)
         calls_note_close(calls);
 }

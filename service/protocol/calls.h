@@ -34,6 +34,13 @@ enum delivery {
     DELIVER_EVENT,
 };
 
+struct closure {
+    int error;
+    const char *why;
+};
+
+/* What a TAG_CLOSED means to a caller that has not asked for it. */
+struct closure closure_of(const struct tag *tag);
 /* Says what the output is to this caller. The session may end with it. */
 enum delivery calls_take_output(struct calls *calls, const struct output *output, uint64_t offset);
 /* Ends the session, unless it has ended already. */

@@ -24,8 +24,9 @@ struct proxy_handlers {
     void (*reply)(void *owner, uint64_t number, uint64_t offset, int error, struct span value);
     void (*event)(void *owner, uint64_t offset, struct span key, struct span value);
     /* Last, and the proxy_session is freed afterwards. With `is_resumable`, only this gateway has
-     * lost the session: an append failed, or another stream has resumed it. Otherwise the session
-     * has ended, with the error 0 after proxy_end. */
+     * lost the session: an append failed or has waited for a third of the session's timeout, or
+     * another stream has resumed it. Otherwise the session has ended, with the error 0 after
+     * proxy_end. It can come without `opened`. A refused resume has LEAT_ENOSESSION. */
     void (*ended)(void *owner, int error, bool is_resumable, const char *why);
 };
 
@@ -33,9 +34,9 @@ struct proxy_request {
     uint32_t user; /* the login's uid (SN1) */
     bool wants_events;
     struct span label;
-    uint64_t timeout_ns;
-    uint64_t session;  /* 0: open a new one */
-    uint64_t position; /* to resume: from proxy_position, or one above an output's offset */
+    uint64_t timeout_ns; /* 0: 10 s. It is brought into the range of 1 s to 1 h */
+    uint64_t session;    /* 0: open a new one */
+    uint64_t position;   /* to resume: from proxy_position, or one above an output's offset */
 };
 
 /* Errors: as store_open, EACCESS (this is not the node's user), EVERSION (the service has format
@@ -49,11 +50,13 @@ void proxy_close(struct proxy *proxy);
  * nanoseconds after which to call it again. Also call it when the descriptor is readable. */
 uint64_t proxy_step(struct proxy *proxy);
 int proxy_descriptor(const struct proxy *proxy);
-/* 0, or why the proxy must be closed, such as LEAT_ENOLOG after the service's removal. */
+/* 0, or why the proxy must be closed, such as LEAT_ENOLOG after the service's removal. The step
+ * that finds the error ends all sessions. */
 int proxy_error(const struct proxy *proxy);
 uint32_t proxy_command_log(const struct proxy *proxy); /* NAME.in, which holds the grants */
 
-/* Opens or resumes a session. Errors: EINVAL, ENOMEM, and EAGAIN (nothing was appended). */
+/* Opens or resumes a session. Errors, after which nothing was appended: EINVAL, ENOMEM, ESESSIONS,
+ * EAGAIN (the node takes no appends now), and proxy_error. */
 int proxy_attach(struct proxy *proxy, const struct proxy_request *request, void *owner,
                  struct proxy_session **ret_session);
 /* Frees the proxy_session without a handler. The session can be resumed until it expires. */
@@ -62,10 +65,11 @@ void proxy_detach(struct proxy_session *session);
 void proxy_end(struct proxy_session *session);
 
 /* After `opened`. A number that is applied or sent already is ignored. Errors, after which nothing
- * was sent: EAGAIN (repeat it after a step), ETOOBIG, EINVAL (the number leaves a gap). */
+ * was sent: EAGAIN (repeat it after a step), ETOOBIG, EINVAL (the number leaves a gap, or
+ * proxy_end was called). */
 int proxy_call(struct proxy_session *session, uint64_t number, struct span data,
                uint64_t deadline_ns);
-/* The remote caller has given a sign of life (SN3). A call counts as one. */
+/* The remote caller has given a sign of life (SN3). A call counts as one. Also before `opened`. */
 void proxy_heard(struct proxy_session *session);
 /* All of the session's output below this offset has been delivered. */
 uint64_t proxy_position(const struct proxy_session *session);

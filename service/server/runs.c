@@ -94,7 +94,7 @@ __attribute__((flatten)) bool run_give_next(struct leat_server *server, struct l
                                  .time_ns = machine->progress.time_ns,
                                  .version = machine->progress.version,
                                  .session = command->tag.session,
-                                 .user = command->tag.user};
+                                 .user = (uint32_t)machine->caller->user};
     return true;
 }
 

@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A proxy's life, and its table of sessions. See proxy_private.h. Tests: tests/service_sim.
+ */
+#include <assert.h>
+#include <stdio.h>
+
+#include "leat/async.h"
+#include "proxy/proxy_private.h"
+
+#define OPEN_NS            (5 * SECOND)
+#define SESSION_TIMEOUT_NS (10 * SECOND)
+#define STALL_SHARE        3 /* of a timeout. The caller needs the rest to reach another gateway */
+
+/* ---- sessions ---- */
+
+void session_list(struct proxy_session *session)
+{
+    struct proxy_session **bucket = &session->proxy->buckets[session->id % PROXY_SLOTS];
+    assert(!proxy_find(session->proxy, session->id));
+    session->next = *bucket;
+    *bucket = session;
+}
+
+static void session_remove(struct proxy_session *session)
+{
+    struct proxy *proxy = session->proxy;
+    struct proxy_session **link = &proxy->buckets[session->id % PROXY_SLOTS];
+    assert(proxy->slots[session->slot] == session);
+    while (*link && *link != session)
+        link = &(*link)->next;
+    if (*link)
+        *link = session->next;
+    session_seat(session, NULL);
+    session->state = PROXY_ENDED;
+    proxy->slots[session->slot] = NULL;
+    proxy->heard[session->slot / 8] &= (uint8_t) ~(1u << session->slot % 8);
+    proxy->free_slot = (uint32_t)lesser(proxy->free_slot, session->slot);
+    while (proxy->slot_end > 0 && !proxy->slots[proxy->slot_end - 1])
+        proxy->slot_end--;
+    if (proxy->served == session)
+        proxy->served = NULL;
+}
+
+static void session_end(struct proxy_session *session, int error, bool is_resumable,
+                        const char *why)
+{
+    session_remove(session);
+    session->proxy->handlers.ended(session->owner, error, is_resumable, why);
+    free(session);
+}
+
+void session_lose(struct proxy_session *session, int error, const char *why)
+{
+    session_end(session, error, true, why);
+}
+
+void session_finish(struct proxy_session *session, int error, const char *why)
+{
+    session_end(session, error, false, why);
+}
+
+void proxy_detach(struct proxy_session *session)
+{
+    if (session->state == PROXY_ENDED)
+        return;
+    session_remove(session);
+    free(session);
+}
+
+/* SN3: the caller's signs of life do not reach the log from here. */
+static bool is_stalled(const struct proxy *proxy, uint64_t timeout_ns, uint64_t now_ns)
+{
+    return proxy->waiting_ns != 0 && now_ns - proxy->waiting_ns > timeout_ns / STALL_SHARE;
+}
+
+int proxy_attach(struct proxy *proxy, const struct proxy_request *request, void *owner,
+                 struct proxy_session **ret_session)
+{
+    uint64_t timeout_ns =
+        request->timeout_ns != 0 ? session_timeout_ns(request->timeout_ns) : SESSION_TIMEOUT_NS;
+    bool is_new = request->session == 0;
+    if (request->label.length > SESSION_LABEL_BYTES || request->session > INT64_MAX)
+        return LEAT_EINVAL;
+    if (proxy->error != LEAT_OK)
+        return proxy->error;
+    if (proxy->append_error != LEAT_OK || is_stalled(proxy, timeout_ns, system_now_ns()))
+        return LEAT_EAGAIN;
+    while (proxy->free_slot < PROXY_SLOTS && proxy->slots[proxy->free_slot])
+        proxy->free_slot++;
+    if (proxy->free_slot == PROXY_SLOTS)
+        return LEAT_ESESSIONS;
+    struct proxy_session *session = malloc(sizeof(*session));
+    if (!session)
+        return LEAT_ENOMEM;
+    *session = (struct proxy_session){.proxy = proxy,
+                                      .owner = owner,
+                                      .state = is_new ? PROXY_OPENING : PROXY_RESUMING,
+                                      .wants_events = request->wants_events,
+                                      .slot = proxy->free_slot,
+                                      .id = is_new ? system_random_id() : request->session,
+                                      .serial = ++proxy->serial,
+                                      .timeout_ns = timeout_ns,
+                                      .position = is_new ? 0 : request->position};
+    int rc = send_attachment(session, request);
+    if (rc != LEAT_OK) {
+        free(session);
+        return rc;
+    }
+    proxy->slots[session->slot] = *ret_session = session;
+    proxy->slot_end = (uint32_t)greater(proxy->slot_end, session->slot + 1);
+    if (is_new)
+        session_list(session);
+    return LEAT_OK;
+}
+
+/* ---- the proxy ---- */
+
+static int proxy_connect(struct proxy *proxy, const char *socket, const char *name)
+{
+    const struct leat_options attach = {.socket = socket, .ring_bytes = LEAT_RING_ON_DEMAND};
+    struct store *store = &proxy->store;
+    int rc = store_open(store, &attach, name, OPEN_NS);
+    if (rc == LEAT_OK && (rc = leat_logs_sync(socket)) == LEAT_EACCESS)
+        return store_explain(store, rc, "a gateway must run as the node's user");
+    if (rc == LEAT_OK && (rc = control_load(store)) == LEAT_OK && store->control.format < 2)
+        return store_explain(store, LEAT_EVERSION,
+                             "remote callers need format 2: run 'leat service upgrade %s "
+                             "--format 2'",
+                             name);
+    leat_reader_close(store->control_reader);
+    store->control_reader = NULL;
+    if (rc == LEAT_OK)
+        rc = store_end(store, STORE_OUT, &proxy->front.offset);
+    proxy->client = store->client;
+    if (rc == LEAT_OK && (proxy->descriptor = leat_nonblocking(proxy->client)) < 0)
+        rc = proxy->descriptor;
+    return rc;
+}
+
+int proxy_open(const char *socket, const char *name, const struct proxy_handlers *handlers,
+               struct proxy **ret_proxy, char *why, size_t why_bytes)
+{
+    struct proxy *proxy = calloc(1, sizeof(*proxy));
+    if (!proxy) {
+        snprintf(why, why_bytes, "%s", leat_error_text(LEAT_ENOMEM));
+        return LEAT_ENOMEM;
+    }
+    proxy->handlers = *handlers;
+    proxy->id = system_random_id();
+    proxy->report_ns = UINT64_MAX;
+    proxy->run = leat_run_begin(proxy->run_bytes, sizeof(proxy->run_bytes));
+    int rc = proxy_connect(proxy, socket, name);
+    if (rc != LEAT_OK) {
+        snprintf(why, why_bytes, "%s", store_why(&proxy->store, rc));
+        proxy_close(proxy);
+        return rc;
+    }
+    *ret_proxy = proxy;
+    return LEAT_OK;
+}
+
+void proxy_close(struct proxy *proxy)
+{
+    while (proxy->slot_end > 0)
+        proxy_detach(proxy->slots[proxy->slot_end - 1]);
+    cursor_close(&proxy->front.cursor);
+    cursor_close(&proxy->rear.cursor);
+    store_close(&proxy->store);
+    free(proxy);
+}
+
+/* After a failed append, any session may have lost a record (SN2). */
+static void end_troubled_sessions(struct proxy *proxy, uint64_t now_ns)
+{
+    int error = proxy->error != LEAT_OK ? proxy->error : proxy->append_error;
+    if (error == LEAT_OK && !is_stalled(proxy, SESSION_TIMEOUT_MIN_NS, now_ns))
+        return;
+    for (uint32_t slot = 0; slot < proxy->slot_end; slot++) {
+        struct proxy_session *session = proxy->slots[slot];
+        if (session && proxy->error == LEAT_ENOLOG)
+            session_finish(session, error, "the service was removed");
+        else if (session && error != LEAT_OK)
+            session_lose(session, error, leat_error_text(error));
+        else if (session && is_stalled(proxy, session->timeout_ns, now_ns))
+            session_lose(session, LEAT_ENOLEADER, "the gateway's node does not reach a leader");
+    }
+    if (error != LEAT_OK) {
+        proxy->run = leat_run_begin(proxy->run_bytes, sizeof(proxy->run_bytes));
+        proxy->last_call_serial = 0;
+        proxy->append_error = LEAT_OK;
+        proxy->attempt++;
+    }
+}
+
+uint64_t proxy_step(struct proxy *proxy)
+{
+    uint64_t now_ns = system_now_ns();
+    uint64_t due_ns = proxy->error == LEAT_OK ? send_step(proxy, now_ns) : UINT64_MAX;
+    bool has_more = proxy->error == LEAT_OK && deliver_step(proxy, now_ns);
+    end_troubled_sessions(proxy, now_ns);
+    if (proxy->has_worked)
+        proxy->worked_ns = now_ns;
+    proxy->has_worked = false;
+    if (has_more || (proxy->run.count > 0 && !proxy->is_blocked))
+        return 0;
+    return lesser(system_patience_ns(proxy->client, now_ns - proxy->worked_ns, 0),
+                  greater(due_ns, now_ns) - now_ns);
+}
+
+int proxy_descriptor(const struct proxy *proxy)
+{
+    return proxy->descriptor;
+}
+
+int proxy_error(const struct proxy *proxy)
+{
+    return proxy->error;
+}
+
+uint32_t proxy_command_log(const struct proxy *proxy)
+{
+    return proxy->store.logs[STORE_IN];
+}
