@@ -168,7 +168,8 @@ static void lane_enter_phase(struct node_lane *lane, int phase)
 {
     struct node_worker *worker = lane->worker;
     lane->phase = phase;
-    lane->deadline_ns = worker->env.now_ns + NODE_DRAIN_NS;
+    if (phase != NODE_STOPPED || atomic_load_explicit(&lane->durable, memory_order_relaxed))
+        lane->deadline_ns = worker->env.now_ns + NODE_DRAIN_NS;
     worker->env.draining = true;
     worker->env.closing = phase >= NODE_CLOSING;
     for (uint32_t l = 0; l < worker->logs.count && worker->env.closing; l++) {
@@ -191,8 +192,9 @@ static void lane_follow_phase(struct node_lane *lane)
         lane_hand_over(lane);
         return;
     }
+    /* A log can still grow after NODE_CLOSING was reached, as by its retention. */
     bool durable = lane_is_durable(worker);
-    if (phase == NODE_CLOSING && !durable && !late)
+    if (phase >= NODE_CLOSING && !durable && !late)
         return;
     atomic_store_explicit(&lane->durable, durable, memory_order_relaxed);
     atomic_store_explicit(&lane->reached, phase, memory_order_release);
@@ -250,7 +252,7 @@ static void lane_loop(struct node_lane *lane)
 {
     struct node *node = lane->node;
     struct node_worker *worker = lane->worker;
-    while (atomic_load_explicit(&node->phase, memory_order_relaxed) != NODE_STOPPED) {
+    while (atomic_load_explicit(&lane->reached, memory_order_relaxed) != NODE_STOPPED) {
         if (atomic_load_explicit(&node->fatal, memory_order_relaxed) != 0)
             return;
         unsigned work = node_pass(worker);

@@ -108,6 +108,13 @@ test('sim restores, fresh seeds', leat_sim,
   suite: ['sim', 'unsanitized', 'slow'], timeout: 600)
 test('sim encryption, fresh seeds', leat_sim, args: sim_args + ['--seeds', '50', '--profile', 'encryption', '--twice'],
   suite: 'long', timeout: 900)
+# A retention seals a frame in the last pass of about one stop in a thousand.
+stop_args = sim_args + ['--seed', '1', '--seeds', '60', '--profile', 'bare']
+foreach set : ['nodes=1', 'logs=4', 'stop_ms=100', 'retention_ms=1', 'appends=100', 'payload_bytes=100',
+    'safety_ms=8000', 'segment_kib=4096', 'arena_kib=16384', 'window_kib=258', 'entry_kib=4']
+  stop_args += ['--set', set]
+endforeach
+test('sim, retention during a stop', leat_sim, args: stop_args, suite: ['sim', 'unsanitized'], timeout: 300)
 # Most seeds of these settings reach a rare end of a run, which the checks must accept.
 foreach name, sets : {'the feature level waits for a node': ['late_topics=1'],
     'a tail cache replaces a mirror during the audit': ['late_move=1', 'stream_ms=0', 'nodes=5', 'logs=1',

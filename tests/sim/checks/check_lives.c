@@ -231,8 +231,15 @@ int __wrap_leat_storage_clean_stop(struct leat_storage *storage)
     for (unsigned i = 0; i < SIM_HOSTS_MAX * LEAT_WORKERS_MAX; i++) {
         const struct node_worker *worker =
             check_workers[i / LEAT_WORKERS_MAX][i % LEAT_WORKERS_MAX];
-        if (worker && worker->env.storage == storage)
-            stopping_clean[i / LEAT_WORKERS_MAX][i % LEAT_WORKERS_MAX] = true;
+        if (!worker || worker->env.storage != storage)
+            continue;
+        stopping_clean[i / LEAT_WORKERS_MAX][i % LEAT_WORKERS_MAX] = true;
+        for (uint32_t l = 0; l < worker->logs.count; l++) {
+            const struct node_log *log = worker->logs.all[l];
+            if (log && log->core.durable_pos != log->core.memory_pos)
+                world_fail("STOP", "node %u stops clean, with some of log %u in memory only",
+                           i / LEAT_WORKERS_MAX + 1, log->id);
+        }
     }
     return __real_leat_storage_clean_stop(storage);
 }
