@@ -215,9 +215,7 @@ bool life_is_misfit(const struct node_lifecycle *life, const struct life_running
     if (running->stand_in)
         return running->stands_in && !log->stand_in.is_wanted;
     if (running->is_interim) {
-        const struct life_slot *slot = life_aside(life, running->log_id);
-        if (slot && atomic_load_explicit(&slot->command.done, memory_order_acquire) &&
-            slot->command.error == LEAT_OK)
+        if (life_aside_is_ready(life, running->log_id))
             return true;
         if (!life_is_mirror(life, running))
             return log_is_unused(atomic_load_explicit(&log->group.unused_ns, memory_order_relaxed),

@@ -126,6 +126,8 @@ bool life_interim_some(struct node_lifecycle *life);
 void life_set_aside(struct node_lifecycle *life, struct life_slot *slot);
 /* The slot that has set this log's replica aside; NULL: none. */
 struct life_slot *life_aside(const struct node_lifecycle *life, uint32_t log_id);
+/* The disk has made the files of the replica that is set aside. */
+bool life_aside_is_ready(const struct node_lifecycle *life, uint32_t log_id);
 /* Its command is done. True: it has failed, and is to be finished like any other. */
 bool life_settle_aside(struct node_lifecycle *life, struct life_slot *slot);
 

@@ -110,13 +110,22 @@ static const struct leat_catalogue_row *row_of_replica(const struct node_lifecyc
     return placement_name(&placement, life->config->node_id) != LEAT_NAME_MIRROR ? row : NULL;
 }
 
+bool life_aside_is_ready(const struct node_lifecycle *life, uint32_t log_id)
+{
+    const struct life_slot *slot = life_aside(life, log_id);
+    return slot && atomic_load_explicit(&slot->command.done, memory_order_acquire) &&
+           slot->command.error == LEAT_OK;
+}
+
 /* True: the log has no copy here, and the disk holds up its replica. */
 static bool life_makes_way(struct node_lifecycle *life, const struct leat_catalogue_row *row,
                            uint32_t worker)
 {
     bool has_entry = running_find(life, row->log_id) != UINT32_MAX;
     bool is_held_up = life->creating.failed[row->log_id % NODE_LOGS_MAX];
-    if (!life_has_room(life, leat_row_memory_bytes(row) * (has_entry ? 1 : 2)))
+    /* Another cache would keep a replica whose files are made from ever beginning. */
+    if (life_aside_is_ready(life, row->log_id) ||
+        !life_has_room(life, leat_row_memory_bytes(row) * (has_entry ? 1 : 2)))
         return false;
     for (unsigned i = 0; i < NODE_LIFE_COMMANDS; i++) {
         struct life_slot *slot = &life->slots[worker][i];
