@@ -42,9 +42,9 @@ static bool has_lasted(uint64_t *since_ns, bool holds, uint64_t now_ns, uint64_t
  * the second attempt steps down, and the others elect a leader as if this node had died. */
 static void balance_give_up(struct node_log *log, struct fitness_choice choice)
 {
-    static _Thread_local struct logger_rate rate;
+    static _Thread_local struct logger_rate rates[2];
     bool has_tried = log->leading.unfit_term == log->core.term;
-    logger_limited(log->env->out, &rate, log->env->now_ns, LEAT_LOG_WARNING,
+    logger_limited(log->env->out, &rates[has_tried], log->env->now_ns, LEAT_LOG_WARNING,
                    "log %u: another node has a better disk or better links: %s", log->id,
                    has_tried ? "stepping down" : "transferring leadership");
     log->leading.unfit_term = log->core.term;

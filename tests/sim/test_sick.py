@@ -87,6 +87,12 @@ def before_the_balancer(_):
     assert not counts["leads"] and counts["changes"] == 1
 
 
+def backlog(_):
+    """The port needs seconds for what is in flight, so no transfer ends in time, and the leader steps down."""
+    counts = run("slow_sending", sick_mbit=5, sick_record_bytes=32000, rack_timers=0, sick_ms=6500)
+    assert not counts["leads"] and counts["changes"] == 1 and counts["rate"] > 0
+
+
 def placed_by_hand(_):
     """With balance_after 0, the fault is named and the leader stays."""
     counts = run("slow_sending", sick_mbit=1000, balance_after_ms=0)
@@ -132,6 +138,7 @@ CASES = [
     (everyone, {"fault": "slow_sending", "sick_mbit": 100}),
     (everyone, {"fault": "lossy_port", "sick_loss_ppm": 50000}),
     (everyone, {"fault": "slow_disk"}),
+    (backlog, {}),
     (placed_by_hand, {}),
     (relay_dies, {}),
     (relapse, {}),

@@ -4,6 +4,7 @@
  */
 #include <inttypes.h>
 
+#include "draw.h"
 #include "client.h"
 #include "cluster.h"
 #include "leat/leat.h"
@@ -30,7 +31,8 @@ void *sick_creator_main(void *context)
 
 void *sick_client_main(void *context)
 {
-    static const uint8_t record[RECORD_BYTES];
+    static const uint8_t record[SICK_RECORD_BYTES_MAX];
+    size_t length = draw.sick_record_bytes != 0 ? draw.sick_record_bytes : RECORD_BYTES;
     const struct sim_node *node = context;
     const struct leat_options options = {.socket = cluster_socket(node->host.number)};
     struct leat_client *client = NULL;
@@ -48,8 +50,8 @@ void *sick_client_main(void *context)
         if (started != sick_load.ended)
             continue;
         for (; started - sick_load.ended < sick_load.in_flight &&
-               leat_append_start(client, SICK_LOG, record, sizeof(record), LEAT_ACK_DURABLE,
-                                 SICK_WAIT_NS, 0, NULL) == LEAT_OK;
+               leat_append_start(client, SICK_LOG, record, length, LEAT_ACK_DURABLE, SICK_WAIT_NS,
+                                 0, NULL) == LEAT_OK;
              started++)
             process_wake_workers(node->process);
     }

@@ -41,8 +41,9 @@ void sickness_phase_watch(void);
 void recovery_rate_draw(void);
 void recovery_rate_run(void);
 
-#define SICK_LOG     2u /* an id that the ledger does not know */
-#define SICK_WAIT_NS (60 * SIM_S)
+#define SICK_LOG              2u /* an id that the ledger does not know */
+#define SICK_WAIT_NS          (60 * SIM_S)
+#define SICK_RECORD_BYTES_MAX 60000u
 
 /* actors/sick_client.c. The client fills its window after each `gap_ns`. */
 struct sick_load {
