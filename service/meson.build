@@ -12,13 +12,14 @@ single_log_sources = files('single_log/append.c', 'single_log/barrier.c', 'singl
   'single_log/limit.c', 'single_log/replay.c', 'single_log/snapshot.c', 'single_log/witness.c')
 # tests/service_sim builds these again, over a model of libleat and of the system.
 service_runtime_sources = files(
-  'caller/call.c', 'caller/inbox.c', 'caller/route.c', 'caller/session.c',
+  'caller/call.c', 'caller/inbox.c', 'caller/query.c', 'caller/route.c', 'caller/session.c',
   'machine/actions.c', 'machine/direct.c',
   'machine/fault.c', 'machine/image.c', 'machine/machine.c', 'machine/remote.c', 'machine/sessions.c',
   'machine/timers.c',
   'proxy/deliver.c', 'proxy/proxy.c', 'proxy/send.c',
   'protocol/calls.c', 'protocol/control_record.c', 'protocol/members.c', 'protocol/publisher.c', 'protocol/snapshots.c',
   'protocol/ring.c', 'protocol/states.c',
+  'query/asker.c', 'query/link.c', 'server/answers.c', 'server/queries.c',
   'server/agent.c', 'server/dispute.c', 'server/file.c', 'server/harness.c', 'server/live.c', 'server/load.c',
   'server/membership.c', 'server/publish.c', 'server/reads.c', 'server/replay.c', 'server/server.c', 'server/take.c',
   'server/notify.c', 'server/rings.c', 'server/runs.c', 'server/tick.c',

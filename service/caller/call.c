@@ -7,8 +7,7 @@
 
 #include "caller/caller_private.h"
 
-#define BURST_CALLS   SERVICE_LIMIT(32u, 2u) /* that leave one by one; further ones go in runs */
-#define COARSE_LAG_NS (10 * MILLISECOND)     /* so that no call ends early */
+#define BURST_CALLS SERVICE_LIMIT(32u, 2u) /* that leave one by one; further ones go in runs */
 
 /* False: the lock is held by a thread that fork() has not copied. */
 static bool caller_lock(struct leat_caller *caller)
@@ -108,6 +107,8 @@ int caller_send(struct leat_caller *caller, uint8_t kind, uint64_t number, struc
 
 static int call_claim(struct leat_caller *caller, size_t length)
 {
+    if (caller->has_no_session)
+        return LEAT_EINVAL;
     if (caller->calls.error != LEAT_OK)
         return caller->calls.error == LEAT_EFORK ? LEAT_EFORK : LEAT_ENOSESSION;
     if (caller->has_draft || caller->calls.sent - caller->taken >= caller->in_flight_max)
@@ -247,7 +248,7 @@ static bool takes_deadlines(struct leat_caller *caller)
 
 static int64_t call_offer(struct leat_caller *caller, struct span value, uint64_t deadline_ns)
 {
-    if (value.length > 0 && !value.data)
+    if ((value.length > 0 && !value.data) || caller->has_no_session)
         return LEAT_EINVAL;
     if (caller->has_draft) {
         if (value.data != caller->draft.bytes)
@@ -324,6 +325,7 @@ static inline struct leat_reply take_reply(struct leat_caller *caller, struct qu
     const uint8_t *key = (const uint8_t *)(reply + 1);
     queue->head_pos += queue_extent(sizeof(*reply) + reply->key_length + reply->length);
     caller->taken += reply->kind == LEAT_REPLY_CALL;
+    caller->queries.taken += reply->kind == LEAT_REPLY_QUERY;
     return (struct leat_reply){.kind = reply->kind,
                                .error = reply->error,
                                .number = reply->number,
@@ -338,6 +340,8 @@ static struct leat_reply reply_of_error(const struct leat_caller *caller, int er
                                         uint64_t number)
 {
     const char *why = error == LEAT_ENOSESSION ? caller->why
+                      : error == LEAT_EINVAL && caller->has_no_session
+                          ? "invalid argument, or a call by a caller that is only for queries"
                       : error == LEAT_EVERSION
                           ? "a deadline needs the service's format 2: see 'leat service upgrade'"
                           : leat_error_text(error);
@@ -428,15 +432,61 @@ int leat_caller_call(struct leat_caller *caller, const void *data, size_t length
     return lock_and_call(caller, (struct span){data, length}, 0, reply);
 }
 
+static bool awaited_query_has_ended(const struct leat_caller *caller)
+{
+    return caller->queries.ended >= caller->queries.awaited;
+}
+
+static struct leat_reply query_and_wait(struct leat_caller *caller, struct span value)
+{
+    struct caller_queries *queries = &caller->queries;
+    uint64_t until_ns = time_after(system_now_ns(), caller->timeout_ns);
+    int64_t number;
+    while ((number = query_offer(caller, value, true)) == LEAT_EAGAIN &&
+           queries->sent - queries->taken < caller->in_flight_max && system_now_ns() < until_ns)
+        caller_await(caller, caller_has_ended, MILLISECOND);
+    if (number < 0)
+        return reply_of_error(caller, (int)number, 0);
+    while (!awaited_query_has_ended(caller))
+        caller_await(caller, awaited_query_has_ended, UINT64_MAX);
+    queries->awaited = 0;
+    return queue_bytes(&caller->reply) > 0
+               ? take_reply(caller, &caller->reply)
+               : reply_of_error(caller, LEAT_ENOSESSION, (uint64_t)number);
+}
+
+static int64_t lock_and_query(struct leat_caller *caller, struct span value,
+                              struct leat_reply *reply)
+{
+    bool is_locked = caller_lock(caller);
+    int64_t rc = is_locked ? LEAT_EINVAL : LEAT_EFORK;
+    bool is_valid = is_locked && (value.data || value.length == 0);
+    if (reply) {
+        *reply = is_valid && !caller->is_sleeping ? query_and_wait(caller, value)
+                                                  : reply_of_error(caller, (int)rc, 0);
+        reply->kind = LEAT_REPLY_QUERY;
+        rc = reply->error;
+    } else if (is_valid) {
+        rc = query_offer(caller, value, false);
+    }
+    if (is_locked)
+        pthread_mutex_unlock(&caller->lock);
+    return rc;
+}
+
 int64_t leat_caller_submit(struct leat_caller *caller, const struct leat_request *request,
                            struct leat_reply *reply)
 {
-    if (!request || request->size < sizeof(*request) || request->flags != 0) {
+    if (!request || request->size < sizeof(*request) ||
+        (request->flags != 0 &&
+         (request->flags != LEAT_REQUEST_QUERY || request->deadline_ns != 0))) {
         if (reply)
             *reply = reply_of_error(caller, LEAT_EINVAL, 0);
         return LEAT_EINVAL;
     }
     const struct span value = {request->data, request->length};
+    if (request->flags == LEAT_REQUEST_QUERY)
+        return lock_and_query(caller, value, reply);
     return reply ? lock_and_call(caller, value, request->deadline_ns, reply)
                  : lock_and_offer(caller, value, request->deadline_ns);
 }

@@ -17,11 +17,14 @@
 #include "machine/queue.h"
 #include "protocol/calls.h"
 #include "protocol/ring.h"
+#include "query/asker.h"
 #include "store/cursor.h"
 #include "store/store.h"
 #include "store/system.h"
 
-#define RUN_BYTES SERVICE_LIMIT(32u << 10, 400u)
+#define COARSE_LAG_NS (10 * MILLISECOND)             /* so that no call ends early */
+#define INBOX_BYTES   SERVICE_LIMIT(16u << 20, 512u) /* above it, replies wait where they are */
+#define RUN_BYTES     SERVICE_LIMIT(32u << 10, 400u)
 /* Of the stream, after which an acknowledgement goes with the next call, or else alone. */
 #define ACK_BYTES       SERVICE_LIMIT(16u << 10, 200u)
 #define ACK_ALONE_BYTES SERVICE_LIMIT(512u << 10, 600u)
@@ -47,6 +50,15 @@ struct caller_route {
     uint64_t connect_ns, pause_ns;
 };
 
+struct caller_queries {
+    struct asker *asker;         /* NULL: the next query connects. Then none is waiting */
+    uint64_t sent, ended, taken; /* as for calls */
+    uint64_t awaited;
+    uint64_t *deadlines_ns;
+    uint64_t connections, look_ns;
+    bool is_connecting, has_rung;
+};
+
 struct leat_caller {
     pthread_mutex_t lock;
     struct leat_client *client;
@@ -54,7 +66,7 @@ struct leat_caller {
     struct calls calls;
     uint64_t timeout_ns, session_timeout_ns, spin_ns;
     uint32_t in_flight_max, deadline_mask;
-    bool wants_events, is_direct;
+    bool wants_events, is_direct, has_no_session;
 
     uint64_t taken;         /* calls whose reply the program has */
     uint64_t *deadlines_ns; /* by number */
@@ -74,6 +86,7 @@ struct leat_caller {
 
     struct cursor output;
     struct caller_route route;
+    struct caller_queries queries;
     uint64_t reopen_ns, misses;
     /* The program holds pointers into `given`, so replies are added to `inbox`. */
     struct queue inbox, given, reply;
@@ -112,6 +125,31 @@ static inline bool caller_has_ended(const struct leat_caller *caller)
     return caller->calls.error != LEAT_OK;
 }
 
+static inline bool caller_has_room(const struct leat_caller *caller)
+{
+    return queue_bytes(&caller->inbox) <= INBOX_BYTES || caller->awaited != 0 ||
+           caller->queries.awaited != 0;
+}
+
+static inline void caller_post(struct leat_caller *caller, struct queued_reply head,
+                               struct span key, struct span value)
+{
+    bool is_awaited = head.kind == LEAT_REPLY_CALL
+                          ? head.number == caller->awaited
+                          : head.kind == LEAT_REPLY_QUERY && head.number == caller->queries.awaited;
+    struct queued_reply *reply = queue_add(is_awaited ? &caller->reply : &caller->inbox,
+                                           sizeof(head) + key.length + value.length);
+    if (!reply) {
+        caller->has_lost_reply = true;
+        return;
+    }
+    head.has_key = key.data != NULL;
+    head.key_length = (uint32_t)key.length;
+    head.length = (uint32_t)value.length;
+    *reply = head;
+    span_put(span_put((uint8_t *)(reply + 1), key), value);
+}
+
 /* ---- inbox.c ---- */
 
 /* Ends the session, and its pending calls as unknown. `why` is a static text. */
@@ -131,6 +169,24 @@ int caller_send(struct leat_caller *caller, uint8_t kind, uint64_t number, struc
 int caller_try_send(struct leat_caller *caller, uint8_t kind, uint64_t number, struct span value);
 /* Hands the open run to the node. After an error it stays open for a later attempt. */
 int caller_flush(struct leat_caller *caller);
+
+/* ---- query.c ---- */
+
+/* Returns as leat_caller_offer. It may wait without the lock. The answer to an awaited query goes
+ * to caller->reply. */
+int64_t query_offer(struct leat_caller *caller, struct span value, bool is_awaited);
+/* Sends queries, takes their answers, and keeps their deadlines. It needs an asker. */
+void queries_pump(struct leat_caller *caller, uint64_t now_ns);
+uint64_t queries_deadline_ns(const struct leat_caller *caller);
+void queries_end(struct leat_caller *caller, int error, const char *why);
+/* system_channel_sleep that answers and sleeper_wake end too. It waits without the lock. */
+bool caller_sleep(struct leat_caller *caller, int ring, int descriptor, uint64_t timeout_ns,
+                  bool *ret_has_rung);
+
+static inline bool queries_are_waiting(const struct leat_caller *caller)
+{
+    return caller->queries.ended < caller->queries.sent;
+}
 
 /* ---- route.c ---- */
 

@@ -14,24 +14,6 @@
 #define HOLD_NS      (MILLISECOND / 5)
 #define REOPEN_NS    (10 * MILLISECOND)
 #define MISSES_MAX   20u /* of the output log in a row; they take about 2 s */
-#define INBOX_BYTES  SERVICE_LIMIT(16u << 20, 512u) /* above it, the output waits in its log */
-
-static inline void post(struct leat_caller *caller, struct queued_reply head, struct span key,
-                        struct span value)
-{
-    bool is_awaited = head.kind == LEAT_REPLY_CALL && head.number == caller->awaited;
-    struct queued_reply *reply = queue_add(is_awaited ? &caller->reply : &caller->inbox,
-                                           sizeof(head) + key.length + value.length);
-    if (!reply) {
-        caller->has_lost_reply = true;
-        return;
-    }
-    head.has_key = key.data != NULL;
-    head.key_length = (uint32_t)key.length;
-    head.length = (uint32_t)value.length;
-    *reply = head;
-    span_put(span_put((uint8_t *)(reply + 1), key), value);
-}
 
 static inline void end_call(struct leat_caller *caller, int error, uint64_t offset,
                             struct span value)
@@ -39,7 +21,7 @@ static inline void end_call(struct leat_caller *caller, int error, uint64_t offs
     assert(caller->calls.ended < caller->calls.sent);
     const struct queued_reply head = {
         .kind = LEAT_REPLY_CALL, .error = error, .number = ++caller->calls.ended, .offset = offset};
-    post(caller, head, (struct span){0}, value);
+    caller_post(caller, head, (struct span){0}, value);
 }
 
 /* Once the session has ended, so do its pending calls. */
@@ -54,6 +36,7 @@ static void settle_end(struct leat_caller *caller)
     while (calls->ended < calls->sent)
         end_call(caller, LEAT_ENOSESSION, UINT64_MAX,
                  (struct span){caller->why, strlen(caller->why)});
+    queries_end(caller, LEAT_ENOSESSION, caller->why);
 }
 
 void caller_end(struct leat_caller *caller, int error, const char *why)
@@ -68,8 +51,8 @@ static inline void deliver(struct leat_caller *caller, enum delivery delivery,
     if (delivery == DELIVER_REPLY)
         end_call(caller, output->head.tag.error, offset, output->value);
     else if (delivery == DELIVER_EVENT && caller->wants_events)
-        post(caller, (struct queued_reply){.kind = LEAT_REPLY_EVENT, .offset = offset}, output->key,
-             output->value);
+        caller_post(caller, (struct queued_reply){.kind = LEAT_REPLY_EVENT, .offset = offset},
+                    output->key, output->value);
 }
 
 static void take_stream(struct leat_caller *caller)
@@ -89,8 +72,7 @@ static void take_stream(struct leat_caller *caller)
 
 static bool may_read(const struct leat_caller *caller)
 {
-    return caller->calls.error == LEAT_OK && !caller->has_lost_reply &&
-           (queue_bytes(&caller->inbox) <= INBOX_BYTES || caller->awaited != 0);
+    return caller->calls.error == LEAT_OK && !caller->has_lost_reply && caller_has_room(caller);
 }
 
 static void reader_failed(struct leat_caller *caller, int error)
@@ -192,7 +174,7 @@ static void watch_connection(struct leat_caller *caller)
     const struct queued_reply head = {
         .kind = LEAT_REPLY_CONNECTION, .error = connection, .offset = UINT64_MAX};
     if (connection != caller->connection)
-        post(caller, head, (struct span){0}, (struct span){0});
+        caller_post(caller, head, (struct span){0}, (struct span){0});
     caller->connection = connection;
 }
 
@@ -203,12 +185,10 @@ static uint64_t next_deadline_ns(const struct leat_caller *caller)
                : UINT64_MAX;
 }
 
-static bool pump(struct leat_caller *caller, bool holds_run)
+/* Returns 0 if more output may be waiting. */
+static int pump_session(struct leat_caller *caller, bool holds_run, uint64_t now_ns)
 {
     static const char late[] = "no reply came in time: see 'leat service info'";
-    uint64_t now_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE), inbox_pos = caller->inbox.tail_pos;
-    uint64_t ended = caller->calls.ended;
-    enum caller_state state = caller->calls.state;
     bool is_flushed = holds_run || caller_flush(caller) == LEAT_OK;
     take_results(caller);
     if (!is_flushed) /* the client may have attached again */
@@ -224,12 +204,24 @@ static bool pump(struct leat_caller *caller, bool holds_run)
         end_call(caller, LEAT_EDEADLINE, UINT64_MAX, (struct span){late, sizeof(late) - 1});
     if (caller->wants_events && caller->calls.state == CALLER_OPEN)
         watch_connection(caller);
+    return rc;
+}
+
+static bool pump(struct leat_caller *caller, bool holds_run)
+{
+    uint64_t now_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE), inbox_pos = caller->inbox.tail_pos;
+    uint64_t ended = caller->calls.ended, answered = caller->queries.ended;
+    enum caller_state state = caller->calls.state;
+    int rc = caller->has_no_session ? LEAT_EAGAIN : pump_session(caller, holds_run, now_ns);
+    if (caller->queries.asker)
+        queries_pump(caller, now_ns);
     if (caller->has_lost_reply)
         caller_end(caller, LEAT_ENOMEM, leat_error_text(LEAT_ENOMEM));
     /* This thread has consumed the sleeper's wake-up. */
     if (caller->is_sleeping &&
         (rc == LEAT_OK || caller->calls.error != LEAT_OK || caller->calls.ended != ended ||
-         caller->calls.state != state || caller->inbox.tail_pos != inbox_pos))
+         caller->queries.ended != answered || caller->calls.state != state ||
+         caller->inbox.tail_pos != inbox_pos))
         system_signal(caller->sleeper_wake);
     return rc == LEAT_OK;
 }
@@ -268,19 +260,21 @@ void caller_await(struct leat_caller *caller, bool (*is_done)(const struct leat_
         if (waited_ns >= timeout_ns)
             return;
         /* Another thread may offer meanwhile, so an idle caller stays alert for a while. */
-        uint64_t idle_ns = caller->calls.ended < caller->calls.sent && waited_ns < SECOND
-                               ? waited_ns
-                               : now_ns - caller->sent_ns;
-        uint64_t most_ns = lesser(timeout_ns - waited_ns,
-                                  greater(next_deadline_ns(caller), now_ns + MILLISECOND) - now_ns);
+        uint64_t due_ns = lesser(next_deadline_ns(caller), queries_deadline_ns(caller));
+        bool is_waiting = caller->calls.ended < caller->calls.sent || queries_are_waiting(caller);
+        uint64_t idle_ns = is_waiting && waited_ns < SECOND ? waited_ns : now_ns - caller->sent_ns;
+        uint64_t most_ns =
+            lesser(timeout_ns - waited_ns, greater(due_ns, now_ns + MILLISECOND) - now_ns);
         uint64_t sleep_ns =
             lesser(system_patience_ns(caller->client, idle_ns, caller->spin_ns), most_ns);
         caller->is_sleeping = true;
         if (caller->calls.route == ROUTE_RING && may_read(caller) && !has_more && sleep_ns > 0) {
             goes_on = route_sleep(caller, waited_ns, most_ns);
-        } else {
+        } else if (!has_more) {
+            bool has_rung;
+            goes_on = caller_sleep(caller, -1, caller->descriptor, sleep_ns, &has_rung);
+        } else { /* lets other threads offer */
             pthread_mutex_unlock(&caller->lock);
-            goes_on = has_more || system_sleep(caller->descriptor, caller->sleeper_wake, sleep_ns);
             pthread_mutex_lock(&caller->lock);
         }
         caller->is_sleeping = false;

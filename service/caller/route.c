@@ -175,11 +175,9 @@ bool route_sleep(struct leat_caller *caller, uint64_t waited_ns, uint64_t sleep_
     uint64_t ring = caller->calls.read.ring;
     if (!ring_may_sleep(&route->ring))
         sleep_ns = 0;
-    pthread_mutex_unlock(&caller->lock);
-    bool goes_on = system_channel_sleep(
-        descriptor, needs_client ? caller->descriptor : -1, caller->sleeper_wake,
-        lesser(sleep_ns, is_waiting ? LOOK_NS + LOOK_NS / 4 : SECOND), &has_rung);
-    pthread_mutex_lock(&caller->lock);
+    bool goes_on =
+        caller_sleep(caller, descriptor, needs_client ? caller->descriptor : -1,
+                     lesser(sleep_ns, is_waiting ? LOOK_NS + LOOK_NS / 4 : SECOND), &has_rung);
     if (caller->calls.route != ROUTE_RING || caller->calls.read.ring != ring)
         return goes_on; /* another thread has closed the channel */
     atomic_store_explicit(&route->ring.header->ticket, 0, memory_order_relaxed);

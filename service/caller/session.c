@@ -45,6 +45,8 @@ static bool keep(struct leat_caller *caller)
     caller->polls_soon &= caller->calls.sent == caller->pumped;
     bool has_more = caller_pump(caller);
     uint64_t silent_ns = system_now_ns() - caller->sent_ns;
+    if (caller->has_no_session)
+        return has_more;
     if (caller->calls.error != LEAT_OK)
         send_close(caller);
     else if (calls_need_keepalive(&caller->calls, silent_ns + KEEPER_NS,
@@ -79,7 +81,8 @@ static void *keeper_run(void *context)
 
 static int take_options(struct leat_caller *caller, const struct leat_caller_options *options)
 {
-    caller->calls.session = system_random_id();
+    caller->has_no_session = options->flags & LEAT_CALLER_QUERIES_ONLY;
+    caller->calls.session = caller->has_no_session ? 0 : system_random_id();
     caller->timeout_ns = options->timeout_ns != 0 ? options->timeout_ns : TIMEOUT_NS;
     caller->session_timeout_ns =
         options->session_timeout_ns != 0 ? options->session_timeout_ns : SESSION_TIMEOUT_NS;
@@ -133,6 +136,14 @@ static int explain_silence(struct store *own)
     return LEAT_EDEADLINE;
 }
 
+static int keeper_start(struct leat_caller *caller)
+{
+    if (system_thread(&caller->keeper, keeper_run, caller) != LEAT_OK)
+        return LEAT_ESYSTEM;
+    caller->pid = getpid();
+    return LEAT_OK;
+}
+
 static int session_begin(struct leat_caller *caller, const char *label, uint64_t deadline_ns)
 {
     for (uint64_t now_ns; !is_answered(caller) && (now_ns = system_now_ns()) < deadline_ns;) {
@@ -143,9 +154,8 @@ static int session_begin(struct leat_caller *caller, const char *label, uint64_t
             caller_await(caller, is_answered, MILLISECOND);
         } else {
             caller_move(&caller->calls.state, CALLER_OPENING);
-            if (system_thread(&caller->keeper, keeper_run, caller) != LEAT_OK)
+            if (keeper_start(caller) != LEAT_OK)
                 return LEAT_ESYSTEM;
-            caller->pid = getpid();
         }
     }
     if (caller->calls.error != LEAT_OK)
@@ -179,6 +189,11 @@ static int caller_connect(struct leat_caller *caller, const struct leat_caller_o
     uint64_t deadline_ns = time_after(system_now_ns(), caller->timeout_ns);
     if (caller->keeper_wake < 0 || caller->sleeper_wake < 0)
         return LEAT_ESYSTEM;
+    if (caller->has_no_session) {
+        int rc = store_find(store, options->socket, options->name);
+        caller->descriptor = -1;
+        return rc == LEAT_OK ? keeper_start(caller) : rc;
+    }
     int rc = caller_attach(caller, options, deadline_ns);
     if (rc == LEAT_OK)
         rc = store_end(store, STORE_OUT, &caller->calls.output_offset);
@@ -203,7 +218,8 @@ int leat_caller_open(const struct leat_caller_options *options, struct leat_call
                      uint64_t *ret_session)
 {
     if (!options || options->size < sizeof(*options) ||
-        (options->flags & ~(uint32_t)(LEAT_CALLER_EVENTS | LEAT_CALLER_DIRECT)))
+        (options->flags &
+         ~(uint32_t)(LEAT_CALLER_EVENTS | LEAT_CALLER_DIRECT | LEAT_CALLER_QUERIES_ONLY)))
         return LEAT_EINVAL;
     struct leat_caller *caller = calloc(1, sizeof(*caller));
     if (!caller)
@@ -239,6 +255,8 @@ static void session_end(struct leat_caller *caller)
     atomic_store(&caller->is_closing, true);
     system_signal(caller->keeper_wake);
     pthread_join(caller->keeper, NULL);
+    if (caller->has_no_session)
+        return;
     (void)leat_caller_claim(caller, 0, NULL);
     pthread_mutex_lock(&caller->lock);
     do {
@@ -257,6 +275,7 @@ unsigned leat_caller_close(struct leat_caller *caller)
     unsigned unknown = (unsigned)(caller->calls.sent - caller->taken);
     cursor_close(&caller->output);
     leat_channel_close(&caller->route.channel);
+    asker_close(caller->queries.asker);
     store_close(&caller->store);
     if (caller->keeper_wake >= 0)
         close(caller->keeper_wake);
@@ -268,6 +287,7 @@ unsigned leat_caller_close(struct leat_caller *caller)
     free(caller->given.bytes);
     free(caller->reply.bytes);
     free(caller->deadlines_ns);
+    free(caller->queries.deadlines_ns);
     free(caller);
     return unknown;
 }

@@ -76,13 +76,14 @@ static int agent_work(struct agent *agent)
 static void agent_listen(struct agent *agent)
 {
     const struct store *store = &agent->store;
-    if (atomic_load(&agent->listener) >= 0 || store->control.format < 2 ||
-        system_now_ns() < agent->listen_ns)
+    if (atomic_load(&agent->listener) >= 0 || system_now_ns() < agent->listen_ns)
         return;
     int listener = leat_channel_listen(store->socket, store->logs[STORE_IN], MEMBER_BEAT_NS / 4);
     agent->listen_ns = system_now_ns() + MEMBER_BEAT_NS;
-    if (listener >= 0)
-        atomic_store(&agent->listener, listener);
+    if (listener < 0)
+        return;
+    atomic_store(&agent->listener, listener);
+    system_signal(agent->program_wake);
 }
 
 static int agent_round(struct agent *agent)

@@ -66,7 +66,8 @@ struct agent {
     int wake, program_wake;
     pid_t pid; /* 0: the thread does not run */
     pthread_t thread;
-    atomic_int listener; /* for rings. The agent replaces -1, and the program's thread closes it */
+    atomic_int
+        listener; /* of channels. The agent replaces -1, and the program's thread closes it */
 
     /* The thread's own: */
     enum agent_state state;

@@ -4,6 +4,9 @@
  *
  *   first instance -> second instance -> compare and give the outputs -> snapshot -> restore
  *
+ * A query goes only to the first instance, between two snapshots of that (SQ2). If those miss its
+ * change, the instances differ from then on.
+ *
  * Tests: tests/apps/service/test_service_machine.py.
  */
 #include <inttypes.h>
@@ -11,7 +14,22 @@
 
 #include "server/server_private.h"
 
-enum stage { STAGE_NEW, STAGE_RESTORE, STAGE_FIRST, STAGE_SECOND, STAGE_COMPARE };
+enum stage {
+    STAGE_NEW,
+    STAGE_RESTORE,
+    STAGE_FIRST,
+    STAGE_SECOND,
+    STAGE_COMPARE,
+    STAGE_BEFORE_QUERY,
+    STAGE_QUERY,
+    STAGE_AFTER_QUERY,
+    STAGE_ANSWER
+};
+
+/* How often each byte occurs in a snapshot. Unlike a hash, it ignores the order of a map. */
+struct census {
+    uint64_t counts[256];
+};
 
 struct harness {
     struct leat_server server;
@@ -20,6 +38,10 @@ struct harness {
     bool is_fed;
     struct command fed;
     struct queue copy; /* of its key and value */
+    struct link query; /* it has no rings */
+    bool has_queried;
+    unsigned census_count;
+    struct census censuses[3]; /* before the query, and twice after it */
     struct machine second;
 };
 
@@ -41,6 +63,7 @@ static void harness_close(struct leat_server *server)
         close(harness->file);
     machine_release(&harness->second);
     free(harness->copy.bytes);
+    link_release(&harness->query);
 }
 
 static void turn_to(struct harness *harness, uint32_t instance, enum stage next)
@@ -72,9 +95,13 @@ static int give_output(struct harness *harness, struct leat_input *input)
         struct span stored = produced_span(outbox_first(&server->first));
         struct span other = produced_span(outbox_first(&harness->second));
         if (!span_equals(stored, other)) {
-            fault_of_mismatch(&server->fault, &server->first, output_decode(other),
-                              "in a second instance. The service is not deterministic, or its "
-                              "snapshot omits some state");
+            fault_of_mismatch(
+                &server->fault, &server->first, output_decode(other),
+                harness->has_queried
+                    ? "in a second instance. The service is not deterministic, its "
+                      "snapshot omits some state, or a query changes the state"
+                    : "in a second instance. The service is not deterministic, or its "
+                      "snapshot omits some state");
             return LEAT_EDIFFERS;
         }
         const struct output output = output_decode(stored);
@@ -95,6 +122,67 @@ static int give_output(struct harness *harness, struct leat_input *input)
         return 1;
     }
     return 0;
+}
+
+static bool censuses_differ(const struct harness *harness, unsigned first)
+{
+    return memcmp(&harness->censuses[first], &harness->censuses[first + 1],
+                  sizeof(struct census)) != 0;
+}
+
+/* A difference counts only if the snapshot of an unchanged state repeats. */
+static int give_answer(struct harness *harness, struct leat_input *input)
+{
+    struct leat_server *server = &harness->server;
+    struct queue *answers = &harness->query.sending;
+    if (server->answers.error != LEAT_OK)
+        return server->answers.error;
+    if (harness->census_count == 2 && censuses_differ(harness, 0))
+        return server_give_snapshot(server, system_memory_file(), input);
+    if (harness->census_count == 3 && !censuses_differ(harness, 1))
+        return server_explain(server, LEAT_EDIFFERS,
+                              "a query has changed the state: the snapshots before and after it "
+                              "differ");
+    const struct link_message *answer = queue_at(answers, answers->head_pos);
+    answers->head_pos = answers->tail_pos;
+    harness->stage = STAGE_FIRST;
+    *input = machine_input(&server->first, LEAT_INPUT_REPLY);
+    input->code = (int32_t)answer->word;
+    input->data = answer + 1;
+    input->length = answer->length;
+    return 1;
+}
+
+static int query_next(struct harness *harness, struct leat_input *input)
+{
+    struct leat_server *server = &harness->server;
+    while (harness->stage != STAGE_ANSWER) {
+        if (harness->stage++ == STAGE_QUERY) {
+            answers_begin(server,
+                          (struct answers){.link = &harness->query,
+                                           .end_pos = harness->query.whole_pos,
+                                           .count = 1},
+                          input);
+            return 1;
+        }
+        if (server->has_snapshots)
+            return server_give_snapshot(server, system_memory_file(), input);
+    }
+    return give_answer(harness, input);
+}
+
+static int take_census(struct harness *harness)
+{
+    struct census *census = &harness->censuses[harness->census_count++];
+    uint8_t bytes[4096];
+    ssize_t count;
+    *census = (struct census){0};
+    for (off_t at = 0; (count = pread(harness->server.file, bytes, sizeof(bytes), at)) > 0;
+         at += count) {
+        for (ssize_t i = 0; i < count; i++)
+            census->counts[bytes[i]]++;
+    }
+    return count == 0 ? LEAT_OK : LEAT_EIO;
 }
 
 static int harness_next(struct leat_server *server, struct leat_input *input)
@@ -123,6 +211,8 @@ static int harness_next(struct leat_server *server, struct leat_input *input)
         return server_give_snapshot(server, system_memory_file(), input);
     case STAGE_FIRST:
         break;
+    default:
+        return query_next(harness, input);
     }
     turn_to(harness, 0, harness->is_fed ? STAGE_SECOND : STAGE_FIRST);
     if (!harness->is_fed)
@@ -134,8 +224,11 @@ static int harness_next(struct leat_server *server, struct leat_input *input)
 
 static int harness_file_done(struct leat_server *server, uint32_t kind, const struct fault *fault)
 {
+    struct harness *harness = (struct harness *)server;
+    if (harness->stage >= STAGE_BEFORE_QUERY)
+        return fault ? LEAT_EREJECTED : take_census(harness);
     if (kind == LEAT_INPUT_SNAPSHOT) {
-        ((struct harness *)server)->file = server->file;
+        harness->file = server->file;
         server->file = -1;
     }
     return fault ? LEAT_EREJECTED : LEAT_OK;
@@ -172,6 +265,22 @@ static int tag_of_input(struct machine *machine, const struct leat_input *input,
     }
 }
 
+static int feed_query(struct harness *harness, const struct leat_input *input)
+{
+    struct link *query = &harness->query;
+    if (!harness->server.has_queries)
+        return LEAT_EVERSION;
+    if (input->length > LEAT_OUTPUT_BYTES)
+        return LEAT_ETOOBIG;
+    if (!message_add(&query->received, input->user, (struct span){input->data, input->length}))
+        return LEAT_ENOMEM;
+    query->whole_pos = query->received.tail_pos;
+    harness->has_queried = true;
+    harness->census_count = 0;
+    harness->stage = STAGE_BEFORE_QUERY;
+    return LEAT_OK;
+}
+
 int leat_server_feed(struct leat_server *server, const struct leat_input *input)
 {
     struct harness *harness = (struct harness *)server;
@@ -182,6 +291,8 @@ int leat_server_feed(struct leat_server *server, const struct leat_input *input)
         (input->length > 0 && !input->data) || (input->key_length > 0 && !input->key) ||
         (input->length | input->key_length) > INT32_MAX)
         return LEAT_EINVAL;
+    if (input->kind == LEAT_INPUT_QUERY)
+        return feed_query(harness, input);
     int rc = tag_of_input(&server->first, input, &fed.tag);
     if (rc != LEAT_OK)
         return rc;

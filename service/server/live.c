@@ -28,7 +28,10 @@ static int live_open(struct leat_server *server, const struct leat_server_option
     server->runs.cursor = &live->commands;
     live->spin_ns = options->spin_ns;
     live->told_role = live->base_file = -1;
+    live->queries.watch = system_watch_open();
     int rc = agent_open(&live->agent, server, options);
+    if (rc == LEAT_OK && live->queries.watch < 0)
+        rc = live->queries.watch;
     if (rc == LEAT_OK)
         rc = leat_attach(&attach, &live->client);
     if (rc != LEAT_OK)
@@ -52,6 +55,7 @@ static void live_close(struct leat_server *server)
     guard_end(&live->agent);
     agent_close(&live->agent);
     rings_release(live);
+    queries_release(live);
     close_commands(live);
     output_reset(live);
     leat_detach(live->client);
@@ -322,7 +326,7 @@ static int give_notice(struct live *live, struct leat_input *input)
         return 1;
     }
     if (live->told_role == (int)role_now(live))
-        return reads_give(live, input);
+        return reads_give(live, input) || queries_begin_turn(live, input);
     live->exchange_ns = 0;
     *input = machine_input(machine, LEAT_INPUT_ROLE);
     input->code = live->told_role = (int)role_now(live);
@@ -354,6 +358,7 @@ static int upkeep(struct live *live, struct leat_input *input)
         return server_give_snapshot(&live->server, snapshot_file(live), input);
     }
     ticker_step(live);
+    queries_step(live);
     reads_query(live);
     return give_notice(live, input);
 }
@@ -363,25 +368,34 @@ static bool live_sleep(struct live *live)
     const struct machine *machine = &live->server.first;
     uint64_t idle_ns = live->now_ns - live->worked_ns;
     bool is_needed = live->publisher.state != PUBLISHER_OFF || reads_are_waiting(live) ||
-                     live->rings.count > 0 || live->status.state != PROCESS_SERVING;
+                     live->queries.tail != TAIL_UNASKED || live->rings.count > 0 ||
+                     live->status.state != PROCESS_SERVING;
     bool naps = !is_needed && live->reading == READING_AT_END && idle_ns < NAP_NS;
     if (live_runs(live) && (live->status.progress.offset != machine->progress.offset ||
                             live->status.confirmed_offset != outbox_offset(machine)))
         live_wake_at(live, live->exchange_ns);
+    if (!queries_may_sleep(live))
+        return true;
     if (is_settling(live))
         live_wake_at(live, live->settled_ns);
     uint64_t until_ns = greater(lesser(live->due_ns, live->server.deadline_ns), live->now_ns);
     uint64_t most_ns =
         naps ? NAP_NS
              : system_patience_ns(live->client, is_needed ? idle_ns : UINT64_MAX, live->spin_ns);
-    return system_sleep(naps ? -1 : live->descriptor, live->server.wake,
-                        lesser(most_ns, until_ns - live->now_ns));
+    return system_channel_sleep(live->queries.watch, naps ? -1 : live->descriptor,
+                                live->server.wake, lesser(most_ns, until_ns - live->now_ns),
+                                &live->queries.has_rung);
 }
 
 static int live_next(struct leat_server *server, struct leat_input *input)
 {
     struct live *live = (struct live *)server;
     atomic_store_explicit(&server->offset, server->first.progress.offset, memory_order_relaxed);
+    if (live->queries.current) {
+        if (queries_continue_turn(live, input))
+            return 1;
+        begin_slice(live); /* SQ2 */
+    }
     for (bool is_armed = false;;) {
         int rc = slice_goes_on(live) ? take_command(live) : 0;
         if (rc != DRIVER_BEGAN)
@@ -415,6 +429,7 @@ static void live_stopping(struct leat_server *server)
     uint64_t deadline_ns = system_now_ns() + DRAIN_NS;
     if (server->error == LEAT_EFORK)
         return;
+    queries_close(live);
     while (server->error != LEAT_ENOMEM && pump(live) == LEAT_OK && live_runs(live) &&
            live->is_connected && (outbox_first(&server->first) || live->rings.count > 0) &&
            live->now_ns < deadline_ns)

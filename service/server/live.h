@@ -11,7 +11,8 @@
 #include "server/agent.h"
 
 #define READS_MAX   SERVICE_LIMIT(4096u, 4u)
-#define RINGS_MAX   SERVICE_LIMIT(512u, 3u)         /* two for each client of a node */
+#define RINGS_MAX   SERVICE_LIMIT(512u, 3u) /* two for each client of a node */
+#define ASKERS_MAX  SERVICE_LIMIT(512u, 4u)
 #define BATCH_BYTES SERVICE_LIMIT(128u << 10, 256u) /* of output in one append */
 
 /* The reader of the commands. A new one starts at the last applied record, which a forced recovery
@@ -30,6 +31,7 @@ struct reads {
     pthread_mutex_t adding;
     _Atomic uint64_t first, end;
     uint64_t answered, asked;
+    bool is_asking;
     struct waiting_read items[READS_MAX];
 };
 
@@ -54,9 +56,35 @@ struct served_ring {
 struct rings {
     uint32_t count;
     bool has_kept_up; /* with the commands or the published output, since the last beat */
+    bool is_watching; /* the listener is in queries.watch */
     uint64_t beats, beat_ns;
     uint64_t begun; /* machine.rings_begun, at the last step */
     struct served_ring items[RINGS_MAX];
+};
+
+struct served_asker {
+    struct leat_channel channel;
+    struct link link;
+    uint64_t asked_pos, ready_pos; /* see queries.c */
+    uint64_t asked_count, accepted_ns;
+    uint32_t run_limit;     /* it falls when the queries are slow */
+    enum link_state ending; /* the next step closes it for this reason */
+    bool is_armed;
+};
+
+enum query_tail { TAIL_UNASKED, TAIL_ASKING, TAIL_KNOWN };
+
+struct queries {
+    int watch; /* the askers' channels, and the listener */
+    bool has_rung;
+    enum query_tail tail;
+    uint64_t tail_offset;
+    uint64_t wanted_ns;                    /* since then, queries wait for a tail; 0: none do */
+    uint64_t turn_ns, run_ns;              /* when each began */
+    uint64_t look_ns, paced_ns, rested_ns; /* when the next look, tail query and turn are due */
+    struct served_asker *current;          /* the program has its queries, or has just ended them */
+    uint32_t count, place;
+    struct served_asker *items[ASKERS_MAX];
 };
 
 struct live {
@@ -84,18 +112,40 @@ struct live {
     struct ticker ticker;
     struct reads reads;
     struct rings rings;
+    struct queries queries;
     struct agent agent;
     uint8_t run[BATCH_BYTES];
 };
 
 /* ---- rings.c ---- */
 
-/* Accepts new rings, and writes to all. */
+/* Accepts new channels, and writes to all rings. */
 void rings_step(struct live *live);
 /* Sends all callers to the log. */
 void rings_close(struct live *live, bool has_differed);
 /* After the agent has stopped. */
 void rings_release(struct live *live);
+
+/* ---- queries.c ---- */
+
+/* Takes the channel over. */
+void queries_accept(struct live *live, struct leat_channel *channel);
+/* Consumes the askers' wake-ups. True: the listener has rung. */
+bool queries_listen(struct live *live);
+/* Moves the askers' bytes. */
+void queries_step(struct live *live);
+bool queries_want_tail(struct live *live);
+void queries_tail_began(struct live *live);
+void queries_tail_ended(struct live *live, uint64_t offset);
+void queries_tail_failed(struct live *live);
+/* Both return 1 with a run of queries, or 0. The second follows each run. */
+int queries_begin_turn(struct live *live, struct leat_input *input);
+int queries_continue_turn(struct live *live, struct leat_input *input);
+/* Asks for wake-ups through the watch. False: there is work. */
+bool queries_may_sleep(struct live *live);
+/* Ends all askers, since the state no longer serves. */
+void queries_close(struct live *live);
+void queries_release(struct live *live);
 
 static inline void live_wake_at(struct live *live, uint64_t due_ns)
 {
@@ -113,6 +163,7 @@ static inline void live_freeze(struct live *live, const struct fault *difference
     if (difference)
         live->status.fault = *difference;
     rings_close(live, difference != NULL);
+    queries_close(live);
     process_move(&live->status.state, PROCESS_FROZEN);
     live->has_worked = true;
     live->exchange_ns = 0;
@@ -124,6 +175,7 @@ static inline void live_abandon(struct live *live, const struct fault *fault)
     if (fault)
         live->status.fault = *fault;
     rings_close(live, false);
+    queries_close(live);
     process_move(&live->status.state, PROCESS_DISCARDED);
     live->has_worked = true;
     live->exchange_ns = 0;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Linearizable reads. Those that wait together share one query for the end of the commands.
+ * Linearizable reads. Those that wait together share one query for the end of the commands, also
+ * with the askers' queries (queries.c).
  * Tests: tests/apps/service/test_service_failover.py.
  */
 #include "server/live.h"
@@ -26,18 +27,28 @@ void reads_query(struct live *live)
     struct reads *reads = &live->reads;
     uint64_t offset, end = reads->end;
     int rc = LEAT_OK;
-    if (reads->asked > reads->answered) {
+    if (reads->is_asking) {
         if ((rc = leat_tail_poll(live->client, live->command_log, NULL, &offset)) == 0)
             return;
         for (uint64_t i = greater(reads->answered, reads->first); rc == 1 && i < reads->asked; i++)
             reads->items[i % READS_MAX].offset = offset;
         reads->asked = reads->answered = rc == 1 ? reads->asked : reads->answered;
+        reads->is_asking = false;
+        if (rc == 1)
+            queries_tail_ended(live, offset);
     }
-    if (rc >= 0 && greater(reads->answered, reads->first) < end &&
-        (rc = leat_tail_start(live->client, live->command_log, LEAT_ACK_DURABLE)) == LEAT_OK)
+    bool is_for_queries = queries_want_tail(live);
+    if (rc >= 0 && (is_for_queries || greater(reads->answered, reads->first) < end) &&
+        (rc = leat_tail_start(live->client, live->command_log, LEAT_ACK_DURABLE)) == LEAT_OK) {
         reads->asked = end;
-    if (rc < 0)
+        reads->is_asking = true;
+        if (is_for_queries)
+            queries_tail_began(live);
+    }
+    if (rc < 0) {
+        queries_tail_failed(live);
         live_wake_at(live, live->now_ns + QUERY_RETRY_NS);
+    }
 }
 
 int reads_give(struct live *live, struct leat_input *input)

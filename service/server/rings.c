@@ -45,19 +45,26 @@ static void rings_accept(struct live *live)
 {
     struct rings *rings = &live->rings;
     int listener = atomic_load(&live->agent.listener), rc = listener >= 0;
+    if (listener >= 0 && !rings->is_watching)
+        rings->is_watching = system_watch_add(live->queries.watch, listener, NULL);
     for (unsigned i = 0; i < ACCEPTED_MAX && rc == 1; i++) {
         struct served_ring served = {.channel.size = sizeof(served.channel),
                                      .moved_ns = live->now_ns};
         if ((rc = leat_channel_accept(listener, &served.channel)) != 1)
             break;
-        if (rings->count < RINGS_MAX &&
-            ring_init(&served.ring, served.channel.memory, served.channel.bytes))
+        if (served.channel.name[0] == 0)
+            queries_accept(live, &served.channel);
+        else if (rings->count < RINGS_MAX &&
+                 ring_init(&served.ring, served.channel.memory, served.channel.bytes))
             rings->items[rings->count++] = served;
         else
             leat_channel_close(&served.channel);
     }
-    if (rc < 0)
-        close(atomic_exchange(&live->agent.listener, -1));
+    if (rc >= 0)
+        return;
+    system_watch_remove(live->queries.watch, listener);
+    rings->is_watching = false;
+    close(atomic_exchange(&live->agent.listener, -1));
 }
 
 /* The session whose stream belongs into the ring, or NULL. Anyone can read a ring's id in the log,
@@ -135,7 +142,8 @@ void rings_step(struct live *live)
     struct rings *rings = &live->rings;
     const struct machine *machine = &live->server.first;
     bool is_due = live->now_ns >= rings->beat_ns;
-    if (is_due || rings->begun != machine->rings_begun)
+    if (queries_listen(live) || is_due || !rings->is_watching ||
+        rings->begun != machine->rings_begun)
         rings_accept(live);
     rings->begun = machine->rings_begun;
     if (live->status.state != PROCESS_SERVING)

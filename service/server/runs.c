@@ -125,12 +125,8 @@ static bool run_take_actions(struct leat_server *server, const uint8_t *at, size
 {
     for (const uint8_t *end = at + bytes; at < end;) {
         struct leat_run_action head;
-        if ((size_t)(end - at) < sizeof(head))
-            return false;
-        memcpy(&head, at, sizeof(head));
-        at += sizeof(head);
-        size_t key_length = head.key_length == LEAT_RUN_NO_KEY ? 0 : head.key_length;
-        if (key_length + head.length > (size_t)(end - at) || head.kind > LEAT_ACT_EMIT ||
+        size_t key_length;
+        if (!(at = run_action_read(at, end, &head, &key_length)) || head.kind > LEAT_ACT_EMIT ||
             !run_move_to(server, head.index))
             return false;
         bool is_lent =

@@ -18,7 +18,8 @@ static const char *server_why(const struct leat_server *server, int error)
 int leat_server_open(const struct leat_server_options *options, struct leat_server **ret_server)
 {
     if (!options || options->size < sizeof(*options) ||
-        (options->flags & ~(uint32_t)(LEAT_SERVER_NO_SNAPSHOTS | LEAT_SERVER_TEST)))
+        (options->flags &
+         ~(uint32_t)(LEAT_SERVER_NO_SNAPSHOTS | LEAT_SERVER_TEST | LEAT_SERVER_QUERIES)))
         return LEAT_EINVAL;
     const struct driver *driver = options->flags & LEAT_SERVER_TEST ? &harness_driver
                                   : secure_getenv(REPORT_VARIABLE)  ? &replay_driver
@@ -29,6 +30,7 @@ int leat_server_open(const struct leat_server_options *options, struct leat_serv
         server->machine = &server->first;
         server->first.version_max = greater(options->version, 1);
         server->has_snapshots = !(options->flags & LEAT_SERVER_NO_SNAPSHOTS);
+        server->has_queries = options->flags & LEAT_SERVER_QUERIES;
         server->file = -1;
         if (options->size >= sizeof(struct leat_server_run_options))
             server->runs.shared = ((const struct leat_server_run_options *)options)->run;
@@ -95,6 +97,8 @@ __attribute__((noinline)) static int server_next(struct leat_server *server, uin
         server->deadline_ns = 0;
         if (server->runs.count > 0)
             run_end(server);
+        if (server->answers.count > 0)
+            answers_end(server);
         int rc = server_step(server, input);
         if (rc > 0 && input->kind == LEAT_INPUT_COMMAND)
             run_begin(server);
@@ -122,6 +126,8 @@ int leat_server_next(struct leat_server *server, uint64_t timeout_ns, struct lea
         !atomic_load_explicit(&server->is_asked_to_stop, memory_order_relaxed) &&
         run_give_next(server, input))
         return 1;
+    if (server->answers.count > 1 && !server->runs.shared && answers_give_next(server, input))
+        return 1;
     return server_next(server, timeout_ns, input);
 }
 
@@ -131,6 +137,8 @@ int leat_server_act(struct leat_server *server, const struct leat_action *action
         return LEAT_EINVAL;
     if (server->runs.shared && server->runs.count > 0)
         return run_act(server, action);
+    if (server->answers.count > 0)
+        return answers_act(server, action);
     if (server->file_kind == 0 || action->kind != LEAT_ACT_FAIL)
         return machine_act(server->machine, action);
     server_fail_file(server, (struct span){action->data, action->length});

@@ -9,6 +9,7 @@
 #include <stdatomic.h>
 
 #include "machine/machine.h"
+#include "query/link.h"
 #include "store/cursor.h"
 #include "store/store.h"
 #include "store/system.h"
@@ -40,12 +41,24 @@ struct runs {
     uint64_t began_ns;
 };
 
+/* A run of queries, from the first message of `link` on. */
+struct answers {
+    struct link *link;
+    uint64_t end_pos;
+    uint32_t user;  /* of the channel */
+    uint32_t count; /* at most; 0: the current input is no query */
+    /* For answers.c, and for the driver after the run: */
+    uint32_t index; /* how many have ended */
+    int error;      /* the link's answers are incomplete */
+    uint64_t answer_pos, began_ns;
+};
+
 /* The first member of each driver's struct. */
 struct leat_server {
     const struct driver *driver;
     struct machine *machine;
     uint32_t instance;
-    bool has_snapshots;
+    bool has_snapshots, has_queries;
     atomic_bool is_asked_to_stop;
     int wake;             /* an eventfd */
     uint64_t timeout_ns;  /* of this leat_server_next */
@@ -57,7 +70,9 @@ struct leat_server {
     uint32_t file_kind; /* the input that has the file; 0: none */
     char path[32];
     struct runs runs;
-    _Atomic uint64_t offset; /* see server_offset() */
+    struct answers answers;
+    _Atomic uint64_t offset;      /* see server_offset() */
+    _Atomic uint64_t query_edges; /* odd while the shared run has queries */
     struct machine first;
 };
 
@@ -68,7 +83,9 @@ static inline uint64_t server_offset(const struct leat_server *server)
 {
     const struct leat_server_run *run = server->runs.shared;
     uint64_t offset = atomic_load_explicit(&server->offset, memory_order_acquire); /* run_end() */
-    return offset + (run ? __atomic_load_n(&run->index, __ATOMIC_RELAXED) : 0);
+    uint64_t edges = atomic_load(&server->query_edges);
+    uint32_t index = run ? __atomic_load_n(&run->index, __ATOMIC_ACQUIRE) : 0;
+    return offset + (edges % 2 == 0 && edges == atomic_load(&server->query_edges) ? index : 0);
 }
 
 /* ---- runs.c ---- */
@@ -80,6 +97,26 @@ bool run_give_next(struct leat_server *server, struct leat_input *input);
 /* These two first bring the machine to the program's command. */
 int run_act(struct leat_server *server, const struct leat_action *action);
 void run_end(struct leat_server *server);
+
+/* Reads the head of one of a shared run's actions. Returns its key, or NULL if it passes `end`. */
+static inline const uint8_t *run_action_read(const uint8_t *at, const uint8_t *end,
+                                             struct leat_run_action *ret_head,
+                                             size_t *ret_key_length)
+{
+    if ((size_t)(end - at) < sizeof(*ret_head))
+        return NULL;
+    memcpy(ret_head, at, sizeof(*ret_head));
+    at += sizeof(*ret_head);
+    *ret_key_length = ret_head->key_length == LEAT_RUN_NO_KEY ? 0 : ret_head->key_length;
+    return *ret_key_length + ret_head->length <= (size_t)(end - at) ? at : NULL;
+}
+
+/* ---- answers.c: the same for queries ---- */
+
+void answers_begin(struct leat_server *server, struct answers answers, struct leat_input *input);
+bool answers_give_next(struct leat_server *server, struct leat_input *input);
+int answers_act(struct leat_server *server, const struct leat_action *action);
+void answers_end(struct leat_server *server);
 
 /* ---- file.c ---- */
 

@@ -50,31 +50,43 @@ static int find_topics(struct store *store)
     int rc = LEAT_OK;
     for (enum store_log log = 0; log < STORE_LOGS && rc == LEAT_OK; log++)
         rc = find_topic(store, log, &store->logs[log]);
+    if (rc == LEAT_ENOTFOUND)
+        store_explain(store, rc, "no service is named '%s': see 'leat service create'",
+                      store->name);
     return rc;
+}
+
+static int store_begin(struct store *store, const char *socket, const char *name)
+{
+    memset(store, 0, offsetof(struct store, draft));
+    store->why[0] = 0;
+    if (!name || !name[0] || strlen(name) >= sizeof(store->name))
+        return store_explain(store, LEAT_EINVAL, "the service's name is empty or too long");
+    snprintf(store->name, sizeof(store->name), "%s", name);
+    return socket && !(store->socket = strdup(socket)) ? LEAT_ENOMEM : LEAT_OK;
+}
+
+int store_find(struct store *store, const char *socket, const char *name)
+{
+    int rc = store_begin(store, socket, name);
+    return rc == LEAT_OK ? find_topics(store) : rc;
 }
 
 int store_open(struct store *store, const struct leat_options *options, const char *name,
                uint64_t timeout_ns)
 {
     struct leat_options own = options ? *options : (struct leat_options){0};
-    memset(store, 0, offsetof(struct store, draft));
-    store->why[0] = 0;
+    int rc = store_begin(store, own.socket, name);
     store->timeout_ns = timeout_ns;
-    if (!name || !name[0] || strlen(name) >= sizeof(store->name))
-        return store_explain(store, LEAT_EINVAL, "the service's name is empty or too long");
-    snprintf(store->name, sizeof(store->name), "%s", name);
-    if (own.socket && !(store->socket = strdup(own.socket)))
-        return LEAT_ENOMEM;
+    if (rc != LEAT_OK)
+        return rc;
     own.explanation = store->why;
     own.explanation_bytes = sizeof(store->why);
-    int rc = leat_attach(&own, &store->client);
+    rc = leat_attach(&own, &store->client);
     if (rc != LEAT_OK)
         return rc;
     store->why[0] = 0;
-    rc = find_topics(store);
-    if (rc == LEAT_ENOTFOUND)
-        store_explain(store, rc, "no service is named '%s': see 'leat service create'", name);
-    return rc;
+    return find_topics(store);
 }
 
 void store_close(struct store *store)

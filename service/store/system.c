@@ -8,6 +8,7 @@
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
+#include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/random.h>
 #include <sys/socket.h>
@@ -42,19 +43,31 @@ void system_signal(int event)
     (void)eventfd_write(event, 1);
 }
 
-bool system_channel_sleep(int channel, int descriptor, int event, uint64_t timeout_ns,
-                          bool *ret_has_rung)
+bool system_channels_sleep(const int channels[2], int descriptor, int event, uint64_t timeout_ns,
+                           bool ret_has_rung[2])
 {
-    struct pollfd all[] = {{.fd = channel, .events = POLLIN},
+    struct pollfd all[] = {{.fd = channels[0], .events = POLLIN},
+                           {.fd = channels[1], .events = POLLIN},
                            {.fd = descriptor, .events = POLLIN},
                            {.fd = event, .events = POLLIN}};
     const struct timespec timeout = {(time_t)(timeout_ns / SECOND), (long)(timeout_ns % SECOND)};
     eventfd_t count;
-    int ready = timeout_ns == 0 ? sched_yield() : ppoll(all, 3, &timeout, NULL);
-    if (ready > 0 && all[2].revents != 0)
+    int ready = timeout_ns == 0 ? sched_yield() : ppoll(all, 4, &timeout, NULL);
+    if (ready > 0 && all[3].revents != 0)
         (void)eventfd_read(event, &count);
-    *ret_has_rung = ready > 0 && all[0].revents != 0;
+    for (unsigned i = 0; i < 2; i++)
+        ret_has_rung[i] = ready > 0 && all[i].revents != 0;
     return ready >= 0;
+}
+
+bool system_channel_sleep(int channel, int descriptor, int event, uint64_t timeout_ns,
+                          bool *ret_has_rung)
+{
+    bool has_rung[2];
+    bool goes_on =
+        system_channels_sleep((const int[]){channel, -1}, descriptor, event, timeout_ns, has_rung);
+    *ret_has_rung = has_rung[0];
+    return goes_on;
 }
 
 bool system_sleep(int descriptor, int event, uint64_t timeout_ns)
@@ -80,10 +93,36 @@ bool system_channel_has_hung_up(int channel)
     return poll(&(struct pollfd){.fd = channel}, 1, 0) > 0;
 }
 
+int system_watch_open(void)
+{
+    int watch = epoll_create1(EPOLL_CLOEXEC);
+    return watch >= 0 ? watch : LEAT_ESYSTEM;
+}
+
+bool system_watch_add(int watch, int member, void *owner)
+{
+    struct epoll_event event = {.events = EPOLLIN, .data.ptr = owner};
+    return epoll_ctl(watch, EPOLL_CTL_ADD, member, &event) == 0;
+}
+
+void system_watch_remove(int watch, int member)
+{
+    (void)epoll_ctl(watch, EPOLL_CTL_DEL, member, NULL);
+}
+
+unsigned system_watch_take(int watch, void *ret_owners[SYSTEM_WATCH_EVENTS])
+{
+    struct epoll_event events[SYSTEM_WATCH_EVENTS];
+    int count = epoll_wait(watch, events, SYSTEM_WATCH_EVENTS, 0);
+    for (int i = 0; i < count; i++)
+        ret_owners[i] = events[i].data.ptr;
+    return count > 0 ? (unsigned)count : 0;
+}
+
 uint64_t system_patience_ns(const struct leat_client *client, uint64_t idle_ns, uint64_t spin_ns)
 {
     bool is_polled =
-        leat_state(client, LEAT_STATE_ATTACHED | LEAT_STATE_WOKEN) == LEAT_STATE_ATTACHED;
+        client && leat_state(client, LEAT_STATE_ATTACHED | LEAT_STATE_WOKEN) == LEAT_STATE_ATTACHED;
     if (idle_ns < spin_ns || (is_polled && idle_ns < POLLED_SPIN_NS))
         return 0;
     return is_polled && idle_ns < POLLED_BUSY_NS ? POLLED_NAP_NS : SLEEP_MAX_NS;

@@ -40,9 +40,20 @@ void system_channel_wake(int channel);
 /* system_sleep that the channel ends too. If *ret_has_rung, drain it. */
 bool system_channel_sleep(int channel, int descriptor, int event, uint64_t timeout_ns,
                           bool *ret_has_rung);
+/* The same for two channels. */
+bool system_channels_sleep(const int channels[2], int descriptor, int event, uint64_t timeout_ns,
+                           bool ret_has_rung[2]);
 /* Consumes the wake-ups. False: the other side has hung up. */
 bool system_channel_drain(int channel);
 bool system_channel_has_hung_up(int channel);
+
+/* A watch is a descriptor that is readable while one of its members is. Errors: ESYSTEM. */
+int system_watch_open(void);
+bool system_watch_add(int watch, int member, void *owner);
+void system_watch_remove(int watch, int member);
+#define SYSTEM_WATCH_EVENTS 64u
+/* Returns how many owners of readable members it has found, without waiting. */
+unsigned system_watch_take(int watch, void *ret_owners[SYSTEM_WATCH_EVENTS]);
 
 /* An empty file without a name, or LEAT_ESYSTEM. */
 int system_memory_file(void);

@@ -33,8 +33,8 @@ struct process {
     uint64_t stuck_until_ns;     /* the program's thread alone */
     /* What has really happened to it: */
     int role, error;
-    uint64_t restores;
-    bool is_loading_snapshot;
+    uint64_t restores, queries;
+    bool is_loading_snapshot, is_in_query;
     uint64_t base_offset, offset; /* it has applied these commands to its state */
 };
 
@@ -81,6 +81,11 @@ void call_end(struct call *call, const struct leat_reply *reply);
 struct receipt event_receipt(const struct leat_reply *event);
 /* One call in a session of its own. Returns its error. `ret_value` may be NULL. */
 int call_once(enum verb verb, uint64_t amount, uint64_t *ret_value);
+
+/* ---- queries.c ---- */
+
+/* A caller that queries at some node until the calls are stopped, and checks the answers. */
+void querier_start(void);
 
 /* ---- checks.c ---- */
 
@@ -130,5 +135,6 @@ void scene_run(void);
 void scene_direct(void);
 void scene_answered(void);
 void scene_doubt(void);
+void scene_queries(void);
 
 #endif

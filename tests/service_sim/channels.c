@@ -41,6 +41,7 @@ int leat_channel_accept(int descriptor, struct leat_channel *channel)
     while (listener->descriptor != descriptor)
         listener = listener->next;
     if (listener->count == 0) {
+        world_clear(descriptor);
         listener->is_lost |= !node_is_up(listener->node);
         return listener->is_lost ? LEAT_ECLOSED : 0;
     }
@@ -69,6 +70,7 @@ int leat_channel_connect(const char *socket, uint32_t log, uint64_t timeout_ns,
     channel->descriptor = world_pair(chosen->program);
     cluster.last_channel = chosen->queued[chosen->count] = *channel;
     chosen->queued[chosen->count++].descriptor = world_peer(channel->descriptor);
+    system_signal(chosen->descriptor);
     world_step();
     return LEAT_OK;
 }

@@ -142,6 +142,8 @@ void scene_faults(void)
         process_start(build);
     for (unsigned i = 0; i < trader_count; i++)
         traders[i] = caller_start(false);
+    for (uint64_t count = random_below(3); count > 0; count--)
+        querier_start();
     world_spawn(&operator, operator_run, &is_operator_done);
     while (world.now_ns < 60 * SECOND) {
         world_sleep(random_below(3 * SECOND));

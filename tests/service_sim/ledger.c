@@ -60,6 +60,32 @@ static void take_order(struct ledger *ledger, const struct leat_input *input)
                          order.verb == VERB_GET ? ledger->limit : ledger->total + is_misspelt});
 }
 
+static void take_question(const struct ledger *ledger, const struct leat_input *input)
+{
+    struct question question = {.ask = ASKS};
+    uint8_t bytes[sizeof(struct finding) + 400] = {0};
+    if (input->length == sizeof(question))
+        memcpy(&question, input->data, sizeof(question));
+    if (question.ask >= ASKS) /* from a damaged channel */
+        return;
+    const struct finding finding = {question.id, ledger->total, input->user};
+    struct leat_action action = {.data = memcpy(bytes, &finding, sizeof(finding)),
+                                 .length = sizeof(finding) +
+                                           (question.ask == ASK_LONG ? question.amount : 0)};
+    if (question.ask == ASK_SLOW)
+        world_sleep(question.amount);
+    for (action.kind = LEAT_ACT_EMIT; question.ask == ASK_ACT && action.kind <= LEAT_ACT_CLOSE;
+         action.kind++)
+        REQUIRE(action.kind == LEAT_ACT_FAIL ||
+                    ledger->act(ledger->context, &action) == LEAT_EINVAL,
+                "SQ2", "a query may take the action %u", action.kind);
+    action.kind = LEAT_ACT_REPLY;
+    REQUIRE(ledger->act(ledger->context, &action) == LEAT_OK, "SQ2", "an answer is refused");
+    action.kind = question.id % 2 ? LEAT_ACT_FAIL : LEAT_ACT_REJECT;
+    REQUIRE(question.ask != ASK_FAIL || ledger->act(ledger->context, &action) == LEAT_OK, "SQ2",
+            "a query may not fail");
+}
+
 static void write_image(const struct ledger *ledger, int file)
 {
     struct image image = {.total = ledger->total,
@@ -107,6 +133,9 @@ void ledger_take(struct ledger *ledger, const struct leat_input *input)
         ledger->total += 1 + (uint64_t)input->code;
         if (ledger->flaws & FLAW_EXTRA_EVENT)
             say(ledger, LEAT_ACT_EMIT, 0, (struct receipt){0});
+        break;
+    case LEAT_INPUT_QUERY:
+        take_question(ledger, input);
         break;
     case LEAT_INPUT_SNAPSHOT:
         write_image(ledger, input->code);

@@ -32,6 +32,24 @@ struct receipt {
     uint64_t id, value;
 };
 
+enum ask {
+    ASK_TOTAL,
+    ASK_FAIL, /* after a reply */
+    ASK_ACT,  /* tries what only a command may do */
+    ASK_LONG, /* `amount` more bytes follow the answer */
+    ASK_SLOW, /* takes `amount` ns */
+    ASKS
+};
+
+struct question {
+    uint64_t id, ask, amount;
+    uint64_t floor; /* the total that was known when it was asked */
+};
+
+struct finding {
+    uint64_t id, total, user;
+};
+
 enum flaw {
     FLAW_FORGETS_LIMIT = 1 << 0, /* in its snapshot */
     FLAW_SPELLS_WRONG = 1 << 1,
@@ -40,6 +58,7 @@ enum flaw {
     FLAW_DIES_LOADING = 1 << 4,
     FLAW_FAILS_LOADING = 1 << 5,
     FLAW_NO_SNAPSHOTS = 1 << 6,
+    FLAW_NO_QUERIES = 1 << 7,
 };
 
 struct ledger {

@@ -44,6 +44,7 @@ static const struct scene {
     {"direct", scene_direct, 4},
     {"doubt", scene_doubt, 2},
     {"answered", scene_answered, 1},
+    {"queries", scene_queries, 2},
 };
 #define SCENES (sizeof(scenes) / sizeof(scenes[0]))
 

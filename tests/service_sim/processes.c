@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "actors.h"
+#include "machine/queue.h"
 
 struct process processes[PROCESSES_MAX];
 unsigned process_count;
@@ -15,20 +16,24 @@ static int process_act(void *context, const struct leat_action *action)
 {
     const struct process *process = context;
     struct leat_server_run *run = process->run;
-    if (!run || run->count == 0 || action->kind > LEAT_ACT_EMIT || one_in(8))
+    uint32_t last_kind = process->is_in_query ? LEAT_ACT_REJECT : LEAT_ACT_EMIT;
+    if (!run || run->count == 0 || action->kind > last_kind || one_in(8))
         return leat_server_act(process->server, action);
     const struct leat_run_action head = {run->index, action->kind, (uint32_t)action->length,
                                          LEAT_RUN_NO_KEY, action->id};
     uint8_t *to = (uint8_t *)run->actions + run->action_bytes;
     span_put(span_put(to, (struct span){&head, sizeof(head)}),
              (struct span){action->data, action->length});
-    run->action_bytes += sizeof(head) + action->length;
+    run->action_bytes += (uint32_t)queue_extent(sizeof(head) + action->length);
     return LEAT_OK;
 }
 
 static void process_observe(struct process *process, const struct leat_input *input)
 {
-    if (input->kind == LEAT_INPUT_ROLE) {
+    process->is_in_query = input->kind == LEAT_INPUT_QUERY;
+    if (process->is_in_query) {
+        process->queries++;
+    } else if (input->kind == LEAT_INPUT_ROLE) {
         world_note("role %d %s", input->code, (const char *)input->data);
         process->role = input->code;
     } else if (input->kind == LEAT_INPUT_RESTORE) {
@@ -71,6 +76,10 @@ static void process_take_run(struct process *process, const struct leat_input *f
         input.length = run->commands[i].length;
         process_take(process, &input);
     }
+    if (first->kind == LEAT_INPUT_QUERY) {
+        paths_reached[PATH_query_run_given] += count > 1;
+        return;
+    }
     paths_reached[PATH_run_given] += count > 1;
     paths_reached[PATH_run_cut_short] += run->count < count;
 }
@@ -93,7 +102,9 @@ static void *process_run(void *context)
     const char socket[] = {(char)('0' + (node != 0 ? node - 1 : random_below(NODES))), 0};
     const struct leat_server_run_options options = {
         .base = {.size = sizeof(options),
-                 .flags = process->build.flaws & FLAW_NO_SNAPSHOTS ? LEAT_SERVER_NO_SNAPSHOTS : 0,
+                 .flags =
+                     (process->build.flaws & FLAW_NO_SNAPSHOTS ? LEAT_SERVER_NO_SNAPSHOTS : 0) |
+                     (process->build.flaws & FLAW_NO_QUERIES ? 0 : LEAT_SERVER_QUERIES),
                  .socket = socket,
                  .name = "ledger"},
         .run = process->run};

@@ -27,8 +27,14 @@ struct thread {
     void *(*run)(void *);
     void *argument;
     uint64_t wake_ns;
-    int events[3]; /* that end its sleep; -1: none */
+    int events[4]; /* that end its sleep; -1: none */
     bool has_ended;
+};
+
+struct watch {
+    unsigned count;
+    int members[SYSTEM_WATCH_EVENTS];
+    void *owners[SYSTEM_WATCH_EVENTS];
 };
 
 struct world world;
@@ -37,6 +43,7 @@ static struct thread threads[THREADS_MAX], *current, *alive[THREADS_MAX];
 static unsigned thread_count, alive_count, event_count;
 static bool events[EVENTS_MAX];
 static const struct program *peers[EVENTS_MAX]; /* who has the other end of a pair */
+static struct watch *watches[EVENTS_MAX];
 static uint64_t random_state;
 static ucontext_t scheduler;
 static int full_file = -1;
@@ -96,7 +103,7 @@ void world_spawn(struct program *program, void *(*run)(void *), void *context)
                               .run = run,
                               .argument = context,
                               .wake_ns = world.now_ns,
-                              .events = {-1, -1, -1}};
+                              .events = {-1, -1, -1, -1}};
     if (program->pid == 0)
         program->pid = (int)thread_count;
     getcontext(&thread->context);
@@ -116,10 +123,20 @@ static bool is_set(int event)
     return event >= 0 && (events[event - FIRST_EVENT] || system_channel_has_hung_up(event));
 }
 
+static bool is_readable(int event)
+{
+    const struct watch *watch = event >= 0 ? watches[event - FIRST_EVENT] : NULL;
+    for (unsigned i = 0; watch && i < watch->count; i++) {
+        if (is_set(watch->members[i]))
+            return true;
+    }
+    return is_set(event);
+}
+
 static uint64_t runnable_ns(const struct thread *thread)
 {
-    bool is_woken =
-        is_set(thread->events[0]) || is_set(thread->events[1]) || is_set(thread->events[2]);
+    bool is_woken = is_set(thread->events[0]) || is_set(thread->events[1]) ||
+                    is_readable(thread->events[2]) || is_set(thread->events[3]);
     return greater(greater(is_woken ? 0 : thread->wake_ns, thread->program->paused_until_ns),
                    world.now_ns);
 }
@@ -250,14 +267,63 @@ bool system_sleep(int descriptor, int event, uint64_t timeout_ns)
     return true;
 }
 
+bool system_channels_sleep(const int channels[2], int descriptor, int event, uint64_t timeout_ns,
+                           bool ret_has_rung[2])
+{
+    current->events[2] = channels[0];
+    current->events[3] = channels[1];
+    system_sleep(descriptor, event, timeout_ns);
+    current->events[2] = current->events[3] = -1;
+    ret_has_rung[0] = is_readable(channels[0]);
+    ret_has_rung[1] = is_readable(channels[1]);
+    return true;
+}
+
 bool system_channel_sleep(int channel, int descriptor, int event, uint64_t timeout_ns,
                           bool *ret_has_rung)
 {
-    current->events[2] = channel;
-    system_sleep(descriptor, event, timeout_ns);
-    current->events[2] = -1;
-    *ret_has_rung = is_set(channel);
+    bool has_rung[2];
+    system_channels_sleep((const int[]){channel, -1}, descriptor, event, timeout_ns, has_rung);
+    *ret_has_rung = has_rung[0];
     return true;
+}
+
+int system_watch_open(void)
+{
+    int watch = world_event();
+    watches[watch - FIRST_EVENT] = calloc(1, sizeof(struct watch));
+    return watch;
+}
+
+bool system_watch_add(int watch, int member, void *owner)
+{
+    struct watch *all = watches[watch - FIRST_EVENT];
+    REQUIRE(all->count < SYSTEM_WATCH_EVENTS, "limit", "a watch is full");
+    all->members[all->count] = member;
+    all->owners[all->count++] = owner;
+    return true;
+}
+
+void system_watch_remove(int watch, int member)
+{
+    struct watch *all = watches[watch - FIRST_EVENT];
+    for (unsigned i = all->count; i-- > 0;) {
+        if (all->members[i] != member)
+            continue;
+        all->members[i] = all->members[--all->count];
+        all->owners[i] = all->owners[all->count];
+    }
+}
+
+unsigned system_watch_take(int watch, void *ret_owners[SYSTEM_WATCH_EVENTS])
+{
+    const struct watch *all = watches[watch - FIRST_EVENT];
+    unsigned count = 0;
+    for (unsigned i = 0; i < all->count; i++) {
+        if (is_set(all->members[i]))
+            ret_owners[count++] = all->owners[i];
+    }
+    return count;
 }
 
 uint64_t system_patience_ns(const struct leat_client *client, uint64_t idle_ns, uint64_t spin_ns)

@@ -76,7 +76,7 @@ __attribute__((format(printf, 2, 3))) _Noreturn void world_fail(const char *rule
     X(closed_by_service) X(closed_by_operator) X(call_late) X(call_unknown) X(reads_full)          \
     X(members_full) X(stopped_alone) X(halted) X(death_suspected) X(output_voided)                 \
     X(run_appended) X(run_entered_late) X(run_given) X(run_cut_short) X(reply_direct)              \
-    X(stream_logged)
+    X(stream_logged) X(query_answered) X(query_run_given)
 /* clang-format on */
 
 enum path {

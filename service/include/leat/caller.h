@@ -26,11 +26,14 @@ extern "C" {
 struct leat_caller;
 
 enum leat_caller_flag {
-    LEAT_CALLER_EVENTS = 1, /* leat_caller_poll gives all kinds, and not only LEAT_REPLY_CALL */
+    LEAT_CALLER_EVENTS = 1, /* leat_caller_poll also gives events and the connection's changes */
     /* Replies come through shared memory from a process on the caller's node, and are not logged.
      * While there is no such process, or the service has format 1, they come through the log. */
     LEAT_CALLER_DIRECT = 2,
     LEAT_CALLER_TLS = 4, /* to gateways, with the system's certificates unless there is a ca_file */
+    /* Opens no session, and so appends nothing. Calls and claims give LEAT_EINVAL. The caller uses
+     * none of the node's clients, and its session is 0. */
+    LEAT_CALLER_QUERIES_ONLY = 8,
 };
 
 struct leat_caller_options {
@@ -62,13 +65,14 @@ enum leat_reply_kind {
     LEAT_REPLY_CALL = 1,
     LEAT_REPLY_EVENT = 2,      /* that the service has emitted for this session */
     LEAT_REPLY_CONNECTION = 3, /* error: ENONODE, ENOLEADER, or 0 when both are back */
+    LEAT_REPLY_QUERY = 4,      /* see LEAT_REQUEST_QUERY */
 };
 
 /* The pointers are valid until the next poll or call, and are not aligned. */
 struct leat_reply {
     uint32_t kind; /* enum leat_reply_kind */
     int32_t error;
-    uint64_t number; /* of the call */
+    uint64_t number; /* of the call or the query */
     uint64_t offset; /* in NAME.out; UINT64_MAX: none, as for a direct reply */
     const void *data;
     size_t length;
@@ -111,9 +115,26 @@ LEAT_API int leat_caller_poll(struct leat_caller *caller, struct leat_reply *rep
 LEAT_API int leat_caller_call(struct leat_caller *caller, const void *data, size_t length,
                               struct leat_reply *reply);
 
+enum leat_request_flag {
+    /* Reads the state of a process on the caller's node, and appends nothing. The answer includes
+     * every call that had ended anywhere before. Queries are numbered from 1, apart from calls, and
+     * have an in_flight_max of their own. Each ends with one LEAT_REPLY_QUERY, in their order:
+     *
+     *   0                answered
+     *   LEAT_EREJECTED   the handler rejected it or failed; the data is the reason
+     *   LEAT_ETOOBIG     the answer was too large
+     *   LEAT_EVERSION    the program has no query handler
+     *   LEAT_ENOPROCESS  no process serves on this node now
+     *   or EDEADLINE, ENOLEADER, ENONODE, ENOLOG, EACCESS, ENOSESSION; the data says why
+     *
+     * A query may always be repeated. One that has to connect to the process waits for that, even
+     * without `reply`. */
+    LEAT_REQUEST_QUERY = 1,
+};
+
 struct leat_request {
     uint32_t size;
-    uint32_t flags; /* 0 */
+    uint32_t flags; /* enum leat_request_flag */
     const void *data;
     size_t length;
     /* If the call's log time, since 1970, is later than this, the call is rejected and not applied.
@@ -122,7 +143,8 @@ struct leat_request {
 };
 
 /* leat_caller_call with options, or leat_caller_offer if `reply` is NULL. It returns as they do.
- * Errors with a deadline: also EVERSION (the service has format 1), and EINVAL for a claim. */
+ * Errors with a deadline: also EVERSION (the service has format 1), and EINVAL for a claim or
+ * a query. */
 LEAT_API int64_t leat_caller_submit(struct leat_caller *caller, const struct leat_request *request,
                                     struct leat_reply *reply);
 

@@ -29,6 +29,7 @@ enum leat_server_flag {
      * two instances of the state. Instance 1 is snapshotted and restored after each record, unless
      * LEAT_SERVER_NO_SNAPSHOTS is set. If their outputs differ, the server stops with EDIFFERS. */
     LEAT_SERVER_TEST = 2,
+    LEAT_SERVER_QUERIES = 4, /* the program answers LEAT_INPUT_QUERY */
 };
 
 struct leat_server_options {
@@ -64,6 +65,12 @@ enum leat_input_kind {
     /* LEAT_SERVER_TEST only: what the service has published. */
     LEAT_INPUT_REPLY = 11, /* session, data; code is the error that a caller gets */
     LEAT_INPUT_EVENT = 12, /* session, key, data */
+
+    /* LEAT_SERVER_QUERIES only: data and user, from a caller on this node. The state includes every
+     * command that had ended anywhere when the caller asked. Do not change it. LEAT_ACT_REPLY
+     * answers, LEAT_ACT_REJECT and LEAT_ACT_FAIL fail this query alone, and other actions are
+     * refused. `offset` and `time_ns` are those of the last record. */
+    LEAT_INPUT_QUERY = 13,
 };
 
 enum leat_close_reason {
@@ -142,7 +149,10 @@ struct leat_action {
  * Instead of calling leat_server_act, a command may add a reply, a rejection or an event to
  * `actions`. The next leat_server_act or leat_server_next takes those first, and stops the server
  * with LEAT_EINVAL if one is not allowed. leat_server_act can lower `count`, as when a timer has
- * become due. The program may also stop early. The commands behind `index` then come again. */
+ * become due. The program may also stop early. The commands behind `index` then come again.
+ *
+ * A LEAT_INPUT_QUERY stands for run->count queries of one user in the same way. An action in
+ * `actions` that a query may not take fails that query. */
 
 #define LEAT_RUN_COMMANDS     1024u
 #define LEAT_RUN_ACTION_BYTES (128u << 10)
@@ -162,7 +172,7 @@ struct leat_run_command {
 };
 
 struct leat_server_run {
-    uint32_t count;        /* at least 1 for a command, and 0 for any other input */
+    uint32_t count;        /* at least 1 for a command or a query, and otherwise 0 */
     uint32_t data_bytes;   /* from input.data to the end of the last command */
     uint32_t index;        /* set before each command; the server's thread reports it */
     uint32_t action_bytes; /* the program raises it, and the library sets it to 0 */
@@ -212,7 +222,11 @@ LEAT_API int leat_server_ask(struct leat_server *server, enum leat_ask what, uin
  * appends a record that gives this input. LEAT_INPUT_TIMER only moves the clock, and time_ns 0
  * leaves it. The test chooses session numbers above 0. A session's command may have a deadline_ns.
  * Call leat_server_next until it returns 0, before the first feed and after each. Errors: EINVAL
- * (also: the time or the version falls), ENOSESSION, EEXISTS (the session is open), ENOMEM. */
+ * (also: the time or the version falls), ENOSESSION, EEXISTS (the session is open), ENOMEM.
+ *
+ * LEAT_INPUT_QUERY leaves the clock, and goes only to instance 0. Its answer is a LEAT_INPUT_REPLY
+ * with the session 0. If it changes that instance's snapshot, or later its output, the server stops
+ * with EDIFFERS. Errors: also EVERSION (LEAT_SERVER_QUERIES is not set), ETOOBIG. */
 LEAT_API int leat_server_feed(struct leat_server *server, const struct leat_input *input);
 
 #ifdef __cplusplus

@@ -87,6 +87,27 @@ static void apply(struct leat_server *server, struct tally *tally, const struct 
     }
 }
 
+static void answer(struct leat_server *server, struct tally *tally, const struct leat_input *in)
+{
+    char verb[80] = "";
+    memcpy(verb, in->data, in->length < 64 ? in->length : 64);
+    if (strcmp(verb, "total") == 0) {
+        say(server, LEAT_ACT_REPLY, NULL, "%ld", tally->total);
+    } else if (strncmp(verb, "echo ", 5) == 0) {
+        say(server, LEAT_ACT_REPLY, NULL, "%.*s", (int)in->length - 5, (const char *)in->data + 5);
+    } else if (strncmp(verb, "zeros ", 6) == 0) {
+        say(server, LEAT_ACT_REPLY, NULL, "%0*d", (int)strtol(verb + 6, NULL, 10), 0);
+    } else if (strcmp(verb, "who") == 0) {
+        say(server, LEAT_ACT_REPLY, NULL, "%u", in->user);
+    } else if (strcmp(verb, "bump") == 0) {
+        say(server, LEAT_ACT_REPLY, NULL, "%ld", ++tally->total);
+    } else if (strcmp(verb, "crash") == 0) {
+        say(server, LEAT_ACT_FAIL, NULL, "on purpose");
+    } else {
+        say(server, LEAT_ACT_REJECT, NULL, "unknown verb");
+    }
+}
+
 static bool snapshot(const struct tally *tally, int file)
 {
     static char piece[PIECE_BYTES];
@@ -119,6 +140,9 @@ void tally_take(struct leat_server *server, struct tally *tally, const struct le
         if (has_fault("slow"))
             usleep(20000);
         apply(server, tally, in);
+        break;
+    case LEAT_INPUT_QUERY:
+        answer(server, tally, in);
         break;
     case LEAT_INPUT_TIMER:
         say(server, LEAT_ACT_EMIT, "timer", "%lu@%lu", in->id, in->deadline_ns);

@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See asker.h. Tests: tests/service_sim, tests/apps/service/test_service_queries.py.
+ */
+#include "query/asker.h"
+
+#include "leat/channel.h"
+#include "query/link.h"
+#include "store/system.h"
+
+#define ACCEPT_NS     (50 * MILLISECOND)
+#define ATTEMPTS      3u /* the processes of a node take turns, and another one may serve */
+#define OLD_NS        (5 * SECOND)
+#define SENDING_BYTES SERVICE_LIMIT(1u << 20, 400u)
+
+struct asker {
+    struct leat_channel channel;
+    struct link link;
+    struct queue ids; /* of the waiting queries */
+    uint64_t opened_ns;
+    int error;
+    const char *why;
+};
+
+static const struct {
+    int error;
+    const char *why;
+} endings[LINK_STATES] = {
+    [LINK_OPEN] = {LEAT_ENOPROCESS, "the service's process on this node has died"},
+    [LINK_ENDED] = {LEAT_ENOPROCESS, "the service's process on this node has stopped"},
+    [LINK_NO_HANDLER] = {LEAT_EVERSION, "the service's program has no query handler"},
+    [LINK_NOT_SERVING] = {LEAT_ENOPROCESS, "the service's process on this node is loading or "
+                                           "halted: see 'leat service info'"},
+    [LINK_FULL] = {LEAT_ENOPROCESS, "the service's process on this node has too many callers"},
+    [LINK_NO_LEADER] = {LEAT_ENOLEADER, "the service's process on this node reaches no majority"},
+    [LINK_EXPIRED] = {LEAT_ENOPROCESS, "the service's process has closed an old connection"},
+    [LINK_BROKEN] = {LEAT_EPROTO, "the shared memory for queries is damaged"},
+};
+
+static void asker_fail(struct asker *asker, int error, const char *why)
+{
+    if (asker->error != LEAT_OK)
+        return;
+    asker->error = error;
+    asker->why = why;
+}
+
+static void asker_end(struct asker *asker, uint64_t state)
+{
+    state = state < LINK_STATES ? state : LINK_BROKEN;
+    asker_fail(asker, endings[state].error, endings[state].why);
+}
+
+/* Takes the result of link_read or link_write. */
+static void asker_moved(struct asker *asker, int rc)
+{
+    if (rc > 0)
+        system_channel_wake(asker->channel.descriptor);
+    else if (rc == LEAT_ENOMEM)
+        asker_fail(asker, rc, leat_error_text(rc));
+    else if (rc < 0)
+        asker_end(asker, LINK_BROKEN);
+}
+
+/* False: the node has found no process, so another attempt is useless. */
+static bool asker_connect(struct asker *asker, const char *socket, uint32_t log,
+                          uint64_t timeout_ns)
+{
+    bool has_rung;
+    *asker = (struct asker){
+        .channel = {.size = sizeof(asker->channel), .name = {0, LINK_FORMAT}, .bytes = LINK_BYTES},
+        .opened_ns = system_now_ns()};
+    int rc = leat_channel_connect(socket, log, timeout_ns, &asker->channel);
+    if (rc == LEAT_ENOTFOUND)
+        asker_fail(asker, LEAT_ENOPROCESS,
+                   "no process of the service takes queries on this node: see 'leat service info'");
+    else if (rc == LEAT_EVERSION)
+        asker_fail(asker, LEAT_ENOPROCESS, "this node is too old for queries");
+    else if (rc == LEAT_EAGAIN)
+        asker_end(asker, LINK_FULL);
+    else if (rc == LEAT_EACCESS)
+        asker_fail(asker, rc, "this user may not query the service: see 'leat service allow'");
+    else if (rc != LEAT_OK)
+        asker_fail(asker, rc, rc == LEAT_ENOLOG ? "the service was removed" : leat_error_text(rc));
+    else if (!link_init(&asker->link, asker->channel.memory, asker->channel.bytes, false))
+        asker_end(asker, LINK_BROKEN);
+    if (asker->error != LEAT_OK)
+        return false;
+    system_channel_sleep(asker->channel.descriptor, -1, -1, ACCEPT_NS, &has_rung);
+    asker_step(asker, has_rung);
+    return true;
+}
+
+static void asker_release(struct asker *asker)
+{
+    leat_channel_close(&asker->channel);
+    link_release(&asker->link);
+    free(asker->ids.bytes);
+}
+
+int asker_open(const char *socket, uint32_t command_log, uint64_t timeout_ns,
+               struct asker **ret_asker, const char **ret_why)
+{
+    struct asker *asker = malloc(sizeof(*asker));
+    *ret_why = leat_error_text(LEAT_ENOMEM);
+    if (!asker)
+        return LEAT_ENOMEM;
+    for (unsigned i = 1; asker_connect(asker, socket, command_log, timeout_ns) &&
+                         asker->error != LEAT_OK && i < ATTEMPTS;
+         i++)
+        asker_release(asker);
+    int rc = asker->error;
+    *ret_why = asker_why(asker);
+    if (rc == LEAT_OK)
+        *ret_asker = asker;
+    else
+        asker_close(asker);
+    return rc;
+}
+
+void asker_close(struct asker *asker)
+{
+    if (asker)
+        asker_release(asker);
+    free(asker);
+}
+
+int asker_send(struct asker *asker, uint64_t id, uint32_t user, struct span data)
+{
+    if (asker->error != LEAT_OK)
+        return asker->error;
+    if (data.length > LEAT_OUTPUT_BYTES)
+        return LEAT_ETOOBIG;
+    if (queue_bytes(&asker->link.sending) > SENDING_BYTES)
+        return LEAT_EAGAIN;
+    uint64_t *entry = queue_add(&asker->ids, sizeof(id));
+    if (!entry)
+        return LEAT_ENOMEM;
+    *entry = id;
+    if (message_add(&asker->link.sending, user, data))
+        return LEAT_OK;
+    asker->ids.tail_pos -= sizeof(id);
+    return LEAT_ENOMEM;
+}
+
+void asker_flush(struct asker *asker)
+{
+    if (asker->error == LEAT_OK)
+        asker_moved(asker, link_write(&asker->link));
+}
+
+/* The end is looked at first, so that the answers before it are read. */
+void asker_step(struct asker *asker, bool has_rung)
+{
+    if (asker->error != LEAT_OK)
+        return;
+    bool has_hung_up = has_rung && !system_channel_drain(asker->channel.descriptor);
+    uint64_t state = atomic_load(&asker->link.in.header->state);
+    asker_flush(asker);
+    asker_moved(asker, link_read(&asker->link));
+    if (has_hung_up || state != LINK_OPEN)
+        asker_end(asker, state);
+    if (link_first(&asker->link) && asker_waiting(asker) == 0)
+        asker_end(asker, LINK_BROKEN);
+}
+
+bool asker_take(struct asker *asker, struct asker_answer *ret_answer)
+{
+    const struct link_message *message = link_first(&asker->link);
+    int error = message ? (int32_t)message->word : LEAT_OK;
+    if (error != LEAT_OK && error != LEAT_EREJECTED && error != LEAT_ETOOBIG) {
+        asker_end(asker, LINK_BROKEN);
+        message = NULL;
+    }
+    if (asker_waiting(asker) == 0 || (!message && asker->error == LEAT_OK))
+        return false;
+    ret_answer->id = *(const uint64_t *)queue_at(&asker->ids, asker->ids.head_pos);
+    ret_answer->error = message ? error : asker->error;
+    ret_answer->data =
+        message ? message_data(message) : (struct span){asker->why, strlen(asker->why)};
+    asker->ids.head_pos += sizeof(uint64_t);
+    if (message)
+        link_drop_first(&asker->link);
+    return true;
+}
+
+int asker_descriptor(const struct asker *asker)
+{
+    return asker->channel.descriptor;
+}
+
+bool asker_may_sleep(struct asker *asker)
+{
+    link_arm(&asker->link);
+    return asker->error == LEAT_OK && !link_has_work(&asker->link);
+}
+
+int asker_error(const struct asker *asker)
+{
+    return asker->error;
+}
+
+const char *asker_why(const struct asker *asker)
+{
+    return asker->why ? asker->why : "";
+}
+
+uint64_t asker_waiting(const struct asker *asker)
+{
+    return queue_bytes(&asker->ids) / sizeof(uint64_t);
+}
+
+bool asker_is_old(const struct asker *asker, uint64_t now_ns)
+{
+    return asker->channel.user != 0 && now_ns > asker->opened_ns + OLD_NS;
+}
