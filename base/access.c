@@ -11,11 +11,11 @@ static bool grant_is_legal(uint8_t grant, uint32_t id)
     case 0:
         return verbs == 0 && id == 0;
     case LEAT_ACCESS_USER:
-        return verbs != 0;
+        return true;
     case LEAT_ACCESS_GROUP:
-        return verbs != 0 && (verbs & LEAT_ACCESS_ADMIN) == 0;
+        return (verbs & LEAT_ACCESS_ADMIN) == 0;
     case LEAT_ACCESS_EVERYONE:
-        return verbs != 0 && (verbs & LEAT_ACCESS_ADMIN) == 0 && id == 0;
+        return (verbs & LEAT_ACCESS_ADMIN) == 0 && id == 0;
     default:
         return false;
     }
@@ -28,6 +28,15 @@ bool leat_access_is_legal(const struct leat_access *access)
             return false;
     }
     return true;
+}
+
+bool leat_access_has_invoke(const struct leat_access *access)
+{
+    for (unsigned i = 0; i < LEAT_GRANTS_MAX; i++) {
+        if (leat_grant_is_invoke(access->grants[i]))
+            return true;
+    }
+    return false;
 }
 
 static bool grant_is_for(uint8_t grant, uint32_t id, uint32_t uid, const uint32_t *groups,

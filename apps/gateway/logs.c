@@ -207,7 +207,7 @@ bool gateway_may(const struct gateway_connection *connection, uint32_t log, enum
             rights |= grants[i].may;
     }
     if (rights & LEAT_MAY_APPEND)
-        rights |= LEAT_MAY_READ;
+        rights |= LEAT_MAY_READ | LEAT_MAY_INVOKE;
     return (rights & LEAT_MAY_ADMIN) || (rights & may) == (uint32_t)may;
 }
 

@@ -21,9 +21,7 @@ unsigned client_grants_of(const struct leat_log_entry *entry, const struct leat_
     for (uint32_t i = 0; i < set.count; i++) {
         const struct leat_access *part = &set.parts[i];
         for (unsigned k = 0; k < LEAT_GRANTS_MAX; k++) {
-            ret_grants[count] = i == 0 ? entry->grants[k]
-                                       : (struct leat_grant){part->grants[k] >> 4, part->ids[k],
-                                                             part->grants[k] & LEAT_ACCESS_VERBS};
+            ret_grants[count] = i == 0 ? entry->grants[k] : client_grant_of(part, k);
             count += ret_grants[count].grantee != LEAT_GRANT_NOBODY;
         }
     }

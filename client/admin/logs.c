@@ -83,12 +83,24 @@ int client_access_fill(const struct leat_grant *grants, unsigned count, struct l
     if (count > LEAT_GRANTS_MAX)
         return LEAT_EINVAL;
     for (unsigned i = 0; i < count; i++) {
-        if (grants[i].grantee > LEAT_GRANT_EVERYONE || grants[i].may > LEAT_ACCESS_VERBS)
+        bool is_invoke = grants[i].may == LEAT_MAY_INVOKE;
+        uint32_t verbs = is_invoke ? 0 : grants[i].may;
+        access->grants[i] = (uint8_t)(grants[i].grantee << 4 | verbs);
+        if (grants[i].grantee > LEAT_GRANT_EVERYONE || verbs > LEAT_ACCESS_VERBS ||
+            leat_grant_is_invoke(access->grants[i]) != is_invoke)
             return LEAT_EINVAL;
-        access->grants[i] = (uint8_t)(grants[i].grantee << 4 | grants[i].may);
         access->ids[i] = grants[i].id;
     }
     return LEAT_OK; /* the node judges it, and says why */
+}
+
+struct leat_grant client_grant_of(const struct leat_access *access, unsigned index)
+{
+    uint8_t grant = access->grants[index];
+    return (struct leat_grant){.grantee = grant >> 4,
+                               .id = access->ids[index],
+                               .may = leat_grant_is_invoke(grant) ? LEAT_MAY_INVOKE
+                                                                  : grant & LEAT_ACCESS_VERBS};
 }
 
 void client_row_fill(const struct leat_log_entry *settings, struct leat_catalogue_row *row)
@@ -263,9 +275,7 @@ void client_entry_fill(const struct leat_catalogue_row *row, struct leat_log_ent
     memcpy(entry->name, row->name, sizeof(entry->name));
     entry->name[sizeof(entry->name) - 1] = 0;
     for (unsigned i = 0; i < LEAT_LOG_GRANTS; i++)
-        entry->grants[i] = (struct leat_grant){.grantee = row->access.grants[i] >> 4,
-                                               .id = row->access.ids[i],
-                                               .may = row->access.grants[i] & LEAT_ACCESS_VERBS};
+        entry->grants[i] = client_grant_of(&row->access, i);
 }
 
 /* ---- the tail ---- */

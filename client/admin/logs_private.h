@@ -10,6 +10,7 @@
 int client_logs_ask(const char *socket, const struct leat_control_request *request, char *text,
                     uint64_t timeout_ns, struct client_reply *ret_reply);
 int client_access_fill(const struct leat_grant *grants, unsigned count, struct leat_access *access);
+struct leat_grant client_grant_of(const struct leat_access *access, unsigned index);
 /* All but the name and the access. */
 void client_row_fill(const struct leat_log_entry *settings, struct leat_catalogue_row *row);
 void client_entry_fill(const struct leat_catalogue_row *row, struct leat_log_entry *entry);

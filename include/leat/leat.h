@@ -374,6 +374,9 @@ enum leat_may {
     LEAT_MAY_TRIM = 4,
     LEAT_MAY_ADMIN =
         8, /* all that the owner may: fences, retention, access, deletion; users only */
+    /* On a service's NAME.in: calls and queries through leat-grpc, and nothing else. A grant with
+     * it has no other right, and needs feature level 7. */
+    LEAT_MAY_INVOKE = 16,
 };
 
 enum leat_grantee {

@@ -434,9 +434,12 @@ static int judge_grant(const struct trial *trial)
     int rc = is_topic ? find_topic(trial, &label) : LEAT_OK;
     if (rc == LEAT_OK)
         rc = judge_as_log(trial, LEAT_CATALOGUE_ALLOW, trial->head->result);
-    return rc != LEAT_OK || leat_grant_set_is_legal(&set)
-               ? rc
-               : refuse(trial, LEAT_EINVAL, "a grant is not valid");
+    if (rc == LEAT_OK && !leat_grant_set_is_legal(&set))
+        return refuse(trial, LEAT_EINVAL, "a grant is not valid");
+    for (uint32_t i = 1; i < set.count && rc == LEAT_OK; i++)
+        rc = catalogue_judge_access(trial->catalogue, &set.parts[i], trial->given->why,
+                                    trial->given->why_bytes);
+    return rc;
 }
 
 static int judge_protect(const struct trial *trial, const struct leat_catalogue_row *row)

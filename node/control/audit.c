@@ -300,6 +300,8 @@ static void add_grants(cJSON *grants, const struct leat_access *access)
             used += snprintf(text + used, sizeof(text) - (size_t)used, "%c%s", joint, verbs[verb]);
             joint = '+';
         }
+        if (leat_grant_is_invoke(access->grants[i]))
+            (void)snprintf(text + used, sizeof(text) - (size_t)used, ":invoke");
         cJSON_AddItemToArray(grants, cJSON_CreateString(text));
     }
 }

@@ -63,9 +63,10 @@ static void what_makes_no_sense_is_not_legal(void **state)
             const struct leat_access access = {OWNER, {(uint8_t)grant}, {id}};
             unsigned who = grant >> 4, verbs = grant & 15;
             bool is_legal = who == 0   ? verbs == 0 && id == 0
-                            : who == 1 ? verbs != 0
-                            : who == 2 ? verbs != 0 && verbs < 8
-                                       : who == 3 && verbs != 0 && verbs < 8 && id == 0;
+                            : who == 1 ? true
+                            : who == 2 ? verbs < 8
+                                       : who == 3 && verbs < 8 && id == 0;
+            assert_int_equal(leat_access_has_invoke(&access), who != 0 && verbs == 0);
             assert_int_equal(leat_access_is_legal(&access), is_legal);
         }
     }

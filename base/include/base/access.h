@@ -31,6 +31,15 @@ struct leat_access {
     uint32_t ids[LEAT_GRANTS_MAX];   /* the grant's uid or gid */
 };
 
+/* From feature level 7 on, a grant may have no verb. It stands for LEAT_MAY_INVOKE, which only a
+ * gateway honours. So code that does not know it, in an older program too, allows nothing. */
+static inline bool leat_grant_is_invoke(uint8_t grant)
+{
+    return grant != 0 && (grant & LEAT_ACCESS_VERBS) == 0;
+}
+
+bool leat_access_has_invoke(const struct leat_access *access);
+
 /* Of a row that was read, or is asked for. */
 bool leat_access_is_legal(const struct leat_access *access);
 

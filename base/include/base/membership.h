@@ -29,6 +29,7 @@
 #define LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2 7u
 #define LEAT_FEATURE_LEVEL_PREFERRED_RACKS  7u
 #define LEAT_FEATURE_LEVEL_STAND_INS        7u
+#define LEAT_FEATURE_LEVEL_INVOKE           7u
 #define LEAT_FEATURE_LEVEL_MAX              LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2
 
 /* A replica's name is the placement version that added it (MB6). A mirror is a copy for the clients

@@ -16,6 +16,7 @@
 #include "base/json.h"
 #include "backup/backup.h"
 #include "base/crc.h"
+#include "client/grants.h"
 
 #define MANIFEST_FORMAT     7u /* see backup_needs_level_7() */
 #define FORMAT_WITH_BATCHES 6u
@@ -269,6 +270,11 @@ bool backup_holds_state(const struct backup_log *log)
 /* Release 0.4 would restore such a log at feature level 6, where nobody can append a run. */
 bool backup_needs_level_7(const struct backup_log *log)
 {
+    struct leat_grant grants[LEAT_ALLOW_GRANTS];
+    for (unsigned i = client_grants_of(&log->entry, &log->title, grants); i-- > 0;) {
+        if (grants[i].may == LEAT_MAY_INVOKE)
+            return true;
+    }
     return log->has_service_format_2 || (backup_service_flag(log) && log->has_compressed);
 }
 

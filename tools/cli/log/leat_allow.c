@@ -34,7 +34,8 @@ static const struct {
 } verbs[] = {{"read", LEAT_MAY_READ},
              {"append", LEAT_MAY_APPEND},
              {"trim", LEAT_MAY_TRIM},
-             {"admin", LEAT_MAY_ADMIN}};
+             {"admin", LEAT_MAY_ADMIN},
+             {"invoke", LEAT_MAY_INVOKE}};
 
 #define VERB_COUNT (sizeof(verbs) / sizeof(verbs[0]))
 
@@ -66,7 +67,7 @@ static bool read_verbs(char *text, uint32_t *ret_may)
             return false;
         *ret_may |= verbs[i].may;
     }
-    return *ret_may != 0;
+    return *ret_may != 0 && *ret_may <= LEAT_MAY_INVOKE; /* which stands alone */
 }
 
 bool cli_grantee(const char *text, struct leat_grant *ret_grant)

@@ -60,9 +60,10 @@ static const char allow_help[] =
     "\n"
     "  GRANT  WHO:RIGHT\n"
     "  WHO    user:NAME, group:NAME, or everyone\n"
-    "  RIGHT  call   send commands, and read all commands and all output\n"
-    "         read   read everything, as a replay or a backup does\n"
-    "         serve  run its processes, and do all that the owner may; users only\n"
+    "  RIGHT  invoke  call and query through leat-grpc, and get only one's own replies and events\n"
+    "         call    send commands, and read all commands and all output\n"
+    "         read    read everything, as a replay or a backup does\n"
+    "         serve   run its processes, and do all that the owner may; users only\n"
     "\n"
     "example:\n"
     "  leat service allow exchange group:traders:call user:engine:serve\n";
@@ -170,6 +171,7 @@ static const struct right {
     uint32_t may[STORE_LOGS];
 } rights[] = {
     {":call", {LEAT_MAY_APPEND, LEAT_MAY_READ, 0, LEAT_MAY_READ}},
+    {":invoke", {LEAT_MAY_INVOKE, 0, 0, 0}},
     {":read", {LEAT_MAY_READ, LEAT_MAY_READ, LEAT_MAY_READ, LEAT_MAY_READ}},
     {":serve", {LEAT_MAY_ADMIN, LEAT_MAY_ADMIN, LEAT_MAY_ADMIN, LEAT_MAY_ADMIN}},
 };
@@ -187,7 +189,7 @@ static int grant_add(const struct cli_common *common, char *word,
     if (!right || !cli_grantee(word, &grant))
         return cli_usage(common,
                          "'%s%s' is not a grant, expected user:NAME, group:NAME (a name on this "
-                         "host) or everyone, then :call, :read or :serve",
+                         "host) or everyone, then :invoke, :call, :read or :serve",
                          word, right ? right->suffix : "");
     if (right->may[STORE_IN] == LEAT_MAY_ADMIN && grant.grantee != LEAT_GRANT_USER)
         return cli_usage(common, "'%s' cannot serve, expected user:NAME", word);

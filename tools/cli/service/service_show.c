@@ -184,6 +184,7 @@ static const char *grant_text(const struct leat_grant *grant, char text[112])
         cli_grant_text(&(struct leat_grant){.grantee = grant->grantee, .id = grant->id}, who),
         grant->may & LEAT_MAY_ADMIN    ? "serve"
         : grant->may & LEAT_MAY_APPEND ? "call"
+        : grant->may & LEAT_MAY_INVOKE ? "invoke"
                                        : "read");
     return text;
 }
