@@ -346,7 +346,8 @@ service-operations.md has the procedures.
 	commands or the snapshots exceed *--size-limit*. 0 removes a limit.
 
 *service allow* _NAME_ _GRANT_...
-	As *log allow*, with the rights *call*, *read* and *serve*.
+	As *log allow*, with the rights *invoke*, *call*, *read* and *serve*. *invoke* allows only
+	calls and queries through leat-grpc, and needs feature level 7.
 
 *service ls* [*--names*]
 	Lists the services. *--json* prints _services_, each with name, state, problems, process_count,
@@ -369,7 +370,7 @@ service-operations.md has the procedures.
 
 *service sessions* _NAME_ [*--timeout* _TIME_]
 	Lists the open sessions. *--json* prints _sessions_, each with session, uid, calls, opened_ns,
-	heard_ns, timeout_ns, and label or label_base64.
+	heard_ns, timeout_ns, remote, and label or label_base64.
 
 *service close* _NAME_ _SESSION_ [*--timeout* _TIME_]
 	Closes a session. The service applies none of its later calls.

@@ -12,6 +12,7 @@
 #define FRONT_RECORDS SERVICE_LIMIT(2048u, 4u) /* in one step */
 #define REAR_RECORDS  (4 * FRONT_RECORDS)      /* so that the rear gains on the front */
 #define TURN_RECORDS  SERVICE_LIMIT(1u << 18, 24u)
+#define TURN_NS       SECOND /* for a reader that does not move */
 #define REOPEN_NS     (10 * MILLISECOND)
 #define MISSES_MAX    20u /* of the output log in a row; they take about 2 s */
 
@@ -25,6 +26,11 @@ uint64_t proxy_position(const struct proxy_session *session)
 {
     return session->reader ? greater(session->position, session->reader->offset)
                            : session->position;
+}
+
+bool proxy_is_behind(const struct proxy_session *session)
+{
+    return session->reader != &session->proxy->front;
 }
 
 void session_seat(struct proxy_session *session, struct proxy_reader *reader)
@@ -64,7 +70,7 @@ void proxy_pause(struct proxy_session *session, bool is_paused)
 }
 
 /* Ends the rear's turn, and begins that of the next waiting session. */
-static void change_turn(struct proxy *proxy)
+static void change_turn(struct proxy *proxy, uint64_t now_ns)
 {
     struct proxy_reader *rear = &proxy->rear;
     struct proxy_session *next = NULL;
@@ -85,6 +91,7 @@ static void change_turn(struct proxy *proxy)
     proxy->turn_slot = next->slot;
     rear->offset = next->position;
     proxy->turn_end = rear->offset + TURN_RECORDS;
+    proxy->turn_end_ns = now_ns + TURN_NS;
     session_seat(next, rear);
     for (uint32_t slot = 0; slot < proxy->slot_end; slot++) {
         if (proxy->slots[slot])
@@ -337,11 +344,12 @@ static bool take_error(struct proxy *proxy, struct proxy_reader *reader, int err
     return error == LEAT_OK || error == LEAT_EROLLBACK || error == LEAT_ETRIMMED;
 }
 
-static bool turn_is_over(const struct proxy *proxy)
+static bool turn_is_over(const struct proxy *proxy, uint64_t now_ns)
 {
     const struct proxy_reader *rear = &proxy->rear;
     return rear->session_count == 0 || rear->offset >= proxy->front.offset ||
-           (proxy->has_waiting && rear->offset >= proxy->turn_end);
+           (proxy->has_waiting &&
+            (rear->offset >= proxy->turn_end || now_ns >= proxy->turn_end_ns));
 }
 
 /* Returns true if more may be waiting. */
@@ -357,7 +365,7 @@ static bool read_some(struct proxy *proxy, struct proxy_reader *reader, uint64_t
                  : cursor_open(&reader->cursor, proxy->client, proxy->store.logs[STORE_OUT],
                                reader->offset, LEAT_ACK_REPLICATED);
     for (uint64_t i = 0; rc == LEAT_OK && i < budget && reader->offset < begin + budget &&
-                         (is_front || !turn_is_over(proxy));
+                         (is_front || !turn_is_over(proxy, now_ns));
          i++) {
         rc = cursor_output(&reader->cursor, &output, &offset);
         if (rc == LEAT_OK && is_front)
@@ -372,13 +380,13 @@ bool deliver_step(struct proxy *proxy, uint64_t now_ns)
 {
     struct proxy_reader *rear = &proxy->rear;
     bool has_more = read_some(proxy, &proxy->front, now_ns);
-    if (turn_is_over(proxy) &&
+    if (turn_is_over(proxy, now_ns) &&
         (proxy->has_waiting || rear->session_count > 0 || rear->cursor.reader))
-        change_turn(proxy);
+        change_turn(proxy, now_ns);
     if (rear->session_count == 0)
         return has_more;
     has_more |= read_some(proxy, rear, now_ns);
     if (rear->offset >= proxy->front.offset) /* before the front moves on */
-        change_turn(proxy);
+        change_turn(proxy, now_ns);
     return has_more;
 }

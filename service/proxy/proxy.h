@@ -73,6 +73,9 @@ int proxy_call(struct proxy_session *session, uint64_t number, struct span data,
 void proxy_heard(struct proxy_session *session);
 /* All of the session's output below this offset has been delivered. */
 uint64_t proxy_position(const struct proxy_session *session);
+/* True while output that the proxy has seen may still wait for this session, as after a resume or a
+ * pause. Always true until `opened` has returned. */
+bool proxy_is_behind(const struct proxy_session *session);
 /* A paused session gets no replies or events. They wait in the log, and delay no other session. */
 void proxy_pause(struct proxy_session *session, bool is_paused);
 

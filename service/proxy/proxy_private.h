@@ -80,6 +80,7 @@ struct proxy {
     struct proxy_reader front, rear;
     uint64_t command_hash; /* of the front's last output; 0: not known */
     uint64_t turn_end;     /* the rear's offset at which a waiting session gets its turn */
+    uint64_t turn_end_ns;
     uint32_t turn_slot;
     bool has_waiting; /* false: no session waits for a turn */
 

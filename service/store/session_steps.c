@@ -68,7 +68,8 @@ static int next_answer(struct store *store, struct question *question, struct ou
 static struct open_session session_of(const struct output *output)
 {
     const struct tag *tag = &output->head.tag;
-    struct open_session session = {.id = tag->session, .calls = tag->number, .user = tag->user};
+    struct open_session session = {
+        .id = tag->session, .calls = tag->number, .user = tag->user, .is_remote = tag->error != 0};
     memcpy(&session.times, output->value.data, sizeof(session.times));
     session.label = (struct span){(const uint8_t *)output->value.data + sizeof(session.times),
                                   output->value.length - sizeof(session.times)};

@@ -129,6 +129,7 @@ int step_format(struct store *store);
 struct open_session {
     uint64_t id, calls;
     uint32_t user;
+    bool is_remote;
     struct listed_session times;
     struct span label;
 };

@@ -57,6 +57,8 @@ struct call {
     int error;
     uint64_t value;
     unsigned applications; /* by the reference */
+    uint32_t user;
+    const struct call *previous; /* of a remote session */
 };
 
 struct calls_made {
@@ -118,11 +120,13 @@ void require_reference_output(void);
             REQUIRE(world.now_ns < until_ns, rule, __VA_ARGS__);                                   \
     } while (0)
 
-/* ---- the scenes: faults.c, mistakes.c and speed.c ---- */
+/* ---- the scenes: faults.c, mistakes.c, remote.c and speed.c ---- */
 
 /* Faults of the cluster that no process needs to survive by a reload. Ends with them healed. */
 void cluster_disturb(uint64_t span_ns);
+void cluster_disturb_once(bool may_part_nodes);
 void scene_faults(void);
+void scene_remote(void);
 void scene_forgetful(void);
 void scene_rescue(void);
 void scene_newcomer(void);

@@ -145,6 +145,9 @@ static void reference_take(struct ledger *ledger, const struct leat_input *input
     memcpy(&order, input->data, sizeof(order));
     struct call *call = &calls.items[order.id];
     REQUIRE(++call->applications == 1, "SV7", "call %" PRIu64 " is applied twice", order.id);
+    REQUIRE(!call->previous || call->previous->applications == 1 ||
+                call->previous->order.deadline_ns != 0,
+            "SN2", "call %" PRIu64 " is applied before the previous one", order.id);
     REQUIRE(!call->has_ended || call->error != LEAT_OK ||
                 call->value == (order.verb == VERB_GET ? ledger->limit : ledger->total),
             "SV3", "call %" PRIu64 " has got a wrong reply", order.id);

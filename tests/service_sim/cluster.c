@@ -114,13 +114,43 @@ static void take_append(struct leat_client *client, struct append *append)
     append->result.error = is_refused ? LEAT_ECONDITION : LEAT_OK;
 }
 
+/* At most one append is on a detour. */
+static const struct append *late_append;
+static uint64_t late_ns;
+
+static void fail_append(struct append *append)
+{
+    append->is_taken = true;
+    append->end = cluster.logs[append->log].end + random_below(4); /* later ones can pass it */
+    append->result.error = LEAT_ESESSION;
+    if (!late_append && one_in(2)) {
+        late_append = append;
+        late_ns = world.now_ns + random_below(SECOND);
+    } else {
+        REACH(append_lost);
+    }
+}
+
+static void take_late_append(void)
+{
+    if (!late_append || world.now_ns < late_ns)
+        return;
+    REACH(append_late);
+    for (uint32_t i = 0; i < late_append->count; i++)
+        store_entry(late_append->log, late_append->entries[i]);
+    late_append = NULL;
+}
+
 /* What a dead program has started may still arrive. Returns true if work is left. */
 static bool serve_client(struct leat_client *client)
 {
     bool is_late = one_in(3), has_more = false;
     for (struct append *append = client->first; append && !cluster.is_full; append = append->next) {
         if (!append->is_taken && !is_late) {
-            take_append(client, append);
+            if (world.now_ns < client->program->failing_until_ns && one_in(3))
+                fail_append(append);
+            else
+                take_append(client, append);
             system_signal(client->event);
         }
         has_more |= !append->is_taken;
@@ -168,6 +198,7 @@ static bool cluster_round(void)
 {
     struct log *control = &cluster.logs[STORE_CTL];
     bool has_more = false;
+    take_late_append();
     for (struct leat_client **link = &cluster.clients; *link;) {
         struct leat_client *client = *link;
         has_more |= node_is_connected(client->node) && serve_client(client);

@@ -12,7 +12,7 @@ static uint64_t random_span_ns(void)
     return random_below(one_in(3) ? 12 * SECOND : SECOND);
 }
 
-static void disturb_once(bool may_part_nodes)
+void cluster_disturb_once(bool may_part_nodes)
 {
     struct node *node = &cluster.nodes[random_below(NODES)];
     uint64_t kind = random_below(may_part_nodes ? 5 : 3),
@@ -48,7 +48,7 @@ void cluster_disturb(uint64_t span_ns)
 {
     for (uint64_t until_ns = world.now_ns + span_ns; world.now_ns < until_ns;
          world_sleep(random_below(8 * SECOND)))
-        disturb_once(false);
+        cluster_disturb_once(false);
     cluster_heal();
 }
 
@@ -108,7 +108,7 @@ static void harm_once(struct program **traders, unsigned trader_count)
     struct program **trader = &traders[random_below(trader_count)];
     uint64_t kind = random_below(12);
     if (kind < 4) {
-        disturb_once(true);
+        cluster_disturb_once(true);
     } else if (kind < 8) {
         harm_process();
     } else if (kind == 8) {

@@ -126,6 +126,10 @@ void ledger_take(struct ledger *ledger, const struct leat_input *input)
         say(ledger, LEAT_ACT_EMIT, input->id > FUSE_TIMER ? input->id : 0,
             (struct receipt){input->id, ++ledger->total});
         break;
+    case LEAT_INPUT_SESSION_OPEN:
+        if (input->user % 2 != 0)
+            say(ledger, LEAT_ACT_EMIT, input->session, (struct receipt){GREETING_ID, input->user});
+        break;
     case LEAT_INPUT_SESSION_CLOSE:
         paths_reached[PATH_session_expired] += input->code == LEAT_CLOSED_EXPIRED;
         paths_reached[PATH_closed_by_service] += input->code == LEAT_CLOSED_BY_SERVICE;

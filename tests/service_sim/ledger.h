@@ -50,6 +50,8 @@ struct finding {
     uint64_t id, total, user;
 };
 
+#define GREETING_ID UINT64_MAX /* of the event with which the session of an odd uid opens */
+
 enum flaw {
     FLAW_FORGETS_LIMIT = 1 << 0, /* in its snapshot */
     FLAW_SPELLS_WRONG = 1 << 1,

@@ -218,6 +218,9 @@ int leat_batch_commit_at(struct leat_client *client, uint64_t offset, enum leat_
         expand_run(append);
     if (client->program->is_old) /* it does not know OPEN_READS_RUNS */
         append->entries[0].stored[offsetof(struct tagged, tag.error)] = 0;
+    if (client->program->stamped_user != 0)
+        memcpy(append->entries[0].stored + offsetof(struct tagged, tag.user),
+               &client->program->stamped_user, sizeof(uint32_t));
     for (uint32_t i = 0; i < append->count; i++)
         append->entries[i].is_message |= (ack & LEAT_STORED) != 0;
     append->ack = ack & ~(LEAT_STORED | LEAT_STORED_RUN);
@@ -438,6 +441,11 @@ int leat_topic_describe(const char *socket, const char *name, struct leat_topic_
     if (max > 0)
         logs[0] = log + 1;
     return LEAT_OK;
+}
+
+int leat_logs_sync(const char *socket)
+{
+    return node_is_connected(node_of(socket)) ? LEAT_OK : LEAT_ENOLEADER;
 }
 
 int leat_status_log(const char *socket, uint32_t log, char **ret_json)

@@ -56,11 +56,26 @@ static void process_observe(struct process *process, const struct leat_input *in
     }
 }
 
+static void require_user(const struct leat_input *input)
+{
+    struct order order;
+    REQUIRE(input->kind != LEAT_INPUT_SESSION_OPEN ||
+                span_equals((struct span){input->data, input->length},
+                            (struct span){"trader", strlen("trader")}),
+            "SN1", "a session that no caller has asked for is opened");
+    if (input->kind != LEAT_INPUT_COMMAND || input->length != sizeof(order))
+        return;
+    memcpy(&order, input->data, sizeof(order));
+    REQUIRE(input->user == calls.items[order.id].user, "SN1",
+            "the service takes call %" PRIu64 " for one of user %u", order.id, input->user);
+}
+
 static void process_take(struct process *process, const struct leat_input *input)
 {
     while (world.now_ns < process->stuck_until_ns)
         world_sleep(20 * MILLISECOND);
     process_observe(process, input);
+    require_user(input);
     ledger_take(&process->ledger, input);
 }
 

@@ -15,9 +15,11 @@
 struct program {
     int pid;
     bool is_dead, has_no_disk;
-    bool is_old;   /* its library cannot read runs */
-    uint32_t user; /* only channels know users */
+    bool is_old;           /* its library cannot read runs */
+    uint32_t user;         /* only channels know users */
+    uint32_t stamped_user; /* in its commands */
     uint64_t paused_until_ns;
+    uint64_t failing_until_ns; /* some of its appends end as unknown, and are lost or late */
 };
 
 struct world {
@@ -76,6 +78,8 @@ __attribute__((format(printf, 2, 3))) _Noreturn void world_fail(const char *rule
     X(closed_by_service) X(closed_by_operator) X(call_late) X(call_unknown) X(reads_full)          \
     X(members_full) X(stopped_alone) X(halted) X(death_suspected) X(output_voided)                 \
     X(run_appended) X(run_entered_late) X(run_given) X(run_cut_short) X(reply_direct)              \
+    X(remote_taken_over) X(remote_stalled) X(remote_resumed_behind) X(remote_refused)              \
+    X(append_lost) X(append_late)                                                                  \
     X(stream_logged) X(query_answered) X(query_run_given)
 /* clang-format on */
 

@@ -21,6 +21,12 @@ foreach name : ['direct', 'events', 'unit']
     protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'])
 endforeach
 
+idle_remotes = executable('idle_remotes', 'idle_remotes.c', include_directories: inc_service_private,
+  dependencies: service_dep)
+test('service remote', python, args: files('test_service_remote.py'),
+  depends: tally_depends + [idle_remotes, leat_kafka, leat_kv, leat_sql], env: apps_env, protocol: 'tap', timeout: 600,
+  priority: 5, suite: ['apps', 'unsanitized'])
+
 test('service counts', python, args: [files('test_service_counts.py'), 'few'], depends: tally_depends, env: apps_env,
   protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'])
 test('service sleeps', python, args: [files('test_service_counts.py'), 'sleeps'], depends: tally_depends, env: apps_env,

@@ -11,7 +11,7 @@ static const char help[] =
     "usage: leat service sessions NAME [--timeout TIME] [--json]\n"
     "\n"
     "Lists the open sessions of a service's callers. It needs a running process, and the right to\n"
-    "serve. leat service close ends a session.\n"
+    "serve. leat service close ends a session. A remote caller's UID is that of its login.\n"
     "\n"
     "example:\n"
     "  leat service sessions exchange\n";
@@ -28,8 +28,8 @@ static void head_print(const struct listing *listing)
     if (listing->is_json)
         printf("{\"sessions\":[");
     else
-        printf("%19s  %10s  %10s  %-20s  %-20s  %8s  LABEL\n", "SESSION", "UID", "CALLS", "OPENED",
-               "LAST HEARD", "TIMEOUT");
+        printf("%19s  %10s  %10s  %-20s  %-20s  %8s  CALLER  LABEL\n", "SESSION", "UID", "CALLS",
+               "OPENED", "LAST HEARD", "TIMEOUT");
 }
 
 static void session_print(const struct open_session *session, void *context)
@@ -44,6 +44,7 @@ static void session_print(const struct open_session *session, void *context)
                ",\"opened_ns\":%" PRIu64 ",\"heard_ns\":%" PRIu64 ",\"timeout_ns\":%" PRIu64 ",",
                listing->count > 1 ? "," : "", session->id, session->user, session->calls,
                times->opened_ns, times->heard_ns, times->timeout_ns);
+        printf("\"remote\":%s,", session->is_remote ? "true" : "false");
         service_put_bytes("label", session->label);
         putchar('}');
         return;
@@ -52,6 +53,7 @@ static void session_print(const struct open_session *session, void *context)
            session->user, session->calls,
            times->opened_ns != 0 ? cli_date_text(times->opened_ns, texts[0]) : "-",
            cli_date_text(times->heard_ns, texts[1]), cli_about_ns(times->timeout_ns, texts[2]));
+    printf("%-6s  ", session->is_remote ? "remote" : "local");
     service_print_quoted(session->label, 0); /* any caller can choose a label */
     putchar('\n');
 }
