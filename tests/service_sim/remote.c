@@ -32,7 +32,7 @@ struct remote_caller {
 };
 
 static struct remote_caller remotes[REMOTES];
-static bool is_rough, is_quiet;
+static bool is_rough, is_quiet, has_heard_of_loss;
 
 /* It must never be applied. */
 static struct call *call_forged(void)
@@ -67,7 +67,7 @@ static void remote_connect(struct remote_caller *remote)
                                           .position = remote->position};
     if (remote->stream && one_in(2)) {
         stream_send(remote->stream, (struct message){.kind = MESSAGE_CANCEL});
-    } else if (remote->is_open) {
+    } else if (remote->stream && remote->is_open) {
         remote->former = remote->stream;
         remote->former_sent = remote->sent;
         struct program *gateway = &remote->stream->gateway->program; /* it misses the resume */
@@ -149,6 +149,7 @@ static void take_output(struct remote_caller *remote, const struct message *mess
 static void take_ended(struct remote_caller *remote, const struct message *message)
 {
     world_note("session %" PRIu64 " ends: %s", remote->session, message->why);
+    has_heard_of_loss |= strstr(message->why, "accepted a loss") != NULL;
     REQUIRE(!strstr(message->why, "lost") || remote->may_end || is_rough, "SN2",
             "a session ends: %s", message->why);
     REQUIRE(message->error != LEAT_OK || (remote->is_closing && remote->ended == remote->sent),
@@ -368,6 +369,19 @@ static void require_expiry(void)
     require_sessions(1, "a timeout after two callers have died");
 }
 
+/* SV9. No process runs, so the marker is all that a gateway sees. */
+static void require_void_ends_sessions(void)
+{
+    const struct output_tag marker = {.tag.kind = TAG_VOID};
+    for (struct process *process; (process = process_any()); world_kill(&process->program))
+        process->build.restarts = false;
+    remotes[0].may_end = true;
+    REQUIRE(store_append(&operator_store, STORE_OUT, STORE_ANYWHERE,
+                         (struct span){&marker, sizeof(marker)}, (struct span){0}, NULL) == LEAT_OK,
+            "model", "the marker is not appended");
+    AWAIT(has_heard_of_loss, 1, "SV9", "a remote session goes on after an accepted loss");
+}
+
 void scene_remote(void)
 {
     static struct control settings = {.format = 2};
@@ -408,4 +422,5 @@ void scene_remote(void)
     require_sessions(REMOTES, "while it is idle");
     require_expiry();
     require_reference_output();
+    require_void_ends_sessions();
 }

@@ -25,8 +25,8 @@ DENIED = "TOPIC_AUTHORIZATION_FAILED"
 
 
 def spawn(service, *words):
-    process = subprocess.Popen([PROGRAMS / words[0], *map(str, words[1:])], stdin=subprocess.PIPE,
-                               stdout=subprocess.PIPE, text=True, env={**os.environ, "LEAT_SOCKET": service.node.socket})
+    process = subprocess.Popen([PROGRAMS / words[0], *map(str, words[1:])], stdin=subprocess.PIPE, text=True,
+                               stdout=subprocess.PIPE, env={**os.environ, "LEAT_SOCKET": service.node.socket})
     service.cluster.helpers.append(process)
     check(process.stdout.readline(), f"{words[0]} has ended")
     return process
