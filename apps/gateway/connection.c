@@ -144,8 +144,8 @@ static bool reads_ahead(const struct gateway_connection *connection)
 
 static bool takes_input(const struct gateway_connection *connection)
 {
-    return !connection->is_paused && !connection->login && !connection->is_closing &&
-           !gateway_is_congested(connection);
+    return !connection->is_paused && (!connection->login || gateway_program->has_login) &&
+           !connection->is_closing && !gateway_is_congested(connection);
 }
 
 static void on_allocate(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)

@@ -20,7 +20,6 @@
 
 #define GATEWAY_EXIT_FAILED 1
 #define GATEWAY_EXIT_USAGE  2
-#define GATEWAY_GROUPS_MAX  64
 #define GATEWAY_TICK_MS     250u
 #define USERS_LOG           "gateway-users"
 #define USERS_MAX           1024u
@@ -52,15 +51,6 @@ extern struct gateway_settings gateway_settings;
 extern struct gateway_counters gateway_counters;
 extern struct gateway_ending gateway_ending;
 
-struct identity {
-    bool is_user; /* else anonymous */
-    uint32_t slot;
-    uint64_t version;
-    uint32_t uid;
-    int group_count;
-    gid_t groups[GATEWAY_GROUPS_MAX];
-};
-
 struct gateway_connection {
     uv_tcp_t tcp;
     uv_write_t write;
@@ -82,7 +72,7 @@ struct gateway_connection {
     bool is_deaf;        /* the peer has gone, but its input is still served */
     struct login *login; /* that is being checked */
     unsigned refused_logins;
-    struct identity identity;
+    struct gateway_identity identity;
 };
 
 /* One record of the users' log. */

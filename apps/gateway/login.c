@@ -4,7 +4,8 @@
  * two places in libuv's thread pool. The rest of the pool stays free for other work.
  *
  * An unknown name costs the same hash as a wrong password. A password that was verified before is
- * recognized by a quick hash, so that clients can reconnect cheaply.
+ * recognized by a quick hash, so that clients can reconnect cheaply. The next place goes to the
+ * address with the fewest recent refusals, so wrong passwords delay only their sender's address.
  */
 #include <grp.h>
 #include <openssl/crypto.h>
@@ -19,39 +20,60 @@
 
 #define HASHING_MAX  2u
 #define REFUSALS_MAX 8u /* of a connection; each attempt renews its time for logging in */
+#define PEER_BUCKETS 4096u
+#define FORGIVE_MS   60000u /* after its last refusal, an address counts as any other */
+
+/* The addresses with one hash. */
+struct peer {
+    uint64_t refusals, refused_ms;
+};
 
 struct login {
     uv_work_t work;
     struct login *next;
     struct gateway_connection *connection; /* NULL: it has closed */
     void (*done)(void *session, bool accepted);
+    void (*identified)(void *session, const struct gateway_identity *identity); /* or this */
+    struct peer *peer;
     char name[GATEWAY_NAME_BYTES];
     uint8_t password[GATEWAY_PASSWORD_BYTES];
     size_t password_bytes;
     bool is_anonymous, is_accepted, is_scram;
     uint64_t proven_version; /* of the user whose SCRAM proof was right; 0: none */
     struct user user;        /* a copy, for the other thread */
-    struct identity identity;
+    struct gateway_identity identity;
 };
 
 static struct login *waiting, **waiting_end = &waiting;
 static unsigned hashing;
+static struct peer peers[PEER_BUCKETS];
 
 bool gateway_needs_login(void)
 {
     return users_are_required() || gateway_requires_tls();
 }
 
-bool gateway_is_logged_in(const struct gateway_connection *connection)
+bool gateway_identity_is_valid(const struct gateway_identity *identity)
 {
-    const struct identity *identity = &connection->identity;
     return identity->is_user ? users_at(identity->slot)->version == identity->version
                              : !gateway_needs_login();
 }
 
+bool gateway_is_logged_in(const struct gateway_connection *connection)
+{
+    return gateway_program->has_login && connection->session
+               ? gateway_program->has_login(connection->session)
+               : gateway_identity_is_valid(&connection->identity);
+}
+
+uint32_t gateway_identity_uid(const struct gateway_identity *identity)
+{
+    return identity->is_user ? identity->uid : geteuid();
+}
+
 uint32_t gateway_uid(const struct gateway_connection *connection)
 {
-    return connection->identity.is_user ? connection->identity.uid : geteuid();
+    return gateway_identity_uid(&connection->identity);
 }
 
 const char *gateway_user_name(const struct gateway_connection *connection)
@@ -73,7 +95,7 @@ const char *gateway_user_next(uint32_t uid, uint32_t *cursor)
 
 void gateway_logout(struct gateway_connection *connection)
 {
-    connection->identity = (struct identity){0};
+    connection->identity = (struct gateway_identity){0};
 }
 
 void login_forget(struct gateway_connection *connection)
@@ -89,7 +111,7 @@ static void login_free(struct login *login)
     free(login);
 }
 
-static void groups_find(struct identity *identity)
+static void groups_find(struct gateway_identity *identity)
 {
     struct passwd entry, *found = NULL;
     char strings[4096];
@@ -121,6 +143,35 @@ static void login_check(uv_work_t *work)
         groups_find(&login->identity);
 }
 
+static struct peer *peer_of(const char *address)
+{
+    uint32_t hash = 0;
+    while (*address)
+        hash = hash * 31 + (uint8_t)*address++;
+    return &peers[hash % PEER_BUCKETS];
+}
+
+static uint64_t peer_refusals(const struct peer *peer)
+{
+    return uv_now(gateway_loop()) - peer->refused_ms < FORGIVE_MS ? peer->refusals : 0;
+}
+
+/* Takes the oldest login of those whose address has the fewest refusals. */
+static struct login *waiting_take(void)
+{
+    struct login **best = &waiting;
+    for (struct login **each = best; *each && peer_refusals((*best)->peer) > 0;
+         each = &(*each)->next) {
+        if (peer_refusals((*each)->peer) < peer_refusals((*best)->peer))
+            best = each;
+    }
+    struct login *login = *best;
+    *best = login->next;
+    if (!login->next)
+        waiting_end = best;
+    return login;
+}
+
 static void logins_start(void);
 
 static void login_checked(uv_work_t *work, int status)
@@ -135,7 +186,12 @@ static void login_checked(uv_work_t *work, int status)
     }
     is_accepted |= login->is_anonymous && !gateway_needs_login();
     gateway_counters.failed_logins += !is_accepted;
-    if (connection) {
+    if (!is_accepted)
+        *login->peer = (struct peer){peer_refusals(login->peer) + 1, uv_now(gateway_loop())};
+    if (connection && login->identified) {
+        connection->login = NULL;
+        login->identified(connection->session, is_accepted ? &login->identity : NULL);
+    } else if (connection) {
         if (is_accepted)
             connection->identity = login->identity;
         connection->login = NULL;
@@ -153,10 +209,7 @@ static void login_checked(uv_work_t *work, int status)
 static void logins_start(void)
 {
     while (waiting && hashing < HASHING_MAX) {
-        struct login *login = waiting;
-        waiting = login->next;
-        if (!waiting)
-            waiting_end = &waiting;
+        struct login *login = waiting_take();
         if (!login->connection) {
             login_free(login);
             continue;
@@ -194,6 +247,7 @@ static void login_begin(struct gateway_connection *connection, const char *name,
     }
     *login = *given;
     login->connection = connection;
+    login->peer = peer_of(connection->peer);
     /* Otherwise the name stays empty, which no user has. */
     if (strlen(name) < sizeof(login->name) && (connection->tls || !gateway_requires_tls()))
         memcpy(login->name, name, strlen(name) + 1);
@@ -202,16 +256,28 @@ static void login_begin(struct gateway_connection *connection, const char *name,
         login_enqueue(login, LEAT_OK);
 }
 
-void gateway_login(struct gateway_connection *connection, const char *name, const void *password,
-                   size_t password_bytes, void (*done)(void *session, bool accepted))
+static void password_check(struct gateway_connection *connection, const char *name,
+                           const void *password, size_t password_bytes, struct login login)
 {
-    struct login login = {.done = done};
     if (password_bytes > 0 && password_bytes <= sizeof(login.password)) {
         memcpy(login.password, password, password_bytes);
         login.password_bytes = password_bytes;
     }
     login_begin(connection, login.password_bytes > 0 ? name : "", &login);
     explicit_bzero(&login, sizeof(login));
+}
+
+void gateway_login(struct gateway_connection *connection, const char *name, const void *password,
+                   size_t password_bytes, void (*done)(void *session, bool accepted))
+{
+    password_check(connection, name, password, password_bytes, (struct login){.done = done});
+}
+
+void gateway_identify(struct gateway_connection *connection, const char *name, const void *password,
+                      size_t password_bytes,
+                      void (*done)(void *session, const struct gateway_identity *identity))
+{
+    password_check(connection, name, password, password_bytes, (struct login){.identified = done});
 }
 
 /* ---- SCRAM: a user's stored hash is its SaltedPassword ---- */

@@ -178,7 +178,7 @@ const struct leat_grant *gateway_grants(const struct leat_log_entry *entry, unsi
     return all ? all->grants : entry->grants;
 }
 
-static bool grant_is_for(const struct leat_grant *grant, const struct identity *identity)
+static bool grant_is_for(const struct leat_grant *grant, const struct gateway_identity *identity)
 {
     for (int i = 0; grant->grantee == LEAT_GRANT_GROUP && i < identity->group_count; i++) {
         if (identity->groups[i] == grant->id)
@@ -190,8 +190,12 @@ static bool grant_is_for(const struct leat_grant *grant, const struct identity *
 
 bool gateway_may(const struct gateway_connection *connection, uint32_t log, enum leat_may may)
 {
-    const struct identity *identity = &connection->identity;
-    if (!gateway_is_logged_in(connection))
+    return gateway_identity_may(&connection->identity, log, may);
+}
+
+bool gateway_identity_may(const struct gateway_identity *identity, uint32_t log, enum leat_may may)
+{
+    if (!gateway_identity_is_valid(identity))
         return false;
     if (!identity->is_user || logs_is_operator(identity->uid))
         return true; /* the node judges the gateway's own rights */

@@ -125,7 +125,7 @@ static void on_turn(uv_prepare_t *handle)
     int wait_ms = leat_host_step(host);
     serve();
     connections_send();
-    if (gateway_ending.wants_stop) {
+    if (gateway_ending.wants_stop && (!gateway_program->finish || gateway_program->finish())) {
         shut_down();
         return;
     }

@@ -4,12 +4,29 @@
  */
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <string.h>
 
 #include "gateway_private.h"
 
 #define RECORD_BYTES 16384
 
 static SSL_CTX *context;
+
+/* Each of the client's names follows its length. */
+static int alpn_select(SSL *tls, const unsigned char **ret_name, unsigned char *ret_length,
+                       const unsigned char *offered, unsigned offered_bytes, void *argument)
+{
+    size_t length = strlen(gateway_program->alpn);
+    (void)tls, (void)argument;
+    for (size_t at = 0; at + length < offered_bytes; at += 1u + offered[at]) {
+        if (offered[at] == length && memcmp(offered + at + 1, gateway_program->alpn, length) == 0) {
+            *ret_name = offered + at + 1;
+            *ret_length = offered[at];
+            return SSL_TLSEXT_ERR_OK;
+        }
+    }
+    return SSL_TLSEXT_ERR_ALERT_FATAL;
+}
 
 bool tls_load(void)
 {
@@ -30,6 +47,8 @@ bool tls_load(void)
     SSL_CTX_set_options(fresh, SSL_OP_NO_RENEGOTIATION);
     SSL_CTX_set_session_cache_mode(fresh, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_mode(fresh, SSL_MODE_RELEASE_BUFFERS);
+    if (gateway_program->alpn)
+        SSL_CTX_set_alpn_select_cb(fresh, alpn_select, NULL);
     SSL_CTX_free(context); /* open connections hold a reference */
     context = fresh;
     return true;
@@ -72,15 +91,21 @@ bool tls_decrypt(struct gateway_connection *connection, const void *data, size_t
     if (length > 0 && BIO_write(SSL_get_rbio(connection->tls), data, (int)length) != (int)length)
         return false;
     for (;;) {
-        uint8_t *room = gateway_buffer_reserve(&connection->input, RECORD_BYTES);
-        if (!room)
+        /* A connection that has had only small input keeps a small buffer. */
+        static uint8_t record[RECORD_BYTES];
+        bool is_small = connection->input.capacity < RECORD_BYTES;
+        uint8_t *room =
+            is_small ? record : gateway_buffer_reserve(&connection->input, RECORD_BYTES);
+        if (!room || connection->input.has_failed)
             return false;
         ERR_clear_error();
         int count = SSL_read(connection->tls, room, RECORD_BYTES);
-        if (count > 0) {
+        if (count > 0 && is_small)
+            gateway_buffer_add(&connection->input, record, (size_t)count);
+        else if (count > 0)
             connection->input.length += (size_t)count;
+        if (count > 0)
             continue;
-        }
         int error = SSL_get_error(connection->tls, count);
         if (error == SSL_ERROR_ZERO_RETURN)
             connection->is_at_eof = true;

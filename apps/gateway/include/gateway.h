@@ -18,6 +18,7 @@
 #define GATEWAY_PASSWORD_BYTES  256u
 #define GATEWAY_HOST_BYTES      256u
 #define GATEWAY_SIGNATURE_BYTES 32u
+#define GATEWAY_GROUPS_MAX      64
 #define GATEWAY_OUTPUT_BYTES    (1u << 20) /* unsent bytes at which a connection is congested */
 #define GATEWAY_UNHEALTHY       "the gateway cannot reach its node, or a majority of the replicas"
 
@@ -42,6 +43,7 @@ struct gateway_program {
     uint16_t port;      /* the default */
     bool needs_dir;     /* --dir is required, and is created and locked */
     bool starts_tls;    /* it calls gateway_start_tls; else a certificate means TLS from byte 0 */
+    const char *alpn;   /* optional: the protocol's name in a TLS handshake */
     const struct gateway_option *options;
     const uint64_t *input_bytes; /* unconsumed input at which a connection is closed */
     const void *busy;            /* sent to a connection beyond --max-connections */
@@ -57,6 +59,8 @@ struct gateway_program {
     /* The node is attached, and users and logs are loaded. It may block. The program calls
      * gateway_ready, now or later. A result other than 0 ends the process. */
     int (*start)(void);
+    /* Optional. After the order to stop, the loop turns until this returns true. */
+    bool (*finish)(void);
     /* At shutdown, after every connection's `closed`. Closes the program's services and uv handles.
      * The loop then runs until its queued work is done. */
     void (*stop)(void);
@@ -82,6 +86,8 @@ struct gateway_program {
     bool (*is_working)(void *session);
     /* Optional. What the session adds to the connection's memory. */
     size_t (*held_bytes)(void *session);
+    /* Optional, for a program that uses gateway_identify. It decides gateway_is_logged_in. */
+    bool (*has_login)(void *session);
     /* The last callback. The connection is invalid afterwards. */
     void (*closed)(void *session);
 };
@@ -169,6 +175,27 @@ bool gateway_needs_login(void);
  * closes first. A connection that needs a login and has none after --timeout-ms is closed. */
 void gateway_login(struct gateway_connection *connection, const char *name, const void *password,
                    size_t password_bytes, void (*done)(void *session, bool accepted));
+
+/* Whom a login has proven. All zeros is anonymous. */
+struct gateway_identity {
+    bool is_user;
+    uint32_t slot;
+    uint64_t version;
+    uint32_t uid;
+    int group_count;
+    gid_t groups[GATEWAY_GROUPS_MAX];
+};
+
+/* For a protocol in which each request has its own login. As gateway_login, but the connection is
+ * not paused, gets no identity, and is not closed after refusals. `done` gets NULL for a refusal.
+ * A connection has one check at a time. */
+void gateway_identify(struct gateway_connection *connection, const char *name, const void *password,
+                      size_t password_bytes,
+                      void (*done)(void *session, const struct gateway_identity *identity));
+/* As gateway_is_logged_in, gateway_uid and gateway_may. */
+bool gateway_identity_is_valid(const struct gateway_identity *identity);
+uint32_t gateway_identity_uid(const struct gateway_identity *identity);
+bool gateway_identity_may(const struct gateway_identity *identity, uint32_t log, enum leat_may may);
 
 struct gateway_salt {
     uint8_t bytes[16];
