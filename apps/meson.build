@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # These targets see only libleat's public headers. gateway/ and keeper/ also use base's options, stacks and HTTP server.
+# grpc/ also uses libleat-service's proxy and asker, and base's log names.
 uv_dep = dependency('libuv')
 
 subdir('keeper')
@@ -18,7 +19,7 @@ gateway_dep = declare_dependency(include_directories: inc_gateway, compile_args:
     c_args: version_args, include_directories: [inc_gateway, inc_base], dependencies: gateway_deps),
   dependencies: gateway_deps)
 
-foreach folder : ['kafka', 'kv', 'sql']
+foreach folder : ['grpc', 'kafka', 'kv', 'sql']
   if fs.is_file(folder / 'meson.build')
     subdir(folder)
   endif

@@ -49,6 +49,7 @@ man_pages = {
   'leat_channel.3': ['channel_listen', 'channel_accept', 'channel_connect', 'channel_close'],
   'leat_tier.3': ['local_bytes_set', 'local_bytes', 'tier_open', 'tier_close', 'tier_upload', 'tier_supply', 'tier_sweep'],
   'leat_watch.3': ['events'],
+  'leat-grpc.8': [],
   'leat-kafka.8': [],
   'leat-kafka-compare.1': [],
   'leat-keeper.8': [],
@@ -76,7 +77,7 @@ install_data('service-operations.md', 'bindings.md', 'go.md', 'java.md', 'python
   install_dir: get_option('datadir') / 'doc' / 'leat')
 install_data('audit.md', 'concepts.md', 'deployment.md', 'hardware.md', 'limits.md', 'tiering.md', 'topics.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')
-install_data('gateways.md', 'kafka.md', 'kafka-migration.md',
+install_data('gateways.md', 'grpc.md', 'kafka.md', 'kafka-migration.md',
   'kv.md', 'security.md', 'services.md', 'single-log-services.md', 'sql.md', 'sql-values.md', 'sql-tuning.md',
   'sql-tables.md', 'aeron.md',
   install_dir: get_option('datadir') / 'doc' / 'leat')

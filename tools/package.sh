@@ -54,11 +54,11 @@ echo "building leat $version"
   exit 1
 }
 packages=()
-for name in leat-server leat-tools leat-sql leat-kv leat-kafka libleat0 libleat-dev; do packages+=("$work/${name}_"*.deb); done
+for name in leat-server leat-tools leat-sql leat-kv leat-kafka leat-grpc libleat0 libleat-dev; do packages+=("$work/${name}_"*.deb); done
 shared=$(for package in "${packages[@]}"; do dpkg-deb --fsys-tarfile "$package" | tar t; done | grep -v '/$' | sort | uniq -d)
 [ -z "$shared" ] || { echo "package.sh: two packages have these files: $shared" >&2; exit 1; }
 lintian --allow-root --fail-on error "${packages[@]}"
 # The Ansible role installs what it finds, and needs exactly one version.
-for name in leat-server leat-tools leat-sql leat-kv leat-kafka libleat0 libleat-dev; do rm -f "$out/$name"{,-dbgsym}_*.deb; done
+for name in leat-server leat-tools leat-sql leat-kv leat-kafka leat-grpc libleat0 libleat-dev; do rm -f "$out/$name"{,-dbgsym}_*.deb; done
 cp "$work"/*.deb "$out"
 for package in "${packages[@]}"; do echo "$out/${package##*/}"; done

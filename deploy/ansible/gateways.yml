@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Runs the gateways on the hosts that have leat_sql, leat_kv or leat_kafka. It restarts them one at a time.
+# Runs the gateways on the hosts that have leat_sql, leat_kv, leat_kafka or leat_grpc.
+# It restarts them one at a time.
 - name: Run the gateways
   hosts: leat
   become: true

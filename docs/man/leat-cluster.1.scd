@@ -8,7 +8,7 @@ leat-cluster - run a Leat cluster on this host
 
 # SYNOPSIS
 
-*leat cluster up* [*--nodes* _N_] [*--net* *memif*|*udp*] [*--replicated*] [*--encrypt*] [*--sql*] [*--kv*] [*--kafka*] [*--no-start*]++
+*leat cluster up* [*--nodes* _N_] [*--net* *memif*|*udp*] [*--replicated*] [*--encrypt*] [*--sql*] [*--kv*] [*--kafka*] [*--grpc*] [*--no-start*]++
 *leat cluster status*++
 *leat cluster start*|*stop*|*kill* _NODE_++
 *leat cluster add* [*--client*] [*--rack* _NAME_]++
@@ -101,15 +101,15 @@ A *leat-keeper*(8) starts and stops with each node, if it is installed beside *l
 	Encrypts the links. The CA and the nodes' certificates are kept in the cluster's directory. Nodes
 	that are added later get a certificate too.
 
-*--sql*, *--kv*, *--kafka*
-	Runs *leat-sql*(8), *leat-kv*(8) or *leat-kafka*(8) beside each node, on 127.0.0.1. *up* can add
-	them to an existing cluster. A gateway stops with its node. *up* and *start* start the missing
-	ones when the cluster has a quorum. *status* lists their addresses, in JSON as each node's
-	*sql*, *kv* and *kafka*.
+*--sql*, *--kv*, *--kafka*, *--grpc*
+	Runs *leat-sql*(8), *leat-kv*(8), *leat-kafka*(8) or *leat-grpc*(8) beside each node, on
+	127.0.0.1. *up* can add them to an existing cluster. A gateway stops with its node. *up* and
+	*start* start the missing ones when the cluster has a quorum. *status* lists their addresses, in
+	JSON as each node's *sql*, *kv*, *kafka* and *grpc*.
 
-*--sql-port* _PORT_, *--kv-port* _PORT_, *--kafka-port* _PORT_
-	The port beside node 1. Node N takes _PORT_ + N - 1. The defaults are 3306, 6379 and 9092. With
-	0, each gateway takes a free port at each start. A running gateway keeps its port.
+*--sql-port* _PORT_, *--kv-port* _PORT_, *--kafka-port* _PORT_, *--grpc-port* _PORT_
+	The port beside node 1. Node N takes _PORT_ + N - 1. The defaults are 3306, 6379, 9092 and
+	50051. With 0, each gateway takes a free port at each start. A running gateway keeps its port.
 
 *--feature-level* _N_
 	Starts a new cluster below the newest feature level, for programs with an older libleat.

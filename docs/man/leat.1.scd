@@ -706,5 +706,5 @@ leat status --watch
 
 # SEE ALSO
 
-*leat-cluster*(1), *leatd*(8), *leat-keeper*(8), *leat-kafka*(8), *leat-kv*(8), *leat-sql*(8),
+*leat-cluster*(1), *leatd*(8), *leat-keeper*(8), *leat-grpc*(8), *leat-kafka*(8), *leat-kv*(8), *leat-sql*(8),
 *leat.yaml*(5), *libleat*(3), *logbench*(1)

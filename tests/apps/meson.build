@@ -31,6 +31,7 @@ endif
 
 subdir('kafka')
 subdir('service')
+subdir('grpc')
 
 service_adder = executable('service_adder', 'adder.c', dependencies: service_dep)
 foreach name : ['guard', 'cli', 'backup', 'frames', 'channels']
@@ -48,8 +49,8 @@ foreach gateway : ['kafka', 'kv', 'sql']
     suite: ['apps', 'unsanitized', 'slow'])
 endforeach
 test('apps planted bugs', python, args: [files('../sim/planted'), '--scripts', '--no-rebuild', '--jobs', '3'],
-  depends: [kafka_depends, service_adder, leat_sql, tally_depends], env: apps_env, timeout: 900, suite: ['apps', 'unsanitized', 'slow'])
-test('apps in a local cluster', python, args: files('test_local.py'), depends: [apps_depends, leat_kv, leat_kafka, leat_sql],
+  depends: [kafka_depends, service_adder, leat_sql, leat_grpc, tally_depends], env: apps_env, timeout: 900, suite: ['apps', 'unsanitized', 'slow'])
+test('apps in a local cluster', python, args: files('test_local.py'), depends: [apps_depends, leat_grpc, leat_kv, leat_kafka, leat_sql],
   env: apps_env, protocol: 'tap', timeout: 300, priority: 5, suite: ['apps', 'unsanitized'])
 test('first run', python, args: files('test_first_run.py'), depends: [apps_depends, leat_kv, leat_kafka, leat_sql, service_adder],
   env: apps_env, protocol: 'tap', timeout: 300, priority: 5, suite: ['apps', 'unsanitized'])

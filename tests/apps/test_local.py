@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""leat cluster up --sql --kv --kafka, and the README's commands for them."""
+"""leat cluster up --sql --kv --kafka --grpc, and the README's commands for them."""
 import contextlib
 import json
 import os
@@ -93,9 +93,11 @@ def idle(cluster):
         return check(False, f"the reads do not end: {reads}")
 
     with local(cluster) as command:
-        command("up", "--nodes", 1, "--net", "udp", "--kv-port", 0, "--sql-port", 0, "--kafka-port", 0)
+        command("up", "--nodes", 1, "--net", "udp", "--kv-port", 0, "--sql-port", 0, "--kafka-port", 0,
+                "--grpc-port", 0)
         leat("topic", "create", "prices", "--partitions", 2, "--compact")
         node = json.loads(command("status", "--json"))["nodes"][0]
+        check(node["grpc"].startswith("127.0.0.1:"), f"leat-grpc runs: {node}")
         with subprocess.Popen([KEEPER, "--socket", node["socket"], "--interval-ms", "50"]) as keeper:
             try:
                 reads = await_polls_without_a_read()

@@ -11,7 +11,7 @@ from build_cache import cached, installed
 from hosts import HERE, Host, image_for, own_cgroup, run
 
 SOURCE = os.path.join(HERE, "..", "..")
-PACKAGES = "leat-server", "leat-tools", "leat-sql", "leat-kafka", "leat-kv", "libleat0"
+PACKAGES = "leat-server", "leat-tools", "leat-sql", "leat-grpc", "leat-kafka", "leat-kv", "libleat0"
 PACKAGED = sorted(path for path in Path(SOURCE).iterdir() if not path.name.startswith((".", "build", "dist", "tests")))
 
 

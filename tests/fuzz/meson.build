@@ -28,6 +28,7 @@ fuzz_targets = {
   'reply_ring': {'sources': files('../../service/protocol/calls.c', '../../service/protocol/ring.c',
                                   '../../service/protocol/states.c'),
                  'deps': base_dep, 'includes': [inc_service, inc_service_private]},
+  'grpc': {'deps': [base_dep, grpc_core_dep]},
   'kafka': {'deps': [base_dep, kafka_core_dep]},
   'resp': {'deps': [base_dep, kv_core_dep]},
   'lua': {'deps': [base_dep, kv_core_dep]},

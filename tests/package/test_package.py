@@ -129,7 +129,7 @@ def installed(prefix):
 def version(prefix):
     """All programs and pkg-config give one version. Only a release has the number of a release."""
     ours = run("pkg-config", "--modversion", "leat", env=environment(prefix)).strip()
-    for program in "leat", "leatd", "leat-keeper", "leat-kafka", "leat-kv", "leat-sql":
+    for program in "leat", "leatd", "leat-keeper", "leat-grpc", "leat-kafka", "leat-kv", "leat-sql":
         printed = run(os.path.join(prefix, "bin", program), "--version", env=environment(prefix))
         check(printed == f"{program} {ours}\n", f"{printed} is not {ours}")
     with open(os.path.join(SOURCE, "CHANGELOG.md"), encoding="utf-8") as changelog:
@@ -180,7 +180,7 @@ def check_default_build(build):
     targets = json.loads(run("meson", "introspect", build, "--targets"))
     programs = {target["name"]: target["installed"] for target in targets
                 if target["type"] == "executable" and target["build_by_default"]}
-    wanted = "leat", "leatd", "logbench", "leat-keeper", "leat-kafka", "leat-kv", "leat-sql"
+    wanted = "leat", "leatd", "logbench", "leat-keeper", "leat-grpc", "leat-kafka", "leat-kv", "leat-sql"
     check(programs == dict.fromkeys(wanted, True), f"built by default: {programs}")
 
 

@@ -16,7 +16,7 @@ import tap  # noqa: E402
 ROOT = Path(__file__).resolve().parents[2]
 # The most files in a cycle. A limit above four is the module's present size: lower it, never raise it.
 CYCLE_FILES_MAX = {"node": 4, "storage": 4, "client": 4, "tools/cli": 4, "tools/daemon": 4,
-                   "service": 4, "apps/gateway": 4, "apps/kafka": 4, "apps/kv": 5, "apps/sql": 4}
+                   "service": 4, "apps/gateway": 4, "apps/grpc": 4, "apps/kafka": 4, "apps/kv": 5, "apps/sql": 4}
 
 Graph = dict[str, set[str]]
 

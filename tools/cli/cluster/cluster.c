@@ -23,7 +23,8 @@
 
 static const char up_help[] =
     "usage: leat cluster up [--nodes N] [--dir DIR] [--net memif|udp] [--replicated] [--no-start]\n"
-    "                       [--encrypt] [--sql] [--kv] [--kafka] [--timeout TIME] [--json]\n"
+    "                       [--encrypt] [--sql] [--kv] [--kafka] [--grpc] [--timeout TIME] "
+    "[--json]\n"
     "\n"
     "Creates a cluster on this host, starts its nodes in the background and waits for a leader.\n"
     "Needs no root. If DIR already holds a cluster, starts those of its nodes that are stopped.\n"
@@ -36,8 +37,9 @@ static const char up_help[] =
     "  --encrypt       encrypt the links, with a CA and certificates in DIR\n"
     "  --sql, --kv     run leat-sql (MySQL protocol) or leat-kv (Redis protocol) beside each node\n"
     "  --kafka         run leat-kafka (Kafka protocol) beside each node\n"
-    "  --sql-port N, --kv-port N, --kafka-port N\n"
-    "                  of node 1; each next node takes the next; 0: any [3306, 6379, 9092]\n"
+    "  --grpc          run leat-grpc (gRPC, for services) beside each node\n"
+    "  --sql-port N, --kv-port N, --kafka-port N, --grpc-port N\n"
+    "                  of node 1; each next node takes the next; 0: any [3306, 6379, 9092, 50051]\n"
     "  --feature-level N\n"
     "                  start below the newest level, for programs with an older libleat\n"
     "  --no-start      only write and format the nodes, so that you can edit DIR/nodeN.yaml;\n"
@@ -378,6 +380,8 @@ int cli_cluster_up(int count, char **arguments)
         {"kafka", CLI_FLAG, &gateways[CLUSTER_KAFKA].is_on, NULL},
         {"kafka-port", CLI_NUMBER, &gateways[CLUSTER_KAFKA].port,
          &gateways[CLUSTER_KAFKA].has_port},
+        {"grpc", CLI_FLAG, &gateways[CLUSTER_GRPC].is_on, NULL},
+        {"grpc-port", CLI_NUMBER, &gateways[CLUSTER_GRPC].port, &gateways[CLUSTER_GRPC].has_port},
         {"feature-level", CLI_TEXT, &wish.level_option, NULL},
         {"no-start", CLI_FLAG, &no_start, NULL},
         {"timeout", CLI_SECONDS, &request.timeout_ns, NULL},

@@ -17,9 +17,9 @@
 #include "node/node.h"
 
 static const char *const gateway_suffixes[] = {
-    ".sql",       ".sql.pid",   ".sql.log",    ".sql.old",    ".kv",
-    ".kv.pid",    ".kv.log",    ".kv.old",     ".kafka",      ".kafka.pid",
-    ".kafka.log", ".kafka.old", ".keeper.pid", ".keeper.log", ".keeper.old"};
+    ".sql",      ".sql.pid",  ".sql.log",  ".sql.old",    ".kv",         ".kv.pid",
+    ".kv.log",   ".kv.old",   ".kafka",    ".kafka.pid",  ".kafka.log",  ".kafka.old",
+    ".grpc.pid", ".grpc.log", ".grpc.old", ".keeper.pid", ".keeper.log", ".keeper.old"};
 #define GATEWAY_SUFFIX_COUNT (sizeof(gateway_suffixes) / sizeof(gateway_suffixes[0]))
 static const char *const node_suffixes[] = {".log", ".pid",  ".sock", CLIENT_SOCKET_NOTE,
                                             ".new", ".yaml", ".crt",  ".key"};

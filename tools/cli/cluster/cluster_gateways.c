@@ -22,11 +22,12 @@
 static const struct {
     const char *name;
     unsigned port;
-    const char *client; /* a command, up to the port's number */
+    const char *client; /* a command, up to the port's number, or NULL */
 } kinds[CLUSTER_PROGRAM_KINDS] = {
     [CLUSTER_SQL] = {"sql", 3306, "mariadb -h 127.0.0.1 -P "},
     [CLUSTER_KV] = {"kv", 6379, "redis-cli -p "},
     [CLUSTER_KAFKA] = {"kafka", 9092, "kcat -L -b 127.0.0.1:"},
+    [CLUSTER_GRPC] = {"grpc", 50051, NULL},
     [CLUSTER_KEEPER] = {"keeper", 0, NULL},
 };
 
@@ -241,7 +242,8 @@ void cluster_gateways_put_next(const struct cluster *cluster)
 {
     char address[ADDRESS_BYTES];
     for (unsigned kind = 0; kind < CLUSTER_GATEWAY_KINDS; kind++) {
-        if (gateway_address(cluster, 0, kind, address) && strchr(address, ':'))
+        if (kinds[kind].client && gateway_address(cluster, 0, kind, address) &&
+            strchr(address, ':'))
             printf("  %s%s\n", kinds[kind].client, strrchr(address, ':') + 1);
     }
 }

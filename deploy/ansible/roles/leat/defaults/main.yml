@@ -33,6 +33,10 @@ leat_kafka: false
 leat_kafka_listen: 127.0.0.1:9092
 leat_kafka_metrics: ""
 leat_kafka_options: ""
+leat_grpc: false
+leat_grpc_listen: 127.0.0.1:50051
+leat_grpc_metrics: ""
+leat_grpc_options: ""
 # An address beyond loopback needs the next three. The files are on the controller.
 leat_gateway_tls_cert: ""
 leat_gateway_tls_key: ""

@@ -4,7 +4,7 @@
   ansible.builtin.set_fact:
     leat_gateways: >-
       {{ (['sql'] if leat_sql | bool else []) + (['kv'] if leat_kv | bool else []) +
-         (['kafka'] if leat_kafka | bool else []) }}
+         (['kafka'] if leat_kafka | bool else []) + (['grpc'] if leat_grpc | bool else []) }}
 
 - name: Run the gateways
   when: leat_gateways | length > 0

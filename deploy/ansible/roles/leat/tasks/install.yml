@@ -4,7 +4,8 @@
   ansible.builtin.set_fact:
     leat_names: >-
       {{ ['leat-server', 'leat-tools', 'libleat0'] + (['leat-sql'] if leat_sql | bool else []) +
-         (['leat-kv'] if leat_kv | bool else []) + (['leat-kafka'] if leat_kafka | bool else []) }}
+         (['leat-kv'] if leat_kv | bool else []) + (['leat-kafka'] if leat_kafka | bool else []) +
+         (['leat-grpc'] if leat_grpc | bool else []) }}
 
 - name: Find the packages
   ansible.builtin.set_fact:

@@ -26,7 +26,7 @@
     data={{ leat_data_dir | regex_replace('/+$', '') | quote }}
     uuid=$(leat status --json | python3 -c 'import json, sys; print(json.load(sys.stdin)["uuid"])') || uuid=
     {% for unit in (['leat-sql'] if leat_sql | bool else []) + (['leat-kv'] if leat_kv | bool else []) +
-                   (['leat-kafka'] if leat_kafka | bool else []) %}
+                   (['leat-kafka'] if leat_kafka | bool else []) + (['leat-grpc'] if leat_grpc | bool else []) %}
     if systemctl is-active --quiet {{ unit }}; then systemctl stop {{ unit }}; fi
     {% endfor %}
     systemctl disable --now leat

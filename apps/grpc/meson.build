@@ -1,0 +1,13 @@
+# SPDX-License-Identifier: Apache-2.0
+grpc_health_messages = custom_target('grpc health messages', input: 'health.proto',
+  output: ['health.pb-c.c', 'health.pb-c.h'],
+  command: [find_program('protoc-c'), '--proto_path=@CURRENT_SOURCE_DIR@', '--c_out=@OUTDIR@', '@INPUT@'])
+# The parsers do no I/O. The fuzz target links them alone.
+grpc_core_deps = [gateway_core_dep, apps_crypto_dep, dependency('libprotobuf-c')]
+grpc_core_dep = declare_dependency(include_directories: include_directories('.'), dependencies: grpc_core_deps,
+  sources: [grpc_messages[1], grpc_health_messages[1]],
+  link_with: static_library('grpc_core', 'head.c', 'message.c', grpc_messages, grpc_health_messages,
+    dependencies: grpc_core_deps))
+leat_grpc = executable('leat-grpc', 'main.c', 'call.c', 'client.c', 'health.c', 'logins.c', 'query.c', 'request.c',
+  'session_stream.c', 'sessions.c', 'stream.c', 'targets.c',
+  include_directories: inc_service_private, dependencies: [grpc_core_dep, gateway_dep, grpc_libraries], install: true)

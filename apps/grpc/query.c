@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The method Query. All queries to a service share one asker, which answers in their order.
+ */
+#include <stdlib.h>
+
+#include "grpc.h"
+#include "leat.pb-c.h"
+#include "query/asker.h"
+
+#define OPEN_NS (2 * SECOND)
+
+struct queries {
+    struct asker *asker;
+    struct streams asked; /* in the order of their ids */
+    uint64_t last_id;
+};
+
+static void answer_send(struct stream *stream, const struct asker_answer *answer)
+{
+    Leat__V1__QueryResponse response = LEAT__V1__QUERY_RESPONSE__INIT;
+    char why[TEXT_BYTES] = "";
+    if (answer->error == LEAT_OK) {
+        response.data = (ProtobufCBinaryData){answer->data.length, (uint8_t *)answer->data.data};
+        stream_send(stream, &response.base);
+        stream_succeed(stream);
+        return;
+    }
+    (void)span_put((uint8_t *)why,
+                   (struct span){answer->data.data, lesser(answer->data.length, sizeof(why) - 1)});
+    stream_refuse(stream, answer->error, why);
+}
+
+static int target_open(struct target *target)
+{
+    struct queries *queries = calloc(1, sizeof(*queries));
+    const char *why = "";
+    int rc = queries ? asker_open(gateway_socket(), target->log, OPEN_NS, &queries->asker, &why)
+                     : LEAT_ENOMEM;
+    if (rc != LEAT_OK) {
+        (void)snprintf(target->why, sizeof(target->why), "%s", why);
+        free(queries);
+        return rc;
+    }
+    target->handle = queries;
+    target->descriptor = asker_descriptor(queries->asker);
+    return LEAT_OK;
+}
+
+static void target_release(void *handle)
+{
+    struct queries *queries = handle;
+    asker_close(queries->asker);
+    free(queries);
+}
+
+static uint64_t target_step(struct target *target)
+{
+    struct queries *queries = target->handle;
+    struct asker_answer answer;
+    asker_step(queries->asker, target->is_readable);
+    while (asker_take(queries->asker, &answer)) {
+        struct stream *stream = queries->asked.first;
+        if (stream && stream->query_id == answer.id) /* else its stream has ended */
+            answer_send(stream, &answer);
+    }
+    target->error = asker_error(queries->asker);
+    if (target->error != LEAT_OK)
+        (void)snprintf(target->why, sizeof(target->why), "%s", asker_why(queries->asker));
+    return target->error == LEAT_OK && asker_may_sleep(queries->asker) ? NEVER : 0;
+}
+
+void query_serve(struct stream *stream)
+{
+    static const struct target_kind kind = {
+        .open = target_open, .close = target_release, .step = target_step};
+    const Leat__V1__QueryRequest *request =
+        stream_peek(stream, &leat__v1__query_request__descriptor);
+    if (!request || !target_find(stream, &kind, request->service))
+        return;
+    struct queries *queries = stream->target->handle;
+    int rc =
+        asker_send(queries->asker, queries->last_id + 1, gateway_identity_uid(&stream->identity),
+                   (struct span){request->data.data, request->data.len});
+    if (rc == LEAT_EAGAIN) {
+        stream_park(stream, &stream->target->starved);
+    } else if (rc != LEAT_OK) {
+        stream_refuse(stream, rc,
+                      rc == LEAT_ETOOBIG ? "the query is larger than the service takes" : NULL);
+    } else {
+        grpc.counters.queries++;
+        stream->query_id = ++queries->last_id;
+        stream->target->is_due = true;
+        if (stream->head.has_timeout)
+            stream->patience_ms = NEVER;
+        stream_ignore_input(stream);
+        stream_park(stream, &queries->asked);
+    }
+}

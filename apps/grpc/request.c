@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Takes a stream through its checks to its method. The login, the right and the deadline are
+ * checked each time that a stream goes on, and at each tick.
+ */
+#include "grpc.h"
+
+static bool needs_cluster(const struct stream *stream)
+{
+    return stream->head.method < METHOD_CHECK;
+}
+
+static bool deadline_holds(struct stream *stream)
+{
+    if (now_ms() >= stream->deadline_ms)
+        stream_fail(stream, STATUS_DEADLINE_EXCEEDED, LEAT_EDEADLINE, "grpc-timeout has passed");
+    else if (now_ms() >= stream->patience_ms && !stream->queue)
+        stream_fail(stream, STATUS_DEADLINE_EXCEEDED, LEAT_EDEADLINE,
+                    "the request was not complete within the gateway's --timeout-ms");
+    else if (now_ms() >= stream->patience_ms)
+        stream_fail(
+            stream, STATUS_UNAVAILABLE, LEAT_EDEADLINE,
+            "no answer within the gateway's --timeout-ms: does a process serve the service?");
+    return !stream->has_ended;
+}
+
+static bool request_admit(struct stream *stream)
+{
+    if (grpc.is_stopping)
+        stream_refuse(stream, LEAT_ECLOSED, "the gateway stops");
+    else if (needs_cluster(stream) && !gateway_is_healthy())
+        stream_refuse(stream, LEAT_ENOLEADER, GATEWAY_UNHEALTHY);
+    else
+        stream->is_admitted = !needs_cluster(stream) || login_find(stream);
+    return stream->is_admitted;
+}
+
+void requests_serve(void)
+{
+    static void (*const methods[METHOD_COUNT])(struct stream * stream) = {
+        [METHOD_CALL] = call_serve,
+        [METHOD_QUERY] = query_serve,
+        [METHOD_SESSION] = session_stream_serve,
+        [METHOD_CHECK] = health_serve,
+        [METHOD_WATCH] = health_serve,
+    };
+    while (grpc.due.first) {
+        struct stream *stream = grpc.due.first;
+        if (!deadline_holds(stream))
+            continue;
+        stream_park(stream, NULL);
+        if ((stream->is_admitted || request_admit(stream)) &&
+            (!needs_cluster(stream) || login_holds(stream)))
+            methods[stream->head.method](stream);
+    }
+}
+
+/* A status would wait behind the output, and this reset reads as RESOURCE_EXHAUSTED. */
+static void stream_drop_unread(struct stream *stream)
+{
+    stream_refuse(stream, LEAT_EQUOTA, "the client has not read its replies");
+    stream->moved_ms = now_ms();
+    (void)nghttp2_submit_rst_stream(stream->client->http, NGHTTP2_FLAG_NONE, stream->id,
+                                    NGHTTP2_ENHANCE_YOUR_CALM);
+    client_touch(stream->client);
+}
+
+void requests_tick(struct client *client)
+{
+    struct stream *stream;
+    DL_FOREACH (client->streams, stream) {
+        bool is_stalled = stream->has_responded && now_ms() - stream->moved_ms >= grpc.timeout_ms;
+        if (is_stalled && stream->has_ended)
+            stream_drop_unread(stream);
+        else if (stream->has_ended || !deadline_holds(stream) ||
+                 (stream->is_admitted && needs_cluster(stream) && !login_holds(stream)))
+            continue;
+        else if (is_stalled && stream->numbering.is_paused) {
+            stream_refuse(stream, LEAT_EQUOTA,
+                          "the client has read none of 1 MiB of replies within the gateway's "
+                          "--timeout-ms: resume the session");
+            stream->moved_ms = now_ms();
+        } else if (stream->numbering.session && stream->is_at_eof && !stream->queue) {
+            stream_park(stream, &grpc.due); /* it may have caught up */
+        }
+    }
+}
+
+void requests_end(const char *why, bool spares_unary)
+{
+    struct client *client;
+    struct stream *stream;
+    DL_FOREACH (grpc.clients, client) {
+        DL_FOREACH (client->streams, stream) {
+            if (stream->has_head && needs_cluster(stream) &&
+                (!spares_unary || stream->head.method == METHOD_SESSION))
+                stream_refuse(stream, grpc.is_stopping ? LEAT_ECLOSED : LEAT_ENOLEADER, why);
+        }
+    }
+}

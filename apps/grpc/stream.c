@@ -1,0 +1,307 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A stream's messages in both directions, and its status. The client gets its window back only when
+ * the stream needs more input, so a stream that waits holds at most a message and a window.
+ */
+#include <stdarg.h>
+#include <stdlib.h>
+
+#include "grpc.h"
+
+#define HEALTH_MESSAGE_BYTES 1024u
+
+struct grpc grpc;
+
+void client_touch(struct client *client)
+{
+    if (client->is_due)
+        return;
+    client->is_due = true;
+    LL_PREPEND2(grpc.due_clients, client, next_due);
+}
+
+/* A client repeats the streams above the GOAWAY's number, so client.c serves none of them (SN4). */
+void client_dismiss(struct client *client)
+{
+    if (client->is_dismissed)
+        return;
+    client->is_dismissed = true;
+    (void)nghttp2_submit_goaway(client->http, NGHTTP2_FLAG_NONE,
+                                nghttp2_session_get_last_proc_stream_id(client->http),
+                                NGHTTP2_NO_ERROR, NULL, 0);
+    client_touch(client);
+}
+
+void stream_park(struct stream *stream, struct streams *queue)
+{
+    LEAT_ASSERT(!queue || !stream->has_ended);
+    if (stream->queue)
+        DL_DELETE2(stream->queue->first, stream, queue_prev, queue_next);
+    stream->queue = queue;
+    if (queue)
+        DL_APPEND2(queue->first, stream, queue_prev, queue_next);
+}
+
+void streams_wake(struct streams *queue)
+{
+    while (queue->first)
+        stream_park(queue->first, &grpc.due);
+}
+
+/* ---- input ---- */
+
+static void input_drop(struct stream *stream)
+{
+    gateway_buffer_drop(&stream->input, stream->taken_bytes);
+    stream->client->input_bytes -= stream->taken_bytes;
+    stream->taken_bytes = 0;
+}
+
+static void input_await(struct stream *stream)
+{
+    input_drop(stream);
+    if (stream->uncredited_bytes > 0) {
+        (void)nghttp2_session_consume_stream(stream->client->http, stream->id,
+                                             stream->uncredited_bytes);
+        stream->uncredited_bytes = 0;
+        client_touch(stream->client);
+    }
+    if (stream->is_at_eof && (stream->input.length > 0 || !stream->has_appended))
+        stream_fail(stream, STATUS_INVALID_ARGUMENT, LEAT_EINVAL,
+                    "the request ended without a complete message");
+}
+
+void *stream_peek(struct stream *stream, const ProtobufCMessageDescriptor *type)
+{
+    size_t left = stream->input.length - stream->taken_bytes;
+    const uint8_t *at = left > 0 ? stream->input.bytes + stream->taken_bytes : NULL;
+    void *message = NULL;
+    struct problem problem = message_measure(
+        at, left, stream->head.method >= METHOD_CHECK ? HEALTH_MESSAGE_BYTES : MESSAGE_BYTES,
+        &stream->message_bytes);
+    if (stream->message_bytes > 0)
+        problem = message_unpack(type, at, stream->message_bytes, &message);
+    if (problem.status != STATUS_OK)
+        stream_fail(stream, problem.status,
+                    problem.status == STATUS_RESOURCE_EXHAUSTED ? LEAT_ETOOBIG : LEAT_EINVAL, "%s",
+                    problem.text);
+    else if (!message)
+        input_await(stream);
+    return message;
+}
+
+void stream_take(struct stream *stream)
+{
+    stream->taken_bytes += stream->message_bytes;
+    stream->message_bytes = 0;
+}
+
+void stream_ignore_input(struct stream *stream)
+{
+    stream->ignores_input = true;
+    stream->client->input_bytes -= stream->input.length;
+    stream->taken_bytes = stream->message_bytes = 0;
+    gateway_buffer_release(&stream->input);
+}
+
+/* ---- output ---- */
+
+struct headers {
+    nghttp2_nv list[6];
+    size_t count;
+    char status[12], error[12], text[3 * TEXT_BYTES];
+};
+
+static void header_add(struct headers *headers, const char *name, const char *value)
+{
+    headers->list[headers->count++] = (nghttp2_nv){(uint8_t *)name, (uint8_t *)value, strlen(name),
+                                                   strlen(value), NGHTTP2_NV_FLAG_NONE};
+}
+
+static void headers_begin(struct headers *headers, const struct stream *stream)
+{
+    headers->count = 0;
+    header_add(headers, ":status",
+               stream->head.is_grpc || stream->head.problem.status != STATUS_OK ? "200" : "415");
+    header_add(headers, "content-type", "application/grpc");
+    header_add(headers, "grpc-accept-encoding", "identity");
+}
+
+static void headers_add_status(struct headers *headers, const struct stream *stream)
+{
+    (void)snprintf(headers->status, sizeof(headers->status), "%d", (int)stream->status);
+    header_add(headers, "grpc-status", headers->status);
+    if (stream->text) {
+        status_text_encode(stream->text, headers->text, sizeof(headers->text));
+        header_add(headers, "grpc-message", headers->text);
+    }
+    if (stream->error != LEAT_OK) {
+        (void)snprintf(headers->error, sizeof(headers->error), "%d", stream->error);
+        header_add(headers, "leat-error", headers->error);
+    }
+}
+
+size_t stream_unsent_bytes(const struct stream *stream)
+{
+    return stream->output.length - stream->sent_bytes;
+}
+
+static size_t output_take(struct stream *stream, uint8_t *to, size_t room)
+{
+    size_t bytes = lesser(room, stream_unsent_bytes(stream));
+    if (bytes == 0)
+        return 0;
+    memcpy(to, stream->output.bytes + stream->sent_bytes, bytes);
+    stream->sent_bytes += bytes;
+    stream->moved_ms = now_ms();
+    if (stream->sent_bytes >= stream_unsent_bytes(stream)) {
+        gateway_buffer_drop(&stream->output, stream->sent_bytes);
+        stream->sent_bytes = 0;
+    }
+    if (stream->drained && stream_unsent_bytes(stream) < UNREAD_BYTES / 2)
+        stream->drained(stream);
+    return bytes;
+}
+
+static ssize_t on_data_wanted(nghttp2_session *http, int32_t id, uint8_t *to, size_t room,
+                              uint32_t *flags, nghttp2_data_source *source, void *user)
+{
+    struct stream *stream = source->ptr;
+    (void)user;
+    if (stream->output.has_failed)
+        return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+    size_t bytes = output_take(stream, to, room);
+    if (stream->has_ended && stream_unsent_bytes(stream) == 0) {
+        struct headers trailers;
+        trailers.count = 0;
+        headers_add_status(&trailers, stream);
+        *flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
+        if (nghttp2_submit_trailer(http, id, trailers.list, trailers.count) != 0)
+            return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+    } else if (bytes == 0) {
+        stream->is_deferred = true;
+        return NGHTTP2_ERR_DEFERRED;
+    }
+    return (ssize_t)bytes;
+}
+
+/* A stream that has ended gets its status with the headers. */
+static void response_submit(struct stream *stream)
+{
+    const nghttp2_data_provider body = {.source.ptr = stream, .read_callback = on_data_wanted};
+    struct headers headers;
+    headers_begin(&headers, stream);
+    if (stream->has_ended)
+        headers_add_status(&headers, stream);
+    if (nghttp2_submit_response(stream->client->http, stream->id, headers.list, headers.count,
+                                stream->has_ended ? NULL : &body) != 0)
+        gateway_abort(stream->client->connection);
+}
+
+void stream_respond(struct stream *stream)
+{
+    if (!stream->has_responded)
+        response_submit(stream);
+    else if (stream->is_deferred)
+        (void)nghttp2_session_resume_data(stream->client->http, stream->id);
+    stream->has_responded = true;
+    stream->is_deferred = false;
+    if (stream_unsent_bytes(stream) == 0)
+        stream->moved_ms = now_ms();
+    client_touch(stream->client);
+}
+
+void stream_send(struct stream *stream, const ProtobufCMessage *message)
+{
+    LEAT_ASSERT(!stream->has_ended);
+    stream_respond(stream);
+    message_pack(&stream->output, message);
+}
+
+/* ---- the end ---- */
+
+void stream_release(struct stream *stream)
+{
+    void (*release)(struct stream * stream) = stream->release;
+    stream->release = stream->drained = NULL;
+    if (release)
+        release(stream);
+    stream_park(stream, NULL);
+    stream_ignore_input(stream);
+    explicit_bzero(&stream->head.credentials, sizeof(stream->head.credentials));
+    if (stream->target)
+        stream->target->users--;
+    stream->target = NULL;
+}
+
+void stream_succeed(struct stream *stream)
+{
+    LEAT_ASSERT(!stream->has_ended);
+    stream_release(stream);
+    stream->has_ended = true;
+    stream_respond(stream);
+}
+
+/* SN4: clients repeat a request that ends with UNAVAILABLE. */
+static enum status status_after_append(const struct stream *stream, int error)
+{
+    if (stream->head.method == METHOD_SESSION)
+        return STATUS_ABORTED;
+    return error == LEAT_EDEADLINE ? STATUS_DEADLINE_EXCEEDED : STATUS_UNKNOWN;
+}
+
+void stream_fail(struct stream *stream, enum status status, int error, const char *format, ...)
+{
+    static const char doubt[] = "; the outcome of the call is unknown";
+    char text[TEXT_BYTES];
+    va_list arguments;
+    if (stream->has_ended)
+        return;
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof(text) - strlen(doubt), format, arguments);
+    va_end(arguments);
+    if (stream->has_appended && status == STATUS_UNAVAILABLE)
+        status = status_after_append(stream, error);
+    if (stream->number != 0)
+        memcpy(text + strlen(text), doubt, sizeof(doubt));
+    stream->status = status;
+    stream->error = error;
+    stream->text = strdup(text);
+    grpc.counters.failed_requests++;
+    grpc.counters.exhausted_requests += status == STATUS_RESOURCE_EXHAUSTED;
+    stream_succeed(stream);
+}
+
+static enum status status_of(const struct stream *stream, int error)
+{
+    switch (error) {
+    case LEAT_ENOTFOUND:
+    case LEAT_ENOLOG:
+    case LEAT_EDELETED:
+        return STATUS_NOT_FOUND;
+    case LEAT_EINVAL:
+        return STATUS_INVALID_ARGUMENT;
+    case LEAT_EACCESS:
+    case LEAT_EPERM:
+        return STATUS_PERMISSION_DENIED;
+    case LEAT_EVERSION:
+        return stream->head.method == METHOD_QUERY ? STATUS_UNIMPLEMENTED
+                                                   : STATUS_FAILED_PRECONDITION;
+    case LEAT_EREJECTED:
+        return STATUS_FAILED_PRECONDITION;
+    case LEAT_ETOOBIG:
+    case LEAT_ENOMEM:
+    case LEAT_ESESSIONS:
+    case LEAT_EQUOTA:
+    case LEAT_ENOSPACE:
+        return STATUS_RESOURCE_EXHAUSTED;
+    default:
+        return STATUS_UNAVAILABLE;
+    }
+}
+
+void stream_refuse(struct stream *stream, int error, const char *why)
+{
+    stream_fail(stream, status_of(stream, error), error, "%s",
+                why && why[0] ? why : leat_error_text(error));
+}

@@ -1,0 +1,58 @@
+leat-grpc(8)
+
+; SPDX-License-Identifier: Apache-2.0
+
+# NAME
+
+leat-grpc - call and query Leat's services over gRPC
+
+# SYNOPSIS
+
+*leat-grpc* [_OPTION_...]
+
+*leat-grpc user* *add*|*remove*|*list*|*allow-anonymous* [_NAME_] [*--uid* _UID_] [_OPTION_...]
+
+# DESCRIPTION
+
+*leat-grpc* serves replicated services to callers on other hosts. Run one beside each node, as the
+node's user. It has the methods Call, Query and Session of /usr/share/leat/leat.proto, and gRPC's
+health service. /usr/share/doc/leat/grpc.md lists the guarantees and limits.
+
+*user* manages the users of all gateways. Each request has its login in the metadata
+_authorization_, in HTTP's scheme Basic. The user's uid needs the right *invoke* on the service.
+
+# OPTIONS
+
+/usr/share/doc/leat/gateways.md describes *user* and the options of all gateways: *--config*,
+*--socket*, *--tls-cert*, *--tls-key*, *--allow-insecure*, *--metrics*, *--max-connections*,
+*--timeout-ms*, *--unhealthy-ms*, *--snapshot-bytes*, *--log-limit* and *--dir*.
+
+*--listen* _ADDRESS_:_PORT_
+	Where clients connect. The default is 127.0.0.1:50051. An address beyond loopback needs TLS and
+	a user, or *--allow-insecure*.
+
+*--max-sessions* _COUNT_
+	The most sessions at this gateway, with those of unary calls. The default is 4096.
+
+*--user-sessions* _COUNT_
+	The most of them that one login may have. The default is 256.
+
+*--max-services* _COUNT_
+	The most services that are in use at a time. Each takes one of the node's clients. The default
+	is 16.
+
+*--client-memory* _BYTES_
+	While the buffers of all connections take more, the largest is closed. The default is 1GiB.
+
+# SIGNALS
+
+SIGTERM and SIGINT end the streams of sessions at once, so that their callers resume at another
+gateway. Unary requests get 2 seconds to end. SIGHUP reloads the certificate.
+
+# EXIT STATUS
+
+0 after SIGTERM or SIGINT, 2 for a wrong or refused option, and 1 for any other failure.
+
+# SEE ALSO
+
+*leat*(1), *leatd*(8), *leat-kafka*(8)

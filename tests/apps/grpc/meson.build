@@ -1,0 +1,15 @@
+# SPDX-License-Identifier: Apache-2.0
+foreach name, stages : {'grpc': ['short'], 'grpc_limits': ['short', 'slow'], 'grpc_clients': ['slow']}
+  foreach stage : stages
+    test('apps ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
+      depends: tally_depends + [leat_grpc], env: apps_env + (stages.length() > 1 ? {'LEAT_TEST_STAGE': stage} : {}),
+      protocol: 'tap', timeout: 900, priority: 5, suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
+  endforeach
+endforeach
+if get_option('b_sanitize') != 'none'
+  foreach name : ['grpc', 'grpc_limits']
+    test('sanitized gateways, ' + name, python, args: files('test_' + name + '.py'), depends: [tally, leat_grpc],
+      env: {'LEAT_GATEWAYS': meson.project_build_root(), 'MALLOC_PERTURB_': '0', 'LEAT_TEST_STAGE': 'short'},
+      protocol: 'tap', timeout: 600, suite: ['nodes', 'unsanitized'])
+  endforeach
+endif

@@ -1,0 +1,151 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Stock grpcio, which knows only leat.proto, and a service behind leat-grpc."""
+import atexit
+import base64
+import importlib
+import queue
+import shutil
+import sys
+import tempfile
+from pathlib import Path
+
+import grpc
+
+HERE = Path(__file__).resolve().parent
+sys.path[:0] = [str(HERE.parent), str(HERE.parent / "service")]
+from gateways import Gateway, certificate, run_gateway_tests  # noqa: E402, F401
+from cluster import must_run  # noqa: E402
+from rig import PATIENCE, Service, check, nodes, run, same, until  # noqa: E402, F401
+
+ROOT = HERE.parents[2]
+WAIT = 30 * PATIENCE
+SECOND = 10**9
+Code = grpc.StatusCode
+
+GENERATED = tempfile.mkdtemp(prefix="leat-proto-")
+atexit.register(shutil.rmtree, GENERATED)
+must_run("protoc", f"--python_out={GENERATED}", f"-I{ROOT}/service/remote", f"-I{ROOT}/apps/grpc", "leat.proto",
+         "health.proto")
+sys.path.insert(0, GENERATED)
+pb, health = importlib.import_module("leat_pb2"), importlib.import_module("health_pb2")
+
+
+def basic(login):
+    return [("authorization", "Basic " + base64.b64encode(login.encode()).decode())] if login else []
+
+
+def served(cluster, *options, count=1):
+    """A service with a process, and gateways beside its node."""
+    service = Service(cluster)
+    gateways = [Gateway(service.node, "grpc", *options, metrics=True).spawn() for _ in range(count)]
+    service.process = service.serve()
+    return service, *(gateway.ready() for gateway in gateways)
+
+
+def allow(service, *uids):
+    """It replaces the service's grants."""
+    service.do("allow", *(f"user:{uid}:invoke" for uid in uids))
+
+
+def add_user(gateway, name, uid, service=None):
+    gateway.user("add", name, "--uid", str(uid), password=f"{name}'s: secret")
+    if service:
+        allow(service, uid)
+    return f"{name}:{name}'s: secret"
+
+
+def fails(action, code, saying="", error=None):
+    try:
+        got = action()
+    except grpc.RpcError as failure:
+        check(failure.code() == code and saying in failure.details(), f"expected {code} with '{saying}': {failure}")
+        if error is not None:
+            same(dict(failure.trailing_metadata()).get("leat-error"), str(error), "leat-error")
+        return
+    check(False, f"expected {code} with '{saying}', got {got}")
+
+
+class Remote:
+    """One connection."""
+
+    def __init__(self, gateway, service, login=None, ca=None, options=()):
+        address = f"127.0.0.1:{gateway.port}"
+        options = [("grpc.use_local_subchannel_pool", 1), ("grpc.enable_http_proxy", 0), *options]
+        self.channel = (grpc.secure_channel(address, grpc.ssl_channel_credentials(Path(ca).read_bytes()), options)
+                        if ca else grpc.insecure_channel(address, options))
+        self.name, self.login = service.name, login
+
+    def method(self, path, response, shape="unary_unary"):
+        return getattr(self.channel, shape)(path, lambda message: message.SerializeToString(), response.FromString)
+
+    def start(self, data, name=None, login=None, timeout=WAIT, compression=None, **fields):
+        request = pb.CallRequest(service=self.name if name is None else name, data=data.encode(), **fields)
+        return self.method("/leat.v1.Services/Call", pb.CallResponse).future(
+            request, timeout, basic(login or self.login), compression=compression)
+
+    def call(self, data, **options):
+        return self.start(data, **options).result().data.decode()
+
+    def query(self, data, name=None, login=None, timeout=WAIT):
+        request = pb.QueryRequest(service=name or self.name, data=data.encode())
+        return self.method("/leat.v1.Services/Query", pb.QueryResponse)(
+            request, timeout, basic(login or self.login)).data.decode()
+
+    def health(self, name=""):
+        return self.method("/grpc.health.v1.Health/Check", health.Response)(health.Request(service=name), WAIT).status
+
+    def watch(self):
+        return self.method("/grpc.health.v1.Health/Watch", health.Response, "unary_stream")(health.Request(), 4 * WAIT)
+
+    def session(self, *calls, login=None, name=None, timeout_ns=3600 * SECOND, **fields):
+        session = Session(self, login or self.login)
+        session.send(*calls, open=pb.Open(service=name or self.name, timeout_ns=timeout_ns, **fields))
+        return session
+
+
+class Session:
+    def __init__(self, remote, login):
+        self.requests, self.id, self.position = queue.SimpleQueue(), None, 0
+        self.responses = remote.method("/leat.v1.Services/Session", pb.SessionResponse, "stream_stream")(
+            iter(self.requests.get, None), 4 * WAIT, basic(login))
+
+    def send(self, *calls, **fields):
+        self.requests.put(pb.SessionRequest(calls=[call.encode() for call in calls], **fields))
+        return self
+
+    def half_close(self):
+        self.requests.put(None)
+        return self
+
+    def take(self, kind):
+        response = next(self.responses)
+        same(response.WhichOneof("kind"), kind, f"the kind of {response}")
+        check(response.position >= self.position, f"the position went back from {self.position}: {response}")
+        self.position = response.position
+        return kind and getattr(response, kind)
+
+    def opened(self, last_number=0):
+        opened = self.take("opened")
+        same(opened.last_number, last_number, "the last applied call")
+        self.id = opened.session
+        return self
+
+    def replies(self, first, count):
+        data = []
+        while len(data) < count:
+            replies = self.take("replies")
+            same((replies.first_number, replies.outcome), (first + len(data), pb.APPLIED), "the replies")
+            data += [each.decode() for each in replies.data]
+        return data
+
+    def ends(self):
+        same(list(self.responses), [], "the rest of the stream")
+
+    def fails(self, *expected, **more):
+        fails(lambda: list(self.responses), *expected, **more)
+
+
+def main(*tests):
+    """Each test is a function, or a function and its number of nodes."""
+    pairs = [test if isinstance(test, tuple) else (test, 1) for test in tests]
+    sys.exit(run_gateway_tests([(test.__name__.replace("_", " "), test, nodes(count)) for test, count in pairs]))

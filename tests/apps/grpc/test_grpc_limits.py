@@ -1,0 +1,214 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""leat-grpc's limits, with a client that chooses its own HTTP/2 frames."""
+import contextlib
+import os
+import re
+import resource
+import socket
+import ssl
+import struct
+from pathlib import Path
+from urllib.parse import unquote
+
+import h2.config
+import h2.connection
+import h2.events
+from remote import (PATIENCE, SECOND, WAIT, Code, Gateway, Remote, Service, add_user, basic, certificate, check, fails,
+                    main, pb, same, served, until)
+
+IS_SANITIZED = "LEAT_GATEWAYS" in os.environ
+CALM = 11  # HTTP/2's ENHANCE_YOUR_CALM
+
+
+def framed(message):
+    data = message.SerializeToString()
+    return struct.pack(">BI", 0, len(data)) + data
+
+
+class Raw:
+    """It gives no window back, so a stream gets at most 64 KiB."""
+
+    def __init__(self, gateway, tls=None, source="127.0.0.1"):
+        self.socket = socket.create_connection(("127.0.0.1", gateway.port), WAIT, (source, 0))
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_hostname="localhost")
+        self.http = h2.connection.H2Connection(h2.config.H2Configuration(header_encoding="utf-8"))
+        self.http.initiate_connection()
+        self.events = []
+
+    def flush(self):
+        with contextlib.suppress(BrokenPipeError, ConnectionResetError):
+            self.socket.sendall(self.http.data_to_send())
+
+    def begin(self, method, *headers, content="application/grpc"):
+        stream = self.http.get_next_available_stream_id()
+        self.http.send_headers(stream, [(":method", "POST"), (":scheme", "http"), (":authority", "localhost"),
+                                        (":path", f"/leat.v1.Services/{method}"), ("content-type", content), *headers])
+        return stream
+
+    def send(self, stream, data, end=False):
+        """It stops when the stream has ended."""
+        while data and not any(getattr(event, "stream_id", 0) == stream and isinstance(event, h2.events.StreamEnded)
+                               for event in self.events):
+            room = min(self.http.local_flow_control_window(stream), 16384)
+            if room > 0:
+                self.http.send_data(stream, bytes(data[:room]), end_stream=end and len(data) <= room)
+                data = memoryview(data)[room:]
+            self.flush()
+            if room == 0:
+                self.receive()
+        return stream
+
+    def receive(self):
+        data = self.socket.recv(1 << 16)
+        check(data, f"the gateway closed the connection after {self.events[-3:]}")
+        self.events += self.http.receive_data(data)
+
+    def wait(self, kind, stream=None):
+        self.flush()
+        while not (found := [event for event in self.events
+                             if isinstance(event, kind) and getattr(event, "stream_id", None) == stream]):
+            self.receive()
+        return found[0]
+
+    def ends(self, stream, code, saying=""):
+        self.wait(h2.events.StreamEnded, stream)
+        headers = {name: value for event in self.events if getattr(event, "stream_id", 0) == stream
+                   for name, value in getattr(event, "headers", [])}
+        check(headers["grpc-status"] == str(code.value[0]) and saying in unquote(headers.get("grpc-message", "")),
+              f"expected {code} with '{saying}': {headers}")
+        return headers
+
+    def session(self, service, *calls, headers=()):
+        request = pb.SessionRequest(open=pb.Open(service=service.name, timeout_ns=3600 * SECOND), calls=calls)
+        return self.send(self.begin("Session", *headers), framed(request))
+
+    def response(self, stream):
+        data = self.wait(h2.events.DataReceived, stream).data
+        return pb.SessionResponse.FromString(data[5:5 + struct.unpack_from(">I", data, 1)[0]])
+
+
+def bad_requests_get_a_status(cluster):
+    service, gateway = served(cluster)
+    raw, call = Raw(gateway), framed(pb.CallRequest(service=service.name, data=b"add 1"))
+    for data, code, saying in [(b"\0\xff\xff\xff\xff", Code.RESOURCE_EXHAUSTED, "4 MiB"),
+                               (b"\1" + call[1:], Code.UNIMPLEMENTED, "compressed"),
+                               (b"\2" + call[1:], Code.INVALID_ARGUMENT, "prefix"),
+                               (call[:-1], Code.INVALID_ARGUMENT, "complete message"),
+                               (b"\0\0\0\0\1\xff", Code.INVALID_ARGUMENT, "leat.proto")]:
+        raw.ends(raw.send(raw.begin("Call"), data, end=True), code, saying)
+    for header, code, saying in [(("grpc-timeout", "1x"), Code.INVALID_ARGUMENT, "grpc-timeout"),
+                                 (("grpc-timeout", "0n"), Code.DEADLINE_EXCEEDED, "grpc-timeout"),
+                                 (("authorization", "Bearer x"), Code.UNAUTHENTICATED, "Basic"),
+                                 (("padding", "x" * 20000), Code.RESOURCE_EXHAUSTED, "16 KiB")]:
+        raw.ends(raw.send(raw.begin("Call", header), call, end=True), code, saying)
+    same(raw.ends(raw.begin("Call", content="text/html"), Code.INVALID_ARGUMENT)[":status"], "415", "HTTP's status")
+    raw.ends(raw.send(raw.begin("Session"), framed(pb.SessionRequest())), Code.INVALID_ARGUMENT, "must have an open")
+    raw.ends(raw.session(service, *[b""] * 500000), Code.RESOURCE_EXHAUSTED, "65,536 calls")
+    same(service.records("in"), [], "the commands")
+
+    with service.process.paused():
+        raw.ends(raw.send(raw.begin("Call", ("grpc-timeout", "50m")), call, end=True), Code.DEADLINE_EXCEEDED)
+    unfinished = [raw.send(raw.begin("Call"), struct.pack(">BI", 0, 4 << 20) + bytes(3900000)) for _ in range(9)]
+    raw.ends(unfinished[-1], Code.RESOURCE_EXHAUSTED, "32 MiB")
+    same(Remote(gateway, service).call("add 1"), "1", "another client's call")
+
+
+def floods_end_their_connection(cluster):
+    service, gateway = served(cluster)
+    session = Remote(gateway, service).session().opened()
+    resets, headers = Raw(gateway), Raw(gateway)
+    for _ in range(3000):
+        resets.http.reset_stream(resets.begin("Call"), 8)
+    headers.begin("Call", *[("padding", "x" * 4000)] * 2000)
+    for raw in resets, headers:
+        code = raw.wait(h2.events.ConnectionTerminated).error_code
+        check(code == CALM or raw is resets, f"the reason is {code}")  # nghttp2 may have its own limit on resets
+    check(gateway.metric("floods_total") > 0 and gateway.metric("requests_total") < 2500, gateway.metrics_text())
+    until(lambda: gateway.metric("streams") == 1, "the streams to be freed")
+    same(session.send("add 1").replies(1, 1), ["1"], "another client's reply")
+
+    add_user(gateway, "ann", 4001)
+    guesser, accepted = Remote(gateway, service), gateway.metric("connections_accepted_total")
+    for guess in range(9):
+        fails(lambda: guesser.call("add 1", login=f"ann:{guess}"), Code.UNAUTHENTICATED, "wrong")
+    same(gateway.metric("connections_accepted_total") - accepted, 2, "the connections for nine guesses")
+
+
+def wrong_passwords_wait_behind_other_addresses(cluster):
+    service, gateway = served(cluster)
+    ann = add_user(gateway, "ann", 4001, service)
+    guessers = [Raw(gateway, source="127.0.0.2") for _ in range(200)]
+    for raw in guessers:
+        raw.begin("Call", *basic("ann:wrong"))
+        raw.flush()
+    until(lambda: gateway.metric("requests_total") == 200 and gateway.metric("logins_failed_total"), "the guesses")
+    same(Remote(gateway, service, ann).call("add 1"), "1", "the reply")
+    check((checked := gateway.metric("logins_failed_total")) < 190, f"{checked} guesses were checked first")
+
+
+def slow_clients_are_bounded(cluster):
+    service, gateway, hasty = served(cluster, count=2)
+    hasty.stop()
+    hasty.options += ["--timeout-ms", str(int(1000 * PATIENCE))]
+    hasty.start()
+    raw, calls = Raw(gateway), [b"zeros 100000"] * 200
+    stream = raw.session(service, *calls)
+    opened = raw.response(stream)
+    same(Remote(gateway, service).call("add 1"), "1", "the reply behind 20 MB that another client does not read")
+    check((used := resident(gateway, "RssAnon")) < 12 << 20 or IS_SANITIZED, f"the gateway has {used} bytes")
+
+    raw = Raw(hasty)
+    resume = pb.Open(service=service.name, session=opened.opened.session, position=opened.position)
+    unread, unfinished = raw.send(raw.begin("Session"), framed(pb.SessionRequest(open=resume))), raw.begin("Call")
+    raw.ends(unfinished, Code.DEADLINE_EXCEEDED, "not complete")
+    same(raw.wait(h2.events.StreamReset, unread).error_code, CALM, "the end of a stream that is not read")
+    session = Remote(gateway, service).session(session=resume.session, position=resume.position).opened(200)
+    same(set(session.replies(1, 200)) == {"0" * 100000}, True, "whether the replies came after the resume")
+
+
+def sessions_and_services_are_limited(cluster):
+    service, gateway = served(cluster, "--max-sessions", "2", "--max-services", "1")
+    other, remote = Service(cluster), Remote(gateway, service)
+    other.serve()
+    sessions = [remote.session().opened() for _ in range(2)]
+    fails(lambda: remote.call("add 1"), Code.RESOURCE_EXHAUSTED, "--max-sessions", error=-9)
+    fails(lambda: remote.call("add 1", name=other.name), Code.RESOURCE_EXHAUSTED, "--max-services", error=-38)
+    sessions[0] = remote.session(session=sessions[0].id, position=sessions[0].position).opened()
+    for session in sessions:
+        session.half_close().ends()
+    same((remote.call("add 1", name=other.name), gateway.metric("services")), ("1", 1), "the other service's reply")
+
+
+def resident(gateway, field="VmRSS"):
+    return int(re.search(rf"{field}:\s+(\d+)", Path(f"/proc/{gateway.process.pid}/status").read_text())[1]) << 10
+
+
+def idle_sessions_are_small(cluster, tls=None, *options):
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    service = Service(cluster)
+    service.serve()
+    gateway = Gateway(service.node, "grpc", *options, metrics=True).start()
+    clients = [Raw(gateway, tls) for _ in range(1000)]
+    streams = [raw.session(service, b"echo hello") for raw in clients]
+    same(len({raw.response(stream).opened.session for raw, stream in zip(clients, streams)}), 1000, "the sessions")
+    same((gateway.metric("sessions"), gateway.metric("connections")), (1000, 1000), "the gateway's counts")
+    own = resident(gateway, "RssAnon") + resident(gateway, "RssShmem")
+    print(f"# 1,000 idle sessions: {own / (1 << 20):.1f} MiB, or {resident(gateway) / (1 << 20):.1f} with the code")
+    check(own < 64 << 20 or IS_SANITIZED, "the gateway has 64 MiB or more")
+    gateway.kill()
+
+
+def idle_sessions_over_tls_are_small(cluster):
+    cert, key = certificate(cluster)
+    tls = ssl.create_default_context(cafile=cert)
+    tls.set_alpn_protocols(["h2"])
+    idle_sessions_are_small(cluster, tls, "--tls-cert", cert, "--tls-key", key)
+
+
+if __name__ == "__main__":
+    main(bad_requests_get_a_status, floods_end_their_connection, wrong_passwords_wait_behind_other_addresses,
+         slow_clients_are_bounded, sessions_and_services_are_limited, idle_sessions_are_small,
+         idle_sessions_over_tls_are_small)
