@@ -35,6 +35,7 @@ void client_dismiss(struct client *client)
 void stream_park(struct stream *stream, struct streams *queue)
 {
     LEAT_ASSERT(!queue || !stream->has_ended);
+    LEAT_ASSERT(!stream->queue || stream->queue_next || stream == stream->queue->first->queue_prev);
     if (stream->queue)
         DL_DELETE2(stream->queue->first, stream, queue_prev, queue_next);
     stream->queue = queue;
