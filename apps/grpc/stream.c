@@ -35,9 +35,11 @@ void client_dismiss(struct client *client)
 void stream_park(struct stream *stream, struct streams *queue)
 {
     LEAT_ASSERT(!queue || !stream->has_ended);
-    LEAT_ASSERT(!stream->queue || stream->queue_next || stream == stream->queue->first->queue_prev);
-    if (stream->queue)
+    if (stream->queue) {
+        LEAT_ASSERT(stream != stream->queue->first || stream->queue_prev == stream ||
+                    stream->queue_next);
         DL_DELETE2(stream->queue->first, stream, queue_prev, queue_next);
+    }
     stream->queue = queue;
     if (queue)
         DL_APPEND2(queue->first, stream, queue_prev, queue_next);
