@@ -36,6 +36,7 @@ const (
 	ErrRejected     Code = C.LEAT_EREJECTED  // the service has rejected the command or failed at it, or the call was late
 	ErrSessionEnded Code = C.LEAT_ENOSESSION // open a new caller
 	ErrDiffers      Code = C.LEAT_EDIFFERS   // the same commands gave different output
+	ErrNoProcess    Code = C.LEAT_ENOPROCESS // no process of the service answers queries on this node now
 )
 
 func (c Code) Error() string { return C.GoString(C.leat_error_text(C.int(c))) }

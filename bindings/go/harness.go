@@ -26,7 +26,7 @@ func NewHarness[S Service](factory func() S) (*Harness[S], error) {
 	h := &Harness[S]{Time: time.Unix(0, 0).UTC()}
 	err := h.machine.open("", "", C.LEAT_SERVER_TEST, factory)
 	if err == nil {
-		_, err = h.settle()
+		_, err = h.settle(replyOf)
 	}
 	return h, err
 }
@@ -48,6 +48,15 @@ func (h *Harness[S]) Call(session uint64, command []byte) ([]byte, error) {
 func (h *Harness[S]) CallBefore(session uint64, deadline time.Time, command []byte) ([]byte, error) {
 	input := C.struct_leat_input{kind: C.LEAT_INPUT_COMMAND, session: C.uint64_t(session), deadline_ns: logDeadline(deadline)}
 	return h.feed(input, command)
+}
+
+// Query acts as [Caller.Query] for the uid user. It returns [ErrDiffers] if the query has changed
+// the state.
+func (h *Harness[S]) Query(user uint32, request []byte) ([]byte, error) {
+	if _, isHandler := any(h.Service()).(QueryHandler); !isHandler {
+		return nil, invalid("the service does not implement QueryHandler")
+	}
+	return h.feed(C.struct_leat_input{kind: C.LEAT_INPUT_QUERY, user: C.uint32_t(user)}, request)
 }
 
 // Advance moves the clock, and fires each timer at its deadline.
@@ -97,10 +106,13 @@ func (h *Harness[S]) feed(input C.struct_leat_input, data []byte) ([]byte, error
 	if err := errorOf(C.leat_server_feed(h.machine.raw, &input)); err != nil {
 		return nil, err
 	}
-	return h.settle()
+	if input.kind == C.LEAT_INPUT_QUERY {
+		return h.settle(answerOf)
+	}
+	return h.settle(replyOf)
 }
 
-func (h *Harness[S]) settle() (reply []byte, rejection error) {
+func (h *Harness[S]) settle(resultOf func([]byte, Code) ([]byte, error)) (reply []byte, rejection error) {
 	for m := &h.machine; ; {
 		if err := m.step(0); err != nil {
 			return nil, cmp.Or(m.failure, err)
@@ -109,7 +121,7 @@ func (h *Harness[S]) settle() (reply []byte, rejection error) {
 		case 0:
 			return reply, rejection
 		case C.LEAT_INPUT_REPLY:
-			reply, rejection = replyOf(m.data(), Code(m.input.code))
+			reply, rejection = resultOf(m.data(), Code(m.input.code))
 		case C.LEAT_INPUT_EVENT:
 			h.Events = append(h.Events, Event{copyOf(m.input.key, m.input.key_length), m.data(), uint64(m.input.session)})
 		}

@@ -24,10 +24,13 @@ const (
 	Halted    Role = "halted"
 )
 
-// ServerOptions has the listeners of a process. They run on its goroutine, and may be nil.
+// ServerOptions configure a process. The listeners run on its goroutine, and may be nil.
 type ServerOptions struct {
 	OnRole       func(Role)
 	OnConnection func(isUp bool)
+
+	// Queries makes the process answer queries. The service must be a [QueryHandler].
+	Queries bool
 }
 
 // A Server is one process of a replicated service.
@@ -49,7 +52,11 @@ func NewServer[S Service](c *Client, name string, factory func() S, options Serv
 	if err := c.locked(func() error { return checkName(name) }); err != nil {
 		return nil, err
 	}
-	if err := s.machine.open(c.socket, name, 0, factory); err != nil {
+	var flags C.uint32_t
+	if options.Queries {
+		flags = C.LEAT_SERVER_QUERIES
+	}
+	if err := s.machine.open(c.socket, name, flags, factory); err != nil {
 		return nil, err
 	}
 	return s, nil

@@ -44,6 +44,13 @@ type Service interface {
 	OnVersion(in *Input) error
 }
 
+// A QueryHandler is a [Service] that can answer queries. See [ServerOptions.Queries].
+type QueryHandler interface {
+	// Query returns the answer for the uid user. It must not change the state. An error or a panic
+	// fails only this query: its caller gets [ErrRejected], with the error's text.
+	Query(request []byte, user uint32) ([]byte, error)
+}
+
 // BaseService has version 1, and ignores timers, sessions and versions.
 type BaseService struct{}
 
@@ -185,8 +192,14 @@ func (m *machine[S]) open(socket, name string, flags C.uint32_t, factory func() 
 	var texts cStrings
 	var raw *C.struct_leat_server
 	defer texts.free()
+	sample := factory()
+	if _, isHandler := any(sample).(QueryHandler); isHandler && flags&C.LEAT_SERVER_TEST != 0 {
+		flags |= C.LEAT_SERVER_QUERIES
+	} else if !isHandler && flags&C.LEAT_SERVER_QUERIES != 0 {
+		return invalid("ServerOptions.Queries needs a service that implements QueryHandler")
+	}
 	base := C.struct_leat_server_options{size: C.sizeof_struct_leat_server_run_options, flags: flags,
-		socket: texts.add(socket), name: texts.add(name), version: C.uint64_t(factory().Version()),
+		socket: texts.add(socket), name: texts.add(name), version: C.uint64_t(sample.Version()),
 		explanation: texts.explanation(), explanation_bytes: explanationBytes}
 	options := C.struct_leat_server_run_options{base: base,
 		run: (*C.struct_leat_server_run)(C.malloc(C.sizeof_struct_leat_server_run))}
@@ -252,6 +265,8 @@ func (m *machine[S]) dispatch(raw *C.struct_leat_input) (err error) {
 			in.server = nil
 			in = m.newInput(raw, index)
 		}
+	case C.LEAT_INPUT_QUERY:
+		m.answer(any(service).(QueryHandler), in)
 	case C.LEAT_INPUT_TIMER:
 		return service.OnTimer(in, uint64(raw.id))
 	case C.LEAT_INPUT_SESSION_OPEN:
@@ -269,6 +284,25 @@ func (m *machine[S]) dispatch(raw *C.struct_leat_input) (err error) {
 		return m.withFile(func(file *bufio.ReadWriter) error { return service.Restore(file.Reader) })
 	}
 	return nil
+}
+
+func ask(handler QueryHandler, request []byte, user uint32) (answer []byte, err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("%v", cause)
+		}
+	}()
+	return handler.Query(request, user)
+}
+
+func (m *machine[S]) answer(handler QueryHandler, in *Input) {
+	for index := C.uint32_t(0); index < m.run.raw.count; index++ {
+		if answer, err := ask(handler, m.run.begin(index, m.input.data), in.User); err != nil {
+			in.Reject(err.Error())
+		} else {
+			in.Reply(answer)
+		}
+	}
 }
 
 func (m *machine[S]) withFile(use func(*bufio.ReadWriter) error) error {

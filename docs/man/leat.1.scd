@@ -357,10 +357,21 @@ service-operations.md has the procedures.
 	Also shows the settings, the next offsets _commands_ and _outputs_, and the arrays _processes_,
 	_snapshots_, _skipped_ and _void_output_.
 
-*service call* _NAME_ [_COMMAND_] [*--raw*] [*--timeout* _TIME_]
+*service call* _NAME_ [_COMMAND_] [*--raw*] [*--timeout* _TIME_] [*--gateways* _LIST_]
 	Sends _COMMAND_, or each line of stdin, and prints each reply. With *--raw*, all of stdin is one
 	command. It exits with 1 after a rejection, and with 4 if a command may have been applied.
 	*--json* prints offset, and reply or reply_base64.
+
+	With *--gateways* _HOST_:_PORT_,..., it goes through *leat-grpc*, and needs no node on this host.
+	*--user* _NAME_ logs in, with the password in the first line of *--password-file* _FILE_, or else
+	in $LEAT_PASSWORD. *--tls* verifies the gateways with the system's certificates, and *--ca-file*
+	_FILE_ with those in _FILE_.
+
+*service query* _NAME_ [_QUERY_] [*--raw*] [*--timeout* _TIME_] [*--gateways* _LIST_]
+	Sends _QUERY_, or each line of stdin, to the query handler of a process on this node, and prints
+	each answer. The answer includes every command that ended before. It opens no session, and
+	appends nothing. It exits with 1 if a query fails, and never with 4. The options are those of
+	*service call*. *--json* prints reply or reply_base64.
 
 *service events* _NAME_ [*--from* _WHERE_] [*-f*|*--follow*] [*--count* _N_]
 	Prints the offset, key and value of each event, separated by tabs. _WHERE_ is *start*, *end*, an

@@ -118,6 +118,48 @@ def late_calls_are_rejected_and_sessions_are_closed(cluster, language):
     both.finish()
 
 
+def a_unit_test_catches_a_query_that_changes_the_state(cluster, language):
+    unit = Tally(cluster, language, LEAT_SOCKET=os.path.join(cluster.dir, "none"))
+    unit("test", START_NS)
+    unit("test-call", 0, "add 5")
+    same(unit("test-query", 1000, "total") + unit("test-query", 1000, "who"), ["5", "1000"], "the answers")
+    unit.refuses("EREJECTED", "test-query", 0, "crash", saying="on purpose")
+    unit.fails("ETOOBIG", "test-query", 0, "zeros", 2 ** 20)
+    same((unit("test-call", 0, "add 1"), unit("test-events")), (["6"], ["total=5", "total=6"]), "the service after them")
+    unit.refuses("EDIFFERS", "test-query", 0, "bump", saying="a query has changed the state")
+    unit.finish()
+
+
+def queries_see_the_calls_and_fail_alone(cluster, language):
+    service = Service(cluster, language=language)
+    asker = service.caller(options=["queries"])
+    asker.refuses("ENOPROCESS", "query", "total", saying="no process")
+    asker.fails("EINVAL", "call", "add 1")
+    both = service.caller(within=service.serve(), direct=True)
+    for total in words(range(1, 4)):
+        same(both("call", "add 1") + both("query", "total") + asker("query", "total"), [total] * 3, "the totals")
+    same((asker.session, asker("query", "who")), (0, [str(os.getuid())]), "the session and the uid")
+    for way in WAYS[1:]:
+        same(asker("queries", 600, way, "echo x"), ["x"] * 600, f"the answers to each {way}")
+        asker.refuses("EREJECTED", "queries", 3, way, "crash", saying="on purpose")
+    both.refuses("EREJECTED", "query", "nonsense", saying="unknown verb")
+    both.fails("ETOOBIG", "query", "x" * 2 ** 20)
+    both.fails("ETOOBIG", "query", "zeros", 2 ** 20 - 255)
+    same(len(both("query", "zeros", 2 ** 20 - 256)[0]), 2 ** 20 - 256, "the largest answer")
+    same(len(both("query", "echo", "x" * (2 ** 20 - 261))[0]), 2 ** 20 - 261, "the answer to the largest query")
+    same(both("call", "add 1"), ["4"], "a call after them")
+    both("close")
+    both("stop")
+    asker.fails("ENOPROCESS", "query", "total")
+    both("serve", service.node.socket, service.name, 1)
+    both.becomes("standby", "publisher")
+    same(asker("query", "total"), ["4"], "the answer of the next process")
+    asker("close")
+    both("stop")
+    for driver in asker, both:
+        driver.finish()
+
+
 def logged_events(service, last):
     """The driver's words for all events, once that with the value `last` is durable."""
     until(lambda: any(output.value == last for output in service.outputs()), f"the event {last}")
@@ -294,7 +336,8 @@ SOURCES = {"go": "internal/tally/main.go", "java": "src/test/java/Tally.java", "
            "rust": "tests/driver/tally.rs"}
 SHORT = [a_unit_test_needs_no_cluster, a_unit_test_closes_sessions_and_sets_deadlines, calls_events_and_snapshots,
          late_calls_are_rejected_and_sessions_are_closed, events_are_read_without_replies,
-         a_reader_learns_of_void_output]
+         a_reader_learns_of_void_output, a_unit_test_catches_a_query_that_changes_the_state,
+         queries_see_the_calls_and_fail_alone]
 SLOW = [calls_go_on_through_kills, a_caller_hears_of_its_connection_and_its_end,
         a_process_that_alone_differs_stops, a_large_snapshot_is_not_held_in_memory,
         languages_serve_together_until_one_reads_the_clock, the_scenarios_pass_with_an_installed_package]

@@ -44,7 +44,7 @@ _leat() {
       [ "$command" != cluster ] || words='up status stop kill start add remove replace down'
       [ "$command" != topic ] || words='create ls info grow compact configure allow rm'
       [ "$command" != group ] || words='ls reset rm'
-      [ "$command" != service ] || words='create ls info call events sessions close configure allow snapshot discard skip upgrade resume replay rm'
+      [ "$command" != service ] || words='create ls info call query events sessions close configure allow snapshot discard skip upgrade resume replay rm'
       [ "$command" != consumer ] || words='ls rm'
       [ "$command" != config ] || words=init
       [ "$command" != cert ] || words='init issue ls revoke'
@@ -88,7 +88,7 @@ _leat() {
       --retention-bytes --retention-age --snapshot-bytes --snapshot-age --output-retention-bytes --output-retention-age --size-limit' ;;
     'service configure') options='--retention-bytes --retention-age --snapshot-bytes --snapshot-age --output-retention-bytes --output-retention-age --size-limit' ;;
     'service ls' | services) options=--names ;;
-    'service call') options='--raw --timeout' ;;
+    'service call' | 'service query') options='--raw --timeout --gateways --user --password-file --ca-file --tls' ;;
     'service events') options='--from --follow --count' ;;
     'service discard' | 'service sessions' | 'service close') options=--timeout ;;
     'service snapshot') options='--force --timeout' ;;

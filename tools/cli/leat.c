@@ -55,6 +55,7 @@ static const char usage[] =
     "  service ls         list the services\n"
     "  service info       show a service's processes, snapshots and problems\n"
     "  service call       send a command and print the reply\n"
+    "  service query      read a service's state, and append nothing\n"
     "  service events     print a service's events\n"
     "  service sessions   list the callers' sessions\n"
     "  service close      close a caller's session\n"
@@ -159,6 +160,7 @@ static const struct command {
     {"service ls", cli_service_ls},
     {"service info", cli_service_info},
     {"service call", cli_service_call},
+    {"service query", cli_service_query},
     {"service events", cli_service_events},
     {"service sessions", cli_service_sessions},
     {"service close", cli_service_close},

@@ -7,19 +7,19 @@ except ImportError as error:
                       "`sudo meson install -C build` in Leat's source. For another prefix, set LD_LIBRARY_PATH."
                       ) from error
 
-from ._blocking import Client, EventReader, Log, Member, Pending, Reader, Topic, Transaction, attach
+from ._blocking import Client, EventReader, Log, Member, Pending, Reader, Topic, Transaction, attach, connect
 from ._caller import Caller
 from ._events import EventRecord, event_of
 from ._server import Role, Server
-from ._service import CloseReason, Command, Context, Event, Service
+from ._service import CloseReason, Command, Context, Event, QueryHandler, Service
 from ._types import Batch, Level, Message, Placement, Position, Settings, Start
 from .errors import (AlreadyExists, Closed, ConditionFailed, Conflict, Error, FencedOut, Forked, Incomplete, NodeDown,
                      NotFound, OutcomeUnknown, Revoked, RolledBack, Stale, Timeout, Trimmed, Undelivered,
-                     Differs, Rejected, SessionEnded)
+                     Differs, NoProcess, Rejected, SessionEnded)
 
 __all__ = ["LIBRARY_VERSION", "AlreadyExists", "Batch", "Client", "Closed", "ConditionFailed", "Conflict", "Error",
            "FencedOut", "Forked", "Incomplete", "Level", "Log", "Member", "Message", "NodeDown", "NotFound",
            "OutcomeUnknown", "Pending", "Placement", "Position", "Reader", "Record", "Revoked", "RolledBack",
            "Settings", "Stale", "Start", "Timeout", "Topic", "Transaction", "Trimmed", "Undelivered", "attach",
            "Caller", "Command", "Context", "Differs", "Event", "Rejected", "Role", "Server", "Service", "SessionEnded",
-           "CloseReason", "EventReader", "EventRecord", "event_of"]
+           "CloseReason", "EventReader", "EventRecord", "event_of", "NoProcess", "QueryHandler", "connect"]

@@ -11,7 +11,7 @@ from typing import Any, Generic, Optional, Self, TypeVar, cast
 
 from . import _native
 from ._appends import Flight, finish, flush
-from ._caller import Caller, Link, Listeners, Session
+from ._caller import Caller, Link, Listeners, Route, Session, remote_route
 from ._connection import DEFAULT_TIMEOUT, attach_slices, reconcile
 from ._events import EventReaderBase, EventRecord, EventStart, first_offset, output_log
 from ._handles import READ_LIMIT, MemberBase, ReaderBase, StreamBase, TransactionBase, keyed
@@ -212,13 +212,15 @@ class Client:
 
     def service(self, name: str, *, label: str = "", timeout: float | None = None, session_timeout: float = 10,
                 in_flight_max: int = 4096, on_event: Callable[[Event], object] | None = None,
-                on_connection: Callable[[Link], object] | None = None, direct_replies: bool = False) -> Caller:
+                on_connection: Callable[[Link], object] | None = None, direct_replies: bool = False,
+                queries_only: bool = False) -> Caller:
         """Opens a session with a replicated service. `timeout` holds for that, and for each call. Direct replies
-        come through shared memory from a process on the caller's node, if there is one, and are not logged."""
+        come through shared memory from a process on the caller's node, if there is one, and are not logged.
+        With `queries_only`, the caller opens no session, cannot call, and appends nothing."""
         self._connection.check()
-        caller = Caller(Session(self._connection.socket, name, label,
+        caller = Caller(Session(Route(self._connection.socket, direct_replies), name, label,
                                 self._connection.timeout if timeout is None else timeout, session_timeout,
-                                in_flight_max, Listeners(on_event, on_connection), direct_replies))
+                                in_flight_max, Listeners(on_event, on_connection), queries_only))
         self._children.add(caller)
         return caller
 
@@ -307,3 +309,16 @@ def attach(socket: str | os.PathLike[str] | None = None, *, timeout: float = DEF
             return Client(ThreadConnection(socket, timeout, in_flight_max, slice_ns, linger))
         except Error as error:
             slice_ns = slices.send(error)
+
+
+def connect(name: str, gateways: str | Iterable[str], *, user: str | None = None, password: str | None = None,
+            ca_file: str | os.PathLike[str] | None = None, tls: bool = False, label: str = "",
+            timeout: float = DEFAULT_TIMEOUT, session_timeout: float = 10, in_flight_max: int = 4096,
+            on_event: Callable[[Event], object] | None = None, on_connection: Callable[[Link], object] | None = None,
+            queries_only: bool = False) -> Caller:
+    """Client.service() through leat-grpc, for a host without a node. Each gateway is "HOST:PORT".
+
+    With `tls`, the system's certificates verify the gateways. With `ca_file`, those in that file do.
+    """
+    return Caller(Session(remote_route(gateways, user, password, ca_file, tls), name, label, timeout, session_timeout,
+                          in_flight_max, Listeners(on_event, on_connection), queries_only))

@@ -8,8 +8,9 @@ import threading
 import time
 import warnings
 import weakref
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from concurrent.futures import Future
+from dataclasses import dataclass, field
 from typing import Literal, NamedTuple, Self, TypeAlias, TypeVar
 
 from . import _native
@@ -22,13 +23,36 @@ T = TypeVar("T")
 Link: TypeAlias = Literal["up", "down", "ended"]
 RETRY_SECONDS = 0.001
 _POLL_NS = 50_000_000
-_REFUSALS = {_native.ETOOBIG: "",
+_REFUSALS = {_native.ETOOBIG: "", _native.EINVAL: "this caller is only for queries",
              _native.EVERSION: "a deadline needs the service's format 2: see 'leat service upgrade'"}
 
 
 class Listeners(NamedTuple):
     on_event: Callable[[Event], object] | None
     on_connection: Callable[[Link], object] | None
+
+
+@dataclass(frozen=True)
+class Route:
+    """Where a caller finds its service: at a node's socket, or through gateways."""
+    socket: str | None = None
+    is_direct: bool = False
+    gateways: str | None = None
+    user: str | None = None
+    password: str | None = field(default=None, repr=False)
+    ca_file: str | None = None
+    has_tls: bool = False
+
+
+def remote_route(gateways: str | Iterable[str], user: str | None, password: str | None,
+                 ca_file: str | os.PathLike[str] | None, tls: bool) -> Route:
+    return Route(gateways=gateways if isinstance(gateways, str) else ",".join(gateways), user=user, password=password,
+                 ca_file=None if ca_file is None else os.fspath(ca_file), has_tls=bool(tls))
+
+
+def query_error(code: int, why: bytes) -> Error:
+    text = "the answer is too large" if code == _native.ETOOBIG else why.decode(errors="replace")
+    return error_of(_native.EAGAIN if code == _native.EDEADLINE else code, explanation=text)
 
 
 def _tell(listener: Callable[[T], object] | None, news: T) -> None:
@@ -40,22 +64,25 @@ def _tell(listener: Callable[[T], object] | None, news: T) -> None:
 
 
 class Session:
-    def __init__(self, socket: str | None, name: str, label: str, timeout: float, session_timeout: float,
-                 in_flight_max: int, listeners: Listeners, is_direct: bool) -> None:
+    def __init__(self, route: Route, name: str, label: str, timeout: float, session_timeout: float,
+                 in_flight_max: int, listeners: Listeners, queries_only: bool) -> None:
         self.timeout, self.listeners, self.pid = timeout, listeners, os.getpid()
         self.changed = threading.Condition()
         self.futures: dict[int, Future[bytes]] = {}
+        self.queries: dict[int, Future[bytes]] = {}
         self.offers = self.lost = 0
         self.is_closing = False
         self.end: Error | None = None
-        flags = _native.CALLER_EVENTS * any(listeners) | _native.CALLER_DIRECT * bool(is_direct)
+        flags = (_native.CALLER_EVENTS * any(listeners) | _native.CALLER_DIRECT * bool(route.is_direct) |
+                 _native.CALLER_TLS * route.has_tls | _native.CALLER_QUERIES_ONLY * bool(queries_only))
         self.handle, self.id = _native.caller_open(
-            socket, name, label, flags, nanoseconds("timeout", timeout) or 1,
-            nanoseconds("session_timeout", session_timeout) or 1, unsigned("in_flight_max", in_flight_max, 32))
+            route.socket, name, label, flags, nanoseconds("timeout", timeout) or 1,
+            nanoseconds("session_timeout", session_timeout) or 1, unsigned("in_flight_max", in_flight_max, 32),
+            route.gateways, route.user, route.password, route.ca_file)
         self.thread = threading.Thread(target=self.run, name="leat-caller", daemon=True)
         self.thread.start()
 
-    def offer(self, value: Bytes, deadline_ns: int | None) -> Future[bytes] | None:
+    def offer(self, value: Bytes, deadline_ns: int | None, is_query: bool = False) -> Future[bytes] | None:
         """None: there is no room now."""
         if os.getpid() != self.pid:
             raise Forked(_native.EFORK)
@@ -66,9 +93,10 @@ class Session:
                 raise Closed(_native.ECLOSED, 0, "the caller is closed")
             if self.end:
                 raise error_of(self.end.code, explanation=self.end.explanation)
-            number = _native.caller_offer(self.handle, value, deadline_number(deadline_ns))
+            number = (_native.caller_query(self.handle, value, not self.queries) if is_query else
+                      _native.caller_offer(self.handle, value, deadline_number(deadline_ns)))
             if number > 0:
-                self.futures[number] = future
+                (self.queries if is_query else self.futures)[number] = future
             self.offers += number not in _REFUSALS  # the thread also learns why a session has ended
             self.changed.notify()
         if number in _REFUSALS:
@@ -89,12 +117,15 @@ class Session:
             _native.service_close(self.handle)
             for future in list(self.futures.values()):
                 future.set_exception(OutcomeUnknown(_native.ECLOSED))
+            for future in list(self.queries.values()):
+                future.set_exception(Closed(_native.ECLOSED, 0, "the caller is closed"))
 
     def has_work(self) -> bool:
         with self.changed:
-            self.changed.wait_for(lambda: self.futures or self.offers or self.is_closing or any(self.listeners))
+            self.changed.wait_for(
+                lambda: self.futures or self.queries or self.offers or self.is_closing or any(self.listeners))
             self.offers = 0
-            return bool(self.futures) or not self.is_closing
+            return bool(self.futures or self.queries) or not self.is_closing
 
     def deliver(self, kind: int, code: int, number: int, value: bytes, key: bytes | None) -> None:
         if kind == _native.REPLY_EVENT:
@@ -103,9 +134,11 @@ class Session:
             link: Link = "down" if code else "up"
             return _tell(self.listeners.on_connection, link)
         with self.changed:
-            future = self.futures.pop(number, None) or Future()
+            future = (self.queries if kind == _native.REPLY_QUERY else self.futures).pop(number, None) or Future()
         if code == 0:
             return future.set_result(value)
+        if kind == _native.REPLY_QUERY:
+            return future.set_exception(query_error(code, value))
         reason = "the command was applied, but its reply is too large" if code == _native.ETOOBIG else ""
         self.lost += self.is_closing and code != _native.EREJECTED
         future.set_exception(error_of(code, code != _native.EREJECTED, 0, reason or value.decode(errors="replace")))
@@ -149,9 +182,23 @@ class Caller(CallerBase):
 
     def submit(self, value: Bytes, *, deadline_ns: int | None = None) -> Future[bytes]:
         """Starts a call. It waits only for room, and not at all in a listener."""
+        return self._start(value, deadline_ns, False)
+
+    def submit_query(self, request: Bytes) -> Future[bytes]:
+        """Starts a query, as submit() starts a call."""
+        return self._start(request, None, True)
+
+    def query(self, request: Bytes) -> bytes:
+        """Returns the answer of the service's query handler, which has seen every call that ended before. It appends
+        nothing, so it may be repeated after any error, such as Rejected, NoProcess or Timeout."""
+        if self._session.thread is threading.current_thread():
+            raise RuntimeError("a listener cannot wait for an answer: use submit_query()")
+        return self.submit_query(request).result()
+
+    def _start(self, value: Bytes, deadline_ns: int | None, is_query: bool) -> Future[bytes]:
         may_wait = self._session.thread is not threading.current_thread()
         deadline = time.monotonic() + self._session.timeout * may_wait
-        while not (future := self._session.offer(value, deadline_ns)):
+        while not (future := self._session.offer(value, deadline_ns, is_query)):
             time_left_ns(deadline)
             time.sleep(RETRY_SECONDS)
         return future

@@ -128,6 +128,10 @@ ASK_READ: int
 ASK_STOP: int
 CALLER_EVENTS: int
 CALLER_DIRECT: int
+CALLER_TLS: int
+CALLER_QUERIES_ONLY: int
+SERVER_QUERIES: int
+REPLY_QUERY: int
 REPLY_EVENT: int
 REPLY_CONNECTION: int
 INPUT_COMMAND: int
@@ -142,6 +146,7 @@ INPUT_CONNECTION: int
 INPUT_READ: int
 INPUT_REPLY: int
 INPUT_EVENT: int
+INPUT_QUERY: int
 ACT_REPLY: int
 ACT_REJECT: int
 ACT_EMIT: int
@@ -157,17 +162,19 @@ def service_close(server_or_caller: _Handle, /) -> None: ...
 def server_open(socket: str | None, name: str, flags: int, version: int, /) -> _Handle: ...
 # The fields of struct leat_input.
 def server_next(server: _Handle, timeout_ns: int, /) -> tuple[Any, ...]: ...
-# Begins a command of the input's run. None: the run has ended.
+# Begins a command or a query of the input's run. None: the run has ended.
 def server_begin(server: _Handle, index: int, /) -> bytes | None: ...
-# server_act and caller_offer return their errors.
+# server_act, caller_offer and caller_query return their errors.
 def server_act(server: _Handle, kind: int, data: object, key: object, id: int, deadline_ns: int, /) -> int: ...
 def server_ask(server: _Handle, what: int, id: int, timeout_ns: int, /) -> None: ...
 def server_feed(server: _Handle, kind: int, code: int, data: bytes, key: bytes | None, time_ns: int, version: int,
                 session: int, user: int, deadline_ns: int, /) -> None: ...
 # The caller and its session.
 def caller_open(socket: str | None, name: str, label: str, flags: int, timeout_ns: int, session_timeout_ns: int,
-                in_flight_max: int, /) -> tuple[_Handle, int]: ...
+                in_flight_max: int, gateways: str | None, user: str | None, password: str | None, ca_file: str | None,
+                /) -> tuple[_Handle, int]: ...
 def caller_offer(caller: _Handle, data: object, deadline_ns: int, /) -> int: ...
+def caller_query(caller: _Handle, data: object, may_connect: bool, /) -> int: ...
 # Each reply's kind, error, number, data and key.
 def caller_poll(caller: _Handle, timeout_ns: int, /) -> list[tuple[int, int, int, bytes, bytes | None]]: ...
 # The result of leat_output_decode, and the session, the command's offset and the first void offset.

@@ -6,7 +6,7 @@ import os
 import traceback
 from abc import ABC, abstractmethod
 from collections.abc import Callable
-from typing import BinaryIO, ClassVar, Generic, Literal, NamedTuple, TypeAlias, TypeVar
+from typing import BinaryIO, ClassVar, Generic, Literal, NamedTuple, TypeAlias, TypeVar, cast
 
 from . import _native
 from ._types import Bytes, unsigned
@@ -119,7 +119,20 @@ class Service(ABC):
         raise NotImplementedError("the service defines snapshot(), but no restore()")
 
 
+class QueryHandler(ABC):
+    """A service that also inherits from this class answers queries."""
+
+    @abstractmethod
+    def query(self, request: bytes, user: int) -> Bytes:
+        """Returns the answer for the uid `user`. It must not change the state. An exception fails only this query:
+        its caller gets Rejected, with the exception's text."""
+
+
 S = TypeVar("S", bound=Service)
+
+
+def _reason_of(error: Exception) -> bytes:
+    return "".join(traceback.format_exception_only(type(error), error)).strip().encode(errors="replace")
 
 
 class Machine(Generic[S]):
@@ -130,6 +143,7 @@ class Machine(Generic[S]):
             raise TypeError("expected a subclass of leat.Service, or a function that returns a new instance of one")
         if type(sample).snapshot is Service.snapshot and type(sample).restore is Service.restore:
             flags |= _native.SERVER_NO_SNAPSHOTS
+        flags |= _native.SERVER_QUERIES * isinstance(sample, QueryHandler)
         self.factory, self.instances = factory, [sample, sample]
         self.cause: Exception | None = None
         self.handle = _native.server_open(socket, name, flags, unsigned("VERSION", sample.VERSION))
@@ -146,12 +160,13 @@ class Machine(Generic[S]):
                 self.transfer(given)
             elif given.kind == _native.INPUT_COMMAND:
                 self.apply(self.instances[given.instance], given)
+            elif given.kind == _native.INPUT_QUERY:
+                self.answer(cast(QueryHandler, self.instances[0]), given.user)
             elif 0 < given.kind <= _native.INPUT_VERSION:
                 self.notify(self.instances[given.instance], given)
         except Exception as error:
             self.cause = error
-            reason = "".join(traceback.format_exception_only(type(error), error)).strip()
-            _native.server_act(self.handle, _native.ACT_FAIL, reason.encode(errors="replace"), None, 0, 0)
+            _native.server_act(self.handle, _native.ACT_FAIL, _reason_of(error), None, 0, 0)
         return given
 
     def apply(self, service: S, given: Input) -> None:
@@ -165,6 +180,15 @@ class Machine(Generic[S]):
                     raise TypeError("apply() must not be async or return a value: use context.reply()")
             finally:
                 context._handle = None
+            index += 1
+
+    def answer(self, service: QueryHandler, user: int) -> None:
+        handle, index = self.handle, 0
+        while (request := _native.server_begin(handle, index)) is not None:
+            try:
+                _native.server_act(handle, _native.ACT_REPLY, service.query(request, user), None, 0, 0)
+            except Exception as error:
+                _native.server_act(handle, _native.ACT_REJECT, _reason_of(error), None, 0, 0)
             index += 1
 
     def notify(self, service: S, given: Input) -> None:

@@ -7,13 +7,14 @@ import os
 import time
 import weakref
 from collections.abc import Callable, Iterable
+from concurrent.futures import Future
 from contextlib import AsyncExitStack
 from functools import partial
 from typing import Any, Generic, Optional, Self, TypeVar, cast
 
 from . import _native, _server
 from ._appends import Flight, finish, flush
-from ._caller import RETRY_SECONDS, CallerBase, Link, Listeners, Session
+from ._caller import RETRY_SECONDS, CallerBase, Link, Listeners, Route, Session, remote_route
 from ._connection import DEFAULT_TIMEOUT, Operation, attach_slices, reconcile, time_left_ns, unknown_after
 from ._events import EventReaderBase, EventRecord, EventStart, first_offset, output_log
 from ._handles import READ_LIMIT, MemberBase, ReaderBase, StreamBase, TransactionBase, keyed
@@ -168,12 +169,19 @@ class Caller(CallerBase):
         except Undelivered as error:
             reconcile(error, details)
 
-    async def call(self, value: Bytes, *, deadline_ns: int | None = None) -> bytes:
+    async def _start(self, value: Bytes, deadline_ns: int | None, is_query: bool) -> Future[bytes]:
         deadline = time.monotonic() + self._session.timeout
         async with self._turn:
-            while not (future := self._session.offer(value, deadline_ns)):
+            while not (future := self._session.offer(value, deadline_ns, is_query)):
                 time_left_ns(deadline)
                 await asyncio.sleep(RETRY_SECONDS)
+        return future
+
+    async def query(self, request: Bytes) -> bytes:
+        return await asyncio.wrap_future(await self._start(request, None, True))
+
+    async def call(self, value: Bytes, *, deadline_ns: int | None = None) -> bytes:
+        future = await self._start(value, deadline_ns, False)
         try:
             return await asyncio.wrap_future(future)
         except asyncio.CancelledError as interruption:
@@ -183,6 +191,12 @@ class Caller(CallerBase):
         await asyncio.sleep(0)  # tasks that were created before start their calls
         async with self._turn:
             await asyncio.to_thread(self._session.close)
+
+
+def _listeners_here(on_event: Callable[[Event], object] | None,
+                    on_connection: Callable[[Link], object] | None) -> Listeners:
+    soon = asyncio.get_running_loop().call_soon_threadsafe
+    return Listeners(on_event and partial(soon, on_event), on_connection and partial(soon, on_connection))
 
 
 class Server(Generic[S]):
@@ -233,14 +247,15 @@ class Client:
 
     async def service(self, name: str, *, label: str = "", timeout: float | None = None, session_timeout: float = 10,
                       in_flight_max: int = 4096, on_event: Callable[[Event], object] | None = None,
-                      on_connection: Callable[[Link], object] | None = None, direct_replies: bool = False) -> Caller:
+                      on_connection: Callable[[Link], object] | None = None, direct_replies: bool = False,
+                      queries_only: bool = False) -> Caller:
         """The listeners run in this event loop."""
         self._connection.check()
-        soon = asyncio.get_running_loop().call_soon_threadsafe
-        listeners = Listeners(on_event and partial(soon, on_event), on_connection and partial(soon, on_connection))
+        listeners = _listeners_here(on_event, on_connection)
         caller = await asyncio.to_thread(lambda: Caller(Session(
-            self._connection.socket, name, label, self._connection.timeout if timeout is None else timeout,
-            session_timeout, in_flight_max, listeners, direct_replies)))
+            Route(self._connection.socket, direct_replies), name, label,
+            self._connection.timeout if timeout is None else timeout, session_timeout, in_flight_max, listeners,
+            queries_only)))
         self._callers.add(caller)
         return caller
 
@@ -322,3 +337,13 @@ async def attach(socket: str | os.PathLike[str] | None = None, *, timeout: float
         else:
             connection.watch()
             return Client(connection)
+
+
+async def connect(name: str, gateways: str | Iterable[str], *, user: str | None = None, password: str | None = None,
+                  ca_file: str | os.PathLike[str] | None = None, tls: bool = False, label: str = "",
+                  timeout: float = DEFAULT_TIMEOUT, session_timeout: float = 10, in_flight_max: int = 4096,
+                  on_event: Callable[[Event], object] | None = None,
+                  on_connection: Callable[[Link], object] | None = None, queries_only: bool = False) -> Caller:
+    route, listeners = remote_route(gateways, user, password, ca_file, tls), _listeners_here(on_event, on_connection)
+    return await asyncio.to_thread(lambda: Caller(Session(
+        route, name, label, timeout, session_timeout, in_flight_max, listeners, queries_only)))

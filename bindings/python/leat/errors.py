@@ -97,11 +97,15 @@ class Stale(Error):
 
 
 class Rejected(Error):
-    """The service has rejected the command or failed at it, or the call was late. `explanation` is the reason."""
+    """The service has rejected the request or failed at it, or the call was late. `explanation` is the reason."""
 
 
 class SessionEnded(Error):
     """The caller's session has ended, and the call was not sent. Open a new caller."""
+
+
+class NoProcess(Error):
+    """No process of the service answers queries on this node now. The query may be repeated."""
 
 
 class Differs(Error):
@@ -113,7 +117,7 @@ _CLASSES: dict[str, type[Error]] = {
     "LEAT_ENOLOG": NotFound, "LEAT_ENOTFOUND": NotFound, "LEAT_EEXISTS": AlreadyExists, "LEAT_EAGAIN": Timeout,
     "LEAT_ECLOSED": Closed, "LEAT_EFORK": Forked, "LEAT_ETRIMMED": Trimmed, "LEAT_EROLLBACK": RolledBack,
     "LEAT_EREVOKED": Revoked, "LEAT_ESTALE": Stale, "LEAT_EREJECTED": Rejected, "LEAT_ENOSESSION": SessionEnded,
-    "LEAT_EDIFFERS": Differs}
+    "LEAT_EDIFFERS": Differs, "LEAT_ENOPROCESS": NoProcess}
 
 
 def error_of(code: int, is_unknown: bool = False, detail: int = 0, explanation: str = "") -> Error:

@@ -8,7 +8,8 @@ from collections.abc import Callable
 from typing import Generic
 
 from . import _native
-from ._service import Event, Input, Machine, S
+from ._caller import query_error
+from ._service import Event, Input, Machine, QueryHandler, S
 from ._types import Bytes, deadline_number, nanoseconds, unsigned
 from .errors import Error, error_of
 
@@ -40,6 +41,16 @@ class Harness(Generic[S]):
         if reply and reply.code:
             raise error_of(reply.code, reply.code != _native.EREJECTED, 0, reply.data.decode(errors="replace"))
         return reply.data if reply else b""
+
+    def query(self, request: Bytes, *, user: int = 0) -> bytes:
+        """Returns the answer, or raises Rejected. It raises Differs if the query has changed the state."""
+        if not isinstance(self.service, QueryHandler):
+            raise TypeError("the service does not inherit from leat.QueryHandler")
+        answer = self._feed(_native.INPUT_QUERY, data=memoryview(request).tobytes(), user=unsigned("user", user, 32))
+        assert answer
+        if answer.code:
+            raise query_error(answer.code, answer.data)
+        return answer.data
 
     def advance(self, seconds: float) -> None:
         """Moves the clock, and fires each timer at its deadline."""

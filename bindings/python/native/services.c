@@ -191,14 +191,16 @@ NATIVE(caller_open)
     char why[800] = "";
     struct leat_caller *caller;
     uint64_t session;
-    struct leat_caller_options options = {
-        .size = sizeof(options), .explanation = why, .explanation_bytes = sizeof(why)};
-    if (!PyArg_ParseTuple(arguments, "zssIkkI", &options.socket, &options.name, &options.label,
-                          &options.flags, &options.timeout_ns, &options.session_timeout_ns,
-                          &options.in_flight_max))
+    struct leat_caller_remote_options remote = {
+        .base = {.size = sizeof(remote), .explanation = why, .explanation_bytes = sizeof(why)}};
+    struct leat_caller_options *options = &remote.base;
+    if (!PyArg_ParseTuple(arguments, "zssIkkIzzzz", &options->socket, &options->name,
+                          &options->label, &options->flags, &options->timeout_ns,
+                          &options->session_timeout_ns, &options->in_flight_max, &remote.gateways,
+                          &remote.user, &remote.password, &remote.ca_file))
         return NULL;
     PyThreadState *thread = PyEval_SaveThread();
-    int rc = leat_caller_open(&options, &caller, &session);
+    int rc = leat_caller_open(options, &caller, &session);
     PyEval_RestoreThread(thread);
     if (rc != LEAT_OK)
         return native_explain(rc == LEAT_EDEADLINE ? LEAT_EAGAIN : rc, why);
@@ -215,6 +217,25 @@ NATIVE(caller_offer)
     request.data = data.buf;
     request.length = (size_t)data.len;
     int64_t number = leat_caller_submit(caller, &request, NULL);
+    PyBuffer_Release(&data);
+    return PyLong_FromLong(number);
+}
+
+/* Only a query with none before it can wait for a connection, so only that releases the GIL. */
+NATIVE(caller_query)
+{
+    struct leat_caller *caller;
+    struct leat_request request = {.size = sizeof(request), .flags = LEAT_REQUEST_QUERY};
+    Py_buffer data;
+    int may_connect;
+    if (!PyArg_ParseTuple(arguments, "O&y*p", caller_of, &caller, &data, &may_connect))
+        return NULL;
+    request.data = data.buf;
+    request.length = (size_t)data.len;
+    PyThreadState *thread = may_connect ? PyEval_SaveThread() : NULL;
+    int64_t number = leat_caller_submit(caller, &request, NULL);
+    if (thread)
+        PyEval_RestoreThread(thread);
     PyBuffer_Release(&data);
     return PyLong_FromLong(number);
 }
@@ -268,6 +289,7 @@ PyMethodDef service_functions[] = {
     {"server_feed", server_feed, METH_VARARGS, NULL},
     {"caller_open", caller_open, METH_VARARGS, NULL},
     {"caller_offer", caller_offer, METH_VARARGS, NULL},
+    {"caller_query", caller_query, METH_VARARGS, NULL},
     {"caller_poll", caller_poll, METH_VARARGS, NULL},
     {"output_decode", output_decode, METH_VARARGS, NULL},
     {0},

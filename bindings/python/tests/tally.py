@@ -5,9 +5,10 @@ import itertools
 import queue
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
-from typing import BinaryIO
+from contextlib import AsyncExitStack
+from typing import Any, BinaryIO
 
 import leat
 import leat.aio
@@ -25,7 +26,7 @@ def fails(action: Callable[[bytes], None], value: bytes) -> bool:
     return False
 
 
-class Tally(leat.Service):
+class Tally(leat.Service, leat.QueryHandler):
     total = forgotten = padding = 0
 
     def apply(self, command: leat.Command, context: leat.Context) -> None:
@@ -68,6 +69,19 @@ class Tally(leat.Service):
             raise ArithmeticError("on purpose")
         else:
             context.reject("unknown verb")
+
+    def query(self, request: bytes, user: int) -> bytes:
+        verb, _, rest = request.partition(b" ")
+        self.total += verb == b"bump"
+        if verb in (b"total", b"bump"):
+            return b"%d" % self.total
+        if verb == b"echo":
+            return rest
+        if verb == b"zeros":
+            return b"0" * int(rest)
+        if verb == b"who":
+            return b"%d" % user
+        raise ArithmeticError("on purpose" if verb == b"crash" else "unknown verb")
 
     def on_timer(self, timer: int, context: leat.Context) -> None:
         context.emit(b"%d@%d" % (timer, context.deadline_ns), b"timer")
@@ -127,14 +141,41 @@ class Driver:
     def ended(self) -> None:
         self.serving.result()
 
-    def open(self, socket: str, name: str, label: str, timeout: str, session_timeout: str, direct: str = "") -> Words:
+    def open(self, socket: str, name: str, label: str, timeout: str, session_timeout: str, *more: str) -> Words:
+        given = {key: value for key, _, value in (word.partition("=") for word in more)}
         self.place = socket, name
-        self.is_direct = bool(direct)
-        self.caller = leat.attach(socket).service(
+        self.options: dict[str, Any] = {"queries_only": "queries" in given}
+        if "gateways" in given:
+            self.options.update(gateways=given["gateways"], user=given.get("user"), password=given.get("password"),
+                                ca_file=given.get("ca"), tls="tls" in given)
+        else:
+            self.options.update(direct_replies="direct" in given)
+        opener: Callable[..., leat.Caller] = leat.connect if "gateways" in given else leat.attach(socket).service
+        self.caller = opener(
             name, label=label, timeout=int(timeout) / 1000, session_timeout=int(session_timeout) / 1000,
             in_flight_max=256, on_event=lambda event: self.heard.put(show(event)), on_connection=self.heard.put,
-            direct_replies=self.is_direct)
+            **self.options)
         return [self.caller.session]
+
+    def awaited(self, count: int, start: Callable[[leat.aio.Caller], Awaitable[bytes]]) -> Words:
+        """The replies of concurrent tasks, in another caller with the same route."""
+        async def requests() -> Words:
+            async with AsyncExitStack() as stack:
+                opener: Callable[..., Awaitable[leat.aio.Caller]] = leat.aio.connect
+                if "gateways" not in self.options:
+                    opener = (await stack.enter_async_context(await leat.aio.attach(self.place[0]))).service
+                caller = await stack.enter_async_context(await opener(self.place[1], in_flight_max=8, **self.options))
+                return [reply.decode() for reply in await asyncio.gather(*(start(caller) for _ in range(count)))]
+        return asyncio.run(requests())
+
+    def query(self, *words: str) -> Words:
+        return [self.caller.query(" ".join(words).encode()).decode()]
+
+    def queries(self, count: str, way: str, *words: str) -> Words:
+        request = " ".join(words).encode()
+        if way == "future":
+            return self.awaited(int(count), lambda caller: caller.query(request))
+        return [future.result().decode() for future in [self.caller.submit_query(request) for _ in range(int(count))]]
 
     def call(self, *words: str) -> Words:
         return [self.caller.call(" ".join(words).encode()).decode()]
@@ -144,21 +185,14 @@ class Driver:
         return [future.result().decode() for future in futures]
 
     def together(self, count: str, *words: str) -> Words:
-        async def calls() -> Words:
-            async with await leat.aio.attach(self.place[0]) as client:
-                caller = await client.service(self.place[1], in_flight_max=8, direct_replies=self.is_direct)
-                replies = await asyncio.gather(*(caller.call(" ".join(words).encode()) for _ in range(int(count))))
-                return [reply.decode() for reply in replies]
-        return asyncio.run(calls())
+        return self.awaited(int(count), lambda caller: caller.call(" ".join(words).encode()))
 
     def before(self, deadline_ns: str, way: str, *words: str) -> Words:
         value, deadline = " ".join(words).encode(), int(deadline_ns)
-
-        async def call() -> bytes:
-            async with await leat.aio.attach(self.place[0]) as client:
-                return await (await client.service(self.place[1])).call(value, deadline_ns=deadline)
+        if way == "future":
+            return self.awaited(1, lambda caller: caller.call(value, deadline_ns=deadline))
         reply = (self.caller.call(value, deadline_ns=deadline) if way == "call" else
-                 self.caller.submit(value, deadline_ns=deadline).result() if way == "offer" else asyncio.run(call()))
+                 self.caller.submit(value, deadline_ns=deadline).result())
         return [reply.decode()]
 
     def hear(self) -> Words:
@@ -194,6 +228,9 @@ class Driver:
 
     def test_call(self, session: str, *words: str) -> Words:
         return [self.harness.call(" ".join(words).encode(), session=int(session) or None).decode()]
+
+    def test_query(self, user: str, *words: str) -> Words:
+        return [self.harness.query(" ".join(words).encode(), user=int(user)).decode()]
 
     def test_before(self, deadline_ns: str, session: str, *words: str) -> Words:
         reply = self.harness.call(" ".join(words).encode(), session=int(session), deadline_ns=int(deadline_ns))

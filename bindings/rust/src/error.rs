@@ -51,6 +51,8 @@ impl Code {
     pub const SESSION_ENDED: Code = Code(sys::ENOSESSION);
     /// The same commands gave different output.
     pub const DIFFERS: Code = Code(sys::EDIFFERS);
+    /// No process of the service answers queries on this node now.
+    pub const NO_PROCESS: Code = Code(sys::ENOPROCESS);
 }
 
 impl fmt::Debug for Code {

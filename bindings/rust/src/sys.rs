@@ -81,6 +81,7 @@ declare! {
     const ENOSESSION: i32 = -8;
     const EREJECTED: i32 = -59;
     const EDIFFERS: i32 = -60;
+    const ENOPROCESS: i32 = -62;
     const ACK_DURABLE: u32 = 1;
     const ACK_REPLICATED: u32 = 2;
     const STATE_NODE_UP: u32 = 1;

@@ -139,10 +139,12 @@ class Service:
                           for row in self.do("info")["processes"]), "the process to catch up", 300)
         return process
 
-    def caller(self, node=None, label="ann", timeout_ms=WAIT_MS, session_ms=HOUR_MS, within=None, direct=False):
+    def caller(self, node=None, label="ann", timeout_ms=WAIT_MS, session_ms=HOUR_MS, within=None, direct=False,
+               options=()):
+        """`options` are further words of the driver's `open`, such as "queries" or "gateways=HOST:PORT"."""
         caller = within or Tally(self.cluster, self.language, node or self.node)
         caller.session = caller.number("open", caller.node.socket, self.name, label, timeout_ms, session_ms,
-                                       *["direct"] * direct)
+                                       *["direct"] * direct, *options)
         return caller
 
     @contextlib.contextmanager
@@ -167,6 +169,9 @@ class Service:
 
     def call(self, command="a"):
         return self.do("call", command)["reply"]
+
+    def query(self, query):
+        return self.do("query", query)["reply"]
 
     def events(self, key, count=0):
         def values():

@@ -71,8 +71,10 @@ static void *serve_loop(void *unused)
 
 static int serve_at(const char *socket, const char *name, uint64_t version)
 {
-    const struct leat_server_options options = {sizeof(options), 0, socket, name,
-                                                version,         0, why,    sizeof(why)};
+    const char *fault = getenv("TALLY_FAULT");
+    uint32_t flags = fault && strcmp(fault, "unasked") == 0 ? 0 : LEAT_SERVER_QUERIES;
+    const struct leat_server_options options = {sizeof(options), flags, socket, name,
+                                                version,         0,     why,    sizeof(why)};
     serving.role = serving.is_up = 0;
     int rc = leat_server_open(&options, &serving.server);
     return rc == LEAT_OK ? -pthread_create(&serving.thread, NULL, serve_loop, NULL) : rc;
@@ -125,10 +127,26 @@ static int close_caller(void)
     return LEAT_OK;
 }
 
+static void take_options(struct leat_caller_remote_options *remote)
+{
+    while (line) {
+        char *value = strsep(&line, " ");
+        const char *name = strsep(&value, "=");
+        remote->base.flags |= strcmp(name, "direct") == 0    ? LEAT_CALLER_DIRECT
+                              : strcmp(name, "queries") == 0 ? LEAT_CALLER_QUERIES_ONLY
+                              : strcmp(name, "tls") == 0     ? LEAT_CALLER_TLS
+                                                             : 0;
+        remote->gateways = strcmp(name, "gateways") == 0 ? value : remote->gateways;
+        remote->user = strcmp(name, "user") == 0 ? value : remote->user;
+        remote->password = strcmp(name, "password") == 0 ? value : remote->password;
+        remote->ca_file = strcmp(name, "ca") == 0 ? value : remote->ca_file;
+    }
+}
+
 static int open_caller(void)
 {
     uint64_t session = 0;
-    struct leat_caller_options options = {.size = sizeof(options),
+    struct leat_caller_options options = {.size = sizeof(struct leat_caller_remote_options),
                                           .flags = LEAT_CALLER_EVENTS,
                                           .in_flight_max = 256,
                                           .explanation = why,
@@ -138,9 +156,10 @@ static int open_caller(void)
     options.label = word();
     options.timeout_ns = number() * MS;
     options.session_timeout_ns = number() * MS;
-    options.flags |= strcmp(word(), "direct") == 0 ? LEAT_CALLER_DIRECT : 0;
+    struct leat_caller_remote_options remote = {.base = options};
+    take_options(&remote);
     close_caller();
-    int rc = leat_caller_open(&options, &caller, &session);
+    int rc = leat_caller_open(&remote.base, &caller, &session);
     fprintf(answer, " %lu", session);
     return rc == LEAT_EDEADLINE ? LEAT_EAGAIN : rc;
 }
@@ -223,6 +242,50 @@ static int before(void)
     request.length = strlen(line);
     int64_t rc = leat_caller_submit(caller, &request, waits ? &reply : NULL);
     return waits ? take_reply(&reply) : rc < 0 ? (int)rc : collect(1, 0);
+}
+
+static int take_answer(const struct leat_reply *reply)
+{
+    int rc = take_reply(reply);
+    is_unknown = false;
+    return rc == LEAT_EDEADLINE ? LEAT_EAGAIN : rc;
+}
+
+static int64_t submit_query(struct leat_reply *reply)
+{
+    const struct leat_request request = {.size = sizeof(request),
+                                         .flags = LEAT_REQUEST_QUERY,
+                                         .data = line,
+                                         .length = line ? strlen(line) : 0};
+    return leat_caller_submit(caller, &request, reply);
+}
+
+static int query(void)
+{
+    struct leat_reply reply;
+    submit_query(&reply);
+    return take_answer(&reply);
+}
+
+static int queries(void)
+{
+    struct leat_reply replies[64];
+    uint64_t count = number(), unsent = count;
+    int error = LEAT_OK;
+    word(); /* C has only offers */
+    while (count > 0) {
+        while (unsent > 0 && submit_query(NULL) > 0)
+            unsent--;
+        int got = leat_caller_poll(caller, replies, 64, 10 * MS);
+        if (got < 0)
+            return got;
+        for (int i = 0; i < got; i++) {
+            count -= replies[i].kind == LEAT_REPLY_QUERY;
+            if (replies[i].kind == LEAT_REPLY_QUERY && error == LEAT_OK)
+                error = take_answer(&replies[i]);
+        }
+    }
+    return error;
 }
 
 static int hear(void)
@@ -369,7 +432,7 @@ static int feed(struct leat_input input)
 static int test(void)
 {
     const struct leat_server_options options = {
-        .size = sizeof(options), .flags = LEAT_SERVER_TEST, .version = 2};
+        .size = sizeof(options), .flags = LEAT_SERVER_TEST | LEAT_SERVER_QUERIES, .version = 2};
     leat_server_close(harness.server);
     memset(&harness, 0, sizeof(harness));
     harness.time_ns = number();
@@ -381,6 +444,14 @@ static int test_call(void)
 {
     uint64_t session = number();
     return feed((struct leat_input){.kind = LEAT_INPUT_COMMAND, .session = session, .data = line});
+}
+
+static int test_query(void)
+{
+    uint32_t user = (uint32_t)number();
+    int rc = feed((struct leat_input){.kind = LEAT_INPUT_QUERY, .user = user, .data = line});
+    is_unknown = false;
+    return rc;
 }
 
 static int test_before(void)
@@ -443,6 +514,9 @@ static void run_line(void)
                     {"call", call},
                     {"pipeline", pipeline},
                     {"together", together},
+                    {"query", query},
+                    {"queries", queries},
+                    {"test-query", test_query},
                     {"hear", hear},
                     {"close", close_caller},
                     {"before", before},

@@ -14,6 +14,7 @@ int cli_service_create(int count, char **arguments);
 int cli_service_ls(int count, char **arguments);
 int cli_service_info(int count, char **arguments);
 int cli_service_call(int count, char **arguments);
+int cli_service_query(int count, char **arguments);
 int cli_service_events(int count, char **arguments);
 int cli_service_configure(int count, char **arguments);
 int cli_service_allow(int count, char **arguments);

@@ -5,7 +5,7 @@
  *   service_common.c   finds and opens a service
  *   service_admin.c    create, configure, allow and rm
  *   service_show.c     ls and info, and the services in leat health
- *   service_call.c     call
+ *   service_call.c     call, query
  *   service_events.c   events
  *   service_steps.c    snapshot, discard, skip, upgrade, resume and close
  *   service_sessions.c sessions

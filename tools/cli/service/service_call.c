@@ -1,28 +1,77 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * leat service call. It sends a command only after the reply to the one before.
+ * leat service call and query. Each sends a request only after the reply to the one before.
  */
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "leat/caller.h"
+#include "leat/server.h"
 #include "service/service.h"
 
 #define COMMAND_BYTES (1u << 20) /* a little above the largest, so the library judges */
 
-static const char help[] =
-    "usage: leat service call NAME [COMMAND] [--raw] [--timeout TIME] [--json]\n"
+#define REMOTE_HELP                                                                                \
+    "  --gateways LIST       go through leat-grpc at HOST:PORT,..., without a node here\n"         \
+    "  --user NAME           log in there, with the password in $LEAT_PASSWORD\n"                  \
+    "  --password-file FILE  take the password from its first line instead\n"                      \
+    "  --tls                 verify the gateways with the system's certificates\n"                 \
+    "  --ca-file FILE        verify them with these certificates\n"
+
+static const char call_help[] =
+    "usage: leat service call NAME [COMMAND] [--raw] [--timeout TIME] [--gateways LIST] [--json]\n"
     "\n"
     "Opens a session, sends COMMAND and prints the reply. Without COMMAND, each line of stdin is\n"
     "one. It stops at the first failure. Exit code 1: the command was rejected or not sent.\n"
     "Exit code 4: it may have been applied. Put -- before a COMMAND that begins with '-'.\n"
     "\n"
-    "  --raw           all of stdin is one command, and the reply gets no newline\n"
-    "  --timeout TIME  of each call [30s]\n"
-    "\n"
+    "  --raw                 all of stdin is one command, and the reply gets no newline\n"
+    "  --timeout TIME        of each call [30s]\n" REMOTE_HELP "\n"
     "example:\n"
     "  leat service call counter 5\n";
+
+static const char query_help[] =
+    "usage: leat service query NAME [QUERY] [--raw] [--timeout TIME] [--gateways LIST] [--json]\n"
+    "\n"
+    "Sends QUERY to the query handler of a process on this node, and prints the answer. That\n"
+    "includes every command which ended before. Nothing is appended. Without QUERY, each line of\n"
+    "stdin is one. It stops at the first failure. Put -- before a QUERY that begins with '-'.\n"
+    "\n"
+    "  --raw                 all of stdin is one query, and the answer gets no newline\n"
+    "  --timeout TIME        of each query [30s]\n" REMOTE_HELP "\n"
+    "example:\n"
+    "  leat service query counter total\n";
+
+struct calling {
+    struct cli_common common;
+    struct leat_caller_remote_options options;
+    struct leat_caller *caller;
+    bool is_query, is_raw, has_tls;
+    const char *password_file;
+    char password[1024];
+};
+
+static struct span reason_of(const struct leat_reply *reply, int rc)
+{
+    const struct span why = {reply->data, lesser(reply->length, CONTROL_TEXT_BYTES)};
+    return why.length > 0 && cli_is_utf8(why.data, why.length)
+               ? why
+               : (struct span){leat_error_text(rc), strlen(leat_error_text(rc))};
+}
+
+static int query_fail(const struct leat_reply *reply, int rc)
+{
+    const struct span why = reason_of(reply, rc);
+    if (rc == LEAT_ETOOBIG)
+        return cli_fail(CLI_FAILED, rc, "service query: the %s has more than %u bytes",
+                        reply->number == 0 ? "query" : "answer", LEAT_OUTPUT_BYTES);
+    return cli_fail(rc == LEAT_ENONODE ? CLI_UNREACHABLE : CLI_FAILED, rc, "service query: %s%.*s",
+                    rc == LEAT_EREJECTED ? "the query was rejected: " : "", (int)why.length,
+                    (const char *)why.data);
+}
 
 static int call_fail(const struct leat_reply *reply, int rc)
 {
@@ -31,79 +80,149 @@ static int call_fail(const struct leat_reply *reply, int rc)
                        : rc == LEAT_EREJECTED ? "was rejected"
                        : rc == LEAT_ETOOBIG   ? "was applied, but its reply is too large"
                                               : "may have been applied";
-    struct span why = {reply->data, lesser(reply->length, CONTROL_TEXT_BYTES)};
-    if (why.length == 0 || !cli_is_utf8(why.data, why.length))
-        why = (struct span){leat_error_text(rc), strlen(leat_error_text(rc))};
+    const struct span why = reason_of(reply, rc);
     return cli_fail(is_unknown ? CLI_UNKNOWN : CLI_FAILED, rc, "service call: the command %s: %.*s",
                     what, (int)why.length, (const char *)why.data);
 }
 
-static int call(const struct cli_common *common, struct leat_caller *caller, struct span command,
-                bool is_raw)
+static int call(const struct calling *calling, struct span command)
 {
+    const struct leat_request request = {.size = sizeof(request),
+                                         .flags = calling->is_query ? LEAT_REQUEST_QUERY : 0,
+                                         .data = command.data,
+                                         .length = command.length};
     struct leat_reply reply = {0};
-    int rc = leat_caller_call(caller, command.data, command.length, &reply);
+    int rc = (int)leat_caller_submit(calling->caller, &request, &reply);
     if (rc != LEAT_OK)
-        return call_fail(&reply, rc);
-    if (common->json) {
-        printf("{\"offset\":%" PRIu64 ",", reply.offset);
+        return calling->is_query ? query_fail(&reply, rc) : call_fail(&reply, rc);
+    if (calling->common.json) {
+        putchar('{');
+        if (!calling->is_query)
+            printf("\"offset\":%" PRIu64 ",", reply.offset);
         service_put_bytes("reply", (struct span){reply.data, reply.length});
         putchar('}');
     } else if (reply.length > 0) {
         (void)fwrite(reply.data, 1, reply.length, stdout);
     }
-    if (common->json || !is_raw)
+    if (calling->common.json || !calling->is_raw)
         putchar('\n');
     (void)fflush(stdout);
     return CLI_OK;
 }
 
-static int input_call(const struct cli_common *common, struct leat_caller *caller, bool is_raw)
+static int input_call(const struct calling *calling)
 {
     static char command[COMMAND_BYTES];
+    bool is_raw = calling->is_raw;
     int exit_code = CLI_OK;
     for (int byte = 0; byte != EOF && exit_code == CLI_OK;) {
         size_t length = 0;
         while (length < sizeof(command) && (byte = getchar()) != EOF && (is_raw || byte != '\n'))
             command[length++] = (char)byte;
         if (ferror(stdin))
-            return cli_fail(CLI_FAILED, LEAT_EIO, "service call: cannot read stdin");
+            return cli_fail(CLI_FAILED, LEAT_EIO, "%s: cannot read stdin", calling->common.name);
         if (is_raw || length > 0 || byte != EOF)
-            exit_code = call(common, caller, (struct span){command, length}, is_raw);
+            exit_code = call(calling, (struct span){command, length});
     }
+    return exit_code;
+}
+
+static int read_password(struct calling *calling)
+{
+    FILE *file = fopen(calling->password_file, "re");
+    if (!file)
+        return cli_fail(CLI_FAILED, LEAT_EIO, "%s: cannot read %s: %s", calling->common.name,
+                        calling->password_file, strerror(errno));
+    bool has_line = fgets(calling->password, sizeof(calling->password), file);
+    (void)fclose(file);
+    if (!has_line)
+        return cli_fail(CLI_FAILED, LEAT_EIO, "%s: %s has no password", calling->common.name,
+                        calling->password_file);
+    calling->password[strcspn(calling->password, "\r\n")] = 0;
+    calling->options.password = calling->password;
+    return CLI_OK;
+}
+
+static int take_login(struct calling *calling)
+{
+    const struct cli_common *common = &calling->common;
+    struct leat_caller_remote_options *options = &calling->options;
+    if (!options->gateways && (options->user || options->ca_file || calling->has_tls))
+        return cli_usage(common, "--user, --tls and --ca-file need --gateways");
+    if (calling->password_file)
+        return options->user ? read_password(calling)
+                             : cli_usage(common, "--password-file needs --user");
+    if (options->user && !(options->password = getenv("LEAT_PASSWORD")))
+        return cli_usage(common, "--user needs --password-file, or the password in $LEAT_PASSWORD");
+    return CLI_OK;
+}
+
+static int open_caller(struct calling *calling)
+{
+    const struct cli_common *common = &calling->common;
+    struct leat_caller_options *base = &calling->options.base;
+    struct listed_service service;
+    char why[2 * CONTROL_TEXT_BYTES] = "";
+    int exit_code = take_login(calling);
+    /* Without gateways, the node's list may suggest a name. Without NAME, it is not asked. */
+    if (exit_code == CLI_OK && (!calling->options.gateways || common->operand_count == 0))
+        exit_code = service_find(common, &service);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    service_end_on_signal();
+    *base =
+        (struct leat_caller_options){.size = sizeof(calling->options),
+                                     .flags = (calling->is_query ? LEAT_CALLER_QUERIES_ONLY : 0) |
+                                              (calling->has_tls ? LEAT_CALLER_TLS : 0),
+                                     .socket = common->socket,
+                                     .name = common->operands[0],
+                                     .label = "leat service call",
+                                     .timeout_ns = base->timeout_ns,
+                                     .explanation = why,
+                                     .explanation_bytes = sizeof(why)};
+    int rc = leat_caller_open(base, &calling->caller, NULL);
+    base->explanation = NULL;
+    if (rc == LEAT_OK)
+        return CLI_OK;
+    exit_code = calling->options.gateways ? cli_fail(cli_exit_for(rc), rc, "%s: %s", common->name,
+                                                     why[0] ? why : leat_error_text(rc))
+                                          : service_fail(common, rc, why);
+    return exit_code == CLI_UNKNOWN ? CLI_FAILED : exit_code; /* no command was sent */
+}
+
+static int calling_run(struct calling *calling, int count, char **arguments)
+{
+    struct cli_common *common = &calling->common;
+    const struct cli_option options[] = {
+        {"raw", CLI_FLAG, &calling->is_raw, NULL},
+        {"timeout", CLI_SECONDS, &calling->options.base.timeout_ns, NULL},
+        {"gateways", CLI_TEXT, &calling->options.gateways, NULL},
+        {"user", CLI_TEXT, &calling->options.user, NULL},
+        {"password-file", CLI_TEXT, &calling->password_file, NULL},
+        {"tls", CLI_FLAG, &calling->has_tls, NULL},
+        {"ca-file", CLI_TEXT, &calling->options.ca_file, NULL}};
+    const char *operands =
+        calling->is_query ? "NAME and one QUERY, in quotes" : "NAME and one COMMAND, in quotes";
+    int exit_code = cli_read(common, options, COUNT(options), count, arguments);
+    if (common->done || (exit_code = cli_operands_at_most(common, 2, operands)) != CLI_OK ||
+        (exit_code = open_caller(calling)) != CLI_OK)
+        return exit_code;
+    const char *command = common->operand_count > 1 ? common->operands[1] : NULL;
+    exit_code =
+        command ? call(calling, (struct span){command, strlen(command)}) : input_call(calling);
+    (void)leat_caller_close(calling->caller);
     return exit_code;
 }
 
 int cli_service_call(int count, char **arguments)
 {
-    struct cli_common common = {.name = "service call", .help = help};
-    struct listed_service service;
-    struct leat_caller *caller;
-    char why[2 * CONTROL_TEXT_BYTES] = "";
-    bool is_raw = false;
-    struct leat_caller_options session = {.size = sizeof(session),
-                                          .name = service.name,
-                                          .label = "leat service call",
-                                          .explanation = why,
-                                          .explanation_bytes = sizeof(why)};
-    const struct cli_option options[] = {{"raw", CLI_FLAG, &is_raw, NULL},
-                                         {"timeout", CLI_SECONDS, &session.timeout_ns, NULL}};
-    int exit_code = cli_read(&common, options, COUNT(options), count, arguments);
-    if (common.done ||
-        (exit_code = cli_operands_at_most(&common, 2, "NAME and one COMMAND, in quotes")) !=
-            CLI_OK ||
-        (exit_code = service_find(&common, &service)) != CLI_OK)
-        return exit_code;
-    service_end_on_signal();
-    session.socket = common.socket;
-    int rc = leat_caller_open(&session, &caller, NULL);
-    if (rc != LEAT_OK) {
-        exit_code = service_fail(&common, rc, why);
-        return exit_code == CLI_UNKNOWN ? CLI_FAILED : exit_code; /* no command was sent */
-    }
-    const char *command = common.operand_count > 1 ? common.operands[1] : NULL;
-    exit_code = command ? call(&common, caller, (struct span){command, strlen(command)}, is_raw)
-                        : input_call(&common, caller, is_raw);
-    (void)leat_caller_close(caller);
-    return exit_code;
+    struct calling calling = {.common = {.name = "service call", .help = call_help}};
+    return calling_run(&calling, count, arguments);
+}
+
+int cli_service_query(int count, char **arguments)
+{
+    struct calling calling = {.common = {.name = "service query", .help = query_help},
+                              .is_query = true};
+    return calling_run(&calling, count, arguments);
 }

@@ -92,6 +92,25 @@ func (t *tally) Apply(in *leat.Input, command []byte) error {
 	return nil
 }
 
+func (t *tally) Query(request []byte, user uint32) ([]byte, error) {
+	switch verb, rest, _ := strings.Cut(string(request), " "); verb {
+	case "bump":
+		t.total++
+		fallthrough
+	case "total":
+		return fmt.Append(nil, t.total), nil
+	case "echo":
+		return []byte(rest), nil
+	case "zeros":
+		return []byte(strings.Repeat("0", int(number(rest)))), nil
+	case "who":
+		return fmt.Append(nil, user), nil
+	case "crash":
+		panic("on purpose")
+	}
+	return nil, errors.New("unknown verb")
+}
+
 func (t *tally) Version() uint64                                  { return t.version }
 func (t *tally) OnVersion(in *leat.Input) error                   { return emit(in, "version", in.Version) }
 func (t *tally) OnSessionOpen(in *leat.Input, label string) error { return emit(in, "open", label) }
@@ -153,7 +172,7 @@ func serve(w []string) {
 	defer client.Close()
 	role.Store(leat.Loading)
 	link.Store("down")
-	server = must(leat.NewServer(client, w[1], factory(number(w[2])), leat.ServerOptions{
+	server = must(leat.NewServer(client, w[1], factory(number(w[2])), leat.ServerOptions{Queries: true,
 		OnRole: func(now leat.Role) { role.Store(now) }, OnConnection: func(isUp bool) { link.Store(pick(isUp, "up", "down")) }}))
 	var serving context.Context
 	serving, stop = context.WithCancel(ctx)
@@ -167,10 +186,21 @@ func read(w []string) {
 }
 
 func open(w []string) {
-	client := must(leat.Attach(ctx, leat.Options{Socket: w[0]}))
-	defer client.Close()
-	caller = must(client.Service(ctx, w[1], leat.CallerOptions{
-		Label: w[2], Timeout: duration(w[3]), SessionTimeout: duration(w[4]), MaxInFlight: 256, DirectReplies: len(w) > 5,
+	given := map[string]string{}
+	for _, word := range w[5:] {
+		name, value, _ := strings.Cut(word, "=")
+		given[name] = cmp.Or(value, name)
+	}
+	service := leat.Gateways{Addresses: strings.Split(given["gateways"], ","), User: given["user"],
+		Password: leat.Password(given["password"]), CAFile: given["ca"], TLS: given["tls"] != ""}.Service
+	if given["gateways"] == "" {
+		client := must(leat.Attach(ctx, leat.Options{Socket: w[0]}))
+		defer client.Close()
+		service = client.Service
+	}
+	caller = must(service(ctx, w[1], leat.CallerOptions{
+		DirectReplies: given["direct"] != "", QueriesOnly: given["queries"] != "",
+		Label: w[2], Timeout: duration(w[3]), SessionTimeout: duration(w[4]), MaxInFlight: 256,
 		OnEvent: func(event leat.Event) { heard <- show(event) }, OnEnd: func(error) { heard <- "ended" },
 		OnConnection: func(isUp bool) { heard <- pick(isUp, "up", "down") }}))
 	say(caller.Session)
@@ -183,6 +213,16 @@ func pipeline(w []string) {
 	}
 	for _, call := range calls {
 		say(string(must(call.Wait(ctx))))
+	}
+}
+
+func queries(w []string) {
+	started := make([]*leat.Call, number(w[0]))
+	for i := range started {
+		started[i] = must(caller.StartQuery(ctx, joined(w[2:])))
+	}
+	for _, query := range started {
+		say(string(must(query.Wait(ctx))))
 	}
 }
 
@@ -256,12 +296,14 @@ func testClose(w []string) {
 }
 
 var commands = map[string]func([]string){
-	"serve": serve, "read": read, "open": open, "pipeline": pipeline, "together": together,
+	"serve": serve, "read": read, "open": open, "pipeline": pipeline, "together": together, "queries": queries,
 	"before": before, "events": events, "take": take, "take-in-group": takeInGroup, "test-close": testClose,
 	"role":         func([]string) { say(role.Load()); say(link.Load()) },
 	"ended":        func([]string) { check(<-ended) },
 	"stop":         func([]string) { stop(); check(<-ended) },
 	"call":         func(w []string) { say(string(must(caller.Call(ctx, joined(w))))) },
+	"query":        func(w []string) { say(string(must(caller.Query(ctx, joined(w))))) },
+	"test-query":   func(w []string) { say(string(must(unit.Query(uint32(number(w[0])), joined(w[1:]))))) },
 	"hear":         func([]string) { say(<-heard) },
 	"close":        func([]string) { check(caller.Close()) },
 	"test-call":    func(w []string) { say(string(must(unit.Call(number(w[0]), joined(w[1:]))))) },

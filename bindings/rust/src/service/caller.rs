@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //! A session for one thread. It allocates nothing for a command or a reply.
-use super::sys::{self, c_text, failure, leat_reply, lent, reply_of, request_of};
+use super::sys::{self, answer_of, c_text, failure, leat_reply, lent, query_of, reply_of, request_of};
 use crate::op::nanoseconds;
 use crate::sys::{EAGAIN, Handle};
 use crate::{Client, Code, Error, Result, Undelivered};
-use std::ffi::CStr;
+use std::ffi::{CStr, CString};
+use std::fmt;
 use std::time::Duration;
 
 /// How to open a session.
@@ -29,6 +30,59 @@ impl Default for CallerOptions<'_> {
     }
 }
 
+/// The way to services through `leat-grpc`, for a host without a node.
+#[derive(Clone, Copy)]
+pub struct Gateways<'a> {
+    addresses: &'a str,
+    login: Option<(&'a str, &'a str)>,
+    ca_file: Option<&'a str>,
+    has_tls: bool,
+}
+
+impl<'a> Gateways<'a> {
+    /// `addresses` is `HOST:PORT,HOST:PORT`. There is no login and no TLS yet.
+    pub fn new(addresses: &'a str) -> Self {
+        Gateways { addresses, login: None, ca_file: None, has_tls: false }
+    }
+
+    /// The service sees the uid of this login.
+    pub fn login(self, user: &'a str, password: &'a str) -> Self {
+        Gateways { login: Some((user, password)), ..self }
+    }
+
+    /// The system's certificates verify the gateways.
+    pub fn tls(self) -> Self {
+        Gateways { has_tls: true, ..self }
+    }
+
+    /// The certificates in this PEM file verify the gateways.
+    pub fn ca_file(self, path: &'a str) -> Self {
+        Gateways { ca_file: Some(path), ..self }
+    }
+
+    /// As [`Client::service`].
+    pub fn service(&self, name: &str, options: CallerOptions) -> Result<Caller> {
+        open(None, Some(self), name, options, 0)
+    }
+
+    /// As [`Client::service_for_queries`].
+    pub fn service_for_queries(&self, name: &str, options: CallerOptions) -> Result<Caller> {
+        open(None, Some(self), name, options, sys::CALLER_QUERIES_ONLY)
+    }
+}
+
+/// It leaves the password out.
+impl fmt::Debug for Gateways<'_> {
+    fn fmt(&self, out: &mut fmt::Formatter) -> fmt::Result {
+        out.debug_struct("Gateways")
+            .field("addresses", &self.addresses)
+            .field("user", &self.login.map(|login| login.0))
+            .field("ca_file", &self.ca_file)
+            .field("tls", &self.has_tls)
+            .finish_non_exhaustive()
+    }
+}
+
 /// What a session receives.
 #[derive(Debug)]
 #[non_exhaustive]
@@ -39,6 +93,8 @@ pub enum Received<'a> {
     Event(&'a [u8], &'a [u8]),
     /// Whether the node is up, and the commands have a leader.
     Connection(bool),
+    /// A query's number, and its answer or error. Queries are numbered apart from calls, and end in their order.
+    Answer(u64, Result<&'a [u8]>),
 }
 
 /// One session with a service. Its calls are applied in their order, each at most once. Dropping it closes it.
@@ -52,36 +108,60 @@ pub struct Caller {
 impl Client {
     /// Opens a session with a replicated service. It blocks the thread.
     pub fn service(&self, name: &str, options: CallerOptions) -> Result<Caller> {
-        self.open_session(name, options, 0)
+        open(self.socket()?, None, name, options, 0)
     }
 
     /// As [`Client::service`]. Replies come through shared memory from a process on the caller's node, if there is one,
     /// and are not logged.
     pub fn service_direct(&self, name: &str, options: CallerOptions) -> Result<Caller> {
-        self.open_session(name, options, sys::CALLER_DIRECT)
+        open(self.socket()?, None, name, options, sys::CALLER_DIRECT)
     }
 
-    fn open_session(&self, name: &str, options: CallerOptions, flags: u32) -> Result<Caller> {
-        let (name, label, mut why) = (c_text(name)?, c_text(options.label)?, [0; 800]);
-        let (mut handle, mut session) = (crate::sys::NULL, 0);
-        let given = sys::leat_caller_options {
-            size: size_of::<sys::leat_caller_options>() as u32,
-            flags: flags | (u32::from(options.events) * sys::CALLER_EVENTS),
-            socket: self.socket()?.map_or(std::ptr::null(), CStr::as_ptr),
-            name: name.as_ptr(),
-            label: label.as_ptr(),
-            timeout_ns: nanoseconds(options.timeout).max(1),
-            session_timeout_ns: nanoseconds(options.session_timeout).max(1),
-            in_flight_max: options.in_flight_max,
-            explanation: why.as_mut_ptr(),
-            explanation_bytes: why.len(),
-            ..Default::default()
-        };
-        // SAFETY: the strings outlive the call.
-        match unsafe { sys::leat_caller_open(&given, &mut handle, &mut session) } {
-            0 => Ok(Caller { handle: Some(handle), timeout: options.timeout, session, pending: 0 }),
-            error => Err(failure(error, &why)),
-        }
+    /// A caller that opens no session. It cannot call, and appends nothing.
+    pub fn service_for_queries(&self, name: &str, options: CallerOptions) -> Result<Caller> {
+        open(self.socket()?, None, name, options, sys::CALLER_QUERIES_ONLY)
+    }
+}
+
+fn open(
+    socket: Option<&CStr>,
+    gateways: Option<&Gateways>,
+    name: &str,
+    options: CallerOptions,
+    flags: u32,
+) -> Result<Caller> {
+    let own = |text: Option<&str>| text.map(c_text).transpose();
+    let pointer = |text: &Option<CString>| text.as_deref().map_or(std::ptr::null(), CStr::as_ptr);
+    let (user, password) = gateways.and_then(|remote| remote.login).unzip();
+    let (addresses, user, password) = (own(gateways.map(|remote| remote.addresses))?, own(user)?, own(password)?);
+    let ca_file = own(gateways.and_then(|remote| remote.ca_file))?;
+    let flags = flags | (u32::from(gateways.is_some_and(|remote| remote.has_tls)) * sys::CALLER_TLS);
+    let (name, label, mut why) = (c_text(name)?, c_text(options.label)?, [0; 800]);
+    let (mut handle, mut session) = (crate::sys::NULL, 0);
+    let base = sys::leat_caller_options {
+        size: size_of::<sys::leat_caller_remote_options>() as u32,
+        flags: flags | (u32::from(options.events) * sys::CALLER_EVENTS),
+        socket: socket.map_or(std::ptr::null(), CStr::as_ptr),
+        name: name.as_ptr(),
+        label: label.as_ptr(),
+        timeout_ns: nanoseconds(options.timeout).max(1),
+        session_timeout_ns: nanoseconds(options.session_timeout).max(1),
+        in_flight_max: options.in_flight_max,
+        explanation: why.as_mut_ptr(),
+        explanation_bytes: why.len(),
+        ..Default::default()
+    };
+    let given = sys::leat_caller_remote_options {
+        base,
+        gateways: pointer(&addresses),
+        user: pointer(&user),
+        password: pointer(&password),
+        ca_file: pointer(&ca_file),
+    };
+    // SAFETY: the strings outlive the call.
+    match unsafe { sys::leat_caller_open(&given, &mut handle, &mut session) } {
+        0 => Ok(Caller { handle: Some(handle), timeout: options.timeout, session, pending: 0 }),
+        error => Err(failure(error, &why)),
     }
 }
 
@@ -132,6 +212,26 @@ impl Caller {
             lent(reply.data, reply.length).unwrap_or_default()
         };
         if reply.number == 0 { Err(failure(reply.error, data)) } else { reply_of(reply.error, data) }
+    }
+
+    /// Waits for the answer of the service's [`super::QueryHandler`], which has seen every call that ended before. It
+    /// appends nothing, so it may be repeated after any error, such as [`Code::REJECTED`], [`Code::NO_PROCESS`] or
+    /// [`Code::TIMEOUT`].
+    pub fn query(&mut self, request: impl AsRef<[u8]>) -> Result<&[u8]> {
+        let (handle, mut reply) = (self.handle.ok_or(Code::CLOSED)?, leat_reply::default());
+        // SAFETY: the caller is open, and the answer borrows it.
+        let data = unsafe {
+            sys::leat_caller_submit(handle, &query_of(request.as_ref()), Some(&mut reply));
+            lent(reply.data, reply.length).unwrap_or_default()
+        };
+        answer_of(reply.error, data)
+    }
+
+    /// Starts a query, as [`Caller::offer`] starts a call. It ends with a [`Received::Answer`].
+    pub fn offer_query(&mut self, request: impl AsRef<[u8]>) -> Result<Option<u64>> {
+        let handle = self.handle.ok_or(Code::CLOSED)?;
+        // SAFETY: the caller is open.
+        number_of(unsafe { sys::leat_caller_submit(handle, &query_of(request.as_ref()), None) })
     }
 
     /// Starts a call without waiting, and returns its number. `None`: there is no room, so poll and try again.
@@ -186,6 +286,7 @@ impl Caller {
                 self.pending = self.pending.saturating_sub(1);
                 Received::Reply(reply.number, reply_of(reply.error, data))
             }
+            (_, sys::REPLY_QUERY) => Received::Answer(reply.number, answer_of(reply.error, data)),
             (_, sys::REPLY_EVENT) => Received::Event(key.unwrap_or_default(), data),
             _ => Received::Connection(reply.error == 0),
         }))
@@ -215,4 +316,10 @@ impl Drop for Caller {
             eprintln!("leat: a caller was dropped, and {} of its calls have failed: {}", report.count, report.code);
         }
     }
+}
+
+#[test]
+fn a_password_is_not_printed() {
+    let text = format!("{:?}", Gateways::new("a:1").login("ann", "secret"));
+    assert!(text.contains("ann") && !text.contains("secret"), "{text}");
 }

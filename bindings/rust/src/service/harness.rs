@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //! Drives a service in a unit test.
-use super::machine::{Given, Machine, Service};
-use super::sys::{self, leat_input, reply_of};
+use super::machine::{Given, Machine, QueryHandler, Service};
+use super::sys::{self, answer_of, leat_input, reply_of};
 use crate::Result;
 use crate::error::check;
 use crate::op::nanoseconds;
@@ -32,17 +32,18 @@ pub struct Harness<S> {
 impl<S: Service> Harness<S> {
     /// The clock starts at 0.
     pub fn new(factory: impl FnMut() -> S + Send + 'static) -> Result<Self> {
-        Self::open(Machine::open(None, "", sys::SERVER_TEST, Box::new(factory))?)
+        Self::open(0, Box::new(factory))
     }
 
     /// For a state that is too large to restore after each record.
     pub fn without_snapshots(factory: impl FnMut() -> S + Send + 'static) -> Result<Self> {
-        Self::open(Machine::open(None, "", sys::SERVER_TEST | sys::SERVER_NO_SNAPSHOTS, Box::new(factory))?)
+        Self::open(sys::SERVER_NO_SNAPSHOTS, Box::new(factory))
     }
 
-    fn open(machine: Machine<S>) -> Result<Self> {
+    fn open(flags: u32, factory: Box<dyn FnMut() -> S + Send>) -> Result<Self> {
+        let machine = Machine::open(None, "", flags | sys::SERVER_TEST | sys::SERVER_QUERIES, factory)?;
         let mut harness = Harness { machine, sessions: 0, time_ns: 0, events: Vec::new() };
-        harness.settle().map(|_| harness)
+        harness.settle(reply_of).map(|_| harness)
     }
 
     /// The first instance.
@@ -63,6 +64,16 @@ impl<S: Service> Harness<S> {
     pub fn call_before(&mut self, session: u64, deadline_ns: u64, value: impl AsRef<[u8]>) -> Result<Vec<u8>> {
         let input = leat_input { session, deadline_ns: deadline_ns.max(1), ..Default::default() };
         self.feed(sys::INPUT_COMMAND, value.as_ref(), input)
+    }
+
+    /// As [`super::Caller::query`], for the uid `user`. It gives [`crate::Code::DIFFERS`] if the query has changed the
+    /// state.
+    pub fn query(&mut self, user: u32, request: impl AsRef<[u8]>) -> Result<Vec<u8>>
+    where
+        S: QueryHandler,
+    {
+        self.machine.handler = Some(<S as QueryHandler>::query);
+        self.feed(sys::INPUT_QUERY, request.as_ref(), leat_input { user, ..Default::default() })
     }
 
     /// Moves the clock, and fires each timer at its deadline.
@@ -103,10 +114,10 @@ impl<S: Service> Harness<S> {
         let input = leat_input { kind, data: data.as_ptr(), length: data.len(), time_ns: self.time_ns, ..rest };
         // SAFETY: the server is open, and the bytes are copied.
         check(unsafe { sys::leat_server_feed(self.machine.server, &input) })?;
-        self.settle()
+        self.settle(if kind == sys::INPUT_QUERY { answer_of } else { reply_of })
     }
 
-    fn settle(&mut self) -> Result<Vec<u8>> {
+    fn settle(&mut self, result_of: fn(i32, &[u8]) -> Result<&[u8]>) -> Result<Vec<u8>> {
         let mut reply = Ok(Vec::new());
         loop {
             let Given { input, bytes, .. } = match self.machine.step(0) {
@@ -115,7 +126,7 @@ impl<S: Service> Harness<S> {
             };
             match input.kind {
                 0 => return reply,
-                sys::INPUT_REPLY => reply = reply_of(input.code, bytes.value).map(Vec::from),
+                sys::INPUT_REPLY => reply = result_of(input.code, bytes.value).map(Vec::from),
                 sys::INPUT_EVENT => self.events.push(Event {
                     session: Some(input.session).filter(|session| *session != 0),
                     key: bytes.key.unwrap_or_default().into(),

@@ -51,6 +51,22 @@ pub trait Service {
     }
 }
 
+/// A service that answers queries. Run it with [`crate::Client::server_with_queries`].
+pub trait QueryHandler: Service {
+    /// Writes the answer for the uid `user` into `answer`, which is empty. An error or a panic fails only this query:
+    /// its caller gets [`crate::Code::REJECTED`], with the error's text.
+    fn query(&self, request: &[u8], user: u32, answer: &mut Vec<u8>) -> Outcome;
+}
+
+type Handler<S> = fn(&S, &[u8], u32, &mut Vec<u8>) -> Outcome;
+
+fn caught(work: impl FnOnce() -> Outcome) -> Outcome {
+    catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| {
+        let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
+        Err(text.unwrap_or("a panic").into())
+    })
+}
+
 /// What [`Service::apply`] gets.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
@@ -188,6 +204,8 @@ pub struct Machine<S> {
     pub instances: [S; 2],
     factory: Box<dyn FnMut() -> S + Send>,
     run: Run,
+    pub handler: Option<Handler<S>>,
+    answer: Vec<u8>,
 }
 
 impl<S: Service> Machine<S> {
@@ -211,7 +229,7 @@ impl<S: Service> Machine<S> {
         };
         // SAFETY: the strings outlive the call.
         match unsafe { sys::leat_server_open(&sys::leat_server_run_options { base, run: run.raw }, &mut server) } {
-            0 => Ok(Machine { server, instances, factory, run }),
+            0 => Ok(Machine { server, instances, factory, run, handler: None, answer: Vec::new() }),
             error => Err(failure(error, &why)),
         }
     }
@@ -230,11 +248,12 @@ impl<S: Service> Machine<S> {
         let (bytes, service) = (Command { value, key }, &mut self.instances[input.instance as usize]);
         let run = AssertUnwindSafe(&mut self.run);
         let mut context = Context { server: self.server, input: &input, index: 0, run };
-        let dispatch = || Self::dispatch(service, &mut self.factory, bytes, &mut context);
-        let outcome = catch_unwind(AssertUnwindSafe(dispatch)).unwrap_or_else(|panic| {
-            let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
-            Err(text.unwrap_or("a panic").into())
-        });
+        let outcome = match self.handler {
+            Some(handler) if input.kind == sys::INPUT_QUERY => {
+                Self::answer(service, handler, &mut self.answer, &mut context)
+            }
+            _ => caught(|| Self::dispatch(service, &mut self.factory, bytes, &mut context)),
+        };
         if let Err(reason) = outcome {
             if input.kind >= sys::INPUT_SNAPSHOT {
                 eprintln!("leat: the snapshot or restore failed: {reason}");
@@ -249,6 +268,20 @@ impl<S: Service> Machine<S> {
             // SAFETY: the input's data holds all commands of its run, until the next step.
             let value = unsafe { lent(context.input.data.add(place.at as usize), place.length as usize) };
             service.apply(Command { value: value.unwrap_or_default(), key }, context)?;
+            context.index += 1;
+        }
+        Ok(())
+    }
+
+    fn answer(service: &S, handler: Handler<S>, answer: &mut Vec<u8>, context: &mut Context) -> Outcome {
+        while let Some(place) = context.run.begin(context.index) {
+            // SAFETY: the input's data holds all queries of its run, until the next step.
+            let request = unsafe { lent(context.input.data.add(place.at as usize), place.length as usize) };
+            answer.clear();
+            match caught(|| handler(service, request.unwrap_or_default(), context.input.user, answer)) {
+                Ok(()) => context.reply(&answer)?,
+                Err(reason) => context.reject(&reason.to_string())?,
+            }
             context.index += 1;
         }
         Ok(())

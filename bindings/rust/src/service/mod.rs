@@ -13,9 +13,9 @@ mod server;
 mod shared;
 mod sys;
 
-pub use caller::{Caller, CallerOptions, Received};
+pub use caller::{Caller, CallerOptions, Gateways, Received};
 pub use events::{EventBatch, EventReader, EventRecord};
 pub use harness::{Event, Harness};
-pub use machine::{CloseReason, Command, Context, Outcome, Service};
+pub use machine::{CloseReason, Command, Context, Outcome, QueryHandler, Service};
 pub use server::{News, Remote, Role, Server};
 pub use shared::{Call, SharedCaller};

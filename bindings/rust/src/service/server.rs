@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //! One process of a replicated service.
-use super::machine::{Given, Machine, Service};
+use super::machine::{Given, Machine, QueryHandler, Service};
 use super::sys::{self, failure};
 use crate::error::check;
 use crate::op::nanoseconds;
@@ -90,13 +90,27 @@ pub struct Server<S> {
 impl Client {
     /// Joins a replicated service. `factory` makes a new instance for each restore. It blocks the thread.
     pub fn server<S: Service>(&self, name: &str, factory: impl FnMut() -> S + Send + 'static) -> Result<Server<S>> {
-        let machine = Machine::open(self.socket()?, name, 0, Box::new(factory))?;
-        let reads = Reads { server: Some(machine.server), tickets: 0, waiting: HashMap::new() };
-        Ok(Server { machine, remote: Remote(Arc::new(Mutex::new(reads))) })
+        Machine::open(self.socket()?, name, 0, Box::new(factory)).map(Server::new)
+    }
+
+    /// As [`Client::server`], for a process that also answers queries.
+    pub fn server_with_queries<S: QueryHandler>(
+        &self,
+        name: &str,
+        factory: impl FnMut() -> S + Send + 'static,
+    ) -> Result<Server<S>> {
+        let mut machine = Machine::open(self.socket()?, name, sys::SERVER_QUERIES, Box::new(factory))?;
+        machine.handler = Some(<S as QueryHandler>::query);
+        Ok(Server::new(machine))
     }
 }
 
 impl<S: Service> Server<S> {
+    fn new(machine: Machine<S>) -> Self {
+        let reads = Reads { server: Some(machine.server), tickets: 0, waiting: HashMap::new() };
+        Server { machine, remote: Remote(Arc::new(Mutex::new(reads))) }
+    }
+
     /// For other threads.
     pub fn remote(&self) -> Remote<S> {
         self.remote.clone()

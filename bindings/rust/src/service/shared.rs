@@ -24,7 +24,7 @@ struct Ending {
     waker: Option<Waker>,
 }
 
-/// A call that has started. [Wait](Call::wait) for it, or await it. Dropping it does not take it back.
+/// A call or a query that has started. [Wait](Call::wait) for it, or await it. Dropping it does not take it back.
 #[must_use = "only its result tells whether the command was applied"]
 pub struct Call(Arc<(Mutex<Ending>, Condvar)>);
 
@@ -67,25 +67,43 @@ struct Queued {
     call: Call,
 }
 
-struct Calls {
-    /// The error with which the session has ended.
-    handle: Result<Handle>,
-    timeout: Duration,
-    is_closing: bool,
+/// The calls, or the queries.
+#[derive(Default)]
+struct Lane {
     sent: HashMap<u64, Call>,
     /// They wait for room, in their order.
     queued: VecDeque<Queued>,
 }
 
+struct Calls {
+    /// The error with which the session has ended.
+    handle: Result<Handle>,
+    timeout: Duration,
+    is_closing: bool,
+    commands: Lane,
+    queries: Lane,
+}
+
 impl Calls {
     fn send_queued(&mut self) {
+        self.commands.send_queued(&self.handle, self.timeout, 0);
+        self.queries.send_queued(&self.handle, self.timeout, sys::REQUEST_QUERY);
+    }
+}
+
+impl Lane {
+    fn is_empty(&self) -> bool {
+        self.sent.is_empty() && self.queued.is_empty()
+    }
+
+    fn send_queued(&mut self, handle: &Result<Handle>, timeout: Duration, flags: u32) {
         while let Some(next) = self.queued.pop_front() {
-            let request = sys::request_of(&next.value, next.deadline_ns);
+            let request = sys::leat_request { flags, ..sys::request_of(&next.value, next.deadline_ns) };
             // SAFETY: the poller takes the handle away under this lock, before it closes the caller.
             let offer = |handle| number_of(unsafe { sys::leat_caller_submit(handle, &request, None) });
-            match self.handle.clone().and_then(offer) {
+            match handle.clone().and_then(offer) {
                 Ok(Some(number)) => drop(self.sent.insert(number, next.call)),
-                Ok(None) if next.began.elapsed() < self.timeout => return self.queued.push_front(next),
+                Ok(None) if next.began.elapsed() < timeout => return self.queued.push_front(next),
                 Ok(None) => next.call.end(Err(Code::TIMEOUT.into())),
                 Err(error) => next.call.end(Err(error)),
             }
@@ -100,11 +118,11 @@ pub struct SharedCaller {
 }
 
 impl Caller {
-    /// `listener` gets what [`Caller::poll`] would give, except for the replies to [`SharedCaller::call`]. It runs on
+    /// `listener` gets what [`Caller::poll`] would give, except for the results of its own calls and queries. It runs on
     /// the polling thread, so it must not wait for one of those.
     pub fn share(mut self, mut listener: impl FnMut(Result<Received>) + Send + 'static) -> SharedCaller {
         let (handle, timeout) = (self.handle.ok_or(Code::CLOSED.into()), self.timeout);
-        let calls = Calls { handle, timeout, is_closing: false, sent: HashMap::new(), queued: VecDeque::new() };
+        let calls = Calls { handle, timeout, is_closing: false, commands: Lane::default(), queries: Lane::default() };
         let calls = Arc::new(Mutex::new(calls));
         let own = calls.clone();
         let poller = thread::spawn(move || {
@@ -112,7 +130,8 @@ impl Caller {
             let mut calls = lock(&own);
             calls.handle = end.clone().and(Err(Code::CLOSED.into()));
             calls.send_queued();
-            calls.sent.drain().for_each(|(_, call)| call.end(Err(Error::OutcomeUnknown(Code::CLOSED))));
+            calls.commands.sent.drain().for_each(|(_, call)| call.end(Err(Error::OutcomeUnknown(Code::CLOSED))));
+            calls.queries.sent.drain().for_each(|(_, query)| query.end(Err(Code::CLOSED.into())));
             drop(calls);
             end.unwrap_or_else(|error| listener(Err(error)));
         });
@@ -123,12 +142,18 @@ impl Caller {
         loop {
             let received = self.poll(POLL)?;
             let mut calls = lock(calls);
-            let call = if let Some(Received::Reply(number, _)) = received { calls.sent.remove(&number) } else { None };
+            let call = match received {
+                Some(Received::Reply(number, _)) => calls.commands.sent.remove(&number),
+                Some(Received::Answer(number, _)) => calls.queries.sent.remove(&number),
+                _ => None,
+            };
             calls.send_queued();
-            let is_done = calls.is_closing && calls.sent.is_empty() && calls.queued.is_empty();
+            let is_done = calls.is_closing && calls.commands.is_empty() && calls.queries.is_empty();
             drop(calls);
             match (received, call) {
-                (Some(Received::Reply(_, reply)), Some(call)) => call.end(reply.map(Vec::from)),
+                (Some(Received::Reply(_, reply) | Received::Answer(_, reply)), Some(call)) => {
+                    call.end(reply.map(Vec::from))
+                }
                 (Some(other), _) => listener(Ok(other)),
                 (None, _) => {}
             }
@@ -142,17 +167,23 @@ impl Caller {
 impl SharedCaller {
     /// Starts a call without blocking. Calls that find no room are queued in their order.
     pub fn call(&self, value: impl Into<Vec<u8>>) -> Call {
-        self.start(value.into(), 0)
+        self.start(value.into(), 0, false)
     }
 
     /// As [`SharedCaller::call`], with the deadline of [`Caller::call_before`].
     pub fn call_before(&self, deadline_ns: u64, value: impl Into<Vec<u8>>) -> Call {
-        self.start(value.into(), deadline_ns.max(1))
+        self.start(value.into(), deadline_ns.max(1), false)
     }
 
-    fn start(&self, value: Vec<u8>, deadline_ns: u64) -> Call {
+    /// Starts [`Caller::query`] in the same way.
+    pub fn query(&self, request: impl Into<Vec<u8>>) -> Call {
+        self.start(request.into(), 0, true)
+    }
+
+    fn start(&self, value: Vec<u8>, deadline_ns: u64, is_query: bool) -> Call {
         let (call, mut calls) = (Call(Arc::default()), lock(&self.calls));
-        calls.queued.push_back(Queued { value, deadline_ns, began: Instant::now(), call: Call(call.0.clone()) });
+        let lane = if is_query { &mut calls.queries } else { &mut calls.commands };
+        lane.queued.push_back(Queued { value, deadline_ns, began: Instant::now(), call: Call(call.0.clone()) });
         calls.send_queued();
         call
     }

@@ -8,6 +8,7 @@ use std::ffi::{CString, c_char};
 declare! {
     const SERVER_NO_SNAPSHOTS: u32 = 1;
     const SERVER_TEST: u32 = 2;
+    const SERVER_QUERIES: u32 = 4;
     const INPUT_COMMAND: u32 = 1;
     const INPUT_TIMER: u32 = 2;
     const INPUT_SESSION_OPEN: u32 = 3;
@@ -20,6 +21,7 @@ declare! {
     const INPUT_READ: u32 = 10;
     const INPUT_REPLY: u32 = 11;
     const INPUT_EVENT: u32 = 12;
+    const INPUT_QUERY: u32 = 13;
     const SERVER_STANDBY: i32 = 1;
     const SERVER_PUBLISHER: i32 = 2;
     const SERVER_HALTED: i32 = 3;
@@ -38,9 +40,13 @@ declare! {
     const ASK_STOP: u32 = 2;
     const CALLER_EVENTS: u32 = 1;
     const CALLER_DIRECT: u32 = 2;
+    const CALLER_TLS: u32 = 4;
+    const CALLER_QUERIES_ONLY: u32 = 8;
+    const REQUEST_QUERY: u32 = 1;
     const RUN_NO_KEY: u32 = u32::MAX;
     const REPLY_CALL: u32 = 1;
     const REPLY_EVENT: u32 = 2;
+    const REPLY_QUERY: u32 = 4;
 
     struct leat_server_options {
         size: u32, flags: u32, socket: *const c_char, name: *const c_char, version: u64, spin_ns: u64,
@@ -66,6 +72,10 @@ declare! {
         session_timeout_ns: u64, spin_ns: u64, in_flight_max: u32, reserved_word: u32, explanation: *mut u8,
         explanation_bytes: usize
     }
+    struct leat_caller_remote_options {
+        base: leat_caller_options, gateways: *const c_char, user: *const c_char, password: *const c_char,
+        ca_file: *const c_char
+    }
     struct leat_reply {
         kind: u32, error: i32, number: u64, offset: u64, data: *const u8, length: usize, key: *const u8,
         key_length: usize
@@ -82,7 +92,7 @@ unsafe extern "C" {
     pub fn leat_server_act(server: Handle, action: &leat_action) -> i32;
     pub fn leat_server_ask(server: Handle, what: u32, id: u64, ns: u64) -> i32;
     pub fn leat_server_feed(server: Handle, input: &leat_input) -> i32;
-    pub fn leat_caller_open(options: &leat_caller_options, caller: &mut Handle, session: &mut u64) -> i32;
+    pub fn leat_caller_open(options: &leat_caller_remote_options, caller: &mut Handle, session: &mut u64) -> i32;
     pub fn leat_caller_close(caller: Handle) -> u32;
     pub fn leat_caller_offer(caller: Handle, data: *const u8, length: usize) -> i64;
     pub fn leat_caller_claim(caller: Handle, length: usize, bytes: Option<&mut *mut u8>) -> i32;
@@ -111,8 +121,13 @@ pub fn request_of(value: &[u8], deadline_ns: u64) -> leat_request {
     }
 }
 
+#[inline]
+pub fn query_of(request: &[u8]) -> leat_request {
+    leat_request { flags: REQUEST_QUERY, ..request_of(request, 0) }
+}
+
 pub fn c_text(text: &str) -> Result<CString> {
-    CString::new(text).map_err(|_| Error::invalid("a name or label has a zero byte"))
+    CString::new(text).map_err(|_| Error::invalid("a name, a label or an option has a zero byte"))
 }
 
 /// For what has changed nothing, so that a deadline is a timeout.
@@ -128,6 +143,15 @@ pub fn reply_of(error: i32, data: &[u8]) -> Result<&[u8]> {
         0 => Ok(data),
         crate::sys::EREJECTED => Err(failure(error, data)),
         _ => Err(Error::OutcomeUnknown(Code(error))),
+    }
+}
+
+#[inline]
+pub fn answer_of(error: i32, data: &[u8]) -> Result<&[u8]> {
+    match error {
+        0 => Ok(data),
+        crate::sys::ETOOBIG => Err(failure(error, b"the query or its answer is too large")),
+        _ => Err(failure(error, data)),
     }
 }
 

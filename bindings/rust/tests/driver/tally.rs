@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //! The service of the shared scenarios, and their driver (bindings/README.md).
+use leat::service::{Call, SharedCaller};
 use leat::service::{Caller, CallerOptions, Command, Context, Harness, News, Outcome, Received, Role, Service};
-use leat::service::{EventReader, EventRecord};
+use leat::service::{EventReader, EventRecord, Gateways, QueryHandler};
 use leat::{Client, Code, Error, Options, Result, Start};
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
@@ -14,6 +15,8 @@ use std::time::{Duration, UNIX_EPOCH};
 
 #[derive(Default)]
 struct Tally<const VERSION: u64> {
+    /// What the query `bump` has added, which it should not.
+    bumps: Cell<u64>,
     total: u64,
     forgotten: u64,
     padding: u64,
@@ -87,7 +90,7 @@ impl<const VERSION: u64> Service for Tally<VERSION> {
     }
 
     fn snapshot(&self, file: &mut dyn Write) -> Outcome {
-        write!(file, "{}", self.total)?;
+        write!(file, "{}", self.total + self.bumps.get())?;
         std::io::copy(&mut std::io::repeat(b' ').take(self.padding), file)?;
         Ok(())
     }
@@ -96,6 +99,22 @@ impl<const VERSION: u64> Service for Tally<VERSION> {
         let head = std::io::read_to_string((&mut *file).take(32))?;
         self.total = head.trim_end().parse()?;
         self.padding = head.matches(' ').count() as u64 + std::io::copy(file, &mut std::io::sink())?;
+        Ok(())
+    }
+}
+
+impl<const VERSION: u64> QueryHandler for Tally<VERSION> {
+    fn query(&self, request: &[u8], user: u32, answer: &mut Vec<u8>) -> Outcome {
+        let (verb, rest) = text(request).split_once(' ').unwrap_or((text(request), ""));
+        self.bumps.set(self.bumps.get() + u64::from(verb == "bump"));
+        match verb {
+            "total" | "bump" => write!(answer, "{}", self.total + self.bumps.get())?,
+            "echo" => answer.extend(rest.bytes()),
+            "zeros" => answer.resize(rest.parse()?, b'0'),
+            "who" => write!(answer, "{user}")?,
+            "crash" => std::panic::resume_unwind(Box::new("on purpose")),
+            _ => return Err("unknown verb".into()),
+        }
         Ok(())
     }
 }
@@ -130,7 +149,7 @@ struct Serving {
 }
 
 fn serve<const VERSION: u64>(client: Client, name: &str) -> Result<Serving> {
-    let server = client.server(name, Tally::<VERSION>::default)?;
+    let server = client.server_with_queries(name, Tally::<VERSION>::default)?;
     let (reader, stopper) = (server.remote(), server.remote());
     let listener = |news| match news {
         News::Role(role) => HEARD.lock().unwrap().0 = role,
@@ -165,6 +184,45 @@ fn pipeline(caller: &mut Caller, count: usize, value: &str) -> Result<String> {
     Ok(replies)
 }
 
+/// The words of an `open`.
+struct Route(Vec<String>);
+
+impl Route {
+    fn option(&self, name: &str) -> Option<&str> {
+        let mut pairs = self.0[6..].iter().map(|word| word.split_once('=').unwrap_or((word, "")));
+        pairs.find(|pair| pair.0 == name).map(|pair| pair.1)
+    }
+
+    fn open(&self, options: CallerOptions) -> Result<Caller> {
+        let (name, is_for_queries) = (&self.0[2], self.option("queries").is_some());
+        let Some(mut gateways) = self.option("gateways").map(Gateways::new) else {
+            let client = Options { socket: Some(self.0[1].clone().into()), ..Default::default() }.attach()?;
+            return match (is_for_queries, self.option("direct")) {
+                (true, _) => client.service_for_queries(name, options),
+                (_, Some(_)) => client.service_direct(name, options),
+                _ => client.service(name, options),
+            };
+        };
+        gateways =
+            self.option("user").zip(self.option("password")).map_or(gateways, |login| gateways.login(login.0, login.1));
+        gateways = self.option("ca").map_or(gateways, |path| gateways.ca_file(path));
+        gateways = self.option("tls").map_or(gateways, |_| gateways.tls());
+        if is_for_queries { gateways.service_for_queries(name, options) } else { gateways.service(name, options) }
+    }
+}
+
+fn queries(caller: &mut Caller, count: usize, request: &str) -> Result<String> {
+    let (mut answers, mut sent) = (Vec::new(), 0);
+    while answers.len() < count {
+        if sent < count && caller.offer_query(request)?.is_some() {
+            sent += 1;
+        } else if let Some(Received::Answer(_, answer)) = caller.poll(Duration::from_millis(10))? {
+            answers.push(answer.map(|bytes| format!("{} ", text(bytes))));
+        }
+    }
+    answers.into_iter().collect()
+}
+
 struct Unpark(Thread);
 
 impl Wake for Unpark {
@@ -173,9 +231,9 @@ impl Wake for Unpark {
     }
 }
 
-fn together(client: &Client, name: &str, count: u64, value: &str) -> Result<String> {
-    let caller = client.service(name, CallerOptions { in_flight_max: 8, ..Default::default() })?.share(|_| ());
-    let mut calls: Vec<_> = (0..count).map(|_| caller.call(value)).collect();
+fn together(route: &Route, count: u64, start: impl Fn(&SharedCaller) -> Call) -> Result<String> {
+    let caller = route.open(CallerOptions { in_flight_max: 8, ..Default::default() })?.share(|_| ());
+    let mut calls: Vec<_> = (0..count).map(|_| start(&caller)).collect();
     let (mut replies, waker) = (calls.remove(0).wait()?, Waker::from(Arc::new(Unpark(thread::current()))));
     let mut all = pin!(async {
         for call in calls {
@@ -192,16 +250,11 @@ fn together(client: &Client, name: &str, count: u64, value: &str) -> Result<Stri
     }
 }
 
-fn before(
-    (client, name, caller): &mut (Client, String, Caller),
-    deadline_ns: u64,
-    way: &str,
-    value: &str,
-) -> Result<String> {
+fn before((route, caller): &mut (Route, Caller), deadline_ns: u64, way: &str, value: &str) -> Result<String> {
     if way == "call" {
         return Ok(text(caller.call_before(deadline_ns, value)?).into());
     } else if way == "future" {
-        let shared = client.service(name, CallerOptions::default())?.share(|_| ());
+        let shared = route.open(CallerOptions::default())?.share(|_| ());
         return Ok(text(&shared.call_before(deadline_ns, value).wait()?).into());
     }
     caller.offer_before(deadline_ns, value)?.unwrap();
@@ -248,7 +301,7 @@ fn take_in_group(client: &Client, name: &str, group: &str, count: usize) -> Resu
 struct Driver {
     reading: Option<(EventReader, Client)>,
     serving: Option<Serving>,
-    calling: Option<(Client, String, Caller)>,
+    calling: Option<(Route, Caller)>,
     harness: Option<Harness<Tally<2>>>,
 }
 
@@ -271,15 +324,21 @@ impl Driver {
                 serving.thread.join().unwrap()?;
             }
             ("open", ..) => {
-                let (client, label, timeout, session_timeout) = (attach()?, words[3], time(4), time(5));
+                let route = Route(words.iter().map(|word| word.to_string()).collect());
+                let (label, timeout, session_timeout) = (words[3], time(4), time(5));
                 let options = CallerOptions { label, timeout, session_timeout, in_flight_max: 256, events: true };
-                let open = if words.len() > 6 { Client::service_direct } else { Client::service };
-                let caller = open(&client, words[2], options)?;
-                return Ok(self.calling.insert((client, words[2].into(), caller)).2.session().to_string());
+                let caller = route.open(options)?;
+                return Ok(self.calling.insert((route, caller)).1.session().to_string());
             }
             ("call", Some((.., caller)), _) => return Ok(text(caller.call(rest(1))?).into()),
             ("pipeline", Some((.., caller)), _) => return pipeline(caller, number(1) as usize, &rest(2)),
-            ("together", Some((client, name, _)), _) => return together(client, name, number(1), &rest(2)),
+            ("together", Some((route, _)), _) => return together(route, number(1), |caller| caller.call(rest(2))),
+            ("query", Some((.., caller)), _) => return Ok(text(caller.query(rest(1))?).into()),
+            ("queries", Some((route, _)), _) if words[2] == "future" => {
+                return together(route, number(1), |caller| caller.query(rest(3)));
+            }
+            ("queries", Some((.., caller)), _) => return queries(caller, number(1) as usize, &rest(3)),
+            ("test-query", _, Some(unit)) => return Ok(text(&unit.query(number(1) as u32, rest(2))?).into()),
             ("hear", Some((.., caller)), _) => {
                 return Ok(match caller.poll(Duration::MAX) {
                     Ok(Some(Received::Event(key, value))) => format!("{}={}", text(key), text(value)),
