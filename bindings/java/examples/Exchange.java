@@ -11,8 +11,10 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import leat.Client;
 import leat.Context;
+import leat.QueryHandler;
 import leat.Service;
 
 /**
@@ -23,6 +25,10 @@ import leat.Service;
  * buy|sell QUANTITY PRICE [MILLISECONDS]    order 7 filled 3 rests 2
  * cancel ORDER                              cancelled 7 unfilled 2
  * book                                      orders 7 resting 4 traded 12 bid 99 ask 101
+ *
+ * query                                     answer
+ * book                                      as above, without an append
+ * mine                                      a line for each resting order of this uid: order 7 buy 2 at 99
  * </pre>
  *
  * <p>An order leaves the book when it is filled, cancelled or expired, or when its session ends. Each fill and each
@@ -31,7 +37,7 @@ import leat.Service;
  *
  * <p>Arguments: SERVICE [VERSION]. With VERSION 1, it acts as the build before that change.
  */
-public final class Exchange implements Service {
+public final class Exchange implements Service, QueryHandler {
     private static final Pattern ORDER = Pattern.compile("(buy|sell) ([1-9]\\d{0,8}) ([1-9]\\d{0,8})(?: (\\d{1,9}))?");
     private static final Pattern CANCEL = Pattern.compile("cancel (\\d{1,18})");
     private static final Comparator<Order> BEST_FIRST = Comparator
@@ -51,6 +57,8 @@ public final class Exchange implements Service {
         final boolean isBuy;
         final long price;
         long quantity;
+        /** The uid of its session, or -1. */
+        long user = -1;
 
         Order(long id, long session, boolean isBuy, long quantity, long price) {
             this.id = id;
@@ -87,6 +95,7 @@ public final class Exchange implements Service {
         if (words.matches()) {
             var order = new Order(++orders, context.session(), "buy".equals(words.group(1)),
                 Long.parseLong(words.group(2)), Long.parseLong(words.group(3)));
+            order.user = context.user();
             place(order, context);
             if (order.quantity > 0 && words.group(4) != null) {
                 context.schedule(order.id, context.timeNanos() + Long.parseLong(words.group(4)) * 1_000_000);
@@ -99,11 +108,20 @@ public final class Exchange implements Service {
                 context.reply(withdraw(order, "cancelled", context));
             }
         } else if ("book".equals(text)) {
-            context.reply(bytes("orders " + orders + " resting " + resting.size() + " traded " + traded
-                + " bid " + best(bids) + " ask " + best(asks)));
+            context.reply(bytes(book()));
         } else {
             context.reject("expected 'buy|sell QUANTITY PRICE [MILLISECONDS]', 'cancel ORDER' or 'book'");
         }
+    }
+
+    @Override
+    public ByteBuffer query(ByteBuffer request, long user) {
+        return UTF_8.encode(switch (UTF_8.decode(request).toString().strip()) {
+            case "book" -> book();
+            case "mine" -> resting.values().stream().filter(order -> order.user == user).map(Exchange::describe)
+                .collect(Collectors.joining("\n"));
+            default -> throw new IllegalArgumentException("expected 'book' or 'mine'");
+        });
     }
 
     @Override
@@ -129,6 +147,9 @@ public final class Exchange implements Service {
             out.writeLong(order.quantity);
             out.writeLong(order.price);
         }
+        for (Order order : resting.values()) {
+            out.writeLong(order.user);
+        }
     }
 
     @Override
@@ -137,6 +158,9 @@ public final class Exchange implements Service {
         traded = in.readLong();
         for (int left = in.readInt(); left > 0; left--) {
             add(new Order(in.readLong(), in.readLong(), in.readBoolean(), in.readLong(), in.readLong()));
+        }
+        for (Order order : resting.values()) {
+            order.user = in.available() > 0 ? in.readLong() : -1; // an older build's snapshot ends before these
         }
     }
 
@@ -188,6 +212,15 @@ public final class Exchange implements Service {
         resting.remove(order.id);
         (order.isBuy ? bids : asks).remove(order);
         context.cancel(order.id);
+    }
+
+    private String book() {
+        return "orders " + orders + " resting " + resting.size() + " traded " + traded + " bid " + best(bids) + " ask "
+            + best(asks);
+    }
+
+    private static String describe(Order order) {
+        return "order " + order.id + (order.isBuy ? " buy " : " sell ") + order.quantity + " at " + order.price;
     }
 
     private static String best(TreeSet<Order> side) {

@@ -27,6 +27,10 @@ public final class ExchangeTest {
         return new String(exchange.call(session, command.getBytes(UTF_8)), UTF_8);
     }
 
+    private String query(long user, String request) {
+        return new String(exchange.query(user, request.getBytes(UTF_8)), UTF_8);
+    }
+
     private void assertEvents(String... texts) {
         assertEquals(List.of(texts), exchange.takeEvents().stream().map(e -> new String(e.value(), UTF_8)).toList());
     }
@@ -39,6 +43,17 @@ public final class ExchangeTest {
         assertEquals("order 7 filled 1 rests 0", call(ann, "sell 1 90"));
         assertEvents("fill 1 at 102 buy 6 sell 7");
         assertEquals("orders 7 resting 3 traded 16 bid 102 ask 103", call(bob, "book"));
+    }
+
+    @Test
+    public void aUserSeesTheTopOfTheBookAndOnlyItsOwnOrders() {
+        List.of("sell 5 101", "buy 4 98").forEach(text -> call(ann, text));
+        List.of("buy 2 101", "buy 1 99").forEach(text -> call(bob, text));
+        assertEquals("orders 4 resting 3 traded 2 bid 99 ask 101", query(1002, "book"));
+        assertEquals("order 1 sell 3 at 101\norder 2 buy 4 at 98", query(1000, "mine"));
+        assertEquals("order 4 buy 1 at 99", query(1001, "mine"));
+        assertEquals("", query(1002, "mine"));
+        assertTrue(assertThrows(LeatException.class, () -> query(1000, "all")).is(LeatException.Reason.REJECTED));
     }
 
     @Test

@@ -14,7 +14,9 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.Locale;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -32,6 +34,7 @@ import leat.Harness;
 import leat.LeatException;
 import leat.Member;
 import leat.OutcomeUnknownException;
+import leat.QueryHandler;
 import leat.Reply;
 import leat.Server;
 import leat.ServerOptions;
@@ -39,7 +42,7 @@ import leat.Service;
 import leat.Start;
 
 /** The service of the shared scenarios, and their driver (bindings/README.md). */
-public final class Tally implements Service {
+public final class Tally implements Service, QueryHandler {
     /** Of a snapshot's padding. */
     private static final byte[] PIECE = bytes(" ".repeat(1 << 16));
     private static volatile long newest;
@@ -103,6 +106,20 @@ public final class Tally implements Service {
             }
             default -> context.reject("unknown verb");
         }
+    }
+
+    @Override
+    public ByteBuffer query(ByteBuffer request, long user) {
+        String[] parts = UTF_8.decode(request).toString().split(" ", 2);
+        return ByteBuffer.wrap(switch (parts[0]) {
+            case "total" -> bytes(total);
+            case "bump" -> bytes(++total);
+            case "echo" -> bytes(parts[1]);
+            case "zeros" -> bytes("0".repeat(parseInt(parts[1])));
+            case "who" -> bytes(user);
+            case "crash" -> throw new ArithmeticException("on purpose");
+            default -> throw new IllegalArgumentException("unknown verb");
+        });
     }
 
     @Override
@@ -178,13 +195,48 @@ public final class Tally implements Service {
         }
 
         private void open(String[] w) {
-            try (Client client = Client.attach(Path.of(w[1]))) {
-                CallerOptions options = w.length > 6 ? new CallerOptions().directReplies() : new CallerOptions();
-                caller = client.service(w[2], options.label(w[3]).timeout(time(w[4]))
-                    .sessionTimeout(time(w[5])).inFlightMax(256).onEvent(heard::add)
-                    .onConnection(news -> heard.add(news ? "up" : "down")).onEnd(why -> heard.add("ended")));
+            CallerOptions options = new CallerOptions().label(w[3]).timeout(time(w[4]))
+                .sessionTimeout(time(w[5])).inFlightMax(256).onEvent(heard::add)
+                .onConnection(news -> heard.add(news ? "up" : "down")).onEnd(why -> heard.add("ended"));
+            var given = new HashMap<String, String>();
+            Arrays.stream(w).skip(6).map(word -> word.split("=", 2))
+                .forEach(pair -> given.put(pair[0], pair[pair.length - 1]));
+            given.forEach((name, value) -> {
+                switch (name) {
+                    case "direct" -> options.directReplies();
+                    case "queries" -> options.queriesOnly();
+                    case "gateways" -> options.gateways(value.split(","));
+                    case "user" -> options.login(value, given.get("password"));
+                    case "tls" -> options.tls();
+                    case "ca" -> options.caFile(Path.of(value));
+                    default -> { }
+                }
+            });
+            if (given.containsKey("gateways")) {
+                caller = Caller.connect(w[2], options);
+            } else {
+                try (Client client = Client.attach(Path.of(w[1]))) {
+                    caller = client.service(w[2], options);
+                }
             }
             say(caller.session());
+        }
+
+        /** It takes all answers before it reports an error. */
+        private void queries(int count, String way, byte[] request) {
+            var answers = new ArrayList<CompletableFuture<byte[]>>();
+            for (int sent = 0; answers.size() < count;) {
+                if ("future".equals(way)) {
+                    answers.add(caller.queryAsync(request));
+                } else if (sent < count && caller.offerQuery(ByteBuffer.wrap(request)) != Caller.NO_ROOM) {
+                    sent++;
+                } else {
+                    caller.poll(Duration.ofMillis(10), reply -> answers.add(reply.error() != null
+                        ? CompletableFuture.failedFuture(reply.error())
+                        : CompletableFuture.completedFuture(bytes(UTF_8.decode(reply.value())))));
+                }
+            }
+            answers.forEach(future -> say(future.join()));
         }
 
         private void pipeline(int count, byte[] command) {
@@ -282,6 +334,9 @@ public final class Tally implements Service {
                     .mapToObj(i -> i % 2 == 0 ? caller.callAsync(command(w, 2))
                         : CompletableFuture.supplyAsync(() -> caller.call(command(w, 2)), THREAD))
                     .toList().forEach(future -> say(future.join()));
+                case "query" -> say(caller.query(command(w, 1)));
+                case "queries" -> queries(parseInt(w[1]), w[2], command(w, 3));
+                case "test-query" -> say(harness.query(parseLong(w[1]), command(w, 2)));
                 case "hear" -> say(heard.take());
                 case "close" -> caller.close();
                 case "before" -> before(w);

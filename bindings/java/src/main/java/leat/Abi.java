@@ -58,10 +58,15 @@ final class Abi {
     static final int EVERSION = -16;
     static final int EREJECTED = -59;
     static final int EDIFFERS = -60;
+    static final int ENOPROCESS = -62;
     static final int SERVER_TEST = 2;
+    static final int SERVER_QUERIES = 4;
     static final int SERVER_HALTED = 3;
     static final int CALLER_EVENTS = 1;
     static final int CALLER_DIRECT = 2;
+    static final int CALLER_TLS = 4;
+    static final int CALLER_QUERIES_ONLY = 8;
+    static final int REQUEST_QUERY = 1;
     static final int RUN_ACTION_BYTES = 128 << 10;
     static final long RUN_NO_KEY = 0xffffffffL;
     static final int CLOSED_BY_CALLER = 0;
@@ -80,6 +85,7 @@ final class Abi {
     static final int INPUT_READ = 10;
     static final int INPUT_REPLY = 11;
     static final int INPUT_EVENT = 12;
+    static final int INPUT_QUERY = 13;
     static final int ACT_REPLY = 1;
     static final int ACT_REJECT = 2;
     static final int ACT_EMIT = 3;
@@ -91,6 +97,7 @@ final class Abi {
     static final int ASK_STOP = 2;
     static final int REPLY_CALL = 1;
     static final int REPLY_EVENT = 2;
+    static final int REPLY_QUERY = 4;
 
     private Abi() { }
 
@@ -189,6 +196,14 @@ final class Abi {
         int SIZEOF = 56;
     }
 
+    interface CallerRemoteOptions {
+        int GATEWAYS = 80;
+        int USER = 88;
+        int PASSWORD = 96;
+        int CA_FILE = 104;
+        int SIZEOF = 112;
+    }
+
     interface CallerOptions {
         int SIZE = 0;
         int FLAGS = 4;
@@ -206,6 +221,7 @@ final class Abi {
 
     interface Request {
         int SIZE = 0;
+        int FLAGS = 4;
         int DATA = 8;
         int LENGTH = 16;
         int DEADLINE_NS = 24;

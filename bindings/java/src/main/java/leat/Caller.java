@@ -27,6 +27,7 @@ public final class Caller implements AutoCloseable {
     /** An interrupt does not end a wait in C. */
     private static final long SLICE_NS = 50_000_000;
     private static final long RETRY_NS = 200_000;
+    private static final long TIMEOUT_NS = 30_000_000_000L;
 
     private final Session session;
     private final long timeoutNs;
@@ -35,10 +36,9 @@ public final class Caller implements AutoCloseable {
     private final Consumer<Event> onEvent;
     private final Consumer<Boolean> onConnection;
     private final Consumer<LeatException> onEnd;
-    /** In the order of their numbers. The driver removes them without the lock. */
-    private final ConcurrentLinkedDeque<Promise> promises = new ConcurrentLinkedDeque<>();
-    /** The driver's counts: calls that have ended, and those of them that the close must report. */
-    private long taken;
+    private final Lane calls = new Lane(0);
+    private final Lane queries = new Lane(Abi.REQUEST_QUERY);
+    /** The driver's count of the calls that the close must report. */
     private long lost;
 
     /** Guards the fields below. The session stays open for its holder, and for the driver. */
@@ -50,16 +50,37 @@ public final class Caller implements AutoCloseable {
     private final Claim claim = new Claim();
     /** Copies of what a driver has taken for a later poll. */
     private final ArrayDeque<Reply> unpolled = new ArrayDeque<>();
-    private long sent;
-    /** The caller's own thread drives until this call has ended. */
-    private long entrusted;
     private boolean isClosed;
     private volatile boolean isClosing;
     private volatile Thread driver;
 
+    /** The calls, or the queries. Each has its own numbers. */
+    private static final class Lane {
+        final int flags;
+        /** In the order of their numbers. The driver removes them without the lock. */
+        final ConcurrentLinkedDeque<Promise> promises = new ConcurrentLinkedDeque<>();
+        /** The driver's count of those that have ended. */
+        long taken;
+        /** The lock guards these two. The caller's own thread drives until the second has ended. */
+        long sent;
+        long entrusted;
+
+        Lane(int flags) {
+            this.flags = flags;
+        }
+
+        boolean isAwaited() {
+            return promises.stream().anyMatch(one -> !one.future.isDone());
+        }
+    }
+
     private final class Promise implements Guarded.Source {
-        final long number = sent + 1;
+        final long number;
         final CompletableFuture<byte[]> future = new Guarded<>(this);
+
+        Promise(long number) {
+            this.number = number;
+        }
 
         @Override
         public Thread completer() {
@@ -80,8 +101,16 @@ public final class Caller implements AutoCloseable {
         onConnection = options.onConnection;
         onEnd = options.onEnd;
         session = new Session(socket, name, options, timeoutNs);
-        entrusted = onEvent != null || onConnection != null || onEnd != null ? Long.MAX_VALUE : 0;
+        calls.entrusted = onEvent != null || onConnection != null || onEnd != null ? Long.MAX_VALUE : 0;
         Threads.start("leat-caller", this::attend);
+    }
+
+    /** As {@link Client#service}, through {@link CallerOptions#gateways}. It needs no node on this host. */
+    public static Caller connect(String name, CallerOptions options) {
+        if (options.gateways == null) {
+            throw new IllegalArgumentException("the options name no gateways");
+        }
+        return Threads.open(() -> new Caller(null, name, options, TIMEOUT_NS), Caller::close);
     }
 
     /** What the service gets from {@link Context#session}. */
@@ -96,17 +125,37 @@ public final class Caller implements AutoCloseable {
      * @throws LeatException if it was {@link LeatException.Reason#REJECTED}, or else not sent
      */
     public byte[] call(byte[] command) {
-        return await(command, 0);
+        return await(calls, command, 0);
     }
 
     /** As {@link #call}. If the call reaches the log after that log time, it is rejected and not applied. */
     public byte[] callBefore(Instant deadline, byte[] command) {
-        return await(command, Native.deadline(deadline));
+        return await(calls, command, Native.deadline(deadline));
     }
 
-    private byte[] await(byte[] command, long deadlineNs) {
+    /**
+     * Returns the answer of the service's {@link QueryHandler}, which has seen every call that ended before. It appends
+     * nothing, so it may be repeated after any error.
+     *
+     * @throws LeatException such as {@link LeatException.Reason#REJECTED} or {@link LeatException.Reason#NO_PROCESS}
+     */
+    public byte[] query(byte[] request) {
+        return await(queries, request, 0);
+    }
+
+    /** Starts {@link #query}, as {@link #callAsync} starts a call. */
+    public CompletableFuture<byte[]> queryAsync(byte[] request) {
+        return startAsync(queries, request, 0);
+    }
+
+    /** Starts a query, as {@link #offer} starts a call. {@link #poll} gives a reply of the kind QUERY. */
+    public long offerQuery(ByteBuffer request) {
+        return offerWith(queries, request, 0);
+    }
+
+    private byte[] await(Lane lane, byte[] command, long deadlineNs) {
         refuseDriver();
-        CompletableFuture<byte[]> future = start(command, deadlineNs, Threads.isVirtual());
+        CompletableFuture<byte[]> future = start(lane, command, deadlineNs, Threads.isVirtual());
         try {
             return future.get();
         } catch (ExecutionException error) {
@@ -114,23 +163,24 @@ public final class Caller implements AutoCloseable {
         } catch (InterruptedException error) {
             future.cancel(false);
             Thread.currentThread().interrupt();
-            throw new OutcomeUnknownException(LeatException.interrupted());
+            throw lane == calls ? new OutcomeUnknownException(LeatException.interrupted())
+                : LeatException.interrupted();
         }
     }
 
     /** Starts a call. It waits only for room, and not at all on the thread that takes the replies. */
     public CompletableFuture<byte[]> callAsync(byte[] command) {
-        return startAsync(command, 0);
+        return startAsync(calls, command, 0);
     }
 
     /** Starts {@link #callBefore}. */
     public CompletableFuture<byte[]> callBeforeAsync(Instant deadline, byte[] command) {
-        return startAsync(command, Native.deadline(deadline));
+        return startAsync(calls, command, Native.deadline(deadline));
     }
 
-    private CompletableFuture<byte[]> startAsync(byte[] command, long deadlineNs) {
+    private CompletableFuture<byte[]> startAsync(Lane lane, byte[] command, long deadlineNs) {
         try {
-            return start(command, deadlineNs, true);
+            return start(lane, command, deadlineNs, true);
         } catch (LeatException error) {
             return CompletableFuture.failedFuture(error);
         }
@@ -143,18 +193,18 @@ public final class Caller implements AutoCloseable {
      * @return the call's number, from 1 on, or {@link #NO_ROOM}
      */
     public long offer(ByteBuffer command) {
-        return offerWith(command, 0);
+        return offerWith(calls, command, 0);
     }
 
     /** As {@link #offer}, with the deadline of {@link #callBefore} in nanoseconds since 1970. */
     public long offerBefore(long deadlineNanos, ByteBuffer command) {
-        return offerWith(command, Math.max(1, deadlineNanos));
+        return offerWith(calls, command, Math.max(1, deadlineNanos));
     }
 
-    private long offerWith(ByteBuffer command, long deadlineNs) {
+    private long offerWith(Lane lane, ByteBuffer command, long deadlineNs) {
         enter();
         try {
-            return hasRoom() ? numberOf(send(commands.store(command), command.remaining(), deadlineNs)) : NO_ROOM;
+            return hasRoom() ? numberOf(send(lane, commands.store(command), command.remaining(), deadlineNs)) : NO_ROOM;
         } finally {
             lock.unlock();
         }
@@ -167,7 +217,7 @@ public final class Caller implements AutoCloseable {
         try {
             int rc = hasRoom() ? Native.Services.CLAIM.fast(session.handle, length, out.address(), 0, 0, 0)
                 : Abi.EAGAIN;
-            return numberOf(rc < 0 ? rc : send(write(out.getLong(0), length, writer), length, 0));
+            return numberOf(rc < 0 ? rc : send(calls, write(out.getLong(0), length, writer), length, 0));
         } finally {
             lock.unlock();
         }
@@ -217,14 +267,14 @@ public final class Caller implements AutoCloseable {
         try {
             isClosing = true;
             wanted.signal();
-            while (driver != null || session.end == null && promises.stream().anyMatch(one -> !one.future.isDone())) {
+            while (driver != null || session.end == null && (calls.isAwaited() || queries.isAwaited())) {
                 wasInterrupted |= Thread.interrupted();
                 step(SLICE_NS, null);
             }
             if (!isClosed) {
                 isClosed = true;
                 Native.Services.CALLER_CLOSE.call(session.handle);
-                lost += sent - taken - promises.size()
+                lost += calls.sent - calls.taken - calls.promises.size()
                     + unpolled.stream().filter(reply -> reply.kind == Reply.Kind.CALL).count();
                 if (lost > 0) {
                     throw new UndeliveredException(Abi.ECLOSED, lost, "the outcome of " + lost + " calls is unknown");
@@ -269,9 +319,9 @@ public final class Caller implements AutoCloseable {
         return unpolled.size() < inFlightMax;
     }
 
-    private long send(long address, int length, long deadlineNs) {
-        long number = session.offer(address, length, deadlineNs);
-        sent = Math.max(sent, number);
+    private long send(Lane lane, long address, int length, long deadlineNs) {
+        long number = session.offer(lane.flags, address, length, deadlineNs);
+        lane.sent = Math.max(lane.sent, number);
         return number;
     }
 
@@ -296,15 +346,15 @@ public final class Caller implements AutoCloseable {
     }
 
     /** A blocking call takes its own reply if nobody else drives, which saves two wake-ups. */
-    private CompletableFuture<byte[]> start(byte[] command, long deadlineNs, boolean isAsync) {
+    private CompletableFuture<byte[]> start(Lane lane, byte[] command, long deadlineNs, boolean isAsync) {
         enter();
         try {
-            Promise promise = promise(command, deadlineNs);
+            Promise promise = promise(lane, command, deadlineNs);
             while (!isAsync && driver == null && !promise.future.isDone() && !Thread.currentThread().isInterrupted()) {
                 step(SLICE_NS, null);
             }
             if (!promise.future.isDone()) {
-                entrusted = Math.max(entrusted, promise.number);
+                lane.entrusted = Math.max(lane.entrusted, promise.number);
                 wanted.signal();
             }
             return promise.future;
@@ -313,18 +363,18 @@ public final class Caller implements AutoCloseable {
         }
     }
 
-    private Promise promise(byte[] command, long deadlineNs) {
+    private Promise promise(Lane lane, byte[] command, long deadlineNs) {
         for (long waitsUntil = System.nanoTime() + timeoutNs;; step(RETRY_NS, null)) {
             checkOpen();
             session.checkAlive();
             long address = commands.store(command);
-            var promise = new Promise();
-            promises.addLast(promise); // before the driver can see its reply
-            long rc = send(address, command.length, deadlineNs);
+            var promise = new Promise(lane.sent + 1);
+            lane.promises.addLast(promise); // before the driver can see its reply
+            long rc = send(lane, address, command.length, deadlineNs);
             if (rc > 0) {
                 return promise;
             }
-            promises.removeLast();
+            lane.promises.removeLast();
             boolean mayWait = driver != Thread.currentThread();
             if (!mayWait || rc != Abi.EAGAIN && rc != Abi.ENOSESSION) { // a step learns why the session has ended
                 throw Session.refusal(rc);
@@ -340,7 +390,7 @@ public final class Caller implements AutoCloseable {
         try {
             while (!isClosing && session.end == null) {
                 Thread.interrupted(); // a listener's interrupt must not make it spin
-                if (taken < entrusted) {
+                if (calls.taken < calls.entrusted || queries.taken < queries.entrusted) {
                     step(SLICE_NS, null);
                 } else {
                     wanted.awaitUninterruptibly();
@@ -376,26 +426,28 @@ public final class Caller implements AutoCloseable {
         int count = 0;
         session.fetch(waitNs);
         for (Reply reply = session.take(); reply != null; reply = session.take()) {
-            if (reply.kind == Reply.Kind.CALL ? endCall(reply) : hear(reply)) {
+            if (reply.kind == Reply.Kind.CALL ? end(calls, reply)
+                    : reply.kind == Reply.Kind.QUERY ? end(queries, reply) : hear(reply)) {
                 count++;
                 give(reply, handler);
             }
         }
         if (session.end != null) {
-            promises.forEach(promise -> promise.future.completeExceptionally(new OutcomeUnknownException(session.end)));
+            calls.promises.forEach(call -> call.future.completeExceptionally(new OutcomeUnknownException(session.end)));
+            queries.promises.forEach(query -> query.future.completeExceptionally(session.end));
             tell(onEnd, session.end);
         }
         return count;
     }
 
     /** Returns whether the reply is for a poll. */
-    private boolean endCall(Reply reply) {
-        taken++;
-        Promise promise = promises.peekFirst();
+    private boolean end(Lane lane, Reply reply) {
+        lane.taken++;
+        Promise promise = lane.promises.peekFirst();
         if (promise == null || promise.number != reply.number) {
             return true;
         }
-        promises.removeFirst();
+        lane.promises.removeFirst();
         boolean isLost = isClosing && reply.error instanceof OutcomeUnknownException;
         if (reply.error == null) {
             promise.future.complete(Reply.array(reply.value));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.function.Consumer;
@@ -14,6 +15,12 @@ public final class CallerOptions {
     int inFlightMax = 4096;
     boolean pollsEvents;
     boolean isDirect;
+    boolean isForQueries;
+    boolean hasTls;
+    String gateways;
+    String user;
+    String password;
+    String caFile;
     Consumer<Event> onEvent;
     Consumer<Boolean> onConnection;
     Consumer<LeatException> onEnd;
@@ -27,7 +34,7 @@ public final class CallerOptions {
         return this;
     }
 
-    /** Of the open and of each call. The default is the client's. */
+    /** Of the open and of each call. The default is the client's, or else 30 s. */
     public CallerOptions timeout(Duration time) {
         timeoutNs = Math.max(1, Native.nanoseconds("timeout", time));
         return this;
@@ -57,6 +64,37 @@ public final class CallerOptions {
     /** Replies come through shared memory from a process on the caller's node, if there is one, and are not logged. */
     public CallerOptions directReplies() {
         isDirect = true;
+        return this;
+    }
+
+    /** Opens no session. The caller then cannot call, and appends nothing. */
+    public CallerOptions queriesOnly() {
+        isForQueries = true;
+        return this;
+    }
+
+    /** Goes through leat-grpc at these addresses, each "HOST:PORT". See {@link Caller#connect}. */
+    public CallerOptions gateways(String... addresses) {
+        gateways = String.join(",", addresses);
+        return this;
+    }
+
+    /** For the gateways. The service sees the uid of this login. */
+    public CallerOptions login(String name, String secret) {
+        user = Objects.requireNonNull(name, "user");
+        password = Objects.requireNonNull(secret, "password");
+        return this;
+    }
+
+    /** The system's certificates, and not the JVM's, verify the gateways. */
+    public CallerOptions tls() {
+        hasTls = true;
+        return this;
+    }
+
+    /** The certificates in this PEM file verify the gateways. */
+    public CallerOptions caFile(Path file) {
+        caFile = file.toString();
         return this;
     }
 

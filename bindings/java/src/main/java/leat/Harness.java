@@ -32,7 +32,7 @@ public final class Harness<S extends Service> implements AutoCloseable {
     public Harness(Supplier<S> factory, Instant start) {
         timeNs = Native.nanoseconds("start", Duration.between(Instant.EPOCH, start));
         machine = new Machine<>(null, "test", Abi.SERVER_TEST, 0, factory);
-        settle();
+        settle(false);
     }
 
     /** The first instance. */
@@ -54,6 +54,14 @@ public final class Harness<S extends Service> implements AutoCloseable {
     public byte[] callBefore(long session, Instant deadline, byte[] command) {
         return feed(Abi.INPUT_COMMAND, session, command,
             input -> input.setLong(Abi.Input.DEADLINE_NS, Native.deadline(deadline)));
+    }
+
+    /** Acts as {@link Caller#query}. It fails with DIFFERS if the query has changed the state. */
+    public byte[] query(long user, byte[] request) {
+        if (!(service() instanceof QueryHandler)) {
+            throw new IllegalStateException("the service does not implement QueryHandler");
+        }
+        return feed(Abi.INPUT_QUERY, 0, request, input -> input.setInt(Abi.Input.USER, (int) user));
     }
 
     /** Moves the clock, and fires each timer at its deadline. */
@@ -120,11 +128,11 @@ public final class Harness<S extends Service> implements AutoCloseable {
             input.setLong(Abi.Input.LENGTH, data.length);
             more.accept(input);
             LeatException.check(Native.Services.FEED.call(machine.server, input.address()));
-            return settle();
+            return settle(kind == Abi.INPUT_QUERY);
         }
     }
 
-    private byte[] settle() {
+    private byte[] settle(boolean isQuery) {
         Memory input = machine.input;
         byte[] reply = {};
         int code = 0;
@@ -139,7 +147,7 @@ public final class Harness<S extends Service> implements AutoCloseable {
             }
         }
         if (code != 0) {
-            throw Reply.errorOf(code, reply);
+            throw isQuery ? Reply.queryErrorOf(code, reply) : Reply.errorOf(code, reply);
         }
         return reply;
     }

@@ -37,7 +37,9 @@ public sealed class LeatException extends RuntimeException permits OutcomeUnknow
         /** The session has ended. Open a new caller. */
         NO_SESSION(Abi.ENOSESSION),
         /** The service is not deterministic. */
-        DIFFERS(Abi.EDIFFERS);
+        DIFFERS(Abi.EDIFFERS),
+        /** No process of the service answers queries on this node now. */
+        NO_PROCESS(Abi.ENOPROCESS);
 
         private final int code;
 

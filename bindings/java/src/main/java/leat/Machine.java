@@ -65,10 +65,11 @@ final class Machine<S extends Service> {
             Memory why = arena.allocate(Native.Services.EXPLANATION_BYTES);
             Memory out = arena.allocate(Long.BYTES);
             options.setInt(Abi.ServerOptions.SIZE, Abi.ServerRunOptions.SIZEOF);
-            options.setInt(Abi.ServerOptions.FLAGS, flags);
+            S sample = factory.get();
+            options.setInt(Abi.ServerOptions.FLAGS, flags | (sample instanceof QueryHandler ? Abi.SERVER_QUERIES : 0));
             options.setLong(Abi.ServerOptions.SOCKET, socket == null ? 0 : arena.name(socket.toString()).address());
             options.setLong(Abi.ServerOptions.NAME, arena.name(name).address());
-            options.setLong(Abi.ServerOptions.VERSION, Native.unsigned("version", factory.get().version()));
+            options.setLong(Abi.ServerOptions.VERSION, Native.unsigned("version", sample.version()));
             options.setLong(Abi.ServerOptions.SPIN_NS, spinNs);
             options.setLong(Abi.ServerOptions.EXPLANATION, why.address());
             options.setLong(Abi.ServerOptions.EXPLANATION_BYTES, why.byteSize());
@@ -120,7 +121,7 @@ final class Machine<S extends Service> {
         run.index = 0;
         run.refresh();
         try {
-            context.thread = kind < Abi.INPUT_SNAPSHOT ? Thread.currentThread() : null;
+            context.thread = kind < Abi.INPUT_SNAPSHOT || kind == Abi.INPUT_QUERY ? Thread.currentThread() : null;
             dispatch(kind, input.getInt(Abi.Input.INSTANCE));
         } catch (Exception | Error error) {
             failure = error;
@@ -137,6 +138,7 @@ final class Machine<S extends Service> {
     private void dispatch(int kind, int which) throws Exception {
         switch (kind) {
             case Abi.INPUT_COMMAND -> apply(instances.get(which));
+            case Abi.INPUT_QUERY -> answer((QueryHandler) instances.get(which));
             case Abi.INPUT_TIMER -> instances.get(which).onTimer(input.getLong(Abi.Input.ID), context);
             case Abi.INPUT_SESSION_OPEN -> instances.get(which).onSessionOpen(text(), context);
             case Abi.INPUT_SESSION_CLOSE ->
@@ -152,6 +154,18 @@ final class Machine<S extends Service> {
         long data = input.getLong(Abi.Input.DATA);
         for (int index = 0; index < run.count; index++) {
             service.apply(run.begin(index, data, commands), context);
+        }
+    }
+
+    private void answer(QueryHandler handler) {
+        long data = input.getLong(Abi.Input.DATA);
+        long user = Integer.toUnsignedLong(input.getInt(Abi.Input.USER));
+        for (int index = 0; index < run.count; index++) {
+            try {
+                context.reply(handler.query(run.begin(index, data, commands), user));
+            } catch (Exception | Error error) {
+                context.reject(error.toString());
+            }
         }
     }
 

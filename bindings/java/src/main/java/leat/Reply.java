@@ -7,8 +7,8 @@ import java.nio.ByteBuffer;
 
 /** What {@link Caller#poll} lends to its handler. The next reply overwrites it, and its buffers. */
 public final class Reply {
-    /** Kinds other than CALL need {@link CallerOptions#pollEvents}. */
-    public enum Kind { CALL, EVENT, CONNECTION }
+    /** EVENT and CONNECTION need {@link CallerOptions#pollEvents}. */
+    public enum Kind { CALL, EVENT, CONNECTION, QUERY }
 
     Kind kind;
     long number;
@@ -22,12 +22,12 @@ public final class Reply {
         return kind;
     }
 
-    /** The number that the call's offer or claim has returned. */
+    /** The number that the offer or the claim has returned. Queries are numbered apart from calls. */
     public long number() {
         return number;
     }
 
-    /** Null for a call that was applied, and for a connection that is back. Otherwise as in {@link Caller#call}. */
+    /** Null after a success, and for a connection that is back. See {@link Caller#call} and {@link Caller#query}. */
     public LeatException error() {
         return error;
     }
@@ -59,6 +59,11 @@ public final class Reply {
         byte[] bytes = new byte[buffer.limit()];
         buffer.get(0, bytes);
         return bytes;
+    }
+
+    static LeatException queryErrorOf(int code, byte[] data) {
+        return new LeatException(code == Abi.EDEADLINE ? Abi.EAGAIN : code, 0,
+            code == Abi.ETOOBIG ? "the answer is too large" : new String(data, UTF_8));
     }
 
     static LeatException errorOf(int code, byte[] data) {

@@ -29,6 +29,17 @@ final class Scope implements AutoCloseable {
         return allocate(text.length + 1).put(0, ByteBuffer.wrap(text));
     }
 
+    /** The address of a terminated copy, or 0 for null. */
+    long text(String text) {
+        if (text == null) {
+            return 0;
+        } else if (text.indexOf(0) >= 0) {
+            throw new IllegalArgumentException("an option has a zero byte");
+        }
+        byte[] bytes = text.getBytes(UTF_8);
+        return allocate(bytes.length + 1).put(0, ByteBuffer.wrap(bytes)).address();
+    }
+
     @Override
     public void close() {
         blocks.forEach(Native.FREE::call);

@@ -26,13 +26,18 @@ final class Session {
 
     Session(Path socket, String name, CallerOptions given, long timeoutNs) {
         try (Scope arena = new Scope()) {
-            Memory options = arena.allocate(Abi.CallerOptions.SIZEOF);
+            Memory options = arena.allocate(Abi.CallerRemoteOptions.SIZEOF);
             Memory why = arena.allocate(Native.Services.EXPLANATION_BYTES);
             Memory out = arena.allocate(2 * Long.BYTES);
             boolean wantsEvents = given.pollsEvents || given.onEvent != null || given.onConnection != null;
-            options.setInt(Abi.CallerOptions.SIZE, Abi.CallerOptions.SIZEOF);
+            options.setInt(Abi.CallerOptions.SIZE, Abi.CallerRemoteOptions.SIZEOF);
             options.setInt(Abi.CallerOptions.FLAGS,
-                (wantsEvents ? Abi.CALLER_EVENTS : 0) | (given.isDirect ? Abi.CALLER_DIRECT : 0));
+                (wantsEvents ? Abi.CALLER_EVENTS : 0) | (given.isDirect ? Abi.CALLER_DIRECT : 0)
+                | (given.hasTls ? Abi.CALLER_TLS : 0) | (given.isForQueries ? Abi.CALLER_QUERIES_ONLY : 0));
+            options.setLong(Abi.CallerRemoteOptions.GATEWAYS, arena.text(given.gateways));
+            options.setLong(Abi.CallerRemoteOptions.USER, arena.text(given.user));
+            options.setLong(Abi.CallerRemoteOptions.PASSWORD, arena.text(given.password));
+            options.setLong(Abi.CallerRemoteOptions.CA_FILE, arena.text(given.caFile));
             options.setLong(Abi.CallerOptions.SOCKET, socket == null ? 0 : arena.name(socket.toString()).address());
             options.setLong(Abi.CallerOptions.NAME, arena.name(name).address());
             options.setLong(Abi.CallerOptions.LABEL, arena.name(given.label).address());
@@ -52,11 +57,12 @@ final class Session {
     }
 
     /** Returns as leat_caller_offer. The deadline 0 is none. */
-    long offer(long address, int length, long deadlineNs) {
-        if (deadlineNs == 0) {
+    long offer(int flags, long address, int length, long deadlineNs) {
+        if (flags == 0 && deadlineNs == 0) {
             return Native.Services.OFFER.invoke(handle, address, length, 0, 0, 0, 0);
         }
         request.setInt(Abi.Request.SIZE, Abi.Request.SIZEOF);
+        request.setInt(Abi.Request.FLAGS, flags);
         request.setLong(Abi.Request.DATA, address);
         request.setLong(Abi.Request.LENGTH, length);
         request.setLong(Abi.Request.DEADLINE_NS, deadlineNs);
@@ -90,12 +96,13 @@ final class Session {
         int kind = replies.getInt(at + Abi.Reply.KIND);
         int code = replies.getInt(at + Abi.Reply.ERROR);
         long key = replies.getLong(at + Abi.Reply.KEY);
-        reply.kind = kind == Abi.REPLY_CALL ? Reply.Kind.CALL
+        reply.kind = kind == Abi.REPLY_CALL ? Reply.Kind.CALL : kind == Abi.REPLY_QUERY ? Reply.Kind.QUERY
             : kind == Abi.REPLY_EVENT ? Reply.Kind.EVENT : Reply.Kind.CONNECTION;
         reply.number = replies.getLong(at + Abi.Reply.NUMBER);
         reply.value = value(at);
         reply.key = key == 0 ? null : keys.load(key, replies.getLong(at + Abi.Reply.KEY_LENGTH));
         reply.error = code == 0 ? null
+            : kind == Abi.REPLY_QUERY ? Reply.queryErrorOf(code, Reply.array(reply.value))
             : kind == Abi.REPLY_CALL ? Reply.errorOf(code, Reply.array(reply.value)) : new LeatException(code, 0, "");
         return reply;
     }
