@@ -138,11 +138,14 @@ int client_exchange(int descriptor, const struct leat_control_request *request,
 
 struct leat_control_request client_request(enum leat_control_kind kind, uint32_t log_id)
 {
+    bool is_change =
+        kind == LEAT_CONTROL_CHANGE || kind == LEAT_CONTROL_CLUSTER || kind == LEAT_CONTROL_TOPIC;
     return (struct leat_control_request){
         .magic = LEAT_CONTROL_MAGIC,
         .version = LEAT_CONTROL_VERSION,
         .kind = (uint16_t)kind,
         .log_id = log_id,
+        .node_id = is_change ? LEAT_CONTROL_KNOWS_INVOKE : 0,
     };
 }
 

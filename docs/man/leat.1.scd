@@ -347,7 +347,8 @@ service-operations.md has the procedures.
 
 *service allow* _NAME_ _GRANT_...
 	As *log allow*, with the rights *invoke*, *call*, *read* and *serve*. *invoke* allows only
-	calls and queries through leat-grpc, and needs feature level 7.
+	calls and queries through leat-grpc, and needs feature level 7. For more than 32 users, allow a
+	group, or every login of the gateways with *everyone:invoke*.
 
 *service ls* [*--names*]
 	Lists the services. *--json* prints _services_, each with name, state, problems, process_count,

@@ -18,6 +18,7 @@
 
 #include "base/assert.h"
 #include "base/control_version.h"
+#include "base/grants.h"
 #include "base/library_level.h"
 #include "catalogue.h"
 #include "control_private.h"
@@ -294,6 +295,20 @@ static bool serve_events(struct node_control *control, struct control_connection
     return reply_send(control, connection, &reply);
 }
 
+static bool serve_change(struct node_control *control, struct control_connection *connection,
+                         const struct leat_control_request *request)
+{
+    const struct leat_topic_request *topic = &connection->request.of_topic.topic;
+    bool has_more = request->kind == LEAT_CONTROL_TOPIC && topic->operation == LEAT_TOPIC_GRANT;
+    const struct leat_grant_set set =
+        leat_grant_set_of(&request->change.row.access, has_more ? &topic->title : NULL);
+    for (uint32_t i = 0; i < set.count && request->node_id != LEAT_CONTROL_KNOWS_INVOKE; i++) {
+        if (leat_access_has_invoke(&set.parts[i]))
+            return refuse(control, connection, LEAT_EINVAL, "a grant has no right");
+    }
+    return push_command(control, connection, NODE_COMMAND_CHANGE, request);
+}
+
 /* DESCRIBE and MOVED are the nodes' own operations. */
 static bool serve_cluster(struct node_control *control, struct control_connection *connection,
                           const struct leat_control_cluster *request)
@@ -307,7 +322,7 @@ static bool serve_cluster(struct node_control *control, struct control_connectio
         return refuse(control, connection, LEAT_EINVAL, "unknown cluster operation");
     if (!creates && operation != LEAT_CLUSTER_UPGRADE && !connection->user.operates)
         return refuse(control, connection, LEAT_EPERM, "only the node's user or root may do this");
-    return push_command(control, connection, NODE_COMMAND_CHANGE, &request->head);
+    return serve_change(control, connection, &request->head);
 }
 
 static bool serve_topic(struct node_control *control, struct control_connection *connection,
@@ -316,7 +331,7 @@ static bool serve_topic(struct node_control *control, struct control_connection 
     if (request->topic.operation == 0 || request->topic.operation > LEAT_TOPIC_OPERATION_LAST ||
         leat_uuid_is_zero(&request->head.change.request) || request->head.change.operation != 0)
         return refuse(control, connection, LEAT_EINVAL, "unknown topic operation");
-    return push_command(control, connection, NODE_COMMAND_CHANGE, &request->head);
+    return serve_change(control, connection, &request->head);
 }
 
 bool serve_order(struct node_control *control, struct control_connection *connection)
@@ -358,7 +373,7 @@ static bool serve_checked(struct node_control *control, struct control_connectio
     case LEAT_CONTROL_TAIL:
         return push_command(control, connection, NODE_COMMAND_TAIL, request);
     case LEAT_CONTROL_CHANGE: /* whose log it may be, the leader judges */
-        return push_command(control, connection, NODE_COMMAND_CHANGE, request);
+        return serve_change(control, connection, request);
     case LEAT_CONTROL_CLUSTER:
         return serve_cluster(control, connection, &connection->request.of_cluster);
     case LEAT_CONTROL_TOPIC:

@@ -102,6 +102,9 @@ enum leat_extension_step {
 #define LEAT_CONTROL_READS_ACTIVE 1u
 /* As LOG's ring_bytes: the client reads a folded arena (LG8). */
 #define LEAT_CONTROL_READS_FOLDED 2u
+/* As the node_id of a request that changes the catalogue: a grant without a verb means `invoke`.
+ * From an older library it is its caller's mistake. */
+#define LEAT_CONTROL_KNOWS_INVOKE 1u
 
 struct leat_control_request {
     uint32_t magic;

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """What idle remote sessions cost (SN3), and what the right invoke does not give (SN1)."""
 import os
+import socket
+import struct
 import subprocess
 import sys
 import time
@@ -21,6 +23,7 @@ SUFFIXES = "in", "out", "snap", "ctl"
 SESSIONS, DAY, REPORTS = 1000, 86400, 3
 INVOKER, CALLER = 7001, 7002
 GRANTS = [f"user:{INVOKER}:invoke", f"user:{CALLER}:call"]
+CHANGE, ALLOW, EVERYONE = 9, 4, 0x30  # base/control.h, base/base_frame.h and base/access.h
 DENIED = "TOPIC_AUTHORIZATION_FAILED"
 
 
@@ -117,9 +120,47 @@ def invoke_is_kept_and_gives_nothing_locally(cluster):
         check(b"LEAT_EACCESS" in done.stdout, f"{words}: {done}")
 
 
+def allow_as_release_0_4(node, grant):
+    """The reply to its leat_log_allow for log 1, with one grant as a byte. Its requests have the node_id 0."""
+    row = struct.pack("<48xI56xB19x", 1, grant)
+    with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as control:
+        control.connect(node.socket)
+        control.send(struct.pack("<IHH48xI4x16s", 0x4c544354, 4, CHANGE, ALLOW, os.urandom(16)) + row)
+        return control.recv(4096)
+
+
+def a_service_has_32_grants(cluster):
+    """Those who serve come first, wherever they were given."""
+    skip_unless_root()
+    servers = [f"user:{uid}:serve" for uid in range(7200, 7204)]
+    many = [f"user:{uid}:invoke" for uid in range(7100, 7120)] + ["everyone:invoke", "group:7300:invoke"] + \
+        [f"user:{uid}:call" for uid in range(CALLER + 5, CALLER - 1, -1)]
+    service = Service(cluster, "--allow", ",".join(many + servers))
+    node = service.node
+    os.chmod(cluster.dir, 0o755)
+    same(service.do("info")["grants"], servers + many, "the grants of a new service")
+    refused(node, "service", "allow", service.name, *many, *servers, "user:7:invoke", code=2,
+            saying=["at most 32", "everyone:invoke"])
+    refused(node, "service", "create", "other", "--allow", ",".join(servers + ["user:7:serve"]), code=2,
+            saying=["serve, expected at most 4"])
+    service.do("allow", *GRANTS)
+    same(service.do("info")["grants"], GRANTS, "fewer grants")
+    service.do("allow", *many, *servers)
+    run(node, "backup", cluster.dir + "/backup", "--service", service.name)
+    service.do("rm", "--yes")
+    run(node, "restore", cluster.dir + "/backup")
+    same(service.do("info")["grants"], servers + many, "the restored grants")
+    spawn(service, "echo", "serve", service.name, "runs")
+    same(ask(node, "service", "call", service.name, "a", enter=as_user(CALLER))["reply"], "a", "the last one's call")
+    check(b"no right" not in allow_as_release_0_4(node, EVERYONE | 1) and
+          b"no right" in allow_as_release_0_4(node, EVERYONE), "an older library's grant without a right is accepted")
+    same(ask(node, "log", "info", "default")["allowed"], ["everyone:read"], "the grants after that")
+
+
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([
         ("SN3: idle sessions are cheap", idle_sessions_are_cheap, nodes(1)),
         ("SN1: invoke gives nothing through other gateways", invoke_gives_nothing_else, nodes(1)),
+        ("a service has 32 grants", a_service_has_32_grants, nodes(1, more=f"clients: {{uids: [{CALLER}]}}\n")),
         ("SN1: invoke is kept, and gives nothing locally", invoke_is_kept_and_gives_nothing_locally,
          nodes(1, more=f"clients: {{uids: [{INVOKER}, {CALLER}]}}\n") | {"feature_level": 6})]))

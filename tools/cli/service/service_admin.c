@@ -10,6 +10,7 @@
 
 #include "base/small_arenas.h"
 #include "client/catalogue.h"
+#include "leat/admin.h"
 #include "service/service.h"
 
 #define MIB               (UINT64_C(1) << 20)
@@ -56,14 +57,15 @@ static const char allow_help[] =
     "usage: leat service allow NAME GRANT... [--json] [--socket PATH | --config FILE]\n"
     "\n"
     "Sets who may use a service besides its owner, the nodes' user and root. The grants, at most\n"
-    "four, replace all earlier ones. 'nobody' removes all grants.\n"
+    "32, replace all earlier ones. 'nobody' removes all grants. For more users, allow a group.\n"
+    "Or give 'everyone:invoke', which allows every login of the gateways.\n"
     "\n"
     "  GRANT  WHO:RIGHT\n"
     "  WHO    user:NAME, group:NAME, or everyone\n"
     "  RIGHT  invoke  call and query through leat-grpc, and get only one's own replies and events\n"
     "         call    send commands, and read all commands and all output\n"
     "         read    read everything, as a replay or a backup does\n"
-    "         serve   run its processes, and do all that the owner may; users only\n"
+    "         serve   run its processes, and do all that the owner may; up to four users\n"
     "\n"
     "example:\n"
     "  leat service allow exchange group:traders:call user:engine:serve\n";
@@ -176,8 +178,14 @@ static const struct right {
     {":serve", {LEAT_MAY_ADMIN, LEAT_MAY_ADMIN, LEAT_MAY_ADMIN, LEAT_MAY_ADMIN}},
 };
 
-static int grant_add(const struct cli_common *common, char *word,
-                     struct leat_log_entry logs[STORE_LOGS], unsigned *count)
+/* Every grant has a right on the commands. */
+struct grants {
+    struct leat_log_grants logs[STORE_LOGS];
+    unsigned server_count;
+    bool has_invoke;
+};
+
+static int grant_add(const struct cli_common *common, char *word, struct grants *grants)
 {
     char *colon = strrchr(word, ':');
     const struct right *right = NULL;
@@ -193,22 +201,26 @@ static int grant_add(const struct cli_common *common, char *word,
                          word, right ? right->suffix : "");
     if (right->may[STORE_IN] == LEAT_MAY_ADMIN && grant.grantee != LEAT_GRANT_USER)
         return cli_usage(common, "'%s' cannot serve, expected user:NAME", word);
-    if (*count == LEAT_LOG_GRANTS)
+    if (right->may[STORE_IN] == LEAT_MAY_ADMIN && ++grants->server_count > LEAT_LOG_GRANTS)
+        return cli_usage(common, "too many grants of serve, expected at most %u", LEAT_LOG_GRANTS);
+    if (grants->logs[STORE_IN].count == LEAT_ALLOW_GRANTS)
         return cli_usage(common,
-                         "too many grants, expected at most %u: put several users in a group",
-                         LEAT_LOG_GRANTS);
+                         "too many grants, expected at most %u: put several users in a group, or "
+                         "allow every login of the gateways with everyone:invoke",
+                         LEAT_ALLOW_GRANTS);
+    grants->has_invoke |= right->may[STORE_IN] == LEAT_MAY_INVOKE;
     for (enum store_log log = 0; log < STORE_LOGS; log++) {
+        struct leat_log_grants *list = &grants->logs[log];
         grant.may = right->may[log];
-        logs[log].grants[*count] = grant.may != 0 ? grant : (struct leat_grant){0};
+        if (grant.may != 0)
+            list->grants[list->count++] = grant;
     }
-    ++*count;
     return CLI_OK;
 }
 
 static int grants_read(const struct cli_common *common, const char *const *texts,
-                       unsigned text_count, struct leat_log_entry logs[STORE_LOGS])
+                       unsigned text_count, struct grants *grants)
 {
-    unsigned count = 0;
     int exit_code = CLI_OK;
     for (unsigned i = 0; i < text_count && exit_code == CLI_OK; i++) {
         const char *rest = texts[i];
@@ -216,8 +228,7 @@ static int grants_read(const struct cli_common *common, const char *const *texts
             char word[128];
             size_t length = strcspn(rest, ",");
             (void)snprintf(word, sizeof(word), "%.*s", (int)length, rest);
-            exit_code =
-                strcmp(word, "nobody") == 0 ? CLI_OK : grant_add(common, word, logs, &count);
+            exit_code = strcmp(word, "nobody") == 0 ? CLI_OK : grant_add(common, word, grants);
             rest += length;
         } while (exit_code == CLI_OK && *rest++ == ',');
     }
@@ -232,6 +243,7 @@ struct creation {
     bool has_segment, has_format;
     bool has_replicas;
     struct cli_list allow;
+    struct grants grants;
     struct leat_log_entry logs[STORE_LOGS];
     unsigned found; /* the topics that exist already */
 };
@@ -298,8 +310,11 @@ static int create_check(const struct cli_common *common, struct creation *create
                                               .arena_bytes = 4 * MIB,
                                               .retention_bytes = 4 * MIB};
     int exit_code = settings_to_logs(common, &create->settings, logs);
-    return exit_code == CLI_OK ? grants_read(common, create->allow.items, create->allow.count, logs)
-                               : exit_code;
+    if (exit_code == CLI_OK)
+        exit_code = grants_read(common, create->allow.items, create->allow.count, &create->grants);
+    for (enum store_log log = 0; log < STORE_LOGS; log++) /* create_finish gives further ones */
+        memcpy(logs[log].grants, create->grants.logs[log].grants, sizeof(logs[log].grants));
+    return exit_code;
 }
 
 static bool has_settings(const struct leat_log_entry *log, const struct leat_log_entry *wanted)
@@ -370,10 +385,13 @@ static int create_topics(const struct cli_common *common, struct creation *creat
                         "node upgrade'");
     if (rc != LEAT_OK)
         return cli_operated(common, rc, why);
-    if (level < LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2 && needs_format_2(create))
+    if (level < LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2 &&
+        (needs_format_2(create) || create->grants.has_invoke))
         return cli_fail(CLI_FAILED, LEAT_EINVAL,
                         "service create: %s needs feature level 7: run 'leat node upgrade' first",
-                        create->has_format ? "--format 2" : "--snapshot-age");
+                        create->grants.has_invoke ? "the right invoke"
+                        : create->has_format      ? "--format 2"
+                                                  : "--snapshot-age");
     if (!create->has_format) /* below that level, the cluster can still return to release 0.4 */
         create->format = level < LEAT_FEATURE_LEVEL_SERVICE_FORMAT_2 ? 1 : SERVICE_FORMAT;
     for (enum store_log log = create->found; log < STORE_LOGS; log++) {
@@ -386,14 +404,16 @@ static int create_topics(const struct cli_common *common, struct creation *creat
     return CLI_OK;
 }
 
-static int grants_store(const struct cli_common *common, const struct leat_log_entry *logs,
+static int grants_store(const struct cli_common *common, const struct grants *grants,
                         unsigned count)
 {
     char why[512] = "";
     for (enum store_log log = 0; log < count; log++) {
-        const struct leat_topic_info topic = topic_of(common->operands[0], log, &logs[log]);
-        int rc = leat_topic_allow(common->socket, topic.name, logs[log].grants, LEAT_LOG_GRANTS,
-                                  why, sizeof(why));
+        const struct leat_log_grants *list = &grants->logs[log];
+        const struct leat_topic_info topic =
+            topic_of(common->operands[0], log, &(struct leat_log_entry){0});
+        int rc = leat_topic_allow(common->socket, topic.name, list->grants, list->count, why,
+                                  sizeof(why));
         if (rc != LEAT_OK)
             return change_fail(common, rc, why, log > 0);
     }
@@ -416,8 +436,9 @@ static int create_finish(const struct cli_common *common, struct creation *creat
     int exit_code = service_open(common, &store, create->timeout_ns);
     if (exit_code == CLI_OK && create->found == STORE_LOGS && store.control_end > 0)
         return fail_exists(common, true);
+    bool has_more = create->grants.logs[STORE_IN].count > LEAT_LOG_GRANTS;
     if (exit_code == CLI_OK)
-        exit_code = grants_store(common, create->logs, create->found);
+        exit_code = grants_store(common, &create->grants, has_more ? STORE_LOGS : create->found);
     if (exit_code != CLI_OK)
         return exit_code;
     int rc = control_change(&store, found_control, create);
@@ -526,18 +547,18 @@ int cli_service_allow(int count, char **arguments)
 {
     struct cli_common common = {
         .name = "service allow", .help = allow_help, .changes_catalogue = true};
-    struct leat_log_entry logs[STORE_LOGS] = {0};
+    struct grants grants = {0};
     int exit_code = cli_read(&common, NULL, 0, count, arguments);
     if (common.done)
         return exit_code;
     if (common.operand_count < 2)
         return cli_usage(&common, "expected NAME, then a GRANT like user:ann:call, or 'nobody'");
     exit_code = grants_read(&common, (const char *const *)common.operands + 1,
-                            (unsigned)common.operand_count - 1, logs);
+                            (unsigned)common.operand_count - 1, &grants);
     if (exit_code == CLI_OK)
         exit_code = service_open(&common, &store, SERVICE_STEP_NS);
     if (exit_code == CLI_OK)
-        exit_code = grants_store(&common, logs, STORE_LOGS);
+        exit_code = grants_store(&common, &grants, STORE_LOGS);
     store_close(&store);
     return exit_code == CLI_OK ? change_done(&common, "has the new grants") : exit_code;
 }

@@ -241,7 +241,8 @@ static void control_add(cJSON *root, const struct control *control)
     }
 }
 
-static void info_json(const struct listed_service *service, const uint64_t ends[2])
+static void info_json(const struct cli_common *common, const struct listed_service *service,
+                      const uint64_t ends[2])
 {
     const struct control *control = &survey.store.control;
     const struct leat_log_entry *commands = &service->logs[STORE_IN];
@@ -259,10 +260,11 @@ static void info_json(const struct listed_service *service, const uint64_t ends[
     cli_add_number(root, "size_limit", commands->retention_bytes);
     cli_add_number(root, "owner_uid", commands->owner_uid);
     cJSON *grants = cJSON_AddArrayToObject(root, "grants");
-    for (unsigned i = 0; i < LEAT_LOG_GRANTS; i++) {
-        if (commands->grants[i].grantee != LEAT_GRANT_NOBODY)
-            cJSON_AddItemToArray(grants,
-                                 cJSON_CreateString(grant_text(&commands->grants[i], text)));
+    unsigned count;
+    const struct leat_grant *all = cli_log_grants(common, commands, &count);
+    for (unsigned i = 0; i < count; i++) {
+        if (all[i].grantee != LEAT_GRANT_NOBODY)
+            cJSON_AddItemToArray(grants, cJSON_CreateString(grant_text(&all[i], text)));
     }
     control_add(root, control);
     cli_put_json(root);
@@ -307,7 +309,8 @@ static void control_print(const struct control *control)
     }
 }
 
-static void info_print(const struct listed_service *service, const uint64_t ends[2])
+static void info_print(const struct cli_common *common, const struct listed_service *service,
+                       const uint64_t ends[2])
 {
     const struct control *control = &survey.store.control;
     const struct leat_log_entry *commands = &service->logs[STORE_IN];
@@ -333,9 +336,11 @@ static void info_print(const struct listed_service *service, const uint64_t ends
     if (commands->retention_bytes != 0)
         printf("size limit     %s\n", leat_size_text(commands->retention_bytes, text));
     printf("owner          %" PRIu32 "\n", commands->owner_uid);
-    for (unsigned i = 0; i < LEAT_LOG_GRANTS; i++) {
-        if (commands->grants[i].grantee != LEAT_GRANT_NOBODY)
-            printf("grant          %s\n", grant_text(&commands->grants[i], text));
+    unsigned count;
+    const struct leat_grant *all = cli_log_grants(common, commands, &count);
+    for (unsigned i = 0; i < count; i++) {
+        if (all[i].grantee != LEAT_GRANT_NOBODY)
+            printf("grant          %s\n", grant_text(&all[i], text));
     }
     control_print(control);
 }
@@ -356,7 +361,7 @@ int cli_service_info(int count, char **arguments)
     if (rc == LEAT_OK)
         rc = store_end(&survey.store, STORE_IN, &ends[STORE_IN]);
     if (rc == LEAT_OK)
-        (common.json ? info_json : info_print)(&service, ends);
+        (common.json ? info_json : info_print)(&common, &service, ends);
     store_close(&survey.store);
     return rc == LEAT_OK ? CLI_OK : service_fail(&common, rc, survey.store.why);
 }
