@@ -27,8 +27,13 @@ test('service remote', python, args: files('test_service_remote.py'),
   depends: tally_depends + [idle_remotes, leat_kafka, leat_kv, leat_sql], env: apps_env, protocol: 'tap', timeout: 600,
   priority: 5, suite: ['apps', 'unsanitized'])
 
-test('service counts', python, args: [files('test_service_counts.py'), 'few'], depends: tally_depends, env: apps_env,
-  protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'])
+remote_calls = executable('remote_calls', 'remote_calls.c', include_directories: inc_service_private,
+  dependencies: service_dep, c_args: '-fno-lto')
+test('service counts', python, args: [files('test_service_counts.py'), 'few'], depends: tally_depends + [remote_calls],
+  env: apps_env, protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'])
+test('service counts, slow', python, args: [files('test_service_counts.py'), 'idle'],
+  depends: tally_depends + [remote_calls], env: apps_env, protocol: 'tap', timeout: 600,
+  suite: ['apps', 'unsanitized', 'slow'])
 test('service sleeps', python, args: [files('test_service_counts.py'), 'sleeps'], depends: tally_depends, env: apps_env,
   protocol: 'tap', timeout: 600, is_parallel: false, suite: ['apps', 'unsanitized', 'slow', 'quiet'])
 

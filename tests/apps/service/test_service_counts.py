@@ -10,11 +10,12 @@ import re
 import subprocess
 from pathlib import Path
 
-from rig import BUILD, Service, ask, check, main, nodes, same
+from rig import BUILD, PATIENCE, Service, ask, check, main, nodes, same
 
 ECHO = Path(BUILD, "tests/apps/service/echo")
-CALLS, BYTES, KEY_BYTES = 100_000, 64, 8
-OWN_FUNCTIONS = {"main", "serve", "apply", "act", "make_calls"}
+CALLS, BYTES, KEY_BYTES, SESSIONS = 100_000, 64, 8, 4096
+REMOTE_BUDGETS = {"proxy": 260, "process": 900}
+OWN_FUNCTIONS = {"main", "serve", "apply", "act", "make_calls", "on_reply"}
 
 
 def start(service, *words, under=()):
@@ -63,16 +64,20 @@ def a_call_logs_few_bytes(cluster):
            {"command": 72, "logged reply": 82, "direct reply": 1, "event's overhead": 24})
 
 
-def a_call_takes_few_instructions(cluster):
-    path, counts = Path(cluster.dir, "counts"), {}
-    counter = ["env", "GLIBC_TUNABLES=glibc.cpu.x86_rep_movsb_threshold=0x10000000",
-               "valgrind", "--log-file=/dev/null", "--tool=cachegrind", "--cache-sim=no",
-               f"--cachegrind-out-file={path}"]
+def counting(cluster):
+    """A command's prefix, and a function that gives the instructions of its last run, for each call."""
+    path = Path(cluster.dir, "counts")
 
     def total():
         functions = re.findall(r"^fn=(.*)\n((?:\d+ \d+\n)+)", path.read_text("utf-8"), re.M)
         return sum(int(count) for function, lines in functions if function.split(".")[0] not in OWN_FUNCTIONS
                    for count in lines.split()[1::2]) / CALLS
+    return ["env", "GLIBC_TUNABLES=glibc.cpu.x86_rep_movsb_threshold=0x10000000", "valgrind", "--log-file=/dev/null",
+            "--tool=cachegrind", "--cache-sim=no", f"--cachegrind-out-file={path}"], total
+
+
+def a_call_takes_few_instructions(cluster):
+    (counter, total), counts = counting(cluster), {}
     for route in "logged", "direct":
         service = Service(cluster)
         process = serve(service, under=counter)
@@ -86,6 +91,26 @@ def a_call_takes_few_instructions(cluster):
     within(counts, {name: 450 if "caller" in name else 900 for name in counts})
 
 
+def remote_counts(cluster, sessions, calls=CALLS):
+    (counter, total), service = counting(cluster), Service(cluster)
+    process = serve(service, under=counter)
+    subprocess.run([*counter, ECHO.with_name("remote_calls"), service.node.socket, service.name, str(sessions),
+                    str(calls)], check=True, timeout=120 * PATIENCE)
+    proxy = total()
+    process.terminate()
+    same(process.wait(), 0, "the process's status")
+    return {"proxy": proxy, "process": total()}
+
+
+def a_remote_call_takes_few_instructions(cluster):
+    within(remote_counts(cluster, 1), REMOTE_BUDGETS)
+
+
+def idle_remote_sessions_do_not_slow_a_call(cluster):
+    idle, busy = (remote_counts(cluster, SESSIONS, calls) for calls in (0, CALLS))
+    within({name: busy[name] - idle[name] for name in busy}, REMOTE_BUDGETS)
+
+
 def a_caller_among_128_sleeps_once_for_a_call(cluster):
     """With its background thread. It needs a quiet host, since a caller also wakes for an overdue reply."""
     service = Service(cluster)
@@ -95,5 +120,6 @@ def a_caller_among_128_sleeps_once_for_a_call(cluster):
 
 
 if __name__ == "__main__":
-    main(*((test, nodes(1) | {"idle": "block"}) for test in (a_call_logs_few_bytes, a_call_takes_few_instructions,
-                                                             a_caller_among_128_sleeps_once_for_a_call)))
+    main(*((test, nodes(1) | {"idle": "block"}) for test in (
+        a_call_logs_few_bytes, a_call_takes_few_instructions, a_remote_call_takes_few_instructions,
+        idle_remote_sessions_do_not_slow_a_call, a_caller_among_128_sleeps_once_for_a_call)))
