@@ -65,6 +65,15 @@ def fails(action, code, saying="", error=None):
     check(False, f"expected {code} with '{saying}', got {got}")
 
 
+def unless_away(action):
+    """None for the statuses that tell a client to try again."""
+    try:
+        return action()
+    except grpc.RpcError as failure:
+        check(failure.code() in (Code.UNAVAILABLE, Code.ABORTED), failure)
+        return None
+
+
 class Remote:
     """One connection."""
 
@@ -138,6 +147,14 @@ class Session:
             data += [each.decode() for each in replies.data]
         return data
 
+    def resume_with(self, remote, call, number):
+        """Returns the call's reply, from the first stream that gets that far."""
+        def attempt():
+            session = remote.session(session=self.id, position=self.position).send(call, first_number=number)
+            session.take("opened")
+            return session.replies(number, 1)[0]
+        return until(lambda: unless_away(attempt), "the session to resume")
+
     def ends(self):
         same(list(self.responses), [], "the rest of the stream")
 
@@ -146,6 +163,6 @@ class Session:
 
 
 def main(*tests):
-    """Each test is a function, or a function and its number of nodes."""
-    pairs = [test if isinstance(test, tuple) else (test, 1) for test in tests]
-    sys.exit(run_gateway_tests([(test.__name__.replace("_", " "), test, nodes(count)) for test, count in pairs]))
+    """Each test is a function, or a function and its cluster's arguments."""
+    pairs = [test if isinstance(test, tuple) else (test, nodes(1)) for test in tests]
+    sys.exit(run_gateway_tests([(test.__name__.replace("_", " "), test, settings) for test, settings in pairs]))

@@ -4,8 +4,8 @@
 import json
 
 import grpc
-from remote import (SECOND, Code, Gateway, Remote, Service, add_user, allow, certificate, check, fails, health, main,
-                    pb, run, same, served, until)
+from remote import (PATIENCE, SECOND, Code, Gateway, Remote, Service, add_user, allow, certificate, check, fails, health,
+                    main, nodes, pb, run, same, served, unless_away, until)
 
 
 def commands(service, value):
@@ -42,6 +42,7 @@ def a_session_survives_its_gateway(cluster):
 def a_session_has_events_and_outcomes(cluster):
     service, gateway = served(cluster)
     remote = Remote(gateway, service)
+    silent = remote.session(timeout_ns=int((2 + PATIENCE) * SECOND)).opened()
     session = remote.session("tell hello", events=True).opened()
     taken = {response.WhichOneof("kind"): response for response in (next(session.responses), next(session.responses))}
     same((taken["event"].event.key, taken["event"].event.data), (b"told", b"hello"), "the event")
@@ -55,7 +56,7 @@ def a_session_has_events_and_outcomes(cluster):
     remote.session(timeout_ns=5).fails(Code.INVALID_ARGUMENT, "timeout_ns")
     remote.session(name="absent").fails(Code.NOT_FOUND, "absent", error=-32)
     remote.session("echo " + "x" * (2 << 20)).fails(Code.RESOURCE_EXHAUSTED, "call 1", error=-3)
-    same(remote.session(timeout_ns=SECOND).opened().take("closed").error, -8, "the end of a silent session")
+    same(silent.take("closed").error, -8, "the end of a silent session")
 
     session = remote.session().opened()
     run(service.node, "service", "rm", service.name, "--force")
@@ -96,6 +97,28 @@ def unary_calls_share_a_session(cluster):
     same(service.events("open"), ["grpc 127.0.0.1"], "the sessions")
     remote.channel.close()
     same(service.events("closed", 1), [session], "the closed sessions")
+
+
+def queries_append_nothing(cluster):
+    service, gateway = served(cluster)
+    remote = Remote(gateway, service, add_user(gateway, "ann", 4001, service))
+    for total in "1", "2", "3":
+        same((remote.session("add 1").opened().replies(1, 1), remote.query("total")), ([total], total),
+             "a reply, and the total after it")
+    before = [record for record in service.records("in") if record.value]
+    same((remote.query("who"), remote.query("echo " + "x" * 900000)), ("4001", "x" * 900000), "the answers")
+    fails(lambda: remote.query("crash"), Code.FAILED_PRECONDITION, "on purpose", error=-59)
+    fails(lambda: remote.query("x" * (2 << 20)), Code.RESOURCE_EXHAUSTED, error=-3)
+    fails(lambda: remote.query("total", name="absent"), Code.NOT_FOUND)
+    fails(lambda: remote.query("total", login=add_user(gateway, "eve", 4003)), Code.PERMISSION_DENIED)
+    with service.process.paused():
+        fails(lambda: remote.query("echo late", timeout=0.2), Code.DEADLINE_EXCEEDED)
+    same(remote.query("total"), "3", "the answer behind a late one")
+    same(len([record for record in service.records("in") if record.value]), len(before), "the commands")
+    service.process.kill()
+    fails(lambda: remote.query("total"), Code.UNAVAILABLE, "process", error=-62)
+    service.serve()
+    same(remote.query("total"), "3", "the next process's answer")
 
 
 def logins_keep_their_identities(cluster):
@@ -157,7 +180,7 @@ def an_appended_call_is_never_unavailable(cluster):
 def an_unhealthy_gateway_sends_its_callers_away(cluster):
     service = Service(cluster)
     service.serve()
-    gateway = Gateway(service.node, "grpc", "--unhealthy-ms", "1500").start()
+    gateway = Gateway(service.node, "grpc", "--unhealthy-ms", str(int(1000 + 1000 * PATIENCE))).start()
     remote = Remote(gateway, service)
     session, watch = remote.session("add 1").opened(), remote.watch()
     same((session.replies(1, 1), remote.call("add 1"), next(watch).status), (["1"], "2", 1), "the start")
@@ -172,11 +195,33 @@ def an_unhealthy_gateway_sends_its_callers_away(cluster):
     for node in cluster.nodes[1:]:
         node.go_on()
     same(next(watch).status, health.Response.SERVING, "the health afterwards")
-    resumed = remote.session("add 1000", session=session.id, position=session.position).opened(1)
-    check(resumed.replies(2, 1)[0] in ("1002", "1012"), "the total")
+    check(session.resume_with(remote, "add 1000", 2) in ("1002", "1012"), "the total")
+
+
+def a_gateway_outlives_its_node(cluster):
+    service, gateway = served(cluster)
+    remote = Remote(gateway, service)
+    session = remote.session("add 1").opened()
+    same((session.replies(1, 1), remote.query("total")), (["1"], "1"), "the start")
+    service.node.restart(clean=False)
+    same(session.resume_with(remote, "add 10", 2), "11", "the reply after the restart")
+    same(until(lambda: unless_away(lambda: remote.query("total")), "an answer"), "11", "the answer")
+
+
+def an_old_service_is_refused(cluster):
+    service = Service(cluster)
+    service.serve(fault="unasked")
+    remote = Remote(Gateway(service.node, "grpc").start(), service)
+    remote.session().fails(Code.FAILED_PRECONDITION, "format 2", error=-16)
+    fails(lambda: remote.call("add 1"), Code.FAILED_PRECONDITION, "format 2", error=-16)
+    run(service.node, "node", "upgrade")
+    service.do("upgrade", "--format", "2")
+    same(remote.call("add 1"), "1", "the reply in format 2")
+    fails(lambda: remote.query("total"), Code.UNIMPLEMENTED, "no query handler")
 
 
 if __name__ == "__main__":
     main(a_session_survives_its_gateway, a_session_has_events_and_outcomes, a_pipeline_is_held_back_and_complete,
-         unary_calls_share_a_session, logins_keep_their_identities,
-         an_appended_call_is_never_unavailable, (an_unhealthy_gateway_sends_its_callers_away, 3))
+         unary_calls_share_a_session, queries_append_nothing, logins_keep_their_identities,
+         an_appended_call_is_never_unavailable, (an_unhealthy_gateway_sends_its_callers_away, nodes(3)),
+         a_gateway_outlives_its_node, (an_old_service_is_refused, nodes(1) | {"feature_level": 6}))

@@ -7,7 +7,7 @@ import re
 import shutil
 import subprocess
 
-from remote import HERE, ROOT, WAIT, add_user, basic, certificate, check, main, must_run, same, served
+from remote import HERE, ROOT, WAIT, add_user, basic, certificate, check, main, must_run, same, served, until
 
 PROTO = ROOT / "service/remote"
 
@@ -23,7 +23,9 @@ def go(cluster, *words):
 def secured(cluster):
     cert, key = certificate(cluster)
     service, gateway = served(cluster, "--tls-cert", cert, "--tls-key", key)
-    return service, f"127.0.0.1:{gateway.port}", cert, add_user(gateway, "ann", 4001, service)
+    login = add_user(gateway, "ann", 4001, service)
+    until(lambda: gateway.metric("users"), "the gateway to know the user")
+    return service, f"127.0.0.1:{gateway.port}", cert, login
 
 
 def grpc_go(cluster):
