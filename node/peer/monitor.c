@@ -255,6 +255,27 @@ static void disk_log_change(struct peer_table *peers, uint32_t former_flags)
                        peers->monitor.write_reference.value / 1000);
 }
 
+/* The reports that take one relay would share a long datagram with the relay's own. If that link's
+ * MTU is small too, none would ever arrive. So they leave one by one while any takes a relay. */
+static void reports_send(struct peer_table *peers, uint64_t trains)
+{
+    bool are_apart = false;
+    for (unsigned i = 0; i < peers->count; i++)
+        are_apart |= peers->all[i].node_id != 0 && peers->all[i].via != 0;
+    if (are_apart)
+        monitor_flush(peers);
+    for (unsigned i = 0; i < peers->count; i++) {
+        struct node_peer *peer = &peers->all[i];
+        if (!peer_is_watched(peers, peer) || peer->wire_version < LEAT_WIRE_VERSION_FITNESS)
+            continue;
+        monitor_send_reports(
+            peers, i,
+            trains >> i & 1 ? leat_train_ask(&peer->monitor.health, peers->env->now_ns) : 0);
+        if (are_apart)
+            monitor_flush(peers);
+    }
+}
+
 __attribute__((noinline)) void monitor_tick(struct peer_table *peers, uint32_t disk_flags)
 {
     struct node_monitor *monitor = &peers->monitor;
@@ -281,11 +302,5 @@ __attribute__((noinline)) void monitor_tick(struct peer_table *peers, uint32_t d
         relay_choose_route(peers, i);
         link_log_change(peers, &peers->all[i]);
     }
-    uint64_t trains = monitor_choose_trains(peers, median, anyone_tests);
-    for (unsigned i = 0; i < peers->count; i++) {
-        struct node_peer *peer = &peers->all[i];
-        if (peer_is_watched(peers, peer) && peer->wire_version >= LEAT_WIRE_VERSION_FITNESS)
-            monitor_send_reports(
-                peers, i, trains >> i & 1 ? leat_train_ask(&peer->monitor.health, now_ns) : 0);
-    }
+    reports_send(peers, monitor_choose_trains(peers, median, anyone_tests));
 }

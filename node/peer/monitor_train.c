@@ -91,7 +91,7 @@ void monitor_send_short(struct peer_table *peers, unsigned index, unsigned other
     train_send(peers, index, other, (struct leat_wire_train){0}, 0);
 }
 
-static void train_flush(struct peer_table *peers)
+void monitor_flush(struct peer_table *peers)
 {
     if (peers->sealer)
         seal_flush(peers);
@@ -116,7 +116,7 @@ void monitor_send_train(struct peer_table *peers, unsigned index, unsigned other
     while (sent < count && !leat_port_is_full(peers->env->port, index)) {
         train_send(peers, index, other, body, size - (uint32_t)sizeof(struct train_head));
         if (++sent % larger(count / TRAIN_PARTS, 1) == 0 || sent == count)
-            train_flush(peers);
+            monitor_flush(peers);
     }
     body.sending_ns = leat_clock_monotonic_ns() - began_ns;
     if (sent > 0)
