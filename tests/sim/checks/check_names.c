@@ -64,7 +64,9 @@ void check_names_boot(unsigned node, uint32_t log_id, const struct node_log *log
         copies_forget(node, log_id);
         return;
     }
-    if (replica->deleted) /* its deletion, or the creation of the next one, was interrupted */
+    /* Its deletion, or the creation of the next one, was interrupted. Or a cache has ended with
+     * the process, and this is the replica that was created beside it (TC9). */
+    if (replica->deleted || replica->is_cache)
         replica_forget(node, log_id);
     if (!replica->known)
         replica->name = LEAT_NAME_MIRROR;

@@ -11,6 +11,7 @@
 
 #define SMALL_MTU_BYTES 600u
 #define SLOW_DISK_NS    (40 * SIM_MS)
+#define OVERFLOW_NS     (200 * SIM_MS) /* in a port's queue */
 #define JITTER_US_MAX   500u /* with more, a sound link's trains take too long to be a reference */
 
 /* ---- the faults ---- */
@@ -146,17 +147,23 @@ static int led_without_need(void)
     return -1;
 }
 
-/* All others avoid their links to it, or do not hear it at all. */
+/* All others avoid their links to it, or do not hear it at all. If the heartbeats of a large
+ * cluster alone overflow its port, few trains arrive whole, and a quarter of the links may stay
+ * unrated. */
 static bool is_known_as_sick(void)
 {
+    const struct sim_port *port = &network.ports[sick_node][draw.sickness == SICK_SLOW_RECEIVING];
+    bool overflows = port->free_ns > world.now_ns + OVERFLOW_NS;
+    unsigned links = 0, unrated = 0;
     for (unsigned i = 0; i < cluster.count * draw.workers; i++) {
         const struct node_worker *worker = check_workers[i / draw.workers][i % draw.workers];
         const struct node_peer *peer = worker ? peers_other(&worker->peers, sick_node + 1) : NULL;
-        if (peer && is_well(i / (unsigned)draw.workers) &&
-            !(peer->monitor.both & LEAT_TROUBLE_AVOID))
-            return false;
+        if (!peer || !is_well(i / (unsigned)draw.workers))
+            continue;
+        links++;
+        unrated += !(peer->monitor.both & LEAT_TROUBLE_AVOID);
     }
-    return true;
+    return unrated <= (overflows ? links / 4 : 0);
 }
 
 bool sickness_is_handled(const char **ret_why)
