@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Lints the files that are not exempt: clang-tidy for C, flake8 for Python, mypy for Python outside
+"""Lints the files that are not exempt: clang-tidy for C and C++, flake8 for Python, mypy for Python outside
 tests/, and shellcheck for shell. Prints TAP.
 
 tests/style/lint-exempt.txt exempts the files of release b7d519a. It follows them when they move
@@ -29,7 +29,7 @@ EXEMPT_LIST = Path("tests/style/lint-exempt.txt")
 # Of the list's first column. Never change it: a new file is linted, not exempted.
 RELEASE_FILES_SHA256 = "326a2fbe07e4fb3a3b6038ae746891383bd087b36e2db31cdccbd0b70923bf25"
 NOT_EXEMPT = "-"
-SUFFIXES = {".c": "c", ".h": "c", ".py": "python", ".sh": "shell", ".bash": "shell"}
+SUFFIXES = {".c": "c", ".h": "c", ".cpp": "c", ".hpp": "c", ".py": "python", ".sh": "shell", ".bash": "shell"}
 # A seventh of the static analyzer's default budget for each function keeps the short test run short.
 ANALYZER_BUDGET = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=30000"]
 
@@ -135,8 +135,11 @@ def clang_tidy_commands(files: list[Path], build: Path, unanalyzed: set[Path]) -
         neighbour = next((flags[path] for path in flags if path.parent == file.parent), ["-std=c11", "-D_GNU_SOURCE"])
         if file.is_relative_to("bindings/python"):
             neighbour = [f"-isystem{sysconfig.get_path('include')}"]
+        language = ["-xc++", "-std=c++17"] if file.suffix in (".cpp", ".hpp") else ["-xc"]
+        if len(language) > 1:
+            neighbour = []
         checks = [WITHOUT_ANALYZER] if file in unanalyzed else []
-        commands.append(["clang-tidy", str(file), "--quiet", *checks, "--", "-xc", "-w", *ANALYZER_BUDGET,
+        commands.append(["clang-tidy", str(file), "--quiet", *checks, "--", *language, "-w", *ANALYZER_BUDGET,
                          *flags.get(file, neighbour + folders)])
     return commands
 

@@ -29,6 +29,8 @@ foreach compiler : ['go1.23', 'go1.26', 'rust1.85', 'rust1.95']
   test('bindings ' + compiler, python, args: [files('test_binding.py'), compiler, 'short'], depends: binding_depends,
     env: system_env, protocol: 'tap', timeout: 900, suite: ['system', 'unsanitized', 'slow'])
 endforeach
+test('bindings c++', python, args: files('test_cpp.py'), depends: binding_depends, env: system_env, protocol: 'tap',
+  timeout: 400, priority: 6, suite: ['system', 'unsanitized'])
 test('bindings together', python, args: files('test_together.py'), depends: binding_depends,
   env: system_env, protocol: 'tap', timeout: 400, suite: ['system', 'unsanitized'])
 test('bindings python, versions', python, args: files('test_python_versions.py'), depends: binding_depends,

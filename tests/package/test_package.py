@@ -117,6 +117,23 @@ def example(prefix):
         check(done.returncode == 1 and done.stderr.startswith("hello: attach: "), f"without a node: {done}")
 
 
+def cmake_example(prefix):
+    """find_package(Leat) works in a tree that was moved."""
+    build = os.path.join(prefix, "seats")
+    run("cmake", "-S", os.path.join(prefix, "share/doc/leat/examples/cpp"), "-B", build, "-G", "Ninja",
+        f"-DCMAKE_PREFIX_PATH={prefix}", "-DCMAKE_CXX_FLAGS=-Wall -Wextra -Werror")
+    run("cmake", "--build", build)
+    seats = os.path.join(build, "seats")
+    with contextlib.closing(Cluster(count=1)) as cluster:
+        env = {**environment(prefix), "LEAT_SOCKET": cluster.start().socket}
+        run(os.path.join(prefix, "bin", "leat"), "service", "create", "seats", env=env, timeout=60)
+        cluster.helpers.append(subprocess.Popen([seats, "serve"], env=env))
+        check(run(seats, "book", "14C", "ann", env=env, timeout=60) == "14C is yours\n", "the first booking")
+        done = subprocess.run([seats, "book", "14C", "bob"], env=env, capture_output=True, text=True, timeout=60)
+        check((done.returncode, done.stderr) == (1, "seats: 14C is taken\n"), f"the second booking: {done}")
+        check(run(seats, "who", "14C", env=env, timeout=60) == "ann\n", "the query")
+
+
 def installed(prefix):
     for name in ("bin/leat", "bin/leatd", "include/leat/leat.h", f"{LIBDIR}/libleat.a", f"{LIBDIR}/libleat-jni.so.0",
                  "share/bash-completion/completions/leat", "share/man/man1/leat.1", "share/man/man8/leatd.8",
@@ -219,7 +236,7 @@ def every_function_has_a_man_page(prefix):
 
 
 TESTS = [installed, version, default_build, three_commands, every_function_has_a_man_page, man_pages_are_whole,
-         archive_exports, exports, map_names_every_function_once, headers_alone, example]
+         archive_exports, exports, map_names_every_function_once, headers_alone, example, cmake_example]
 
 
 def main():

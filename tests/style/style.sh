@@ -4,7 +4,7 @@
 set -uo pipefail
 cd "$1" || exit 1
 mapfile -t sources < <(find apps base bench bindings client crypto dataplane examples include node replication service storage tests tools \
-  -name '*.c' -o -name '*.h' | sort)
+  -name '*.c' -o -name '*.h' -o -name '*.[ch]pp' | sort)
 number=0
 result() { # result NAME OUTPUT: ok when there is none
   number=$((number + 1))
