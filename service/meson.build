@@ -26,19 +26,31 @@ service_runtime_sources = files(
   'store/register.c', 'store/resume.c', 'store/session_steps.c', 'store/snapshots.c', 'store/step_common.c',
   'store/steps.c', 'store/store.c', 'store/survey.c', 'store/trim.c')
 service_sources = single_log_sources + service_runtime_sources + files('output/decode.c', 'server/guard.c', 'store/files.c',
-  'store/system.c')
-service_objects = static_library('service', service_sources, pic: true, gnu_symbol_visibility: 'hidden',
-  include_directories: [inc_leat, inc_service, inc_service_private], dependencies: [apps_crypto_dep, threads_dep])
+  'store/system.c', 'caller/remote.c', 'remote/gateways.c', 'remote/uplink.c', 'remote/queries.c', 'remote/session.c',
+  'remote/transport.c')
+service_libraries = [apps_crypto_dep, threads_dep, grpc_libraries]
+service_objects = static_library('service', service_sources, grpc_messages, pic: true, gnu_symbol_visibility: 'hidden',
+  include_directories: [inc_leat, inc_service, inc_service_private, include_directories('remote')],
+  dependencies: service_libraries)
 libservice = shared_library('leat-service', objects: service_objects.extract_all_objects(recursive: false),
-  link_with: libleat.get_shared_lib(), dependencies: [apps_crypto_dep, threads_dep],
+  link_with: libleat.get_shared_lib(), dependencies: service_libraries,
   version: '0.1.0', soversion: '0', install: true)
 install_headers('include/leat/output.h', 'include/leat/service.h', 'include/leat/server.h',
-  'include/leat/caller.h', subdir: 'leat')
+  'include/leat/caller.h', 'include/leat/leat.hpp', subdir: 'leat')
+install_headers('include/leat/cpp/callers.hpp', 'include/leat/cpp/common.hpp', 'include/leat/cpp/logs.hpp',
+  'include/leat/cpp/services.hpp', subdir: 'leat/cpp')
 import('pkgconfig').generate(libservice, name: 'leat-service', filebase: 'leat-service', requires: 'leat',
   description: 'replicated state machines on a Leat log')
+libdir_to_includedir = run_command('realpath', '--canonicalize-missing', '--no-symlinks',
+  '--relative-to', get_option('prefix') / get_option('libdir'), get_option('prefix') / get_option('includedir'),
+  check: true).stdout().strip()
+foreach name : ['LeatConfig.cmake', 'LeatConfigVersion.cmake']
+  configure_file(input: name + '.in', output: name, install_dir: get_option('libdir') / 'cmake' / 'Leat',
+    configuration: {'LIBDIR_TO_INCLUDEDIR': libdir_to_includedir, 'VERSION': meson.project_version().split('~')[0]})
+endforeach
 service_dep = declare_dependency(include_directories: inc_service,
   link_with: service_objects,
-  dependencies: [public_client_dep, apps_crypto_dep, threads_dep])
+  dependencies: [public_client_dep, service_libraries])
 
 # Java before 22 needs this library, and only a JDK has its header.
 libjni = []

@@ -5,7 +5,7 @@
 #include <assert.h>
 #include <unistd.h>
 
-#include "caller/caller_private.h"
+#include "caller/remote.h"
 
 #define BURST_CALLS SERVICE_LIMIT(32u, 2u) /* that leave one by one; further ones go in runs */
 
@@ -113,6 +113,8 @@ static int call_claim(struct leat_caller *caller, size_t length)
         return caller->calls.error == LEAT_EFORK ? LEAT_EFORK : LEAT_ENOSESSION;
     if (caller->has_draft || caller->calls.sent - caller->taken >= caller->in_flight_max)
         return LEAT_EAGAIN;
+    if (caller->remote)
+        return length > LEAT_OUTPUT_BYTES ? LEAT_ETOOBIG : LEAT_OK;
     return refusal_of(caller, claim_begin(caller, length));
 }
 
@@ -259,8 +261,9 @@ static int64_t call_offer(struct leat_caller *caller, struct span value, uint64_
     }
     if (deadline_ns != 0 && !is_claimed(caller, value) && !takes_deadlines(caller))
         return LEAT_EVERSION;
-    int rc =
-        call_join_run(caller, value, deadline_ns) ? LEAT_OK : call_send(caller, value, deadline_ns);
+    int rc = caller->remote                              ? remote_call(caller, value, deadline_ns)
+             : call_join_run(caller, value, deadline_ns) ? LEAT_OK
+                                                         : call_send(caller, value, deadline_ns);
     if (rc != LEAT_OK)
         return rc;
     caller->calls.sent++;
@@ -290,11 +293,12 @@ __attribute__((flatten)) int64_t leat_caller_offer(struct leat_caller *caller, c
  * log at any time, so it leaves the client free and gives memory of its own. */
 static int claim_give(struct leat_caller *caller, size_t length, void **ret_bytes)
 {
-    if (!caller->is_direct) {
+    if (caller->claim && !caller->is_direct) {
         *ret_bytes = caller->claim + sizeof(struct tagged);
         return LEAT_OK;
     }
-    claim_abort(caller);
+    if (caller->claim) /* a remote caller has none */
+        claim_abort(caller);
     if (length >= caller->draft.capacity && !queue_make_room(&caller->draft, length + 1))
         return LEAT_ENOMEM;
     caller->has_draft = true;

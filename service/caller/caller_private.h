@@ -10,6 +10,7 @@
 #ifndef LEAT_CALLER_PRIVATE_H
 #define LEAT_CALLER_PRIVATE_H
 
+#include <assert.h>
 #include <stdatomic.h>
 
 #include "leat/caller.h"
@@ -61,6 +62,7 @@ struct caller_queries {
 
 struct leat_caller {
     pthread_mutex_t lock;
+    struct caller_remote *remote; /* NULL: it uses the node on its host, through `client` */
     struct leat_client *client;
     int descriptor;
     struct calls calls;
@@ -150,6 +152,23 @@ static inline void caller_post(struct leat_caller *caller, struct queued_reply h
     span_put(span_put((uint8_t *)(reply + 1), key), value);
 }
 
+/* Of the oldest call that has not ended. */
+static inline uint64_t caller_deadline_ns(const struct leat_caller *caller)
+{
+    return caller->calls.ended < caller->calls.sent
+               ? caller->deadlines_ns[(caller->calls.ended + 1) & caller->deadline_mask]
+               : UINT64_MAX;
+}
+
+static inline void caller_end_call(struct leat_caller *caller, int error, uint64_t offset,
+                                   struct span value)
+{
+    assert(caller->calls.ended < caller->calls.sent);
+    const struct queued_reply head = {
+        .kind = LEAT_REPLY_CALL, .error = error, .number = ++caller->calls.ended, .offset = offset};
+    caller_post(caller, head, (struct span){0}, value);
+}
+
 /* ---- inbox.c ---- */
 
 /* Ends the session, and its pending calls as unknown. `why` is a static text. */
@@ -178,6 +197,8 @@ int64_t query_offer(struct leat_caller *caller, struct span value, bool is_await
 /* Sends queries, takes their answers, and keeps their deadlines. It needs an asker. */
 void queries_pump(struct leat_caller *caller, uint64_t now_ns);
 uint64_t queries_deadline_ns(const struct leat_caller *caller);
+/* Ends the oldest query. */
+void query_end(struct leat_caller *caller, int error, struct span value);
 void queries_end(struct leat_caller *caller, int error, const char *why);
 /* system_channel_sleep that answers and sleeper_wake end too. It waits without the lock. */
 bool caller_sleep(struct leat_caller *caller, int ring, int descriptor, uint64_t timeout_ns,

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "caller/caller_private.h"
+#include "caller/remote.h"
 #include "leat/async.h"
 
 #define PUMP_RECORDS SERVICE_LIMIT(4096u, 16u)
@@ -14,15 +15,6 @@
 #define HOLD_NS      (MILLISECOND / 5)
 #define REOPEN_NS    (10 * MILLISECOND)
 #define MISSES_MAX   20u /* of the output log in a row; they take about 2 s */
-
-static inline void end_call(struct leat_caller *caller, int error, uint64_t offset,
-                            struct span value)
-{
-    assert(caller->calls.ended < caller->calls.sent);
-    const struct queued_reply head = {
-        .kind = LEAT_REPLY_CALL, .error = error, .number = ++caller->calls.ended, .offset = offset};
-    caller_post(caller, head, (struct span){0}, value);
-}
 
 /* Once the session has ended, so do its pending calls. */
 static void settle_end(struct leat_caller *caller)
@@ -34,8 +26,8 @@ static void settle_end(struct leat_caller *caller)
     snprintf(caller->why, sizeof(caller->why), "the session %s: %.280s",
              calls->format != 0 ? "has ended" : "was not opened", calls->why);
     while (calls->ended < calls->sent)
-        end_call(caller, LEAT_ENOSESSION, UINT64_MAX,
-                 (struct span){caller->why, strlen(caller->why)});
+        caller_end_call(caller, LEAT_ENOSESSION, UINT64_MAX,
+                        (struct span){caller->why, strlen(caller->why)});
     queries_end(caller, LEAT_ENOSESSION, caller->why);
 }
 
@@ -49,7 +41,7 @@ static inline void deliver(struct leat_caller *caller, enum delivery delivery,
                            const struct output *output, uint64_t offset)
 {
     if (delivery == DELIVER_REPLY)
-        end_call(caller, output->head.tag.error, offset, output->value);
+        caller_end_call(caller, output->head.tag.error, offset, output->value);
     else if (delivery == DELIVER_EVENT && caller->wants_events)
         caller_post(caller, (struct queued_reply){.kind = LEAT_REPLY_EVENT, .offset = offset},
                     output->key, output->value);
@@ -104,7 +96,7 @@ static void take_more_replies(struct leat_caller *caller)
         return;
     while (calls->ended < calls->sent && !caller->has_lost_reply &&
            cursor_take_reply(cursor, &value))
-        end_call(caller, LEAT_OK, cursor->offset - 1, value);
+        caller_end_call(caller, LEAT_OK, cursor->offset - 1, value);
     calls->output_offset = cursor->offset;
     calls->command_hash = cursor->run.context.command_hash;
 }
@@ -178,13 +170,6 @@ static void watch_connection(struct leat_caller *caller)
     caller->connection = connection;
 }
 
-static uint64_t next_deadline_ns(const struct leat_caller *caller)
-{
-    return caller->calls.ended < caller->calls.sent
-               ? caller->deadlines_ns[(caller->calls.ended + 1) & caller->deadline_mask]
-               : UINT64_MAX;
-}
-
 /* Returns 0 if more output may be waiting. */
 static int pump_session(struct leat_caller *caller, bool holds_run, uint64_t now_ns)
 {
@@ -199,9 +184,9 @@ static int pump_session(struct leat_caller *caller, bool holds_run, uint64_t now
     if (caller->is_direct)
         route_step(caller, now_ns);
     /* A reply that this caller was too slow to read is not late. */
-    while (rc != LEAT_OK && rc != LEAT_EBUSY && next_deadline_ns(caller) < now_ns &&
+    while (rc != LEAT_OK && rc != LEAT_EBUSY && caller_deadline_ns(caller) < now_ns &&
            caller->route.backlog_ns < now_ns)
-        end_call(caller, LEAT_EDEADLINE, UINT64_MAX, (struct span){late, sizeof(late) - 1});
+        caller_end_call(caller, LEAT_EDEADLINE, UINT64_MAX, (struct span){late, sizeof(late) - 1});
     if (caller->wants_events && caller->calls.state == CALLER_OPEN)
         watch_connection(caller);
     return rc;
@@ -250,6 +235,10 @@ void caller_await(struct leat_caller *caller, bool (*is_done)(const struct leat_
     uint64_t start_ns = 0;
     caller_note(caller, CALLER_POLLED);
     caller->polls_soon |= caller->calls.sent > caller->pumped + 1;
+    if (caller->remote) {
+        remote_await(caller, is_done, timeout_ns);
+        return;
+    }
     for (bool goes_on = true; goes_on;) {
         bool has_more = pump(caller, timeout_ns == 0 && may_hold_run(caller));
         if (is_done(caller) || timeout_ns == 0)
@@ -260,7 +249,7 @@ void caller_await(struct leat_caller *caller, bool (*is_done)(const struct leat_
         if (waited_ns >= timeout_ns)
             return;
         /* Another thread may offer meanwhile, so an idle caller stays alert for a while. */
-        uint64_t due_ns = lesser(next_deadline_ns(caller), queries_deadline_ns(caller));
+        uint64_t due_ns = lesser(caller_deadline_ns(caller), queries_deadline_ns(caller));
         bool is_waiting = caller->calls.ended < caller->calls.sent || queries_are_waiting(caller);
         uint64_t idle_ns = is_waiting && waited_ns < SECOND ? waited_ns : now_ns - caller->sent_ns;
         uint64_t most_ns =

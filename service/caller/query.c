@@ -5,14 +5,14 @@
  */
 #include <unistd.h>
 
-#include "caller/caller_private.h"
+#include "caller/remote.h"
 
 #define BURST_QUERIES SERVICE_LIMIT(32u, 2u)  /* that leave one by one */
 #define FLUSH_QUERIES SERVICE_LIMIT(256u, 4u) /* further ones leave together */
 #define CONNECT_NS    (5 * SECOND)
 #define LOOK_NS       (16 * MILLISECOND) /* for the process's death, without a sleep */
 
-static void end_query(struct leat_caller *caller, int error, struct span value)
+void query_end(struct leat_caller *caller, int error, struct span value)
 {
     const struct queued_reply head = {.kind = LEAT_REPLY_QUERY,
                                       .error = error,
@@ -31,7 +31,7 @@ static void drop_asker(struct caller_queries *queries)
 void queries_end(struct leat_caller *caller, int error, const char *why)
 {
     while (queries_are_waiting(caller))
-        end_query(caller, error, (struct span){why, strlen(why)});
+        query_end(caller, error, (struct span){why, strlen(why)});
     drop_asker(&caller->queries);
 }
 
@@ -63,10 +63,10 @@ static void take_answers(struct leat_caller *caller, uint64_t now_ns)
     asker_step(queries->asker, looks);
     while (asker_take(queries->asker, &answer)) {
         if (answer.id > queries->ended)
-            end_query(caller, answer.error, answer.data);
+            query_end(caller, answer.error, answer.data);
     }
     while (queries_deadline_ns(caller) < now_ns)
-        end_query(caller, LEAT_EDEADLINE, (struct span){late, sizeof(late) - 1});
+        query_end(caller, LEAT_EDEADLINE, (struct span){late, sizeof(late) - 1});
     /* If only late answers are left, the next query may find a better process. */
     if (asker_error(queries->asker) != LEAT_OK ||
         (!queries_are_waiting(caller) && asker_waiting(queries->asker) > 0))
@@ -105,6 +105,23 @@ static int prepare_asker(struct leat_caller *caller, uint64_t now_ns, const char
     return rc;
 }
 
+static int64_t query_offer_remotely(struct leat_caller *caller, struct span value, bool is_awaited,
+                                    uint64_t now_ns)
+{
+    struct caller_queries *queries = &caller->queries;
+    if (caller->calls.error != LEAT_OK)
+        return caller->calls.error == LEAT_EFORK ? LEAT_EFORK : LEAT_ENOSESSION;
+    if (queries->sent - queries->taken >= caller->in_flight_max)
+        return LEAT_EAGAIN;
+    int rc = remote_query(caller, value, time_after(now_ns + COARSE_LAG_NS, caller->timeout_ns));
+    if (rc != LEAT_OK)
+        return rc;
+    queries->sent++;
+    if (is_awaited)
+        queries->awaited = queries->sent;
+    return (int64_t)queries->sent;
+}
+
 int64_t query_offer(struct leat_caller *caller, struct span value, bool is_awaited)
 {
     struct caller_queries *queries = &caller->queries;
@@ -113,6 +130,8 @@ int64_t query_offer(struct leat_caller *caller, struct span value, bool is_await
     int rc = LEAT_OK;
     if (value.length > LEAT_OUTPUT_BYTES)
         return LEAT_ETOOBIG;
+    if (caller->remote)
+        return query_offer_remotely(caller, value, is_awaited, now_ns);
     if (!queries->deadlines_ns &&
         !(queries->deadlines_ns = calloc(caller->deadline_mask + 1, sizeof(uint64_t))))
         return LEAT_ENOMEM;
@@ -136,7 +155,7 @@ int64_t query_offer(struct leat_caller *caller, struct span value, bool is_await
     if (is_awaited)
         queries->awaited = queries->sent;
     if (rc != LEAT_OK)
-        end_query(caller, rc, (struct span){why, strlen(why)});
+        query_end(caller, rc, (struct span){why, strlen(why)});
     else if (waiting > BURST_QUERIES && queries->sent % FLUSH_QUERIES != 0 && !caller->is_sleeping)
         caller_note(caller, CALLER_BEGAN_RUN);
     else if (waiting == 1 || !is_forked(caller))

@@ -7,7 +7,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "caller/caller_private.h"
+#include "caller/remote.h"
 #include "leat/async.h"
 #include "machine/sessions.h"
 
@@ -71,12 +71,20 @@ static void *keeper_run(void *context)
         }
         if ((activity & ~(unsigned)CALLER_BEGAN_RUN) != (CALLER_SENT | CALLER_POLLED)) {
             pthread_mutex_lock(&caller->lock);
-            has_more = keep(caller);
+            has_more = caller->remote ? remote_keep(caller) : keep(caller);
             pthread_mutex_unlock(&caller->lock);
         }
         system_sleep(-1, caller->keeper_wake, has_more ? MILLISECOND / 20 : KEEPER_NS);
     }
     return NULL;
+}
+
+static const struct leat_caller_remote_options *
+remote_options(const struct leat_caller_options *options)
+{
+    static const struct leat_caller_remote_options none;
+    return options->size >= sizeof(none) ? (const struct leat_caller_remote_options *)options
+                                         : &none;
 }
 
 static int take_options(struct leat_caller *caller, const struct leat_caller_options *options)
@@ -96,6 +104,10 @@ static int take_options(struct leat_caller *caller, const struct leat_caller_opt
         return store_explain(&caller->store, LEAT_EINVAL,
                              "the session's timeout is %g s, expected 1 s to 1 h",
                              (double)caller->session_timeout_ns / SECOND);
+    const struct leat_caller_remote_options *remote = remote_options(options);
+    if (!remote->gateways &&
+        (remote->user || remote->password || remote->ca_file || (options->flags & LEAT_CALLER_TLS)))
+        return store_explain(&caller->store, LEAT_EINVAL, "a login and TLS need gateways");
     if (caller->in_flight_max > IN_FLIGHT_MAX)
         return store_explain(&caller->store, LEAT_EINVAL,
                              "the limit of calls in flight is %u, expected at most %u",
@@ -189,6 +201,12 @@ static int caller_connect(struct leat_caller *caller, const struct leat_caller_o
     uint64_t deadline_ns = time_after(system_now_ns(), caller->timeout_ns);
     if (caller->keeper_wake < 0 || caller->sleeper_wake < 0)
         return LEAT_ESYSTEM;
+    if (remote_options(options)->gateways) {
+        pthread_mutex_lock(&caller->lock);
+        int rc = remote_open(caller, remote_options(options));
+        pthread_mutex_unlock(&caller->lock);
+        return rc == LEAT_OK ? keeper_start(caller) : rc;
+    }
     if (caller->has_no_session) {
         int rc = store_find(store, options->socket, options->name);
         caller->descriptor = -1;
@@ -218,8 +236,8 @@ int leat_caller_open(const struct leat_caller_options *options, struct leat_call
                      uint64_t *ret_session)
 {
     if (!options || options->size < sizeof(*options) ||
-        (options->flags &
-         ~(uint32_t)(LEAT_CALLER_EVENTS | LEAT_CALLER_DIRECT | LEAT_CALLER_QUERIES_ONLY)))
+        (options->flags & ~(uint32_t)(LEAT_CALLER_EVENTS | LEAT_CALLER_DIRECT | LEAT_CALLER_TLS |
+                                      LEAT_CALLER_QUERIES_ONLY)))
         return LEAT_EINVAL;
     struct leat_caller *caller = calloc(1, sizeof(*caller));
     if (!caller)
@@ -249,6 +267,14 @@ static bool is_flushed(const struct leat_caller *caller)
            leat_in_flight(caller->client) == 0;
 }
 
+static void local_close(struct leat_caller *caller, uint64_t deadline_ns)
+{
+    do {
+        send_close(caller);
+        caller_await(caller, is_flushed, MILLISECOND);
+    } while (!is_flushed(caller) && system_now_ns() < deadline_ns);
+}
+
 static void session_end(struct leat_caller *caller)
 {
     uint64_t deadline_ns = system_now_ns() + CLOSE_NS;
@@ -259,10 +285,10 @@ static void session_end(struct leat_caller *caller)
         return;
     (void)leat_caller_claim(caller, 0, NULL);
     pthread_mutex_lock(&caller->lock);
-    do {
-        send_close(caller);
-        caller_await(caller, is_flushed, MILLISECOND);
-    } while (!is_flushed(caller) && system_now_ns() < deadline_ns);
+    if (caller->remote)
+        remote_close(caller, deadline_ns);
+    else
+        local_close(caller, deadline_ns);
     pthread_mutex_unlock(&caller->lock);
 }
 
@@ -273,6 +299,7 @@ unsigned leat_caller_close(struct leat_caller *caller)
     if (caller->pid != 0)
         session_end(caller);
     unsigned unknown = (unsigned)(caller->calls.sent - caller->taken);
+    remote_free(caller->remote);
     cursor_close(&caller->output);
     leat_channel_close(&caller->route.channel);
     asker_close(caller->queries.asker);

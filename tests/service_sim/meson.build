@@ -11,7 +11,7 @@ service_includes = [inc_leat, inc_service, inc_service_private]
 small_service = static_library('service-small', service_runtime_sources, c_args: small_service_arguments,
   include_directories: service_includes, build_by_default: false)
 service_sim = executable('leat-service-sim', 'callers.c', 'channels.c', 'checks.c', 'cluster.c', 'faults.c',
-  'gateways.c', 'ledger.c', 'libleat.c', 'main.c', 'mistakes.c', 'processes.c', 'queries.c', 'remote.c',
+  'gateways.c', 'ledger.c', 'libleat.c', 'main.c', 'mistakes.c', 'no_network.c', 'processes.c', 'queries.c', 'remote.c',
   'speed.c', 'world.c', c_args: small_service_arguments,
   include_directories: service_includes, link_with: small_service, dependencies: base_dep,
   link_args: wrap_arguments + ['-Wl,--gc-sections'])

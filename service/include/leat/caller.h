@@ -52,7 +52,13 @@ struct leat_caller_options {
 };
 
 /* For a caller that reaches the service through leat-grpc, and needs no node on its host. Pass
- * `base` to leat_caller_open, with the size of this struct. */
+ * `base` to leat_caller_open, with the size of this struct.
+ *
+ * It tries the gateways in this order, and takes its session to the next when one fails. Each call
+ * is still applied at most once. It ignores `socket` and LEAT_CALLER_DIRECT, and a claim is private
+ * memory. A command has at most LEAT_OUTPUT_BYTES. ENONODE means that no gateway answers. Further
+ * errors of the open: EPERM (the login, or a gateway's certificate), EPROTO, EQUOTA, EVERSION (the
+ * service has format 1). With LEAT_CALLER_QUERIES_ONLY, the first query connects and gets these. */
 struct leat_caller_remote_options {
     struct leat_caller_options base;
     const char *gateways; /* "HOST:PORT,HOST:PORT"; NULL: the caller is a local one */

@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See gateways.h. Tests: tests/apps/grpc/test_remote_caller.py.
+ */
+#include "remote/gateways.h"
+
+#include <netdb.h>
+#include <openssl/err.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define LOGIN_BYTES 512u
+
+int remote_explain(char *why, int error, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(why, REMOTE_WHY_BYTES, format, arguments);
+    va_end(arguments);
+    return error;
+}
+
+/* An IPv6 address is in brackets. */
+static bool name_parse(struct gateway_name *name)
+{
+    const char *host = name->text, *colon = strrchr(host, ':');
+    if (!colon || strlen(colon + 1) >= sizeof(name->port) ||
+        colon[1 + strspn(colon + 1, "0123456789")] != 0)
+        return false;
+    size_t length = (size_t)(colon - host);
+    unsigned long port = strtoul(colon + 1, NULL, 10);
+    if (length >= 2 && host[0] == '[' && colon[-1] == ']')
+        host++, length -= 2;
+    else if (strcspn(host, ":/[]") < length)
+        return false;
+    memcpy(name->host, host, length);
+    memcpy(name->port, colon + 1, strlen(colon + 1));
+    return length > 0 && port > 0 && port <= UINT16_MAX;
+}
+
+static int names_parse(struct gateways *gateways, const char *list, char *why)
+{
+    static const char SEPARATORS[] = ", \t\r\n";
+    if (!(gateways->names = calloc(GATEWAYS_MAX, sizeof(*gateways->names))))
+        return LEAT_ENOMEM;
+    while (*(list += strspn(list, SEPARATORS))) {
+        size_t length = strcspn(list, SEPARATORS);
+        if (gateways->name_count == GATEWAYS_MAX)
+            return remote_explain(why, LEAT_EINVAL, "there are more than %u gateways",
+                                  GATEWAYS_MAX);
+        struct gateway_name *name = &gateways->names[gateways->name_count++];
+        memcpy(name->text, list, lesser(length, sizeof(name->text) - 1));
+        if (length >= sizeof(name->text) || !name_parse(name))
+            return remote_explain(why, LEAT_EINVAL, "the gateway '%.200s' is not HOST:PORT",
+                                  name->text);
+        list += length;
+    }
+    return gateways->name_count > 0
+               ? LEAT_OK
+               : remote_explain(why, LEAT_EINVAL, "the list of gateways is empty");
+}
+
+bool gateways_resolve(const struct gateways *gateways, struct endpoints *ret_endpoints, char *why)
+{
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
+    ret_endpoints->count = 0;
+    for (unsigned i = 0; i < gateways->name_count; i++) {
+        const struct gateway_name *name = &gateways->names[i];
+        unsigned most = ENDPOINTS_MAX - (gateways->name_count - 1 - i); /* room for each name */
+        struct addrinfo *found;
+        int rc = getaddrinfo(name->host, name->port, &hints, &found);
+        if (rc != 0) {
+            remote_explain(why, LEAT_ENONODE, "cannot resolve '%.200s': %s", name->host,
+                           gai_strerror(rc));
+            continue;
+        }
+        for (const struct addrinfo *one = found; one && ret_endpoints->count < most;
+             one = one->ai_next) {
+            struct endpoint *endpoint = &ret_endpoints->items[ret_endpoints->count++];
+            *endpoint = (struct endpoint){.name = name, .address_bytes = one->ai_addrlen};
+            memcpy(&endpoint->address, one->ai_addr, one->ai_addrlen);
+        }
+        freeaddrinfo(found);
+    }
+    return ret_endpoints->count > 0;
+}
+
+static int login_encode(struct gateways *gateways, const char *user, const char *password,
+                        char *why)
+{
+    static const char SCHEME[] = "Basic ";
+    char login[LOGIN_BYTES];
+    if (!user != !password)
+        return remote_explain(why, LEAT_EINVAL, "a login needs both a user and a password");
+    if (!user)
+        return LEAT_OK;
+    if (strchr(user, ':') || strlen(user) + strlen(password) + 2 > sizeof(login))
+        return remote_explain(why, LEAT_EINVAL, "the user has a colon, or the login is too long");
+    if (!(gateways->authorization = calloc(1, sizeof(SCHEME) + 2 * sizeof(login))))
+        return LEAT_ENOMEM;
+    int length = snprintf(login, sizeof(login), "%s:%s", user, password);
+    uint8_t *code =
+        span_put((uint8_t *)gateways->authorization, (struct span){SCHEME, sizeof(SCHEME) - 1});
+    EVP_EncodeBlock(code, (const uint8_t *)login, length);
+    OPENSSL_cleanse(login, sizeof(login));
+    return LEAT_OK;
+}
+
+static int tls_prepare(struct gateways *gateways, const char *ca_file, char *why)
+{
+    static const uint8_t PROTOCOLS[] = {2, 'h', '2'};
+    SSL_CTX *tls = gateways->tls = SSL_CTX_new(TLS_client_method());
+    if (!tls || SSL_CTX_set_min_proto_version(tls, TLS1_2_VERSION) != 1 ||
+        SSL_CTX_set_alpn_protos(tls, PROTOCOLS, sizeof(PROTOCOLS)) != 0)
+        return LEAT_ENOMEM;
+    SSL_CTX_set_verify(tls, SSL_VERIFY_PEER, NULL);
+    if (ca_file ? SSL_CTX_load_verify_locations(tls, ca_file, NULL) == 1
+                : SSL_CTX_set_default_verify_paths(tls) == 1)
+        return LEAT_OK;
+    ERR_clear_error();
+    return remote_explain(why, LEAT_EINVAL, "cannot read a certificate in PEM from %.200s",
+                          ca_file ? ca_file : "the system's store");
+}
+
+int gateways_init(struct gateways *gateways, const struct leat_caller_remote_options *options,
+                  char *why)
+{
+    int rc = names_parse(gateways, options->gateways, why);
+    if (rc == LEAT_OK)
+        rc = login_encode(gateways, options->user, options->password, why);
+    if (rc == LEAT_OK && (options->ca_file || (options->base.flags & LEAT_CALLER_TLS)))
+        rc = tls_prepare(gateways, options->ca_file, why);
+    if (rc == LEAT_OK && !gateways_resolve(gateways, &gateways->endpoints, why))
+        rc = LEAT_ENONODE;
+    return rc;
+}
+
+void gateways_release(struct gateways *gateways)
+{
+    if (gateways->authorization)
+        OPENSSL_cleanse(gateways->authorization, strlen(gateways->authorization));
+    free(gateways->authorization);
+    SSL_CTX_free(gateways->tls);
+    free(gateways->names);
+}

@@ -1,0 +1,159 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The libraries' own caller, through leat-grpc."""
+import socket
+import sys
+import threading
+
+from remote import Gateway, Service, allow, certificate, check, nodes, run_gateway_tests, same, served, until
+from gateways import free_port
+from rig import HOUR_MS, WAIT_MS, Tally
+
+
+def addresses(*gateways):
+    return "gateways=" + ",".join(f"127.0.0.1:{getattr(each, 'port', each)}" for each in gateways)
+
+
+def opening(service, *options, name=None, timeout_ms=WAIT_MS, session_ms=HOUR_MS):
+    return "open", "/nonexistent", name or service.name, "ann", timeout_ms, session_ms, *options
+
+
+def caller(service, *options, language="c", **settings):
+    driver = Tally(service.cluster, language)
+    driver.session = driver.number(*opening(service, *options, **settings))
+    return driver
+
+
+def secured(cluster, count=1):
+    """Gateways with TLS, and the options of a caller with a login."""
+    cert, key = certificate(cluster)
+    service, *gateways = served(cluster, "--tls-cert", cert, "--tls-key", key, count=count)
+    gateways[0].user("add", "ann", "--uid", "4001", password="a:secret")
+    allow(service, 4001)
+    for gateway in gateways:
+        until(lambda: gateway.metric("users") == 1, "the gateway to know the user")
+    probe, login = Tally(cluster), ("user=ann", "password=a:secret", f"ca={cert}")
+    for gateway in gateways:
+        probe(*opening(service, addresses(gateway), *login, "queries"))
+        until(lambda: probe.answer("query", "total")[0] == "ok", "the gateway to know the grant")
+    return service, gateways, login
+
+
+def commands(service):
+    return sum(record.value == b"add 1" for record in service.records("in"))
+
+
+def calls_survive_gateways(cluster, language="c"):
+    """Each gateway fails while calls are in the log without a reply, and others are not sent yet."""
+    service, gateways, login = secured(cluster, 3)
+    ann = caller(service, addresses(*gateways), *login, language=language, session_ms=8000)
+    same(ann("call", "who")[:2], [str(ann.session), "4001"], "the session and its user")
+    total = 0
+    for fail in gateways[0].kill, gateways[1].pause:
+        with service.process.paused():
+            ann.send("pipeline", 1000, "add 1")
+            until(lambda: commands(service) > total, "calls in the log")
+            fail()
+        same(ann.result(), [str(total + i) for i in range(1, 1001)], "the replies")
+        total += 1000
+    gateways[1].go_on()
+    same(sorted(map(int, ann("together", 1000, "add 1"))), list(range(2001, 3001)), "the replies of two threads")
+    same((ann("query", "total"), ann("queries", 600, "offer", "who")), (["3000"], ["4001"] * 600), "the answers")
+    ann("call", "tell news")
+    same(ann.hears(), "told=news", "the event")
+    ann("close")
+    same((service.events("open", 1), service.events("closed", 1)), (["ann"], [str(ann.session)]), "the sessions")
+
+
+def outcomes_are_those_of_a_local_caller(cluster):
+    service, gateway = served(cluster)
+    ann = caller(service, addresses(gateway))
+    ann.refuses("EREJECTED", "call", "what", saying="")
+    ann.refuses("EREJECTED", "before", 1, "call", "add 1", saying="deadline")
+    ann.refuses("ETOOBIG", "call", "zeros 1500000", saying="", outcome="unknown")
+    ann.refuses("ETOOBIG", "call", "echo " + "x" * (1 << 20), saying="")
+    large = "x" * ((1 << 20) - 300)
+    check(ann("pipeline", 6, "echo", large) == [large] * 6 and ann("query", "echo", large) == [large], "large replies")
+    ann.refuses("EREJECTED", "query", "crash", saying="")
+    ann.refuses("ETOOBIG", "query", "zeros 1500000", saying="")
+    service.do("close", ann.session)
+    same(ann.hears(), "ended", "the news")
+    ann.refuses("ENOSESSION", "call", "add 1", saying="an operator has closed it")
+
+
+def a_call_that_timed_out_is_applied_once(cluster):
+    """The gateway is away, and returns at the same address."""
+    listen = "--listen", f"127.0.0.1:{free_port()}"
+    service, gateway = served(cluster, *listen)
+    ann = Tally(cluster)
+    until(lambda: ann.answer(*opening(service, addresses(gateway), timeout_ms=300))[0] == "ok", "a session")
+    gateway.kill()
+    same(ann("hear"), ["down"], "the connection")
+    ann.refuses("EDEADLINE", "call", "add 1", saying="no gateway", outcome="unknown")
+    until(lambda: "ENONODE" in ann.answer("query", "total")[1], "a query to fail before its timeout")
+    Gateway(service.node, "grpc", *listen).start()
+    same(ann("hear"), ["up"], "the connection")
+    service.has_totals([1])
+    until(lambda: ann.answer("call", "echo next") == ["ok", "next"], "the next call's own reply")
+
+
+def only_a_live_caller_keeps_its_session(cluster):
+    service, gateway = served(cluster)
+    idle, dead = (caller(service, addresses(gateway), session_ms=ms) for ms in (3000, 4000))
+    dead.kill()
+    same(service.events("expired", 1), [str(dead.session)], "the expired sessions")
+    same(idle("call", "add 1"), ["1"], "the reply")
+
+
+def a_query_finds_a_process(cluster):
+    service = Service(cluster)
+    gateways = [Gateway(node, "grpc").spawn() for node in cluster.nodes[:2]]
+    process = service.serve(cluster.nodes[1])
+    ann = caller(service, addresses(*(gateway.ready() for gateway in gateways)), "queries")
+    service.call("add 7")
+    same((ann.session, ann("query", "total")), (0, ["7"]), "the answer of the second gateway")
+    process.kill()
+    ann.refuses("ENOPROCESS", "query", "total", saying="process")
+
+
+def other_server(answer):
+    """Listens on a free port, and gives every connection these bytes."""
+    listener, connections = socket.create_server(("127.0.0.1", 0)), []
+
+    def serve():
+        while True:
+            connections.append(listener.accept()[0])
+            connections[-1].sendall(answer)
+    threading.Thread(target=serve, daemon=True).start()
+    return listener.getsockname()[1], connections
+
+
+def mistakes_are_explained(cluster):
+    service, (gateway,), (user, password, ca) = secured(cluster)
+    ann, here = Tally(cluster), addresses(gateway)
+    web, connections = other_server(b"HTTP/1.1 400 Bad Request\r\n\r\n")
+    for error, saying, *options in [
+            ("EINVAL", "not HOST:PORT", "gateways=127.0.0.1"), ("EINVAL", "not HOST:PORT", "gateways=a:1,b:65536"),
+            ("EINVAL", "empty", "gateways=,"), ("EINVAL", "need gateways", user, password),
+            ("EINVAL", "both a user and a password", here, user), ("EINVAL", "/missing", here, "ca=/missing"),
+            ("EPERM", "certificate", here, user, password, "tls"), ("EPERM", "", here, user, "password=wrong", ca),
+            ("EPERM", "", here, ca), ("EPROTO", "gRPC", addresses(web), user, password),
+            ("EPROTO", "TLS", addresses(web), ca)]:
+        ann.refuses(error, *opening(service, *options), saying=saying)
+    check(b"authorization" not in (sent := connections[0].recv(9999)) and len(sent) < 100, f"a login leaked: {sent}")
+    ann.refuses("ENOTFOUND", *opening(service, here, user, password, ca, name="absent"), saying="absent")
+    ann.refuses("EACCESS", *opening(service, here, user, password, ca, name=Service(cluster).name), saying="")
+    until(lambda: "TLS" in " ".join(ann.answer(*opening(service, here, timeout_ms=200))), "the advice to use TLS")
+    silent, _ = other_server(b"")
+    ann(*opening(service, addresses(silent, web, gateway), user, password, ca, session_ms=4000))
+
+
+def in_language(language):
+    return f"calls survive gateways in {language}", lambda cluster: calls_survive_gateways(cluster, language), nodes(1)
+
+
+if __name__ == "__main__":
+    TESTS = [(test.__name__.replace("_", " "), test, nodes(3 if test is a_query_finds_a_process else 1))
+             for test in (outcomes_are_those_of_a_local_caller, a_call_that_timed_out_is_applied_once,
+                          only_a_live_caller_keeps_its_session, a_query_finds_a_process, mistakes_are_explained)]
+    sys.exit(run_gateway_tests([*TESTS, *map(in_language, ("c", "go", "java", "python", "rust"))]))
