@@ -119,6 +119,8 @@ static int on_frame(nghttp2_session *http, const nghttp2_frame *frame, void *use
     if (!stream->has_head)
         head_end(stream);
     stream->is_at_eof |= (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
+    if (stream->queue && stream->numbering.session) /* its requests wait, but the caller lives */
+        session_hear(stream->numbering.session);
     if (!stream->queue && !stream->ignores_input)
         stream_park(stream, &grpc.due);
     return 0;

@@ -122,6 +122,7 @@ def upgrade_release(release, cluster):
     with Rack(cluster.dir, image) as rack:
         hosts, books = boot(cluster, rack, 3), Playbooks(cluster, old_dist, old_source)
         books.variables["leat_kafka"] = has_kafka = "leat-kafka" in units
+        books.variables["leat_grpc"] = False  # no release has it
         for node_id, host in enumerate(hosts, 1):
             host.shell(f"ip link set lo up && ip address add 10.78.0.{node_id}/24 dev eth0")  # for Kafka's clients
             books.list(host, node_id, leat_rack=host.name, leat_kafka_listen=f"10.78.0.{node_id}:9092",

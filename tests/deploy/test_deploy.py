@@ -54,6 +54,7 @@ def count_visits(hosts, before):
         answer = host.shell(ASK_KV + "'INCR visits'").stdout
         check(answer == f"+OK :{number}\n", f"leat-kv on {host.name}: {answer}")
         host.shell("systemctl is-active leat-sql && systemctl is-active leat-keeper && systemctl is-active leat-kafka")
+        host.shell("systemctl is-active leat-grpc")
 
 
 def form(books, hosts):

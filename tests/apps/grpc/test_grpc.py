@@ -4,8 +4,8 @@
 import json
 
 import grpc
-from remote import (PATIENCE, SECOND, Code, Gateway, Remote, Service, add_user, allow, certificate, check, fails, health,
-                    main, nodes, pb, run, same, served, unless_away, until)
+from remote import (PATIENCE, SECOND, Code, Gateway, Remote, Service, add_user, allow, certificate, check, fails,
+                    health, main, nodes, pb, run, same, served, unless_away, until)
 
 
 def commands(service, value):
