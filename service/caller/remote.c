@@ -141,7 +141,7 @@ static bool sleep_until(struct leat_caller *caller, uint64_t now_ns, uint64_t un
 void remote_await(struct leat_caller *caller, bool (*is_done)(const struct leat_caller *),
                   uint64_t timeout_ns)
 {
-    uint64_t now_ns = system_now_ns(), until_ns = time_after(now_ns, timeout_ns);
+    uint64_t now_ns = system_now_ns(), until_ns = now_ns + lesser(timeout_ns, UINT64_MAX - now_ns);
     uint64_t spun_ns = time_after(now_ns, caller->spin_ns);
     for (bool goes_on = true; goes_on; now_ns = system_now_ns()) {
         pump(caller, now_ns);
