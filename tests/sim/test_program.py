@@ -155,7 +155,7 @@ def the_readme_names_what_fails(_folder):
     fails = {name for call in re.findall(r"world_fail\(([^;]*?),\s", sources) for name in re.findall(r'"([A-Z0-9]+)"', call)}
     fails |= {"STUCK", "DIED"}  # of main.c, from outside
     table = text("README.md").split("## What is checked")[1].split("\n\n")[1]
-    named = set(re.findall(r"\b(?:[A-Z]{1,3}[0-9]{1,2}|[A-Z]{3,})\b", table)) - {"V4"}  # the rule behind J7
+    named = set(re.findall(r"\b(?:[A-Z]{1,3}[0-9]{1,2}|[A-Z]{3,})\b", table))
     check(named == fails, f"named only: {sorted(named - fails)}, fails only: {sorted(fails - named)}")
 
 
