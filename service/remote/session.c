@@ -176,7 +176,8 @@ void remote_session_receive(struct remote_session *session, uint64_t now_ns)
     struct uplink *link = &session->link;
     struct uplink_stream *stream = &session->stream;
     struct span message;
-    link->is_waiting = !session->is_open || session->answered < session->offered;
+    link->is_waiting = !session->is_open || session->answered < session->offered ||
+                       session->sent_ns >= link->heard_ns; /* a sign of life must arrive too */
     uplink_receive(link, now_ns);
     while (!session->has_ended && uplink_take(link, stream, &message))
         take_message(session, message);
@@ -195,6 +196,7 @@ static void send_request(struct remote_session *session, const Leat__V1__Session
 {
     uplink_send(&session->link, &session->stream, &request->base);
     session->sent_ns = now_ns;
+    session->link.is_waiting = true;
 }
 
 static void send_open(struct remote_session *session, uint64_t now_ns)
