@@ -87,13 +87,13 @@ static void target_close(struct target *target, int error, const char *why)
 
 /* ---- opening ---- */
 
+/* After an error, libuv has stopped the watcher. A process that dies with unread bytes gives one.
+ */
 static void on_readable(uv_poll_t *watcher, int status, int events)
 {
     struct target *target = watcher->data;
-    (void)events;
+    (void)status, (void)events;
     target->is_due = target->is_readable = true;
-    if (status != 0)
-        gateway_fail("cannot poll the connection to the node: %s", uv_strerror(status));
 }
 
 static void open_run(uv_work_t *request)
@@ -243,6 +243,8 @@ void targets_step(void)
             target_remove(target);
         else if (target->error != LEAT_OK)
             target_close(target, target->error, target->why);
+        else if (!uv_is_active((uv_handle_t *)&target->watcher))
+            target_close(target, LEAT_ENONODE, "the connection to the service has failed");
     }
 }
 

@@ -115,7 +115,9 @@ def queries_append_nothing(cluster):
         fails(lambda: remote.query("echo late", timeout=0.2), Code.DEADLINE_EXCEEDED)
     same(remote.query("total"), "3", "the answer behind a late one")
     same(len([record for record in service.records("in") if record.value]), len(before), "the commands")
-    service.process.kill()
+    with service.process.paused():  # it dies with an unread wake-up, which resets the gateway's socket
+        fails(lambda: remote.query("echo lost", timeout=0.2), Code.DEADLINE_EXCEEDED)
+        service.process.kill()
     fails(lambda: remote.query("total"), Code.UNAVAILABLE, "process", error=-62)
     service.serve()
     same(remote.query("total"), "3", "the next process's answer")
