@@ -323,6 +323,11 @@ static int take_remote_open(struct machine *machine, struct leat_input *input,
     if (!remote_attach(machine, &session.remote, &user) ||
         sessions_find(&machine->sessions, tag->session))
         return 0;
+    if (remote_user_is_full(&machine->sessions, user))
+        return announce(machine, (struct tag){.kind = TAG_CLOSED,
+                                              .error = LEAT_ESESSIONS,
+                                              .session = tag->session,
+                                              .number = REFUSED_FOR_USER});
     session.user = user;
     return take_open(machine, input, &session,
                      (struct span){(const uint8_t *)value.data + sizeof(struct attachment),

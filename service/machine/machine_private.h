@@ -55,6 +55,7 @@ int direct_digest(struct machine *machine);
  * session. False: the record does not count. */
 bool remote_attach(struct machine *machine, struct remote *ret_remote, uint32_t *ret_user);
 /* False: this record of a remote session does not count. */
+bool remote_user_is_full(const struct sessions *sessions, uint32_t user);
 bool remote_admits(struct machine *machine, struct session *session);
 int remote_resume(struct machine *machine);
 void remote_hear(struct machine *machine);

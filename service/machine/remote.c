@@ -45,6 +45,15 @@ bool remote_attach(struct machine *machine, struct remote *ret_remote, uint32_t 
     return true;
 }
 
+/* SN1. No gateway can count the sessions whose streams have ended. */
+bool remote_user_is_full(const struct sessions *sessions, uint32_t user)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < sessions->count; i++)
+        count += sessions->items[i].user == user && session_is_remote(&sessions->items[i]);
+    return count >= SESSIONS_OF_USER_MAX;
+}
+
 /* SN2. A gateway whose append has failed leaves a gap. Its caller resumes and fills that, so
  * nothing behind the gap counts, not even the caller's CLOSE. */
 bool remote_admits(struct machine *machine, struct session *session)

@@ -17,6 +17,9 @@
 #define EPOCH_FIRST  1
 #define EPOCH_LAST   INT16_MAX /* EPOCH_FIRST follows it */
 
+#define REFUSED_FOR_USER 1u /* the number of a TAG_CLOSED with LEAT_ESESSIONS; otherwise it is 0   \
+                             */
+
 /* A gateway's request to open or resume a session. */
 struct attachment {
     uint64_t gateway;

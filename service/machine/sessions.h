@@ -13,6 +13,7 @@
 #include "machine/remote.h"
 
 #define SESSIONS_MAX            SERVICE_LIMIT(4096u, 6u)
+#define SESSIONS_OF_USER_MAX    SERVICE_LIMIT(1024u, 3u) /* of remote ones */
 #define SESSION_LABEL_BYTES     255u
 #define SESSION_TIMEOUT_MIN_NS  SECOND
 #define SESSION_TIMEOUT_MAX_NS  (3600 * SECOND)

@@ -112,7 +112,10 @@ static void take_route(struct calls *calls, const struct output *output, uint64_
 struct closure closure_of(const struct tag *tag)
 {
     if (tag->error == LEAT_ESESSIONS)
-        return (struct closure){tag->error, "the service has too many sessions"};
+        return (struct closure){tag->error,
+                                tag->number == REFUSED_FOR_USER
+                                    ? "this user has too many remote sessions in the service"
+                                    : "the service has too many sessions"};
     if (tag->error == LEAT_EREJECTED)
         return (struct closure){tag->error, "an operator has skipped it"};
     if (tag->error == LEAT_EDEADLINE)

@@ -369,6 +369,31 @@ static void require_expiry(void)
     require_sessions(1, "a timeout after two callers have died");
 }
 
+/* Opens a session, and drops its stream. */
+static int open_and_leave(uint32_t user)
+{
+    struct message message = {.kind = MESSAGE_LOST};
+    const struct proxy_request request = {.user = user, .label = {"trader", strlen("trader")}};
+    struct stream *stream = stream_open((unsigned)random_below(NODES), request, remotes[1].wake);
+    world_sleep(SECOND / 2);
+    (void)stream_receive(stream, &message);
+    stream_send(stream, (struct message){.kind = MESSAGE_CANCEL});
+    return message.kind == MESSAGE_OPENED  ? LEAT_OK
+           : message.kind == MESSAGE_ENDED ? message.error
+                                           : LEAT_EAGAIN;
+}
+
+static void require_room_for_others(void)
+{
+    const uint32_t user = FIRST_USER + REMOTES;
+    for (unsigned i = 0; i <= SESSIONS_OF_USER_MAX; i++) {
+        int rc = open_and_leave(user);
+        REQUIRE(rc == (i < SESSIONS_OF_USER_MAX ? LEAT_OK : LEAT_ESESSIONS), "SN1",
+                "a user with %u sessions gets %d for another", i, rc);
+    }
+    REQUIRE(open_and_leave(user + 1) == LEAT_OK, "SN1", "one user has kept another out");
+}
+
 /* SV9. No process runs, so the marker is all that a gateway sees. */
 static void require_void_ends_sessions(void)
 {
@@ -421,6 +446,7 @@ void scene_remote(void)
     world_sleep(TIMEOUT_NS * 3 / 2);
     require_sessions(REMOTES, "while it is idle");
     require_expiry();
+    require_room_for_others();
     require_reference_output();
     require_void_ends_sessions();
 }

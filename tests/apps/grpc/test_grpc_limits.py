@@ -14,8 +14,8 @@ from urllib.parse import unquote
 import h2.config
 import h2.connection
 import h2.events
-from remote import (PATIENCE, SECOND, WAIT, Code, Gateway, Remote, Service, add_user, basic, certificate, check, fails,
-                    main, pb, same, served, until)
+from remote import (PATIENCE, SECOND, WAIT, Code, Gateway, Remote, Service, add_user, allow, basic, certificate, check,
+                    fails, main, pb, same, served, until)
 
 IS_SANITIZED = "LEAT_GATEWAYS" in os.environ
 CALM = 11  # HTTP/2's ENHANCE_YOUR_CALM
@@ -182,6 +182,22 @@ def sessions_and_services_are_limited(cluster):
     same((remote.call("add 1", name=other.name), gateway.metric("services")), ("1", 1), "the other service's reply")
 
 
+def dropped_streams_count_against_their_user(cluster):
+    service, gateway = served(cluster, "--user-sessions", "2000")
+    ann, bob = (Remote(gateway, service, add_user(gateway, name, uid)) for name, uid in (("ann", 4001), ("bob", 4002)))
+    allow(service, 4001, 4002)
+    for _ in range(1024 // 64):
+        for session in [ann.session().half_close() for _ in range(64)]:
+            session.opened().ends()
+    same(gateway.metric("sessions"), 0, "the gateway's sessions")
+    closed = ann.session().take("closed")
+    same((closed.error, closed.reason), (-9, "this user has too many remote sessions in the service"), "the refusal")
+    fails(lambda: ann.call("add 1"), Code.RESOURCE_EXHAUSTED, "this user has too many", error=-9)
+    same(bob.call("add 1"), "1", "another user's reply")
+    ann.session(session=session.id, position=session.position).opened().send(close=True).take("closed")
+    same(ann.call("add 1"), "2", "the reply after a close")
+
+
 def resident(gateway, field="VmRSS"):
     return int(re.search(rf"{field}:\s+(\d+)", Path(f"/proc/{gateway.process.pid}/status").read_text())[1]) << 10
 
@@ -210,5 +226,5 @@ def idle_sessions_over_tls_are_small(cluster):
 
 if __name__ == "__main__":
     main(bad_requests_get_a_status, floods_end_their_connection, wrong_passwords_wait_behind_other_addresses,
-         slow_clients_are_bounded, sessions_and_services_are_limited, idle_sessions_are_small,
-         idle_sessions_over_tls_are_small)
+         slow_clients_are_bounded, sessions_and_services_are_limited, dropped_streams_count_against_their_user,
+         idle_sessions_are_small, idle_sessions_over_tls_are_small)

@@ -55,7 +55,6 @@ int main(int argc, char **argv)
 {
     static const struct proxy_handlers handlers = {
         .opened = on_opened, .reply = on_reply, .ended = on_ended};
-    static const struct proxy_request request = {.user = 7000, .timeout_ns = 3600 * SECOND};
     struct proxy_session *session = NULL;
     struct proxy *proxy;
     char why[256];
@@ -65,6 +64,7 @@ int main(int argc, char **argv)
         errx(1, "%s", why);
     uint64_t count = strtoull(argv[3], NULL, 10);
     for (uint64_t i = 0; i < count; i++) {
+        const struct proxy_request request = {.user = (uint32_t)i, .timeout_ns = 3600 * SECOND};
         int rc;
         while ((rc = proxy_attach(proxy, &request, NULL, &session)) == LEAT_EAGAIN)
             step(proxy);
