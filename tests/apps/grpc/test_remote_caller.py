@@ -62,7 +62,9 @@ def calls_survive_gateways(cluster, language="c"):
     ann("call", "tell news")
     same(ann.hears(), "told=news", "the event")
     ann("close")
-    same((service.events("open", 1), service.events("closed", 1)), (["ann"], [str(ann.session)]), "the sessions")
+    until(lambda: str(ann.session) in service.events("closed"), "the session's close")
+    labels = service.events("open")  # in Python and Rust, `together` has a caller of its own without a label
+    same(labels, ["ann", *[""] * (language in ("python", "rust"))], "the sessions")
 
 
 def outcomes_are_those_of_a_local_caller(cluster):
