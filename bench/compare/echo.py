@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 import pairs
 from echo_clusters import (ORDERS, TIMEOUT_MS, AeronBook, AeronEcho, AeronFailover, AeronWide, Echo, Failover, LeatBook,
-                           LeatEcho, LeatFailover, LeatLogged, LoggedFailover)
+                           LeatEcho, LeatFailover, LeatLogged, LeatQueried, LoggedFailover)
 from loads import FULL, SINGLE, Point, figures_of
 from ram_clusters import running
 from ramdisk import ram_disks
@@ -16,6 +16,7 @@ DISK_BYTES, NODES_BYTES = 2 << 30, 7 << 30
 SMALL_DISK_BYTES = 1280 << 20  # without the large snapshots
 WARM_S = .1
 CALLERS = 128
+QUERY_RATE = 100_000
 STATE_BYTES, SNAPSHOT_S_MAX = 256 << 20, 25
 EVENT_PAIRS_MAX = 3  # Aeron keeps each snapshot, and each kill needs a new cluster
 
@@ -35,12 +36,15 @@ ROWS = {**{name: point.name for name, point in POINTS.items()},
         "direct-32k": "as direct, with Aeron's datagrams at 32 KiB",
         "book": f"an order book with fills: {ORDERS.name}",
         "callers": f"{CALLERS} callers that share {FULL.inflight:,} calls in flight, against one, on Leat",
+        "queries": f"queries against calls, {FULL.name}, on Leat",
+        "queried": f"as direct, beside {QUERY_RATE:,} queries a second at a standby, against none, on Leat",
         "snapshot": f"{BACKGROUND.name}, during a snapshot of {STATE_BYTES >> 20} MiB",
         "snapshot-logged": "the same with logged replies",
         "failover": f"from the leader's kill to the next reply, with timeouts of {TIMEOUT_MS} ms",
         "failover-logged": "the same with logged replies"}
 TARGETS = {("direct", "rate"): 2.5, ("rate", "rate"): 1.8, ("direct-32k", "rate"): 2.0, ("book", "rate"): 1.5,
            ("callers", "rate"): .4, ("single", "p50"): .4, ("100k", "p99"): .2,
+           ("queries", "rate"): 3.0, ("queried", "rate"): .8,
            ("failover", "max"): .5, ("failover-logged", "max"): .5,
            ("snapshot", "max"): .1, ("snapshot-logged", "max"): .1}
 
@@ -84,6 +88,13 @@ def callers_row(cluster: LeatEcho, count: int) -> pairs.Row:
     return pairs.row_of("callers", pairs.alternate(sides, count), ("rate",))
 
 
+def query_row(name: str, cluster: LeatQueried, count: int) -> pairs.Row:
+    first: pairs.Side = cluster.queries if name == "queries" else lambda: cluster.calls_beside_queries(QUERY_RATE)
+    first()  # for the JIT
+    sides = {name: first, "calls": lambda: cluster.window(FULL)}
+    return pairs.row_of(name, pairs.alternate(sides, count), ("rate",))
+
+
 def measure(options: argparse.Namespace) -> Iterator[pairs.Row]:
     disk_bytes = DISK_BYTES if any(name.startswith("snapshot") for name in options.rows) else SMALL_DISK_BYTES
     with ram_disks(options.directory, 6, disk_bytes, NODES_BYTES) as (tmpfs, disks):
@@ -96,6 +107,10 @@ def measure(options: argparse.Namespace) -> Iterator[pairs.Row]:
         if "callers" in options.rows:
             with running(LeatEcho(*here)) as alone:
                 yield callers_row(alone, options.pairs)
+        if chosen := [name for name in ("queries", "queried") if name in options.rows]:
+            with running(LeatQueried(*here)) as queried:
+                for name in chosen:
+                    yield query_row(name, queried, options.pairs)
         for name, kind in FAILOVERS.items():
             if name in options.rows:
                 yield event_row(name, {"Leat": functools.partial(failover, kind, *here),

@@ -160,6 +160,51 @@ class LeatEcho(Echo, LeatOnRam):
             raise Failed(f"{self.name}: the caller counted {self.acknowledged:.0f} replies, the service {applied}")
 
 
+class LeatQueried(LeatEcho):
+    """No process loads a snapshot, because it would answer no queries meanwhile. The retention needs those loads, so
+    they happen between the windows."""
+    verb = "load"
+
+    def start(self) -> None:
+        super().start()
+        self.service("configure", "--snapshot-bytes", 1 << 40)
+
+    def await_room(self) -> None:
+        def has_room() -> bool:
+            if all(usage.free > usage.total / 2 for usage in map(shutil.disk_usage, self.places)):
+                return True
+            self.request("load", SINGLE, 0, .01)
+            self.service("snapshot")
+            self.wait(lambda: max(json.loads(self.service("info", "--json"))["snapshots"],
+                                  key=lambda row: row["offset"])["loaded"], "the snapshot to be loaded")
+            return False
+        self.wait(has_room, "the retention to free half of each disk")
+        self.wait(self.is_served, "the service's processes")
+
+    def run(self, point: Point, warm: float, seconds: float) -> Figures:
+        acknowledged, seen = self.acknowledged, self.request(self.verb, point, warm, seconds)
+        if self.verb == "query":
+            self.acknowledged = acknowledged
+        return seen
+
+    def queries(self) -> Figures:
+        self.verb = "query"
+        try:
+            return self.window(FULL)
+        finally:
+            self.verb = "load"
+
+    def calls_beside_queries(self, rate: int) -> Figures:
+        with self.awake():
+            self.await_room()
+            self.ask(f"querier {FULL.size} {rate} {self.socket(self.host() % len(NODES) + 1)}")
+            seen = OnRam.watch(self, FULL)
+            reached = self.ask("querier-end")["rate"]
+        if reached < .95 * rate:
+            raise Failed(f"{self.name}: the standby answered {reached:,.0f} queries a second, of {rate:,}")
+        return seen
+
+
 class LeatLogged(LeatEcho):
     name, is_direct = "leat-echo", False
     durability = "a majority has flushed the command, and has the reply in memory"

@@ -29,6 +29,8 @@ fuzz_targets = {
                                   '../../service/protocol/states.c'),
                  'deps': base_dep, 'includes': [inc_service, inc_service_private]},
   'grpc': {'deps': [base_dep, grpc_core_dep]},
+  'query_link': {'sources': files('../../service/query/link.c', '../../service/protocol/ring.c'), 'deps': base_dep,
+                 'includes': [inc_service, inc_service_private], 'args': ['-DSERVICE_SMALL_LIMITS']},
   'kafka': {'deps': [base_dep, kafka_core_dep]},
   'resp': {'deps': [base_dep, kv_core_dep]},
   'lua': {'deps': [base_dep, kv_core_dep]},

@@ -162,8 +162,24 @@ static void require_query(struct leat_caller *caller, enum ask ask, int expected
             leat_error_name(expected));
 }
 
-/* Each query at the second node follows a reply at the first, while others keep a tail query out.
- */
+/* The first query may be ready when the second comes, which the cut-off process must not answer. */
+static void query_around_a_call(struct leat_caller *reader, struct leat_caller *writer)
+{
+    struct question questions[2] = {question_new(ASK_TOTAL, 0)};
+    struct leat_reply reply;
+    submit(reader, &questions[0], NULL);
+    world_sleep(random_below(80 * MILLISECOND));
+    cluster.nodes[1].cut_until_ns = world.now_ns + 50 * MILLISECOND;
+    add_once(writer);
+    questions[1] = question_new(ASK_TOTAL, 0);
+    submit(reader, &questions[1], NULL);
+    for (unsigned i = 0; i < 2; i++)
+        REQUIRE(leat_caller_poll(reader, &reply, 1, QUERY_NS) == 1 &&
+                    check_answer(&questions[i], &reply),
+                "liveness", "a query has no answer");
+}
+
+/* Queries at the second node follow replies at the first, while others keep a tail query out. */
 static void play_order(void)
 {
     struct leat_caller *writer = open_at(1, one_in(2) ? LEAT_CALLER_DIRECT : 0);
@@ -175,6 +191,9 @@ static void play_order(void)
         add_once(one_in(4) ? reader : writer);
         require_query(reader, ASK_TOTAL, LEAT_OK, "SQ1");
     }
+    other->slow_ns = 20 * MILLISECOND;
+    for (unsigned i = 0; i < 20; i++)
+        query_around_a_call(reader, writer);
     other->is_stopped = true;
     REQUIRE(other->failed == 0, "SQ1", "a query of a healthy service has failed");
     leat_caller_close(writer);

@@ -13,6 +13,7 @@ import java.util.stream.Stream;
  *
  * <ul>
  *   <li>"load POINT" measures a point of {@link Load}.
+ *   <li>"query POINT" does so with queries instead of calls, on Leat.
  *   <li>"snapshot POINT" takes a snapshot after the warm-up, and ends the point soon after it.
  *   <li>"state BYTES" resizes the service's state, by a command of four bytes.
  *   <li>"kill PIDS" kills those processes, and measures the time to the next reply.
@@ -31,6 +32,7 @@ abstract class Echo {
     final Orders orders = new Orders();
     /** The system may have dropped the last command. */
     boolean mustResend;
+    boolean isQuerying;
     private Load load;
     private int lastLength;
 
@@ -118,8 +120,9 @@ abstract class Echo {
         });
         for (String request : Load.requests()) {
             String[] words = request.split(" ");
+            isQuerying = "query".equals(words[0]);
             switch (words[0]) {
-                case "load" -> measure(words[1], pids, null);
+                case "load", "query" -> measure(words[1], pids, null);
                 case "snapshot" -> measure(words[1], pids, () -> {
                     Thread.sleep(load.warmMs() + SETTLE_MS);
                     snapshot();

@@ -13,13 +13,15 @@ import leat.Caller;
 import leat.CallerOptions;
 import leat.Client;
 import leat.Context;
+import leat.QueryHandler;
 import leat.Reply;
 import leat.ServerOptions;
 import leat.Service;
 
 /**
  * The service of {@link Echo} on Leat. The property "direct" chooses direct replies. The request "count" asks the echo
- * how many commands it has applied, and "callers" runs {@link LeatCallers}.
+ * how many commands it has applied, and "callers" runs {@link LeatCallers}. "querier" and "querier-end" start and end
+ * a {@link LeatQuerier}.
  *
  * <p>Arguments of a process: SOCKET. Of the caller: SOCKET LEAT_PROGRAM SERVER_PIDS.
  */
@@ -39,7 +41,9 @@ public final class LeatEcho extends Echo {
         take(value.limit() < Long.BYTES ? 0 : value.getLong(0), value.limit());
     };
 
-    private static final class Logic implements Service {
+    private LeatQuerier querier;
+
+    private static final class Logic implements Service, QueryHandler {
         private byte[] state = {};
         private long applied;
 
@@ -50,6 +54,11 @@ public final class LeatEcho extends Echo {
             }
             context.reply(command.limit() > 0 ? command : ByteBuffer.allocate(Long.BYTES).putLong(0, applied));
             applied++;
+        }
+
+        @Override
+        public ByteBuffer query(ByteBuffer request, long user) {
+            return request;
         }
 
         @Override
@@ -101,7 +110,7 @@ public final class LeatEcho extends Echo {
 
     @Override
     boolean offer(ByteBuffer command) {
-        return caller.offer(command) != Caller.NO_ROOM;
+        return (isQuerying ? caller.offerQuery(command) : caller.offer(command)) != Caller.NO_ROOM;
     }
 
     @Override
@@ -121,6 +130,12 @@ public final class LeatEcho extends Echo {
     void answer(String[] words) throws Exception {
         switch (words[0]) {
             case "callers" -> new LeatCallers().measure(words);
+            case "querier" -> {
+                querier = new LeatQuerier(words);
+                querier.start();
+                System.out.println("{}");
+            }
+            case "querier-end" -> System.out.println("{\"rate\":" + querier.finish() + "}");
             case "count" ->
                 System.out.println("{\"applied\":" + ByteBuffer.wrap(caller.call(new byte[0])).getLong() + "}");
             default -> super.answer(words);

@@ -3,12 +3,12 @@
  * An echo service and its load, for the counts of test_service_counts.py.
  *
  *     echo serve NAME single|runs
- *     echo call NAME logged|direct CALLERS IN_FLIGHT CALLS BYTES [events]
+ *     echo call NAME logged|direct|query CALLERS IN_FLIGHT CALLS BYTES [events]
  *     echo fork NAME
  *
  * A process prints a line when it serves, and ends at SIGTERM. Each caller is a thread that makes
- * CALLS calls and checks every reply. With "events", a call also emits its bytes, with a key of 8.
- * "fork" checks that a child cannot add calls to the run that its parent has begun.
+ * CALLS calls, or queries, and checks every reply. With "events", a call also emits its bytes, with
+ * a key of 8. "fork" checks that a child cannot add calls to the run that its parent has begun.
  */
 #include <leat/caller.h>
 #include <leat/server.h>
@@ -78,8 +78,9 @@ static void apply(const char *data, size_t length, uint64_t session)
 
 static void serve(const char *name, bool takes_runs)
 {
-    const struct leat_server_run_options options = {{.size = sizeof(options), .name = name},
-                                                    takes_runs ? &run : NULL};
+    const struct leat_server_run_options options = {
+        {.size = sizeof(options), .flags = LEAT_SERVER_QUERIES, .name = name},
+        takes_runs ? &run : NULL};
     struct leat_input input;
     int rc = leat_server_open(&options.base, &server);
     require(rc == LEAT_OK, leat_error_text(rc));
@@ -90,7 +91,7 @@ static void serve(const char *name, bool takes_runs)
             apply((const char *)input.data + run.commands[i].at, run.commands[i].length,
                   input.session);
         }
-        if (input.kind == LEAT_INPUT_COMMAND && !takes_runs)
+        if ((input.kind == LEAT_INPUT_COMMAND || input.kind == LEAT_INPUT_QUERY) && !takes_runs)
             apply(input.data, input.length, input.session);
         if (input.kind == LEAT_INPUT_ROLE && input.code == LEAT_SERVER_STANDBY)
             puts("serves");
@@ -113,11 +114,14 @@ static struct {
 static void make_calls(struct leat_caller *caller, struct request *request)
 {
     struct leat_reply replies[REPLIES];
+    const struct leat_request query = {sizeof(query), LEAT_REQUEST_QUERY, request, load.bytes, 0};
+    bool asks = load.options.flags & LEAT_CALLER_QUERIES_ONLY;
     uint64_t sent = 0, ended = 0, events = 0, logged = 0;
     while (ended < load.calls) {
         while (sent < load.calls && sent - ended < load.options.in_flight_max) {
             *request = (struct request){sent + 1, load.wants_events};
-            if (leat_caller_offer(caller, request, load.bytes) < 0)
+            if ((asks ? leat_caller_submit(caller, &query, NULL)
+                      : leat_caller_offer(caller, request, load.bytes)) < 0)
                 break;
             sent++;
         }
@@ -127,7 +131,7 @@ static void make_calls(struct leat_caller *caller, struct request *request)
         for (const struct leat_reply *reply = replies; reply < replies + count; reply++) {
             if (reply->kind == LEAT_REPLY_CONNECTION)
                 continue;
-            uint64_t number = reply->kind == LEAT_REPLY_CALL ? ++ended : ++events;
+            uint64_t number = reply->kind != LEAT_REPLY_EVENT ? ++ended : ++events;
             require(reply->error == LEAT_OK, reply->data);
             require(reply->length == load.bytes && memcmp(reply->data, &number, 8) == 0 &&
                         (!load.wants_events || events - ended <= 1),
@@ -172,6 +176,7 @@ static void call_from_threads(char **words, bool wants_events)
     load.options = (struct leat_caller_options){
         .size = sizeof(load.options),
         .flags = (strcmp(words[1], "direct") == 0 ? LEAT_CALLER_DIRECT : 0) |
+                 (strcmp(words[1], "query") == 0 ? LEAT_CALLER_QUERIES_ONLY : 0) |
                  (wants_events ? LEAT_CALLER_EVENTS : 0),
         .name = words[0],
         .timeout_ns = 120 * SECOND,

@@ -16,7 +16,7 @@ foreach name : ['budgets', 'callers', 'containment', 'failover', 'faults', 'loss
   endif
 endforeach
 
-foreach name : ['direct', 'events', 'unit']
+foreach name : ['direct', 'events', 'queries', 'unit']
   test('service ' + name, python, args: files('test_service_' + name + '.py'), depends: tally_depends, env: apps_env,
     protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'])
 endforeach

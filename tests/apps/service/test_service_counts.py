@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a call of 64 bytes costs, with 4,096 in flight: log bytes, instructions and sleeps (echo.c).
+"""What a call or a query of 64 bytes costs, with 4,096 in flight: log bytes, instructions and sleeps (echo.c).
 
 cachegrind counts all of a program's instructions, except in echo.c's own loops. It would count `rep movsb` once for
 each byte, so libc copies with vectors instead. The process is the publisher and takes one command at a time, which is
@@ -78,7 +78,7 @@ def counting(cluster):
 
 def a_call_takes_few_instructions(cluster):
     (counter, total), counts = counting(cluster), {}
-    for route in "logged", "direct":
+    for route in "logged", "direct", "query":
         service = Service(cluster)
         process = serve(service, under=counter)
         call(service, route)
@@ -88,7 +88,8 @@ def a_call_takes_few_instructions(cluster):
         serve(service)
         call(service, route, under=counter)
         counts[f"caller, {route}"] = total()
-    within(counts, {name: 450 if "caller" in name else 900 for name in counts})
+    within(counts, {name: 450 if "caller" in name else 900 for name in counts} |
+           {"process, query": 350, "caller, query": 600})
 
 
 def remote_counts(cluster, sessions, calls=CALLS):
