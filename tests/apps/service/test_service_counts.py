@@ -16,6 +16,7 @@ ECHO = Path(BUILD, "tests/apps/service/echo")
 CALLS, BYTES, KEY_BYTES, SESSIONS = 100_000, 64, 8, 4096
 REMOTE_BUDGETS = {"proxy": 260, "process": 900}
 OWN_FUNCTIONS = {"main", "serve", "apply", "act", "make_calls", "on_reply"}
+LOADER = re.compile(r"_dl_|do_lookup_x|check_match")  # it links the libraries once, whatever the number of calls
 
 
 def start(service, *words, under=()):
@@ -70,7 +71,8 @@ def counting(cluster):
 
     def total():
         functions = re.findall(r"^fn=(.*)\n((?:\d+ \d+\n)+)", path.read_text("utf-8"), re.M)
-        return sum(int(count) for function, lines in functions if function.split(".")[0] not in OWN_FUNCTIONS
+        return sum(int(count) for function, lines in functions
+                   if function.split(".")[0] not in OWN_FUNCTIONS and not LOADER.match(function)
                    for count in lines.split()[1::2]) / CALLS
     return ["env", "GLIBC_TUNABLES=glibc.cpu.x86_rep_movsb_threshold=0x10000000", "valgrind", "--log-file=/dev/null",
             "--tool=cachegrind", "--cache-sim=no", f"--cachegrind-out-file={path}"], total
