@@ -117,12 +117,13 @@ def start_gateways(cluster, kind, *options, metrics=False):
     return [gateway.ready() for gateway in spawned]
 
 
-def certificate(cluster):
-    """Returns the paths of a self-signed certificate for 127.0.0.1 and of its key."""
+def certificate(cluster, *addresses):
+    """Returns the paths of a self-signed certificate for 127.0.0.1 and the addresses, and of its key."""
+    names = "".join(f",IP:{address}" for address in addresses)
     paths = os.path.join(cluster.dir, "cert.pem"), os.path.join(cluster.dir, "key.pem")
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                    "-subj", "/CN=localhost", "-addext", "subjectAltName=IP:127.0.0.1,DNS:localhost", "-days", "2",
-                    "-out", paths[0], "-keyout", paths[1]], check=True, capture_output=True)
+                    "-subj", "/CN=localhost", "-addext", "subjectAltName=IP:127.0.0.1,DNS:localhost" + names,
+                    "-days", "2", "-out", paths[0], "-keyout", paths[1]], check=True, capture_output=True)
     return paths
 
 

@@ -46,6 +46,8 @@ foreach language : ['c', 'go', 'java', 'python', 'rust', 'java17', 'java21', 'ja
 endforeach
 test('service exchange', python, args: files('test_exchange.py'), depends: tally_depends + [leat_kafka, leat_keeper],
   env: apps_env, protocol: 'tap', timeout: 1200, is_parallel: false, suite: ['apps', 'unsanitized', 'slow'])
+test('service exchange, remote', python, args: files('test_remote_exchange.py'), depends: tally_depends + [leat_grpc],
+  env: apps_env, protocol: 'tap', timeout: 1200, is_parallel: false, suite: ['apps', 'unsanitized', 'slow'])
 
 foreach stage : ['short', 'slow']
   test('service restores' + (stage == 'slow' ? ', slow' : ''), python, args: files('test_service_restores.py'),
