@@ -5,8 +5,9 @@ import functools
 from collections.abc import Iterator, Mapping, Sequence
 
 import pairs
-from echo_clusters import (ORDERS, TIMEOUT_MS, AeronBook, AeronEcho, AeronFailover, AeronWide, Echo, Failover, LeatBook,
-                           LeatEcho, LeatFailover, LeatLogged, LeatQueried, LoggedFailover)
+from echo_clusters import (ORDERS, TIMEOUT_MS, AeronBook, AeronEcho, AeronFailover, AeronRemote, AeronWide, Echo,
+                           Failover, LeatBook, LeatEcho, LeatFailover, LeatLogged, LeatQueried, LeatRemote,
+                           LoggedFailover)
 from loads import FULL, SINGLE, Point, figures_of
 from ram_clusters import running
 from ramdisk import ram_disks
@@ -20,21 +21,23 @@ QUERY_RATE = 100_000
 STATE_BYTES, SNAPSHOT_S_MAX = 256 << 20, 25
 EVENT_PAIRS_MAX = 3  # Aeron keeps each snapshot, and each kill needs a new cluster
 
-KINDS = [LeatEcho, LeatLogged, AeronEcho, AeronWide]
+KINDS = [LeatEcho, LeatLogged, LeatRemote, AeronEcho, AeronWide, AeronRemote]
 POINTS = {"single": SINGLE, "100k": Point(64, 4096, 100_000), "direct": FULL, "rate": FULL, "direct-32k": FULL,
-          "book": ORDERS}
+          "book": ORDERS, "remote": FULL, "remote-single": SINGLE}
 BACKGROUND = Point(64, 4096, 10_000)
 # The rows that share two clusters. A rate comes first, so that all rates follow the same warm-up. A snapshot comes
 # last, because it enlarges the state.
 GROUPS: list[tuple[type[Echo], type[Echo], list[str]]] = [
     (LeatEcho, AeronEcho, ["direct", "single", "100k", "snapshot"]),
     (LeatLogged, AeronEcho, ["rate", "snapshot-logged"]),
-    (LeatEcho, AeronWide, ["direct-32k"]), (LeatBook, AeronBook, ["book"])]
+    (LeatEcho, AeronWide, ["direct-32k"]), (LeatBook, AeronBook, ["book"]),
+    (LeatRemote, AeronRemote, ["remote", "remote-single"])]
 FAILOVERS = {"failover": LeatFailover, "failover-logged": LoggedFailover}
 ROWS = {**{name: point.name for name, point in POINTS.items()},
         "rate": "as direct, with logged replies",
         "direct-32k": "as direct, with Aeron's datagrams at 32 KiB",
         "book": f"an order book with fills: {ORDERS.name}",
+        "remote": "as rate, from a remote caller", "remote-single": "as single, from a remote caller",
         "callers": f"{CALLERS} callers that share {FULL.inflight:,} calls in flight, against one, on Leat",
         "queries": f"queries against calls, {FULL.name}, on Leat",
         "queried": f"as direct, beside {QUERY_RATE:,} queries a second at a standby, against none, on Leat",
@@ -44,7 +47,7 @@ ROWS = {**{name: point.name for name, point in POINTS.items()},
         "failover-logged": "the same with logged replies"}
 TARGETS = {("direct", "rate"): 2.5, ("rate", "rate"): 1.8, ("direct-32k", "rate"): 2.0, ("book", "rate"): 1.5,
            ("callers", "rate"): .4, ("single", "p50"): .4, ("100k", "p99"): .2,
-           ("queries", "rate"): 3.0, ("queried", "rate"): .8,
+           ("queries", "rate"): 3.0, ("queried", "rate"): .8, ("remote", "rate"): 1.2, ("remote-single", "p50"): .6,
            ("failover", "max"): .5, ("failover-logged", "max"): .5,
            ("snapshot", "max"): .1, ("snapshot-logged", "max"): .1}
 

@@ -14,7 +14,7 @@ from jvm import AeronTuned, Jvm
 from leat_stream import NODES, Leat
 from loads import FULL, RETENTION_BYTES, SINGLE, Point
 from ram_clusters import AeronOnRam, LeatOnRam, OnRam
-from systems import Failed
+from systems import Failed, free_ports, listens
 from workload import Figures
 
 TIMEOUT_MS, HEARTBEAT_MS = 500, 50
@@ -214,6 +214,19 @@ class LeatLogged(LeatEcho):
                   f"the session's start and {self.acknowledged:.0f} replies in the output")
 
 
+class LeatRemote(LeatLogged):
+    """Process 7 is the gateway, beside the leader."""
+    name = "leat-remote"
+    durability = "as leat-echo, through leat-grpc in cleartext"
+
+    def start_driver(self, *words: str) -> None:
+        port, = free_ports(1)
+        self.spawn(2 * len(NODES) + 1, *self.launcher, os.path.join(self.build, "apps", "grpc", "leat-grpc"),
+                   "--socket", self.socket(self.host()), "--listen", f"127.0.0.1:{port}")
+        self.wait(lambda: listens(port), "the gateway")
+        super().start_driver(f"-Dgateway=127.0.0.1:{port}", *words)
+
+
 class LeatBook(Book, LeatEcho):
     pass
 
@@ -252,6 +265,14 @@ class AeronEcho(Echo, AeronOnRam, AeronTuned):
 class AeronWide(AeronEcho):
     name, mtu = "aeron-echo-32k", "32k"
     durability = "as aeron-echo, with datagrams of 32 KiB instead of 8,960 bytes"
+
+
+class AeronRemote(AeronEcho):
+    name = "aeron-remote"
+    durability = "as aeron-echo, with calls and replies over UDP instead of shared memory"
+
+    def caller(self) -> list[str]:
+        return [f"-Dchannel=aeron:udp?term-length=16m|mtu={self.mtu}", "AeronEcho", self.memory(0), self.ingress]
 
 
 class AeronBook(Book, AeronEcho):

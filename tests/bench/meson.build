@@ -25,8 +25,8 @@ test('bench verdicts', python, args: files('test_verdicts.py'),
 test('bench pairs', python, args: files('test_pairs.py'),
   protocol: 'tap', timeout: 60, suite: 'unsanitized')
 test('bench paired', python, args: [files('test_paired.py'), meson.project_build_root()],
-  depends: [logbench, leatd, leat, libleat.get_shared_lib(), libservice, libjni], env: system_env, protocol: 'tap',
-  timeout: 900, is_parallel: false, suite: ['system', 'unsanitized', 'slow', 'quiet'])
+  depends: [logbench, leatd, leat, libleat.get_shared_lib(), libservice, libjni, leat_grpc], env: system_env,
+  protocol: 'tap', timeout: 900, is_parallel: false, suite: ['system', 'unsanitized', 'slow', 'quiet'])
 # a budget is of one compiler and one way of building
 if get_option('optimization') == '2' and get_option('b_sanitize') == 'none' and meson.get_compiler('c').get_id() == 'gcc'
   test('bench budget', python,

@@ -14,6 +14,7 @@ import org.agrona.concurrent.UnsafeBuffer;
  * The caller of AeronNode's echo service. It uses a member's media driver.
  *
  * <p>Arguments: SHARED_MEMORY_DIRECTORY INGRESS SERVER_PIDS. INGRESS is "ipc" at the leader, or the members' endpoints.
+ * For those, the property "channel" has the settings of both directions.
  */
 public final class AeronEcho extends Echo implements EgressListener {
     private final UnsafeBuffer message = new UnsafeBuffer();
@@ -60,10 +61,11 @@ public final class AeronEcho extends Echo implements EgressListener {
     public static void main(String[] arguments) throws Exception {
         AeronEcho echo = new AeronEcho();
         boolean isLocal = "ipc".equals(arguments[1]);
+        String udp = System.getProperty("channel", "aeron:udp?term-length=64k");
         echo.cluster = AeronCluster.connect(new AeronCluster.Context().aeronDirectoryName(arguments[0])
-            .ingressChannel(isLocal ? "aeron:ipc" : "aeron:udp?term-length=64k")
+            .ingressChannel(isLocal ? "aeron:ipc" : udp)
             .ingressEndpoints(isLocal ? null : arguments[1])
-            .egressChannel(isLocal ? "aeron:ipc" : "aeron:udp?term-length=64k|endpoint=127.0.0.1:0")
+            .egressChannel(isLocal ? "aeron:ipc" : udp + "|endpoint=127.0.0.1:0")
             .egressListener(echo).messageTimeoutNs(60_000_000_000L).newLeaderTimeoutNs(60_000_000_000L));
         echo.serve(arguments[2]);
         echo.cluster.close();

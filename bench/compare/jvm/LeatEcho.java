@@ -21,7 +21,7 @@ import leat.Service;
 /**
  * The service of {@link Echo} on Leat. The property "direct" chooses direct replies. The request "count" asks the echo
  * how many commands it has applied, and "callers" runs {@link LeatCallers}. "querier" and "querier-end" start and end
- * a {@link LeatQuerier}.
+ * a {@link LeatQuerier}. With the property "gateway", the caller goes through leat-grpc at that address.
  *
  * <p>Arguments of a process: SOCKET. Of the caller: SOCKET LEAT_PROGRAM SERVER_PIDS.
  */
@@ -143,14 +143,17 @@ public final class LeatEcho extends Echo {
     }
 
     public static void main(String[] arguments) throws Exception {
-        Client client = Client.attach(Path.of(arguments[0]));
+        Path socket = Path.of(arguments[0]);
         if (arguments.length == 1) {
-            client.server("echo", () -> IS_BOOK ? new Book() : new Logic(),
+            Client.attach(socket).server("echo", () -> IS_BOOK ? new Book() : new Logic(),
                 new ServerOptions().onRole(role -> System.out.println("role " + role))).run();
         } else {
             CallerOptions options = IS_BOOK ? new CallerOptions().pollEvents() : new CallerOptions();
-            new LeatEcho(client.service("echo", Boolean.getBoolean("direct") ? options.directReplies() : options),
-                new ProcessBuilder(arguments[1], "service", "snapshot", "echo", "--socket", arguments[0]))
+            String gateway = System.getProperty("gateway");
+            options = Boolean.getBoolean("direct") ? options.directReplies() : options;
+            Caller caller = gateway != null ? Caller.connect("echo", options.gateways(gateway))
+                : Client.attach(socket).service("echo", options);
+            new LeatEcho(caller, new ProcessBuilder(arguments[1], "service", "snapshot", "echo", "--socket", arguments[0]))
                 .serve(arguments[2]);
         }
     }
