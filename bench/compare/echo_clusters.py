@@ -161,8 +161,7 @@ class LeatEcho(Echo, LeatOnRam):
 
 
 class LeatQueried(LeatEcho):
-    """No process loads a snapshot, because it would answer no queries meanwhile. The retention needs those loads, so
-    they happen between the windows."""
+    """A process answers no queries while it loads a snapshot. So the retention's loads happen between the windows."""
     verb = "load"
 
     def start(self) -> None:
@@ -176,7 +175,7 @@ class LeatQueried(LeatEcho):
             self.request("load", SINGLE, 0, .01)
             self.service("snapshot")
             self.wait(lambda: max(json.loads(self.service("info", "--json"))["snapshots"],
-                                  key=lambda row: row["offset"])["loaded"], "the snapshot to be loaded")
+                                  key=lambda row: int(row["offset"]))["loaded"], "the snapshot to be loaded")
             return False
         self.wait(has_room, "the retention to free half of each disk")
         self.wait(self.is_served, "the service's processes")

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"strings"
 	"sync"
 	"testing"
@@ -180,5 +181,15 @@ func TestReplyFromAStructWithPointers(t *testing.T) {
 	harness := must(NewHarness(func() *keeper { return &keeper{} }))
 	if reply := must(harness.Call(must(harness.OpenSession("", 0)), []byte("four"))); string(reply) != "four" {
 		t.Errorf("got %q", reply)
+	}
+}
+
+func TestAPasswordIsNotPrinted(t *testing.T) {
+	var logged strings.Builder
+	gateways := Gateways{User: "ann", Password: "secret"}
+	slog.New(slog.NewJSONHandler(&logged, nil)).Info("", "gateways", gateways, "password", gateways.Password)
+	text := fmt.Sprintf("%v %+v %#v %s %s", gateways, &gateways, gateways, gateways.Password, logged.String())
+	if !strings.Contains(text, "ann") || strings.Contains(text, "secret") {
+		t.Error(text)
 	}
 }

@@ -22,8 +22,8 @@ void leat_channel_close(struct leat_channel *channel);
 
 A channel is shared memory and a pair of stream sockets. A node sets it up after it has checked both
 users' rights on a log, and then takes no part in it. libleat-service uses channels for direct
-replies. These functions need no client, and work on any thread. All descriptors are non-blocking
-and close-on-exec.
+replies and queries. These functions need no client, and work on any thread. All descriptors are
+non-blocking and close-on-exec.
 
 *leat_channel_listen* returns a descriptor that becomes readable when a channel waits. The user must
 have the right to administer the log. Close the descriptor to stop listening. A node has at most 256

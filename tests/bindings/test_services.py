@@ -125,7 +125,7 @@ def a_unit_test_catches_a_query_that_changes_the_state(cluster, language):
     same(unit("test-query", 1000, "total") + unit("test-query", 1000, "who"), ["5", "1000"], "the answers")
     unit.refuses("EREJECTED", "test-query", 0, "crash", saying="on purpose")
     unit.fails("ETOOBIG", "test-query", 0, "zeros", 2 ** 20)
-    same((unit("test-call", 0, "add 1"), unit("test-events")), (["6"], ["total=5", "total=6"]), "the service after them")
+    same((unit("test-call", 0, "add 1"), unit("test-events")), (["6"], ["total=5", "total=6"]), "what follows them")
     unit.refuses("EDIFFERS", "test-query", 0, "bump", saying="a query has changed the state")
     unit.finish()
 

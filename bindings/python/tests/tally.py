@@ -150,7 +150,9 @@ class Driver:
                                 ca_file=given.get("ca"), tls="tls" in given)
         else:
             self.options.update(direct_replies="direct" in given)
-        opener: Callable[..., leat.Caller] = leat.connect if "gateways" in given else leat.attach(socket).service
+        opener: Callable[..., leat.Caller] = leat.connect
+        if "gateways" not in given:
+            opener = leat.attach(socket).service
         self.caller = opener(
             name, label=label, timeout=int(timeout) / 1000, session_timeout=int(session_timeout) / 1000,
             in_flight_max=256, on_event=lambda event: self.heard.put(show(event)), on_connection=self.heard.put,
@@ -165,7 +167,8 @@ class Driver:
                 if "gateways" not in self.options:
                     opener = (await stack.enter_async_context(await leat.aio.attach(self.place[0]))).service
                 caller = await stack.enter_async_context(await opener(self.place[1], in_flight_max=8, **self.options))
-                return [reply.decode() for reply in await asyncio.gather(*(start(caller) for _ in range(count)))]
+                replies = await asyncio.gather(*(start(caller) for _ in range(count)))
+            return [reply.decode() for reply in replies]
         return asyncio.run(requests())
 
     def query(self, *words: str) -> Words:

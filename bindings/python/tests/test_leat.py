@@ -21,6 +21,8 @@ from unittest import mock
 
 import leat
 import leat.aio
+from leat._caller import remote_route
+from leat.testing import Harness
 
 
 class Threads(unittest.TestCase):
@@ -223,6 +225,18 @@ class Threads(unittest.TestCase):
             transaction.append(other.log("default"), b"y")
         self.assertRaises(leat.Closed, transaction.commit)
         self.assertEqual(self.log.end(), end)
+
+    def test_a_method_named_query_is_no_query_handler(self) -> None:
+        class Old(leat.Service):
+            def apply(self, command: leat.Command, context: leat.Context) -> None:
+                context.reply(self.query(command.value, 0))
+
+            def query(self, request: bytes, user: int) -> bytes:
+                return b"private"
+        self.assertRaisesRegex(TypeError, "QueryHandler", Harness(Old).query, b"")
+
+    def test_a_password_is_not_printed(self) -> None:
+        self.assertNotIn("secret", repr(remote_route("a:1", "ann", "secret", None, False)))
 
     def test_an_unusable_library_says_how_to_install_it(self) -> None:
         with tempfile.TemporaryDirectory() as folder:
