@@ -3,18 +3,10 @@
  * Starts calls, and gives the program their replies. See caller_private.h.
  */
 #include <assert.h>
-#include <unistd.h>
 
 #include "caller/remote.h"
 
 #define BURST_CALLS SERVICE_LIMIT(32u, 2u) /* that leave one by one; further ones go in runs */
-
-/* False: the lock is held by a thread that fork() has not copied. */
-static bool caller_lock(struct leat_caller *caller)
-{
-    return pthread_mutex_trylock(&caller->lock) == 0 ||
-           (caller->pid == getpid() && pthread_mutex_lock(&caller->lock) == 0);
-}
 
 /* `length` includes a deadline's bytes. */
 static int claim_begin(struct leat_caller *caller, size_t length)
@@ -274,7 +266,7 @@ static int64_t call_offer(struct leat_caller *caller, struct span value, uint64_
     return (int64_t)caller->calls.sent;
 }
 
-static int64_t lock_and_offer(struct leat_caller *caller, struct span value, uint64_t deadline_ns)
+int64_t caller_lock_and_offer(struct leat_caller *caller, struct span value, uint64_t deadline_ns)
 {
     if (!caller_lock(caller))
         return LEAT_EFORK;
@@ -286,7 +278,7 @@ static int64_t lock_and_offer(struct leat_caller *caller, struct span value, uin
 __attribute__((flatten)) int64_t leat_caller_offer(struct leat_caller *caller, const void *data,
                                                    size_t length)
 {
-    return lock_and_offer(caller, (struct span){data, length}, 0);
+    return caller_lock_and_offer(caller, (struct span){data, length}, 0);
 }
 
 /* The client has shown that it has room. A caller with direct replies must be able to ask for the
@@ -323,24 +315,7 @@ int leat_caller_claim(struct leat_caller *caller, size_t length, void **ret_byte
 
 /* ---- replies ---- */
 
-static inline struct leat_reply take_reply(struct leat_caller *caller, struct queue *queue)
-{
-    const struct queued_reply *reply = queue_at(queue, queue->head_pos);
-    const uint8_t *key = (const uint8_t *)(reply + 1);
-    queue->head_pos += queue_extent(sizeof(*reply) + reply->key_length + reply->length);
-    caller->taken += reply->kind == LEAT_REPLY_CALL;
-    caller->queries.taken += reply->kind == LEAT_REPLY_QUERY;
-    return (struct leat_reply){.kind = reply->kind,
-                               .error = reply->error,
-                               .number = reply->number,
-                               .offset = reply->offset,
-                               .data = key + reply->key_length,
-                               .length = reply->length,
-                               .key = reply->has_key ? key : NULL,
-                               .key_length = reply->key_length};
-}
-
-static struct leat_reply reply_of_error(const struct leat_caller *caller, int error,
+struct leat_reply caller_reply_of_error(const struct leat_caller *caller, int error,
                                         uint64_t number)
 {
     const char *why = error == LEAT_ENOSESSION ? caller->why
@@ -373,11 +348,11 @@ static int poll_replies(struct leat_caller *caller, struct leat_reply *replies, 
         caller->inbox = empty;
     }
     while ((unsigned)count < max && queue_bytes(&caller->given) > 0)
-        replies[count++] = take_reply(caller, &caller->given);
+        replies[count++] = caller_take_reply(caller, &caller->given);
     if (count > 0 || caller->calls.error == LEAT_OK)
         return count;
-    replies[0] =
-        reply_of_error(caller, caller->calls.error == LEAT_EFORK ? LEAT_EFORK : LEAT_ENOSESSION, 0);
+    replies[0] = caller_reply_of_error(
+        caller, caller->calls.error == LEAT_EFORK ? LEAT_EFORK : LEAT_ENOSESSION, 0);
     return replies[0].error;
 }
 
@@ -407,24 +382,24 @@ static struct leat_reply call_and_wait(struct leat_caller *caller, struct span v
            caller->calls.sent - caller->taken < caller->in_flight_max && system_now_ns() < until_ns)
         caller_await(caller, caller_has_ended, MILLISECOND);
     if (number < 0)
-        return reply_of_error(caller, (int)number, 0);
+        return caller_reply_of_error(caller, (int)number, 0);
     caller->awaited = (uint64_t)number;
     while (!awaited_has_ended(caller))
         caller_await(caller, awaited_has_ended, UINT64_MAX);
     caller->awaited = 0;
     return queue_bytes(&caller->reply) > 0
-               ? take_reply(caller, &caller->reply)
-               : reply_of_error(caller, LEAT_ENOSESSION, (uint64_t)number);
+               ? caller_take_reply(caller, &caller->reply)
+               : caller_reply_of_error(caller, LEAT_ENOSESSION, (uint64_t)number);
 }
 
-static int lock_and_call(struct leat_caller *caller, struct span value, uint64_t deadline_ns,
+int caller_lock_and_call(struct leat_caller *caller, struct span value, uint64_t deadline_ns,
                          struct leat_reply *reply)
 {
     if (!caller_lock(caller)) {
-        *reply = reply_of_error(caller, LEAT_EFORK, 0);
+        *reply = caller_reply_of_error(caller, LEAT_EFORK, 0);
         return LEAT_EFORK;
     }
-    *reply = caller->is_sleeping ? reply_of_error(caller, LEAT_EINVAL, 0)
+    *reply = caller->is_sleeping ? caller_reply_of_error(caller, LEAT_EINVAL, 0)
                                  : call_and_wait(caller, value, deadline_ns);
     pthread_mutex_unlock(&caller->lock);
     return reply->error;
@@ -433,64 +408,5 @@ static int lock_and_call(struct leat_caller *caller, struct span value, uint64_t
 int leat_caller_call(struct leat_caller *caller, const void *data, size_t length,
                      struct leat_reply *reply)
 {
-    return lock_and_call(caller, (struct span){data, length}, 0, reply);
-}
-
-static bool awaited_query_has_ended(const struct leat_caller *caller)
-{
-    return caller->queries.ended >= caller->queries.awaited;
-}
-
-static struct leat_reply query_and_wait(struct leat_caller *caller, struct span value)
-{
-    struct caller_queries *queries = &caller->queries;
-    uint64_t until_ns = time_after(system_now_ns(), caller->timeout_ns);
-    int64_t number;
-    while ((number = query_offer(caller, value, true)) == LEAT_EAGAIN &&
-           queries->sent - queries->taken < caller->in_flight_max && system_now_ns() < until_ns)
-        caller_await(caller, caller_has_ended, MILLISECOND);
-    if (number < 0)
-        return reply_of_error(caller, (int)number, 0);
-    while (!awaited_query_has_ended(caller))
-        caller_await(caller, awaited_query_has_ended, UINT64_MAX);
-    queries->awaited = 0;
-    return queue_bytes(&caller->reply) > 0
-               ? take_reply(caller, &caller->reply)
-               : reply_of_error(caller, LEAT_ENOSESSION, (uint64_t)number);
-}
-
-static int64_t lock_and_query(struct leat_caller *caller, struct span value,
-                              struct leat_reply *reply)
-{
-    bool is_locked = caller_lock(caller);
-    int64_t rc = is_locked ? LEAT_EINVAL : LEAT_EFORK;
-    bool is_valid = is_locked && (value.data || value.length == 0);
-    if (reply) {
-        *reply = is_valid && !caller->is_sleeping ? query_and_wait(caller, value)
-                                                  : reply_of_error(caller, (int)rc, 0);
-        reply->kind = LEAT_REPLY_QUERY;
-        rc = reply->error;
-    } else if (is_valid) {
-        rc = query_offer(caller, value, false);
-    }
-    if (is_locked)
-        pthread_mutex_unlock(&caller->lock);
-    return rc;
-}
-
-int64_t leat_caller_submit(struct leat_caller *caller, const struct leat_request *request,
-                           struct leat_reply *reply)
-{
-    if (!request || request->size < sizeof(*request) ||
-        (request->flags != 0 &&
-         (request->flags != LEAT_REQUEST_QUERY || request->deadline_ns != 0))) {
-        if (reply)
-            *reply = reply_of_error(caller, LEAT_EINVAL, 0);
-        return LEAT_EINVAL;
-    }
-    const struct span value = {request->data, request->length};
-    if (request->flags == LEAT_REQUEST_QUERY)
-        return lock_and_query(caller, value, reply);
-    return reply ? lock_and_call(caller, value, request->deadline_ns, reply)
-                 : lock_and_offer(caller, value, request->deadline_ns);
+    return caller_lock_and_call(caller, (struct span){data, length}, 0, reply);
 }

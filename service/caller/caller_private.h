@@ -12,6 +12,7 @@
 
 #include <assert.h>
 #include <stdatomic.h>
+#include <unistd.h>
 
 #include "leat/caller.h"
 #include "leat/channel.h"
@@ -169,10 +170,36 @@ static inline void caller_end_call(struct leat_caller *caller, int error, uint64
     caller_post(caller, head, (struct span){0}, value);
 }
 
+/* False: the lock is held by a thread that fork() has not copied. */
+static inline bool caller_lock(struct leat_caller *caller)
+{
+    return pthread_mutex_trylock(&caller->lock) == 0 ||
+           (caller->pid == getpid() && pthread_mutex_lock(&caller->lock) == 0);
+}
+
+static inline struct leat_reply caller_take_reply(struct leat_caller *caller, struct queue *queue)
+{
+    const struct queued_reply *reply = queue_at(queue, queue->head_pos);
+    const uint8_t *key = (const uint8_t *)(reply + 1);
+    queue->head_pos += queue_extent(sizeof(*reply) + reply->key_length + reply->length);
+    caller->taken += reply->kind == LEAT_REPLY_CALL;
+    caller->queries.taken += reply->kind == LEAT_REPLY_QUERY;
+    return (struct leat_reply){.kind = reply->kind,
+                               .error = reply->error,
+                               .number = reply->number,
+                               .offset = reply->offset,
+                               .data = key + reply->key_length,
+                               .length = reply->length,
+                               .key = reply->has_key ? key : NULL,
+                               .key_length = reply->key_length};
+}
+
 /* ---- inbox.c ---- */
 
 /* Ends the session, and its pending calls as unknown. `why` is a static text. */
 void caller_end(struct leat_caller *caller, int error, const char *why);
+/* It also ends the session. A child must not touch its parent's channel for queries. */
+bool caller_is_forked(struct leat_caller *caller);
 /* Takes results and output, and keeps the deadlines. Returns true if more output is waiting.
  * Otherwise the descriptor is armed. */
 bool caller_pump(struct leat_caller *caller);
@@ -186,17 +213,21 @@ void caller_await(struct leat_caller *caller, bool (*is_done)(const struct leat_
 int caller_send(struct leat_caller *caller, uint8_t kind, uint64_t number, struct span value);
 /* The same within a pump. It returns libleat's error. */
 int caller_try_send(struct leat_caller *caller, uint8_t kind, uint64_t number, struct span value);
+/* leat_caller_offer and leat_caller_call with a deadline, which is 0 for none. */
+int64_t caller_lock_and_offer(struct leat_caller *caller, struct span value, uint64_t deadline_ns);
+int caller_lock_and_call(struct leat_caller *caller, struct span value, uint64_t deadline_ns,
+                         struct leat_reply *reply);
+struct leat_reply caller_reply_of_error(const struct leat_caller *caller, int error,
+                                        uint64_t number);
 /* Hands the open run to the node. After an error it stays open for a later attempt. */
 int caller_flush(struct leat_caller *caller);
 
-/* ---- query.c ---- */
+/* ---- answers.c ---- */
 
-/* Returns as leat_caller_offer. It may wait without the lock. The answer to an awaited query goes
- * to caller->reply. */
-int64_t query_offer(struct leat_caller *caller, struct span value, bool is_awaited);
 /* Sends queries, takes their answers, and keeps their deadlines. It needs an asker. */
 void queries_pump(struct leat_caller *caller, uint64_t now_ns);
 uint64_t queries_deadline_ns(const struct leat_caller *caller);
+void queries_disconnect(struct caller_queries *queries);
 /* Ends the oldest query. */
 void query_end(struct leat_caller *caller, int error, struct span value);
 void queries_end(struct leat_caller *caller, int error, const char *why);

@@ -37,6 +37,13 @@ void caller_end(struct leat_caller *caller, int error, const char *why)
     settle_end(caller);
 }
 
+bool caller_is_forked(struct leat_caller *caller)
+{
+    if (caller->pid != getpid())
+        caller_end(caller, LEAT_EFORK, leat_error_text(LEAT_EFORK));
+    return caller->calls.error == LEAT_EFORK;
+}
+
 static inline void deliver(struct leat_caller *caller, enum delivery delivery,
                            const struct output *output, uint64_t offset)
 {
@@ -198,7 +205,8 @@ static bool pump(struct leat_caller *caller, bool holds_run)
     uint64_t ended = caller->calls.ended, answered = caller->queries.ended;
     enum caller_state state = caller->calls.state;
     int rc = caller->has_no_session ? LEAT_EAGAIN : pump_session(caller, holds_run, now_ns);
-    if (caller->queries.asker)
+    if (caller->queries.asker && (queries_are_waiting(caller) || caller->queries.has_rung) &&
+        caller_has_room(caller) && !caller_is_forked(caller))
         queries_pump(caller, now_ns);
     if (caller->has_lost_reply)
         caller_end(caller, LEAT_ENOMEM, leat_error_text(LEAT_ENOMEM));

@@ -1,97 +1,27 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A caller's queries. They go through an asker, which the first of them opens, and have nothing to
- * do with the session. See caller_private.h. Tests: tests/apps/service/test_service_queries.py.
+ * Starts a caller's queries. They go through an asker, which the first of them opens, and have
+ * nothing to do with the session. See caller_private.h. Tests:
+ * tests/apps/service/test_service_queries.py.
  */
-#include <unistd.h>
-
 #include "caller/remote.h"
 
 #define BURST_QUERIES SERVICE_LIMIT(32u, 2u)  /* that leave one by one */
 #define FLUSH_QUERIES SERVICE_LIMIT(256u, 4u) /* further ones leave together */
 #define CONNECT_NS    (5 * SECOND)
-#define LOOK_NS       (16 * MILLISECOND) /* for the process's death, without a sleep */
-
-void query_end(struct leat_caller *caller, int error, struct span value)
-{
-    const struct queued_reply head = {.kind = LEAT_REPLY_QUERY,
-                                      .error = error,
-                                      .number = ++caller->queries.ended,
-                                      .offset = UINT64_MAX};
-    caller_post(caller, head, (struct span){0}, value);
-}
-
-static void drop_asker(struct caller_queries *queries)
-{
-    asker_close(queries->asker);
-    queries->asker = NULL;
-    queries->has_rung = false;
-}
-
-void queries_end(struct leat_caller *caller, int error, const char *why)
-{
-    while (queries_are_waiting(caller))
-        query_end(caller, error, (struct span){why, strlen(why)});
-    drop_asker(&caller->queries);
-}
-
-/* A child must not touch its parent's channel. */
-static bool is_forked(struct leat_caller *caller)
-{
-    if (caller->pid != getpid())
-        caller_end(caller, LEAT_EFORK, leat_error_text(LEAT_EFORK));
-    return caller->calls.error == LEAT_EFORK;
-}
-
-uint64_t queries_deadline_ns(const struct leat_caller *caller)
-{
-    const struct caller_queries *queries = &caller->queries;
-    return queries_are_waiting(caller)
-               ? queries->deadlines_ns[(queries->ended + 1) & caller->deadline_mask]
-               : UINT64_MAX;
-}
-
-static void take_answers(struct leat_caller *caller, uint64_t now_ns)
-{
-    static const char late[] = "no answer came in time: see 'leat service info'";
-    struct caller_queries *queries = &caller->queries;
-    struct asker_answer answer;
-    bool looks = queries->has_rung || (!caller->is_sleeping && now_ns >= queries->look_ns);
-    if (looks)
-        queries->look_ns = now_ns + LOOK_NS;
-    queries->has_rung = false;
-    asker_step(queries->asker, looks);
-    while (asker_take(queries->asker, &answer)) {
-        if (answer.id > queries->ended)
-            query_end(caller, answer.error, answer.data);
-    }
-    while (queries_deadline_ns(caller) < now_ns)
-        query_end(caller, LEAT_EDEADLINE, (struct span){late, sizeof(late) - 1});
-    /* If only late answers are left, the next query may find a better process. */
-    if (asker_error(queries->asker) != LEAT_OK ||
-        (!queries_are_waiting(caller) && asker_waiting(queries->asker) > 0))
-        drop_asker(queries);
-}
-
-void queries_pump(struct leat_caller *caller, uint64_t now_ns)
-{
-    if ((queries_are_waiting(caller) || caller->queries.has_rung) && caller_has_room(caller) &&
-        !is_forked(caller))
-        take_answers(caller, now_ns);
-}
 
 /* Leaves an asker for the next query, or else says why not. It waits without the lock. */
 static int prepare_asker(struct leat_caller *caller, uint64_t now_ns, const char **ret_why)
 {
     struct caller_queries *queries = &caller->queries;
     struct asker *asker = NULL;
-    if (is_forked(caller))
+    if (caller_is_forked(caller))
         return LEAT_EFORK;
     if (queries->asker)
-        take_answers(caller, now_ns);
+        queries_pump(caller, now_ns);
     if (queries->asker && !asker_is_old(queries->asker, now_ns))
         return LEAT_OK;
-    drop_asker(queries);
+    queries_disconnect(queries);
     queries->is_connecting = true;
     pthread_mutex_unlock(&caller->lock);
     int rc = asker_open(caller->store.socket, caller->store.logs[STORE_IN],
@@ -122,7 +52,8 @@ static int64_t query_offer_remotely(struct leat_caller *caller, struct span valu
     return (int64_t)queries->sent;
 }
 
-int64_t query_offer(struct leat_caller *caller, struct span value, bool is_awaited)
+/* Returns as leat_caller_offer. The answer to an awaited query goes to caller->reply. */
+static int64_t query_offer(struct leat_caller *caller, struct span value, bool is_awaited)
 {
     struct caller_queries *queries = &caller->queries;
     uint64_t now_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE);
@@ -158,27 +89,66 @@ int64_t query_offer(struct leat_caller *caller, struct span value, bool is_await
         query_end(caller, rc, (struct span){why, strlen(why)});
     else if (waiting > BURST_QUERIES && queries->sent % FLUSH_QUERIES != 0 && !caller->is_sleeping)
         caller_note(caller, CALLER_BEGAN_RUN);
-    else if (waiting == 1 || !is_forked(caller))
+    else if (waiting == 1 || !caller_is_forked(caller))
         asker_flush(queries->asker);
     return (int64_t)queries->sent;
 }
 
-bool caller_sleep(struct leat_caller *caller, int ring, int descriptor, uint64_t timeout_ns,
-                  bool *ret_has_rung)
+static bool awaited_query_has_ended(const struct leat_caller *caller)
+{
+    return caller->queries.ended >= caller->queries.awaited;
+}
+
+static struct leat_reply query_and_wait(struct leat_caller *caller, struct span value)
 {
     struct caller_queries *queries = &caller->queries;
-    uint64_t connections = queries->connections;
-    bool watches = queries->asker && caller_has_room(caller), has_rung[2];
-    const int channels[2] = {ring, watches ? asker_descriptor(queries->asker) : -1};
-    if (watches && timeout_ns > 0 && !asker_may_sleep(queries->asker)) {
-        queries->has_rung |= !queries_are_waiting(caller); /* or no pump would look */
-        timeout_ns = 0;
+    uint64_t until_ns = time_after(system_now_ns(), caller->timeout_ns);
+    int64_t number;
+    while ((number = query_offer(caller, value, true)) == LEAT_EAGAIN &&
+           queries->sent - queries->taken < caller->in_flight_max && system_now_ns() < until_ns)
+        caller_await(caller, caller_has_ended, MILLISECOND);
+    if (number < 0)
+        return caller_reply_of_error(caller, (int)number, 0);
+    while (!awaited_query_has_ended(caller))
+        caller_await(caller, awaited_query_has_ended, UINT64_MAX);
+    queries->awaited = 0;
+    return queue_bytes(&caller->reply) > 0
+               ? caller_take_reply(caller, &caller->reply)
+               : caller_reply_of_error(caller, LEAT_ENOSESSION, (uint64_t)number);
+}
+
+static int64_t lock_and_query(struct leat_caller *caller, struct span value,
+                              struct leat_reply *reply)
+{
+    bool is_locked = caller_lock(caller);
+    int64_t rc = is_locked ? LEAT_EINVAL : LEAT_EFORK;
+    bool is_valid = is_locked && (value.data || value.length == 0);
+    if (reply) {
+        *reply = is_valid && !caller->is_sleeping ? query_and_wait(caller, value)
+                                                  : caller_reply_of_error(caller, (int)rc, 0);
+        reply->kind = LEAT_REPLY_QUERY;
+        rc = reply->error;
+    } else if (is_valid) {
+        rc = query_offer(caller, value, false);
     }
-    pthread_mutex_unlock(&caller->lock);
-    bool goes_on =
-        system_channels_sleep(channels, descriptor, caller->sleeper_wake, timeout_ns, has_rung);
-    pthread_mutex_lock(&caller->lock);
-    queries->has_rung |= has_rung[1] && queries->asker && queries->connections == connections;
-    *ret_has_rung = has_rung[0];
-    return goes_on;
+    if (is_locked)
+        pthread_mutex_unlock(&caller->lock);
+    return rc;
+}
+
+int64_t leat_caller_submit(struct leat_caller *caller, const struct leat_request *request,
+                           struct leat_reply *reply)
+{
+    if (!request || request->size < sizeof(*request) ||
+        (request->flags != 0 &&
+         (request->flags != LEAT_REQUEST_QUERY || request->deadline_ns != 0))) {
+        if (reply)
+            *reply = caller_reply_of_error(caller, LEAT_EINVAL, 0);
+        return LEAT_EINVAL;
+    }
+    const struct span value = {request->data, request->length};
+    if (request->flags == LEAT_REQUEST_QUERY)
+        return lock_and_query(caller, value, reply);
+    return reply ? caller_lock_and_call(caller, value, request->deadline_ns, reply)
+                 : caller_lock_and_offer(caller, value, request->deadline_ns);
 }

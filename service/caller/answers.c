@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Waits for the answers to a caller's queries, and copies them to the inbox. See query.c.
+ */
+#include "caller/caller_private.h"
+
+#define LOOK_NS (16 * MILLISECOND) /* for the process's death, without a sleep */
+
+void query_end(struct leat_caller *caller, int error, struct span value)
+{
+    const struct queued_reply head = {.kind = LEAT_REPLY_QUERY,
+                                      .error = error,
+                                      .number = ++caller->queries.ended,
+                                      .offset = UINT64_MAX};
+    caller_post(caller, head, (struct span){0}, value);
+}
+
+void queries_disconnect(struct caller_queries *queries)
+{
+    asker_close(queries->asker);
+    queries->asker = NULL;
+    queries->has_rung = false;
+}
+
+void queries_end(struct leat_caller *caller, int error, const char *why)
+{
+    while (queries_are_waiting(caller))
+        query_end(caller, error, (struct span){why, strlen(why)});
+    queries_disconnect(&caller->queries);
+}
+
+uint64_t queries_deadline_ns(const struct leat_caller *caller)
+{
+    const struct caller_queries *queries = &caller->queries;
+    return queries_are_waiting(caller)
+               ? queries->deadlines_ns[(queries->ended + 1) & caller->deadline_mask]
+               : UINT64_MAX;
+}
+
+void queries_pump(struct leat_caller *caller, uint64_t now_ns)
+{
+    static const char late[] = "no answer came in time: see 'leat service info'";
+    struct caller_queries *queries = &caller->queries;
+    struct asker_answer answer;
+    bool looks = queries->has_rung || (!caller->is_sleeping && now_ns >= queries->look_ns);
+    if (looks)
+        queries->look_ns = now_ns + LOOK_NS;
+    queries->has_rung = false;
+    asker_step(queries->asker, looks);
+    while (asker_take(queries->asker, &answer)) {
+        if (answer.id > queries->ended)
+            query_end(caller, answer.error, answer.data);
+    }
+    while (queries_deadline_ns(caller) < now_ns)
+        query_end(caller, LEAT_EDEADLINE, (struct span){late, sizeof(late) - 1});
+    /* If only late answers are left, the next query may find a better process. */
+    if (asker_error(queries->asker) != LEAT_OK ||
+        (!queries_are_waiting(caller) && asker_waiting(queries->asker) > 0))
+        queries_disconnect(queries);
+}
+
+bool caller_sleep(struct leat_caller *caller, int ring, int descriptor, uint64_t timeout_ns,
+                  bool *ret_has_rung)
+{
+    struct caller_queries *queries = &caller->queries;
+    uint64_t connections = queries->connections;
+    bool watches = queries->asker && caller_has_room(caller), has_rung[2];
+    const int channels[2] = {ring, watches ? asker_descriptor(queries->asker) : -1};
+    if (watches && timeout_ns > 0 && !asker_may_sleep(queries->asker)) {
+        queries->has_rung |= !queries_are_waiting(caller); /* or no pump would look */
+        timeout_ns = 0;
+    }
+    pthread_mutex_unlock(&caller->lock);
+    bool goes_on =
+        system_channels_sleep(channels, descriptor, caller->sleeper_wake, timeout_ns, has_rung);
+    pthread_mutex_lock(&caller->lock);
+    queries->has_rung |= has_rung[1] && queries->asker && queries->connections == connections;
+    *ret_has_rung = has_rung[0];
+    return goes_on;
+}
