@@ -17,8 +17,8 @@
 #define EPOCH_FIRST  1
 #define EPOCH_LAST   INT16_MAX /* EPOCH_FIRST follows it */
 
-#define REFUSED_FOR_USER 1u /* the number of a TAG_CLOSED with LEAT_ESESSIONS; otherwise it is 0   \
-                             */
+/* The number of a TAG_CLOSED with LEAT_ESESSIONS. Otherwise that is 0. */
+#define REFUSED_FOR_USER 1u
 
 /* A gateway's request to open or resume a session. */
 struct attachment {
