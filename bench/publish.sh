@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Usage: bench/publish.sh FOLDER
 #
-# Measures every figure of docs/performance.md and bench/README.md on the checked-out commit, and writes
+# Measures every figure of docs/reference/performance.md and bench/README.md on the checked-out commit, and writes
 # each benchmark's output to FOLDER. Installs the other systems if they are missing. Needs root and 19 GiB
 # of free memory. Run nothing else meanwhile. After a failure or an interruption, the same command on the
 # same commit measures only what is missing.

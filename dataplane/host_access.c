@@ -134,8 +134,8 @@ static bool lacks_device(const char *card, const char *path, const char *module,
         return false;
     WRITE(ret_objection->text, "%s needs %s, which the node's user %u may not open", card, path,
           user);
-    WRITE(ret_objection->fix, "chown %u %s  # and add the udev rule of docs/deployment.md", user,
-          path);
+    WRITE(ret_objection->fix, "chown %u %s  # and add the udev rule of docs/operate/deployment.md",
+          user, path);
     return true;
 }
 

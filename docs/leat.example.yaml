@@ -174,7 +174,7 @@ default_log:
   # Whether appends may ask to be acknowledged from the memory of a majority.
   replicated: false
 
-# Encrypts and authenticates the links between nodes (docs/security.md). Without these keys they
+# Encrypts and authenticates the links between nodes (docs/operate/security.md). Without these keys they
 # are cleartext. The node reloads the three files when they change.
 security:
   # One or more CA certificates, in PEM.

@@ -6,7 +6,7 @@
 #   leatd --config /etc/leat/leat.yaml
 #
 # What is not here has the rack profile's default: docs/leat.example.yaml explains every key, and
-# docs/configuration.md how to set up a node.
+# docs/reference/configuration.md how to set up a node.
 
 # The same on all three nodes, and no other cluster's: make one with `cat /proc/sys/kernel/random/uuid`.
 cluster: 7c2e9a14-5d38-4b06-9e61-f04a83c5d722

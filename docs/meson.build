@@ -69,18 +69,10 @@ foreach page, functions : man_pages
 endforeach
 
 # What the messages of leatd and the man pages send people to.
-install_data('leat.example.yaml', 'leat.single.yaml', 'leat.rack.yaml', 'guide.md', 'operations.md', 'client-nodes.md',
-  install_dir: get_option('datadir') / 'doc' / 'leat')
-install_data('backup.md', 'configuration.md', 'monitoring.md', 'troubleshooting.md', 'upgrades.md',
-  install_dir: get_option('datadir') / 'doc' / 'leat')
-install_data('service-operations.md', 'bindings.md', 'cpp.md', 'go.md', 'java.md', 'python.md', 'rust.md',
-  install_dir: get_option('datadir') / 'doc' / 'leat')
-install_data('audit.md', 'concepts.md', 'deployment.md', 'hardware.md', 'limits.md', 'tiering.md', 'topics.md',
-  install_dir: get_option('datadir') / 'doc' / 'leat')
-install_data('gateways.md', 'grpc.md', 'kafka.md', 'kafka-migration.md',
-  'kv.md', 'security.md', 'services.md', 'single-log-services.md', 'sql.md', 'sql-values.md', 'sql-tuning.md',
-  'sql-tables.md', 'aeron.md',
-  install_dir: get_option('datadir') / 'doc' / 'leat')
+install_data('leat.example.yaml', 'leat.single.yaml', 'leat.rack.yaml', install_dir: get_option('datadir') / 'doc' / 'leat')
+foreach section : ['start', 'concepts', 'develop', 'gateways', 'operate', 'reference']
+  install_subdir(section, install_dir: get_option('datadir') / 'doc' / 'leat')
+endforeach
 install_data('../examples/cpp/CMakeLists.txt', '../examples/cpp/seats.cpp',
   install_dir: get_option('datadir') / 'doc' / 'leat' / 'examples' / 'cpp')
 install_data('../examples/counter.c', '../examples/hello.c', '../examples/bank.c', '../examples/exactly_once.c',

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The parts of leat-grpc (docs/grpc.md). Tests: tests/apps/grpc/.
+ * The parts of leat-grpc (docs/gateways/grpc.md). Tests: tests/apps/grpc/.
  *
  *   main.c            options, the turn, the tick, shutdown
  *   client.c          a connection: nghttp2's callbacks, and the limits on its frames

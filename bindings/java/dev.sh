@@ -72,7 +72,7 @@ install_package() {
   launcher "$1/example" "${java[0]}" --enable-native-access=leat -p "$1/leat.jar" --add-modules leat "$1/Hello.java"
 }
 
-# The project takes its dependency from docs/java.md. The user's own Maven repository stays as it is.
+# The project takes its dependency from docs/develop/java.md. The user's own Maven repository stays as it is.
 install_git() {
   local repository=-Dmaven.repo.local=${tools%/*}/maven
   rm -rf "${tools%/*}/maven/leat"
@@ -83,7 +83,7 @@ install_git() {
   {
     echo '<project><modelVersion>4.0.0</modelVersion><groupId>a</groupId><artifactId>a</artifactId><version>1</version>'
     sed -n '/<properties>/,/<\/properties>/p; /^  <build>/,/<\/build>/p' pom.xml
-    echo "<dependencies>$(sed -n '/<dependency>/,/<\/dependency>/p' ../../docs/java.md)</dependencies></project>"
+    echo "<dependencies>$(sed -n '/<dependency>/,/<\/dependency>/p' ../../docs/develop/java.md)</dependencies></project>"
   } >"$1/pom.xml"
   maven "$repository" -f "$1" compile dependency:copy-dependencies
   launcher "$1/example" "${java[@]}" -cp "$1/target/classes:$1/target/dependency/*" Hello

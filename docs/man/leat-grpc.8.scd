@@ -16,14 +16,14 @@ leat-grpc - call and query Leat's services over gRPC
 
 *leat-grpc* serves replicated services to callers on other hosts. Run one beside each node, as the
 node's user. It has the methods Call, Query and Session of /usr/share/leat/leat.proto, and gRPC's
-health service. /usr/share/doc/leat/grpc.md lists the guarantees and limits.
+health service. /usr/share/doc/leat/gateways/grpc.md lists the guarantees and limits.
 
 *user* manages the users of all gateways. Each request has its login in the metadata
 _authorization_, in HTTP's scheme Basic. The user's uid needs the right *invoke* on the service.
 
 # OPTIONS
 
-/usr/share/doc/leat/gateways.md describes *user* and the options of all gateways: *--config*,
+/usr/share/doc/leat/gateways/gateways.md describes *user* and the options of all gateways: *--config*,
 *--socket*, *--tls-cert*, *--tls-key*, *--allow-insecure*, *--metrics*, *--max-connections*,
 *--timeout-ms*, *--unhealthy-ms*, *--snapshot-bytes*, *--log-limit* and *--dir*.
 

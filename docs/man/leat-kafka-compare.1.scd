@@ -59,4 +59,4 @@ for each of the partition's records, and the keys of a compacted one.
 
 # SEE ALSO
 
-*leat-kafka*(8), /usr/share/doc/leat/kafka-migration.md
+*leat-kafka*(8), /usr/share/doc/leat/gateways/kafka-migration.md

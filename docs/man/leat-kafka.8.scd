@@ -16,13 +16,13 @@ leat-kafka - Kafka's protocol over Leat's topics
 
 *leat-kafka* is a broker for stock Kafka clients. Run one beside each node, as the node's user. It
 has producers with idempotence and transactions, consumer groups, compacted topics, and their
-administration. /usr/share/doc/leat/kafka.md lists the guarantees and limits.
+administration. /usr/share/doc/leat/gateways/kafka.md lists the guarantees and limits.
 
 *user* manages the users of all gateways. They log in with SASL PLAIN or SCRAM-SHA-256.
 
 # OPTIONS
 
-/usr/share/doc/leat/gateways.md describes *user* and the options of all gateways: *--config*,
+/usr/share/doc/leat/gateways/gateways.md describes *user* and the options of all gateways: *--config*,
 *--socket*, *--tls-cert*, *--tls-key*, *--allow-insecure*, *--metrics*, *--max-connections*,
 *--timeout-ms*, *--unhealthy-ms*, *--snapshot-bytes*, *--log-limit* and *--dir*.
 

@@ -104,4 +104,4 @@ the option's name. An address may be :_PORT_ for every IPv4 address.
 
 # SEE ALSO
 
-*leat*(1), *leatd*(8), *leat_stream*(3), *leat_tier*(3), docs/topics.md, docs/tiering.md
+*leat*(1), *leatd*(8), *leat_stream*(3), *leat_tier*(3), docs/develop/topics.md, docs/operate/tiering.md

@@ -102,4 +102,4 @@ LEAT_ECORRUPT, LEAT_ETRIMMED
 
 # SEE ALSO
 
-*leat_topic*(3), docs/topics.md
+*leat_topic*(3), docs/develop/topics.md

@@ -81,4 +81,4 @@ LEAT_EVERSION, LEAT_EPERM
 
 # SEE ALSO
 
-*leat_consumer*(3), *leat_stream*(3), docs/topics.md
+*leat_consumer*(3), *leat_stream*(3), docs/develop/topics.md

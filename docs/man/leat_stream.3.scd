@@ -58,7 +58,7 @@ log's offsets may be given to other records, so include it in the key of a cache
 
 *leat_log_protect* gives a plain log the role of a service's log, which no retention trims. It returns
 1 and the log's size limit, or 0 if the log cannot get that role now and has no retention. With a
-retention it fails with LEAT_ERETENTION instead. docs/single-log-services.md has the rules.
+retention it fails with LEAT_ERETENTION instead. docs/reference/single-log-services.md has the rules.
 
 *leat_log_create_sparse* is *leat_log_create_replicas*(3) for a log whose arena holds memory only
 while the log is in use. It raises the feature level to 4.
@@ -100,4 +100,4 @@ LEAT_EFENCEDOUT
 
 # SEE ALSO
 
-*leat_topic*(3), *leat_group*(3), docs/topics.md
+*leat_topic*(3), *leat_group*(3), docs/develop/topics.md

@@ -65,4 +65,4 @@ frees it with *leat_tier_close*(). In between it calls one of these in a loop:
 
 # SEE ALSO
 
-*leat-keeper*(8), *leat_log*(3), docs/tiering.md
+*leat-keeper*(8), *leat_log*(3), docs/operate/tiering.md

@@ -80,4 +80,4 @@ LEAT_EDEADLINE, LEAT_ECLOSED, LEAT_ENONODE
 
 # SEE ALSO
 
-*leat_consumer*(3), *leat_message*(3), docs/topics.md
+*leat_consumer*(3), *leat_message*(3), docs/develop/topics.md

@@ -30,7 +30,7 @@ int leat_log_delete_forced(const char *socket, uint32_t log, char *explanation,
 
 A client builds one transaction at a time. It has up to LEAT_TXN_LOGS logs, and up to
 LEAT_TXN_RECORDS records for each. It ends like an append, as ok, no or unknown: see
-*leat_outcome*(3). docs/topics.md states the guarantees.
+*leat_outcome*(3). docs/develop/topics.md states the guarantees.
 
 *leat_txn_begin* opens a transaction. Transactions need feature level 3. The first call after an
 attach asks the node for the level, and raises it if the caller is the node's user or root.

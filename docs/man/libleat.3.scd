@@ -194,4 +194,4 @@ leat/names.h has consistent names for some functions and errors:
 
 # SEE ALSO
 
-*leat*(1), docs/guide.md
+*leat*(1), docs/start/guide.md

@@ -113,7 +113,8 @@ LEAT_API int leat_log_new_history(const char *socket, uint32_t log, char *explan
 
 enum leat_topic_flag {
     LEAT_TOPIC_COMPACTED = 1,
-    /* `leat service create` sets one of these on each topic of a service (docs/services.md). */
+    /* `leat service create` sets one of these on each topic of a service
+       (docs/develop/services.md). */
     LEAT_TOPIC_COMMANDS = 2,
     LEAT_TOPIC_OUTPUT = 4,
     LEAT_TOPIC_SNAPSHOTS = 8,

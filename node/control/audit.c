@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The audit log: one JSON line for each administrative request and each refused access
- * (docs/audit.md). The node that the user called writes the line, when the outcome is known.
+ * (docs/operate/audit.md). The node that the user called writes the line, when the outcome is
+ * known.
  *
  * Control thread. Tests: tests/system/test_audit.py.
  */

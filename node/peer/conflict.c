@@ -45,8 +45,8 @@ static void conflict_log(struct peer_table *peers, const struct node_conflict *c
     if (conflict->ipv4 != 0)
         inet_ntop(AF_INET, &(struct in_addr){htonl(conflict->ipv4)}, address, sizeof(address));
     logger_line(peers->env->out, LEAT_LOG_ERROR,
-                "node %" PRIu32 "%s%s %s (docs/operations.md, Two histories)", conflict->node_id,
-                address[0] ? " at " : "", address, conflict_text(conflict));
+                "node %" PRIu32 "%s%s %s (docs/operate/operations.md, Two histories)",
+                conflict->node_id, address[0] ? " at " : "", address, conflict_text(conflict));
 }
 
 /* Not every message repeats the sender's finding. The size of the table limits the log lines. */

@@ -57,7 +57,8 @@ static void peers_refuse(struct peer_table *peers, uint32_t node_id, struct node
     }
     if (!link->refused)
         logger_line(peers->env->out, LEAT_LOG_ERROR,
-                    "node %u is refused: %s (docs/operations.md, Replacing a node)", node_id, why);
+                    "node %u is refused: %s (docs/operate/operations.md, Replacing a node)",
+                    node_id, why);
     link->refused = true;
     link->known = false;
 }

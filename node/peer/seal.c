@@ -307,7 +307,7 @@ static void cleartext_refuse(struct peer_table *peers, unsigned peer)
     if (peer != LEAT_PORT_STRANGER && !peers_is_live(peers, &peers->all[peer]))
         logger_limited(peers->env->out, &rate, peers->env->now_ns, LEAT_LOG_WARNING,
                        "node %u: refusing cleartext: give that node a certificate "
-                       "(docs/security.md, Turning encryption on)",
+                       "(docs/operate/security.md, Turning encryption on)",
                        peer_link_id(&peers->all[peer]));
 }
 

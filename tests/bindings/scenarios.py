@@ -413,7 +413,7 @@ def ten_million_records_leak_nothing(stage):
 
 def page_example_runs(stage, source, *url):
     language = stage.language.rstrip("0123456789")
-    page = (ROOT / "docs" / f"{language}.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/develop" / f"{language}.md").read_text(encoding="utf-8")
     with tempfile.TemporaryDirectory() as folder:
         example, target = Path(folder, "example.txt"), Path(folder, "installed")
         example.write_text(re.search(f"```{language}\n(.*?)```", page, re.S)[1], encoding="utf-8")

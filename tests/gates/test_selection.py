@@ -46,11 +46,11 @@ def an_unknown_file_selects_every_test(_folder: str) -> None:
 
 def stages_follow_their_inputs(_folder: str) -> None:
     every = [*ALWAYS, *selection.STAGE_INPUTS]
-    assert selection.affected_stages(["docs/guide.md", "tests/sim/README.md"]) == ALWAYS
+    assert selection.affected_stages(["docs/start/guide.md", "tests/sim/README.md"]) == ALWAYS
     assert selection.affected_stages(["apps/kv/commands/keys.c"]) == [*ALWAYS, "sanitized", "fuzz"]
     assert selection.affected_stages(["node/node.c"]) == selection.affected_stages(["tools/test.sh"]) == every
     assert {"deploy", "explorer", "pci-guest"} <= set(selection.left_out(["node/node.c"], TESTS))
-    assert "deploy" not in selection.left_out(["docs/deployment.md"], TESTS)
+    assert "deploy" not in selection.left_out(["docs/operate/deployment.md"], TESTS)
     assert not selection.left_out(["meson.build"], TESTS)
     after_node = set(selection.left_out(["node/node.c"], TESTS))
     assert not {"system txn, slow", "apps sql_faults"} & after_node

@@ -3,10 +3,10 @@ test('guide', python, args: files('test_guide.py'),
   depends: [libleat.get_shared_lib(), leatd, leat, leat_keeper],
   env: environment({'LEAT_SOURCE': meson.project_source_root(), 'LEAT_BUILD': meson.project_build_root()}),
   protocol: 'tap', timeout: 180, is_parallel: false, suite: ['system', 'unsanitized'])
-test('runbooks', python, args: [files('test_guide.py'), 'operations', 'upgrades', 'backup'],
+test('runbooks', python, args: [files('test_guide.py'), 'operate/operations', 'operate/upgrades', 'operate/backup'],
   depends: [leatd, leat, leat_keeper],
   env: environment({'LEAT_SOURCE': meson.project_source_root(), 'LEAT_BUILD': meson.project_build_root()}),
   protocol: 'tap', timeout: 300, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])
-test('topics page', python, args: [files('test_guide.py'), 'topics'], depends: [leatd, leat, leat_keeper],
+test('topics page', python, args: [files('test_guide.py'), 'develop/topics'], depends: [leatd, leat, leat_keeper],
   env: environment({'LEAT_SOURCE': meson.project_source_root(), 'LEAT_BUILD': meson.project_build_root()}),
   protocol: 'tap', timeout: 120, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])

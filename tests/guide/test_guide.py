@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""docs/guide.md and README.md do what they say. Their ```sh blocks run one after the other in one shell, in an empty
+"""docs/start/guide.md and README.md do what they say. Their ```sh blocks run one after the other in one shell, in an empty
 directory; the guide's ```c blocks are put into its own frame, and compiled and run in between by its own commands
 (```sh program). Of what is typed in the source's directory (```sh source) the exports are run, in one that has this
 build: nothing else tells the shell where leat, leatd and libleat are. The ```text block
 behind one is what it prints: `...` stands for anything, on a line or, alone, for lines. Also: nothing is left in
 /dev/shm; every key of the configuration is explained in the example and in the man page.
 
-With arguments such as `operations`, runs those pages of docs/ in the same way instead."""
+With arguments such as `operate/operations`, runs those pages of docs/ in the same way instead."""
 import os
 import re
 import select
@@ -187,17 +187,17 @@ def explained_drops():
         reasons = re.findall(r'^    X\((\w+), "([^"]+)"\)', text.read(), flags=re.M)
     if len(reasons) < 15:
         raise Failure(f"only {len(reasons)} reasons found")
-    with open(os.path.join(SOURCE, "docs", "monitoring.md"), encoding="utf-8") as text:
+    with open(os.path.join(SOURCE, "docs", "operate", "monitoring.md"), encoding="utf-8") as text:
         page = text.read()
     listed = set(re.findall(r"^\| `([A-Z_]+)` \| \w", page.split("# Dropped datagrams")[1].split("\n#")[0], flags=re.M))
     if differ := listed ^ {name for name, _ in reasons}:
-        raise Failure(f"docs/monitoring.md has or lacks {sorted(differ)}")
+        raise Failure(f"docs/operate/monitoring.md has or lacks {sorted(differ)}")
 
 
 def steps_of(name):
     with open(os.path.join(SOURCE, name), encoding="utf-8") as text:
         found = steps(text.read())
-    if name not in ("docs/guide.md", "README.md"):  # the other pages assume an installed leat
+    if name not in ("docs/start/guide.md", "README.md"):  # the other pages assume an installed leat
         return [[0, "sh source", 'export PATH="$PWD/build/tools:$PATH"\n', None], *found]
     return found if name != "README.md" else [step for step in found if step[1] in ("c", "sh", "sh source")]
 
@@ -230,7 +230,7 @@ def main():
     if os.path.exists("/run/leat/leat.sock"):  # README's commands would append to that node
         print("1..0 # SKIP a node is installed at /run/leat/leat.sock")
         return 77
-    names = [f"docs/{name}.md" for name in sys.argv[1:]] or ["docs/guide.md", "README.md"]
+    names = [f"docs/{name}.md" for name in sys.argv[1:]] or ["docs/start/guide.md", "README.md"]
     documents = {name: steps_of(name) for name in names}
     faults = {}
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * What a pass takes of clients whose rings are full: a share each, however many there are
- * (docs/configuration.md, Users and quotas).
+ * (docs/reference/configuration.md, Users and quotas).
  */
 #include <sys/mman.h>
 

@@ -139,7 +139,7 @@ def installed(prefix):
                  "share/bash-completion/completions/leat", "share/man/man1/leat.1", "share/man/man8/leatd.8",
                  "share/man/man5/leat.yaml.5", "share/man/man3/libleat.3", "share/doc/leat/leat.example.yaml",
                  "share/man/man1/leat-cluster.1", "share/doc/leat/examples/hello.c", "share/doc/leat/examples/bank.c",
-                 "share/doc/leat/examples/exactly_once.c", "share/doc/leat/topics.md"):
+                 "share/doc/leat/examples/exactly_once.c", "share/doc/leat/develop/topics.md"):
         check(os.path.exists(os.path.join(prefix, name)), f"{name} is not installed")
 
 

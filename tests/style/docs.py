@@ -16,7 +16,7 @@ SUFFIXES = (".c", ".h", ".py", ".sh", ".md", ".scd", ".toml", ".trace", ".yaml",
 FROZEN = tuple(f"tests/compat/{name}/" for name in ("b7d519a", "5ebc2217", "ac792840", "2d2b54e3", "c865fc31"))
 RULE = re.compile(r"(?<![\w%-])((?:CE|CM|PR|RB|WK|[ABCDEFGHJKLMNOPRSTUVWX])[0-9]{1,2}[abc]?)\b")
 NOT_RULES = {"C11"}  # the language standard
-PERFORMANCE, PERFORMANCE_WORDS_MAX = "docs/performance.md", 1500
+PERFORMANCE, PERFORMANCE_WORDS_MAX = "docs/reference/performance.md", 1500
 LIBRARY_PAGE, CORE_FUNCTIONS_MAX = "docs/man/libleat.3.scd", 40
 
 
@@ -30,7 +30,7 @@ def read_tree():
 def undefined_rules(files):
     """A page defines a name in the first column of a table, or in bold at the start of a list item."""
     pages = "\n".join(text for name, text in files.items()
-                      if name.startswith(("docs/internals/", "docs/adr/", "docs/concepts.md")))
+                      if name.startswith(("docs/internals/", "docs/adr/", "docs/concepts/concepts.md")))
     defined = set(re.findall(r"^(?:\| (?=\w+ \|)| *- \*\*)(\w+)", pages, re.M)) | NOT_RULES
     return [f"{name}: {rule}" for name, text in files.items()
             for rule in sorted(set(RULE.findall(text)) - defined)]
@@ -93,7 +93,7 @@ def core_problems(files):
                               (ROOT / "include/leat/names.h").read_text(encoding="utf-8")))
     core = functions(files[LIBRARY_PAGE].split("\n# BEYOND THE CORE\n")[0])
     problems = [f"{name}: {function} is not in the core" for name, text in files.items()
-                if name.startswith(("README.md", "docs/guide.md", "examples/"))
+                if name.startswith(("README.md", "docs/start/guide.md", "examples/"))
                 for function in sorted(functions(text) - core)]
     if len(core) > CORE_FUNCTIONS_MAX:
         problems.append(f"the core has more than {CORE_FUNCTIONS_MAX} functions")
@@ -128,12 +128,12 @@ def a_stale_figure_and_a_long_page_are_found(_folder):
     files = {"README.md": "7 nodes\n## Performance\n1,030,000 and 30,000 in 2.5 s.\n## Limits\n64 nodes",
              PERFORMANCE: "1,030,000 2.5" + " word" * 1499}
     assert performance_problems(files) == [
-        "README.md: 30,000 is not in docs/performance.md", "docs/performance.md: 1501 words, of at most 1500"]
+        "README.md: 30,000 is not in docs/reference/performance.md", "docs/reference/performance.md: 1501 words, of at most 1500"]
 
 
 def the_limits_stay_short(_folder):
-    words = len((ROOT / "docs/limits.md").read_text(encoding="utf-8").split())
-    assert words <= 1200, f"docs/limits.md has {words} words: move rare cases to docs/internals/edge-cases.md"
+    words = len((ROOT / "docs/reference/limits.md").read_text(encoding="utf-8").split())
+    assert words <= 1200, f"docs/reference/limits.md has {words} words: move rare cases to docs/internals/edge-cases.md"
 
 
 def newcomers_meet_only_the_core(_folder):

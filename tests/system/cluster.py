@@ -35,7 +35,7 @@ IDLE = os.environ.get("LEAT_TEST_IDLE", "block")
 
 CLUSTERS = itertools.count()
 LIBC = ctypes.CDLL(None)
-FAILED, FENCED = 1, 6  # exit codes of leatd (docs/operations.md): it could not start; a write or flush failed
+FAILED, FENCED = 1, 6  # exit codes of leatd (docs/operate/operations.md): it could not start; a write or flush failed
 REPLACE = "replace the node"  # says one whose disk lost what it cannot do without
 ENDED_BY = {signal.SIGKILL, signal.SIGTERM, signal.SIGINT, signal.SIGHUP}  # by tests; every other signal is a crash
 CRIES = "assertion failed", "Assertion `", "PANIC in ", "Sanitizer", "runtime error: "  # of a program that is wrong

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """As many logs as a cluster may have, on three real nodes: each gets a leader, takes appends, and costs no more memory
-than docs/configuration.md says."""
+than docs/reference/configuration.md says."""
 import random
 import sys
 
@@ -10,7 +10,7 @@ from measure_logs import MIB, OWN, SMALL, make_logs, memory_mib
 
 LOGS, SAMPLE = 1024, 30
 EBUDGET = -39
-LOG_MIB = 2 + 160 / 1024  # docs/configuration.md, Logs and retention: its arena, and about 160 KiB beside
+LOG_MIB = 2 + 160 / 1024  # docs/reference/configuration.md, Logs and retention: its arena, and about 160 KiB beside
 NODE_MIB = 80  # the VmRSS of a node without those logs
 
 

@@ -27,7 +27,7 @@
 
 #define SECOND_NS 1000000000ull
 
-/* documented in docs/operations.md */
+/* documented in docs/operate/operations.md */
 enum leatd_exit { EXIT_DONE = 0, EXIT_FAILED = 1, EXIT_USAGE = 2, EXIT_FENCED = 6 };
 
 static const char usage[] =

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Calls a replicated service (docs/services.md). A caller is one session. Its calls are numbered
- * from 1. Each is applied at most once, in that order, and ends with one reply, in that order:
+ * Calls a replicated service (docs/develop/services.md). A caller is one session. Its calls are
+ * numbered from 1. Each is applied at most once, in that order, and ends with one reply, in that
+ * order:
  *
  *   0                applied
  *   LEAT_ETOOBIG     applied, but the reply was too large to publish

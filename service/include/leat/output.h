@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Tells a replicated service's events from its replies (docs/services.md). Read the topic NAME.out
- * at the durable level, with any reader, consumer or group, and pass each record's first header:
+ * Tells a replicated service's events from its replies (docs/develop/services.md). Read the topic
+ * NAME.out at the durable level, with any reader, consumer or group, and pass each record's first
+ * header:
  *
  *     struct leat_header header = {0};
  *     struct leat_output output = {.size = sizeof(output)};

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Runs one process of a replicated service (docs/services.md). The program takes one input at a
- * time, changes its state, and acts:
+ * Runs one process of a replicated service (docs/develop/services.md). The program takes one input
+ * at a time, changes its state, and acts:
  *
  *     while ((rc = leat_server_next(server, UINT64_MAX, &input)) >= 0)
  *         switch (input.kind) { ... leat_server_act(server, &action); ... }

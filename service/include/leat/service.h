@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * libleat-service replays a log into a state machine. Every process that opens the same log sees
- * the same commands in the same order. docs/single-log-services.md has an example.
+ * the same commands in the same order. docs/reference/single-log-services.md has an example.
  *
  * Threads: a host and its services belong to one thread. Callbacks run inside leat_host_step.
  * A callback may call any function here except leat_host_step and leat_host_close.

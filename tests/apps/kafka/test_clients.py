@@ -92,7 +92,7 @@ def connect_copies_a_file(brokers):
 
 def mirror_properties(old: str, new: str) -> dict[str, object]:
     """Those that the manual gives."""
-    manual = Path(CLIENTS, "../../../../docs/kafka-migration.md").read_text(encoding="utf-8")
+    manual = Path(CLIENTS, "../../../../docs/gateways/kafka-migration.md").read_text(encoding="utf-8")
     given = dict(re.findall(r"(.+) = (.+)", re.search(r"```properties(.*?)```", manual, re.S)[1]))
     given |= {"old.bootstrap.servers": old, "leat.bootstrap.servers": new,
               "plugin.discovery": "service_load", "emit.checkpoints.interval.seconds": 1,

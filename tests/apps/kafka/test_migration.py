@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/kafka-migration.md: MirrorMaker moves 20 topics from a real Kafka, and leat-kafka-compare checks the copy."""
+"""docs/gateways/kafka-migration.md: MirrorMaker moves 20 topics from a real Kafka, and leat-kafka-compare checks the
+copy."""
 import importlib
 import itertools
 import os

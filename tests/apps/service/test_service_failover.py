@@ -86,7 +86,7 @@ def replicas_move_and_the_service_is_removed(cluster):
 
 
 def the_manuals_counter_survives_its_leader(cluster):
-    source, *_, unit = re.findall(r"```python\n(.*?)```", (ROOT / "docs/services.md").read_text(), re.S)
+    source, *_, unit = re.findall(r"```python\n(.*?)```", (ROOT / "docs/develop/services.md").read_text(), re.S)
     check(source in (ROOT / "README.md").read_text(), "the README has another example")
     environment = library_environment() | {"PYTHONPATH": str(built("python"))}
     subprocess.run([sys.executable, "-c", source.split("leat.attach")[0] + unit], env=environment, check=True)

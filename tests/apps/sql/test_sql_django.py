@@ -103,7 +103,7 @@ def judge(expected, actual):
 
 
 def suite(cluster):
-    manual = " ".join(run("cat", *glob.glob(f"{HERE}/../../../docs/sql*.md")).split())
+    manual = " ".join(run("cat", *glob.glob(f"{HERE}/../../../docs/*/sql*.md")).split())
     for words in REFUSALS.values():
         check(words in manual, f"the manual does not say: {words}")
     expected = passing_on_mysql(cluster)

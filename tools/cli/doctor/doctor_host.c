@@ -156,7 +156,7 @@ static void check_io_uring(struct doctor *doctor)
                            "&& sysctl --system");
     else
         doctor_fix(doctor, "grep Seccomp /proc/self/status  # allow io_uring in the container, "
-                           "or install a kernel that has it (docs/deployment.md)");
+                           "or install a kernel that has it (docs/operate/deployment.md)");
 }
 
 /* The node read cluster time between the question and the answer. */

@@ -72,7 +72,7 @@ void doctor_links(struct doctor *doctor)
     } else if (has_peers) {
         doctor_say(doctor, "encryption", DOCTOR_WARNING,
                    "links are cleartext: anybody on the network can read and forge records "
-                   "(docs/security.md)");
+                   "(docs/operate/security.md)");
         doctor_fix(doctor, "leat cert init --config %s", config->path);
     } else {
         doctor_say(doctor, "encryption", DOCTOR_SKIPPED, "the node has no links to other nodes");

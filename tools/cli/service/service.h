@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * leat service (docs/service-operations.md).
+ * leat service (docs/operate/service-operations.md).
  *
  *   service_common.c   finds and opens a service
  *   service_admin.c    create, configure, allow and rm

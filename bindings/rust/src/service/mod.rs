@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//! Replicated services (docs/services.md). Implement [`Service`], run it with [`crate::Client::server`], and call it
+//! Replicated services (docs/develop/services.md). Implement [`Service`], run it with [`crate::Client::server`], and call it
 //! through [`crate::Client::service`]. [`crate::Client::events`] reads its events, and [`Harness`] tests it without
 //! a cluster.
 //!
