@@ -31,7 +31,8 @@ def thousand(cluster):
     check(error == EBUDGET and "the maximum of 1024 logs" in why, f"one more: {error} {why}")
     used = [memory_mib(node.process.pid)["VmRSS"] for node in cluster.nodes]
     print(f"# memory: {', '.join(f'{mib:.0f}' for mib in used)} MiB", flush=True)
-    check(max(used) <= LOGS * LOG_MIB + NODE_MIB, f"a node has {max(used):.0f} MiB, not {LOGS * LOG_MIB + NODE_MIB:.0f}")
+    check(max(used) <= LOGS * LOG_MIB + NODE_MIB,
+          f"a node has {max(used):.0f} MiB, not {LOGS * LOG_MIB + NODE_MIB:.0f}")
 
 
 if __name__ == "__main__":
