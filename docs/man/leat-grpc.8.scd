@@ -16,7 +16,7 @@ leat-grpc - call and query Leat's services over gRPC
 
 *leat-grpc* serves replicated services to callers on other hosts. Run one beside each node, as the
 node's user. It has the methods Call, Query and Session of /usr/share/leat/leat.proto, and gRPC's
-health service. /usr/share/doc/leat/gateways/grpc.md lists the guarantees and limits.
+health service. /usr/share/doc/leat/gateways/grpc.md has the guarantees, and links to the limits.
 
 *user* manages the users of all gateways. Each request has its login in the metadata
 _authorization_, in HTTP's scheme Basic. The user's uid needs the right *invoke* on the service.

@@ -16,7 +16,7 @@ leat-kafka - Kafka's protocol over Leat's topics
 
 *leat-kafka* is a broker for stock Kafka clients. Run one beside each node, as the node's user. It
 has producers with idempotence and transactions, consumer groups, compacted topics, and their
-administration. /usr/share/doc/leat/gateways/kafka.md lists the guarantees and limits.
+administration. /usr/share/doc/leat/gateways/kafka.md has the guarantees, and links to the limits.
 
 *user* manages the users of all gateways. They log in with SASL PLAIN or SCRAM-SHA-256.
 

@@ -22,7 +22,7 @@ node's user. Commands are linearizable, and a write is answered when it is durab
 
 It supports Redis's commands for strings, counters, hashes, sets, sorted sets, expiry, SCAN,
 transactions, Lua scripts, and publish and subscribe. It has no lists or streams. Every gateway answers
-Sentinel's commands, so that clients find a healthy one. /usr/share/doc/leat/gateways/kv.md lists the
+Sentinel's commands, so that clients find a healthy one. /usr/share/doc/leat/reference/kv-commands.md lists the
 commands and limits.
 
 *user add* creates or changes a user of all gateways, and reads the password from stdin. The user

@@ -22,7 +22,7 @@ the node's user. Transactions are strictly serializable, and a commit is acknowl
 durable on a majority. After error 1213, run the transaction again.
 
 SQLite executes the statements. A MySQL construct that cannot be translated is an error.
-/usr/share/doc/leat/gateways/sql.md lists the supported SQL, the differences from MySQL and the limits.
+/usr/share/doc/leat/reference/sql-dialect.md lists the supported SQL, the differences from MySQL and the limits.
 
 *user add* creates or changes a user of all gateways, and reads the password from stdin. The user
 has the grants of _UID_, by default the caller's. Once a user exists, every client must log in.

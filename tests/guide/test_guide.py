@@ -187,11 +187,11 @@ def explained_drops():
         reasons = re.findall(r'^    X\((\w+), "([^"]+)"\)', text.read(), flags=re.M)
     if len(reasons) < 15:
         raise Failure(f"only {len(reasons)} reasons found")
-    with open(os.path.join(SOURCE, "docs", "operate", "monitoring.md"), encoding="utf-8") as text:
+    with open(os.path.join(SOURCE, "docs", "reference", "metrics.md"), encoding="utf-8") as text:
         page = text.read()
     listed = set(re.findall(r"^\| `([A-Z_]+)` \| \w", page.split("# Dropped datagrams")[1].split("\n#")[0], flags=re.M))
     if differ := listed ^ {name for name, _ in reasons}:
-        raise Failure(f"docs/operate/monitoring.md has or lacks {sorted(differ)}")
+        raise Failure(f"docs/reference/metrics.md has or lacks {sorted(differ)}")
 
 
 def steps_of(name):

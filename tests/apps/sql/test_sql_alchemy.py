@@ -75,7 +75,7 @@ def dialect_suite(cluster):
     unlisted = [name for name, fault in faults.items() if not re.search("|".join(REFUSALS), f"{name} {fault}")]
     check(not unlisted, f"{len(unlisted)} tests fail without a documented refusal: {unlisted[:10]}")
     check(len(faults) <= 0.02 * len(expected), f"{len(faults)} tests are refused")
-    with open(f"{HERE}/../../../docs/gateways/sql.md", encoding="utf-8") as page:
+    with open(f"{HERE}/../../../docs/reference/sql-dialect.md", encoding="utf-8") as page:
         manual = " ".join(page.read().split())
     for words in REFUSALS.values():
         check(words in manual, f"the manual lacks '{words}'")
