@@ -88,7 +88,11 @@ static void leave_gateway(struct remote_queries *queries, uint64_t now_ns)
     struct uplink *link = &queries->link;
     if (link->failures == 0 || link->error != LEAT_ENONODE || queries->error == LEAT_ENONODE)
         queries->error = remote_explain(queries->why, link->error, "%s", link->why);
+    bool has_failed = !link->is_retired || !queries->has_answered;
     uplink_drop(link, now_ns);
+    if (!has_failed) /* a proxy retires a connection after some number of requests */
+        link->failures = 0, link->retry_ns = 0;
+    queries->has_answered = false;
     for (struct remote_query *query = queries->first; query; query = query->next)
         uplink_stream_release(&query->stream);
     queries->unstarted = queries->first;
@@ -101,7 +105,7 @@ void remote_queries_receive(struct remote_queries *queries, uint64_t now_ns)
     link->is_waiting = queries->first != NULL;
     uplink_receive(link, now_ns);
     while (queries->first && queries->first->stream.has_ended && answer_first(queries))
-        link->failures = 0;
+        link->failures = 0, queries->has_answered = true;
     bool is_late = queries->first && queries->first->deadline_ns < now_ns;
     if (is_late && link->http)
         uplink_fail(link, LEAT_EDEADLINE, "no answer came in time");

@@ -21,6 +21,7 @@ struct remote_queries {
     struct remote_query *first, *last;
     struct remote_query *unstarted; /* the first that is not on the present connection */
     uint64_t started;               /* how many precede it */
+    bool has_answered;              /* the present connection */
     size_t bytes;
     int error; /* the most telling failure of this round of gateways */
     char why[REMOTE_WHY_BYTES];

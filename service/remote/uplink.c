@@ -85,9 +85,9 @@ static int on_frame(nghttp2_session *http, const nghttp2_frame *frame, void *con
 {
     struct uplink *link = context;
     int32_t id = frame->hd.stream_id;
-    if (frame->hd.type == NGHTTP2_SETTINGS)
-        link->has_settings = true;
-    else if (frame->hd.type == NGHTTP2_GOAWAY)
+    link->has_settings |= frame->hd.type == NGHTTP2_SETTINGS;
+    link->is_retired |= frame->hd.type == NGHTTP2_GOAWAY;
+    if (link->is_retired)
         uplink_fail(link, LEAT_ENONODE, "it is closing the connection");
     if (frame->hd.type != NGHTTP2_HEADERS || !(frame->hd.flags & NGHTTP2_FLAG_END_STREAM))
         return 0;
@@ -195,7 +195,7 @@ void uplink_close(struct uplink *link)
 void uplink_drop(struct uplink *link, uint64_t now_ns)
 {
     uplink_close(link);
-    link->has_settings = link->has_more = false;
+    link->has_settings = link->has_more = link->is_retired = false;
     link->error = LEAT_OK;
     link->endpoint++;
     link->failures++;

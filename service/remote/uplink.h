@@ -31,6 +31,7 @@ struct uplink {
     bool has_settings;               /* the gateway speaks HTTP/2, so a password may go there */
     bool has_more;                   /* to receive, whether or not the descriptor is readable */
     bool was_silent;                 /* a gateway of this round was given up for that alone */
+    bool is_retired;                 /* by a GOAWAY */
     unsigned endpoint;
     unsigned failures; /* connections in a row that have served nothing; the owner resets it */
     uint64_t retry_ns, heard_ns, asked_ns; /* asked_ns 0: no sign of life is awaited */

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """The libraries' own caller, through leat-grpc."""
+import contextlib
 import socket
 import sys
 import threading
@@ -130,6 +131,38 @@ def other_server(answer):
     return listener.getsockname()[1], connections
 
 
+def retiring_proxy(gateway):
+    """Passes one response on each connection, and sends GOAWAY in place of the second."""
+    listener, retired = socket.create_server(("127.0.0.1", 0)), []
+    headers, goaway = 1, bytes([0, 0, 8, 7]) + bytes(13)
+
+    def pass_requests(client, server):
+        with contextlib.suppress(OSError):
+            while data := client.recv(65536):
+                server.sendall(data)
+
+    def serve():
+        while True:
+            client, server = listener.accept()[0], socket.create_connection(("127.0.0.1", gateway.port))
+            threading.Thread(target=pass_requests, args=(client, server), daemon=True).start()
+            frames, count = server.makefile("rb"), 0
+            while (head := frames.read(9)) and (count := count + (head[3] == headers)) <= 2:
+                client.sendall(head + frames.read(int.from_bytes(head[:3], "big")))
+            retired.append(client)
+            client.sendall(goaway)
+    threading.Thread(target=serve, daemon=True).start()
+    return listener.getsockname()[1], retired
+
+
+def a_query_survives_a_retired_connection(cluster):
+    """nginx retires each connection after 1,000 requests."""
+    service, gateway = served(cluster)
+    proxy, retired = retiring_proxy(gateway)
+    ann = caller(service, addresses(proxy), "queries")
+    same([ann("query", "echo", word) for word in "abc"], [["a"], ["b"], ["c"]], "the answers")
+    same(len(retired), 2, "the retired connections")
+
+
 def mistakes_are_explained(cluster):
     service, (gateway,), (user, password, ca) = secured(cluster)
     ann, here = Tally(cluster), addresses(gateway)
@@ -157,5 +190,6 @@ def in_language(language):
 if __name__ == "__main__":
     TESTS = [(test.__name__.replace("_", " "), test, nodes(3 if test is a_query_finds_a_process else 1))
              for test in (outcomes_are_those_of_a_local_caller, a_call_that_timed_out_is_applied_once,
-                          only_a_live_caller_keeps_its_session, a_query_finds_a_process, mistakes_are_explained)]
+                          only_a_live_caller_keeps_its_session, a_query_finds_a_process,
+                          a_query_survives_a_retired_connection, mistakes_are_explained)]
     sys.exit(run_gateway_tests([*TESTS, *map(in_language, ("c", "go", "java", "python", "rust"))]))
