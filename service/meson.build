@@ -33,6 +33,7 @@ service_objects = static_library('service', service_sources, grpc_messages, pic:
   include_directories: [inc_leat, inc_service, inc_service_private, include_directories('remote')],
   dependencies: service_libraries)
 libservice = shared_library('leat-service', objects: service_objects.extract_all_objects(recursive: false),
+  include_directories: inc_service, # for leat-service-uninstalled.pc
   link_with: libleat.get_shared_lib(), dependencies: service_libraries,
   version: '0.1.0', soversion: '0', install: true)
 install_headers('include/leat/output.h', 'include/leat/service.h', 'include/leat/server.h',
