@@ -69,7 +69,8 @@ foreach page, functions : man_pages
 endforeach
 
 # What the messages of leatd and the man pages send people to.
-install_data('leat.example.yaml', 'leat.single.yaml', 'leat.rack.yaml', install_dir: get_option('datadir') / 'doc' / 'leat')
+install_data('README.md', 'leat.example.yaml', 'leat.single.yaml', 'leat.rack.yaml',
+  install_dir: get_option('datadir') / 'doc' / 'leat')
 foreach section : ['start', 'concepts', 'develop', 'gateways', 'operate', 'reference']
   install_subdir(section, install_dir: get_option('datadir') / 'doc' / 'leat')
 endforeach

@@ -22,9 +22,11 @@ NODE_TESTS = [*ENGINE_TESTS, "node-*", "client *", "fuzz *", "sim transactions"]
 # Patterns of test names, by the first prefix that matches. Any other file outside tests/ selects every test.
 TESTS_BY_PREFIX = {
     "README.md": ["guide", "apps in a local cluster"],
+    "mkdocs.yml": ["docs as a site"],
+    "tools/mkdocs_hook.py": ["docs as a site"],
     "docs/internals/": ["format tables", "gates"],
     "docs/man/": ["guide", "package"],
-    "docs/": ["guide", "client config", "fuzz seeds"],
+    "docs/": ["guide*", "docs as a site", "client config", "fuzz seeds"],
     "base/": [*ENGINE_TESTS, "unit_*", "format tables", "fuzz *"],
     "crypto/": [*ENGINE_TESTS, "node-tls", "node-seal", "sim encryption", "system encryption", "system cert"],
     "dataplane/": [*ENGINE_TESTS, "dataplane-*", "format tables", "fuzz wire", "fuzz ethernet", "system udp",

@@ -1,16 +1,18 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""docs/start/guide.md and README.md do what they say. Their ```sh blocks run one after the other in one shell, in an empty
-directory; the guide's ```c blocks are put into its own frame, and compiled and run in between by its own commands
-(```sh program). Of what is typed in the source's directory (```sh source) the exports are run, in one that has this
-build: nothing else tells the shell where leat, leatd and libleat are. The ```text block
-behind one is what it prints: `...` stands for anything, on a line or, alone, for lines. Also: nothing is left in
-/dev/shm; every key of the configuration is explained in the example and in the man page.
+"""The manual and README.md do what they say. A page's ```sh blocks run one after the other in one shell, in an empty
+directory. A block that names a file (```python book.py) is saved there. Other ```c blocks are put into the page's
+```c frame, and compiled and run by its own commands (```sh program). Of what is typed in the source's directory
+(```sh source) the exports are run, in one that has this build: nothing else tells the shell where leat, leatd and
+libleat are. Each page but the README begins with the exports of docs/start/install.md. The ```text block after a block
+is what it prints: `...` stands for anything, on a line or, alone, for lines. Also: nothing is left in /dev/shm; every
+key of the configuration is explained in the example and in the man page.
 
 With arguments such as `operate/operations`, runs those pages of docs/ in the same way instead."""
 import os
 import re
 import select
+import shlex
 import shutil
 import signal
 import subprocess
@@ -25,6 +27,8 @@ from pathlib import Path
 SOURCE, BUILD = os.environ["LEAT_SOURCE"], os.environ["LEAT_BUILD"]
 PATIENCE = float(os.environ.get("LEAT_TEST_PATIENCE", "1"))
 MARK = "@@ended"
+PAGES = "docs/start/guide.md", "docs/reference/c-examples.md", "README.md"
+FILE_BLOCK = re.compile(r"\w+ (\w+\.\w+)")
 
 
 class Failure(Exception):
@@ -133,10 +137,23 @@ def write_program(frame, body, directory):
 def exports(body, directory):
     """What a shell keeps of a block that was typed in the source's directory."""
     source = os.path.join(directory, ".source")
-    os.mkdir(source)
-    os.symlink(BUILD, os.path.join(source, "build"))
+    if not os.path.exists(source):
+        os.mkdir(source)
+        os.symlink(BUILD, os.path.join(source, "build"))
     lines = [line for line in body.splitlines() if line.startswith("export ")]
     return "\n".join(["cd .source", *lines, "cd .."]) + "\n"
+
+
+def save(name, body, directory):
+    """Returns the commands that a program in this language needs first."""
+    if name == "app.c":
+        write_program(body, "", directory)
+    Path(directory, name).write_text(body, encoding="utf-8")
+    if not name.endswith(".py"):
+        return ""
+    sys.path.insert(0, os.path.join(SOURCE, "tests", "bindings"))
+    from binding import built
+    return f"export PYTHONPATH={shlex.quote(str(built('python')))}\n"  # in place of pip, which needs the network
 
 
 def run_steps(guide, directory, report):
@@ -151,6 +168,8 @@ def run_steps(guide, directory, report):
                     program, body = body, "(void)client;"
                 if language == "sh source":
                     body = exports(body, directory)
+                if file := FILE_BLOCK.fullmatch(language):
+                    body = save(file[1], body, directory)
                 if language in ("c", "sh program"):
                     write_program(frame, body, directory)
                     body = program
@@ -195,11 +214,20 @@ def explained_drops():
 
 
 def steps_of(name):
-    with open(os.path.join(SOURCE, name), encoding="utf-8") as text:
-        found = steps(text.read())
-    if name not in ("docs/start/guide.md", "README.md"):  # the other pages assume an installed leat
-        return [[0, "sh source", 'export PATH="$PWD/build/tools:$PATH"\n', None], *found]
-    return found if name != "README.md" else [step for step in found if step[1] in ("c", "sh", "sh source")]
+    found = steps(Path(SOURCE, name).read_text(encoding="utf-8"))
+    if name == "README.md":  # other tests run its other blocks
+        return [step for step in found if step[1] in ("sh", "sh source") or FILE_BLOCK.fullmatch(step[1])]
+    install = blocks(Path(SOURCE, "docs/start/install.md").read_text(encoding="utf-8"))
+    return [[0, "sh source", "".join(body for _, _, body in install), None], *found]
+
+
+def enter_namespace():
+    """Starts this program again where the gateways' default ports are free, if the user may do that."""
+    if os.environ.get("LEAT_TEST_NAMESPACE") == str(os.getpid()):
+        subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    elif subprocess.run(["unshare", "--net", "true"], capture_output=True, check=False).returncode == 0:
+        os.environ["LEAT_TEST_NAMESPACE"] = str(os.getpid())
+        os.execvp("unshare", ["unshare", "--net", sys.executable, *sys.argv])
 
 
 def run_document(document, found, report):
@@ -230,7 +258,8 @@ def main():
     if os.path.exists("/run/leat/leat.sock"):  # README's commands would append to that node
         print("1..0 # SKIP a node is installed at /run/leat/leat.sock")
         return 77
-    names = [f"docs/{name}.md" for name in sys.argv[1:]] or ["docs/start/guide.md", "README.md"]
+    enter_namespace()
+    names = [f"docs/{name}.md" for name in sys.argv[1:]] or PAGES
     documents = {name: steps_of(name) for name in names}
     faults = {}
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))

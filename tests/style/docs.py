@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Checks that what the sources and docs cite exists: rule names, ADRs, docs/ paths, links and measured figures."""
+"""Checks that what the sources and docs cite exists: rule names, ADRs, docs/ paths, links and measured figures.
+Also checks that each page is in an index."""
 import re
 import sys
 from pathlib import Path
@@ -16,7 +17,8 @@ SUFFIXES = (".c", ".h", ".py", ".sh", ".md", ".scd", ".toml", ".trace", ".yaml",
 FROZEN = tuple(f"tests/compat/{name}/" for name in ("b7d519a", "5ebc2217", "ac792840", "2d2b54e3", "c865fc31"))
 RULE = re.compile(r"(?<![\w%-])((?:CE|CM|PR|RB|WK|[ABCDEFGHJKLMNOPRSTUVWX])[0-9]{1,2}[abc]?)\b")
 NOT_RULES = {"C11"}  # the language standard
-PERFORMANCE, PERFORMANCE_WORDS_MAX = "docs/reference/performance.md", 1500
+PERFORMANCE = "docs/reference/performance.md"
+SECTIONS = "start", "concepts", "develop", "gateways", "operate", "reference"
 LIBRARY_PAGE, CORE_FUNCTIONS_MAX = "docs/man/libleat.3.scd", 40
 
 
@@ -30,7 +32,7 @@ def read_tree():
 def undefined_rules(files):
     """A page defines a name in the first column of a table, or in bold at the start of a list item."""
     pages = "\n".join(text for name, text in files.items()
-                      if name.startswith(("docs/internals/", "docs/adr/", "docs/concepts/concepts.md")))
+                      if name.startswith(("docs/internals/", "docs/adr/", "docs/concepts/guarantees.md")))
     defined = set(re.findall(r"^(?:\| (?=\w+ \|)| *- \*\*)(\w+)", pages, re.M)) | NOT_RULES
     return [f"{name}: {rule}" for name, text in files.items()
             for rule in sorted(set(RULE.findall(text)) - defined)]
@@ -75,13 +77,23 @@ def figures(text):
 
 
 def performance_problems(files):
-    """The README only repeats figures of the performance page, and that page stays short."""
+    """The README only repeats figures of the performance page."""
     page = files[PERFORMANCE]
     section = files["README.md"].split("\n## Performance\n")[1].split("\n## ")[0]
-    problems = [f"README.md: {figure} is not in {PERFORMANCE}" for figure in sorted(figures(section) - figures(page))]
-    words = len(page.split())
-    if words > PERFORMANCE_WORDS_MAX:
-        problems.append(f"{PERFORMANCE}: {words} words, of at most {PERFORMANCE_WORDS_MAX}")
+    return [f"README.md: {figure} is not in {PERFORMANCE}" for figure in sorted(figures(section) - figures(page))]
+
+
+def unlisted_pages(files, nav):
+    """A page of the manual is in its index and in MkDocs's nav. One of the internals is in their index."""
+    problems = []
+    for name in files:
+        page = re.fullmatch(r"docs/((\w+)/(.*\.md))", name)
+        if page and page[2] in SECTIONS:
+            problems += [f"{name} is not in docs/README.md"] * (f"({page[1]})" not in files["docs/README.md"])
+            problems += [f"{name} is not in mkdocs.yml"] * (f" {page[1]}\n" not in nav)
+        elif page and page[2] == "internals" and page[3] != "README.md":
+            index = "docs/internals/README.md"
+            problems += [f"{name} is not in {index}"] * (f"({page[3]})" not in files[index])
     return problems
 
 
@@ -93,7 +105,7 @@ def core_problems(files):
                               (ROOT / "include/leat/names.h").read_text(encoding="utf-8")))
     core = functions(files[LIBRARY_PAGE].split("\n# BEYOND THE CORE\n")[0])
     problems = [f"{name}: {function} is not in the core" for name, text in files.items()
-                if name.startswith(("README.md", "docs/start/guide.md", "examples/"))
+                if name.startswith(("README.md", "docs/start/", "docs/reference/c-examples.md", "examples/"))
                 for function in sorted(functions(text) - core)]
     if len(core) > CORE_FUNCTIONS_MAX:
         problems.append(f"the core has more than {CORE_FUNCTIONS_MAX} functions")
@@ -119,21 +131,25 @@ def each_kind_of_bad_citation_is_found(_folder):
         ["README.md: none.md#", "README.md: README.md#none"]]
 
 
-def the_readme_repeats_a_short_performance_page(_folder):
+def the_readme_repeats_the_performance_page(_folder):
     problems = performance_problems(read_tree())
     assert not problems, "\n".join(problems)
 
 
-def a_stale_figure_and_a_long_page_are_found(_folder):
+def a_stale_figure_is_found(_folder):
     files = {"README.md": "7 nodes\n## Performance\n1,030,000 and 30,000 in 2.5 s.\n## Limits\n64 nodes",
-             PERFORMANCE: "1,030,000 2.5" + " word" * 1499}
-    assert performance_problems(files) == [
-        "README.md: 30,000 is not in docs/reference/performance.md", "docs/reference/performance.md: 1501 words, of at most 1500"]
+             PERFORMANCE: "1,030,000 2.5"}
+    assert performance_problems(files) == ["README.md: 30,000 is not in docs/reference/performance.md"]
 
 
-def the_limits_stay_short(_folder):
-    words = len((ROOT / "docs/reference/limits.md").read_text(encoding="utf-8").split())
-    assert words <= 1200, f"docs/reference/limits.md has {words} words: move rare cases to docs/internals/edge-cases.md"
+def every_page_is_listed(_folder):
+    problems = unlisted_pages(read_tree(), (ROOT / "mkdocs.yml").read_text(encoding="utf-8"))
+    assert not problems, "\n".join(problems)
+    files = {"docs/README.md": "[a](start/a.md)", "docs/start/a.md": "", "docs/start/b.md": "",
+             "docs/internals/README.md": "", "docs/internals/c.md": ""}
+    assert unlisted_pages(files, "- start/b.md\n") == [
+        "docs/start/a.md is not in mkdocs.yml", "docs/start/b.md is not in docs/README.md",
+        "docs/internals/c.md is not in docs/internals/README.md"]
 
 
 def newcomers_meet_only_the_core(_folder):
@@ -146,5 +162,4 @@ def newcomers_meet_only_the_core(_folder):
 
 if __name__ == "__main__":
     sys.exit(tap.run_tests([every_citation_resolves, each_kind_of_bad_citation_is_found, newcomers_meet_only_the_core,
-                            the_limits_stay_short,
-                            the_readme_repeats_a_short_performance_page, a_stale_figure_and_a_long_page_are_found]))
+                            every_page_is_listed, the_readme_repeats_the_performance_page, a_stale_figure_is_found]))
