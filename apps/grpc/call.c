@@ -101,8 +101,9 @@ static struct unary_session *unary_find(struct stream *stream)
 static void call_append(struct unary_session *unary, struct stream *stream,
                         const Leat__V1__CallRequest *request)
 {
-    int rc = proxy_call(unary->session->carried, unary->last_number + 1,
-                        (struct span){request->data.data, request->data.len}, request->deadline_ns);
+    int rc =
+        session_call(unary->session, unary->last_number + 1,
+                     (struct span){request->data.data, request->data.len}, request->deadline_ns);
     if (rc == LEAT_EAGAIN) {
         stream_park(stream, &stream->target->starved);
     } else if (rc != LEAT_OK) {

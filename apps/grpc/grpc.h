@@ -32,6 +32,15 @@
 #define WHY_BYTES          512u
 #define UNREAD_BYTES       (1u << 20) /* of a stream's output, at which its session is paused */
 
+#define SHARES 2048u /* one for each login, and some that clients without one divide */
+
+/* What one login has in a service's queue, so that it cannot delay the others for long. */
+struct share {
+    uint32_t waiting; /* calls or queries without an answer */
+    /* Calls of sessions that have left. They count until a later call has its reply. */
+    uint32_t dropped, drop_count;
+};
+
 struct streams {
     struct stream *first;
 };
@@ -56,8 +65,8 @@ struct client {
 /* Of the method Session. */
 struct numbering {
     struct session *session;
-    uint64_t sent, answered; /* the highest numbers */
-    uint64_t position;       /* of the last response */
+    uint64_t sent, answered;         /* the highest numbers */
+    uint64_t position, responded_ms; /* of the last response */
     /* What is left of a request: calls, each behind its length. */
     struct gateway_buffer backlog;
     size_t backlog_taken;
@@ -130,6 +139,7 @@ struct target {
     uv_poll_t watcher;
     int error;
     char why[WHY_BYTES];
+    struct share shares[SHARES];
 };
 
 struct session {
@@ -140,12 +150,16 @@ struct session {
     void *owner;
     struct gateway_identity identity;
     uint64_t id; /* 0 until it is open */
+    struct share *share;
+    uint64_t sent, answered;   /* the highest numbers */
+    uint64_t first_after_drop; /* its first call after the share's `drop_count` got this value */
+    uint32_t drop_count;
     bool is_open, is_closing;
     uint64_t abandoned_ms;
 };
 
 struct grpc_options {
-    uint64_t client_bytes, sessions_max, user_sessions_max, services_max;
+    uint64_t client_bytes, sessions_max, user_sessions_max, user_calls_max, services_max;
 };
 
 struct grpc_counters {
@@ -199,6 +213,8 @@ void stream_release(struct stream *stream);
 
 /* Sets stream->identity. False: the stream waits, or has ended. */
 bool login_find(struct stream *stream);
+/* Its place among a target's shares. */
+uint32_t login_share(const struct stream *stream);
 bool logins_are_valid(const struct client *client);
 void logins_free(struct client *client);
 /* False if the stream has lost its login or its right. It has then ended, and so has its session.
@@ -222,6 +238,8 @@ extern const struct target_kind session_target;
 /* For the stream's login and target. NULL: the stream waits, or has ended. */
 struct session *session_open(struct stream *stream, struct proxy_request request,
                              const struct proxy_handlers *handlers, void *owner);
+/* As proxy_call. EAGAIN also while the login has too many calls without a reply. */
+int session_call(struct session *session, uint64_t number, struct span data, uint64_t deadline_ns);
 void session_hear(struct session *session);
 void session_close(struct session *session);
 /* Its handlers are not called again. Unless it is closing, it can be resumed. */

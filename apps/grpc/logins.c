@@ -16,7 +16,7 @@ struct login {
     struct login *prev, *next; /* the most recently used is first */
     struct credentials credentials;
     struct gateway_identity identity;
-    bool is_accepted;
+    bool is_accepted, is_crowded;
     uint64_t checked_ms;
 };
 
@@ -32,13 +32,27 @@ static void login_remove(struct client *client, struct login *login)
     login_free(login);
 }
 
+/* A remote caller has one connection for its session, and one for queries. */
+static bool has_enough_connections(const struct gateway_identity *identity)
+{
+    const struct client *client;
+    const struct login *login;
+    uint64_t count = 0;
+    DL_FOREACH (grpc.clients, client) {
+        DL_FOREACH (client->logins, login)
+            count += login->is_accepted && login->identity.version == identity->version;
+    }
+    return identity->is_user && count >= 2 * grpc.options.user_sessions_max;
+}
+
 static void on_identified(void *session, const struct gateway_identity *identity)
 {
     struct client *client = session;
     struct login *login = client->checked, *each;
     unsigned count;
     client->checked = NULL;
-    login->is_accepted = identity != NULL;
+    login->is_crowded = identity && has_enough_connections(identity);
+    login->is_accepted = identity && !login->is_crowded;
     login->checked_ms = now_ms();
     if (identity)
         login->identity = *identity;
@@ -46,7 +60,7 @@ static void on_identified(void *session, const struct gateway_identity *identity
     if (count >= LOGINS_MAX)
         login_remove(client, client->logins->prev);
     DL_PREPEND(client->logins, login);
-    if (!identity && ++client->refused_logins >= REFUSALS_MAX)
+    if (!login->is_accepted && ++client->refused_logins >= REFUSALS_MAX)
         client_dismiss(client);
     streams_wake(&client->awaiting_login);
     client_touch(client);
@@ -106,6 +120,10 @@ bool login_find(struct stream *stream)
     const struct login *login = login_recall(stream->client, &stream->head.credentials);
     if (!login)
         login_await(stream);
+    else if (login->is_crowded)
+        stream_refuse(stream, LEAT_EQUOTA,
+                      "this login has as many connections as the gateway allows, which is twice "
+                      "its --user-sessions");
     else if (!login->is_accepted)
         stream_fail(stream, STATUS_UNAUTHENTICATED, LEAT_EPERM, "wrong user name or password");
     else
@@ -130,6 +148,14 @@ bool login_holds(struct stream *stream)
     else
         stream_fail(stream, STATUS_UNAUTHENTICATED, LEAT_EPERM, "the login was revoked");
     return false;
+}
+
+uint32_t login_share(const struct stream *stream)
+{
+    const uint32_t half = SHARES / 2;
+    return stream->identity.is_user
+               ? stream->identity.slot % half
+               : half + (uint32_t)(gateway_connection_id(stream->client->connection) % half);
 }
 
 bool logins_are_valid(const struct client *client)

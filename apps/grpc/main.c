@@ -123,6 +123,8 @@ int main(int argc, char **argv)
          &grpc.options.sessions_max, 1, 65536},
         {"user-sessions", "COUNT  the most sessions of one login (256)", NULL,
          &grpc.options.user_sessions_max, 1, 65536},
+        {"user-calls", "COUNT  the most calls of one login without a reply (8192)", NULL,
+         &grpc.options.user_calls_max, 1, 1u << 24},
         {"max-services", "COUNT  the most services in use at a time (16)", NULL,
          &grpc.options.services_max, 1, 1024},
         {"client-memory", "BYTES  the memory for all connections' buffers (1GiB)", NULL,
@@ -153,6 +155,7 @@ int main(int argc, char **argv)
     grpc.options = (struct grpc_options){.client_bytes = 1u << 30,
                                          .sessions_max = 4096,
                                          .user_sessions_max = 256,
+                                         .user_calls_max = 8192,
                                          .services_max = 16};
     return gateway_main(&program, argc, argv);
 }

@@ -8,12 +8,13 @@
 #include "leat.pb-c.h"
 #include "query/asker.h"
 
-#define OPEN_NS (2 * SECOND)
+#define OPEN_NS      (2 * SECOND)
+#define USER_QUERIES 64u /* of one login in the asker. Its others wait */
 
 struct queries {
     struct asker *asker;
     struct streams asked; /* in the order of their ids */
-    uint64_t last_id;
+    uint64_t count;       /* an id is this count and a login's share */
 };
 
 static void answer_send(struct stream *stream, const struct asker_answer *answer)
@@ -61,6 +62,8 @@ static uint64_t target_step(struct target *target)
     asker_step(queries->asker, target->is_readable);
     while (asker_take(queries->asker, &answer)) {
         struct stream *stream = queries->asked.first;
+        LEAT_ASSERT(target->shares[answer.id % SHARES].waiting > 0);
+        target->shares[answer.id % SHARES].waiting--;
         if (stream && stream->query_id == answer.id) /* else its stream has ended */
             answer_send(stream, &answer);
     }
@@ -79,9 +82,12 @@ void query_serve(struct stream *stream)
     if (!request || !target_find(stream, &kind, request->service))
         return;
     struct queries *queries = stream->target->handle;
-    int rc =
-        asker_send(queries->asker, queries->last_id + 1, gateway_identity_uid(&stream->identity),
-                   (struct span){request->data.data, request->data.len});
+    struct share *share = &stream->target->shares[login_share(stream)];
+    uint64_t id = (queries->count + 1) * SHARES + login_share(stream);
+    int rc = share->waiting == USER_QUERIES
+                 ? LEAT_EAGAIN
+                 : asker_send(queries->asker, id, gateway_identity_uid(&stream->identity),
+                              (struct span){request->data.data, request->data.len});
     if (rc == LEAT_EAGAIN) {
         stream_park(stream, &stream->target->starved);
     } else if (rc != LEAT_OK) {
@@ -89,7 +95,9 @@ void query_serve(struct stream *stream)
                       rc == LEAT_ETOOBIG ? "the query is larger than the service takes" : NULL);
     } else {
         grpc.counters.queries++;
-        stream->query_id = ++queries->last_id;
+        queries->count++;
+        share->waiting++;
+        stream->query_id = id;
         stream->target->is_due = true;
         if (stream->head.has_timeout)
             stream->patience_ms = NEVER;

@@ -9,6 +9,7 @@
 
 #define LABEL_BYTES_MAX 255u
 #define TIMEOUT_MAX_NS  (3600 * SECOND)
+#define HELD_MS         100u /* between two positions, while a stream's calls wait */
 #define BATCH_REPLIES   4096u
 #define BATCH_BYTES     (256u << 10)
 
@@ -30,6 +31,7 @@ static void response_send(struct stream *stream, Leat__V1__SessionResponse *resp
 {
     struct numbering *numbering = &stream->numbering;
     response->position = numbering->position = position;
+    numbering->responded_ms = now_ms();
     stream_send(stream, &response->base);
     if (numbering->session && !numbering->is_paused &&
         stream_unsent_bytes(stream) >= UNREAD_BYTES) {
@@ -158,17 +160,26 @@ static void on_release(struct stream *stream)
 
 /* ---- requests ---- */
 
+/* It also shows the caller that this gateway lives. */
+static void position_send(struct stream *stream)
+{
+    Leat__V1__SessionResponse response = LEAT__V1__SESSION_RESPONSE__INIT;
+    if (!stream->numbering.is_paused)
+        response_send(stream, &response, proxy_position(stream->numbering.session->carried));
+}
+
 /* False: the call must wait, or the stream has ended. */
 static bool call_send(struct stream *stream, struct span data, bool has_progressed)
 {
     struct numbering *numbering = &stream->numbering;
-    int rc =
-        proxy_call(numbering->session->carried, numbering->number, data, numbering->deadline_ns);
+    int rc = session_call(numbering->session, numbering->number, data, numbering->deadline_ns);
     if (rc == LEAT_OK) {
         grpc.counters.calls += numbering->number > numbering->sent;
         numbering->sent = greater(numbering->sent, numbering->number++);
         stream->target->is_due = true;
     } else if (rc == LEAT_EAGAIN) {
+        if (now_ms() - numbering->responded_ms >= HELD_MS) /* its empty requests wait too */
+            position_send(stream);
         stream_park(stream, has_progressed ? &stream->target->blocked : &stream->target->starved);
     } else if (rc == LEAT_EINVAL) {
         stream_fail(stream, STATUS_INVALID_ARGUMENT, rc, "call %llu leaves a gap after call %llu",
@@ -235,15 +246,14 @@ static void request_begin(struct stream *stream, const Leat__V1__SessionRequest 
 static bool request_serve(struct stream *stream, const Leat__V1__SessionRequest *request)
 {
     struct numbering *numbering = &stream->numbering;
-    Leat__V1__SessionResponse response = LEAT__V1__SESSION_RESPONSE__INIT;
     if (request->open) {
         stream_refuse(stream, LEAT_EINVAL, "only the first request of a stream may have an open");
         return false;
     }
     request_begin(stream, request);
     session_hear(numbering->session);
-    if (request->n_calls == 0 && !request->close && !numbering->is_paused)
-        response_send(stream, &response, proxy_position(numbering->session->carried));
+    if (request->n_calls == 0 && !request->close)
+        position_send(stream);
     if (numbering->number == 0)
         numbering->number = numbering->sent + 1;
     for (size_t i = 0; i < request->n_calls; i++) {

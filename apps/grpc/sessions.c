@@ -9,10 +9,18 @@
 
 #define ATTACH_MS 500u /* of waiting for room, after which another gateway is a better choice */
 
+#define OWN_CALLS 16u /* that a session may have without a reply, whatever its login has */
+
 static struct session *sessions;
 
 static void session_free(struct session *session)
 {
+    struct share *share = session->share;
+    uint32_t waiting = (uint32_t)(session->sent - session->answered);
+    LEAT_ASSERT(waiting <= share->waiting);
+    share->waiting -= waiting;
+    share->dropped = (uint32_t)lesser((uint64_t)share->dropped + waiting, INT32_MAX);
+    share->drop_count += waiting > 0;
     DL_DELETE(sessions, session);
     grpc.counters.sessions--;
     session->target->users--;
@@ -23,6 +31,7 @@ static void on_opened(void *owner, uint64_t id, uint64_t last_number)
 {
     struct session *session = owner;
     session->id = id;
+    session->sent = session->answered = last_number;
     session->is_open = true;
     if (session->handlers)
         session->handlers->opened(session->owner, id, last_number);
@@ -30,7 +39,13 @@ static void on_opened(void *owner, uint64_t id, uint64_t last_number)
 
 static void on_reply(void *owner, uint64_t number, uint64_t offset, int error, struct span value)
 {
-    const struct session *session = owner;
+    struct session *session = owner;
+    if (number > session->answered) { /* else it is from before a resume */
+        session->answered = number;
+        session->share->waiting--;
+    }
+    if (number == session->first_after_drop && session->drop_count == session->share->drop_count)
+        session->share->dropped = 0;
     if (session->handlers)
         session->handlers->reply(session->owner, number, offset, error, value);
 }
@@ -80,8 +95,11 @@ struct session *session_open(struct stream *stream, struct proxy_request request
         stream_refuse(stream, limit ? LEAT_ESESSIONS : LEAT_ENOMEM, limit);
         return NULL;
     }
-    *session = (struct session){
-        .target = target, .handlers = handlers, .owner = owner, .identity = stream->identity};
+    *session = (struct session){.target = target,
+                                .handlers = handlers,
+                                .owner = owner,
+                                .identity = stream->identity,
+                                .share = &target->shares[login_share(stream)]};
     request.user = gateway_identity_uid(&stream->identity);
     int rc = proxy_attach(target->handle, &request, session, &session->carried);
     if (rc != LEAT_OK) {
@@ -98,6 +116,27 @@ struct session *session_open(struct stream *stream, struct proxy_request request
     target->users++;
     target->is_due = true;
     return session;
+}
+
+int session_call(struct session *session, uint64_t number, struct span data, uint64_t deadline_ns)
+{
+    struct share *share = session->share;
+    bool is_next = number == session->sent + 1;
+    if (is_next && session->sent - session->answered >= OWN_CALLS &&
+        share->waiting + share->dropped >= grpc.options.user_calls_max) {
+        proxy_heard(session->carried);
+        return LEAT_EAGAIN;
+    }
+    int rc = proxy_call(session->carried, number, data, deadline_ns);
+    if (rc != LEAT_OK || !is_next)
+        return rc;
+    session->sent = number;
+    share->waiting++;
+    if (session->drop_count != share->drop_count) {
+        session->drop_count = share->drop_count;
+        session->first_after_drop = number;
+    }
+    return LEAT_OK;
 }
 
 void session_hear(struct session *session)

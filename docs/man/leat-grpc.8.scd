@@ -35,7 +35,13 @@ _authorization_, in HTTP's scheme Basic. The user's uid needs the right *invoke*
 	The most sessions at this gateway, with those of unary calls. The default is 4096.
 
 *--user-sessions* _COUNT_
-	The most of them that one login may have. The default is 256.
+	The most of them that one login may have. The default is 256. The login may have twice as many
+	connections.
+
+*--user-calls* _COUNT_
+	The most calls to one service that a login may have without a reply. Further calls wait, but
+	each session may always have 16. The default is 8192. Lower it for a slow service, because
+	other callers can wait behind that many calls.
 
 *--max-services* _COUNT_
 	The most services that are in use at a time. Each takes one of the node's clients. The default

@@ -65,7 +65,7 @@ def a_session_has_events_and_outcomes(cluster):
 
 
 def a_pipeline_is_held_back_and_complete(cluster):
-    service, gateway = served(cluster)
+    service, gateway = served(cluster, "--user-calls", "100000")
     session, count = Remote(gateway, service).session(), 60000
     for first in range(0, count, 20000):
         session.send(*(f"echo {number:0100}" for number in range(first, first + 20000)))

@@ -169,6 +169,41 @@ def slow_clients_are_bounded(cluster):
     same(set(session.replies(1, 200)) == {"0" * 100000}, True, "whether the replies came after the resume")
 
 
+def one_login_does_not_fill_the_queue(cluster):
+    service, gateway = served(cluster, "--user-calls", "100", "--user-sessions", "3")
+    logins = [add_user(gateway, name, uid) for name, uid in (("ann", 4001), ("bob", 4002))]
+    allow(service, 4001, 4002)
+    ann, bob = (Remote(gateway, service, login) for login in logins)
+    flood, second, third, other = (each.session().opened() for each in (ann, ann, ann, bob))
+    same((ann.query("total"), bob.query("total")), ("0", "0"), "the first answers")
+    query = ann.method("/leat.v1.Services/Query", pb.QueryResponse)
+    with service.process.paused():
+        flood.send(*["add 1"] * 5000).take(None)  # the gateway shows that it lives
+        same(gateway.metric("calls_total"), 100, "the calls of the flood")
+        flood.responses.cancel()
+        until(lambda: gateway.metric("sessions") == 3, "the flood's stream to end")
+        second.send(*["add 1"] * 5000).take(None)
+        same(gateway.metric("calls_total"), 116, "the calls with those of the login's second session")
+        other.send("add 0")
+        until(lambda: gateway.metric("calls_total") == 117, "the other login's call")
+        begun, request = gateway.metric("requests_total"), pb.QueryRequest(service=service.name, data=b"total")
+        answers = [query.future(request, WAIT, basic(logins[0])) for _ in range(200)]
+        until(lambda: gateway.metric("requests_total") == begun + 200 and gateway.metric("queries_total") >= 66,
+              "the queries")
+        same(gateway.metric("queries_total"), 2 + 64, "the queries that the process has got")
+    same((other.replies(1, 1), len([answer.result() for answer in answers])), (["116"], 200), "the replies")
+    replies = 0
+    while replies < 5000:
+        replies += len(next(second.responses).replies.data)
+    with service.process.paused():
+        third.send(*["add 1"] * 5000).take(None)
+        same(gateway.metric("calls_total"), 5201, "the calls after the login has its whole share again")
+
+    connections = [Remote(gateway, service, logins[0]) for _ in range(6)]
+    same([each.query("echo x") for each in connections[:5]], ["x"] * 5, "the answers on six connections in all")
+    fails(lambda: connections[5].query("total"), Code.RESOURCE_EXHAUSTED, "connections", error=-38)
+
+
 def sessions_and_services_are_limited(cluster):
     service, gateway = served(cluster, "--max-sessions", "2", "--max-services", "1")
     other, remote = Service(cluster), Remote(gateway, service)
@@ -226,5 +261,5 @@ def idle_sessions_over_tls_are_small(cluster):
 
 if __name__ == "__main__":
     main(bad_requests_get_a_status, floods_end_their_connection, wrong_passwords_wait_behind_other_addresses,
-         slow_clients_are_bounded, sessions_and_services_are_limited, dropped_streams_count_against_their_user,
-         idle_sessions_are_small, idle_sessions_over_tls_are_small)
+         slow_clients_are_bounded, one_login_does_not_fill_the_queue, sessions_and_services_are_limited,
+         dropped_streams_count_against_their_user, idle_sessions_are_small, idle_sessions_over_tls_are_small)
