@@ -12,6 +12,7 @@
 
 #define KEPT_BYTES   (64u << 20) /* of calls that are not applied yet */
 #define STREAM_BYTES (1u << 20)  /* that wait in the stream, at which no more calls are encoded */
+#define ANSWER_SHARE 3           /* of the session's timeout, for a response that is due at once */
 #define BATCH_CALLS  1024u
 #define ARENA_BYTES  (512u << 10)
 
@@ -162,6 +163,7 @@ static void leave_gateway(struct remote_session *session, uint64_t now_ns)
         session->error = remote_explain(session->why, link->error, "%s", link->why);
     session->was_refused |= is_lasting;
     session->is_open = session->has_sent_close = false;
+    session->asked_ns = 0;
     uplink_drop(link, now_ns);
     uplink_stream_release(&session->stream);
     if (session->id == 0 && session->was_refused && uplink_has_tried_all(link) &&
@@ -171,16 +173,31 @@ static void leave_gateway(struct remote_session *session, uint64_t now_ns)
     }
 }
 
+/* A first open may take longer, because a second attempt would make a second session. */
+static uint64_t answer_due_ns(const struct remote_session *session)
+{
+    return session->asked_ns != 0 && session->id != 0
+               ? session->asked_ns + session->timeout_ns / ANSWER_SHARE
+               : UINT64_MAX;
+}
+
 void remote_session_receive(struct remote_session *session, uint64_t now_ns)
 {
     struct uplink *link = &session->link;
     struct uplink_stream *stream = &session->stream;
+    uint64_t received_pos = stream->received.tail_pos;
     struct span message;
     link->is_waiting = !session->is_open || session->answered < session->offered ||
                        session->sent_ns >= link->heard_ns; /* a sign of life must arrive too */
     uplink_receive(link, now_ns);
-    while (!session->has_ended && uplink_take(link, stream, &message))
+    while (!session->has_ended && uplink_take(link, stream, &message)) {
+        session->heard_ns = now_ns;
         take_message(session, message);
+    }
+    if (stream->received.tail_pos != received_pos)
+        session->asked_ns = 0;
+    if (now_ns >= answer_due_ns(session)) /* a proxy answers the PINGs for a gateway that hangs */
+        uplink_fail(link, LEAT_ENONODE, "it does not answer");
     if (stream->has_ended && uplink_stream_is_refused(stream))
         session_end(session, uplink_stream_error(stream), uplink_stream_why(stream));
     if (stream->has_ended || (session->has_ended && link->http))
@@ -197,6 +214,10 @@ static void send_request(struct remote_session *session, const Leat__V1__Session
     uplink_send(&session->link, &session->stream, &request->base);
     session->sent_ns = now_ns;
     session->link.is_waiting = true;
+    if (request->n_calls > 0 || request->close)
+        return;
+    session->heard_ns = now_ns;
+    session->asked_ns = session->asked_ns != 0 ? session->asked_ns : now_ns;
 }
 
 static void send_open(struct remote_session *session, uint64_t now_ns)
@@ -242,7 +263,8 @@ static bool may_send_calls(const struct remote_session *session)
 
 static uint64_t keepalive_ns(const struct remote_session *session)
 {
-    return session->sent_ns + session->timeout_ns / SESSION_KEEPALIVE_SHARE;
+    return lesser(session->sent_ns, session->heard_ns) +
+           session->timeout_ns / SESSION_KEEPALIVE_SHARE;
 }
 
 void remote_session_send(struct remote_session *session, uint64_t now_ns)

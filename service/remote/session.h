@@ -34,6 +34,8 @@ struct remote_session {
     struct queue calls; /* those above `applied` */
     uint64_t unsent_pos;
     uint64_t offered, sent, applied, answered; /* numbers of calls */
+    uint64_t heard_ns; /* of the last response, or the last request that asks for one */
+    uint64_t asked_ns; /* of the first such request without a response; 0: none */
     uint64_t sent_ns;
     bool was_refused; /* by a gateway, for a cause that is likely to last */
     uint8_t *arena;

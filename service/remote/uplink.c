@@ -61,6 +61,9 @@ static int on_header(nghttp2_session *http, const nghttp2_frame *frame, const ui
         stream->status = (int)lesser(strtoul(value, NULL, 10), INT16_MAX);
     else if (strcmp(name, "leat-error") == 0 && value[0] == '-')
         stream->error = -(int)lesser(strtoul(value + 1, NULL, 10), INT16_MAX);
+    else if (strcmp(name, ":status") == 0 && strcmp(value, "200") != 0 && !stream->message &&
+             asprintf(&stream->message, "it answers with HTTP's status %.8s", value) < 0)
+        stream->message = NULL;
     else if (strcmp(name, "grpc-message") == 0 && !stream->message)
         stream->message = percent_decode(value);
     return 0;

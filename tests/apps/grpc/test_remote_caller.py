@@ -10,6 +10,8 @@ from remote import Gateway, Service, allow, certificate, check, nodes, run_gatew
 from gateways import free_port
 from rig import HOUR_MS, WAIT_MS, Tally
 
+PING = 6  # HTTP/2's type of frame
+
 
 def addresses(*gateways):
     return "gateways=" + ",".join(f"127.0.0.1:{getattr(each, 'port', each)}" for each in gateways)
@@ -119,6 +121,31 @@ def a_query_finds_a_process(cluster):
     ann.refuses("ENOPROCESS", "query", "total", saying="process")
 
 
+def a_gateway_that_hangs_behind_a_proxy_is_left(cluster):
+    """The proxy answers every PING itself, as those for HTTP/2 do."""
+    service, hung, other = served(cluster, count=2)
+    listener, is_hung = socket.create_server(("127.0.0.1", 0)), threading.Event()
+
+    def forward(source, target, from_caller):
+        with contextlib.suppress(OSError), source.makefile("rb") as frames:
+            target.sendall(frames.read(24 * from_caller))
+            while head := frames.read(9):
+                frame = head + frames.read(int.from_bytes(head[:3], "big"))
+                if not is_hung.is_set():
+                    target.sendall(frame)
+                elif from_caller and head[3] == PING:
+                    source.sendall(frame[:4] + b"\1" + frame[5:])
+
+    def relay():
+        ends = listener.accept()[0], socket.create_connection(("127.0.0.1", hung.port))
+        threading.Thread(target=forward, args=(ends[1], ends[0], False), daemon=True).start()
+        forward(*ends, True)
+    threading.Thread(target=relay, daemon=True).start()
+    ann = caller(service, addresses(listener.getsockname()[1], other), session_ms=10000)
+    is_hung.set()
+    same(ann("call", "add 1"), ["1"], "the reply")
+
+
 def other_server(answer):
     """Listens on a free port, and gives every connection these bytes."""
     listener, connections = socket.create_server(("127.0.0.1", 0)), []
@@ -191,5 +218,6 @@ if __name__ == "__main__":
     TESTS = [(test.__name__.replace("_", " "), test, nodes(3 if test is a_query_finds_a_process else 1))
              for test in (outcomes_are_those_of_a_local_caller, a_call_that_timed_out_is_applied_once,
                           only_a_live_caller_keeps_its_session, a_query_finds_a_process,
-                          a_query_survives_a_retired_connection, mistakes_are_explained)]
+                          a_query_survives_a_retired_connection, a_gateway_that_hangs_behind_a_proxy_is_left,
+                          mistakes_are_explained)]
     sys.exit(run_gateway_tests([*TESTS, *map(in_language, ("c", "go", "java", "python", "rust"))]))
