@@ -2,6 +2,7 @@
 #include "witness.h"
 
 #include "answers.h"
+#include "base/compare.h"
 #include "cluster.h"
 #include "read/reader_private.h"
 
@@ -10,7 +11,7 @@
 static struct {
     struct sim_client self;
     bool is_served, stops;
-    uint64_t wanted_bytes, acked_bytes;
+    uint64_t asked_bytes, wanted_bytes, acked_bytes;
     uint64_t acked_end;   /* the offset behind the newest acknowledged record */
     uint64_t read_offset; /* the reader's next */
 } all;
@@ -113,8 +114,15 @@ void witness_begin(unsigned node)
 
 void witness_ask(uint64_t bytes)
 {
+    all.asked_bytes = bytes;
     all.wanted_bytes = all.acked_bytes + bytes;
     all.is_served = false;
+}
+
+uint64_t witness_delay_ns(void)
+{
+    uint64_t shortest = least(draw.entry_kib << 10, LEDGER_BYTES_MAX) / 2;
+    return all.asked_bytes / (IN_FLIGHT * shortest) * 4 * draw.delay_us * SIM_US;
 }
 
 bool witness_is_served(void)

@@ -16,6 +16,8 @@
 void witness_begin(unsigned node);
 /* It is served when so many more bytes are acknowledged and read, and a tail query covers them. */
 void witness_ask(uint64_t bytes);
+/* What those appends spend on the network, with two round trips for each few of them. */
+uint64_t witness_delay_ns(void);
 bool witness_is_served(void);
 void witness_stop(void);
 

@@ -67,7 +67,9 @@ static void disk_set(bool is_sick)
 
 static void await(bool (*is_done)(void), const char *rule, const char *failure)
 {
-    for (uint64_t until_ns = world.now_ns + WITNESS_PATIENCE_NS; !world.ending && !is_done();) {
+    uint64_t until_ns = world.now_ns + WITNESS_PATIENCE_NS +
+                        (is_done == witness_is_served ? witness_delay_ns() : 0);
+    while (!world.ending && !is_done()) {
         if (world.now_ns >= until_ns) {
             check_trace();
             world_fail(rule, "the disk of node %u %s %s, and %s", all.node + 1,
