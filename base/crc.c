@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "base/copied.h"
+#include "base/local/copied.h"
 
 /* ISA-L takes an int length and neither inverts at the start nor at the end. */
 #define CRC_CALL_BYTES_MAX   (1u << 30)

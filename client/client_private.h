@@ -39,13 +39,13 @@
 #include "append/chain.h"
 #include "append/linger.h"
 #include "append/table.h"
-#include "base/arena.h"
-#include "base/base_frame.h"
-#include "base/compressed.h"
-#include "base/control.h"
-#include "base/frame.h"
-#include "base/ring.h"
-#include "base/spin.h"
+#include "base/local/arena.h"
+#include "base/layout/base_frame.h"
+#include "base/layout/compressed.h"
+#include "base/local/control.h"
+#include "base/layout/frame.h"
+#include "base/local/ring.h"
+#include "base/local/spin.h"
 #include "connection/extension.h"
 #include "connection/task_private.h"
 #include "include/client/local.h"
@@ -90,7 +90,7 @@ enum client_state { CLIENT_DOWN, CLIENT_ASKED, CLIENT_MAPPED, CLIENT_UP, CLIENT_
  */
 enum client_identity { CLIENT_ID_GOOD, CLIENT_ID_SPENT, CLIENT_ID_FRESH };
 
-/* Of a node whose workers sleep (base/ring.h). */
+/* Of a node whose workers sleep (base/local/ring.h). */
 struct client_doorbells {
     bool are_open;
     int worker_fd;

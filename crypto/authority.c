@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Creates a CA and issues certificates, with P-256 keys. See crypto/certificate.h.
- * Tests: tests/system/test_cert.py.
+ * Tests: tests/system/security/test_cert.py.
  */
 #include <errno.h>
 #include <fcntl.h>

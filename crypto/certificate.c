@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Reads certificates and keys. See crypto/certificate.h and pem.h.
- * Tests: tests/system/test_cert.py, tests/fuzz/handshake.c.
+ * Tests: tests/system/security/test_cert.py, tests/fuzz/handshake.c.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * See crypto/tls.h. Certificate dates are ignored, so that a wrong clock cannot stop a cluster.
- * Tests: tests/node/test_seal.c, tests/system/test_encryption.py.
+ * Tests: tests/node/test_seal.c, tests/system/security/test_encryption.py.
  */
 #include "crypto/tls.h"
 

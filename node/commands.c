@@ -145,7 +145,7 @@ static int command_partitions(const struct node_worker *worker, struct node_comm
     if (!catalogue_find(catalogue, command->log_id))
         return LEAT_ENOLOG;
     command->ret_position = label && label->role == LEAT_LABEL_TOPIC ? label->index : 0;
-    command->ret_offset = worker->catalogue.version; /* base/control_version.h */
+    command->ret_offset = worker->catalogue.version; /* base/local/control_version.h */
     return LEAT_OK;
 }
 

@@ -13,11 +13,15 @@ node_folders = {
            'configured.c', 'monitor.c', 'monitor_report.c', 'monitor_train.c', 'relay.c', 'replay.c', 'roster.c', 'route.c', 'seal.c',
            'transport.c', 'transport_budget.c', 'transport_repair.c'],
   'secure': ['attempt.c', 'handshaker.c', 'requirement.c', 'sessions.c'],
-  'log': ['campaigns.c', 'pager.c', 'pages.c', 'pages_free.c', 'pages_fold.c', 'pages_share.c', 'pool.c', 'walks.c',
-          'stand_in.c',
-          'absence.c', 'arena.c', 'assemble.c', 'balance.c', 'cut.c', 'dma.c', 'heartbeats.c', 'history.c', 'holds.c', 'links.c', 'log.c',
-          'base_config.c', 'log_access.c', 'log_batch.c', 'log_client.c', 'log_pack.c', 'log_service.c', 'members.c', 'peer_changes.c', 'reconfigure.c', 'repair.c', 'retention.c', 'send.c', 'slow_disk.c',
-          'reports.c', 'usage.c', 'fitness.c', 'fetch_ask.c', 'fetch_serve.c', 'first.c', 'tiering.c', 'worker_logs.c'],
+  'log': ['append/log_access.c', 'append/log_batch.c', 'append/log_client.c', 'append/log_pack.c',
+          'append/log_service.c', 'leaders/absence.c', 'leaders/balance.c', 'leaders/campaigns.c', 'leaders/fitness.c',
+          'leaders/slow_disk.c', 'log.c', 'members/base_config.c', 'members/members.c', 'members/peer_changes.c',
+          'members/reconfigure.c', 'members/reports.c', 'members/usage.c', 'memory/arena.c', 'memory/dma.c',
+          'memory/pager.c', 'memory/pages.c', 'memory/pages_fold.c', 'memory/pages_free.c', 'memory/pages_share.c',
+          'memory/pool.c', 'replicate/assemble.c', 'replicate/cut.c', 'replicate/gap_repair.c', 'replicate/heartbeats.c', 'replicate/history.c',
+          'replicate/links.c', 'replicate/send.c', 'segments/fetch_ask.c', 'segments/fetch_serve.c', 'segments/first.c',
+          'segments/holds.c', 'segments/repair.c', 'segments/retention.c', 'segments/stand_in.c', 'segments/tiering.c',
+          'walks.c', 'worker_logs.c'],
   'txn': ['decide.c', 'drain.c', 'fetch.c', 'prepare.c', 'route.c', 'votes.c', 'waits.c'],
   'backup': ['cut_answer.c', 'cut_coordinate.c'],
   'request': ['admin.c', 'clients.c', 'cluster.c', 'complete.c', 'doorbells.c', 'forward.c', 'handover.c', 'inbox.c', 'intake.c', 'libraries.c', 'operate.c',
@@ -40,6 +44,9 @@ node_libs = []
 node_lib_of = {}
 foreach folder : ['config', 'common', 'catalogue', 'peer', 'secure', 'log', 'txn', 'backup', 'request', 'control', '.']
   inc_node_private += folder == '.' ? include_directories('.', 'lifecycle') : include_directories(folder)
+  foreach part : folder == 'log' ? ['append', 'leaders', 'members', 'memory', 'replicate', 'segments'] : []
+    inc_node_private += include_directories(folder / part)
+  endforeach
   sources = []
   foreach name : node_folders[folder]
     sources += files(folder / name)

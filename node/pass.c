@@ -13,6 +13,7 @@
 #include "rounds.h"
 #include "seal.h"
 #include "worker.h"
+#include "gap_repair.h"
 
 #define PASS_EVENTS_MAX 256u
 #define PASS_WAIT_NS    1000000000u

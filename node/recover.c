@@ -3,7 +3,7 @@
  * The files of a forced recovery (catalogue/forced.h): a stopped node's report, and the order in
  * its data directory. A new order is `recovery.new`. The next start gives the node's copies their
  * names, and renames the file to `recovery` before it serves. Any thread; blocks.
- * Tests: tests/system/test_recover.py.
+ * Tests: tests/system/changes/test_recover.py.
  */
 #include "recover.h"
 

@@ -3,7 +3,7 @@
  * How a client node leaves the history from before a forced recovery (CN4). It stops, and stores
  * its new disk's id and its join token in the file `rejoin`. The next start formats the data
  * directory again, and removes that file before it sends anything. No worker runs meanwhile.
- * Tests: tests/system/test_client_nodes.py, tests/sim/.
+ * Tests: tests/system/changes/test_client_nodes.py, tests/sim/.
  */
 #ifndef LEAT_NODE_REJOIN_H
 #define LEAT_NODE_REJOIN_H

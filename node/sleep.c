@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See sleep.h. Worker's thread. Tests: tests/system/test_block.py, tests/sim/ (rules WK1 to WK4).
+ * See sleep.h. Worker's thread. Tests: tests/system/clients/test_block.py, tests/sim/ (rules WK1 to
+ * WK4).
  */
 #include "sleep.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * When each log got how far (base/trace.h). Off unless configured: then a point costs the pass one
- * branch. On, it costs a look at each busy log, and 32 bytes for each that moved.
+ * When each log got how far (base/local/trace.h). Off unless configured: then a point costs the
+ * pass one branch. On, it costs a look at each busy log, and 32 bytes for each that moved.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -2,7 +2,7 @@
  *
  * The one way in and the one way out. Tests: tests/replication/, golden traces in tests/traces/.
  */
-#include "base/untouched.h"
+#include "base/system/untouched.h"
 #include "core_private.h"
 
 #include <string.h>

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/untouched.h"
+#include "base/system/untouched.h"
 
 static uint32_t slot_of(const struct leat_uuid *client)
 {

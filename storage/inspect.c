@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/label.h"
+#include "base/layout/label.h"
 #include "base/crc.h"
 #include "recovery/rebuild.h"
 #include "disk/files.h"

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/frame.h"
-#include "base/now.h"
+#include "base/layout/frame.h"
+#include "base/system/now.h"
 #include "storage/disk.h"
 #include "disk/files.h"
 #include "leat/error.h"

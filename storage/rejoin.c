@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Formats a client node's directory again (storage/join.h). Any thread; blocks.
- * Tests: tests/system/test_client_nodes.py, tests/sim/.
+ * Tests: tests/system/changes/test_client_nodes.py, tests/sim/.
  */
 #include <errno.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
  *
  * Signals between the worker and the background thread (shared.h). Either thread calls these.
  */
-#include "base/now.h"
+#include "base/system/now.h"
 #include "state.h"
 
 uint64_t helper_now_ns(void)

@@ -7,8 +7,8 @@
 
 #include <stdlib.h>
 
-#include "base/now.h"
-#include "base/stack.h"
+#include "base/system/now.h"
+#include "base/system/stack.h"
 
 #define STACK_BYTES (8u << 20) /* address space; SQLite expects a thread's usual stack */
 #define SLICE_NS    (2 * NS_PER_MS)

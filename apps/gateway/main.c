@@ -14,8 +14,8 @@
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
 
-#include "base/http.h"
-#include "base/spool.h"
+#include "base/system/http.h"
+#include "base/system/spool.h"
 #include "gateway_private.h"
 
 #define ATTACH_TRIES 12 /* of 5 s each: the node may be starting too */

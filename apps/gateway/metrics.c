@@ -3,7 +3,7 @@
  * Prometheus metrics and the health check over HTTP. The server runs on the loop's thread, so no
  * counter is shared.
  */
-#include "base/http.h"
+#include "base/system/http.h"
 #include "gateway_private.h"
 
 static uv_poll_t watcher;

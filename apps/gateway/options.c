@@ -8,7 +8,7 @@
 #include <string.h>
 #include <yaml.h>
 
-#include "base/parse_option.h"
+#include "base/text/parse_option.h"
 #include "gateway_private.h"
 #include "leat/admin.h"
 

@@ -5,7 +5,7 @@
  */
 #include <stdarg.h>
 
-#include "base/spool.h"
+#include "base/system/spool.h"
 #include "gateway_private.h"
 
 const struct gateway_program *gateway_program;

@@ -6,7 +6,7 @@
  */
 #include <stdlib.h>
 
-#include "base/log_names.h"
+#include "base/layout/log_names.h"
 #include "grpc.h"
 
 #define UNUSED_MS 60000u

@@ -8,7 +8,7 @@
  *   metrics.c  /metrics and /health, on a thread of their own
  *   services.c  the metrics of services
  *
- * Tests: tests/system/test_compaction.py.
+ * Tests: tests/system/topics/test_compaction.py.
  */
 #ifndef LEAT_KEEPER_H
 #define LEAT_KEEPER_H

@@ -8,9 +8,9 @@
 #include <sys/resource.h>
 #include <time.h>
 
-#include "base/http.h"
-#include "base/parse_option.h"
-#include "base/spool.h"
+#include "base/system/http.h"
+#include "base/text/parse_option.h"
+#include "base/system/spool.h"
 #include "tiering.h"
 
 #define GO_ON          (-1)

@@ -5,8 +5,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/http.h"
-#include "base/parse_option.h"
+#include "base/system/http.h"
+#include "base/text/parse_option.h"
 #include "keeper.h"
 
 static bool metrics_write(const void *context, FILE *out)

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/json.h"
-#include "base/now.h"
+#include "base/text/json.h"
+#include "base/system/now.h"
 #include "keeper.h"
 #include "leat/admin.h"
 

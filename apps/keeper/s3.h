@@ -7,7 +7,7 @@
  *   s3_xml.c       the XML of a reply
  *   s3.c           objects, multipart uploads and listings
  *
- * Tests: tests/system/test_tiering.py.
+ * Tests: tests/system/storage/test_tiering.py.
  */
 #ifndef LEAT_KEEPER_S3_H
 #define LEAT_KEEPER_S3_H

@@ -5,8 +5,8 @@
  */
 #include <stdlib.h>
 
-#include "base/http.h"
-#include "base/json.h"
+#include "base/system/http.h"
+#include "base/text/json.h"
 #include "keeper.h"
 #include "store/survey.h"
 

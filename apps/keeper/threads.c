@@ -9,7 +9,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/spool.h"
+#include "base/system/spool.h"
 #include "keeper.h"
 
 #define WARNINGS     16u /* in WARNING_MS */

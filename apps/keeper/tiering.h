@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The threads that upload segments, supply them to the node, and sweep the store. Each has its own
- * connections. Tests: tests/system/test_tiering.py.
+ * connections. Tests: tests/system/storage/test_tiering.py.
  */
 #ifndef LEAT_KEEPER_TIERING_H
 #define LEAT_KEEPER_TIERING_H

@@ -30,9 +30,9 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "base/base_frame.h"
+#include "base/layout/base_frame.h"
 #include "base/histogram.h"
-#include "base/json.h"
+#include "base/text/json.h"
 #include "launch.h"
 
 #define BENCH_NODES_MAX     7u /* of --local; a cluster may grow to LEAT_NODES_MAX */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Where a microsecond goes: what the nodes of a private cluster noted of their logs' progress
- * (base/trace.h), put beside when a client published each append and saw it end. All on one host,
- * so by one clock.
+ * (base/local/trace.h), put beside when a client published each append and saw it end. All on one
+ * host, so by one clock.
  */
 #include <fcntl.h>
 #include <glob.h>
@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/trace.h"
+#include "base/local/trace.h"
 #include "bench.h"
 
 /* A node came to `position` at `ns`; both rise. */

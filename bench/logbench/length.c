@@ -14,7 +14,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "base/pages.h"
+#include "base/system/pages.h"
 #include "bench.h"
 #include "dataplane/clock.h"
 #include "leat/leat.h"

@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/frame.h"
+#include "base/layout/frame.h"
 #include "base/histogram.h"
 #include "bench.h"
 #include "dataplane/clock.h"

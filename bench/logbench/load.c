@@ -14,7 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/ring.h"
+#include "base/local/ring.h"
 #include "bench.h"
 #include "cpu.h"
 #include "dataplane/clock.h"

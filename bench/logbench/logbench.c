@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/descriptors.h"
+#include "base/system/descriptors.h"
 #include "bench.h"
 #include "html.h"
 #include "members.h"

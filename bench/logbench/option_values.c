@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/parse.h"
-#include "base/suggest.h"
+#include "base/text/parse.h"
+#include "base/text/suggest.h"
 
 static char expected[160];
 

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "base/frame.h"
+#include "base/layout/frame.h"
 #include "bench.h"
 #include "dataplane/clock.h"
 #include "dataplane/idle.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/frame.h"
+#include "base/layout/frame.h"
 #include "replication/core.h"
 
 #define NODES        3u

@@ -18,7 +18,7 @@
 
 #include "base/assert.h"
 #include "base/crc.h"
-#include "base/frame.h"
+#include "base/layout/frame.h"
 #include "dataplane/wire.h"
 #include "micro.h"
 #include "replication/sessions.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See client/catalogue.h. Tests: tests/system/test_topic_rows.py.
+ * See client/catalogue.h. Tests: tests/system/topics/test_topic_rows.py.
  */
 #include "include/client/catalogue.h"
 
@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "admin/logs_private.h"
-#include "base/control_version.h"
+#include "base/local/control_version.h"
 #include "leat/admin.h"
 
 #define PROTECT_NS (2000 * CLIENT_MS)  /* a service starts without the catalogue's leader too */

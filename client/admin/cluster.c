@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Requests that change the cluster's nodes or a log's placement (docs/internals/membership.md).
- * Each uses a connection of its own. Any thread. Tests: tests/system/test_membership.py.
+ * Each uses a connection of its own. Any thread. Tests: tests/system/changes/test_membership.py.
  */
 #include <arpa/inet.h>
 #include <stdarg.h>
@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/library_level.h"
+#include "base/local/library_level.h"
 #include "client_private.h"
 #include "include/client/catalogue.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See client/grants.h. Tests: tests/system/test_grants.py.
+ * See client/grants.h. Tests: tests/system/security/test_grants.py.
  */
 #include "include/client/grants.h"
 

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/small_arenas.h"
+#include "base/layout/small_arenas.h"
 #include "admin/logs_private.h"
 #include "include/client/catalogue.h"
 #include "include/client/grants.h"

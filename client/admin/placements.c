@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Takes replicas and leaders out of the cluster view (leat_cluster(3)).
- * Any thread. Tests: tests/system/test_async.py.
+ * Any thread. Tests: tests/system/clients/test_async.py.
  */
 #include <stdbool.h>
 #include <stdlib.h>

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Encodes a message as a keyed record (base/keyed.h). Any thread.
+ * Encodes a message as a keyed record (base/layout/keyed.h). Any thread.
  */
 #ifndef LEAT_CLIENT_ENCODE_H
 #define LEAT_CLIENT_ENCODE_H
 
-#include "base/keyed.h"
+#include "base/layout/keyed.h"
 #include "include/client/stamp.h"
 
 _Static_assert((int)LEAT_KEYED_NULL == LEAT_ENVELOPE_NULL << 1 &&

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Raises the cluster's feature level before the first record of an attach that needs it.
- * Tests: tests/system/test_txn.py.
+ * Tests: tests/system/topics/test_txn.py.
  */
 #include "client_private.h"
 

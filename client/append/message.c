@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Writes and reads the key, headers and marks of a record (base/keyed.h). A message is encoded
- * straight into the ring, the batch or the transaction. Tests: tests/system/test_topics.py.
+ * Writes and reads the key, headers and marks of a record (base/layout/keyed.h). A message is
+ * encoded straight into the ring, the batch or the transaction. Tests:
+ * tests/system/topics/test_topics.py.
  */
 #include <string.h>
 

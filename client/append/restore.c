@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Appends that keep a record's offset and timestamp. Tests: tests/system/test_backup.py,
+ * Appends that keep a record's offset and timestamp. Tests: tests/system/backup/test_backup.py,
  * tests/sim/.
  */
 #include "client_private.h"

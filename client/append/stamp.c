@@ -4,7 +4,7 @@
  */
 #include "include/client/stamp.h"
 
-#include "base/keyed.h"
+#include "base/layout/keyed.h"
 
 #define FIELD(name, flags)                                                                         \
     {                                                                                              \

@@ -2,7 +2,7 @@
  *
  * Builds a transaction and commits it. Each part is an append of its own to the node. results.c
  * joins their completions into one result. The client has no part in the decision.
- * Tests: tests/system/test_txn.py, tests/sim/.
+ * Tests: tests/system/topics/test_txn.py, tests/sim/.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "append/txn_private.h"
-#include "base/keyed.h"
+#include "base/layout/keyed.h"
 #include "call/call_private.h"
 
 #define FLAGS_KEYED (LEAT_FLAT_NULL | LEAT_FLAT_TIMED | LEAT_FLAT_KEY)

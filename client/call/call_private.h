@@ -8,7 +8,7 @@
  *   bulk.c   appends and transactions of flat records
  *   feed.c   reads into flat records
  *
- * Tests: tests/system/test_async.py, bindings/scenarios/.
+ * Tests: tests/system/clients/test_async.py, bindings/scenarios/.
  */
 #ifndef LEAT_CLIENT_CALL_PRIVATE_H
 #define LEAT_CLIENT_CALL_PRIVATE_H

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "base/now.h"
-#include "base/trim.h"
+#include "base/system/now.h"
+#include "base/layout/trim.h"
 #include "compact/compact_private.h"
 #include "include/client/stamp.h"
 #include "leat/admin.h"

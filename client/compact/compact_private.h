@@ -9,7 +9,7 @@
  *   overdue.c      notices that no run happens
  *   refill.c       a partition that ends below its image's cut
  *
- * Tests: tests/system/test_compaction.py, tests/sim/.
+ * Tests: tests/system/topics/test_compaction.py, tests/sim/.
  */
 #ifndef LEAT_CLIENT_COMPACT_PRIVATE_H
 #define LEAT_CLIENT_COMPACT_PRIVATE_H

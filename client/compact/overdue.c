@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-#include "base/now.h"
+#include "base/system/now.h"
 #include "compact/compact_private.h"
 #include "leat/owner.h"
 

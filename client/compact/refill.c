@@ -4,7 +4,7 @@
  * next records would get offsets that readers take from the image. So the partition first gets the
  * image's records for those offsets, and a filler for each one that was compacted away.
  */
-#include "base/keyed.h"
+#include "base/layout/keyed.h"
 #include "compact/compact_private.h"
 
 #define IN_FLIGHT_MOST 1024u

@@ -31,7 +31,7 @@ static void drive_down(struct leat_client *client, uint64_t now_ns)
     /* of the worker that most appends are for; those of other logs are handed over in the node */
     struct leat_control_request request = client_request(LEAT_CONTROL_ATTACH, LEAT_DEFAULT_LOG);
     request.client = client->id;
-    request.position = LEAT_FEATURE_LEVEL_MAX; /* base/library_level.h */
+    request.position = LEAT_FEATURE_LEVEL_MAX; /* base/local/library_level.h */
     request.node_id = client->is_on_demand ? LEAT_CONTROL_ON_DEMAND : 0;
     request.ring_bytes = client->ring_bytes;
     request.completion_count = client->table_count;

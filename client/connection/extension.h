@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The extension of a ring on demand (base/ring.h, ADR 0128). The client's thread.
+ * The extension of a ring on demand (base/local/ring.h, ADR 0128). The client's thread.
  *
  *   NONE -> USED      a record does not fit the resident part
  *   USED -> LEAVING   little was appended for a while, and the ring is empty
@@ -15,7 +15,7 @@
 
 #include <stdint.h>
 
-#include "base/ring.h"
+#include "base/local/ring.h"
 
 #define EXTENSION_RECORDS_END (LEAT_RING_RESIDENT_BYTES - LEAT_RING_ALIGN)
 /* From here on, a ring without its extension begins again as soon as it is empty. */

@@ -2,7 +2,7 @@
  *
  * A client that attaches again checks that the node still has the history that the client knew
  * (rule U3). After a restore or a new format it has not: offsets name other records, and
- * acknowledged appends are gone. Tests: tests/system/test_restore.py.
+ * acknowledged appends are gone. Tests: tests/system/backup/test_restore.py.
  */
 #include "client_private.h"
 

@@ -3,7 +3,7 @@
  * Releases what a client holds for arenas that its node has deleted. The node keeps a descriptor
  * for each while anyone maps it. The log may live on at other nodes, so the client keeps its
  * sequence and its writer epoch, and asks the node again at the next use. Tests:
- * tests/system/test_logs.py.
+ * tests/system/clients/test_logs.py.
  */
 #include <stdlib.h>
 

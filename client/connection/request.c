@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * One request and its reply on the node's control socket (base/control.h).
+ * One request and its reply on the node's control socket (base/local/control.h).
  */
 #include <errno.h>
 #include <fcntl.h>

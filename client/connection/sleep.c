@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The client's half of the two doorbells that a node with `worker.idle: block` gives it
- * (base/ring.h). Tests: tests/system/test_block.py, tests/sim/.
+ * (base/local/ring.h). Tests: tests/system/clients/test_block.py, tests/sim/.
  */
 #include <poll.h>
 #include <sched.h>

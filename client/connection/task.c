@@ -9,7 +9,7 @@
 
 #include "append/txn_private.h"
 #include "base/assert.h"
-#include "base/stack.h"
+#include "base/system/stack.h"
 
 #define STACK_BYTES (512u << 10)
 #define POLL_NS     CLIENT_MS           /* for a descriptor that the epoll set does not take */

@@ -6,7 +6,7 @@
  *
  * A task is stopped by making it late: every wait then returns at once, every request fails, and
  * every loop ends through client_is_late(). It always returns by itself, and frees what it holds.
- * Tests: tests/system/test_async.py.
+ * Tests: tests/system/clients/test_async.py.
  */
 #ifndef LEAT_CLIENT_TASK_PRIVATE_H
 #define LEAT_CLIENT_TASK_PRIVATE_H

@@ -3,7 +3,7 @@
  * A descriptor for event loops: an epoll set of the node's eventfd (results, moved logs), the
  * control socket (the node went) and a timer (deadlines, attaching again). It is armed when a poll
  * or a reader found nothing: a store, and system calls only for what changed since the last time.
- * Protocol: base/ring.h. Tests: tests/client/test_wake.c.
+ * Protocol: base/local/ring.h. Tests: tests/client/test_wake.c.
  */
 #include <fcntl.h>
 #include <sys/epoll.h>

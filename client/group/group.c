@@ -3,7 +3,7 @@
  * A member of a group (group_private.h). Its lanes follow the state that it has read: a lane is
  * open while the state gives it the partition, and paused while it is being released. It gives no
  * record after a write whose outcome is unknown, until another one has succeeded.
- * Tests: tests/system/test_groups.py, tests/sim/.
+ * Tests: tests/system/topics/test_groups.py, tests/sim/.
  */
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Describes and resets a group without joining it (group_private.h).
- * Tests: tests/system/test_groups.py.
+ * Tests: tests/system/topics/test_groups.py.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The writes that a member's program asks for: commits and renewals. See member_private.h.
- * Tests: tests/system/test_groups.py, tests/sim/.
+ * Tests: tests/system/topics/test_groups.py, tests/sim/.
  */
 #include <string.h>
 

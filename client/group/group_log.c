@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A group's log (group_private.h). Only its last record counts, so size retention bounds it.
- * Tests: tests/system/test_groups.py, tests/sim/.
+ * Tests: tests/system/topics/test_groups.py, tests/sim/.
  */
 #include <inttypes.h>
 #include <stdlib.h>

@@ -9,8 +9,8 @@
 
 #include "append/encode.h"
 #include "base/assert.h"
-#include "base/kafka_record.h"
-#include "base/run.h"
+#include "base/layout/kafka_record.h"
+#include "base/layout/run.h"
 
 _Static_assert(sizeof(struct leat_compressed_head) == 16 &&
                    offsetof(struct leat_compressed_head, last_index) == 0,

@@ -3,7 +3,7 @@
  * A reader at a COMPRESSED frame (ADR 0127). Tests: tests/apps/kafka/test_compressed.py,
  * tests/sim/.
  */
-#include "base/run.h"
+#include "base/layout/run.h"
 #include "leat/owner.h"
 #include "read/reader_private.h"
 

@@ -5,7 +5,7 @@
  */
 #include <string.h>
 
-#include "base/copied.h"
+#include "base/local/copied.h"
 #include "read/reader_private.h"
 
 void reader_memory(void *to, const uint8_t *from, uint64_t length)

@@ -13,8 +13,8 @@
 #ifndef LEAT_CLIENT_READER_PRIVATE_H
 #define LEAT_CLIENT_READER_PRIVATE_H
 
-#include "base/keyed.h"
-#include "base/records.h"
+#include "base/layout/keyed.h"
+#include "base/layout/records.h"
 #include "include/client/expansion.h"
 #include "include/client/inspect.h"
 #include "client_private.h"

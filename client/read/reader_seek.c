@@ -4,17 +4,17 @@
  *
  * Every segment begins with a BASE frame that carries the next offset and the last time, so the
  * segment is found by halving those that are held. Within it a sparse index is halved: the arena's
- * hints (base/arena.h), or behind its horizon the segment's own (base/segment_index.h). An index is
- * believed in nothing but where to look: the frame that it leads to is checked like any other, and
- * what it says of itself decides. Without an index the segment is walked from its beginning.
- * Tests: tests/client/test_seek.c.
+ * hints (base/local/arena.h), or behind its horizon the segment's own
+ * (base/layout/segment_index.h). An index is believed in nothing but where to look: the frame that
+ * it leads to is checked like any other, and what it says of itself decides. Without an index the
+ * segment is walked from its beginning. Tests: tests/client/test_seek.c.
  */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/crc.h"
-#include "base/segment_index.h"
+#include "base/layout/segment_index.h"
 #include "read/reader_private.h"
 
 /* What is sought: the first record of this offset, or of this log time, or above. */

@@ -2,7 +2,7 @@
  *
  * Where a reader waits: for a repair, and for records. A non-blocking client's reader first reads
  * without asking the node. If that is not enough, a task reads up to the next record.
- * Tests: tests/client/test_reader.c, tests/system/test_async.py.
+ * Tests: tests/client/test_reader.c, tests/system/clients/test_async.py.
  */
 #include "read/reader_private.h"
 

@@ -6,7 +6,7 @@
  *
  * Beyond VERDICTS_WHOLE it keeps only each subject's first verdict. What it holds is then still
  * true, but the search for a later record must begin anew. The client's thread.
- * Tests: tests/client/test_verdicts.c, tests/system/test_owners.py.
+ * Tests: tests/client/test_verdicts.c, tests/system/clients/test_owners.py.
  */
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Finds a transaction's records in a log. Each of them names its DECIDE frame by position.
- * Tests: tests/system/test_txn.py, tests/sim/.
+ * Tests: tests/system/topics/test_txn.py, tests/sim/.
  */
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The local budget, which lies in the flags of a log's catalogue row. Any thread.
- * Tests: tests/system/test_tiering.py.
+ * Tests: tests/system/storage/test_tiering.py.
  */
 #include <inttypes.h>
 #include <stdlib.h>

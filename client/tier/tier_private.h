@@ -7,7 +7,7 @@
  *   supply.c  segments out of it
  *   sweep.c   deletion (TS3), and the search for lost objects
  *
- * Tests: tests/system/test_tiering.py, tests/sim/.
+ * Tests: tests/system/storage/test_tiering.py, tests/sim/.
  */
 #ifndef LEAT_CLIENT_TIER_PRIVATE_H
 #define LEAT_CLIENT_TIER_PRIVATE_H

@@ -9,7 +9,7 @@
 
 #include "base/assert.h"
 #include "base/crc.h"
-#include "base/segment_check.h"
+#include "base/layout/segment_check.h"
 #include "tier/tier_private.h"
 
 #define PUTS_MAX   3u  /* of one segment in one call */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Named consumers (consumer_private.h). A commit is conditional on the next offset of the
- * consumer's log, its version. Tests: tests/system/test_topics.py and test_consumers.py.
+ * consumer's log, its version. Tests: tests/system/topics/test_topics.py and test_consumers.py.
  */
 #include <inttypes.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  * Are the records below a consumer's offset still those that it consumed? A forced recovery or a
  * restore can give their offsets to new records. Log time never goes back and a restore keeps it,
  * so the new records are those that are later than the consumer's stamp. In doubt a consumer
- * repeats records. Tests: tests/system/test_consumers.py, test_readers.py.
+ * repeats records. Tests: tests/system/topics/test_consumers.py, test_readers.py.
  */
 #include "include/client/adopt.h"
 #include "leat/owner.h"

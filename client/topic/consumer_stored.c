@@ -2,7 +2,7 @@
  *
  * A consumer's log (consumer_private.h). A commit is a batch of two records: the stamps, and then
  * one line of decimal offsets. Release 0.2.0 reads and writes only the line. Only the last commit
- * counts, so size retention bounds the log. Tests: tests/system/test_consumers.py.
+ * counts, so size retention bounds the log. Tests: tests/system/topics/test_consumers.py.
  */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * See image_private.h. An image is input from another process, and every length is checked.
- * Tests: tests/system/test_compaction.py, tests/fuzz/streams.c.
+ * Tests: tests/system/topics/test_compaction.py, tests/fuzz/streams.c.
  */
 #include <stdlib.h>
 

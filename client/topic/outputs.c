@@ -2,7 +2,7 @@
  *
  * Keeps the output of consumers and groups in the order of their commits. Another process's
  * transaction may be committed while one of its logs has not yet published it. This client's
- * records could overtake it there. A tail waits for it. Tests: tests/system/test_topics.py.
+ * records could overtake it there. A tail waits for it. Tests: tests/system/topics/test_topics.py.
  */
 #include "append/txn_private.h"
 #include "topic/topic_private.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * An open topic: its partitions' logs, and the partition of a message. It
- * belongs to its client's thread. Tests: tests/system/test_topics.py.
+ * belongs to its client's thread. Tests: tests/system/topics/test_topics.py.
  */
 #include <stdio.h>
 #include <stdlib.h>

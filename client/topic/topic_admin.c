@@ -2,7 +2,7 @@
  *
  * Creates, changes and deletes a topic. From feature level 4 on, each is one request to the leader
  * of log 0 (CT3). Below that, topic_by_logs.c does the work. Any thread.
- * Tests: tests/system/test_topic_rows.py.
+ * Tests: tests/system/topics/test_topic_rows.py.
  */
 #include <inttypes.h>
 #include <stdio.h>

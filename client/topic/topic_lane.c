@@ -3,7 +3,7 @@
  * Follows one partition. Where a compacted partition is trimmed, the lane takes the newest image,
  * gives its records in the place of the partition's reader, and goes on in the partition at the cut
  * (CP4). The reader's image_offset is the next offset to give in both states.
- * Tests: tests/system/test_compaction.py, test_readers.py, tests/sim/.
+ * Tests: tests/system/topics/test_compaction.py, test_readers.py, tests/sim/.
  */
 #include "base/assert.h"
 #include "include/client/stamp.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The offset that a start means in a partition. The client's thread.
- * Tests: tests/system/test_topics.py, test_compaction.py.
+ * Tests: tests/system/topics/test_topics.py, test_compaction.py.
  */
 #include "leat/owner.h"
 #include "read/reader_private.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A topic's logs are related by their labels (base/label.h, docs/internals/topics.md). Below
+ * A topic's logs are related by their labels (base/layout/label.h, docs/internals/topics.md). Below
  * feature level 4 the labels follow from the logs' names.
  *
  *   topic_names.c    finds a topic in a copy of the catalogue
@@ -14,7 +14,7 @@
  *   image_read.c     reads an image (client/image.h)
  *   consumer.c       named consumers (consumer_private.h)
  *
- * Tests: tests/system/test_topics.py, test_topic_rows.py.
+ * Tests: tests/system/topics/test_topics.py, test_topic_rows.py.
  */
 #ifndef LEAT_CLIENT_TOPIC_PRIVATE_H
 #define LEAT_CLIENT_TOPIC_PRIVATE_H

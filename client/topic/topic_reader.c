@@ -3,7 +3,7 @@
  * Follows the partitions of a topic, with one lane for each. The partitions take turns, so a busy
  * or failing one starves no other. The node holds each request for a segment in the object store
  * for some milliseconds. So a blocking client's lanes never ask for one in their turns, and one of
- * them at a time is probed instead. Tests: tests/system/test_topics.py, test_readers.py.
+ * them at a time is probed instead. Tests: tests/system/topics/test_topics.py, test_readers.py.
  */
 #include <stdlib.h>
 

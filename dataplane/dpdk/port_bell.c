@@ -10,7 +10,7 @@
  * A peer without the page runs release 0.1 and never rings: this node then polls in short sleeps.
  *
  * Threads: create and remove on open's thread, the rest on the worker.
- * Tests: tests/system/test_block.py.
+ * Tests: tests/system/clients/test_block.py.
  */
 #include "port_dpdk.h"
 

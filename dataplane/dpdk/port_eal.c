@@ -31,7 +31,7 @@
 #include <rte_version.h>
 
 #include "base/assert.h"
-#include "base/spool.h"
+#include "base/system/spool.h"
 #include "card.h"
 #include "dataplane/host.h"
 #include "leat/error.h"

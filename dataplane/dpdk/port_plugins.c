@@ -7,7 +7,7 @@
  * directory. For any other, opendir() shows it as empty while the EAL starts. An EAL that finds its
  * drivers in another way loads them all, which costs only time.
  *
- * Threads: the one that starts the dataplane. Tests: tests/system/test_network.py.
+ * Threads: the one that starts the dataplane. Tests: tests/system/network/test_network.py.
  */
 #include "port_dpdk.h"
 

@@ -5,7 +5,7 @@
  * the driver's family that were not there before the device was opened. If there is not exactly one
  * for each receive queue, none is used, and the worker polls.
  *
- * Opening thread. Tests: tests/system/test_udp.py.
+ * Opening thread. Tests: tests/system/network/test_udp.py.
  */
 #include "port_dpdk.h"
 

@@ -26,7 +26,7 @@
 #include <rte_timer.h>
 
 #include "base/assert.h"
-#include "base/now.h"
+#include "base/system/now.h"
 #include "leat/error.h"
 
 #define WATCH_FAILED_LOOKS_MAX 10u /* then the card is reset */

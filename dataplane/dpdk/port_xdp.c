@@ -6,7 +6,7 @@
  * DPDK loads a program only from an object file. The file is built here in memory, because it holds
  * the node's address, and so that Leat needs no BPF compiler.
  *
- * Threads: the one that opens ports. Tests: tests/system/test_network.py.
+ * Threads: the one that opens ports. Tests: tests/system/network/test_network.py.
  */
 #include "port_dpdk.h"
 

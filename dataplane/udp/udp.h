@@ -19,7 +19,7 @@
  * socket too. On a veth, a DPDK node would get the unsegmented packet and an unfinished checksum.
  * Other peers get single datagrams without a UDP checksum, as from a DPDK node.
  *
- * Threads: the worker. Tests: tests/dataplane/test_udp.c, tests/system/test_udp.py.
+ * Threads: the worker. Tests: tests/dataplane/test_udp.c, tests/system/network/test_udp.py.
  */
 #ifndef LEAT_DATAPLANE_UDP_H
 #define LEAT_DATAPLANE_UDP_H

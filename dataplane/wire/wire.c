@@ -18,7 +18,7 @@
 #include "dataplane/wire_cut.h"
 #include "dataplane/wire_fitness.h"
 #include "dataplane/wire_items.h"
-#include "base/records.h"
+#include "base/layout/records.h"
 
 static const uint16_t wire_body_bytes[LEAT_WIRE_KIND_LAST + 1] = {
     [LEAT_WIRE_LOG] = sizeof(struct leat_message),

@@ -5,7 +5,7 @@
  *   cut_answer.c      every worker notes its logs' ends, pauses their commits, and confirms them
  *   cut_coordinate.c  the workers of the backup's node ask for that, and gather the rows
  *
- * Worker's thread. Tests: tests/system/test_backup_cut.py, tests/sim/.
+ * Worker's thread. Tests: tests/system/backup/test_backup_cut.py, tests/sim/.
  */
 #ifndef LEAT_NODE_CUTS_H
 #define LEAT_NODE_CUTS_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The access to each log (base/access.h), from worker 0, which applies the catalogue, to all
+ * The access to each log (base/layout/access.h), from worker 0, which applies the catalogue, to all
  * workers: a table that one writes and the others read without waiting, by a version that is odd
  * while it is written (a seqlock: Boehm, "Can seqlocks get along with programming
  * language memory models?", 2012).
@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/grants.h"
+#include "base/layout/grants.h"
 #include "directory.h"
 
 struct node_access_row {

@@ -9,9 +9,9 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/parse.h"
-#include "base/small_arenas.h"
-#include "base/tier_control.h"
+#include "base/text/parse.h"
+#include "base/layout/small_arenas.h"
+#include "base/local/tier_control.h"
 #include "tally.h"
 #include "base/compare.h"
 

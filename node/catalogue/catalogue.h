@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/label.h"
+#include "base/layout/label.h"
 
 struct node_catalogue {
     uint32_t count;

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See catalogue_state.h. Tests: tests/system/test_logs.py, tests/sim/.
+ * See catalogue_state.h. Tests: tests/system/clients/test_logs.py, tests/sim/.
  */
 #include "catalogue_state.h"
 
 #include <string.h>
 
-#include "base/tier_control.h"
+#include "base/local/tier_control.h"
 
 void catalogue_note_tiered(struct catalogue_state *state)
 {

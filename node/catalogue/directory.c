@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See directory.h. Tests: tests/sim/, tests/system/test_membership.py.
+ * See directory.h. Tests: tests/sim/, tests/system/changes/test_membership.py.
  */
 #include "directory.h"
 

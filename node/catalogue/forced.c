@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See forced.h. Tests: tests/node/test_forced.c, tests/system/test_recover.py.
+ * See forced.h. Tests: tests/node/test_forced.c, tests/system/changes/test_recover.py.
  */
 #include "forced.h"
 

@@ -10,7 +10,7 @@
 #ifndef LEAT_NODE_FORCED_H
 #define LEAT_NODE_FORCED_H
 
-#include "base/message.h"
+#include "base/layout/message.h"
 #include "placement.h"
 
 #define RECOVERY_REPORT_MAGIC 0x54525052u /* "RPRT" */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * From the survivors' reports to the order of a forced recovery. See forced.h.
- * Tests: tests/node/test_forced.c, tests/system/test_recover.py.
+ * Tests: tests/node/test_forced.c, tests/system/changes/test_recover.py.
  */
 #include <inttypes.h>
 #include <stdarg.h>

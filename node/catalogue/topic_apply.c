@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/grants.h"
-#include "base/log_names.h"
+#include "base/layout/grants.h"
+#include "base/layout/log_names.h"
 #include "tally.h"
 #include "topics.h"
 

@@ -9,8 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/grants.h"
-#include "base/log_names.h"
+#include "base/layout/grants.h"
+#include "base/layout/log_names.h"
 #include "tally.h"
 #include "topics.h"
 

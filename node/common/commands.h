@@ -12,9 +12,9 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "base/base_frame.h"
-#include "base/control.h"
-#include "base/ring.h"
+#include "base/layout/base_frame.h"
+#include "base/local/control.h"
+#include "base/local/ring.h"
 #include "dataplane/doorbell.h"
 #include "remote.h"
 
@@ -53,7 +53,7 @@ struct node_user {
 };
 
 /* The mapped rings of one attached client. Made and unmapped by the control thread; used by the
- * worker between ATTACH and DETACH. Hostile: see base/ring.h. */
+ * worker between ATTACH and DETACH. Hostile: see base/local/ring.h. */
 struct node_rings {
     struct leat_uuid client;
     struct node_user user;

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/lineage.h"
+#include "base/layout/lineage.h"
 #include "dataplane/clock.h"
 #include "dataplane/idle.h"
 #include "dataplane/port.h"
@@ -27,7 +27,7 @@ struct keyring;
 struct node_pager;
 struct recovery_order;
 
-/* A client's libleat (base/library_level.h). */
+/* A client's libleat (base/local/library_level.h). */
 struct node_library {
     uint32_t level; /* 0: not known, or there is no client */
     uint32_t pid;

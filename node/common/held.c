@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/arena.h"
+#include "base/local/arena.h"
 
 #define HELD_LOOK_NS 1000000000u
 

@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/base_frame.h"
+#include "base/layout/base_frame.h"
 
 #define HELD_GRACE_NS 10000000000u
 

@@ -4,7 +4,8 @@
  * limited to a rate per place in the code and counted. Any thread.
  *
  * Once the node has started the spool, a line only goes into memory, so that a full pipe or a hung
- * disk under the log stops no thread of the node. Stderr is the fallback of a file (base/spool.h).
+ * disk under the log stops no thread of the node. Stderr is the fallback of a file
+ * (base/system/spool.h).
  */
 #ifndef LEAT_NODE_LOGGER_H
 #define LEAT_NODE_LOGGER_H
@@ -13,7 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/spool.h"
+#include "base/system/spool.h"
 #include "node/config.h"
 
 #define LOGGER_LINE_BYTES 1024u

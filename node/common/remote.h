@@ -6,7 +6,7 @@
 #ifndef LEAT_NODE_REMOTE_H
 #define LEAT_NODE_REMOTE_H
 
-#include "base/tier_control.h"
+#include "base/local/tier_control.h"
 
 /* The worker's answer to a SEGMENT command for such a segment. */
 struct node_remote {

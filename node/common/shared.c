@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-#include "base/copied.h"
+#include "base/local/copied.h"
 #include "shared.h"
 
 uint64_t shared_word(const struct leat_ring_word *word)

@@ -18,7 +18,7 @@
 
 #include "base/assert.h"
 #include "base/limits.h"
-#include "base/suggest.h"
+#include "base/text/suggest.h"
 #include "config_private.h"
 #include "dataplane/port.h"
 #include "leat/leat.h"

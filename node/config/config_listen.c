@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The address of metrics.listen. Tests: tests/system/test_metrics.py.
+ * The address of metrics.listen. Tests: tests/system/tools/test_metrics.py.
  */
-#include "base/parse_option.h"
+#include "base/text/parse_option.h"
 #include "config_private.h"
 
 bool leat_config_listen_address(const char *text, struct sockaddr_storage *ret_address)

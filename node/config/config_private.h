@@ -13,7 +13,7 @@
 
 #include <yaml.h>
 
-#include "base/parse.h"
+#include "base/text/parse.h"
 #include "leat/error.h"
 #include "node/config.h"
 

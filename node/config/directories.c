@@ -2,7 +2,7 @@
  *
  * Directories of a node that are missing. `leat format` makes them all; a start makes those again
  * that may lie in memory (/run, /dev/shm) and went with the machine's last life, each where it is
- * needed. Tests: tests/system/test_cli.py.
+ * needed. Tests: tests/system/tools/test_cli.py.
  */
 #include "directories.h"
 

@@ -6,8 +6,8 @@
 
 #include <stdio.h>
 
-#include "base/base_frame.h"
-#include "base/descriptors.h"
+#include "base/layout/base_frame.h"
+#include "base/system/descriptors.h"
 #include "base/compare.h"
 
 /* Descriptors that are open for a moment. */

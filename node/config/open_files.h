@@ -5,7 +5,7 @@
  *
  * The limit belongs to the process, so this state does too. Until leatd calls
  * leat_descriptors_raise() there is no limit: the simulator and unit tests run without a budget.
- * Tests: tests/system/test_environment.py.
+ * Tests: tests/system/tools/test_environment.py.
  */
 #ifndef LEAT_NODE_OPEN_FILES_H
 #define LEAT_NODE_OPEN_FILES_H

@@ -4,7 +4,7 @@
  * (docs/operate/audit.md). The node that the user called writes the line, when the outcome is
  * known.
  *
- * Control thread. Tests: tests/system/test_audit.py.
+ * Control thread. Tests: tests/system/security/test_audit.py.
  */
 #include <cjson/cJSON.h>
 #include <errno.h>
@@ -16,9 +16,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/grants.h"
-#include "base/json.h"
-#include "base/library_level.h"
+#include "base/layout/grants.h"
+#include "base/text/json.h"
+#include "base/local/library_level.h"
 #include "control_private.h"
 #include "leat/error.h"
 #include "node/audit.h"

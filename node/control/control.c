@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/now.h"
+#include "base/system/now.h"
 #include "control_private.h"
 #include "leat/error.h"
 

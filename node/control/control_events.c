@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/arena.h"
+#include "base/local/arena.h"
 #include "base/assert.h"
 #include "control_private.h"
 #include "leat/error.h"

@@ -2,7 +2,7 @@
  *
  * Keeps the control socket's clients within their share of the node's file descriptors
  * (open_files.h), so that they cannot take the descriptors that the logs need.
- * Control thread. Tests: tests/system/test_environment.py.
+ * Control thread. Tests: tests/system/tools/test_environment.py.
  */
 #include <stdio.h>
 #include <string.h>

@@ -22,7 +22,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/control.h"
+#include "base/local/control.h"
 #include "control.h"
 #include "dataplane/port.h"
 #include "left.h"

@@ -17,9 +17,9 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/control_version.h"
-#include "base/grants.h"
-#include "base/library_level.h"
+#include "base/local/control_version.h"
+#include "base/layout/grants.h"
+#include "base/local/library_level.h"
 #include "catalogue.h"
 #include "control_private.h"
 #include "leat/error.h"

@@ -2,7 +2,7 @@
  *
  * The control socket's listener and its file: bound at the start, created again when the file is
  * removed under the running node, removed at the stop.
- * Tests: tests/client/test_control.c, tests/system/test_environment.py.
+ * Tests: tests/client/test_control.c, tests/system/tools/test_environment.py.
  */
 #include <errno.h>
 #include <libgen.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Rings of clients that left and map them still. The node made their memory, so it counts for their
- * user until they let go. Control thread. Tests: tests/system/test_hostile.py.
+ * user until they let go. Control thread. Tests: tests/system/security/test_hostile.py.
  */
 #ifndef LEAT_NODE_LEFT_H
 #define LEAT_NODE_LEFT_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Making, sealing and giving back a client's rings (rule H1, base/ring.h). Control thread.
+ * Making, sealing and giving back a client's rings (rule H1, base/local/ring.h). Control thread.
  *
  *   rings_make     both regions sized, filled, sealed SHRINK and GROW; the node region mapped for
  *                  writing here and sealed FUTURE_WRITE before its descriptor goes anywhere

@@ -7,12 +7,12 @@
  *          -> SUPPLYING ------------->          -> WANTED again, or LOST
  *
  * segments_table.c keeps the entries within memory.segment_cache, and segments.c fills them. Long
- * work is done in slices. Control thread. Tests: tests/system/test_caches.py, tests/sim/.
+ * work is done in slices. Control thread. Tests: tests/system/storage/test_caches.py, tests/sim/.
  */
 #ifndef LEAT_NODE_SEGMENTS_H
 #define LEAT_NODE_SEGMENTS_H
 
-#include "base/segment_check.h"
+#include "base/layout/segment_check.h"
 #include "commands.h"
 
 #define SEGMENTS_MAX     LEAT_TABLE_SIZE(256u, 3u)

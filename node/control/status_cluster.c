@@ -7,10 +7,10 @@
 #include <cjson/cJSON.h>
 #include <stdlib.h>
 
-#include "base/library_level.h"
+#include "base/local/library_level.h"
 #include "conflicts.h"
-#include "base/json.h"
-#include "base/tier_control.h"
+#include "base/text/json.h"
+#include "base/local/tier_control.h"
 #include "forced.h"
 #include "placement.h"
 #include "replication/fitness.h"

@@ -10,8 +10,8 @@
 #include <string.h>
 #include <sys/mman.h>
 
-#include "base/json.h"
-#include "base/control.h"
+#include "base/text/json.h"
+#include "base/local/control.h"
 #include "commands.h"
 #include "status.h"
 #include "base/compare.h"

@@ -3,7 +3,7 @@
  * A copy of the wrong kind makes way: a tail cache for a replica (TC1), or a mirror for a tail
  * cache. So does a replica for a cache that stands in (stand_in.h). Its clients are disconnected,
  * as by a restart. They attach again, wait in mirrors.c for the new copy, and submit their appends
- * again. Worker's thread. Tests: tests/system/test_caches.py, tests/sim/.
+ * again. Worker's thread. Tests: tests/system/storage/test_caches.py, tests/sim/.
  */
 #include "worker.h"
 

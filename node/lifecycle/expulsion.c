@@ -4,7 +4,7 @@
  * links, ends all that its clients wait for, and changes no log. The file `expelled` in the data
  * directory keeps it stopped after a restart.
  *
- * Tests: tests/system/test_histories.py, tests/sim/.
+ * Tests: tests/system/changes/test_histories.py, tests/sim/.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -7,7 +7,7 @@
  * It begins when the catalogue is known not to be older than this start. Even so, a log that runs
  * here is deleted only when the catalogue has it no more and has given an id at
  * least as high: a catalogue that was recovered short of its commit knows less than the disk.
- * Tests: tests/node/test_lifecycle.c, tests/system/test_logs.py, test_disk.py.
+ * Tests: tests/node/test_lifecycle.c, tests/system/clients/test_logs.py, test_disk.py.
  */
 #include "lifecycle_private.h"
 
@@ -20,7 +20,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/descriptors.h"
+#include "base/system/descriptors.h"
 #include "held.h"
 #include "open_files.h"
 #include "pause.h"

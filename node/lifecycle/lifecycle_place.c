@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The lifecycle thread's part in placement. Its catalogue is never older than the node's start
- * (MB7). Tests: tests/sim/, tests/system/test_placement.py.
+ * (MB7). Tests: tests/sim/, tests/system/changes/test_placement.py.
  */
 #include <stdio.h>
 #include <string.h>

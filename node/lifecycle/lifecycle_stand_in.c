@@ -6,7 +6,7 @@
  * In the second case the cache is the log's entry in `running`, and is configured and deleted like
  * any other. The replica's creation is set aside in its slot. The worker makes its files, but
  * begins it only when it gets the command again, after the cache is gone.
- * Tests: tests/sim/, tests/system/test_sick_host.py.
+ * Tests: tests/sim/, tests/system/storage/test_sick_host.py.
  */
 #include "base/assert.h"
 #include "lifecycle_private.h"

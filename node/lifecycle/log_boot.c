@@ -288,7 +288,7 @@ static int boot_recover(struct node_worker *worker, struct node_log *log,
     return LEAT_ECORRUPT;
 }
 
-/* A log's tables. They take pages only as they fill (base/untouched.h). */
+/* A log's tables. They take pages only as they fill (base/system/untouched.h). */
 struct log_memory {
     struct leat_sessions committed, tail;
     struct log_parts_memory parts;

@@ -8,7 +8,7 @@
  *   DELETE  its clients' appends end, it is found no more -> no packet and no read refers to its
  *           arena -> storage forgets it -> DELETED -> the command is done
  *
- * Worker's thread. Tests: tests/system/test_logs.py.
+ * Worker's thread. Tests: tests/system/clients/test_logs.py.
  */
 #include <string.h>
 

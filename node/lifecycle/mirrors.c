@@ -2,7 +2,7 @@
  *
  * A client's command for a log that this node has no copy of. The command is parked while the
  * lifecycle thread creates a tail cache or a mirror, or the replica that was about to be created
- * anyway. Worker's thread. Tests: tests/system/test_placement.py, tests/sim/.
+ * anyway. Worker's thread. Tests: tests/system/changes/test_placement.py, tests/sim/.
  */
 #include <stdio.h>
 

@@ -13,8 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/base_frame.h"
-#include "base/frame.h"
+#include "base/layout/base_frame.h"
+#include "base/layout/frame.h"
 #include "dataplane/port.h"
 
 #define PATH_BYTES       (LEAT_CONFIG_TEXT_BYTES + 64u)

@@ -7,7 +7,7 @@
  *
  * A finding is reported at the second check that sees it. A cleanup of many files then gets one
  * warning, and nothing is written into a data directory that is being deleted.
- * Lifecycle thread. Tests: tests/system/test_environment.py.
+ * Lifecycle thread. Tests: tests/system/tools/test_environment.py.
  */
 #ifndef LEAT_NODE_REMOVED_H
 #define LEAT_NODE_REMOVED_H

@@ -22,14 +22,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/arena.h"
+#include "base/local/arena.h"
 #include "base/assert.h"
-#include "base/base_frame.h"
-#include "base/frame.h"
-#include "base/grants.h"
-#include "base/records.h"
-#include "base/ring.h"
-#include "base/trace.h"
+#include "base/layout/base_frame.h"
+#include "base/layout/frame.h"
+#include "base/layout/grants.h"
+#include "base/layout/records.h"
+#include "base/local/ring.h"
+#include "base/local/trace.h"
 #include "env.h"
 #include "history.h"
 #include "forced.h"
@@ -435,7 +435,7 @@ static inline void chain_step(const struct node_log *log, struct leat_chain *cha
 }
 
 /* log.c */
-/* Who leads, for clients: written when it changed (base/arena.h). */
+/* Who leads, for clients: written when it changed (base/local/arena.h). */
 void node_arena_leadership(struct node_arena *arena, uint32_t term, uint32_t leader_node,
                            enum leat_arena_role role);
 
@@ -597,9 +597,6 @@ int log_verify(struct node_log *log);
 bool assembler_add(struct node_assembler *assembler, uint64_t begin, uint64_t end);
 void assembler_drop_below(struct node_assembler *assembler, uint64_t position);
 void log_assembler_clear(struct node_log *log);
-void log_nak(struct node_log *log, uint64_t now_ns);
-/* A follower asks for the bytes up to end_pos that it had to drop. */
-void log_ask_again(struct node_log *log, uint64_t end_pos);
 
 /* send.c */
 void log_send_append(struct node_log *log, const struct leat_message *message);

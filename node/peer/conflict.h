@@ -6,7 +6,7 @@
  *   outsiders.c  lends a link to a sender that is not in the roster
  *   conflict.c   records each conflict, tells the other side, and decides whether to obey it
  *
- * Worker 0's thread, unless noted. Tests: tests/sim/, tests/system/test_histories.py.
+ * Worker 0's thread, unless noted. Tests: tests/sim/, tests/system/changes/test_histories.py.
  */
 #ifndef LEAT_NODE_CONFLICT_H
 #define LEAT_NODE_CONFLICT_H

@@ -3,9 +3,9 @@
  * The feature level at which a new cluster starts. `leat format` stores it with each founder, and
  * probes announce it. The lowest one counts, so that a founder which is formatted late cannot raise
  * the level of a cluster that an older release has founded (FL1).
- * Worker's thread. Tests: tests/system/test_levels.py, tests/sim/.
+ * Worker's thread. Tests: tests/system/changes/test_levels.py, tests/sim/.
  */
-#include "base/library_level.h"
+#include "base/local/library_level.h"
 #include "peers.h"
 #include "replication/quorum.h"
 

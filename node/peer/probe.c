@@ -2,8 +2,8 @@
  *
  * Probes between nodes. They carry the clocks, from which cluster time follows (ADR 0110), and the
  * attached clients, whose sessions must live (ADR 0111). Worker's thread.
- * Tests: tests/node/test_probe.c, tests/system/test_clock.py, tests/system/test_sessions.py,
- * tests/sim/.
+ * Tests: tests/node/test_probe.c, tests/system/changes/test_clock.py,
+ * tests/system/clients/test_sessions.py, tests/sim/.
  */
 #include "peers.h"
 #include "replication/quorum.h"

@@ -3,7 +3,7 @@
  * Which nodes a worker has links to, and at which addresses (MB12). The node table decides. The
  * configuration file and strangers' HELLOs add nodes that the table cannot know yet. Each node gets
  * a member index, which is local to the worker and is reused after the node has left.
- * Worker's thread. Tests: tests/sim/, tests/system/test_membership.py.
+ * Worker's thread. Tests: tests/sim/, tests/system/changes/test_membership.py.
  */
 #include <string.h>
 

@@ -7,7 +7,8 @@
  *   seal.c   bundles messages, seals and opens datagrams
  *   gate.c   worker 0: lets handshake datagrams through to the handshake thread
  *
- * Worker's thread. Tests: tests/node/test_seal.c, tests/sim/, tests/system/test_encryption.py.
+ * Worker's thread. Tests: tests/node/test_seal.c, tests/sim/,
+ * tests/system/security/test_encryption.py.
  */
 #ifndef LEAT_NODE_SEAL_H
 #define LEAT_NODE_SEAL_H

@@ -7,13 +7,13 @@
  *
  *   WAITING -> done   the frame was applied here, the leader refused, or time ran out (unknown)
  *
- * Worker's thread. Tests: tests/system/test_logs.py.
+ * Worker's thread. Tests: tests/system/clients/test_logs.py.
  */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "base/small_arenas.h"
+#include "base/layout/small_arenas.h"
 #include "base/assert.h"
 #include "open_files.h"
 #include "requests.h"

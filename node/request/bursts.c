@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A worker leaves a client's burst in the ring until it is complete, so that it becomes one round
- * of sends and writes (base/ring.h, ADR 0113). Worker's thread. Tests: tests/sim/test_rounds.py.
+ * of sends and writes (base/local/ring.h, ADR 0113). Worker's thread. Tests:
+ * tests/sim/test_rounds.py.
  *
  *   BU1  It looks at a held burst every BURST_LOOK_NS, and takes one that has not grown enough.
  *        So the last append of a program that stops waits for two looks at most.

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "base/untouched.h"
+#include "base/system/untouched.h"
 
 uint32_t clients_find(const struct client_table *clients, const struct leat_uuid *client)
 {

@@ -2,12 +2,12 @@
  *
  * The leader of log 0 writes CLUSTER frames: for requests, which admin.c brings, and for the
  * planner. It raises the feature level of a new cluster, and when a request first needs it.
- * Worker 0's thread. Tests: tests/sim/, tests/system/test_membership.py.
+ * Worker 0's thread. Tests: tests/sim/, tests/system/changes/test_membership.py.
  */
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/library_level.h"
+#include "base/local/library_level.h"
 #include "clients.h"
 #include "requests.h"
 #include "seal.h"

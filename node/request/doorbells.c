@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The worker's half of the two doorbells between it and each client (base/ring.h). Only a worker
- * with `idle: block` comes here. Every word of a client's region is hostile: a wrong value costs
- * that client its wake-ups, or the worker a pass. Worker's thread.
- * Tests: tests/system/test_block.py, tests/sim/.
+ * The worker's half of the two doorbells between it and each client (base/local/ring.h). Only a
+ * worker with `idle: block` comes here. Every word of a client's region is hostile: a wrong value
+ * costs that client its wake-ups, or the worker a pass. Worker's thread. Tests:
+ * tests/system/clients/test_block.py, tests/sim/.
  */
 #include <unistd.h>
 

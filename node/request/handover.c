@@ -3,7 +3,7 @@
  * A client's records for logs of other workers, and other workers' clients' records for logs of
  * this one (handover.h). The record's bytes stay where they are, in the client's ring, until it
  * has ended: home gives them back no sooner. Worker's thread.
- * Tests: tests/system/test_logs.py, with two workers.
+ * Tests: tests/system/clients/test_logs.py, with two workers.
  */
 #include "handover.h"
 

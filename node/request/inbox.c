@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Messages from the node's other workers (handover.h). Worker's thread.
- * Tests: tests/system/test_logs.py, with two workers.
+ * Tests: tests/system/clients/test_logs.py, with two workers.
  */
 #include "clients.h"
 

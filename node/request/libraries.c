@@ -2,12 +2,12 @@
  *
  * The leader of log 0 does not raise the feature level while a client is attached, at any node,
  * whose libleat could not read the new frames (FL2).
- * Worker 0's thread. Tests: tests/system/test_levels.py, tests/compat/test_upgrade.py.
+ * Worker 0's thread. Tests: tests/system/changes/test_levels.py, tests/compat/test_upgrade.py.
  */
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/library_level.h"
+#include "base/local/library_level.h"
 #include "clients.h"
 #include "requests.h"
 

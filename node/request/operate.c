@@ -8,13 +8,13 @@
  *   asked -> done here (it leads)
  *         -> sent, again and again -> answered, or time ran out
  *
- * Worker's thread. Tests: tests/system/test_logs.py.
+ * Worker's thread. Tests: tests/system/clients/test_logs.py.
  */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/trim.h"
+#include "base/layout/trim.h"
 #include "clients.h"
 #include "requests.h"
 

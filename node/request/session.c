@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Sessions at the leader. Every append passes through session_append(), whether its client is on
- * this host or on another. Worker's thread. Tests: tests/system/test_sessions.py, tests/sim/.
+ * this host or on another. Worker's thread. Tests: tests/system/clients/test_sessions.py,
+ * tests/sim/.
  */
 #include "clients.h"
 

@@ -8,7 +8,7 @@
  *
  *   asked -> pending (at the leader) -> flying (a round begun since) -> answered -> reached here
  *
- * Worker's thread. Tests: tests/system/test_tail.py.
+ * Worker's thread. Tests: tests/system/clients/test_tail.py.
  */
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The leader of log 0 writes TOPIC frames for the requests that admin.c brings.
- * Worker 0's thread. Tests: tests/sim/, tests/system/test_topic_rows.py.
+ * Worker 0's thread. Tests: tests/sim/, tests/system/topics/test_topic_rows.py.
  */
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See handshaker.h. Tests: tests/node/test_seal.c, tests/sim/, tests/system/test_encryption.py.
+ * See handshaker.h. Tests: tests/node/test_seal.c, tests/sim/,
+ * tests/system/security/test_encryption.py.
  */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * SE5: an empty file in the data directory records that the node refuses cleartext. Only an
- * operator removes it. Any thread; blocks. Tests: tests/system/test_encryption.py, tests/sim/.
+ * operator removes it. Any thread; blocks. Tests: tests/system/security/test_encryption.py,
+ * tests/sim/.
  */
 #include <errno.h>
 #include <fcntl.h>

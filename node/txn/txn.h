@@ -11,7 +11,7 @@
  *   drain.c    log 0's leader asks a log to end its transactions, and then deletes it
  *   fetch.c    PREPARE frames that have left the arena
  *
- * Worker's thread. Tests: tests/sim/, tests/system/test_txn.py.
+ * Worker's thread. Tests: tests/sim/, tests/system/topics/test_txn.py.
  */
 #ifndef LEAT_NODE_TXN_H
 #define LEAT_NODE_TXN_H

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "base/run.h"
+#include "base/layout/run.h"
 #include "leat/leat.h"
 
 #define MILLISECOND 1000000ull

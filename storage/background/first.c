@@ -3,7 +3,7 @@
  * The first segments of sparse logs. A new topic's partitions all need theirs at the same moment,
  * and appends wait for them. So their files are created first, and then flushed side by side: the
  * file system and the disk serve concurrent flushes with one commit. Each file and each directory
- * still gets its own fsync (V4). Blocks. Tests: tests/system/test_sparse.py, tests/sim/.
+ * still gets its own fsync (V4). Blocks. Tests: tests/system/clients/test_sparse.py, tests/sim/.
  */
 #include <errno.h>
 #include <pthread.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The background thread's half of storage/sparse.h. Blocks.
- * Tests: tests/system/test_sparse.py, tests/sim/.
+ * Tests: tests/system/clients/test_sparse.py, tests/sim/.
  */
 #include <string.h>
 #include <unistd.h>

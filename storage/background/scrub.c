@@ -22,7 +22,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/segment_index.h"
+#include "base/layout/segment_index.h"
 
 #define SCRUB_READ_BYTES (256u << 10)
 #define SCRUB_READ_MOST  (16u << 20)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Chooses between io_uring and threads. Tests: tests/system/test_setup.py.
+ * Chooses between io_uring and threads. Tests: tests/system/tools/test_setup.py.
  */
 #include <errno.h>
 #include <stddef.h>

@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/frame.h"
-#include "base/pages.h"
+#include "base/layout/frame.h"
+#include "base/system/pages.h"
 #include "leat/error.h"
 
 #define PIECE_BYTES (1u << 20)

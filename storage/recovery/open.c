@@ -23,9 +23,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/pages.h"
+#include "base/system/pages.h"
 #include "base/crc.h"
-#include "base/pages.h"
+#include "base/system/pages.h"
 
 struct refusal {
     char *error;

@@ -6,7 +6,7 @@
  *
  * The journal describes the old log until the start's first record. A crash before that record
  * leaves the same cause, so the next start rebuilds again.
- * Tests: tests/storage/test_missing.c, tests/system/test_divergence.py.
+ * Tests: tests/storage/test_missing.c, tests/system/storage/test_divergence.py.
  */
 #include "rebuild.h"
 #include "../segments/store.h"

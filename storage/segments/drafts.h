@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 #include "base/limits.h"
-#include "base/segment_index.h"
+#include "base/layout/segment_index.h"
 
 #define DRAFTS_MAX LEAT_TABLE_SIZE(8u, 1u)
 

@@ -6,7 +6,7 @@
  * (background/check.c).
  *
  * Segments are reported from the top down, because a repair is verified against the next segment.
- * Tests: tests/storage/test_missing.c, tests/system/test_lost_files.py.
+ * Tests: tests/storage/test_missing.c, tests/system/storage/test_lost_files.py.
  */
 #include "../state.h"
 #include "segments.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See storage/sparse.h. Tests: tests/system/test_sparse.py, tests/sim/.
+ * See storage/sparse.h. Tests: tests/system/clients/test_sparse.py, tests/sim/.
  */
 #include "../state.h"
 #include "../write/write.h"

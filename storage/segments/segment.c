@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "base/crc.h"
-#include "base/segment_index.h"
+#include "base/layout/segment_index.h"
 
 struct helper_report missing_report(const struct leat_storage *storage, uint32_t index,
                                     uint64_t base_pos)

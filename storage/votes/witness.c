@@ -21,7 +21,7 @@
 #define WITNESS_BURST       16u           /* rounds that may follow each other faster */
 
 _Static_assert(LEAT_INCARNATION_RANDOM_BITS == 32 && LEAT_WORKERS_MAX == LEAT_LINEAGE_WORKERS,
-               "as base/lineage.h assumes");
+               "as base/layout/lineage.h assumes");
 
 /* ---- writing ---- */
 

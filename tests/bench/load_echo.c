@@ -11,7 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/now.h"
+#include "base/system/now.h"
 #include "../../bench/compare/load.h"
 
 #define STALL_AFTER_S 0.3

@@ -37,7 +37,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/now.h"
+#include "base/system/now.h"
 #include "base/rng.h"
 
 #define PORTS_MAX    16u

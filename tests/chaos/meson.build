@@ -14,11 +14,11 @@ test('system rollback', python, args: files('test_rollback.py'),
   timeout: 120, suite: ['system', 'unsanitized'])
 # System tests of disks and power cuts, repeated on threads: a script, words of its tests' names, and more suites.
 foreach name, run : {
-    'power cut': ['../system/test_failure.py', ['the rack loses power'], []],
-    'failure': ['../system/test_failure.py', ['follower loses power', 'leader loses power', 'from disk'], ['slow']],
-    'append': ['../system/test_append.py', ['power cuts'], ['slow']],
-    'storage': ['../system/test_storage.py', [], ['slow']],
-    'disk': ['../system/test_disk.py', ['one disk of three', 'read-only', 'writes fail', 'stuck'], ['slow']],
+    'power cut': ['../system/storage/test_failure.py', ['the rack loses power'], []],
+    'failure': ['../system/storage/test_failure.py', ['follower loses power', 'leader loses power', 'from disk'], ['slow']],
+    'append': ['../system/clients/test_append.py', ['power cuts'], ['slow']],
+    'storage': ['../system/storage/test_storage.py', [], ['slow']],
+    'disk': ['../system/storage/test_disk.py', ['one disk of three', 'read-only', 'writes fail', 'stuck'], ['slow']],
     'rollback': ['test_rollback.py', [], ['slow']]}
   test('system ' + name + ' on threads', python, args: [files('../without_io_uring.py'), python.full_path(), files(run[0]), run[1]],
     depends: [system_depends, faultcalls], env: system_env, protocol: 'tap', timeout: 400, suite: ['system', 'unsanitized'] + run[2])

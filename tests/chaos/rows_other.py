@@ -217,7 +217,7 @@ class Replaced(Row):
             return 0
         node = stage.rng.choice(left)
         self.harmed.append(node)
-        stage.stop_clients(node)  # a client that stays gets LEAT_ERESTORED: tests/system/test_restore.py
+        stage.stop_clients(node)  # a client that stays gets LEAT_ERESTORED: tests/system/backup/test_restore.py
         self.other_data(stage, node)
         own = os.path.join(stage.base, f"own{node.id}")
         node.start()

@@ -11,7 +11,7 @@
 
 #include "base/assert.h"
 #include "base/crc.h"
-#include "base/segment_index.h"
+#include "base/layout/segment_index.h"
 #include "fake_node.h"
 
 static uint8_t *log_at(struct fake_log *log, uint64_t position)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "base/now.h"
+#include "base/system/now.h"
 #include "fake_node.h"
 
 #include <fcntl.h>

@@ -11,10 +11,10 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "base/arena.h"
-#include "base/base_frame.h"
-#include "base/frame.h"
-#include "base/records.h"
+#include "base/local/arena.h"
+#include "base/layout/base_frame.h"
+#include "base/layout/frame.h"
+#include "base/layout/records.h"
 #include "commands.h"
 #include "control.h"
 #include "leat/leat.h"

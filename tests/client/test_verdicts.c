@@ -4,7 +4,7 @@
  */
 #include <poll.h>
 
-#include "base/pack.h"
+#include "base/layout/pack.h"
 #include "base/rng.h"
 #include "client/stamp.h"
 #include "read/reader_private.h"

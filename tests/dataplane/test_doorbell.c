@@ -7,7 +7,7 @@
 #include <sys/eventfd.h>
 
 #include "../unit_test.h"
-#include "base/spin.h"
+#include "base/local/spin.h"
 #include "dataplane/clock.h"
 #include "dataplane/doorbell.h"
 #include "dataplane/idle.h"

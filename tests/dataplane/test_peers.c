@@ -7,7 +7,7 @@
 #include <sched.h>
 
 #include "../unit_test.h"
-#include "base/descriptors.h"
+#include "base/system/descriptors.h"
 #include "dataplane/clock.h"
 #include "dataplane/port.h"
 #include "dataplane/wire.h"

@@ -2,7 +2,7 @@
  *
  * The fields of the link layer, for format_tables.c.
  */
-#include "base/link_message.h"
+#include "base/layout/link_message.h"
 #include "field.h"
 
 static const struct field leat_link_trailer_fields[] = {

@@ -2,8 +2,8 @@
  *
  * The fields of the layouts of membership and placement, as docs/internals/format.md gives them.
  */
-#include "base/base_frame.h"
-#include "base/control.h"
+#include "base/layout/base_frame.h"
+#include "base/local/control.h"
 #include "dataplane/wire.h"
 #include "dataplane/wire_items.h"
 #include "field.h"

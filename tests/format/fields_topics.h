@@ -2,7 +2,7 @@
  *
  * The fields of the formats of topics, groups and images, as in fields.h.
  */
-#include "base/label.h"
+#include "base/layout/label.h"
 #include "client/image_format.h"
 #include "field.h"
 

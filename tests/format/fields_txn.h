@@ -2,7 +2,7 @@
  *
  * The fields of the formats of transactions, as in fields.h.
  */
-#include "base/txn.h"
+#include "base/layout/txn.h"
 #include "dataplane/wire.h"
 #include "field.h"
 

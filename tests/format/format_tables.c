@@ -11,16 +11,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/arena.h"
-#include "base/trace.h"
-#include "base/base_frame.h"
-#include "base/control.h"
-#include "base/frame.h"
-#include "base/message.h"
-#include "base/ring.h"
+#include "base/local/arena.h"
+#include "base/local/trace.h"
+#include "base/layout/base_frame.h"
+#include "base/local/control.h"
+#include "base/layout/frame.h"
+#include "base/layout/message.h"
+#include "base/local/ring.h"
 #include "dataplane/wire.h"
 #include "dataplane/wire_items.h"
-#include "base/segment_index.h"
+#include "base/layout/segment_index.h"
 #include "field.h"
 #include "storage/format.h"
 

@@ -3,7 +3,7 @@
  * The payload of a BASE frame, taken over as a node does: sessions, catalogue and placements. No
  * CRC lies in it: its frame has that.
  */
-#include "base/base_frame.h"
+#include "base/layout/base_frame.h"
 #include "fuzz.h"
 #include "placement.h"
 #include "replication/parts.h"

@@ -3,7 +3,7 @@
  * The payload of a COMPRESSED frame. Every replica must accept the frame. A reader refuses it, or
  * gives a sound record for each offset. tests/apps/kafka/seeds.py makes the seeds.
  */
-#include "base/run.h"
+#include "base/layout/run.h"
 #include "client/expansion.h"
 #include "client/stamp.h"
 #include "fuzz.h"

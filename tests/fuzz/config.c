@@ -7,7 +7,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/parse.h"
+#include "base/text/parse.h"
 #include "dataplane/port.h"
 #include "fuzz.h"
 #include "leat/error.h"

@@ -5,7 +5,7 @@
  * offset, time, term and batch. A frame that is accepted must be the very bytes that sealing its
  * header and payload gives.
  */
-#include "base/base_frame.h"
+#include "base/layout/base_frame.h"
 #include "fuzz.h"
 
 #define STREAM_BYTES_MAX (1u << 20)

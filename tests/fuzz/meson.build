@@ -43,7 +43,7 @@ fuzz_targets = {
 fuzz_targets += {
   'control': {'deps': client_fake_dep, 'includes': include_directories('../client')},
   'ring': {'sources': files('../../node/common/shared.c', '../../node/catalogue/access.c',
-                            '../../node/log/log_access.c', '../../node/log/log_batch.c',
+                            '../../node/log/append/log_access.c', '../../node/log/append/log_batch.c',
                             '../../node/request/clients.c', '../../node/request/complete.c',
                             '../../node/request/doorbells.c', '../../dataplane/waitset.c',
                             '../../node/request/handover.c', '../../node/request/inbox.c',

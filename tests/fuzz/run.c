@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A run (base/run.h). Any bytes decode, a reader gets the records that libleat-service would have
- * appended one by one (SR1), and encoding the records again changes none of them.
+ * A run (base/layout/run.h). Any bytes decode, a reader gets the records that libleat-service would
+ * have appended one by one (SR1), and encoding the records again changes none of them.
  */
-#include "base/run.h"
+#include "base/layout/run.h"
 #include "client/expansion.h"
 #include "fuzz.h"
 #include "machine/record.h"

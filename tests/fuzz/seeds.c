@@ -8,10 +8,10 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "base/control.h"
-#include "base/records.h"
-#include "base/ring.h"
-#include "base/run.h"
+#include "base/local/control.h"
+#include "base/layout/records.h"
+#include "base/local/ring.h"
+#include "base/layout/run.h"
 #include "dataplane/wire.h"
 #include "dataplane/wire_cut.h"
 #include "dataplane/wire_fitness.h"

@@ -2,7 +2,7 @@
  *
  * See seeds.h: the seeds with configurations, node tables and placements.
  */
-#include "base/control.h"
+#include "base/local/control.h"
 #include "fuzz.h"
 #include "placement_steps.h"
 #include "seeds.h"

@@ -2,7 +2,7 @@
  *
  * See seeds.h: the seeds with topics, groups and images.
  */
-#include "base/label.h"
+#include "base/layout/label.h"
 #include "client/image_format.h"
 #include "seeds.h"
 

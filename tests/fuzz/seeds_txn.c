@@ -2,7 +2,7 @@
  *
  * See seeds.h: the seeds with parts of transactions.
  */
-#include "base/base_frame.h"
+#include "base/layout/base_frame.h"
 #include "fuzz.h"
 #include "seeds.h"
 

@@ -34,7 +34,7 @@ def a_change_selects_its_tests(_folder: str) -> None:
     assert chosen() == chosen("CHANGELOG.md") == set()
     assert {"storage_votes", "sim seeds"} <= chosen("storage/votes/votes.c")
     assert "apps sql" not in chosen("storage/votes/votes.c")
-    assert chosen("tests/system/test_tail.py") == {"system tail", "system tail, slow"}
+    assert chosen("tests/system/clients/test_tail.py") == {"system tail", "system tail, slow"}
     assert {"unit_base", "unit_frame"} <= chosen("tests/unit/test_frame.c")
     assert {"system tail", "system cli"} <= chosen("tests/system/cluster.py")
 

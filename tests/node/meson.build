@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # Alone with the sources that they test; the others with all of a node.
 alone = {'catalogue': ['catalogue/catalogue', 'catalogue/tally'], 'replay': ['peer/replay'], 'held': ['common/held'],
-  'lifecycle': ['lifecycle/lifecycle', 'catalogue/catalogue', 'catalogue/tally', 'common/held'], 'heartbeats': ['log/heartbeats', 'log/worker_logs', 'log/campaigns'],
-  'absence': ['log/absence'], 'slow_disk': ['log/slow_disk'], 'pages': [], 'probe': ['peer/probe'],
+  'lifecycle': ['lifecycle/lifecycle', 'catalogue/catalogue', 'catalogue/tally', 'common/held'], 'heartbeats': ['log/replicate/heartbeats', 'log/worker_logs', 'log/leaders/campaigns'],
+  'absence': ['log/leaders/absence'], 'slow_disk': ['log/leaders/slow_disk'], 'pages': [], 'probe': ['peer/probe'],
   'items': ['peer/items'], 'waits': ['txn/waits']}
 stubs = {'absence': 'stub_logger.c', 'lifecycle': 'stub_logger.c', 'slow_disk': 'stub_logger.c',
   'heartbeats': ['stub_logger.c', 'stub_peers.c'], 'probe': 'stub_peers.c', 'items': 'stub_transport.c'}

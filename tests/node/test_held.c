@@ -6,7 +6,7 @@
 #include <sys/mman.h>
 
 #include "../unit_test.h"
-#include "base/arena.h"
+#include "base/local/arena.h"
 #include "held.h"
 
 #define BYTES 16384u

@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 
 #include "../unit_test.h"
-#include "base/pages.h"
+#include "base/system/pages.h"
 
 #define FILE_BYTES (2 * LEAT_HUGE_PAGE_BYTES + 8192)
 

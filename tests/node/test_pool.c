@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The memory of a worker's logs (node/log/pool.h).
+ * The memory of a worker's logs (node/log/memory/pool.h).
  */
 #include "../unit_test.h"
 #include "logs.h"

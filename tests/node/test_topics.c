@@ -5,7 +5,7 @@
 /* after the others */
 
 #include "../unit_test.h"
-#include "base/log_names.h"
+#include "base/layout/log_names.h"
 #include "topic_rig.h"
 
 static struct topic_rig rig;

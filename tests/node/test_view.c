@@ -10,7 +10,7 @@
 #include <cjson/cJSON.h>
 
 #include "../unit_test.h"
-#include "base/control.h"
+#include "base/local/control.h"
 #include "status.h"
 #include "worker.h"
 

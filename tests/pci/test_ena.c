@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "../unit_test.h"
-#include "base/now.h"
+#include "base/system/now.h"
 #include "dataplane/port.h"
 #include "ena_model.h"
 

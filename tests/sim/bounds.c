@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/frame.h"
-#include "base/membership.h"
+#include "base/layout/frame.h"
+#include "base/layout/membership.h"
 #include "ledger.h"
 #include "reshape.h"
 #include "scenes.h"

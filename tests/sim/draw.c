@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "base/base_frame.h"
+#include "base/layout/base_frame.h"
 #include "bounds.h"
 #include "floods.h"
 #include "profile.h"

@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 
 #include "base/crc.h"
-#include "base/records.h"
+#include "base/layout/records.h"
 
 /* ---- the directory ---- */
 

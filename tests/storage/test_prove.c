@@ -3,7 +3,7 @@
  * Many sealed segments without an index: each is read once, from the top down, whoever asks how
  * often for one of them meanwhile; and no more than the scrub's rate where no index can be made.
  */
-#include "base/now.h"
+#include "base/system/now.h"
 #include "support.h"
 
 #include <sys/stat.h>

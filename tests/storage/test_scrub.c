@@ -2,7 +2,7 @@
  *
  * Sealed segments: scrubbed, repaired, indexed.
  */
-#include "base/now.h"
+#include "base/system/now.h"
 #include "support.h"
 
 #include <fcntl.h>
@@ -10,7 +10,7 @@
 #include <time.h>
 
 #include "base/crc.h"
-#include "base/segment_index.h"
+#include "base/layout/segment_index.h"
 
 #define SEALED  3u
 #define WAIT_NS 30000000000ull

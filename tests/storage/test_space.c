@@ -2,7 +2,7 @@
  *
  * A disk that is full, slow or failing, and files that are no more what was opened.
  */
-#include "base/now.h"
+#include "base/system/now.h"
 #include "support.h"
 
 #include <errno.h>

@@ -53,9 +53,12 @@ def call_graph(objects: dict[str, Path]) -> Graph:
 
 
 def folder_graph(files: Graph) -> Graph:
+    """The parts of node/log are one layer."""
+    def layer(source: str) -> str:
+        return "/".join(Path(source).parent.parts[:2])
     folders: Graph = {}
     for source, callees in files.items():
-        folders.setdefault(str(Path(source).parent), set()).update(str(Path(name).parent) for name in callees)
+        folders.setdefault(layer(source), set()).update(map(layer, callees))
     return folders
 
 

@@ -38,6 +38,6 @@ result "liburing in one file" \
 result "files under 620 lines" "$(wc -l "${sources[@]}" tools/*.py tools/*.sh | awk '$2 != "total" && $1 > 620')"
 result "no include of a source file" "$(grep -nE '#include ".*\.c"' "${sources[@]}")"
 result "no include in node/ goes round the build's order" "$(grep -rnE '#include "[^"]*\.\./' node)"
-result "JSON is printed, and parsed by leat, only through base/json.h" \
-  "$(grep -n 'cJSON_Print' "${sources[@]}" | grep -vE '^(base/json.c|tests/)'; grep -rn 'cJSON_Parse' tools/cli)"
+result "JSON is printed, and parsed by leat, only through base/text/json.h" \
+  "$(grep -n 'cJSON_Print' "${sources[@]}" | grep -vE '^(base/text/json.c|tests/)'; grep -rn 'cJSON_Parse' tools/cli)"
 exit $failed

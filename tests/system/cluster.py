@@ -21,6 +21,7 @@ import time
 import uuid
 
 sys.path.append(os.path.join(os.path.dirname(__file__), ".."))
+sys.path += sorted(map(os.path.dirname, glob.glob(os.path.join(os.path.dirname(__file__), "*", "folders.py"))))
 import tap
 from tap import Skip
 

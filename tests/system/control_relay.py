@@ -10,7 +10,7 @@ import types
 
 from members import run
 
-LOG, CUT, KIND_AT, ATTEMPT_AT = 2, 21, 6, 216  # base/control.h
+LOG, CUT, KIND_AT, ATTEMPT_AT = 2, 21, 6, 216  # base/local/control.h
 
 
 class Relay:

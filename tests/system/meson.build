@@ -1,20 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-ledger = executable('ledger', 'ledger.c', dependencies: [client_dep, base_dep, threads_dep])
-abuse = executable('abuse', 'abuse.c', dependencies: [client_dep])
-hostile = executable('hostile', 'hostile.c', 'hostile_socket.c', dependencies: [client_dep, base_dep, threads_dep])
-sequencer = executable('sequencer', 'sequencer.c', dependencies: [client_dep, base_dep])
-tails = executable('tails', 'tails.c', dependencies: [client_dep, threads_dep])
-event_loop = executable('event_loop', 'event_loop.c', dependencies: [client_dep])
-async_client = executable('async', 'async.c', dependencies: [client_dep],
+ledger = executable('ledger', 'programs/ledger.c', dependencies: [client_dep, base_dep, threads_dep])
+abuse = executable('abuse', 'programs/abuse.c', dependencies: [client_dep])
+hostile = executable('hostile', 'programs/hostile.c', 'programs/hostile_socket.c', dependencies: [client_dep, base_dep, threads_dep])
+sequencer = executable('sequencer', 'programs/sequencer.c', dependencies: [client_dep, base_dep])
+tails = executable('tails', 'programs/tails.c', dependencies: [client_dep, threads_dep])
+event_loop = executable('event_loop', 'programs/event_loop.c', dependencies: [client_dep])
+async_client = executable('async', 'programs/async.c', dependencies: [client_dep],
   link_args: '-Wl,--wrap=poll,--wrap=ppoll,--wrap=nanosleep')
-owner = executable('owner', 'owner.c', dependencies: [client_dep])
-waiter = executable('waiter', 'waiter.c', dependencies: [client_dep])
-transact = executable('transact', 'transact.c', dependencies: [client_dep])
-bank = executable('bank', 'bank.c', dependencies: [client_dep])
-old_reader = executable('old_reader', 'old_reader.c', link_with: libleat.get_shared_lib(),
+owner = executable('owner', 'programs/owner.c', dependencies: [client_dep])
+waiter = executable('waiter', 'programs/waiter.c', dependencies: [client_dep])
+transact = executable('transact', 'programs/transact.c', dependencies: [client_dep])
+bank = executable('bank', 'programs/bank.c', dependencies: [client_dep])
+old_reader = executable('old_reader', 'programs/old_reader.c', link_with: libleat.get_shared_lib(),
   include_directories: include_directories('../compat/b7d519a/include'))
-topic_programs = [executable('topics', 'topics.c', dependencies: [client_dep]),
-  executable('group_member', 'group_member.c', dependencies: [client_dep]),
+topic_programs = [executable('topics', 'programs/topics.c', dependencies: [client_dep]),
+  executable('group_member', 'programs/group_member.c', dependencies: [client_dep]),
   executable('example_bank', '../../examples/bank.c', dependencies: [client_dep]),
   executable('example_exactly_once', '../../examples/exactly_once.c', dependencies: [client_dep])]
 python = find_program('/usr/bin/python3') # it has Debian's modules
@@ -29,6 +29,21 @@ more_suites = {'write_path': ['quiet']} # a client that lacks CPU does not satur
 idle_of = {'failure': 'yield', 'packets': 'sleep', 'clock': 'sleep'}
 system_depends = [leatd, leat, leat_keeper, logbench, ledger, abuse, hostile, sequencer, tails, event_loop, libleat.get_shared_lib(),
   transact, waiter, bank, old_reader, topic_programs, async_client, owner]
+script_of = {}
+foreach folder, names : {
+    'backup': ['backup', 'backup_cut', 'backup_history', 'backup_txn', 'backup_verdicts', 'restore'],
+    'changes': ['client_nodes', 'clock', 'histories', 'levels', 'membership', 'placement', 'recover'],
+    'clients': ['append', 'async', 'block', 'cost', 'limits', 'logs', 'many_logs', 'owners', 'packing', 'readers', 'sessions', 'sparse', 'tail', 'thousand', 'write_path'],
+    'network': ['bad_links', 'cards', 'copies', 'namespaces', 'network', 'packets', 'udp'],
+    'security': ['access', 'audit', 'cert', 'encryption', 'grants', 'hostile'],
+    'storage': ['caches', 'disk', 'divergence', 'failure', 'lost_files', 'repair', 'sick_host', 'space', 'storage', 'tiering'],
+    'tools': ['bad_input', 'cli', 'cluster', 'demo', 'environment', 'health', 'json', 'metrics', 'setup', 'typed_input'],
+    'topics': ['bank', 'compaction', 'consumers', 'groups', 'topic_rows', 'topics', 'txn', 'txn_links'],
+  }
+  foreach name : names
+    script_of += {name: files(folder / 'test_' + name + '.py')}
+  endforeach
+endforeach
 foreach name, bound : {'caches': 400, 'client_nodes': 600, 'tiering': 900, 'sparse': 400,
     'disk': 600, 'namespaces': 300, 'repair': 400, 'failure': 600, 'storage': 300, 'packets': 300,
     'readers': 400, 'sick_host': 400, 'levels': 240,
@@ -40,25 +55,25 @@ foreach name, bound : {'caches': 400, 'client_nodes': 600, 'tiering': 900, 'spar
     'membership': 600, 'placement': 600, 'recover': 400, 'backup': 400, 'setup': 200, 'cards': 300, 'metrics': 400,
     'copies': 300, 'async': 240, 'health': 400, 'space': 400, 'write_path': 300, 'topic_rows': 400, 'groups': 600, 'compaction': 900}
   foreach stage : slow_tests.contains('test_' + name + '.py: ') ? ['short', 'slow'] : ['short']
-    test('system ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
+    test('system ' + name + (stage == 'slow' ? ', slow' : ''), python, args: script_of[name],
       depends: system_depends, protocol: 'tap', timeout: bound, is_parallel: name not in alone[stage], priority: 5,
       env: {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0', 'LEAT_TEST_STAGE': stage,
             'LEAT_TEST_IDLE': idle_of.get(name, 'block')},
       suite: ['system', 'unsanitized'] + (stage == 'slow' ? ['slow'] + more_suites.get(name, []) : []))
   endforeach
 endforeach
-test('system cost', python, args: files('test_cost.py'), depends: system_depends, protocol: 'tap', timeout: 200,
+test('system cost', python, args: script_of['cost'], depends: system_depends, protocol: 'tap', timeout: 200,
   env: {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0', 'LEAT_TEST_IDLE': 'yield'},
   is_parallel: false, suite: ['system', 'unsanitized', 'slow', 'quiet'])
 # The same against nodes of a sanitized build; all else is of $LEAT_BUILD, for python cannot load a sanitized libleat
 if get_option('b_sanitize') != 'none'
   foreach name : ['hostile', 'append']
-    test('sanitized nodes, ' + name, python, args: files('test_' + name + '.py'), depends: leatd,
+    test('sanitized nodes, ' + name, python, args: script_of[name], depends: leatd,
       env: {'LEAT_NODES': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}, protocol: 'tap', timeout: 300, suite: ['nodes', 'unsanitized'])
   endforeach
 endif
-test('system 1,024 logs', python, args: files('test_thousand.py'), depends: [leatd, leat, libleat.get_shared_lib()],
+test('system 1,024 logs', python, args: script_of['thousand'], depends: [leatd, leat, libleat.get_shared_lib()],
   env: system_env, protocol: 'tap', timeout: 600, is_parallel: false, suite: ['slow', 'unsanitized'])
-each_log = executable('each_log', 'each_log.c', dependencies: [client_dep])
-test('system 10,000 logs', python, args: files('test_many_logs.py'), depends: [system_depends, each_log],
+each_log = executable('each_log', 'programs/each_log.c', dependencies: [client_dep])
+test('system 10,000 logs', python, args: script_of['many_logs'], depends: [system_depends, each_log],
   env: system_env, protocol: 'tap', timeout: 1800, is_parallel: false, suite: ['slow', 'unsanitized'])

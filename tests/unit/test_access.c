@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 #include "../unit_test.h"
-#include "base/access.h"
+#include "base/layout/access.h"
 
 #define OWNER 1000u
 #define USER  1001u

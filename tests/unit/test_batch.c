@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Batches: their payload in a ring (base/batch.c) and their frames in a log (base/frame.c): the
- * chain knows where a batch goes on, and lets nothing else in.
+ * Batches: their payload in a ring (base/layout/batch.c) and their frames in a log
+ * (base/layout/frame.c): the chain knows where a batch goes on, and lets nothing else in.
  */
 #include "../unit_test.h"
-#include "base/frame.h"
-#include "base/ring.h"
+#include "base/layout/frame.h"
+#include "base/local/ring.h"
 #include "base/rng.h"
 
 #define SEGMENT LEAT_SEGMENT_BYTES_MIN

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * base/frame.c: what is sealed is checked, at every place near a segment's end; what is not a
- * frame of this chain is refused, down to a single bit; base frames, and hostile input to them.
+ * base/layout/frame.c: what is sealed is checked, at every place near a segment's end; what is not
+ * a frame of this chain is refused, down to a single bit; base frames, and hostile input to them.
  */
 #include "../unit_test.h"
-#include "base/base_frame.h"
-#include "base/frame.h"
+#include "base/layout/base_frame.h"
+#include "base/layout/frame.h"
 #include "base/rng.h"
 
 #define SEGMENT LEAT_SEGMENT_BYTES_MIN

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * base/json.c: integers keep every digit when they are added, parsed and printed.
+ * base/text/json.c: integers keep every digit when they are added, parsed and printed.
  */
 #include <inttypes.h>
 
 #include "../unit_test.h"
-#include "base/json.h"
+#include "base/text/json.h"
 
 /* Deletes the tree. */
 static void assert_prints(cJSON *root, const char *expected)

@@ -2,7 +2,7 @@
 /* after the others */
 
 #include "../unit_test.h"
-#include "base/lineage.h"
+#include "base/layout/lineage.h"
 
 static struct leat_lineage_stamp stamp(uint64_t starts, uint32_t random, uint64_t round)
 {

@@ -6,9 +6,9 @@
 #include <netdb.h>
 
 #include "../unit_test.h"
-#include "base/parse.h"
-#include "base/parse_option.h"
-#include "base/suggest.h"
+#include "base/text/parse.h"
+#include "base/text/parse_option.h"
+#include "base/text/suggest.h"
 
 #define COUNT(rows) (sizeof(rows) / sizeof((rows)[0]))
 #define MIB         (1ULL << 20)

@@ -3,7 +3,7 @@
  * Several records in one frame: how they are laid out, found again, and what is refused.
  */
 #include "../unit_test.h"
-#include "base/records.h"
+#include "base/layout/records.h"
 #include "base/rng.h"
 
 #define SEGMENT LEAT_SEGMENT_BYTES_MIN

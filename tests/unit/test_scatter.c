@@ -3,9 +3,9 @@
  * A scattered payload reads and parses as the contiguous one does, wherever its pieces end.
  */
 #include "../unit_test.h"
-#include "base/ring.h"
+#include "base/local/ring.h"
 #include "base/scatter.h"
-#include "base/txn.h"
+#include "base/layout/txn.h"
 
 #define BYTES_MAX 256u
 

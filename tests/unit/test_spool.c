@@ -6,7 +6,7 @@
 #include <stdatomic.h>
 
 #include "../unit_test.h"
-#include "base/spool.h"
+#include "base/system/spool.h"
 
 #define LINES 10000u /* more than the pipe and the ring hold */
 

@@ -3,7 +3,7 @@
  * TIER frames, and the BASE frames that repeat them.
  */
 #include "../unit_test.h"
-#include "base/base_frame.h"
+#include "base/layout/base_frame.h"
 
 #define MIB      (UINT64_C(1) << 20)
 #define POSITION (8 * MIB)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * leat: what a person and a script do with a node. Commands by name.
- * One thread. Tests: tests/client/test_cli.sh, tests/system/test_cli.py.
+ * One thread. Tests: tests/client/test_cli.sh, tests/system/tools/test_cli.py.
  */
 #include "service/commands.h"
 #include "setup/leat_cert.h"
@@ -13,8 +13,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/descriptors.h"
-#include "base/suggest.h"
+#include "base/system/descriptors.h"
+#include "base/text/suggest.h"
 
 static const char usage[] =
     "usage: leat COMMAND [OPTION...]\n"

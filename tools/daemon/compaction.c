@@ -2,13 +2,13 @@
  *
  * Counts the partitions that this node leads and whose compaction is overdue. That reads logs and
  * may wait for other nodes, so a scrape only takes the last count and asks a thread for the next.
- * Tests: tests/system/test_compaction.py.
+ * Tests: tests/system/topics/test_compaction.py.
  */
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#include "base/json.h"
+#include "base/text/json.h"
 #include "client/overdue.h"
 #include "daemon.h"
 #include "leat/leat.h"

@@ -2,7 +2,7 @@
  *
  * What runs in leatd beside the node. Each part has a thread of its own and asks the node through
  * the control socket, as leat status does. The workers never wait for them.
- * Tests: tests/system/test_metrics.py.
+ * Tests: tests/system/tools/test_metrics.py.
  */
 #ifndef LEAT_DAEMON_H
 #define LEAT_DAEMON_H

@@ -14,11 +14,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/descriptors.h"
-#include "base/http.h"
-#include "base/parse.h"
-#include "base/spool.h"
-#include "base/suggest.h"
+#include "base/system/descriptors.h"
+#include "base/system/http.h"
+#include "base/text/parse.h"
+#include "base/system/spool.h"
+#include "base/text/suggest.h"
 #include "daemon.h"
 #include "dataplane/host.h"
 #include "leat/error.h"

@@ -10,7 +10,7 @@
  * An ASK is repeated until it is answered, so a slow peer does not look like loss. Only small ASKs
  * are sent before the peer's test has answered. The messages are cleartext and carry no user data.
  *
- * One thread. Tests: tests/system/test_cards.py, tests/pci/rack.sh.
+ * One thread. Tests: tests/system/network/test_cards.py, tests/pci/rack.sh.
  */
 #include <sched.h>
 #include <signal.h>
@@ -18,8 +18,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/json.h"
-#include "base/now.h"
+#include "base/text/json.h"
+#include "base/system/now.h"
 #include "daemon.h"
 #include "dataplane/port.h"
 #include "leat/leat.h"

@@ -9,7 +9,7 @@
 
 #include <cjson/cJSON.h>
 
-#include "base/http.h"
+#include "base/system/http.h"
 #include "daemon.h"
 #include "leat/leat.h"
 

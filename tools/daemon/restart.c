@@ -2,7 +2,7 @@
  *
  * Runs leatd again in the same process, for a client node that rejoins (node/rejoin.h). DPDK starts
  * only once in a program. The service manager keeps its process id, its pipes and its locks.
- * Main thread. Tests: tests/system/test_client_nodes.py.
+ * Main thread. Tests: tests/system/changes/test_client_nodes.py.
  */
 #include <errno.h>
 #include <fcntl.h>

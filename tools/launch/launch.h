@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Starts the processes of a cluster on this host, for leat cluster and logbench.
- * Tests: tests/system/test_cluster.py, tests/bench/test_logbench.py.
+ * Tests: tests/system/tools/test_cluster.py, tests/bench/test_logbench.py.
  */
 #ifndef LEAT_TOOLS_LAUNCH_H
 #define LEAT_TOOLS_LAUNCH_H

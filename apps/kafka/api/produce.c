@@ -7,7 +7,7 @@
 
 #include "api/request.h"
 #include "api/settings.h"
-#include "base/compressed.h"
+#include "base/layout/compressed.h"
 
 #define FIRST_VERSION    3
 #define COMPRESSED_LEVEL 6

@@ -5,7 +5,7 @@
 #ifndef LEAT_KAFKA_BATCH_H
 #define LEAT_KAFKA_BATCH_H
 
-#include "base/kafka_record.h"
+#include "base/layout/kafka_record.h"
 #include "gateway/cursor.h"
 #include "leat/owner.h"
 #include "protocol/errors.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <zstd.h>
 
-#include "base/compressed.h"
+#include "base/layout/compressed.h"
 #include "protocol/batch.h"
 #include "protocol/numbers.h"
 

@@ -6,7 +6,7 @@
 #ifndef LEAT_CLIENT_ADOPT_H
 #define LEAT_CLIENT_ADOPT_H
 
-#include "base/label.h"
+#include "base/layout/label.h"
 #include "leat/leat.h"
 
 /* Makes the offsets in the consumer's log `log` count for this restored topic, although that log is

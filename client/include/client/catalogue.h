@@ -6,7 +6,7 @@
 #ifndef LEAT_CLIENT_CATALOGUE_H
 #define LEAT_CLIENT_CATALOGUE_H
 
-#include "base/label.h"
+#include "base/layout/label.h"
 #include "leat/leat.h"
 
 /* The logs that exist, in order of id. Below feature level 4 the labels are those that raising it

@@ -6,7 +6,7 @@
 #ifndef LEAT_CLIENT_CUT_H
 #define LEAT_CLIENT_CUT_H
 
-#include "base/cut.h"
+#include "base/local/cut.h"
 #include "catalogue.h"
 #include "leat/txn.h"
 

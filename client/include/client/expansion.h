@@ -6,8 +6,8 @@
 #ifndef LEAT_CLIENT_EXPANSION_H
 #define LEAT_CLIENT_EXPANSION_H
 
-#include "base/compressed.h"
-#include "base/records.h"
+#include "base/layout/compressed.h"
+#include "base/layout/records.h"
 
 struct expansion;
 

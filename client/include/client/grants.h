@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Grants beyond the four of struct leat_log_entry (base/grants.h). Any thread.
+ * Grants beyond the four of struct leat_log_entry (base/layout/grants.h). Any thread.
  */
 #ifndef LEAT_CLIENT_GRANTS_H
 #define LEAT_CLIENT_GRANTS_H
 
-#include "base/grants.h"
+#include "base/layout/grants.h"
 #include "leat/admin.h"
 
 /* All grants of a log, without empty ones. `title` is the log's, or NULL. Returns their number. */

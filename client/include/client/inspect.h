@@ -6,7 +6,7 @@
 #ifndef LEAT_CLIENT_INSPECT_H
 #define LEAT_CLIENT_INSPECT_H
 
-#include "base/frame.h"
+#include "base/layout/frame.h"
 
 struct leat_reader;
 

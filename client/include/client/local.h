@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Finds a node of this user's default local cluster, for the library and for leat. The shared
- * library does not export these. Any thread. Tests: tests/system/test_cluster.py.
+ * library does not export these. Any thread. Tests: tests/system/tools/test_cluster.py.
  */
 #ifndef LEAT_CLIENT_LOCAL_H
 #define LEAT_CLIENT_LOCAL_H

@@ -2,7 +2,7 @@
  *
  * Finds compacted partitions whose compaction does not happen, for leat health and leatd's metrics.
  * It reads the partitions and their images, and asks no keeper. Any thread.
- * Tests: tests/system/test_compaction.py.
+ * Tests: tests/system/topics/test_compaction.py.
  */
 #ifndef LEAT_CLIENT_OVERDUE_H
 #define LEAT_CLIENT_OVERDUE_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A stamp as a record stores it (base/keyed.h, docs/internals/format.md), for libleat and leat.
- * Tests: tests/client/test_verdicts.c.
+ * A stamp as a record stores it (base/layout/keyed.h, docs/internals/format.md), for libleat and
+ * leat. Tests: tests/client/test_verdicts.c.
  */
 #ifndef LEAT_CLIENT_STAMP_H
 #define LEAT_CLIENT_STAMP_H

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * base/log_names.h for a struct leat_log_entry. The tools use these to choose logs from a backup,
- * which may have no labels. They are not part of the public API. Any thread.
+ * base/layout/log_names.h for a struct leat_log_entry. The tools use these to choose logs from a
+ * backup, which may have no labels. They are not part of the public API. Any thread.
  */
 #ifndef LEAT_CLIENT_TOPIC_NAMES_H
 #define LEAT_CLIENT_TOPIC_NAMES_H
 
 #include <string.h>
 
-#include "base/log_names.h"
+#include "base/layout/log_names.h"
 #include "leat/leat.h"
 
 /* The number of partitions if the log is any topic's marker, else 0. Writes the topic's stem. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A doorbell wakes one sleeping worker (`worker.idle: block`). Any number of trusted producers
- * ring it, from this process or another. Clients are not trusted and use base/ring.h instead.
+ * ring it, from this process or another. Clients are not trusted and use base/local/ring.h instead.
  *
  *   producer: publish the work; leat_doorbell_ring()
  *   worker:   take all work; leat_doorbell_sleep_begin(); wait for the descriptor;

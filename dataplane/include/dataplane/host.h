@@ -4,7 +4,7 @@
  * cannot be opened. leatd and leat doctor ask the same questions. Nothing here changes the host or
  * needs DPDK. A `card` is a PCI address.
  *
- * Threads: any but a worker. Tests: tests/system/test_cards.py.
+ * Threads: any but a worker. Tests: tests/system/network/test_cards.py.
  */
 #ifndef LEAT_DATAPLANE_HOST_H
 #define LEAT_DATAPLANE_HOST_H

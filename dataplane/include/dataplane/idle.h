@@ -12,7 +12,7 @@
  *          LEAT_IDLE_SLEEPS_BEFORE_LONGER such sleeps in a row twice as long each time, up to
  *          `longest_ns`: the bound on what it adds to the next packet's latency (plus the kernel's
  *          timer slack)
- *   BLOCK  spins briefly (base/spin.h), then sleeps until it is woken (node/sleep.c)
+ *   BLOCK  spins briefly (base/local/spin.h), then sleeps until it is woken (node/sleep.c)
  */
 #ifndef LEAT_DATAPLANE_IDLE_H
 #define LEAT_DATAPLANE_IDLE_H
@@ -20,7 +20,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/spin.h"
+#include "base/local/spin.h"
 
 /* How long a worker spins for what answers soon: about the time of two switches to another task and
  * back on a shared core. Spinning for as long as the alternative would cost is never worse than

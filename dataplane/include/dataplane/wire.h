@@ -42,10 +42,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/ring.h"
-#include "base/base_frame.h"
-#include "base/link_message.h"
-#include "base/message.h"
+#include "base/local/ring.h"
+#include "base/layout/base_frame.h"
+#include "base/layout/link_message.h"
+#include "base/layout/message.h"
 #include "base/uuid.h"
 
 #define LEAT_WIRE_MAGIC           0x5441454cu /* "LEAT" */

@@ -6,7 +6,7 @@
 #ifndef LEAT_DATAPLANE_WIRE_CUT_H
 #define LEAT_DATAPLANE_WIRE_CUT_H
 
-#include "base/cut.h"
+#include "base/local/cut.h"
 
 enum leat_cut_step {
     LEAT_CUT_HOLD = 1, /* payload: a struct leat_hold. It has no answer */

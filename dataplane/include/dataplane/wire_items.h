@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/message.h"
+#include "base/layout/message.h"
 #include "dataplane/wire.h"
 
 /* Packed, because it is read where it lies in a datagram, at any address. */

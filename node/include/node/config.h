@@ -10,7 +10,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "base/base_frame.h"
+#include "base/layout/base_frame.h"
 #include "base/uuid.h"
 #include "dataplane/idle.h"
 
@@ -75,7 +75,7 @@ struct leat_config {
     uint32_t lcore_count; /* 0: by `lcore`; else one per worker */
     uint32_t lcores[LEAT_CONFIG_IDS_MAX];
     uint64_t pace_ns;     /* the least time between two looks at the clients' rings; 0: none */
-    uint64_t trace_bytes; /* of events for each worker (base/trace.h); 0: off */
+    uint64_t trace_bytes; /* of events for each worker (base/local/trace.h); 0: off */
     enum leat_config_io io;
     uint32_t writes_in_flight_max;
     uint32_t segments_ahead;

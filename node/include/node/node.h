@@ -33,7 +33,7 @@ int leat_node_open_port(const struct leat_config *config, uint32_t peer_index,
 /* All founders must be formatted alike. */
 struct leat_new_cluster {
     uint32_t feature_level; /* 0: level 1 */
-    bool small_arenas;      /* base/small_arenas.h */
+    bool small_arenas;      /* base/layout/small_arenas.h */
 };
 
 /* Makes the node's data directory and logs (leat format). One line on failure. */

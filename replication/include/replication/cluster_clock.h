@@ -20,7 +20,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/base_frame.h"
+#include "base/layout/base_frame.h"
 
 #define LEAT_CLOCK_TOLERANCE_NS  1000000000ull  /* two clocks this close agree */
 #define LEAT_CLOCK_ROUND_TRIP_NS 500000000ull   /* a slower reply is not a sample */

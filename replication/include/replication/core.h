@@ -25,8 +25,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/base_frame.h"
-#include "base/message.h"
+#include "base/layout/base_frame.h"
+#include "base/layout/message.h"
 
 #define LEAT_CORE_WRITES_MAX 128u
 #define LEAT_CORE_NOBODY     UINT8_MAX

@@ -16,7 +16,7 @@
 #include <stddef.h>
 
 #include "base/limits.h"
-#include "base/link_message.h"
+#include "base/layout/link_message.h"
 #include "replication/window.h"
 
 #define LEAT_LINK_RING LEAT_TABLE_SIZE(4096u, 128u)

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/base_frame.h"
+#include "base/layout/base_frame.h"
 
 /* Links hold a slot plus one; 0 is none. */
 struct leat_part_links {

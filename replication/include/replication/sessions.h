@@ -14,8 +14,8 @@
 
 #include <stdint.h>
 
-#include "base/base_frame.h"
-#include "base/frame.h"
+#include "base/layout/base_frame.h"
+#include "base/layout/frame.h"
 
 #define LEAT_SESSION_SLOTS (2u * LEAT_SESSIONS_MAX) /* of the hash by client */
 

@@ -7,7 +7,7 @@
 
 #include <stdint.h>
 
-#include "base/frame.h"
+#include "base/layout/frame.h"
 
 static inline uint64_t block_of(uint64_t position)
 {

@@ -9,7 +9,7 @@
  *   DIR/w<worker>/votes               two slots: LEAT_VOTE_SLOT_BYTES for each 1,024 logs
  *   DIR/w<worker>/journal             a ring of records, leat_journal_bytes()
  *   DIR/w<worker>/log-<id>.<generation>/<base, 16 hex digits>.segment
- *                                       <base, 16 hex digits>.index (base/segment_index.h)
+ *                                       <base, 16 hex digits>.index (base/layout/segment_index.h)
  *   DIR/w<worker>/new-<id>.<generation>/ a log in the making: no log's until the journal names it
  *   DIR/w<worker>/kept-<id>.<generation>.<n>/ the former files of a rebuilt replica; never read
  */
@@ -19,9 +19,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/base_frame.h"
-#include "base/frame.h"
-#include "base/lineage.h"
+#include "base/layout/base_frame.h"
+#include "base/layout/frame.h"
+#include "base/layout/lineage.h"
 #include "base/uuid.h"
 
 #define LEAT_STORAGE_VERSION 8u

@@ -20,7 +20,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/base_frame.h"
+#include "base/layout/base_frame.h"
 #include "base/histogram.h"
 #include "storage/disk.h"
 #include "storage/format.h"
@@ -444,8 +444,8 @@ int leat_storage_prove(struct leat_storage *storage, uint32_t index, uint64_t po
  * sealed yet), or as leat_storage_prove(). Worker's thread; opens a file. */
 int leat_storage_segment_fd(struct leat_storage *storage, uint32_t index, uint64_t position);
 
-/* As above, of the segment's sparse index (base/segment_index.h). The helper makes it when the
- * segment is sealed and committed: LEAT_EAGAIN until then. Whoever reads it checks its CRC. */
+/* As above, of the segment's sparse index (base/layout/segment_index.h). The helper makes it when
+ * the segment is sealed and committed: LEAT_EAGAIN until then. Whoever reads it checks its CRC. */
 int leat_storage_index_fd(struct leat_storage *storage, uint32_t index, uint64_t position);
 
 /* ---- repair of sealed segments ---- */

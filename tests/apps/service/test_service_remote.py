@@ -23,7 +23,7 @@ SUFFIXES = "in", "out", "snap", "ctl"
 SESSIONS, DAY, REPORTS = 1000, 86400, 3
 INVOKER, CALLER = 7001, 7002
 GRANTS = [f"user:{INVOKER}:invoke", f"user:{CALLER}:call"]
-CHANGE, ALLOW, EVERYONE = 9, 4, 0x30  # base/control.h, base/base_frame.h and base/access.h
+CHANGE, ALLOW, EVERYONE = 9, 4, 0x30  # base/local/control.h, base/layout/base_frame.h and base/layout/access.h
 DENIED = "TOPIC_AUTHORIZATION_FAILED"
 
 

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/ring.h"
+#include "base/local/ring.h"
 
 /* By the draw: their processes start, and start again when they die. */
 void clients_begin(void);

@@ -2,8 +2,8 @@
 #include "compressed.h"
 
 #include "answers.h"
-#include "base/compressed.h"
-#include "base/kafka_record.h"
+#include "base/layout/compressed.h"
+#include "base/layout/kafka_record.h"
 #include "client.h"
 #include "draw.h"
 #include "leat/owner.h"

@@ -5,7 +5,7 @@
 #ifndef LEAT_SIM_COMPRESSED_H
 #define LEAT_SIM_COMPRESSED_H
 
-#include "base/records.h"
+#include "base/layout/records.h"
 
 struct sim_client;
 

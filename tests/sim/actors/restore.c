@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "restore.h"
 
-#include "base/records.h"
+#include "base/layout/records.h"
 #include "check.h"
 #include "client_private.h"
 #include "draw.h"

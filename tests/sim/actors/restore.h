@@ -10,7 +10,7 @@
 #ifndef LEAT_SIM_RESTORE_H
 #define LEAT_SIM_RESTORE_H
 
-#include "base/frame.h"
+#include "base/layout/frame.h"
 
 struct leat_client;
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/membership.h"
+#include "base/layout/membership.h"
 #include "streams_private.h"
 
 #define PASSING "a-topic-whose-name-is-too-long-for-the-names-of-its-logs"

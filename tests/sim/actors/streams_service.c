@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/run.h"
+#include "base/layout/run.h"
 #include "client/catalogue.h"
 #include "guests.h"
 #include "leat/owner.h"

@@ -6,8 +6,8 @@
 #ifndef LEAT_SIM_TXN_H
 #define LEAT_SIM_TXN_H
 
-#include "base/frame.h"
-#include "base/txn.h"
+#include "base/layout/frame.h"
+#include "base/layout/txn.h"
 #include "ledger.h"
 #include "world.h"
 

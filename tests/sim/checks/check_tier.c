@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/segment_check.h"
+#include "base/layout/segment_check.h"
 #include "check_private.h"
 #include "disaster.h"
 #include "storage/blocks.h"

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/tier.h"
+#include "base/layout/tier.h"
 #include "check.h"
 #include "leat/leat.h"
 #include "map.h"

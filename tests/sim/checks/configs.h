@@ -6,8 +6,8 @@
 #ifndef LEAT_SIM_CONFIGS_H
 #define LEAT_SIM_CONFIGS_H
 
-#include "base/frame.h"
-#include "base/membership.h"
+#include "base/layout/frame.h"
+#include "base/layout/membership.h"
 
 struct node_log;
 

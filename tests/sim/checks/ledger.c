@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/ring.h"
+#include "base/local/ring.h"
 #include "check.h"
 #include "leat/error.h"
 #include "map.h"

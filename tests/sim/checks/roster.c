@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/label.h"
+#include "base/layout/label.h"
 #include "check.h"
 #include "cluster.h"
 #include "configs.h"

@@ -6,7 +6,7 @@
 #ifndef LEAT_SIM_ROSTER_H
 #define LEAT_SIM_ROSTER_H
 
-#include "base/base_frame.h"
+#include "base/layout/base_frame.h"
 #include "system.h"
 
 #define ROSTER_LOGS_MAX (2 * LEAT_LOGS_FEW) /* ids, those of deleted logs included */

@@ -6,7 +6,7 @@
 #ifndef LEAT_SIM_SPREAD_H
 #define LEAT_SIM_SPREAD_H
 
-#include "base/base_frame.h"
+#include "base/layout/base_frame.h"
 
 /* A committed frame that places a log, before the roster takes it. */
 void spread_commit(const struct leat_cluster_payload *payload);

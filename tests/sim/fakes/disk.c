@@ -11,11 +11,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/frame.h"
+#include "base/layout/frame.h"
 #include "check.h"
 #include "copies.h"
 #include "faults.h"
-#include "base/arena.h"
+#include "base/local/arena.h"
 #include "files.h"
 #include "former.h"
 #include "leat/error.h"

@@ -6,8 +6,8 @@
 
 #include <errno.h>
 
-#include "base/arena.h"
-#include "base/untouched.h"
+#include "base/local/arena.h"
+#include "base/system/untouched.h"
 #include "check.h"
 #include "draw.h"
 #include "system.h"

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/base_frame.h"
+#include "base/layout/base_frame.h"
 #include "check.h"
 #include "draw.h"
 #include "faults.h"

@@ -6,7 +6,7 @@
 #define LEAT_SIM_DISHONEST_H
 
 #include "answers.h"
-#include "base/ring.h"
+#include "base/local/ring.h"
 
 #define SMALL_BYTES LEAT_RING_BYTES_MIN /* a dishonest one's: it comes round soon */
 

@@ -38,7 +38,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/compressed.h"
+#include "base/layout/compressed.h"
 #include "base/uuid.h"
 #include "client/cut.h"
 #include "client/stamp.h"
@@ -272,6 +272,10 @@ enum cipher_verdict cipher_open(const struct backup *backup, const char *name, u
 /* Provides backup->client for the work on one log. Call backup_client_end() in either case. */
 int backup_client_begin(struct backup *backup);
 void backup_client_end(struct backup *backup, const struct backup_log *log, int exit_code);
+/* leat_reader_txn that waits for the node. Returns 1, 0 or a negative error. */
+int backup_reader_txn(struct leat_reader *reader, struct leat_txn_info *ret_info);
+/* leat_reader_next that waits for the node. */
+int backup_reader_next(struct leat_reader *reader, struct leat_record *ret_record);
 
 /* ---- backup_manifest.c ---- */
 
@@ -515,17 +519,6 @@ void backup_hold(struct backup *backup, const struct backup_log *log, uint64_t p
 
 /* Sets the decisions in the plans of the copied logs. May return BACKUP_AGAIN. */
 int backup_read_decisions(struct backup *backup, bool is_last_pass);
-
-/* ---- backup_plan.c ---- */
-
-/* Sets the plan of every selected log, if there are several or the backup is full. Prints the
- * errors of those that fail.
- */
-void backup_plan(struct backup *backup, bool is_full);
-/* leat_reader_txn that waits for the node. Returns 1, 0 or a negative error. */
-int backup_reader_txn(struct leat_reader *reader, struct leat_txn_info *ret_info);
-/* leat_reader_next that waits for the node. */
-int backup_reader_next(struct leat_reader *reader, struct leat_record *ret_record);
 
 /* ---- restore_txn.c ---- */
 

@@ -15,8 +15,8 @@
 
 #include "backup/backup.h"
 #include "base/crc.h"
-#include "base/frame.h"
-#include "base/run.h"
+#include "base/layout/frame.h"
+#include "base/layout/run.h"
 
 #define BUFFER_BYTES (1u << 20)
 #define WRONG_SIZE   "is corrupt: its size is not the recorded one"

@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/json.h"
+#include "base/text/json.h"
 #include "backup/backup.h"
 #include "base/crc.h"
 #include "client/grants.h"

@@ -6,13 +6,12 @@
  */
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "backup/backup.h"
+#include "backup/backup_plan.h"
 #include "common/leat_view.h"
 
-#define PLAN_NS  (2 * CLI_SECOND_NS) /* then the ends stay open */
-#define RETRY_US 1000u
+#define PLAN_NS (2 * CLI_SECOND_NS) /* then the ends stay open */
 
 /* The arrays have an element for each of the backup's logs. */
 struct plan {
@@ -23,27 +22,6 @@ struct plan {
     uint64_t *ends;
     bool *is_named; /* by a marked transaction */
 };
-
-int backup_reader_next(struct leat_reader *reader, struct leat_record *ret_record)
-{
-    int rc = leat_reader_next(reader, ret_record);
-    if (rc == LEAT_EAGAIN || rc == LEAT_EVERIFYING || rc == LEAT_ENONODE)
-        rc = leat_reader_wait(reader, BACKUP_PATIENCE_NS, ret_record);
-    return rc;
-}
-
-int backup_reader_txn(struct leat_reader *reader, struct leat_txn_info *ret_info)
-{
-    int rc = leat_reader_txn(reader, ret_info);
-    for (uint64_t waited_ns = 0; (rc == LEAT_EVERIFYING || rc == LEAT_ENONODE) &&
-                                 waited_ns < BACKUP_PATIENCE_NS && !cli_interrupted;) {
-        uint64_t began_ns = backup_now_ns();
-        usleep(RETRY_US);
-        rc = leat_reader_txn(reader, ret_info);
-        waited_ns += backup_now_ns() - began_ns;
-    }
-    return rc;
-}
 
 static bool is_planned(const struct backup_log *log)
 {

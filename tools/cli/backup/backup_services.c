@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "backup/backup.h"
-#include "base/run.h"
+#include "base/layout/run.h"
 #include "store/store.h"
 
 #define LACK "a snapshot of its service, with the commands that follow it"

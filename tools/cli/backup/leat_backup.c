@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "backup/backup.h"
+#include "backup/backup_plan.h"
 #include "common/leat_view.h"
 
 #define PLAN_ATTEMPTS 4u

@@ -16,7 +16,7 @@
 #include "log/leat_tier.h"
 #include "backup/backup.h"
 #include "base/compare.h"
-#include "base/small_arenas.h"
+#include "base/layout/small_arenas.h"
 #include "client/grants.h"
 #include "common/leat_view.h"
 

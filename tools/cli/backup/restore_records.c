@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "backup/backup.h"
-#include "base/ring.h"
+#include "base/local/ring.h"
 #include "client/restore.h"
 #include "leat/admin.h"
 

@@ -2,7 +2,7 @@
  *
  * leat restore: KF16. Finds the COMMIT markers whose transactions the restored logs may hold only
  * in part, if no cut has stored their decisions (docs/internals/backup.md).
- * Tests: tests/system/test_backup_verdicts.py.
+ * Tests: tests/system/backup/test_backup_verdicts.py.
  */
 #include <inttypes.h>
 #include <search.h>

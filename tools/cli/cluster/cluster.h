@@ -24,7 +24,7 @@
  *   /dev/shm/leat-cluster-UUID/   the runtime directory: arenas and memif sockets
  *
  * Functions that return an int return CLI_OK, or an exit code after they printed the error.
- * One thread. Tests: tests/system/test_cluster.py.
+ * One thread. Tests: tests/system/tools/test_cluster.py.
  */
 #ifndef LEAT_TOOLS_CLUSTER_H
 #define LEAT_TOOLS_CLUSTER_H
@@ -88,7 +88,7 @@ struct cluster {
     bool made_dir;           /* `up` made DIR, so --purge removes it */
     bool complete;           /* every founder is formatted */
     unsigned grow_to;        /* `up` still has to add nodes until there are so many; 0: none */
-    bool small_arenas;       /* base/small_arenas.h */
+    bool small_arenas;       /* base/layout/small_arenas.h */
     uint32_t founding_level; /* its first feature level */
     struct cluster_change change;
     struct cluster_gateway gateways[CLUSTER_GATEWAY_KINDS];

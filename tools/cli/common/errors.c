@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Prints errors and warnings, and chooses exit codes. Nothing here contacts a node.
- * One thread. Tests: tests/client/test_cli.sh, tests/system/test_cli.py.
+ * One thread. Tests: tests/client/test_cli.sh, tests/system/tools/test_cli.py.
  */
 #include <stdarg.h>
 #include <stdio.h>

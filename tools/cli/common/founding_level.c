@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-#include "base/membership.h"
+#include "base/layout/membership.h"
 
 int cli_founding_level(const struct cli_common *common, const char *option, uint32_t *ret_level)
 {

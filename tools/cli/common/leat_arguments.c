@@ -3,7 +3,7 @@
  * Splits a command's arguments into options and operands. The syntax is that of getopt_long():
  * --name VALUE, --name=VALUE, unique prefixes, grouped letters, and "--" before operands. In
  * addition, aliases never make a prefix ambiguous, and errors can suggest what was meant.
- * One thread. Tests: tests/system/test_typed_input.py, tests/client/test_cli.sh.
+ * One thread. Tests: tests/system/tools/test_typed_input.py, tests/client/test_cli.sh.
  */
 #include <ctype.h>
 #include <errno.h>
@@ -11,8 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/parse.h"
-#include "base/suggest.h"
+#include "base/text/parse.h"
+#include "base/text/suggest.h"
 #include "common/leat_cli.h"
 
 /* An alias applies to every command that has the option. */

@@ -17,8 +17,8 @@
 
 #include <cjson/cJSON.h>
 
-#include "base/json.h"
-#include "base/parse.h"
+#include "base/text/json.h"
+#include "base/text/parse.h"
 #include "leat/leat.h"
 
 /* leat(1) explains them. */

@@ -2,7 +2,7 @@
  *
  * Cuts a file or a pipe into records. It reads by itself, not through stdio, whose reads block
  * while nobody looks after the appends that are on their way. Tests: tests/client/test_cli.sh,
- * tests/system/test_cli.py.
+ * tests/system/tools/test_cli.py.
  */
 #include <ctype.h>
 #include <errno.h>

@@ -2,7 +2,7 @@
  *
  * Explains a request that timed out, from the local node's status: too few nodes are reachable,
  * the log has no leader, or the node's disk holds its copy back. One thread. Tests:
- * tests/system/test_typed_input.py.
+ * tests/system/tools/test_typed_input.py.
  */
 #include <inttypes.h>
 #include <stdio.h>

@@ -11,12 +11,12 @@
  *   leat_health.c  leat health
  *
  * Functions that return an int return CLI_OK, or an exit code after they printed the error.
- * One thread. Tests: tests/system/test_membership.py and test_placement.py.
+ * One thread. Tests: tests/system/changes/test_membership.py and test_placement.py.
  */
 #ifndef LEAT_TOOLS_VIEW_H
 #define LEAT_TOOLS_VIEW_H
 
-#include "base/membership.h"
+#include "base/layout/membership.h"
 #include "common/leat_cli.h"
 
 /* ---- leat_view.c ---- */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Reports how a request to the node ended. After a timeout it asks the node for the cause
- * (leat_quorum.c). One thread. Tests: tests/client/test_cli.sh, tests/system/test_cli.py.
+ * (leat_quorum.c). One thread. Tests: tests/client/test_cli.sh, tests/system/tools/test_cli.py.
  */
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The requests that several commands make to the node. Each returns CLI_OK, or an exit code after
- * it printed the error, except cli_attach_within(). One thread. Tests: tests/system/test_cli.py.
+ * it printed the error, except cli_attach_within(). One thread. Tests:
+ * tests/system/tools/test_cli.py.
  */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/now.h"
+#include "base/system/now.h"
 #include "common/leat_view.h"
 
 #define REATTACH_NS       3000000000u

@@ -12,14 +12,14 @@
  *   doctor_peers.c  reachability and path MTU
  *   doctor_link_test.c  --link: MTU, loss, round trip and rate to another host
  *
- * One thread. Tests: tests/system/test_setup.py, tests/system/test_cards.py.
+ * One thread. Tests: tests/system/tools/test_setup.py, tests/system/network/test_cards.py.
  */
 #ifndef LEAT_TOOLS_DOCTOR_H
 #define LEAT_TOOLS_DOCTOR_H
 
 #include <sys/types.h>
 
-#include "base/now.h"
+#include "base/system/now.h"
 #include "common/leat_cli.h"
 #include "node/config.h"
 

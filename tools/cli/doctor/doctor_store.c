@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * leat doctor: do the tiered logs reach their object store? It asks only the node.
- * Tests: tests/system/test_tiering.py.
+ * Tests: tests/system/storage/test_tiering.py.
  */
 #include "common/leat_view.h"
 #include "doctor.h"

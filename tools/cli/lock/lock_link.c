@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/now.h"
+#include "base/system/now.h"
 
 #define REQUEST_BYTES 2048
 

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/tier_control.h"
+#include "base/local/tier_control.h"
 #include "client/catalogue.h"
 #include "leat/tier.h"
 

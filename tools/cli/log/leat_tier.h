@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * --local-bytes, for the commands about logs and topics. Tests: tests/system/test_tiering.py.
+ * --local-bytes, for the commands about logs and topics. Tests:
+ * tests/system/storage/test_tiering.py.
  */
 #ifndef LEAT_TOOLS_TIER_H
 #define LEAT_TOOLS_TIER_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The problem `uncompacted` of leat health. Tests: tests/system/test_compaction.py.
+ * The problem `uncompacted` of leat health. Tests: tests/system/topics/test_compaction.py.
  */
 #ifndef LEAT_TOOLS_HEALTH_COMPACTION_H
 #define LEAT_TOOLS_HEALTH_COMPACTION_H

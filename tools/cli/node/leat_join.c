@@ -8,7 +8,7 @@
 #include <strings.h>
 #include <time.h>
 
-#include "base/parse_option.h"
+#include "base/text/parse_option.h"
 #include "dataplane/clock.h"
 #include "common/leat_view.h"
 

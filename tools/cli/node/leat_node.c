@@ -6,10 +6,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/membership.h"
+#include "base/layout/membership.h"
 #include "client/catalogue.h"
 #include "common/leat_view.h"
-#include "base/library_level.h"
+#include "base/local/library_level.h"
 
 #define COMMON_USAGE "[--json] [--socket PATH | --config FILE]\n"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * leat recover: brings a cluster back after the loss of a majority, on each stopped survivor.
- * Tests: tests/system/test_recover.py.
+ * Tests: tests/system/changes/test_recover.py.
  */
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * leat replica export and leat replica rebuild: one replica in a stopped node's data directory.
- * Tests: tests/system/test_divergence.py.
+ * Tests: tests/system/storage/test_divergence.py.
  */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "base/keyed.h"
-#include "base/records.h"
+#include "base/layout/keyed.h"
+#include "base/layout/records.h"
 #include "client/expansion.h"
 #include "common/leat_cli.h"
 #include "storage/inspect.h"

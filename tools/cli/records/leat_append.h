@@ -6,7 +6,7 @@
  *   append_message.c  keys, headers and a topic's partitions
  *   append_report.c   the summary and the errors
  *
- * One thread. Tests: tests/client/test_cli.sh, tests/system/test_cli.py and test_topics.py.
+ * One thread. Tests: tests/client/test_cli.sh, tests/system/tools/test_cli.py and test_topics.py.
  */
 #ifndef LEAT_TOOLS_APPEND_H
 #define LEAT_TOOLS_APPEND_H

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/now.h"
+#include "base/system/now.h"
 #include "leat/owner.h"
 #include "records/verdicts.h"
 #include "topic/leat_topic.h"

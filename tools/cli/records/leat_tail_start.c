@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Where leat tail starts: the values of --from and -n. One thread.
- * Tests: tests/system/test_typed_input.py.
+ * Tests: tests/system/tools/test_typed_input.py.
  */
 #include <string.h>
 #include <strings.h>
 #include <time.h>
 
-#include "base/parse.h"
+#include "base/text/parse.h"
 #include "common/leat_cli.h"
 
 static const struct {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * leat tail --follow says when its node is hung or cut off, which looks like a quiet log.
- * Tests: tests/system/test_sick_host.py.
+ * Tests: tests/system/storage/test_sick_host.py.
  */
-#include "base/now.h"
+#include "base/system/now.h"
 #include "topic/leat_topic.h"
 
 #define LOOK_NS  100000000u

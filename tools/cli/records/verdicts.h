@@ -2,7 +2,7 @@
  *
  * KF14 in commands: markers and aborted records have offsets, but are never printed or consumed.
  * Where the log cannot be read at once, these functions take every offset for a record.
- * Tests: tests/system/test_owners.py.
+ * Tests: tests/system/clients/test_owners.py.
  */
 #ifndef LEAT_TOOLS_VERDICTS_H
 #define LEAT_TOOLS_VERDICTS_H

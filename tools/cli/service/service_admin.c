@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/small_arenas.h"
+#include "base/layout/small_arenas.h"
 #include "client/catalogue.h"
 #include "leat/admin.h"
 #include "service/service.h"

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/suggest.h"
+#include "base/text/suggest.h"
 #include "service/service.h"
 
 void service_end_on_signal(void)

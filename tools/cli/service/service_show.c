@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/membership.h"
+#include "base/layout/membership.h"
 #include "protocol/members.h"
 #include "service/service.h"
 

@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/membership.h"
+#include "base/layout/membership.h"
 #include "client/catalogue.h"
 #include "service/service.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * leat cert init, issue, ls and revoke. See leat_cert.h. Tests: tests/system/test_cert.py.
+ * leat cert init, issue, ls and revoke. See leat_cert.h. Tests: tests/system/security/test_cert.py.
  */
 #include "setup/leat_cert.h"
 

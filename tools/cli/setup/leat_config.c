@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * leat config init: one configuration file for each host of a new cluster. The node's own parser
- * checks every file before any gets its name. One thread. Tests: tests/system/test_setup.py.
+ * checks every file before any gets its name. One thread. Tests: tests/system/tools/test_setup.py.
  */
 #include <arpa/inet.h>
 #include <errno.h>

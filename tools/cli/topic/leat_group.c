@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/now.h"
+#include "base/system/now.h"
 #include "topic/leat_topic.h"
 
 #define GROUPS_MAX 16384u /* each takes a log */

@@ -13,7 +13,7 @@
  *   leat_txn.c       leat txn; txn_list.c has leat txn ls
  *
  * Functions that return an int return CLI_OK, or an exit code after they printed the error.
- * One thread. Tests: tests/system/test_topics.py.
+ * One thread. Tests: tests/system/topics/test_topics.py.
  */
 #ifndef LEAT_TOOLS_TOPIC_H
 #define LEAT_TOOLS_TOPIC_H

@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-#include "base/suggest.h"
+#include "base/text/suggest.h"
 #include "topic/leat_topic.h"
 
 static struct leat_topic_info topics[TOPICS_MAX];

@@ -7,8 +7,8 @@
 #ifndef LEAT_TOOLS_TXN_DECISIONS_H
 #define LEAT_TOOLS_TXN_DECISIONS_H
 
-#include "base/frame.h"
-#include "base/txn.h"
+#include "base/layout/frame.h"
+#include "base/layout/txn.h"
 
 enum part_decision { PART_UNSEEN, PART_PREPARED, PART_REFUSED, PART_COMMITTED, PART_ABORTED };
 

@@ -5,7 +5,7 @@
  *
  * It takes the tails of all logs twice. A tail waits for every part that was prepared before it
  * (TX9). So a transaction that is committed below one first tail is decided below all second tails.
- * Tests: tests/system/test_txn_links.py, tests/compat/test_data.py.
+ * Tests: tests/system/topics/test_txn_links.py, tests/compat/test_data.py.
  */
 #include <inttypes.h>
 #include <stdio.h>

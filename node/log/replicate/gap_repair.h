@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A follower asks its leader for bytes that it lacks, one gap at a time. With a node of release 0.3
+ * or older, this repairs every lost datagram. Between newer nodes the link layer does that
+ * (transport.h), and this is left with the bytes that arrived but were dropped. Worker's thread.
+ */
+#ifndef LEAT_NODE_GAP_REPAIR_H
+#define LEAT_NODE_GAP_REPAIR_H
+
+#include "log.h"
+
+/* In each pass over the log. */
+void log_nak(struct node_log *log, uint64_t now_ns);
+/* A follower asks for the bytes up to end_pos that it had to drop. */
+void log_ask_again(struct node_log *log, uint64_t end_pos);
+
+#endif

@@ -1,0 +1,120 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Real nodes route around a bad link, lead elsewhere, and name the cause. Rates are counted in the simulator
+(tests/sim/test_sick.py)."""
+import sys
+
+import folders  # noqa: F401
+import links
+from cluster import check, must_run, run_tests
+from members import Load, address, conclude, healthy, run, settings, until
+from test_encryption import start as start_encrypted
+from test_health import problems
+from test_metrics import samples
+from test_metrics import start as start_with_metrics
+
+QUICK = {"election": "[50ms, 100ms]"}  # the monitor's tick is the longer one
+
+
+def pairs(node, problem):
+    return sorted(finding["nodes"] for finding in problems(node).get(problem, []))
+
+
+def links_of(cluster, node):
+    return [sorted([node.id, other.id]) for other in cluster.nodes if other is not node]
+
+
+def append_over_a_cut_link(cluster, leader, cut):
+    host, third = (node for node in cluster.nodes if node is not leader)
+    load = Load([host])
+    cut(host)
+    until(lambda: pairs(third, "cut_links") == [sorted([host.id, leader.id])], "health to name the link")
+    Load([host]).stop()  # a program that attaches during the fault
+    run(host, "tail-position", 1)
+    load.stop()
+    check(third.answer()["relayed"] > 0, "the third node has relayed nothing")
+    check("down" not in problems(host), "a node behind a cut link counts as down")
+    return host, third
+
+
+def cut_link(cluster):
+    leader, hosts = start_with_metrics(cluster)
+    try:
+        host, third = append_over_a_cut_link(cluster, leader, lambda host: links.cut(cluster, (host.id, leader.id)))
+        low, high = sorted([host.id, leader.id])
+        check(f"between nodes {low} and {high}".encode() in run(third, "health", code=1).stdout, "the table")
+        check(samples(hosts[third.id])['leat_cluster_bad_links{cause="cut"}'] == 1, "the metric")
+        check(f"through node {third.id}".encode() in run(host, "status").stdout, "the status")
+        until(lambda: host.says(f"is cut; sending through node {third.id}"), "the host's log to name the relay")
+    finally:
+        links.mend()
+    conclude(cluster)
+
+
+def one_direction_with_encryption(cluster):
+    leader = start_encrypted(cluster)
+    try:
+        append_over_a_cut_link(cluster, leader, lambda host: links.drop(
+            f"ip saddr {address(cluster, host.id)} ip daddr {address(cluster, leader.id)}"))
+    finally:
+        links.drop_nothing()
+    conclude(cluster)
+
+
+def dead_node_has_no_cut_links(cluster):
+    leader = cluster.start()
+    healthy(leader)
+    dead = cluster.follower()
+    dead.kill()
+    until(lambda: "down" in problems(leader), "health to name the node")
+    check("cut_links" not in problems(leader), f"health: {problems(leader)}")
+
+
+def sick_leader(cluster, problem, begin, end):
+    leader = cluster.start()
+    healthy(leader)
+    host = cluster.follower()
+    load = Load([host])
+    try:
+        links.send_singly()
+        begin(address(cluster, leader.id))
+        until(lambda: pairs(host, problem) == links_of(cluster, leader), f"health to list {problem}")
+        cluster.leader(but=leader)
+        load.advances()
+    finally:
+        end()
+    load.stop()
+    conclude(cluster)
+
+
+def lossy_port(cluster):
+    sick_leader(cluster, "lossy_links", lambda ip: links.drop(f"ip saddr {ip} numgen random mod 100 < 25"),
+                links.drop_nothing)
+
+
+def small_mtu(cluster):
+    sick_leader(cluster, "small_mtu_links", lambda ip: links.drop(f"ip daddr {ip} meta length > 700"),
+                links.drop_nothing)
+
+
+def slow_port(cluster):
+    def begin(ip):
+        links.nft(f"add table ip slow; add chain ip slow out {{ type filter hook output priority 0; }}; "
+                  f"add rule ip slow out ip saddr {ip} meta priority set 1:1")
+        must_run("tc", "-batch", "-", input="qdisc add dev lo root handle 1: htb\n"
+                 "class add dev lo parent 1: classid 1:1 htb rate 10mbit quantum 1500\n")
+    sick_leader(cluster, "slow_links", begin, lambda: links.nft("delete table ip slow"))
+
+
+TESTS = [
+    ("a host appends over a cut link, which health names", cut_link, settings()),
+    ("one direction is cut between nodes that encrypt", one_direction_with_encryption, settings()),
+    ("a dead node has no cut links", dead_node_has_no_cut_links, settings()),
+    ("a leader with a lossy port hands over", lossy_port, settings(balance_after="60s") | QUICK),
+    ("a leader behind a small MTU hands over", small_mtu, settings(balance_after="60s")),
+    ("a leader with a slow port hands over", slow_port, settings(balance_after="60s")),
+]
+
+if __name__ == "__main__":
+    links.enter_namespace()
+    sys.exit(run_tests(TESTS))

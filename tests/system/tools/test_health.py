@@ -1,0 +1,140 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""leat health and /health fail when a log takes no appends or lacks its redundancy, and changes that would end a
+quorum are refused. test_space.py has the causes that need disks of their own."""
+import os
+import sys
+
+import folders  # noqa: F401
+from cluster import check, run_tests
+from members import ask, by_id, create, healthy, lead, move, placement, refused, run, settings, until
+from relay import Relay
+from test_encryption import authority, cert, count, put, serials
+from test_encryption import start as start_encrypted
+from test_metrics import get, samples
+from test_metrics import start as start_with_metrics
+from test_txn import committed_but_undecided
+
+
+def problems(node):
+    """The report's arrays that are not empty. The exit code must agree with them."""
+    report = ask(node, "health", code=None)
+    found = {name: rows for name, rows in report.items() if name != "healthy" and rows}
+    check(report["healthy"] == (not found), f"the report contradicts itself: {report}")
+    return found
+
+
+def racks_are_restored(cluster):
+    cluster.start()
+    one, _, three = cluster.nodes[:3]
+    log = create(one, "orders", 3)
+
+    def racks():
+        return sorted("abcab"[node - 1] for node in placement(one, log)["replicas"])
+    check(racks() == ["a", "b", "c"], f"a new log is in racks {racks()}")
+    run(one, "append", "--log", log, data=b"kept\n")
+    three.stop()
+    until(lambda: "c" not in racks(), "self-healing")
+    check([row["log"] for row in problems(one)["crowded"]] == [log], "health names the log")
+    three.start()
+    until(lambda: racks() == ["a", "b", "c"], "the replica to return to rack c")
+    healthy(one)
+    run(three, "tail-position", log)
+    check(run(three, "tail", log).stdout == b"kept\n", "the record")
+
+
+def pin_is_kept(cluster):
+    leader, hosts = start_with_metrics(cluster)
+    pinned, free = create(leader, "pinned", 3), create(leader, "free", 3)
+    for log in (pinned, free):
+        check(b"share a rack" in move(leader, log, [1, 2, 4]).stderr, "a warning")
+    until(lambda: problems(leader) == {"crowded": [
+        {"log": log, "name": name, "nodes": [1, 2, 4], "pinned": True}
+        for log, name in ((pinned, "pinned"), (free, "free"))]}, "health to name both logs")
+    check(b"log 2, pinned: on nodes 1,2,4, pinned by" in run(leader, "health", code=1).stdout, "the table")
+    check(samples(hosts[leader.id])["leat_cluster_crowded_logs"] == 2, "the metric")
+    until(lambda: get(hosts[leader.id], "/health")[0] == 200, "/health to stay local")
+    refused(leader, "log", "move", free, "--unpin", "--to", "1", saying=["takes none"], code=2)
+    run(leader, "log", "move", free, "--unpin")
+    # The planner goes by id, so it has passed the pinned log.
+    until(lambda: 3 in placement(leader, free)["replicas"], "the unpinned log to move")
+    check(placement(leader, pinned)["target"] == [1, 2, 4] and ask(leader, "log", "info", pinned)["pinned"], "the pin")
+
+
+class CutRelay(Relay):
+    cut = frozenset()
+
+    def send(self, sender, receiver, datagram):
+        if {sender, receiver} != self.cut:
+            super().send(sender, receiver, datagram)
+
+
+def unheard_replica(cluster):
+    """Node 2 hears both others, and relays between the leader and node 3, which is therefore not behind."""
+    with CutRelay(cluster) as relay:
+        for node in cluster.nodes:
+            cluster.write_config(node, addresses=relay.addresses(node))
+        cluster.start()
+        one, two, _ = cluster.nodes
+        lead(one, 1)
+        healthy(two)
+        relay.cut = {1, 3}
+        until(lambda: problems(two) == {"cut_links": [{"nodes": [1, 3]}]}, "node 2 to report the link alone")
+        relay.cut = frozenset()
+        healthy(two)
+
+
+def undecided_transaction(cluster):
+    a, _, _ = committed_but_undecided(cluster, expect=True)
+    until(lambda: a in [row["log"] for row in problems(by_id(cluster, 3)).get("blocked", [])], "the locked log")
+    by_id(cluster, 2).start()
+    healthy(by_id(cluster, 3))
+
+
+def certificates_keep_the_quorum(cluster):
+    start_encrypted(cluster)
+    one, two, _ = cluster.nodes
+    files = {node.id: os.path.join(cluster.dir, f"node{node.id}.crt") for node in cluster.nodes}
+    run(one, "cert", "revoke", files[3])
+    for node in (one, two):  # at once: node 3 was heard a moment ago
+        refused(one, "cert", "revoke", files[node.id], saying=[f"node {node.id} uses certificate", "lose its quorum"])
+    refused(one, "node", "remove", 2, saying=["lose its quorum"])
+    run(one, "append", data=b"one\n")
+
+    until(lambda: serials(one)[3] == 0, "node 3 to be locked out")
+    authority(cluster, "other")
+    kept = ("ca.crt", "node2.crt", "node2.key")
+    for name in kept:
+        put(cluster, "kept-" + name, name)
+    old = serials(one)[2]
+    two.stop()
+    cluster.write_config(two, more="security: {ca: kept-ca.crt, certificate: kept-node2.crt, key: kept-node2.key}\n")
+    two.start()
+    run(two, "append", data=b"two\n")
+    for name in kept:
+        put(cluster, "kept-" + name, "other/" + name)
+    until(lambda: "would end the quorum" in two.last_lines(50), "node 2 to refuse a CA that trusts no other node")
+    check(count(two, "encryption", "reloads") == 0, "node 2 has reloaded")
+    run(two, "append", data=b"three\n")
+
+    for name in kept:
+        put(cluster, "kept-" + name, name)
+    cert(cluster, "issue", 2, "--serial", old + 1)
+    for name in kept[1:]:
+        put(cluster, "kept-" + name, name)
+    until(lambda: serials(one)[2] == old + 1, "the new certificate")
+    run(one, "cert", "revoke", 2, "--serial", old)
+    run(two, "append", data=b"four\n")
+
+
+TESTS = [
+    ("the spread over racks is restored after an outage", racks_are_restored,
+     settings(5, racks="abcab", dead_after="1s", mirror_idle="200ms")),
+    ("a pinned log stays in a crowded rack, and health reports it", pin_is_kept, settings(5, racks="abcab")),
+    ("a replica that its leader does not hear directly has a cut link", unheard_replica, settings()),
+    ("an undecided transaction blocks a log", undecided_transaction, settings()),
+    ("a revocation or a CA that would end the quorum is refused", certificates_keep_the_quorum, settings()),
+]
+
+if __name__ == "__main__":
+    sys.exit(run_tests(TESTS))
