@@ -118,7 +118,8 @@ static uint64_t sleep_deadline_ns(const struct node_sleep *sleep)
         until_ns = earlier(until_ns, worker->requests.admin->plan_due_ns);
     if (worker->logs.pages.watched_count > 0)
         until_ns = earlier(until_ns, worker->logs.pages.sweep_ns);
-    if (worker->clients.burst_look_ns != 0) /* BU1 */
+    /* Wake in time to look at the bursts that are held (BU1). */
+    if (worker->clients.burst_look_ns != 0)
         until_ns = earlier(until_ns, worker->clients.burst_look_ns);
     until_ns = earlier(until_ns, worker->peers.transport.due_ns);
     until_ns = earlier(until_ns, links_deadline_ns(&worker->logs));

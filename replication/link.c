@@ -81,13 +81,15 @@ enum leat_link_verdict leat_link_receive(struct leat_link *link,
                                          const struct leat_link_trailer *trailer, bool is_newest)
 {
     struct leat_link_receiver *in = &link->in;
-    if (!in->acks || (in->next - trailer->floor > LEAT_LINK_RING && is_newest)) /* LK2 */
+    /* Skip to the oldest sequence that the sender will still repair (LK2). */
+    if (!in->acks || (in->next - trailer->floor > LEAT_LINK_RING && is_newest))
         link_skip_to(link, trailer->floor);
     if (!(trailer->flags & LEAT_LINK_RELIABLE)) {
         in->owes |= trailer->flags & LEAT_LINK_PING ? LEAT_LINK_OWES_REPORT : 0;
         return LEAT_LINK_TAKE;
     }
-    if (trailer->sequence == in->next) { /* LK1 */
+    /* Take reliable messages once and in order (LK1). */
+    if (trailer->sequence == in->next) {
         in->next++;
         in->owes |= in->held_count > 0                ? LEAT_LINK_OWES_REPORT
                     : trailer->flags & LEAT_LINK_ASKS ? LEAT_LINK_OWES_ACK

@@ -12,7 +12,8 @@
 
 struct tiering_settings {
     struct s3_settings store;
-    bool is_read_only;           /* TS4 */
+    /* A copy of a cluster must not change the original's objects (TS4). */
+    bool is_read_only;
     uint64_t uploads, downloads; /* threads */
     uint64_t upload_mib, catch_up_mib, interval_ms, delete_after_s;
 };

@@ -91,7 +91,8 @@ struct leat_label_row leat_label_new(const struct leat_catalogue_row *row,
     rng.state = leat_rng_next(&rng) ^ row->log_id;
     const uint64_t words[2] = {leat_rng_next(&rng), leat_rng_next(&rng)};
     memcpy(label.uuid.bytes, words, sizeof(words));
-    for (unsigned i = 0; i < 4; i++) /* CP6 reads these */
+    /* The UUID ends with the log's id, from which compaction tells that a topic has grown (CP6). */
+    for (unsigned i = 0; i < 4; i++)
         label.uuid.bytes[15 - i] = (uint8_t)(row->log_id >> 8 * i);
     label.uuid.bytes[6] = (label.uuid.bytes[6] & 0x0f) | 0x80;
     label.uuid.bytes[8] = (label.uuid.bytes[8] & 0x3f) | 0x80;

@@ -210,7 +210,8 @@ int leat_bulk_append(struct leat_client *client, const void *records, size_t byt
         client_staged_publish(client, ack, (unsigned)count);
     else
         client_linger_end(client);
-    if (count == 0 || rc != LEAT_OK) /* BU4 */
+    /* The caller cannot go on, so let the worker take the burst at once (BU4). */
+    if (count == 0 || rc != LEAT_OK)
         client_burst_end(&client->rings);
     *ret_used = used;
     return count;

@@ -371,7 +371,8 @@ static int image_make(struct compaction *compaction, const struct place *first,
         rc = whole_time_find(compaction, &manifest->whole_ns);
     manifest->partition = *compaction->partition;
     LEAT_ASSERT(compaction->view.manifest.cut <= compaction->cut); /* a cut never goes back */
-    LEAT_ASSERT(compaction->cut <= cut->offset);                   /* CP2 */
+    /* The image stays below the records that are too young or have no verdict (CP2). */
+    LEAT_ASSERT(compaction->cut <= cut->offset);
     manifest->cut = compaction->cut;
     manifest->compact_lag_ns = compaction->settings.compact_lag_ns;
     manifest->tombstone_ns = compaction_tombstone_ns(compaction);
@@ -380,7 +381,8 @@ static int image_make(struct compaction *compaction, const struct place *first,
         rc = image_writer_finish(&compaction->writer);
     if (rc != LEAT_OK)
         return rc;
-    LEAT_ASSERT(manifest->head.kind == IMAGE_MANIFEST); /* CP1: before any trim */
+    /* Only a durable manifest permits a trim (CP1). */
+    LEAT_ASSERT(manifest->head.kind == IMAGE_MANIFEST);
     run->cut = compaction->cut;
     run->due_records = compaction->is_held ? 0 : cut->offset - compaction->cut;
     run->young_records -= compaction->cut + run->due_records - first->offset;

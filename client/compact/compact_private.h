@@ -92,7 +92,8 @@ struct compaction {
     const struct leat_uuid *partition;
     uint64_t patience_ns;
     struct leat_topic_info settings;
-    bool keeps_tombstones;  /* CP6 */
+    /* The topic has grown, so neither age nor size drops a tombstone (CP6). */
+    bool keeps_tombstones;
     uint64_t spared_bytes;  /* that only CP6 and CP7 have kept beyond retention_bytes */
     struct image_view view; /* without a manifest if its image is of no use */
     uint64_t first;         /* the first record that the previous image does not stand for */

@@ -238,15 +238,18 @@ static int keep_newest(struct compaction *compaction, struct image_entry *entry)
         compaction->keeps_tombstones && is_newest && (entry->flags & IMAGE_ENTRY_TOMBSTONE);
     uint64_t excess_bytes = compaction->excess_bytes;
     is_due |= !must_stay && excess_takes(compaction, entry);
-    LEAT_ASSERT(!(must_stay && is_due)); /* CP6 */
+    /* A topic that has grown drops no key's last tombstone (CP6). */
+    LEAT_ASSERT(!(must_stay && is_due));
+    /* Keep a value while a reader would get an older one from another partition (CP7). */
     if (is_due && is_newest && has_key && compaction->keeps_tombstones &&
-        !may_expire(compaction, entry, key, prefix.key_bytes)) { /* CP7 */
+        !may_expire(compaction, entry, key, prefix.key_bytes)) {
         compaction->excess_bytes = excess_bytes;
         must_stay = true;
         is_due = false;
     }
+    /* Note the last purged tombstone, so that a reader that missed it gets LEAT_ESTALE (CR2). */
     if (is_due && is_newest && (entry->flags & IMAGE_ENTRY_TOMBSTONE) &&
-        entry->offset >= manifest->purged_end) { /* CR2 */
+        entry->offset >= manifest->purged_end) {
         manifest->purged_end = entry->offset + 1;
         manifest->purged_ns = entry->time_ns;
     }

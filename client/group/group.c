@@ -76,7 +76,8 @@ static int lanes_sync(struct leat_group *group)
         if (rc != LEAT_OK && !is_transient(rc))
             return rc;
         is_whole &= rc == LEAT_OK;
-        lane->is_paused = surplus[i] && !group->is_held[i]; /* CG4 */
+        /* A member goes on reading a partition for as long as it holds it (CG4). */
+        lane->is_paused = surplus[i] && !group->is_held[i];
         group->wants_change |= lane->is_paused;
     }
     group->synced_version = is_whole ? state->stored.version : 0;
@@ -106,8 +107,10 @@ bool member_next_make(struct leat_group *group, bool commits)
     bool has_place = group_renew(next, &group->own, commits ? none : group->is_held);
     unsigned member = group_find(next, group->own.id);
     LEAT_ASSERT(has_place == (member != GROUP_NOBODY));
-    LEAT_ASSERT(next->stored.version == state->stored.version); /* CG1 */
-    LEAT_ASSERT(next->stored.count >= state->stored.count);     /* CG3 */
+    /* The write is conditional on the state that this member has read (CG1). */
+    LEAT_ASSERT(next->stored.version == state->stored.version);
+    /* A group never loses a partition's offset (CG3). */
+    LEAT_ASSERT(next->stored.count >= state->stored.count);
     for (uint32_t i = 0; i < next->stored.count; i++)
         group->reader->lanes[i].is_paused |= next->owners[i] != member;
     group->synced_version = 0; /* the write may fail */
@@ -399,7 +402,8 @@ int group_next(struct leat_group *group, bool is_copied, struct leat_record *ret
         if (rc == LEAT_OK && was_pending &&
             (group->needs_rewind || now_ns >= group->look_ns + IDLE_NS))
             rc = step_try(group, now_ns);
-        if (rc == LEAT_EREVOKED) /* CG5 */
+        /* A revocation fails the open transaction, since the successor repeats its work (CG5). */
+        if (rc == LEAT_EREVOKED)
             return client_txn_fail(group->topic->client, group->log.id, rc);
         if (rc != LEAT_OK &&
             !(rc == LEAT_EPENDING && is_copied && may_read_during_step(group, now_ns)))

@@ -38,7 +38,8 @@ static int commit_once(struct leat_group *group, enum write_kind kind, uint64_t 
                                    .position = UINT64_MAX,
                                    .offset = UINT64_MAX};
     int rc = member_look(group, deadline_ns);
-    if (rc == LEAT_OK && !group->was_member) /* CG1 */
+    /* A former member must not overwrite its successor's offsets (CG1). */
+    if (rc == LEAT_OK && !group->was_member)
         rc = LEAT_EREVOKED;
     if (rc != LEAT_OK) /* nothing was sent, so the outcome is "no" */
         return result->error = is_transient(rc) ? LEAT_EAGAIN : rc;

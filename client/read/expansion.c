@@ -55,7 +55,7 @@ static int run_open(const struct leat_run_reader *run, struct expansion **ret_ex
     return LEAT_OK;
 }
 
-/* SR1 */
+/* Gives a run's next record as the single record that an ordinary reader expects (SR1). */
 LEAT_RUN_INLINE struct leat_part run_next(struct expansion *expansion,
                                           enum leat_run_encoding encoding)
 {

@@ -22,7 +22,8 @@ static bool batch_is_kept(const struct leat_reader *reader, const struct leat_fr
     const struct leat_keyed_prefix prefix =
         leat_keyed_parse(reader->records.payload, reader->records.payload_bytes);
     unsigned codec = prefix.flags >> LEAT_KEYED_CODEC_SHIFT & LEAT_KEYED_CODEC_MAX;
-    bool is_begun = reader->value > frame->offset; /* CB5 */
+    /* A reader that begins within a batch gives only the later records (CB5). */
+    bool is_begun = reader->value > frame->offset;
     return (reader->keeps >> codec & 1) && (!is_begun || (reader->keeps & LEAT_KEEP_BEGUN));
 }
 
@@ -45,7 +46,8 @@ int reader_enter_compressed(struct leat_reader *reader, const struct leat_frame 
                             reader->shape.entry_bytes_max, &reader->expansion);
     if (rc == LEAT_OK) {
         reader->records.count = leat_frame_records(frame);
-    } else if (rc == LEAT_EMALFORMED) { /* CB4 */
+        /* Report a malformed batch, and continue behind it (CB4). */
+    } else if (rc == LEAT_EMALFORMED) {
         reader->known.end_offset = 0;
         reader->value = reader->image_offset = end_offset;
         reader->last_given = (struct reader_given){end_offset, frame->time_ns};

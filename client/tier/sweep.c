@@ -205,7 +205,8 @@ static int group_sweep(const struct group *group, uint64_t dead_pos)
             note->end_pos > ripe_pos)
             ripe_pos = note->end_pos;
     }
-    LEAT_ASSERT(ripe_pos <= noted_pos && noted_pos <= dead_pos); /* TS3 */
+    /* Delete only objects whose trim was noted at least the delay ago (TS3). */
+    LEAT_ASSERT(ripe_pos <= noted_pos && noted_pos <= dead_pos);
     int rc = group_delete_below(group, ripe_pos);
     if (rc == LEAT_OK && ripe_pos == TIER_NO_END)
         return group_forget(group);

@@ -257,7 +257,7 @@ static bool is_failure(int rc)
     return rc != LEAT_OK && rc != LEAT_EAGAIN && rc != LEAT_ENOTLEADER && rc != LEAT_ENOLOG;
 }
 
-/* TS5 */
+/* Reads each object back before the replicas may drop their copies of its segment (TS5). */
 static int log_check(struct tier_log *log)
 {
     int rc = LEAT_OK;

@@ -119,8 +119,9 @@ int image_view_load(struct leat_client *client, uint32_t log, const struct leat_
             rc = view_read(client, log, deadline_ns, &view);
         if (rc == LEAT_ETRIMMED)
             continue;
+        /* Ignore a manifest that names another partition (CP5). */
         if (rc == LEAT_OK && view.manifest_offset != IMAGE_NO_MANIFEST &&
-            !leat_uuid_equal(&view.manifest.partition, partition)) { /* CP5 */
+            !leat_uuid_equal(&view.manifest.partition, partition)) {
             view.manifest_offset = IMAGE_NO_MANIFEST;
             view.manifest = (struct image_manifest){.cut = 0};
         }

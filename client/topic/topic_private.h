@@ -166,7 +166,8 @@ struct topic_lane {
     uint64_t log_start;        /* the oldest record of the partition when it was found trimmed */
     uint64_t trimmed_manifest; /* 1 + the offset of the last one whose image was found trimmed */
     bool has_keys; /* it has given records, or its consumer has: it must see all later deletions */
-    bool is_stale; /* CR2: it cannot */
+    /* It cannot, because a tombstone that it needed was purged (CR2). */
+    bool is_stale;
     bool may_have_keys; /* CR2: the caller chose its offset, and has not been told of a deletion */
     uint64_t began_ns;  /* whole_ns of the image in which it began without keys; else 0 */
     bool has_gone_back; /* CR3: its consumer has not been told yet */

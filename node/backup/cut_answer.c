@@ -60,7 +60,8 @@ static void notes_resume(struct cut_table *cuts, enum notes_state state)
     notes->due_ns = 0;
 }
 
-/* BK1, BK3 */
+/* Holds every log, so that no trim removes what the backup will copy, and notes the ends for this
+ * attempt alone (BK1, BK3). */
 static void notes_take(struct cut_table *cuts, const struct leat_wire_cut *asked)
 {
     struct log_table *logs = cuts->logs;
@@ -85,7 +86,7 @@ static void notes_take(struct cut_table *cuts, const struct leat_wire_cut *asked
     }
 }
 
-/* ---- BK5 ---- */
+/* ---- confirming that a noted end is durable, and that its leader still leads (BK5) ---- */
 
 /* True: it is confirmed or void. A log that cannot commit for lack of space ends where a power cut
  * would end it. */

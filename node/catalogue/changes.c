@@ -426,7 +426,8 @@ static int judge_moved(const struct change *change)
     struct leat_placement_row *row = change_placement(change);
     if (!row)
         return LEAT_ENOLOG;
-    if (!row->moving || row->version != change->request->version) /* MB9 */
+    /* Only the configuration of the current placement may shrink the holders (MB9). */
+    if (!row->moving || row->version != change->request->version)
         return change_refuse(change, LEAT_EINVAL, "log %" PRIu32 " has another placement",
                              row->log_id);
     placement_settle(row);

@@ -200,7 +200,8 @@ static int apply_node(struct node_catalogue *catalogue, unsigned index,
         return LEAT_ECORRUPT;
     const struct leat_node_row before = catalogue->nodes[index];
     bool is_new = before.state == LEAT_NODE_FREE;
-    if (is_new                         ? row->node_id <= catalogue->last_node_id /* MB10 */
+    /* A node id is never reused, so a new row needs a higher one than any before (MB10). */
+    if (is_new                         ? row->node_id <= catalogue->last_node_id
         : row->state == LEAT_NODE_FREE ? node_holds_replicas(catalogue, index)
                                        : row->node_id != before.node_id)
         return LEAT_ECORRUPT;

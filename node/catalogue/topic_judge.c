@@ -402,12 +402,14 @@ static int judge_on_topic(const struct trial *trial)
         return rc;
     switch (trial->request->operation) {
     case LEAT_TOPIC_DELETE:
-        if ((topic->flags ^ trial->request->label.flags) & LEAT_LABEL_OF_SERVICE) /* SV12 */
+        /* A service's topic is deleted only with its service (SV12). */
+        if ((topic->flags ^ trial->request->label.flags) & LEAT_LABEL_OF_SERVICE)
             return refuse(trial, LEAT_EINVAL,
                           "the topic belongs to a service: see leat service rm");
         return LEAT_OK;
     case LEAT_TOPIC_GROW:
-        if (topic->flags & LEAT_LABEL_OF_SERVICE) /* SV12 */
+        /* The nodes refuse to add partitions to a service's topic (SV12). */
+        if (topic->flags & LEAT_LABEL_OF_SERVICE)
             return refuse(trial, LEAT_EINVAL, "the topic belongs to a service, and cannot grow");
         return judge_grow(trial, topic);
     case LEAT_TOPIC_CONFIGURE:

@@ -107,7 +107,8 @@ bool segments_answer(struct node_control *control, struct control_connection *co
         command->ret_position = entry->check.base_pos;
         command->ret_offset = entry->check.chain.position;
     }
-    if (entry && entry->retry_ns == UINT64_MAX && command->reads_held) { /* BK2 */
+    /* A backup's reader never skips: it learns of the trim, and takes a new cut (BK2). */
+    if (entry && entry->retry_ns == UINT64_MAX && command->reads_held) {
         command->error = LEAT_ETRIMMED;
         cached_drop(&control->segments, entry);
         return true;
@@ -142,7 +143,7 @@ static void lose(struct node_control *control, struct cached_segment *entry, con
     warn(control, entry, what);
 }
 
-/* TC4 */
+/* Verifies the next slice of a segment's chain, before any reader gets the segment (TC4). */
 static void check_slice(struct node_control *control, struct cached_segment *entry)
 {
     struct leat_segment_check *check = &entry->check;

@@ -148,7 +148,8 @@ static int parked_verdict(struct node_worker *worker, struct node_parked *parked
     if (log && log->group.leaves && command->rings &&
         (log->group.users[command->rings->connection / 64] >> command->rings->connection % 64 & 1))
         return LEAT_EAGAIN; /* its connection ends only after this answer */
-    if (log && command->needs_flat && log->arena.header->fold.value != 0) /* LG8 */
+    /* A library of an earlier release gets the arena only when it is flat (LG8). */
+    if (log && command->needs_flat && log->arena.header->fold.value != 0)
         return is_late ? LEAT_EAGAIN : NODE_COMMAND_LATER;
     if (log && !log->group.leaves)
         return is_late || mirror_is_ready(log) ? LEAT_OK : NODE_COMMAND_LATER;

@@ -97,7 +97,8 @@ void peers_take_probe(struct peer_table *peers, unsigned index, const struct lea
         .step_sum_ns = probe->step_sum_ns,
         .confirmed = (probe->flags & LEAT_PROBE_CONFIRMED) != 0,
     };
-    if (!peer->is_client) /* CN2 */
+    /* A client node's clock does not count for cluster time (CN2). */
+    if (!peer->is_client)
         leat_cluster_clock_hear(&peers->clock, index, probe->asked_ns, peers->env->now_ns,
                                 &reading);
     leat_presence_take(&peer->presence, probe->asked_ns, probe->client_first, probe->client_total,

@@ -88,7 +88,8 @@ static int relay_judge(struct peer_table *peers, const struct node_peer *peer, b
     const struct node_link *link = &peer->links[monitor_worker(peers, peer)];
     if (!link->known || link->incarnation != view->header->from_incarnation)
         return LEAT_WIRE_DROP_INCARNATION;
-    if (peers->sealer && !was_sealed) /* FT6 */
+    /* A node that encrypts accepts relayed messages only on sealed links (FT6). */
+    if (peers->sealer && !was_sealed)
         return LEAT_WIRE_DROP_CLEARTEXT;
     return peer->is_client && inner->from_node != peer->node_id ? LEAT_WIRE_DROP_FROM : -1;
 }
@@ -125,7 +126,8 @@ int relay_take(struct peer_table *peers, unsigned index, bool was_sealed,
     int next = index_of(peers, body->to_node);
     if (drop >= 0) {
         peers->env->drops[drop]++;
-    } else if (next >= 0 && body->hops < LEAT_RELAY_HOPS_MAX) { /* FT5 */
+    } else if (next >= 0 && body->hops < LEAT_RELAY_HOPS_MAX) {
+        /* Limit the hops, so that no message circles while routes disagree (FT5). */
         peers->monitor.relayed++;
         (void)relay_pass_on(peers, (unsigned)next, *body, view->payload, view->payload_bytes);
     }

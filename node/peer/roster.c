@@ -51,7 +51,8 @@ const struct leat_uuid *peers_known_disk(const struct peer_table *peers, uint32_
     const struct leat_uuid *ordered = recovery_client_disk(peers->env->recovery, node_id);
     if (ordered) /* CN4: log 0 may not have the order yet */
         return ordered;
-    if (row && !leat_uuid_is_zero(&row->disk)) /* MB10 */
+    /* The node table pins each node's disk, so that a wiped one takes no replica (MB10). */
+    if (row && !leat_uuid_is_zero(&row->disk))
         return &row->disk;
     return pin ? &pin->node : NULL;
 }

@@ -141,7 +141,8 @@ static void seal_send(struct peer_table *peers, unsigned peer, struct leat_aead_
         if (tail.length_bytes > 0)
             datagram = seal_move_to_port(peers, datagram, bytes, tail.length_bytes);
         bytes = seal_datagram(peers, session, state->staged_worker, datagram, bytes, tail);
-    } else if (state->sends_sealed || seal_is_required(sealer)) { /* SE5 */
+    } else if (state->sends_sealed || seal_is_required(sealer)) {
+        /* A node that has switched to sealed datagrams sends no cleartext (SE5). */
         bytes = 0;
     } else {
         datagram += SEAL_HEADER_BYTES;
@@ -355,7 +356,8 @@ static uint32_t flow_seal(void *context, unsigned peer, unsigned worker, const v
         memcpy(ret_datagram + SEAL_HEADER_BYTES, message, LEAT_PORT_FLOW_BYTES);
         return seal_datagram(peers, session, worker, ret_datagram, LEAT_PORT_FLOW_BYTES, NO_TAIL);
     }
-    if (seal_peer(peers, peer)->sends_sealed || seal_is_required(peers->sealer)) /* SE5 */
+    /* A node that has switched to sealed datagrams sends no cleartext (SE5). */
+    if (seal_peer(peers, peer)->sends_sealed || seal_is_required(peers->sealer))
         return 0;
     memcpy(ret_datagram, message, LEAT_PORT_FLOW_BYTES);
     return LEAT_PORT_FLOW_BYTES;

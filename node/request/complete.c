@@ -183,7 +183,8 @@ static void clients_complete(struct client_table *clients, uint32_t owner, struc
         .offset = frame->offset + more,
         .level = (uint8_t)level,
     };
-    if (frame->type_flags & LEAT_FRAME_FLAG_PACKED) /* PK2 */
+    /* The result of a packed append has the offset of its last record (PK2). */
+    if (frame->type_flags & LEAT_FRAME_FLAG_PACKED)
         completion.offset += leat_frame_more(frame);
     if (leat_frame_type(frame) != LEAT_FRAME_RECORD)
         completion_note_refusal(frame, &completion);

@@ -65,7 +65,8 @@ static void doorbells_announce(struct client_table *clients, uint64_t ticket)
 {
     for (uint32_t i = 0; i < clients->high; i++) {
         const struct node_client *client = &clients->all[i];
-        bool holds = ticket != 0 && client->burst.look_ns != 0; /* BU3 */
+        /* A client omits its doorbell only while the ticket says that its burst is held (BU3). */
+        bool holds = ticket != 0 && client->burst.look_ns != 0;
         if (client_is_home(clients, client))
             __atomic_store_n(&client->rings->answers->worker_sleeps.value,
                              ticket | (holds ? LEAT_RING_TICKET_HOLDS : 0), __ATOMIC_RELAXED);

@@ -54,7 +54,8 @@ static int seal_commit(struct node_log *log, const struct leat_part_row *row,
         leat_part_parse(prepare + 1, prepare->length_bytes - LEAT_FRAME_HEADER_BYTES, &view);
     LEAT_ASSERT(is_part); /* sealed or checked here */
     LEAT_ASSERT(!(row->flags & LEAT_PART_COMMITTED));
-    LEAT_ASSERT(votes_prepared(log, row) == leat_txn_everyone(row->count)); /* TX1 */
+    /* A part commits only when every participant's vote is known to be durable (TX1). */
+    LEAT_ASSERT(votes_prepared(log, row) == leat_txn_everyone(row->count));
     payload.decide.record_count = view.head.record_count;
     for (unsigned i = 0; i < view.head.count && view.head.record_count > 0; i++) {
         if (view.participants[i].record_count > 0)
@@ -74,7 +75,8 @@ static int seal_commit(struct node_log *log, const struct leat_part_row *row,
     seal_records(log, &view, (const uint8_t *)(prepare + 1) + leat_part_items_at(view.head.count),
                  position);
     LEAT_ASSERT(row->flags & LEAT_PART_COMMITTED);
-    LEAT_ASSERT(leat_segment_base(&log->shape, log->chain.position - 1) <= position); /* TX7 */
+    /* DECIDE and its records are one batch, which lies within one segment (TX7). */
+    LEAT_ASSERT(leat_segment_base(&log->shape, log->chain.position - 1) <= position);
     /* A write of its own would delay the next part. If none comes, a lazy write publishes them. */
     log->durable_wanted = log->parts.votes->parts_follow_closely ? wanted : log->chain.position;
     log->parts.votes->decided_pos = log->chain.position;

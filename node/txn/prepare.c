@@ -19,8 +19,9 @@ static bool part_waits(const struct node_log *log, uint32_t session, bool has_co
 {
     const struct leat_parts *parts = log->tail.parts;
     uint64_t fence_ns = log->parts.fence_ns;
+    /* A fence waits for all undecided rows, so prepare no new ones meanwhile (TX9). */
     if (fence_ns != 0 && log->env->now_ns - fence_ns < FENCE_RETRY_NS)
-        return true; /* TX9 */
+        return true;
     if (has_condition && log->env->now_ns < log->parts.unlocked_until_ns)
         return true;
     if (parts->undecided > 0 && (has_condition || parts->is_locked))
@@ -50,11 +51,13 @@ bool txn_delays(struct node_log *log, uint32_t session, const struct node_append
         return part_waits(log, session, append->conditional);
     if (append->kind == LEAT_RING_FENCE) {
         log->parts.fence_ns = parts->undecided > 0 ? log->env->now_ns : 0;
-        return parts->undecided > 0; /* TX9 */
+        /* A fence waits until every prepared part is decided (TX9). */
+        return parts->undecided > 0;
     }
     log->parts.append_waits |= parts->is_locked;
     log->parts.unlocked_until_ns = 0;
-    return parts->is_locked || parts->undecided_of[session - 1] > 0; /* TX8, TX9 */
+    /* An append waits for a conditional part, and for its own session's parts (TX8, TX9). */
+    return parts->is_locked || parts->undecided_of[session - 1] > 0;
 }
 
 /* ---- the vote ---- */
@@ -100,9 +103,11 @@ static void part_judge(const struct node_log *log, const struct node_append *app
     const struct leat_participant *own = &view->participants[head->self];
     head->detail = 0;
     if (parts->is_closed || own->log_id != log->id) {
-        head->error = LEAT_ENOLOG; /* TX11 */
+        /* A log that is closed for deletion refuses all parts (TX11). */
+        head->error = LEAT_ENOLOG;
     } else if (log->service_flag != 0) {
-        head->error = LEAT_EPERM; /* SV12 */
+        /* A service's logs take no parts of transactions (SV12). */
+        head->error = LEAT_EPERM;
     } else if (append->writer_epoch < log->tail.fence_epoch) {
         head->error = LEAT_EFENCEDOUT;
         head->detail = log->tail.fence_epoch;
@@ -112,7 +117,8 @@ static void part_judge(const struct node_log *log, const struct node_append *app
     } else if (parts->is_locked || (append->conditional && parts->undecided > 0) ||
                parts->count == LEAT_PARTS_MAX || leat_parts_find(parts, &head->name) ||
                leat_parts_bar(parts, &head->name, own->began_pos)) {
-        head->error = LEAT_ECONFLICT; /* TX3, TX8 */
+        /* Refuse a part that conflicts with a condition, or was declared absent (TX3, TX8). */
+        head->error = LEAT_ECONFLICT;
     } else {
         bool holds = !append->conditional || append->condition == log->chain.next_offset;
         head->error = holds ? LEAT_OK : LEAT_ECONDITION;
@@ -162,7 +168,8 @@ int txn_prepare(struct txn_table *txns, struct node_log *log, uint32_t session,
         head->error = LEAT_ECONFLICT; /* this node may lack a new grant, so a retry can succeed */
     uint32_t bytes = append->payload_bytes;
     if (head->error == LEAT_OK) {
-        LEAT_ASSERT(!log->tail.parts->is_closed && !log->tail.parts->is_locked); /* TX8, TX11 */
+        /* Neither a locked log nor a closed one prepares a part (TX8, TX11). */
+        LEAT_ASSERT(!log->tail.parts->is_closed && !log->tail.parts->is_locked);
         LEAT_ASSERT(log->tail.parts->count < LEAT_PARTS_MAX);
         head->slot = (uint16_t)leat_parts_free_slot(log->tail.parts);
         head->flags = append->conditional ? LEAT_PART_LOCKS : 0;

@@ -100,7 +100,8 @@ uint64_t votes_prepared(const struct node_log *log, const struct leat_part_row *
 {
     if (row->flags & LEAT_PART_COMMITTED)
         return leat_txn_everyone(row->count);
-    uint64_t own = row_committed(log, row) ? bit_of(row->self) : 0; /* TX1 */
+    /* This log's own vote counts only once it is below commitD (TX1). */
+    uint64_t own = row_committed(log, row) ? bit_of(row->self) : 0;
     return log->parts.votes->of[row->slot].prepared | own;
 }
 
@@ -108,7 +109,8 @@ uint64_t votes_published(const struct node_log *log, const struct leat_part_row 
 {
     const struct leat_part_row *committed = row_committed(log, row);
     uint64_t own = committed && (committed->flags & LEAT_PART_COMMITTED) ? bit_of(row->self) : 0;
-    return log->parts.votes->of[row->slot].published | own; /* TX4 */
+    /* This log counts as published only once its DECIDE frame is below commitD (TX4). */
+    return log->parts.votes->of[row->slot].published | own;
 }
 
 /* Takes facts about a row of the tail. An abort means nothing to a row that has committed: its
@@ -186,8 +188,9 @@ void votes_ask(struct txn_table *txns, struct node_log *log, const struct leat_p
     bool insists = log->parts.votes->of[row->slot].insists;
     for (uint64_t left = silent; left != 0;) {
         unsigned index = leat_member_take(&left);
+        /* A log that is known to be deleted counts as absent (TX11). */
         if (access_was_deleted(log->table->catalogue->access, participants[index].log_id))
-            votes_learn_absent(log, row, index); /* TX11 */
+            votes_learn_absent(log, row, index);
     }
     note.reach = note_reach(txns, log->parts.votes->of[row->slot].asks++);
     note.flags |= LEAT_NOTE_ASKS | (insists ? LEAT_NOTE_INSISTS : 0);
@@ -324,7 +327,7 @@ static void take_with_row(struct txn_table *txns, struct node_log *log,
         note_answer(txns, note, own);
 }
 
-/* TX11 */
+/* Closes the log to new parts, and reports when it has no rows and may be deleted (TX11). */
 static void take_close(struct txn_table *txns, struct node_log *log,
                        const struct leat_wire_note *note)
 {

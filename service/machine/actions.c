@@ -44,7 +44,7 @@ void machine_fail(struct machine *machine, int error)
     machine->error = error;
 }
 
-/* SV11. */
+/* Records why the current input failed. It gets no output, and its process stops (SV11). */
 __attribute__((noinline)) static int act_fail(struct machine *machine, struct span reason)
 {
     char timer[32];

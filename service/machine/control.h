@@ -71,7 +71,8 @@ struct snapshot {
     uint64_t id;
     uint64_t piece_offset; /* in NAME.snap; no piece lies below it */
     uint64_t bytes, hash;
-    uint64_t was_loaded; /* SV6 */
+    /* A process has caught up from it. A trim needs two such snapshots (SV6). */
+    uint64_t was_loaded;
     /* Format 2: */
     uint64_t suspicion;
     uint64_t reserved[2];
@@ -85,7 +86,8 @@ enum fault_kind {
     FAULT_LOST_OUTPUT = 3,    /* output below output_offset is gone, and cannot be produced again */
     FAULT_STALE_SNAPSHOT = 4, /* the snapshot `offset` stems from commands that are gone */
     /* control.failure: a process has stopped. It is cleared when one gets past `offset`. */
-    FAULT_INPUT = 5, /* SV11 */
+    /* An input failed, so it has no output (SV11). */
+    FAULT_INPUT = 5,
     FAULT_TOO_OLD = 6,
     /* control.trouble: it is cleared by the next snapshot, or when this one is discarded. Also
      * control.fatal_take and control.fatal_load. */

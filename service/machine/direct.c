@@ -167,7 +167,7 @@ int direct_acknowledge(struct machine *machine, struct session *session)
     return machine->command.tag.kind == TAG_USE_LOG ? direct_end(machine, session) : LEAT_OK;
 }
 
-/* SD4. */
+/* Logs the digest of the direct replies, so that it is compared like any output (SD4). */
 int direct_digest(struct machine *machine)
 {
     struct direct *direct = &machine->direct;

@@ -313,7 +313,7 @@ static int take_open(struct machine *machine, struct leat_input *input, struct s
     return 1;
 }
 
-/* SN1. */
+/* Opens a session for the user whose login a gateway has reported (SN1). */
 static int take_remote_open(struct machine *machine, struct leat_input *input,
                             const struct tag *tag)
 {
@@ -334,7 +334,7 @@ static int take_remote_open(struct machine *machine, struct leat_input *input,
                                    value.length - sizeof(struct attachment)});
 }
 
-/* SV7. */
+/* A session's record counts only with its user, and a call only with its next number (SV7). */
 static int take_session_record(struct machine *machine, struct leat_input *input,
                                const struct tag *tag)
 {
@@ -380,7 +380,7 @@ static int take_route_record(struct machine *machine, struct leat_input *input,
     return rc == LEAT_EDIFFERS ? take_close(machine, input, session, END_DOUBTED) : rc;
 }
 
-/* SV10. */
+/* Only the owner's version record counts. A program that lacks the version stops at it (SV10). */
 static int take_version(struct machine *machine, struct leat_input *input, const struct tag *tag)
 {
     if (!(tag->flags & TAG_BY_OWNER) || tag->number <= machine->progress.version ||

@@ -75,7 +75,7 @@ bool remote_admits(struct machine *machine, struct session *session)
     return has_epoch || (tag->error == 0 && command->offset - tag->number == remote->call_distance);
 }
 
-/* SN2. */
+/* Moves a session to the gateway at which its user resumes it, under a new epoch (SN2). */
 int remote_resume(struct machine *machine)
 {
     struct tag tag = {
@@ -100,7 +100,7 @@ int remote_resume(struct machine *machine)
                            (struct span){&resumed, sizeof(resumed)});
 }
 
-/* SN3. */
+/* Keeps alive the remote sessions whose signs of life a gateway reports together (SN3). */
 void remote_hear(struct machine *machine)
 {
     const struct command *command = &machine->command;

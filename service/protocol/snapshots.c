@@ -20,7 +20,7 @@ bool snapshot_is_wanted(const struct view *view)
            view->own->progress.offset >= wanted_offset;
 }
 
-/* SC5. */
+/* New commands make a snapshot due after some time, however few they are (SC5). */
 static bool is_due_by_age(const struct view *view, uint64_t since_ns)
 {
     uint64_t age_ns = control_snapshot_age_ns(view->control);
@@ -135,7 +135,8 @@ bool snapshot_has_turn(const struct view *view)
         return true;
     if (!view_is_senior(view))
         return peers.relieve;
-    return !peers.may_take || (!peers.serve && snapshot_is_wanted(view)); /* SC4 */
+    /* The senior leaves the snapshot to another process, if one may take it (SC4). */
+    return !peers.may_take || (!peers.serve && snapshot_is_wanted(view));
 }
 
 bool check_has_turn(const struct view *view)

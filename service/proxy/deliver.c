@@ -224,7 +224,7 @@ static struct proxy_session *resumer_of(const struct proxy *proxy, const struct 
                : NULL;
 }
 
-/* SN2. */
+/* Ends the session's former stream, and continues delivery on the one that resumed it (SN2). */
 static void take_resumed(struct proxy *proxy, const struct output *output, uint64_t offset)
 {
     const struct tag *tag = &output->head.tag;

@@ -10,7 +10,7 @@
 
 #define CLOCK_QUERIES SERVICE_LIMIT(16u, 2u) /* between two looks at the clock */
 
-/* SN1. */
+/* The service sees the asker's own uid. Only uid 0, as a gateway has it, may name another (SN1). */
 static uint32_t user_of(const struct answers *answers, const struct link_message *query)
 {
     return answers->user != 0 ? answers->user : query->word;

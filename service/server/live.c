@@ -394,7 +394,8 @@ static int live_next(struct leat_server *server, struct leat_input *input)
     if (live->queries.current) {
         if (queries_continue_turn(live, input))
             return 1;
-        begin_slice(live); /* SQ2 */
+        /* After a turn of queries, the waiting commands get their time (SQ2). */
+        begin_slice(live);
     }
     for (bool is_armed = false;;) {
         int rc = slice_goes_on(live) ? take_command(live) : 0;

@@ -138,7 +138,8 @@ int agent_load(struct agent *agent)
         rc = store_has_history(store, &base->progress);
         if (rc == LEAT_ETRIMMED)
             continue;
-        if (rc == 0) /* SV9 */
+        /* The snapshot's hash does not match the commands in the log (SV9). */
+        if (rc == 0)
             fault_write(&agent->report.fault, FAULT_STALE_SNAPSHOT, base->progress.offset,
                         "the snapshot at offset %" PRIu64 " stems from commands that were lost",
                         base->progress.offset);

@@ -14,7 +14,7 @@ struct wish {
     bool force;
 };
 
-/* SC3. */
+/* The last serving process does not repeat a snapshot that has killed another (SC3). */
 static int refuse_if_fatal(struct store *store, const struct control *control)
 {
     if (control->fatal_take.kind == FAULT_NONE || census_of(store).ready > 1)

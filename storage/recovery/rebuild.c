@@ -75,10 +75,12 @@ bool rebuild_plan(struct leat_storage *storage, struct log *log, bool has_shape)
     _Alignas(LEAT_BLOCK_BYTES) uint8_t genesis[LEAT_BLOCK_BYTES];
     if (storage->read_only || (storage->identity.member_count == 1 && !storage->config.has_peers))
         return false;
-    bool requested = rebuild_is_requested(storage, log); /* RB1 */
+    /* An operator has asked to rebuild a diverged replica (RB1). */
+    bool requested = rebuild_is_requested(storage, log);
+    /* The first segment file is missing, and no other gives a base (RB2). */
     bool has_no_start = log->recovery.lacks_files &&
                         missing_segment(storage, log, log->start_pos) &&
-                        (!has_shape || !recover_has_start(storage, log)); /* RB2 */
+                        (!has_shape || !recover_has_start(storage, log));
     uint64_t extent = requested || has_no_start ? genesis_read(storage, log, genesis) : 0;
     if (extent == 0)
         return false;

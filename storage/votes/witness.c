@@ -165,15 +165,19 @@ void witness_judge(struct leat_storage *storage)
 {
     struct witness *witness = &storage->witness;
     const struct journal_index_row *newest = &storage->image.rows[storage->image.row_count - 1];
-    bool lost = witness->acknowledged > newest->sequence; /* E1 */
-    bool uncertain = !next_record_is_unwritten(storage);  /* E3 */
+    /* The witness has seen a later record than the journal has, so records are lost (E1). */
+    bool lost = witness->acknowledged > newest->sequence;
+    /* Something was written where the next record belongs, so it may be lost (E3). */
+    bool uncertain = !next_record_is_unwritten(storage);
     for (uint32_t i = 0; i < storage->log_count && !lost; i++) {
         struct log *log = &storage->logs[i];
         /* Recovery leaves a damaged log shorter than its files. */
         if ((log->recovery.found.flags & LEAT_JOURNAL_DAMAGED) || !segment_continues(storage, log))
             continue;
-        uncertain = true;                        /* E4 */
-        lost = segment_index_holds(storage, log, /* E2 */
+        /* A segment continues the log beyond its end, as after a power cut too (E4). */
+        uncertain = true;
+        /* Only committed segments get an index, so with one the loss is certain (E2). */
+        lost = segment_index_holds(storage, log,
                                    leat_segment_base(&log->shape, log->recovery.found.end_pos));
     }
     if (lost) {

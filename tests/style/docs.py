@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Checks that what the sources and docs cite exists: rule names, ADRs, docs/ paths, links and measured figures.
-Also checks that each page is in an index."""
+Also checks that each page is in an index, and that a comment states the rule that it cites."""
 import re
 import sys
 from pathlib import Path
@@ -112,6 +112,16 @@ def core_problems(files):
     return problems
 
 
+def bare_citations(files, exempt):
+    """A comment in the product's C files says more than the names of rules."""
+    def is_bare(comment):
+        rest, count = re.subn(r'(?<!")\b[A-Z]{1,2}[0-9]{1,2}[abc]?\b', "", comment)
+        return count > 0 and not set(re.findall(r"[a-z]+", rest.lower())) - {"and", "or", "to", "see", "by", "rule"}
+    return [f"{name}: {comment}" for name, text in files.items()
+            if name.endswith((".c", ".h")) and not name.startswith("tests/") and name not in exempt
+            for comment in re.findall(r"/\*.*?\*/", text, re.S) if is_bare(comment)]
+
+
 CHECKS = (undefined_rules, unknown_adrs, unlisted_adrs, missing_paths, broken_links)
 
 
@@ -160,6 +170,20 @@ def newcomers_meet_only_the_core(_folder):
     assert core_problems({LIBRARY_PAGE: whole}) == ["the core has more than 40 functions"]
 
 
+def comments_state_their_rules(_folder):
+    lines = (ROOT / "tests/style/lint-exempt.txt").read_text(encoding="utf-8").splitlines()
+    problems = bare_citations(read_tree(), {line.split()[-1] for line in lines if line and not line.startswith("#")})
+    assert not problems, "\n".join(["state the rule, and end with its name in parentheses:", *problems])
+
+
+def a_bare_citation_is_found(_folder):
+    bare = ["/* BK1, BK3 */", "/* SD4. */", "/* ---- SV7 and\n * SV10 ---- */", "/* See W1. */"]
+    text = " ".join([*bare, "/* Hold every log first (BK1). */", '/* "LSQ1" */', "/* 0 */"])
+    files = dict.fromkeys(["new.c", "old.c", "tests/a.c", "a.md"], text)
+    assert bare_citations(files, {"old.c"}) == [f"new.c: {comment}" for comment in bare]
+
+
 if __name__ == "__main__":
     sys.exit(tap.run_tests([every_citation_resolves, each_kind_of_bad_citation_is_found, newcomers_meet_only_the_core,
-                            every_page_is_listed, the_readme_repeats_the_performance_page, a_stale_figure_is_found]))
+                            every_page_is_listed, the_readme_repeats_the_performance_page, a_stale_figure_is_found,
+                            comments_state_their_rules, a_bare_citation_is_found]))

@@ -141,7 +141,7 @@ static void part_open(struct request *request, const char *topic, struct part *p
         part->ticket = tail_ask(part->partition->owner);
 }
 
-/* KF5 */
+/* Reports OFFSET_OUT_OF_RANGE only after a tail query has confirmed the end (KF5). */
 static void part_check_end(struct request *request, struct part *part)
 {
     const struct owner *owner = request_tail(request, part->partition, part->ticket);

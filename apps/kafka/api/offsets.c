@@ -170,7 +170,8 @@ static void group_fetch(struct request *request, bool is_current, struct offset_
 void handle_offset_fetch(struct request *request, const struct offset_fetch_request *asked,
                          struct offset_fetch_response *answer)
 {
-    bool is_current = request_barrier(request); /* KF5 */
+    /* Pass a barrier first, so that a lagging gateway gives no stale offsets (KF5). */
+    bool is_current = request_barrier(request);
     if (!asked->groups) {
         struct committed_group one = {0};
         group_fetch(request, is_current, *asked, &one);

@@ -181,14 +181,15 @@ static enum kafka_error production_check(struct production *production, const ch
 
 /* ---- the batch in its partition ---- */
 
-/* KF9 */
+/* A transactional batch needs its partition in the producer's open transaction (KF9). */
 static enum kafka_error txn_judge(const struct production *production)
 {
     const struct batch *batch = &production->write.batch;
     const struct session *session = production->request->session;
     const char *name = production->asked->transaction;
     const struct txn_row *txn = name ? state_txn(&kafka.state, name) : NULL;
-    if (session->is_at_end || session->id <= production->partition->stale_connection) /* KF15 */
+    /* A connection from before a lost claim cannot add to a transaction (KF15). */
+    if (session->is_at_end || session->id <= production->partition->stale_connection)
         return KAFKA_NOT_LEADER_OR_FOLLOWER;
     if (!name || (txn && !request_may_use(production->request, txn->uid)))
         return KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;

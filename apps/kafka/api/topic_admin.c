@@ -93,7 +93,7 @@ enum kafka_error topic_change_make(struct topic_change *change, int (*call)(void
     return KAFKA_OK;
 }
 
-/* KF13 */
+/* Checks a new number of partitions against the limits of a topic and of its user (KF13). */
 static enum kafka_error partitions_check(struct topic_change *change, int64_t wanted,
                                          uint32_t present)
 {

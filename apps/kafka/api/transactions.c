@@ -83,7 +83,8 @@ void handle_add_partitions_to_txn(struct request *request,
                      POOL_ARRAY(&request->pool, answer->topics, asked->topics_count));
     for (const struct listed *item = listing.items; item < listing.items + listing.count; item++) {
         if (!*item->error && partition_is_of_service(item->partition)) {
-            *item->error = KAFKA_TOPIC_AUTHORIZATION_FAILED; /* SV12 */
+            /* A service's topics take no part in Kafka transactions (SV12). */
+            *item->error = KAFKA_TOPIC_AUTHORIZATION_FAILED;
             listing.has_errors = true;
         }
     }

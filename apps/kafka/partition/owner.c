@@ -250,7 +250,8 @@ static bool owner_claim(struct owner *owner)
     owner->wants_claim = false;
     kafka.counters.claims += owner->is_claimed;
     if (owner->is_claimed && owner->ledger->split_offset != NO_OFFSET)
-        writer_add_marker(owner, (struct leat_stamp){.flags = LEAT_STAMP_VOID}); /* KF3 */
+        /* Void the batch that the previous owner left incomplete (KF3). */
+        writer_add_marker(owner, (struct leat_stamp){.flags = LEAT_STAMP_VOID});
     return owner->is_claimed;
 }
 

@@ -17,7 +17,8 @@ void writer_add(struct owner *owner, struct write *write)
         write->stamp.flags |= LEAT_STAMP_COMPRESSED;
     else if (count > LEAT_BATCH_RECORDS ||
              (count > 1 && write->batch.stored_bytes + count * FRAME_BYTES > bytes_max))
-        write->stamp.flags |= LEAT_STAMP_SPLIT; /* KF3 */
+        /* A batch that is too large for one append is appended in pieces (KF3). */
+        write->stamp.flags |= LEAT_STAMP_SPLIT;
     write->stamp.size = sizeof(write->stamp);
     write->deadline_ms = kafka_deadline();
     owner_wake(owner);

@@ -163,7 +163,8 @@ enum kafka_error commit_admit(struct change *change, const struct offsets_comman
         claimed.uid = change->head.uid;
         table_put(change->state, TABLE_GROUPS, &claimed);
     }
-    if (command->generation >= 0) /* KF7 */
+    /* Refuse a member of an earlier generation, which would overwrite newer offsets (KF7). */
+    if (command->generation >= 0)
         return command->generation < group->generation ? KAFKA_ILLEGAL_GENERATION : KAFKA_OK;
     return group->members_count > 0 && !command->transaction ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_OK;
 }

@@ -110,7 +110,8 @@ static enum kafka_error txn_load(struct change *change, const char *name, int64_
         return KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     if (!txn || txn->producer != producer)
         return KAFKA_INVALID_PRODUCER_ID_MAPPING;
-    if (txn->epoch != epoch || epoch == EPOCH_RETIRED) /* KF7 */
+    /* Refuse a producer that a later epoch has replaced (KF7). */
+    if (txn->epoch != epoch || epoch == EPOCH_RETIRED)
         return KAFKA_PRODUCER_FENCED;
     *ret_txn = *txn;
     return KAFKA_OK;

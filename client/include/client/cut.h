@@ -51,7 +51,7 @@ int cut_await(const struct client_cut *cut, struct leat_client *client, const st
 int cut_reader_open(struct leat_client *client, uint32_t log, uint64_t first_pos,
                     enum leat_from from, uint64_t value, struct leat_reader **ret_reader);
 
-/* ---- completions.c: BK6 ---- */
+/* ---- completions.c: transactions that are undecided at the cut (BK6) ---- */
 
 /* Call it for every selected log that has a row, before cut_complete() for any. */
 int cut_votes_read(const struct client_cut *cut, struct leat_client *client, struct cut_log *log);

@@ -32,9 +32,10 @@ _Static_assert(sizeof(struct image_head) == 32, "no padding");
 
 struct image_manifest {
     struct image_head head;
-    struct leat_uuid partition; /* CP5 */
-    uint64_t begin;             /* the offset of this run's BEGIN */
-    uint64_t cut;               /* the image stands for the partition's records below this offset */
+    /* Keeps a topic from showing the records of another (CP5). */
+    struct leat_uuid partition;
+    uint64_t begin; /* the offset of this run's BEGIN */
+    uint64_t cut;   /* the image stands for the partition's records below this offset */
     uint64_t record_count;
     uint64_t chunk_bytes;
     uint64_t made_ns;       /* the log time of its BEGIN */

@@ -57,7 +57,7 @@ static bool administers(const struct node_log *log, uint32_t uid)
            (leat_grant_set_verbs(&log->access.rights, uid, NULL, 0) & LEAT_ACCESS_ADMIN);
 }
 
-/* ---- SV7, SV10 ---- */
+/* ---- stamping records with their user, and with whether that is the owner (SV7, SV10) ---- */
 
 void log_service_stamp(const struct node_log *log, uint32_t session, uint8_t *payload,
                        uint32_t payload_bytes, uint32_t count)
@@ -80,7 +80,7 @@ void log_service_stamp(const struct node_log *log, uint32_t session, uint8_t *pa
     }
 }
 
-/* ---- SR4 ---- */
+/* ---- runs, which need feature level 7 and get their user from the leader (SR4) ---- */
 
 int log_service_judge_run(const struct node_log *log, const struct node_append *append)
 {
@@ -106,7 +106,7 @@ void log_service_stamp_run(const struct node_log *log, uint32_t session, uint8_t
     memcpy(payload, &head, sizeof(head));
 }
 
-/* ---- SV12 ---- */
+/* ---- refusing output that the service did not write (SV12) ---- */
 
 /* The bytes may still change. Only a user who may delete the service gets this far. */
 static inline bool has_reserved_header(const void *payload, const struct leat_scatter *scatter,

@@ -74,6 +74,7 @@ void log_place(struct node_log *log, const struct log_placement *placement)
     log->group.placement = *placement;
     log_note_changes(log);
     log->group.leaves = false;
-    if (placement->leader_id != 0 && !log_is_cache(log)) /* TC1 */
+    /* A cache never becomes a replica, so it takes no name in the configuration (TC1). */
+    if (placement->leader_id != 0 && !log_is_cache(log))
         leat_core_rename(&log->core, placement_name(placement, log->env->config->node_id));
 }

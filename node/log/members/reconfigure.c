@@ -117,7 +117,8 @@ void log_reconfigure(struct node_log *log)
     const struct leat_log_config *config = &log->group.config;
     const struct log_placement *placement = &log->group.placement;
     log_report_settled(log);
-    if (!leat_core_may_reconfigure(&log->core) || log->env->draining) /* MB3 */
+    /* The TERM frame and the previous CONFIG frame must be durable first (MB3). */
+    if (!leat_core_may_reconfigure(&log->core) || log->env->draining)
         return;
     if (log->group.is_forced) {
         log_append_config(log, &log_recovery(log, log->core.name)->config);

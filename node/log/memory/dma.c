@@ -11,7 +11,8 @@ void log_dma_open(struct node_log *log)
 {
     char why[LEAT_PORT_WHY_BYTES];
     struct node_arena *arena = &log->arena;
-    if (log->pages.is_sparse) /* LG2 */
+    /* The card would go on reading pages that a sparse arena has freed (LG2). */
+    if (log->pages.is_sparse)
         return;
     if (leat_port_map(log->env->port, arena->bytes, arena->arena_bytes, why))
         arena->referable_bytes = arena->arena_bytes / 4;

@@ -61,7 +61,8 @@ enum log_cut_result log_cut(struct node_log *log, const struct leat_core_effects
         return LOG_CUT_RESET;
     }
     struct leat_chain chain = log->applied;
-    log_use_config(log, &log->committed.config, chain.position); /* MB1 */
+    /* A truncation restores the newest configuration below the new end (MB1). */
+    log_use_config(log, &log->committed.config, chain.position);
     while (chain.position < position) {
         const struct leat_frame *frame = log_frame(log, chain.position);
         if (leat_frame_type(frame) == LEAT_FRAME_CONFIG)

@@ -30,7 +30,8 @@ static int serve_judge(struct node_log *log, const struct leat_wire_repair *aske
             min_u64(FETCH_WINDOW_BYTES, leat_segment_room(&log->shape, asked->begin_pos)))
         return LEAT_ENOTFOUND;
     log_publish_first(log);
-    if (asked->begin_pos < min_u64(log_first_pos(log), log->core.base_pos)) /* BK1 */
+    /* A replica keeps trimmed files that a backup holds, and still serves them (BK1). */
+    if (asked->begin_pos < min_u64(log_first_pos(log), log->core.base_pos))
         return LEAT_ETRIMMED;
     return asked->begin_pos < log->core.base_pos ||
                    asked->end_pos > min_u64(log->applied.position, log->core.durable_pos)

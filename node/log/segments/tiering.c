@@ -45,7 +45,7 @@ static uint64_t budget_pos(const struct node_log *log, uint64_t local_bytes)
     return local_bytes != 0 && end_pos > kept_bytes ? end_pos - kept_bytes : 0;
 }
 
-/* TS2 */
+/* Replicas drop no file that is not stored yet, or that a transaction still needs (TS2). */
 static uint64_t drop_limit(const struct node_log *log, const struct leat_tier_payload *tier)
 {
     uint64_t limit_pos = min_u64(budget_pos(log, tier->local_bytes), tier->stored_end_pos);
@@ -73,8 +73,9 @@ static int tier_append(struct node_log *log, struct leat_tier_payload tier,
     tier.local_start_pos = max_u64(tier.local_start_pos, start_pos);
     LEAT_ASSERT(tier.stored_end_pos >= log->tail.tier.stored_end_pos);
     LEAT_ASSERT(tier.local_start_pos >= log->tail.tier.local_start_pos);
+    /* The local start never rises above the stored end (TS2). */
     LEAT_ASSERT(tier.local_start_pos <=
-                max_u64(tier.stored_end_pos, log->tail.tier.local_start_pos)); /* TS2 */
+                max_u64(tier.stored_end_pos, log->tail.tier.local_start_pos));
     if (memcmp(&tier, &log->tail.tier, sizeof(tier)) == 0)
         return LEAT_OK;
     return log_append(log, LEAT_FRAME_TIER, 0, 0, &tier, sizeof(tier));
@@ -126,7 +127,7 @@ uint32_t tiering_flags(const struct node_log *log)
 
 /* ---- the keeper's requests ---- */
 
-/* TS1: without a gap. */
+/* Raises the stored end by the segment that a keeper has uploaded, never over a gap (TS1). */
 static int take_stored(struct node_log *log, const struct leat_tier_request *request)
 {
     struct leat_tier_payload tier = log->tail.tier;
@@ -139,7 +140,8 @@ static int take_stored(struct node_log *log, const struct leat_tier_request *req
     if (!leat_tier_extend(&tier, request->position, request->position + log->shape.segment_bytes,
                           request->value, log->tail.trim_pos))
         return LEAT_EBUDGET;
-    LEAT_ASSERT(leat_tier_history(&tier, request->position) == request->value); /* TS1 */
+    /* The stored range names the history of the object that was just read back (TS1). */
+    LEAT_ASSERT(leat_tier_history(&tier, request->position) == request->value);
     return tier_append(log, tier, checked_end(log, request));
 }
 

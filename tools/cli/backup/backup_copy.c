@@ -356,7 +356,7 @@ static int completion_write(void *context, struct leat_reader *reader, struct le
     return rc;
 }
 
-/* BK6 */
+/* Stores the records of transactions that were undecided at the cut and belong to it (BK6). */
 static int completion_copy(struct backup *backup, struct backup_log *log)
 {
     struct completion completion = {

@@ -93,7 +93,7 @@ static int attempts_fail(struct backup *backup, int rc)
     return CLI_OK;
 }
 
-/* BK4 */
+/* Tries to take a cut, and doubles the pause with each attempt up to --max-pause (BK4). */
 static int attempts_make(struct backup *backup, const struct backup_names *names)
 {
     uint64_t first_ns = backup_now_ns(), catalogue_pos = 0, pause_ns = FIRST_PAUSE_NS;

@@ -38,7 +38,8 @@ struct import {
     bool may_differ; /* other records are IMPORT_DIFFERS, and no error */
     bool is_probing; /* a round appends one record */
     int error;       /* of the first append that failed in this round */
-    bool packs;      /* CB6 */
+    /* Records of one timestamp are appended as one compressed batch (CB6). */
+    bool packs;
     struct {
         bool is_open;
         uint64_t offset, time_ns;

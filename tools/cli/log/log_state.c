@@ -58,7 +58,8 @@ static bool is_compacted(const struct leat_label_row *label)
 static const char *harm_of(const struct cli_common *common, const struct leat_log_entry *entry,
                            const struct leat_label_row *label)
 {
-    if (is_compacted(label)) /* CP1 */
+    /* Only a compaction may trim such a log, after its manifest is durable (CP1). */
+    if (is_compacted(label))
         return "belongs to a compacted topic, and a trim would delete keys: see leat topic compact";
     if (label->role == LEAT_LABEL_GROUP || label->role == LEAT_LABEL_CONSUMER)
         return "holds the offsets of a group or a consumer, and a trim can lose them: the log "

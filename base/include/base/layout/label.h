@@ -50,10 +50,11 @@ enum leat_label_flag {
 struct leat_label_row {
     struct leat_uuid uuid;
     struct leat_uuid parent; /* zero: none. The parent may be deleted */
-    uint64_t history;        /* CT4; never 0 */
-    uint32_t index;          /* TOPIC: the number of partitions. PARTITION, IMAGE: which one */
-    uint16_t role;           /* enum leat_label_role */
-    uint16_t flags;          /* enum leat_label_flag */
+    /* Never 0. It changes whenever the log's offsets may be reused (CT4). */
+    uint64_t history;
+    uint32_t index; /* TOPIC: the number of partitions. PARTITION, IMAGE: which one */
+    uint16_t role;  /* enum leat_label_role */
+    uint16_t flags; /* enum leat_label_flag */
 };
 _Static_assert(sizeof(struct leat_label_row) == 48, "no padding");
 
