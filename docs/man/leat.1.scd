@@ -213,8 +213,9 @@ node without a replica, *tail* reads older segments from a replica.
 	What counts as committed.
 
 *--raw*, *--lines* [_N_], *--length-prefix*, *--json*
-	Prints records unchanged (the default), each ending with a newline, each after its length, or as
-	objects. *--lines* _N_ also means *-n* _N_, as in *tail*(1). An object has _offset_, _position_,
+	Prints records unchanged, each ending with a newline, each after its length, or as objects. The
+	default is *--lines* on a terminal, and *--raw* elsewhere.
+	*--lines* _N_ also means *-n* _N_, as in *tail*(1). An object has _offset_, _position_,
 	_time_ns_, and _data_ or, if that is not UTF-8, _data_base64_. Records that share a frame have
 	the same _position_, so resume and deduplicate by _offset_.
 

@@ -3,6 +3,7 @@
  * leat: what a person and a script do with a node. Commands by name.
  * One thread. Tests: tests/client/test_cli.sh, tests/system/tools/test_cli.py.
  */
+#include "common/synonyms.h"
 #include "service/commands.h"
 #include "setup/leat_cert.h"
 #include "topic/leat_topic.h"
@@ -18,7 +19,7 @@
 
 static const char usage[] =
     "usage: leat COMMAND [OPTION...]\n"
-    "\n"
+    "\nRecords:\n"
     "  append         append records from a file or stdin to a log or topic\n"
     "  tail           print the records of a log or topic\n"
     "  tail-position  print where a log ends, confirmed by a quorum\n"
@@ -26,7 +27,7 @@ static const char usage[] =
     "  lock           run a command while holding a lock of leat-kv\n"
     "  txn            append to several logs atomically\n"
     "  txn ls         list the undecided transactions\n"
-    "\n"
+    "\nLogs:\n"
     "  log create     create a log\n"
     "  log ls         list the logs\n"
     "  log info       show a log's settings and state\n"
@@ -36,7 +37,7 @@ static const char usage[] =
     "  log move       move a log's replicas to other nodes\n"
     "  log new-history  tell programs that a log's offsets may have been reused\n"
     "  log rm         delete a log and all its records\n"
-    "\n"
+    "\nTopics, consumers and groups:\n"
     "  topic create   create a topic: a stream that is partitioned over several logs\n"
     "  topic ls       list the topics\n"
     "  topic info     show a topic's settings and partitions\n"
@@ -50,7 +51,7 @@ static const char usage[] =
     "  group ls       list the consumer groups, their members and their lag\n"
     "  group reset    move a group's offsets\n"
     "  group rm       delete a group\n"
-    "\n"
+    "\nServices:\n"
     "  service create     create a replicated service\n"
     "  service ls         list the services\n"
     "  service info       show a service's processes, snapshots and problems\n"
@@ -68,7 +69,7 @@ static const char usage[] =
     "  service resume     end a halt\n"
     "  service replay     compare a program's output with the service's history\n"
     "  service rm         delete a service and its history\n"
-    "\n"
+    "\nNodes:\n"
     "  node ls        list the cluster's nodes\n"
     "  node add       register a new node and print its token\n"
     "  node replace   register a node that takes over from another\n"
@@ -78,7 +79,7 @@ static const char usage[] =
     "  node drain     move leadership away from a node\n"
     "  node prefer    choose the racks or sites that should lead\n"
     "  node upgrade   raise the cluster's feature level\n"
-    "\n"
+    "\nHealth and repair:\n"
     "  health         list nodes that are down and logs that are at risk\n"
     "  status         show the local node's logs, links and disk\n"
     "  session ls     list a log's client sessions\n"
@@ -87,7 +88,7 @@ static const char usage[] =
     "  transfer       transfer a log's leadership\n"
     "  amnesia        accept data loss after a majority lost its memory\n"
     "  damage         accept data loss and let a corrupt replica vote again\n"
-    "\n"
+    "\nA trial cluster on this host:\n"
     "  cluster up     create or restart a cluster on this host\n"
     "  cluster status list its nodes\n"
     "  cluster stop   stop one of its nodes\n"
@@ -97,15 +98,15 @@ static const char usage[] =
     "  cluster remove   remove one of its nodes\n"
     "  cluster replace  replace one of its nodes by a new one\n"
     "  cluster down   stop all of its nodes; --purge deletes it\n"
-    "\n"
+    "\nBackups:\n"
     "  backup         copy logs to a directory, or verify such a copy\n"
     "  restore        restore a backup into a new cluster\n"
-    "\n"
+    "\nCertificates:\n"
     "  cert init      create the cluster's certificate authority\n"
     "  cert issue     create a node's key and certificate\n"
     "  cert ls        list certificates, in files or in use\n"
     "  cert revoke    revoke a node's certificate\n"
-    "\n"
+    "\nSetup and stopped nodes:\n"
     "  config init    write the configuration files of a new cluster\n"
     "  doctor         check this host for a node\n"
     "  format         create a node's data directory\n"
@@ -257,16 +258,6 @@ static const struct command aliases[] = {
     {"cluster rm", cli_cluster_remove},
 };
 
-/* What other tools call a command. These are only suggested, because their arguments differ. */
-static const struct {
-    const char *word, *command;
-} synonyms[] = {
-    {"pub", "append"},   {"publish", "append"},   {"produce", "append"}, {"put", "append"},
-    {"write", "append"}, {"sub", "tail"},         {"consume", "tail"},   {"read", "tail"},
-    {"cat", "tail"},     {"get", "tail"},         {"list", "log ls"},    {"delete", "log rm"},
-    {"init", "format"},  {"metrics", "counters"},
-};
-
 static void on_signal(int signal_number)
 {
     (void)signal_number;
@@ -315,10 +306,9 @@ static void put_group(const char *group)
 }
 
 /* Compares `word` with the subcommands of `group`, or without one with both words of every name. */
-static const char *command_suggestion(const char *group, const char *word)
+static const char *command_nearest(const char *group, const char *word)
 {
-    static char text[96];
-    char groups[COMMAND_COUNT][16];
+    static char groups[COMMAND_COUNT][16];
     struct leat_suggestion suggestion = {.typed = word};
     const char *best = NULL;
     for (size_t i = 0; i < COMMAND_COUNT; i++) {
@@ -330,10 +320,15 @@ static const char *command_suggestion(const char *group, const char *word)
             leat_suggest(&suggestion, space + 1))
             best = name;
     }
-    for (size_t i = 0; i < sizeof(synonyms) / sizeof(synonyms[0]) && !group; i++) {
-        if (leat_same_word(word, synonyms[i].word))
-            best = synonyms[i].command;
-    }
+    return best;
+}
+
+static const char *command_suggestion(const char *group, int count, char **arguments)
+{
+    static char text[96];
+    const char *best = cli_synonym(count - 1, arguments + 1);
+    if (!best && arguments[1][0] != '-')
+        best = command_nearest(group, arguments[group ? 2 : 1]);
     if (!best)
         return "";
     snprintf(text, sizeof(text), " (did you mean '%.64s'?)", best);
@@ -345,21 +340,21 @@ static int command_unknown(int count, char **arguments)
     const char *group = arguments[1];
     if (group[0] == '-')
         return cli_fail(CLI_USAGE, LEAT_EINVAL,
-                        "no command before %s, expected leat COMMAND [OPTION...]: see leat --help",
-                        group);
+                        "no command before %s, expected leat COMMAND [OPTION...]%s: see leat --help",
+                        group, command_suggestion(NULL, count, arguments));
     if (!is_group(group))
         return cli_fail(CLI_USAGE, LEAT_EINVAL, "no command '%s'%s: see leat --help", group,
-                        command_suggestion(NULL, group));
+                        command_suggestion(NULL, count, arguments));
     if (count > 2 && (strcmp(arguments[2], "--help") == 0 || strcmp(arguments[2], "-h") == 0 ||
                       strcmp(arguments[2], "help") == 0)) {
         put_group(group);
         return CLI_OK;
     }
-    if (count < 3 || strncmp(arguments[2], "--", 2) == 0)
+    if (count < 3 || (strncmp(arguments[2], "--", 2) == 0 && !cli_synonym(count - 1, arguments + 1)))
         return cli_fail(CLI_USAGE, LEAT_EINVAL, "%s: a command is missing: see leat %s --help",
                         group, group);
     return cli_fail(CLI_USAGE, LEAT_EINVAL, "no command '%s %s'%s: see leat %s --help", group,
-                    arguments[2], command_suggestion(group, arguments[2]), group);
+                    arguments[2], command_suggestion(group, count, arguments), group);
 }
 
 /* The words of the common options that stand before the command. */

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/system/now.h"
 #include "leat/owner.h"
@@ -29,8 +30,9 @@ static const char help[] =
     "  --group NAME     the same, and share the topic's partitions with the group's other members\n"
     "  --lease TIME     how long they wait for this member if it dies or pauses [10s]\n"
     "  --level LEVEL    what counts as committed: durable or replicated [durable]\n"
-    "  --raw            print the records' bytes unchanged [default]\n"
-    "  --lines [N]      add a newline to records that lack one; N is like -n N\n"
+    "  --raw            print the records' bytes unchanged [default, except on a terminal]\n"
+    "  --lines [N]      add a newline to records that lack one [default on a terminal];\n"
+    "                   N is like -n N\n"
     "  --length-prefix  print each record's length before it (4 bytes, little-endian)\n"
     "  --key-separator SEP  print a record's key and SEP before it, if it has a key\n"
     "  --null MARK      print MARK for a null value\n"
@@ -358,9 +360,10 @@ int cli_tail(int count, char **arguments)
     if (common.json + (lines && !lines[0]) + prefix + raw > 1)
         return cli_usage(&common,
                          "expected at most one of --raw, --lines, --length-prefix and --json");
+    bool ends_lines = !raw && (lines || isatty(STDOUT_FILENO));
     tail.output.form = common.json     ? CLI_FORM_JSON
                        : prefix        ? CLI_FORM_LENGTH_PREFIX
-                       : lines && !raw ? CLI_FORM_LINES
+                       : ends_lines ? CLI_FORM_LINES
                                        : CLI_FORM_RAW;
     if (has_lease && tail.lease_ns == 0)
         return cli_usage(&common, "--lease is 0, expected 100ms to 1h");
