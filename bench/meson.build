@@ -10,7 +10,7 @@ logbench = executable('logbench', page, 'cpu.c', 'logbench/breakdown.c', 'logben
   'logbench/scratch.c', 'logbench/standard.c', 'logbench/sustain.c', 'logbench/sweep.c', 'logbench/tail.c', 'logbench/txn.c',
   'logbench/topics.c', 'logbench/topics_compact.c', 'logbench/topics_group.c', 'logbench/usage.c', 'logbench/switch.c',
   dependencies: [client_dep, base_dep, dataplane_dep, storage_dep, cjson_dep, s3_dep, launch_dep, threads_dep],
-  c_args: whole_objects, link_args: whole_program, install: true)
+  c_args: version_args + whole_objects, link_args: whole_program, install: true)
 micro_model = files('microbench/micro_node.c', 'microbench/micro_port.c', 'microbench/micro_disk.c')
 micro_common = {'link_with': node_libs, 'include_directories': [inc_node, inc_node_private],
   'dependencies': [crypto_dep, dataplane_pure_dep, replication_dep, storage_without_disk_dep, yaml_dep, cjson_dep, threads_dep]}

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/text/json.h"
@@ -43,8 +44,12 @@ int html_begin(const char *path)
 
 void html_add(const cJSON *run)
 {
-    if (html.runs)
-        cJSON_AddItemToArray(html.runs, cJSON_Duplicate(run, true));
+    if (!html.runs)
+        return;
+    cJSON *copy = cJSON_Duplicate(run, true);
+    cJSON_AddStringToObject(copy, "version", LEAT_VERSION);
+    cJSON_AddNumberToObject(copy, "ended_s", (double)time(NULL));
+    cJSON_AddItemToArray(html.runs, copy);
 }
 
 /* No text of a run ends the script that holds it. */

@@ -134,7 +134,8 @@ With more than 64 logs per worker, the nodes get a larger journal, as *leat.yaml
 # OUTPUT
 
 The default is a table. *--json* prints one object, or one per line for *sweep* and *scale*. A
-field's name ends in its unit. *--html* _FILE_ also writes a self-contained page of charts.
+field's name ends in its unit. *--html* _FILE_ also writes a self-contained page: a summary with the
+date and version, then charts and tables.
 
 # EXIT STATUS
 

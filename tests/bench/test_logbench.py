@@ -517,6 +517,7 @@ def page(folder):
         curves, rows = drawn(path)
         check(curves["percentiles"] == [len(seen["latency_us"]["percentiles"])], f"percentiles: {curves}")
         check(len(curves["rate"]) == len(curves["longest"]) == 1 and curves["rate"][0] >= 9, f"time line: {curves}")
+        check(re.search(r"<td>[\d.]+ (\u00b5s|ms)</td>", sections_of(path)["measured"]), "a latency lacks its unit")
         check(rows["measured"] == 2 and rows["host"] >= 5, f"tables: {rows}")
         run(folder, "sweep", "--local", "1", "--size", "64,256,1024", "--inflight", "1,4", "--clients", "1,2", *MEMORY,
             "--seconds", "0.3", "--warm", "0.1", "--no-limits", "--html", path)
