@@ -270,9 +270,26 @@ static int has_version(struct store *store, uint64_t version)
     return census_of(store).version >= version ? 1 : refuse_if_unserved(store);
 }
 
+static int oldest_has_reported(struct store *store, uint64_t since_ns)
+{
+    const struct member *oldest = census_of(store).oldest;
+    return !oldest || oldest->seen_ns > since_ns;
+}
+
+/* A process that was killed stays listed for MEMBER_LIFE_NS. So one that is too old for `version`
+ * gets the time to report again or to drop out. check_upgrade then judges what is left. */
+static void await_old_processes(struct store *store, uint64_t version)
+{
+    const struct member *oldest = control_load(store) == LEAT_OK ? census_of(store).oldest : NULL;
+    if (oldest && oldest->version_max < version)
+        (void)step_await(store, oldest_has_reported, store_now_ns(store), "a process is silent");
+}
+
 int step_upgrade(struct store *store, uint64_t version, bool force, uint64_t *ret_offset)
 {
     const struct tag tag = {.kind = TAG_VERSION, .flags = TAG_BY_OWNER, .number = version};
+    if (!force)
+        await_old_processes(store, version);
     int rc = control_change(store, check_upgrade, &(struct upgrade){version, force});
     if (rc == LEAT_OK)
         rc = step_append(store, tag, ret_offset);
