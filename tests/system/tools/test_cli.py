@@ -299,6 +299,23 @@ def watched(cluster):
     check(all(value.isdigit() for value in flat.values()), "numbers")
 
 
+def records_end_on_a_terminal(cluster):
+    node = cluster.start()
+    for value in b"5", b"10\n", b"17":
+        subprocess.run([LEAT, "append", "-q", "--raw", "--socket", node.socket], input=value, check=True)
+    check(run("tail", "--socket", node.socket) == b"510\n17", "a pipe gets the bytes unchanged")
+    for options, expected in ([], b"5\r\n10\r\n17\r\n"), (["--raw"], b"510\r\n17"):
+        ours, theirs = pty.openpty()
+        subprocess.run([LEAT, "tail", *options, "--socket", node.socket], stdout=theirs, check=True)
+        os.write(theirs, b"$")
+        shown = b""
+        while not shown.endswith(b"$"):
+            shown += os.read(ours, 4096)
+        os.close(ours)
+        os.close(theirs)
+        check(shown == expected + b"$", f"{options}: {shown}")
+
+
 def watched_on_a_terminal(cluster):
     """More logs than rows: nothing scrolls, and the last line says how many more there are."""
     node = cluster.start()
@@ -588,6 +605,7 @@ TESTS = [
                                             "largest_entry": "64KiB"}),
     ("a node is watched", watched, {"count": 1}),
     ("a node with many logs is watched on a terminal", watched_on_a_terminal, {"count": 1}),
+    ("tail ends each record on a terminal", records_end_on_a_terminal, {"count": 1}),
     ("many sessions", many_sessions, {"count": 1}),
     ("append waits for a busy node", waits_for_a_busy_node, {"count": 1}),
     ("bash completes", completed, {"count": 1}),
