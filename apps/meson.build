@@ -3,8 +3,6 @@
 # grpc/ also uses libleat-service's proxy and asker, and base's log names.
 uv_dep = dependency('libuv')
 
-subdir('keeper')
-
 inc_gateway = include_directories('gateway/include')
 # The parts without I/O. The fuzz targets link them without the event loop.
 gateway_core_dep = declare_dependency(include_directories: inc_gateway,
@@ -24,3 +22,6 @@ foreach folder : ['grpc', 'kafka', 'kv', 'sql']
     subdir(folder)
   endif
 endforeach
+
+subdir('lag')
+subdir('keeper')

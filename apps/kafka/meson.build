@@ -13,7 +13,7 @@ kafka_core_dep = declare_dependency(include_directories: [inc_kafka, inc_leat], 
     'protocol/batch_read.c', 'protocol/batch_write.c', 'protocol/codec.c', 'protocol/compress.c',
     'protocol/pool.c',
     'state/apply.c', 'state/groups.c', 'state/leases.c', 'state/queries.c', 'state/tables.c', 'state/topics.c',
-    'state/eviction.c', 'state/grants.c', 'state/transactions.c',
+    'state/eviction.c', 'state/grants.c', 'state/replay.c', 'state/transactions.c',
     c_args: kafka_args, include_directories: inc_leat, pic: false, dependencies: kafka_core_deps))
 leat_kafka = executable('leat-kafka', 'main.c',
   'api/configs.c', 'api/delete_records.c', 'api/dispatch.c', 'api/fetch.c', 'api/group_admin.c', 'api/list_offsets.c',

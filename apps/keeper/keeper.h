@@ -7,6 +7,7 @@
  *   round.c    one pass over the compacted topics
  *   metrics.c  /metrics and /health, on a thread of their own
  *   services.c  the metrics of services
+ *   lag.c      the metrics of consumers and groups
  *
  * Tests: tests/system/topics/test_compaction.py.
  */
@@ -60,5 +61,7 @@ void keeper_rest(const struct keeper *keeper, uint64_t rest_ms);
 /* `address` is HOST:PORT. False: it has said why not. */
 bool keeper_metrics_start(const char *address, const struct keeper *keeper);
 void keeper_services_write(const struct keeper *keeper, FILE *out);
+void keeper_lag_write(const struct keeper *keeper, FILE *out);
+bool keeper_leads(const char *socket, uint32_t log); /* does its node? */
 
 #endif

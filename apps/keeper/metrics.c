@@ -50,6 +50,7 @@ static bool metrics_write(const void *context, FILE *out)
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
         leat_metric(out, "leat_keeper", rows[i].name, rows[i].help, rows[i].value);
     keeper_services_write(context, out);
+    keeper_lag_write(context, out);
     return true;
 }
 

@@ -30,18 +30,23 @@ struct sample {
     bool problems[SURVEY_PROBLEMS];
 };
 
-static bool is_led_here(const char *socket, const struct listed_service *service)
+bool keeper_leads(const char *socket, uint32_t log)
 {
-    uint32_t log = 0;
     char *text = NULL;
-    for (unsigned i = 0; i < STORE_LOGS; i++)
-        log = service->logs[i].log != 0 ? service->logs[i].log : log;
     cJSON *status = leat_status_log(socket, log, &text) == LEAT_OK ? leat_json_parse(text) : NULL;
     const cJSON *row = leat_json_row(status, "logs", "log", log);
     bool leads = strcmp(leat_json_string(row, "role"), "leader") == 0;
     cJSON_Delete(status);
     free(text);
     return leads;
+}
+
+static bool is_led_here(const char *socket, const struct listed_service *service)
+{
+    uint32_t log = 0;
+    for (unsigned i = 0; i < STORE_LOGS; i++)
+        log = service->logs[i].log != 0 ? service->logs[i].log : log;
+    return keeper_leads(socket, log);
 }
 
 static struct sample sample_take(const char *socket, const struct listed_service *service)

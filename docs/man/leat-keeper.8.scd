@@ -38,7 +38,8 @@ the option's name. An address may be :_PORT_ for every IPv4 address.
 *--metrics* _ADDRESS_:_PORT_
 	Serves /metrics for Prometheus, and /health. /health answers 503 while the node does not answer,
 	a partition cannot be compacted, or the store fails or has lost segments. The metrics include the
-	services whose control log the node leads.
+	services whose control log the node leads, and the lag of the consumers and groups whose offsets
+	are in a log that it leads.
 
 *--interval-ms* _N_
 	The time between two looks at the topics. The default is 5000.

@@ -143,6 +143,8 @@ def faults_are_shown_and_mended(cluster: Cluster) -> None:
     for line in 'diverged{service="s"} 1', 'processes{service="s"} 2', 'problem{service="s",problem="halted"} 1':
         check(f"leat_service_{line}\n" in metrics, metrics)
     equal([name for name in re.findall(r"leat_\w+", read_file(ALERTS)) if name + "{" not in metrics], [])
+    drawn = re.findall(r"leat_service_\w+", read_file(os.path.join(os.path.dirname(ALERTS), "dashboard.json")))
+    check(drawn and all(name + "{" in metrics for name in drawn), f"the dashboard's metrics: {drawn}")
     must_run("promtool", "check", "metrics", input=metrics)
     refused(node, "service", "resume", "s", saying=["halted"])
     stop(wrong)

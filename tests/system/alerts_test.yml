@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # For promtool test rules: no alert fires for a sound node, and each fires for its fault.
-rule_files: [../../deploy/monitoring/alerts.yml, ../../deploy/monitoring/service-alerts.yml]
+rule_files: [../../deploy/monitoring/alerts.yml, ../../deploy/monitoring/service-alerts.yml,
+             ../../deploy/monitoring/lag-alerts.yml]
 evaluation_interval: 1m
 tests:
   - name: a sound node
@@ -107,3 +108,19 @@ tests:
           - {labels: '{alertname="LeatServiceStopped",service="a"}', value: 1}
           - {labels: '{alertname="LeatServiceImpaired",service="b"}', value: 1}
           - {labels: '{alertname="LeatServiceWithoutStandby",service="c"}', value: 1}
+
+  - name: consumers that are behind
+    interval: 1m
+    input_series:
+      - {series: 'leat_consumer_lag_records{instance="a",name="slow",topic="t"}', values: 20000x15 stale}
+      - {series: 'leat_consumer_lag_records{instance="b",name="slow",topic="t"}', values: _x16 20000x4}
+      - {series: 'leat_consumer_lag_records{instance="a",name="burst",topic="t"}', values: 0x15 20000x5}
+      - {series: 'leat_consumer_lag_records{instance="a",name="quick",topic="t"}', values: 70x20}
+      - {series: 'leat_consumer_lag_unknown{instance="a"}', values: 0x20}
+      - {series: 'leat_consumer_lag_unknown{instance="b"}', values: 1x20}
+    promql_expr_test:
+      - expr: count by (alertname, name, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="LeatConsumerBehind",name="slow"}', value: 1}
+          - {labels: '{alertname="LeatConsumerLagUnknown",instance="b"}', value: 1}

@@ -339,9 +339,10 @@ static int command_unknown(int count, char **arguments)
 {
     const char *group = arguments[1];
     if (group[0] == '-')
-        return cli_fail(CLI_USAGE, LEAT_EINVAL,
-                        "no command before %s, expected leat COMMAND [OPTION...]%s: see leat --help",
-                        group, command_suggestion(NULL, count, arguments));
+        return cli_fail(
+            CLI_USAGE, LEAT_EINVAL,
+            "no command before %s, expected leat COMMAND [OPTION...]%s: see leat --help", group,
+            command_suggestion(NULL, count, arguments));
     if (!is_group(group))
         return cli_fail(CLI_USAGE, LEAT_EINVAL, "no command '%s'%s: see leat --help", group,
                         command_suggestion(NULL, count, arguments));
@@ -350,7 +351,8 @@ static int command_unknown(int count, char **arguments)
         put_group(group);
         return CLI_OK;
     }
-    if (count < 3 || (strncmp(arguments[2], "--", 2) == 0 && !cli_synonym(count - 1, arguments + 1)))
+    if (count < 3 ||
+        (strncmp(arguments[2], "--", 2) == 0 && !cli_synonym(count - 1, arguments + 1)))
         return cli_fail(CLI_USAGE, LEAT_EINVAL, "%s: a command is missing: see leat %s --help",
                         group, group);
     return cli_fail(CLI_USAGE, LEAT_EINVAL, "no command '%s %s'%s: see leat %s --help", group,

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The records of libleat-service (docs/internals/single-log-services.md), as a backup reads them.
+ * The records of libleat-service (docs/internals/single-log-services.md), as tools read them.
  */
-#ifndef LEAT_TOOLS_SERVICE_RECORDS_H
-#define LEAT_TOOLS_SERVICE_RECORDS_H
+#ifndef LEAT_KAFKA_SERVICE_RECORDS_H
+#define LEAT_KAFKA_SERVICE_RECORDS_H
 
 #include <stdint.h>
 #include <string.h>

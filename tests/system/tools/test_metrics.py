@@ -58,7 +58,7 @@ def promtool(*words, text=None):
 
 def dashboard_queries():
     with open(os.path.join(MONITORING, "dashboard.json"), encoding="utf-8") as file:
-        return [target["expr"] for panel in json.load(file)["panels"] for target in panel["targets"]]
+        return [target["expr"] for panel in json.load(file)["panels"] for target in panel.get("targets", [])]
 
 
 def metrics_and_health(cluster):
@@ -82,6 +82,8 @@ def metrics_and_health(cluster):
     promtool("check", "metrics", text=get(host, "/metrics")[1])
     with open(os.path.join(MONITORING, "alerts.yml"), encoding="utf-8") as file:
         named = set(re.findall(r"leat_\w+", file.read() + " ".join(dashboard_queries())))
+    # Those of other programs are checked in tests/apps/kafka/test_lag.py and tests/apps/test_service_cli.py.
+    named = {name for name in named if not re.match("leat_(consumer|service|kafka|kv|sql|grpc)_", name)}
     check(len(named) > 20 and named <= {name.split("{")[0] for name in after}, f"metrics that are named: {named}")
     until(lambda: get(host, "/health") == (200, "ok\n"), "a healthy node")
     check(get(host, "/")[0] == 404 and get(host, "/metrics", "POST")[0] == 405, "other requests")

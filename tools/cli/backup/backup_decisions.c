@@ -7,90 +7,30 @@
 #include <stdlib.h>
 
 #include "backup/backup.h"
-#include "backup/service_records.h"
-#include "state/state.h"
+#include "state/replay.h"
 
-struct replay {
-    struct backup *backup;
-    uint64_t first_offset;
-    bool is_service;
-    struct service_manifest manifest; /* its seals follow the replay */
-    struct gateway_buffer snapshot;
-    struct state state;
-};
-
-static int records_visit(struct replay *replay, enum leat_from from,
-                         int (*visit)(struct replay *, const struct leat_record *))
+static int records_pass(void *context, enum leat_from from, uint64_t offset,
+                        struct state_replay *replay)
 {
-    const struct leat_cut_row *row = &replay->backup->decisions->row;
+    const struct backup *backup = context;
+    const struct leat_cut_row *row = &backup->decisions->row;
     struct leat_reader *reader = NULL;
     struct leat_record record;
-    int rc = cut_reader_open(replay->backup->client, row->log_id, row->start_pos, from,
-                             replay->manifest.offset, &reader);
+    int rc = cut_reader_open(backup->client, row->log_id, row->start_pos, from, offset, &reader);
     while (rc == LEAT_OK && leat_reader_offset(reader) < row->end_offset) {
         rc = backup_reader_next(reader, &record);
         if (rc == LEAT_OK && record.offset < row->end_offset)
-            rc = visit(replay, &record);
+            rc = state_replay_take(replay, &record);
     }
     leat_reader_close(reader);
     return rc;
 }
 
-static struct blob body_of(const struct leat_record *record)
-{
-    return (struct blob){(const uint8_t *)record->data + sizeof(struct service_head),
-                         record->length - sizeof(struct service_head)};
-}
-
-static int visit_manifest(struct replay *replay, const struct leat_record *record)
-{
-    if (replay->first_offset > record->offset)
-        replay->first_offset = record->offset;
-    replay->is_service |= backup_is_service_record(record);
-    service_manifest_note(record, replay->first_offset, &replay->manifest);
-    return LEAT_OK;
-}
-
-static int visit_chunk(struct replay *replay, const struct leat_record *record)
-{
-    const struct service_head head = service_head_of(record);
-    if (head.kind == SERVICE_CHUNK && head.writer == replay->manifest.head.writer &&
-        head.snapshot == replay->manifest.head.snapshot)
-        buffer_put(&replay->snapshot, body_of(record).bytes, body_of(record).length);
-    return LEAT_OK;
-}
-
-static int visit_command(struct replay *replay, const struct leat_record *record)
-{
-    const struct service_head head = service_head_of(record);
-    struct service_manifest *known = &replay->manifest;
-    struct outcome outcome;
-    if (head.kind == SERVICE_SEAL)
-        known->seals[known->seal_count++ % SERVICE_SEALS] = head.writer;
-    bool counts =
-        head.kind == SERVICE_COMMAND && known->seal_count - head.snapshot <= SERVICE_SEALS;
-    for (uint64_t i = head.snapshot; counts && i < known->seal_count; i++)
-        counts = known->seals[i % SERVICE_SEALS] != head.writer;
-    return counts ? state_apply(&replay->state, body_of(record), (int64_t)record->offset,
-                                (int64_t)(record->time_ns / 1000000), &outcome)
-                  : LEAT_OK;
-}
-
 /* LEAT_ENOTFOUND: the log is not leat-kafka's. */
-static int replay_run(struct replay *replay)
+static int replay_run(struct backup *backup, struct state *state)
 {
-    const struct backup *backup = replay->backup;
     int rc = cut_await(&backup->cut, backup->client, backup->decisions);
-    if (rc == LEAT_OK)
-        rc = records_visit(replay, LEAT_FROM_START, visit_manifest);
-    if (rc != LEAT_OK || !replay->is_service)
-        return rc == LEAT_OK ? LEAT_ENOTFOUND : rc;
-    if (replay->manifest.head.kind == 0)
-        rc = replay->first_offset == 0 ? LEAT_OK : LEAT_ECORRUPT;
-    else if ((rc = records_visit(replay, LEAT_FROM_OFFSET, visit_chunk)) == LEAT_OK)
-        rc = state_load(&replay->state,
-                        (struct blob){replay->snapshot.bytes, replay->snapshot.length});
-    return rc == LEAT_OK ? records_visit(replay, LEAT_FROM_OFFSET, visit_command) : rc;
+    return rc == LEAT_OK ? state_replay(state, records_pass, backup) : rc;
 }
 
 static void commits_find(const struct state *state, struct backup_log *log)
@@ -113,7 +53,7 @@ static bool needs_decisions(const struct backup_log *log)
 
 int backup_read_decisions(struct backup *backup, bool is_last_pass)
 {
-    struct replay replay = {.backup = backup, .first_offset = UINT64_MAX};
+    struct state state = {0};
     bool are_needed = false;
     for (size_t i = 0; i < backup->log_count; i++)
         are_needed |= needs_decisions(&backup->logs[i]);
@@ -122,13 +62,12 @@ int backup_read_decisions(struct backup *backup, bool is_last_pass)
     int exit_code = backup_client_begin(backup);
     if (exit_code != CLI_OK)
         return exit_code;
-    int rc = backup->decisions->has_row ? replay_run(&replay) : LEAT_ENOLEADER;
+    int rc = backup->decisions->has_row ? replay_run(backup, &state) : LEAT_ENOLEADER;
     for (size_t i = 0; i < backup->log_count && rc == LEAT_OK; i++) {
         if (needs_decisions(&backup->logs[i]))
-            commits_find(&replay.state, &backup->logs[i]);
+            commits_find(&state, &backup->logs[i]);
     }
-    state_release(&replay.state);
-    gateway_buffer_release(&replay.snapshot);
+    state_release(&state);
     if ((rc == LEAT_ETRIMMED || rc == LEAT_ENOLOG) && !is_last_pass)
         return BACKUP_AGAIN;
     if (rc != LEAT_OK && rc != LEAT_ENOTFOUND)

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "backup/backup.h"
-#include "backup/service_records.h"
+#include "state/service_records.h"
 
 #define PROGRESS_RECORDS 1024u
 

@@ -100,7 +100,8 @@ const char *cli_synonym(int count, char **words)
     (void)snprintf(first, sizeof(first), "%.*s", (int)strcspn(name, "."), name);
     for (size_t i = 0; i < sizeof(synonyms) / sizeof(synonyms[0]); i++) {
         const struct synonym *row = &synonyms[i];
-        if (leat_same_word(first, row->first) && (!row->later || has_later(row->later, count, words)))
+        if (leat_same_word(first, row->first) &&
+            (!row->later || has_later(row->later, count, words)))
             return row->command;
     }
     return NULL;

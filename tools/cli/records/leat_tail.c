@@ -361,10 +361,10 @@ int cli_tail(int count, char **arguments)
         return cli_usage(&common,
                          "expected at most one of --raw, --lines, --length-prefix and --json");
     bool ends_lines = !raw && (lines || isatty(STDOUT_FILENO));
-    tail.output.form = common.json     ? CLI_FORM_JSON
-                       : prefix        ? CLI_FORM_LENGTH_PREFIX
+    tail.output.form = common.json  ? CLI_FORM_JSON
+                       : prefix     ? CLI_FORM_LENGTH_PREFIX
                        : ends_lines ? CLI_FORM_LINES
-                                       : CLI_FORM_RAW;
+                                    : CLI_FORM_RAW;
     if (has_lease && tail.lease_ns == 0)
         return cli_usage(&common, "--lease is 0, expected 100ms to 1h");
     if (from && common.operand_count > 0)

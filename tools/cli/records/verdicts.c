@@ -52,20 +52,6 @@ uint64_t cli_last_records(struct leat_client *client, uint32_t log, uint64_t end
     }
 }
 
-uint64_t cli_first_unskipped(struct leat_topic *topic, uint32_t partition, uint64_t offset)
-{
-    struct leat_topic_reader *reader;
-    struct leat_record record;
-    if (leat_partition_reader_open(topic, partition, offset, 0, &reader) != LEAT_OK)
-        return offset;
-    int rc = leat_topic_reader_next(reader, &record, NULL);
-    if (rc == LEAT_OK || rc == LEAT_EAGAIN)
-        offset = rc == LEAT_OK ? record.offset
-                               : leat_reader_offset(leat_topic_reader_of(reader, partition));
-    leat_topic_reader_close(reader);
-    return offset;
-}
-
 int cli_fail_damage(uint32_t log, const struct leat_reader *reader)
 {
     return cli_fail(cli_exit_for(LEAT_ECORRUPT), LEAT_ECORRUPT,

@@ -12,8 +12,6 @@
 
 /* Where the last `count` records below `end` begin. */
 uint64_t cli_last_records(struct leat_client *client, uint32_t log, uint64_t end, uint64_t count);
-/* The first offset from `offset` on that a consumer has yet to process. */
-uint64_t cli_first_unskipped(struct leat_topic *topic, uint32_t partition, uint64_t offset);
 /* For a reader that has given LEAT_ECORRUPT. Returns the exit code. */
 int cli_fail_damage(uint32_t log, const struct leat_reader *reader);
 /* For a reader that has given LEAT_EAGAIN. It may be NULL. */

@@ -121,7 +121,7 @@ int cli_consumer_ls(int count, char **arguments)
     const struct cli_option options[] = {{"topic", CLI_TEXT, &topic, NULL},
                                          {"log", CLI_TEXT, &log, NULL},
                                          {"partitions", CLI_FLAG, &shows_partitions, NULL}};
-    const struct cli_listing listing = {"consumers", consumer_describe, ls_table};
+    const struct cli_listing listing = {"consumers", consumer_describe, ls_table, NULL};
     size_t selected = 0;
     int exit_code = cli_read(&common, options, 3, count, arguments);
     if (common.done)

@@ -17,7 +17,8 @@ static const char ls_help[] =
     "                     [--socket PATH | --config FILE]\n"
     "\n"
     "Lists groups and their members. LAG is the number of offsets after the stored ones. It is\n"
-    "'?' if a log has no leader or may not be read.\n"
+    "'?' if a log has no leader or may not be read. KIND is leat or kafka. A Kafka group has a\n"
+    "row for each of its topics, and is listed only if you may read the log kafka-state.\n"
     "\n"
     "  --topic TOPIC  only the groups of this topic\n"
     "  --partitions   also show the offset, end and lag of each partition\n"
@@ -57,8 +58,10 @@ struct sight {
     struct leat_group_partition partitions[LEAT_TOPIC_PARTITIONS_MAX];
 };
 
-/* Reads the groups that --topic and the operand select into `groups`. */
-static int groups_select(const struct cli_common *common, const char *topic, size_t *ret_count)
+/* Reads the groups that --topic and the operand select into `groups`, and Kafka's into the
+ * array `kafka`. */
+static int groups_select(const struct cli_common *common, const char *topic, cJSON *kafka,
+                         size_t *ret_count)
 {
     struct leat_topic_info info;
     const char *name = common->operand_count > 0 ? common->operands[0] : NULL;
@@ -78,10 +81,15 @@ static int groups_select(const struct cli_common *common, const char *topic, siz
             groups[kept++] = *one;
     }
     *ret_count = kept;
-    if (kept > 0 || !name)
+    rc = kafka ? cli_add_kafka_groups(common, name, topic ? info.name : NULL, kafka) : LEAT_OK;
+    if (rc != LEAT_OK)
+        cli_warn(common, "Kafka's groups are not listed: cannot read the log kafka-state: %s",
+                 leat_error_text(rc));
+    if (kept > 0 || !name || cJSON_GetArraySize(kafka) > 0)
         return CLI_OK;
-    return cli_fail(CLI_FAILED, LEAT_ENOTFOUND, "%s: no group%s is named '%s': see leat group ls",
-                    common->name, topic ? " of that topic" : "", name);
+    return cli_fail(CLI_FAILED, LEAT_ENOTFOUND, "%s: no group%s is named '%s'%s: see leat group ls",
+                    common->name, topic ? " of that topic" : "", name,
+                    kafka ? "" : " (Kafka's groups are changed with Kafka's tools)");
 }
 
 static int group_select_one(const struct cli_common *common, const char *topic)
@@ -89,7 +97,7 @@ static int group_select_one(const struct cli_common *common, const char *topic)
     size_t count = 0;
     if (common->operand_count == 0)
         return cli_usage(common, "NAME is missing");
-    int exit_code = groups_select(common, topic, &count);
+    int exit_code = groups_select(common, topic, NULL, &count);
     return exit_code != CLI_OK || count == 1
                ? exit_code
                : cli_usage(common, "%zu groups are named '%s': add --topic", count,
@@ -151,6 +159,7 @@ static int group_describe(struct leat_client *client, size_t index, const cJSON 
     static struct sight sight;
     uint64_t offsets[LEAT_TOPIC_PARTITIONS_MAX];
     cJSON_AddStringToObject(object, "name", group->name);
+    cJSON_AddStringToObject(object, "kind", "leat");
     if (group->topic[0])
         cJSON_AddStringToObject(object, "topic", group->topic);
     cli_add_number(object, "owner", group->owner_uid);
@@ -176,8 +185,9 @@ static void members_print(const cJSON *group)
         printf("  member ");
         for (const char *at = cli_json_string(member, "name"); *at; at++)
             putchar((unsigned char)*at < ' ' ? '?' : *at);
-        printf("%s: %s", cli_json_number(member, "expired") ? " (expired)" : "",
-               owned->child ? "partitions" : "no partition");
+        if (owned) /* Kafka's assignments are the clients' own */
+            printf("%s: %s", cli_json_number(member, "expired") ? " (expired)" : "",
+                   owned->child ? "partitions" : "no partition");
         cJSON_ArrayForEach(partition, owned) printf(" %d", partition->valueint);
         putchar('\n');
     }
@@ -185,20 +195,24 @@ static void members_print(const cJSON *group)
 
 static void ls_table(const cJSON *array, bool shows_partitions)
 {
-    char text[24], members[24];
+    char text[24], members[24], owner[24];
     const cJSON *object = array->child, *member;
     int name_width = cli_widest(array, "name", 5), topic_width = cli_widest(array, "topic", 9);
-    printf("%-*s  %-*s  %5s  %7s  %12s\n", name_width, "GROUP", topic_width, "TOPIC", "OWNER",
+    printf("%-*s  %-*s  %5s  %7s  %12s  KIND\n", name_width, "GROUP", topic_width, "TOPIC", "OWNER",
            "MEMBERS", "LAG");
-    for (const struct leat_group_entry *at = groups; object; at++, object = object->next) {
+    for (; object; object = object->next) {
+        const char *kind = cli_json_string(object, "kind");
+        const char *no_topic = strcmp(kind, "kafka") == 0 ? "-" : "(deleted)";
         unsigned live = 0;
         cJSON_ArrayForEach(member, cJSON_GetObjectItemCaseSensitive(object, "members")) live +=
             cli_json_number(member, "expired") == 0;
         (void)snprintf(members, sizeof(members), "%u", live);
-        printf("%-*s  %-*s  %5" PRIu32 "  %7s  %12s\n", name_width, at->name, topic_width,
-               at->topic[0] ? at->topic : "(deleted)", at->owner_uid,
+        printf("%-*s  %-*s  %5s  %7s  %12s  %s\n", name_width, cli_json_string(object, "name"),
+               topic_width,
+               cJSON_HasObjectItem(object, "topic") ? cli_json_string(object, "topic") : no_topic,
+               cli_number_text(object, "owner", owner),
                cJSON_HasObjectItem(object, "members") ? members : "?",
-               cli_number_text(object, "lag", text));
+               cli_number_text(object, "lag", text), kind);
         members_print(object);
         if (shows_partitions)
             cli_lag_print(object);
@@ -212,14 +226,16 @@ int cli_group_ls(int count, char **arguments)
     bool shows_partitions = false;
     const struct cli_option options[] = {{"topic", CLI_TEXT, &topic, NULL},
                                          {"partitions", CLI_FLAG, &shows_partitions, NULL}};
-    const struct cli_listing listing = {"groups", group_describe, ls_table};
     size_t selected = 0;
     int exit_code = cli_read(&common, options, 2, count, arguments);
     if (common.done)
         return exit_code;
-    exit_code = groups_select(&common, topic, &selected);
-    return exit_code != CLI_OK ? exit_code
-                               : cli_list_readers(&common, &listing, selected, shows_partitions);
+    const struct cli_listing listing = {"groups", group_describe, ls_table, cJSON_CreateArray()};
+    exit_code = groups_select(&common, topic, listing.more, &selected);
+    if (exit_code == CLI_OK)
+        exit_code = cli_list_readers(&common, &listing, selected, shows_partitions);
+    cJSON_Delete(listing.more);
+    return exit_code;
 }
 
 /* ---- reset and rm ---- */

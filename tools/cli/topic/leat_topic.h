@@ -67,12 +67,15 @@ bool cli_lacks_leader(const cJSON *view, uint32_t log);
 /* Adds "partitions", and "lag" if that of every partition is known. Returns a library's error. */
 int cli_add_lag(cJSON *object, struct leat_topic *topic, const uint64_t *offsets,
                 const cJSON *view);
+/* Adds "error", unless it is LEAT_OK. */
+void cli_add_lag_error(cJSON *object, int error);
 /* How leat consumer ls and leat group ls differ. */
 struct cli_listing {
     const char *name; /* of the JSON array */
     /* Fills the object of one selected entry. Returns a library's error. */
     int (*describe)(struct leat_client *client, size_t index, const cJSON *view, cJSON *object);
     void (*print)(const cJSON *array, bool shows_partitions);
+    cJSON *more; /* an array whose objects are moved to the end of the list; may be NULL */
 };
 int cli_list_readers(const struct cli_common *common, const struct cli_listing *listing,
                      size_t count, bool shows_partitions);
@@ -82,6 +85,13 @@ int cli_delete_reader(const struct cli_common *common, const char *kind, uint32_
 void cli_lag_print(const cJSON *object);
 /* "?" if the object lacks the number. */
 const char *cli_number_text(const cJSON *object, const char *name, char text[24]);
+
+/* ---- group_kafka.c ---- */
+
+/* Adds an object for each Kafka group and topic. `name` and `topic` select, unless they are NULL.
+ * Returns a library's error. */
+int cli_add_kafka_groups(const struct cli_common *common, const char *name, const char *topic,
+                         cJSON *array);
 
 /* ---- log_state.c ---- */
 

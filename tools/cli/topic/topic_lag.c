@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "records/verdicts.h"
+#include "lag/lag.h"
 #include "topic/leat_topic.h"
 
 #define TIMEOUT_NS (5 * CLI_SECOND_NS)
@@ -22,6 +22,8 @@ int cli_add_lag(cJSON *object, struct leat_topic *topic, const uint64_t *offsets
     cJSON *partitions = cJSON_AddArrayToObject(object, "partitions");
     for (uint32_t i = 0; i < leat_topic_partitions(topic) && !cli_interrupted; i++) {
         uint64_t end = 0;
+        if (offsets[i] == LAG_NO_OFFSET)
+            continue;
         cJSON *one = cJSON_CreateObject();
         cJSON_AddItemToArray(partitions, one);
         cli_add_number(one, "partition", i);
@@ -33,8 +35,7 @@ int cli_add_lag(cJSON *object, struct leat_topic *topic, const uint64_t *offsets
             error = rc;
             continue;
         }
-        uint64_t next = end > offsets[i] ? cli_first_unskipped(topic, i, offsets[i]) : end;
-        uint64_t lag = end > next ? end - next : 0;
+        uint64_t lag = lag_of_partition(topic, i, offsets[i], end);
         cli_add_number(one, "end", end);
         cli_add_number(one, "lag", lag);
         total += lag;
@@ -42,6 +43,13 @@ int cli_add_lag(cJSON *object, struct leat_topic *topic, const uint64_t *offsets
     if (error == LEAT_OK && !cli_interrupted)
         cli_add_number(object, "lag", total);
     return error;
+}
+
+void cli_add_lag_error(cJSON *object, int error)
+{
+    if (error != LEAT_OK)
+        cJSON_AddStringToObject(object, "error",
+                                leat_error_name(error == LEAT_EDEADLINE ? LEAT_ENOLEADER : error));
 }
 
 const char *cli_number_text(const cJSON *object, const char *name, char text[24])
@@ -75,12 +83,11 @@ int cli_list_readers(const struct cli_common *common, const struct cli_listing *
     cJSON *array = cJSON_AddArrayToObject(root, listing->name);
     for (size_t i = 0; i < count && !cli_interrupted; i++) {
         cJSON *object = cJSON_CreateObject();
-        int rc = listing->describe(client, i, view, object);
-        if (rc != LEAT_OK)
-            cJSON_AddStringToObject(object, "error",
-                                    leat_error_name(rc == LEAT_EDEADLINE ? LEAT_ENOLEADER : rc));
+        cli_add_lag_error(object, listing->describe(client, i, view, object));
         cJSON_AddItemToArray(array, object);
     }
+    for (cJSON *object; listing->more && (object = cJSON_DetachItemFromArray(listing->more, 0));)
+        cJSON_AddItemToArray(array, object);
     cJSON_Delete(view);
     leat_detach(client);
     if (common->json) {

@@ -1,0 +1,233 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The lag of every consumer and group. See lag.h.
+ */
+#include <inttypes.h>
+#include <leat/owner.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include "base/system/now.h"
+#include "lag/lag.h"
+
+#define QUESTION_SHARE 4u  /* of the timeout, so that one log without a leader does not take all */
+#define HASH_BYTES     18u /* "~", 16 digits and the terminator */
+
+const char *const lag_kinds[3] = {"consumer", "group", "kafka"};
+
+struct run {
+    const char *socket;
+    const struct lag_limits *limits;
+    struct lag_survey *survey;
+    struct leat_client *client; /* NULL until a reader is found */
+    uint64_t deadline_ns, question_ns;
+};
+
+/* The length of the printable UTF-8 character at `at`, or 0. */
+static size_t character_length(const uint8_t *at)
+{
+    static const uint32_t lowest[] = {0, 0, 0xa0, 0x800, 0x10000};
+    if (at[0] < 0xc0 || at[0] > 0xf4)
+        return at[0] >= ' ' && at[0] < 0x7f;
+    size_t length = at[0] < 0xe0 ? 2 : at[0] < 0xf0 ? 3 : 4;
+    uint32_t code = at[0] & (0x7fu >> length);
+    for (size_t i = 1; i < length; i++) {
+        if ((at[i] & 0xc0) != 0x80)
+            return 0;
+        code = code << 6 | (at[i] & 0x3fu);
+    }
+    return code >= lowest[length] && code <= 0x10ffff && code >> 11 != 0xd800 >> 11 ? length : 0;
+}
+
+void lag_printable(const char *name, char text[LAG_NAME_BYTES])
+{
+    size_t total = strlen(name), at = 0;
+    for (size_t length; (length = character_length((const uint8_t *)name + at));)
+        at += length;
+    if (at == total && total < LAG_NAME_BYTES) {
+        memcpy(text, name, total + 1);
+        return;
+    }
+    for (at = 0; at < total && at < LAG_NAME_BYTES - HASH_BYTES; at++)
+        text[at] = (char)(name[at] >= ' ' && name[at] < 0x7f ? name[at] : '?');
+    (void)snprintf(text + at, HASH_BYTES, "~%016" PRIx64, (uint64_t)XXH64(name, total, 0));
+}
+
+uint64_t lag_of_partition(struct leat_topic *topic, uint32_t partition, uint64_t offset,
+                          uint64_t end)
+{
+    struct leat_topic_reader *reader;
+    struct leat_record record;
+    if (offset < end &&
+        leat_partition_reader_open(topic, partition, offset, 0, &reader) == LEAT_OK) {
+        int rc = leat_topic_reader_next(reader, &record, NULL);
+        if (rc == LEAT_OK || rc == LEAT_EAGAIN)
+            offset = rc == LEAT_OK ? record.offset
+                                   : leat_reader_offset(leat_topic_reader_of(reader, partition));
+        leat_topic_reader_close(reader);
+    }
+    return end > offset ? end - offset : 0;
+}
+
+static bool is_late(const struct run *run)
+{
+    return leat_now_ns(CLOCK_MONOTONIC) >= run->deadline_ns;
+}
+
+static int attach(struct run *run)
+{
+    return run->client ? LEAT_OK
+                       : leat_attach(&(struct leat_options){.socket = run->socket}, &run->client);
+}
+
+/* When the time is up nobody is asked, and the reader counts as omitted. */
+static bool is_wanted(const struct run *run, uint32_t log)
+{
+    return !run->limits->wants || is_late(run) || run->limits->wants(run->socket, log);
+}
+
+/* NULL: it is beyond the limits. */
+static struct lag_row *row_add(struct run *run, enum lag_kind kind, const char *name,
+                               const char *topic)
+{
+    struct lag_survey *survey = run->survey;
+    if (survey->count == run->limits->rows_max || is_late(run)) {
+        survey->omitted++;
+        return NULL;
+    }
+    struct lag_row *row = &survey->rows[survey->count++];
+    *row = (struct lag_row){.kind = kind, .error = attach(run)};
+    lag_printable(name, row->name);
+    lag_printable(topic, row->topic);
+    return row;
+}
+
+static int row_sum(const struct run *run, struct lag_row *row, struct leat_topic *topic,
+                   const uint64_t *offsets)
+{
+    for (uint32_t i = 0; i < leat_topic_partitions(topic); i++) {
+        uint64_t end = 0;
+        if (offsets[i] == LAG_NO_OFFSET)
+            continue;
+        int rc = is_late(run)
+                     ? LEAT_EDEADLINE
+                     : leat_topic_offset(topic, i, LEAT_FROM_END, 0, run->question_ns, &end);
+        if (rc != LEAT_OK)
+            return rc;
+        row->lag += lag_of_partition(topic, i, offsets[i], end);
+    }
+    return LEAT_OK;
+}
+
+static int consumer_measure(const struct run *run, const struct leat_consumer_entry *consumer,
+                            struct lag_row *row)
+{
+    struct leat_topic *topic = NULL;
+    uint64_t offsets[LEAT_TOPIC_PARTITIONS_MAX];
+    int rc = consumer->source_log ? leat_topic_open_log(run->client, consumer->source_log, &topic)
+                                  : leat_topic_open(run->client, consumer->source, &topic);
+    if (rc == LEAT_OK)
+        rc = leat_consumer_describe(topic, consumer->name, run->question_ns, offsets,
+                                    LEAT_TOPIC_PARTITIONS_MAX);
+    if (rc == LEAT_OK)
+        rc = row_sum(run, row, topic, offsets);
+    leat_topic_close(topic);
+    return rc;
+}
+
+static int consumers_survey(struct run *run)
+{
+    size_t count = 0, most = leat_limits()->logs_max;
+    struct leat_consumer_entry *all = calloc(most, sizeof(*all));
+    int rc = all ? leat_consumers(run->socket, all, most, &count) : LEAT_ENOMEM;
+    for (size_t i = 0; rc == LEAT_OK && i < count; i++) {
+        struct lag_row *row = all[i].source[0] && is_wanted(run, all[i].log)
+                                  ? row_add(run, LAG_CONSUMER, all[i].name, all[i].source)
+                                  : NULL;
+        if (row)
+            row->is_of_log = all[i].source_log != 0;
+        if (row && row->error == LEAT_OK)
+            row->error = consumer_measure(run, &all[i], row);
+    }
+    free(all);
+    return rc;
+}
+
+static int group_measure(const struct run *run, const struct leat_group_entry *group,
+                         struct lag_row *row)
+{
+    struct leat_topic *topic = NULL;
+    struct leat_group_member members[LEAT_GROUP_MEMBERS];
+    struct leat_group_partition partitions[LEAT_TOPIC_PARTITIONS_MAX];
+    uint64_t offsets[LEAT_TOPIC_PARTITIONS_MAX] = {0};
+    int rc = leat_topic_open(run->client, group->topic, &topic);
+    if (rc == LEAT_OK)
+        rc = leat_group_describe(topic, group->name, run->question_ns, members, LEAT_GROUP_MEMBERS,
+                                 partitions);
+    for (uint32_t i = 0; rc >= 0 && i < leat_topic_partitions(topic); i++)
+        offsets[i] = partitions[i].offset;
+    if (rc >= 0)
+        rc = row_sum(run, row, topic, offsets);
+    leat_topic_close(topic);
+    return rc;
+}
+
+static int groups_survey(struct run *run)
+{
+    size_t count = 0, most = leat_limits()->logs_max;
+    struct leat_group_entry *all = calloc(most, sizeof(*all));
+    int rc = all ? leat_groups(run->socket, all, most, &count) : LEAT_ENOMEM;
+    for (size_t i = 0; rc == LEAT_OK && i < count; i++) {
+        struct lag_row *row = all[i].topic[0] && is_wanted(run, all[i].log)
+                                  ? row_add(run, LAG_GROUP, all[i].name, all[i].topic)
+                                  : NULL;
+        if (row && row->error == LEAT_OK)
+            row->error = group_measure(run, &all[i], row);
+    }
+    free(all);
+    return rc;
+}
+
+static void kafka_measure(void *context, const struct lag_kafka_group *group)
+{
+    struct run *run = context;
+    struct leat_topic *topic = NULL;
+    struct lag_row *row =
+        group->topic[0] ? row_add(run, LAG_KAFKA, group->name, group->topic) : NULL;
+    if (row && (row->error = leat_topic_open(run->client, group->topic, &topic)) == LEAT_OK)
+        row->error = row_sum(run, row, topic, group->offsets);
+    leat_topic_close(topic);
+}
+
+static int kafka_survey(struct run *run)
+{
+    struct leat_log_entry entry;
+    int rc = leat_log_find(run->socket, LEAT_DECISIONS_LOG, &entry);
+    if (rc == LEAT_ENOTFOUND || rc == LEAT_ENOLOG || (rc == LEAT_OK && !is_wanted(run, entry.log)))
+        return LEAT_OK;
+    if (rc == LEAT_OK)
+        rc = is_late(run) ? LEAT_EDEADLINE : attach(run);
+    return rc != LEAT_OK ? rc
+                         : lag_kafka_groups(run->socket, run->client, entry.log,
+                                            2 * run->question_ns, kafka_measure, run);
+}
+
+int lag_survey(const char *socket, const struct lag_limits *limits, struct lag_survey *survey)
+{
+    struct run run = {.socket = socket,
+                      .limits = limits,
+                      .survey = survey,
+                      .deadline_ns = leat_now_ns(CLOCK_MONOTONIC) + limits->timeout_ns,
+                      .question_ns = limits->timeout_ns / QUESTION_SHARE};
+    *survey = (struct lag_survey){.rows = calloc(limits->rows_max + 1, sizeof(*survey->rows))};
+    int rc = survey->rows ? groups_survey(&run) : LEAT_ENOMEM;
+    if (rc == LEAT_OK)
+        rc = consumers_survey(&run);
+    if (rc == LEAT_OK)
+        survey->kafka_error = kafka_survey(&run);
+    leat_detach(run.client);
+    return rc;
+}
