@@ -161,7 +161,7 @@ static int group_measure(const struct run *run, const struct leat_group_entry *g
 {
     struct leat_topic *topic = NULL;
     struct leat_group_member members[LEAT_GROUP_MEMBERS];
-    struct leat_group_partition partitions[LEAT_TOPIC_PARTITIONS_MAX];
+    struct leat_group_partition partitions[LEAT_TOPIC_PARTITIONS_MAX] = {0};
     uint64_t offsets[LEAT_TOPIC_PARTITIONS_MAX] = {0};
     int rc = leat_topic_open(run->client, group->topic, &topic);
     if (rc == LEAT_OK)

@@ -20,6 +20,8 @@ def sections_of(page):
         raise AssertionError("a figure is missing on the page")
     if re.search(r"<td>\w+_\w+_\w+</td><td>", done.stdout):
         raise AssertionError("a figure on the page has no name for people")
+    if not re.search(r"Measured on \d{4}-.* with logbench \d.*<strong>\d", done.stdout.split("<script")[0], re.S):
+        raise AssertionError("the page has no summary")
     return dict(re.findall(r'<section id="(\w+)">(.*?)</section>', done.stdout, re.S))
 
 

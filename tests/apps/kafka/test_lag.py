@@ -12,6 +12,7 @@ from gateways import Gateway, free_port, run_gateway_tests
 from cluster import BUILD, CALM, as_user, check, must_run, read_file, skip_unless_root
 from members import ask, run, until
 
+DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 ODD = 'a"b\\c'
 
 
@@ -24,7 +25,7 @@ def keeper(node):
 
     def scrape():
         try:
-            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{address}/metrics") as answer:
+            with DIRECT.open(f"http://{address}/metrics") as answer:
                 return answer.read().decode()
         except OSError:
             return ""
@@ -52,7 +53,8 @@ def every_lag_is_shown_once(cluster):
     run(node, "tail", "--topic", "t", "--group", "own", "--count", 2)
     run(node, "tail", "--topic", "t", "--consumer", "one", "--count", 1)
     brokers = leat(cluster)
-    for group, topic, offset in ("billing", "t", 3), ("billing", "u", 1), (ODD, "t", 10), ("x\n", "t", 5), ("x\t", "t", 6):
+    commits = ("billing", "t", 3), ("billing", "u", 1), (ODD, "t", 10), ("x\n", "t", 5), ("x\t", "t", 6)
+    for group, topic, offset in commits:
         brokers.leader(topic)
         equal(brokers.commit(group, topic, offset), "OK")
 
