@@ -353,7 +353,7 @@ def scale(folder):
         check(program.returncode == 0, f"exit {program.returncode}: {err}")
         rows = [json.loads(line) for line in out.splitlines()]
         seen = sections_of(path)["measured"]
-        check("behind 1 GiB" in seen and f"{rows[0]['restart_seconds']:.2f}" in seen, f"nothing of the length on the page: {seen}")
+        check("a log of 1 GiB" in seen and f"{rows[0]['restart_seconds']:.2f}" in seen, f"nothing of the length on the page: {seen}")
         text = run(folder, "scale", "--over", "nodes", "--seconds", "0.3", "--warm", "0.1", *MEMORY, "--no-limits", "--html", path).stdout
         curves, _ = drawn(path)
         check(curves["by_nodes"][:2] == [4, 4], f"p50 and p99 by nodes: {curves}")
