@@ -53,6 +53,12 @@ nav:
       - reference/c-examples.md
       - reference/errors.md
       - reference/bindings.md
+      - reference/api-c.md
+      - reference/api-python.md
+      - reference/api-java.md
+      - reference/api-go.md
+      - reference/api-rust.md
+      - reference/api-cpp.md
       - reference/services.md
       - reference/topics.md
       - reference/single-log-services.md

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Each function of the library has an entry: its page is a link to the one that explains it
+# Each function of the libraries has an entry: its page is a link to the one that explains it
 # (tests/package looks that none is missing).
 scdoc = find_program('scdoc')
 man_pages = {
@@ -49,6 +49,13 @@ man_pages = {
   'leat_channel.3': ['channel_listen', 'channel_accept', 'channel_connect', 'channel_close'],
   'leat_tier.3': ['local_bytes_set', 'local_bytes', 'tier_open', 'tier_close', 'tier_upload', 'tier_supply', 'tier_sweep'],
   'leat_watch.3': ['events'],
+  'leat_server.3': ['server_open', 'server_close', 'server_next', 'server_act', 'server_ask', 'server_feed'],
+  'leat_caller.3': ['caller_open', 'caller_close', 'caller_call', 'caller_offer', 'caller_claim', 'caller_poll',
+    'caller_submit'],
+  'leat_output.3': ['output_decode'],
+  'leat_service.3': ['host_open', 'host_close', 'host_step', 'host_fd', 'host_is_due', 'host_is_idle', 'service_open',
+    'service_prepare', 'service_cancel', 'service_close', 'service_append', 'service_read', 'service_mark',
+    'service_pause', 'service_snapshot', 'service_info'],
   'leat-grpc.8': [],
   'leat-kafka.8': [],
   'leat-kafka-compare.1': [],

@@ -15,7 +15,7 @@ ROOT = Path(__file__).resolve().parents[1]
 Tests = dict[str, list[str]]  # the command of each test, with paths relative to the source or the build
 
 BINDINGS = ("go", "java", "python", "rust")
-LINTERS = ["style", "docs", "lint"]
+LINTERS = ["style", "docs", "docs of the APIs", "lint"]
 ENGINE_TESTS = ["layers", "sim seeds", "sim calls", "planted bugs match*", "bench budget", "system append"]
 STORAGE_TESTS = [*ENGINE_TESTS, "storage_*", "format tables", "fuzz *", "system storage", "compat data"]
 NODE_TESTS = [*ENGINE_TESTS, "node-*", "client *", "fuzz *", "sim transactions"]

@@ -39,6 +39,7 @@ const (
 	ErrNoProcess    Code = C.LEAT_ENOPROCESS // no process of the service answers queries on this node now
 )
 
+// Error returns libleat's sentence for the code.
 func (c Code) Error() string { return C.GoString(C.leat_error_text(C.int(c))) }
 
 // Name returns the constant's name in C, such as "LEAT_ENOLOG".
@@ -53,6 +54,7 @@ type Error struct {
 	nodeDown bool
 }
 
+// Error returns the explanation, and says so if the node is down.
 func (e *Error) Error() string {
 	text := "leat: " + cmp.Or(e.text, e.Code.Error())
 	if e.nodeDown {
@@ -76,6 +78,7 @@ type UnknownOutcomeError struct {
 	cause error
 }
 
+// Error says that the outcome is unknown, and why.
 func (e *UnknownOutcomeError) Error() string {
 	return ErrUnknownOutcome.Error() + ": " + cmp.Or[error](e.cause, e.Code).Error()
 }
@@ -92,6 +95,7 @@ type UndeliveredError struct {
 	Code  Code // of the newest failure
 }
 
+// Error says how many appends may not be stored, and why.
 func (e *UndeliveredError) Error() string {
 	return fmt.Sprintf("leat: %d of the appends may not be stored: %v", e.Count, e.Code)
 }

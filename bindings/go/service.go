@@ -31,16 +31,20 @@ import (
 type Service interface {
 	// Apply handles a call, or a plain record of NAME.in. The service may keep the command.
 	Apply(in *Input, command []byte) error
+	// Snapshot writes the state. Leat adds the timers and sessions.
 	Snapshot(w io.Writer) error
 	// Restore reads a snapshot into a new instance.
 	Restore(r io.Reader) error
 
 	// Version returns the newest logic that the type has. [Input.Version] is the one in force.
 	Version() uint64
+	// OnTimer handles a timer that has fired, and no longer exists.
 	OnTimer(in *Input, timer uint64) error
+	// OnSessionOpen handles a caller that has connected as [Input.Session].
 	OnSessionOpen(in *Input, label string) error
 	// OnSessionClose gets expired unless the caller closed the session. See [Input.CloseReason].
 	OnSessionClose(in *Input, expired bool) error
+	// OnVersion is called when an operator has raised [Input.Version].
 	OnVersion(in *Input) error
 }
 
@@ -54,11 +58,20 @@ type QueryHandler interface {
 // BaseService has version 1, and ignores timers, sessions and versions.
 type BaseService struct{}
 
-func (BaseService) Version() uint64                    { return 1 }
-func (BaseService) OnTimer(*Input, uint64) error       { return nil }
+// Version returns 1.
+func (BaseService) Version() uint64 { return 1 }
+
+// OnTimer does nothing.
+func (BaseService) OnTimer(*Input, uint64) error { return nil }
+
+// OnSessionOpen does nothing.
 func (BaseService) OnSessionOpen(*Input, string) error { return nil }
-func (BaseService) OnSessionClose(*Input, bool) error  { return nil }
-func (BaseService) OnVersion(*Input) error             { return nil }
+
+// OnSessionClose does nothing.
+func (BaseService) OnSessionClose(*Input, bool) error { return nil }
+
+// OnVersion does nothing.
+func (BaseService) OnVersion(*Input) error { return nil }
 
 // An Event is published exactly once. The caller of a Session other than 0 gets it too.
 type Event struct {
@@ -120,7 +133,7 @@ func (in *Input) Schedule(timer uint64, deadline time.Time) bool {
 	return in.act(C.LEAT_ACT_SCHEDULE, nil, nil, timer, logTime(deadline))
 }
 
-// Cancel reports whether the timer existed.
+// Cancel cancels a timer, and reports whether it existed.
 func (in *Input) Cancel(timer uint64) bool { return in.act(C.LEAT_ACT_CANCEL, nil, nil, timer, 0) }
 
 // CloseSession reports whether the session was open. OnSessionClose follows this input and its reply.

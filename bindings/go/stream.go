@@ -23,9 +23,13 @@ type topicHandle struct{ raw *C.struct_leat_topic }
 
 // A Stream is a [Log] or a [Topic].
 type Stream interface {
+	// Name returns the name of the log or topic.
 	Name() string
+	// Append appends a record and waits for the outcome.
 	Append(context.Context, Message, ...AppendOption) (Position, error)
+	// Start copies a record and starts its append. It waits only for room.
 	Start(context.Context, Message, ...AppendOption) Pending
+	// NewReader opens a reader, which must be closed.
 	NewReader(context.Context, ReadOptions) (*Reader, error)
 	base() *stream
 }

@@ -98,6 +98,14 @@ All other functions remain supported. The pages of the core also describe varian
 *leat_poll_fd*(3)
 	A descriptor for a client that may block. The core uses *leat_async*(3).
 
+## Services, in libleat-service
+
+*leat_server*(3), *leat_caller*(3), *leat_output*(3)
+	Run a replicated service, call it, and read its events.
+
+*leat_service*(3)
+	Replay single logs into state machines, in the program's own event loop.
+
 ## For operators' tools
 
 *leat_status*(3), *leat_watch*(3)

@@ -15,6 +15,7 @@ from pathlib import Path
 
 HEADERS = "leat.h", "error.h", "txn.h", "topic.h", "stream.h", "group.h", "cluster.h"
 HEADERS += "async.h", "admin.h", "bulk.h", "names.h", "owner.h", "tier.h", "channel.h"
+SERVICE_HEADERS = "server.h", "caller.h", "output.h", "service.h"
 LIBDIR = "lib"  # of the build, as it was configured
 SOURCE, BUILD = os.environ["LEAT_SOURCE"], os.environ["LEAT_BUILD"]
 sys.path.insert(0, os.path.join(SOURCE, "tests"))
@@ -30,8 +31,8 @@ def run(*arguments, **options):
     return done.stdout
 
 
-def header_code():
-    text = "".join(Path(SOURCE, "include/leat", header).read_text(encoding="utf-8") for header in HEADERS)
+def header_code(folder="include/leat", headers=HEADERS):
+    text = "".join(Path(SOURCE, folder, header).read_text(encoding="utf-8") for header in headers)
     return re.sub(r"/\*.*?\*/", "", text, flags=re.S)
 
 
@@ -202,8 +203,10 @@ def check_default_build(build):
 
 
 def prototypes():
+    """Those of libleat and of libleat-service."""
+    code = header_code() + header_code("service/include/leat", SERVICE_HEADERS)
     return {re.search(r"(leat_\w+)\(", found).group(1): " ".join(found.split())
-            for found in re.findall(r"^LEAT_API\s+([^;]*;)", header_code(), flags=re.M)}
+            for found in re.findall(r"^LEAT_API\s+([^;]*;)", code, flags=re.M)}
 
 
 def man_pages_are_whole(_):
@@ -226,7 +229,9 @@ def man_pages_are_whole(_):
 def every_function_has_a_man_page(prefix):
     """`man leat_wait` leads to the page that explains it; what that shows to be typed, can be."""
     folder = os.path.join(prefix, "share", "man")
-    for name in sorted(declared()):
+    names = declared() | set(prototypes())
+    check({"leat_server_next", "leat_caller_call", "leat_output_decode", "leat_host_step"} <= names, f"found {names}")
+    for name in sorted(names):
         page = os.path.join(folder, "man3", f"{name}.3")
         check(os.path.exists(page), f"{name} has no page")
         with open(page, encoding="utf-8") as text:

@@ -64,6 +64,7 @@ def anchors(text):
 def broken_links(files):
     broken = []
     for name, text in files.items():
+        text = re.sub(r"^- `func [^`\n]*`", "", text, flags=re.M)  # a generic Go signature looks like a link
         links = re.findall(r"\]\(([^)#:]*)(?:#([^)]*))?\)", text) if name.endswith(".md") else []
         for path, anchor in links:
             target = (ROOT / name).parent / path if path else ROOT / name

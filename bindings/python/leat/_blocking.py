@@ -106,7 +106,8 @@ class EventReader(EventReaderBase[ThreadConnection]):
 class _Stream(StreamBase[ThreadConnection], Generic[R]):
     def append(self, value: Item | None, *, key: Bytes | None = None, at: int | None = None,
                level: Level = "durable", timeout: float | None = None) -> R:
-        """Appends a record and waits. With `at`, the log's next offset must be that one."""
+        """Appends a record, waits, and returns its place. With `at`, the log's next offset must be that one, or it
+        raises ConditionFailed. After OutcomeUnknown, the record may be stored."""
         return cast(R, self._connection.run(finish(self._start_atomic((keyed(value, key),), at, level, timeout))))
 
     def submit(self, value: Item | None, *, key: Bytes | None = None, at: int | None = None,
@@ -137,7 +138,8 @@ class _Stream(StreamBase[ThreadConnection], Generic[R]):
 
 
 class Log(_Stream[Optional[int]]):
-    """An append returns its offset. That is None if the leader changed while several appends were in flight."""
+    """An ordered sequence of records. An append returns its offset. That is None if the leader changed while several
+    appends were in flight."""
 
     def append_batch(self, values: Iterable[Item], *, at: int | None = None, level: Level = "durable",
                      timeout: float | None = None) -> int | None:
@@ -145,7 +147,7 @@ class Log(_Stream[Optional[int]]):
         return cast("int | None", self._connection.run(finish(self._start_atomic(values, at, level, timeout))))
 
     def fence(self, epoch: int, *, timeout: float | None = None) -> None:
-        """Shuts out all clients with a lower epoch."""
+        """Shuts out all clients with a lower epoch. Raises FencedOut unless `epoch` is above the log's."""
         self._connection.run(finish(self._start_fence(epoch, timeout)))
 
     def end(self, *, level: Level = "durable", timeout: float | None = None) -> int:
@@ -154,7 +156,7 @@ class Log(_Stream[Optional[int]]):
 
 
 class Topic(_Stream[Position]):
-    """A record's key chooses its partition."""
+    """Spreads records over partitions by their keys."""
 
     def refresh(self, *, timeout: float | None = None) -> int:
         """Makes appends use added partitions, and returns how many partitions there are."""
@@ -254,36 +256,43 @@ class Client:
         return self._connection.is_in_contact()
 
     def log(self, name: str, *, timeout: float | None = None) -> Log:
+        """Opens a log. Raises NotFound if there is none of that name."""
         rows = self._connection.run(self._connection.admin(_native.ADMIN_LOG_OPEN, timeout, name))
         return Log(self._connection, name, log=rows[0][1])
 
     def topic(self, name: str, *, timeout: float | None = None) -> Topic:
+        """Opens a topic. Raises NotFound if there is none of that name."""
         call = self._connection.call(partial(_native.topic_open, self._connection.handle, name), "topic", timeout)
         return Topic(self._connection, name, topic=self._connection.run(call))
 
     def transaction(self, member: Member | None = None) -> Transaction:
-        """With a member, the transaction also commits that member's offsets."""
+        """Begins an empty transaction. With a member, it also commits that member's offsets."""
         return Transaction(self._connection, member)
 
     def create_log(self, name: str, settings: Settings = Settings(), *, timeout: float | None = None) -> None:
+        """Creates a log, and returns when it takes appends. Raises AlreadyExists if the name is taken."""
         self._connection.run(self._connection.admin(_native.ADMIN_LOG_CREATE, timeout, name, 0, settings))
 
     def delete_log(self, name: str, *, timeout: float | None = None) -> None:
+        """Deletes a log and its records on every node."""
         self._connection.run(self._connection.admin(_native.ADMIN_LOG_DELETE, timeout, name))
 
     def create_topic(self, name: str, partitions: int, settings: Settings = Settings(), *,
                      timeout: float | None = None) -> None:
+        """Creates a topic, and returns when it takes appends. Raises AlreadyExists if the name is taken."""
         call = self._connection.admin(_native.ADMIN_TOPIC_CREATE, timeout, name, partitions, settings)
         self._connection.run(call)
 
     def grow_topic(self, name: str, partitions: int, *, timeout: float | None = None) -> None:
+        """Raises the number of a topic's partitions to `partitions`. See Topic.refresh()."""
         self._connection.run(self._connection.admin(_native.ADMIN_TOPIC_GROW, timeout, name, partitions))
 
     def delete_topic(self, name: str, *, timeout: float | None = None) -> None:
+        """Deletes a topic and its records on every node."""
         self._connection.run(self._connection.admin(_native.ADMIN_TOPIC_DELETE, timeout, name))
 
     def logs(self, *, timeout: float | None = None) -> list[str]:
-        """All names, also those of partitions and groups."""
+        """The names of all logs, also those of partitions and groups."""
         return self._connection.run(self._connection.logs(timeout))
 
     def topics(self, *, timeout: float | None = None) -> dict[str, int]:

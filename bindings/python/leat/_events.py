@@ -80,5 +80,6 @@ class EventReaderBase(Generic[C]):
             yield None if timeout is None else time_left_ns(deadline) / 1e9
 
     def close(self) -> None:
+        """Closes the reader, and drops the events that it has not given yet."""
         self._records.clear()
         self._source.close()

@@ -126,7 +126,7 @@ class ReaderBase(Generic[C]):
         return self._take()
 
     def close(self) -> None:
-        """A member leaves its group without committing. The garbage collector also closes a reader."""
+        """Closes the reader, as the garbage collector also does. A member leaves its group without committing."""
         with self._connection.lock:
             self._ahead.clear()
             if not self._connection.is_closed and not self._connection.is_forked:

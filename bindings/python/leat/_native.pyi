@@ -8,7 +8,8 @@ _Handle = NewType("_Handle", object)
 _Form = Literal["number", "resources", "placements", "topic", "feed"]
 _Headers = tuple[tuple[str, bytes], ...]
 
-# A struct sequence, like os.stat_result. _types.py adds _replace().
+# _types.py adds _replace().
+# A record that was read. It is a struct sequence, like os.stat_result.
 @final
 class Record(tuple[bytes | None, bytes | None, _Headers, int | None, int, int, int, bool]):
     __match_args__: Final = (
@@ -17,22 +18,31 @@ class Record(tuple[bytes | None, bytes | None, _Headers, int | None, int, int, i
     n_sequence_fields: Final[int]
     n_unnamed_fields: Final[int]
     def __new__(cls, sequence: Iterable[object], /) -> Self: ...
+    # None for a tombstone.
     @property
     def value(self) -> bytes | None: ...
+    # None if the record has none.
     @property
     def key(self) -> bytes | None: ...
+    # Pairs of a name and bytes, in their order.
     @property
     def headers(self) -> _Headers: ...
+    # The producer's time, if it gave one.
     @property
     def create_time_ns(self) -> int | None: ...
+    # The record's offset in its log or partition.
     @property
     def offset(self) -> int: ...
+    # The topic's partition, or 0 in a log.
     @property
     def partition(self) -> int: ...
+    # The log time, since 1970.
     @property
     def time_ns(self) -> int: ...
+    # Whether a transaction appended the record.
     @property
     def in_transaction(self) -> bool: ...
+    # A copy with other values in these fields.
     def _replace(self, *, value: bytes | None = ..., key: bytes | None = ..., headers: _Headers = ...,
                  create_time_ns: int | None = ..., offset: int = ..., partition: int = ..., time_ns: int = ...,
                  in_transaction: bool = ...) -> Self: ...
@@ -86,7 +96,7 @@ def records(data: bytes, first: int, count: int, /) -> list[Record]: ...
 def values(data: bytes, first: int, count: int, /) -> list[bytes | None]: ...
 def joined(data: bytes, first: int, count: int, /) -> bytes: ...
 
-VERSION: str
+VERSION: str  # the release of libleat
 EINVAL: int
 EAGAIN: int
 EDEADLINE: int

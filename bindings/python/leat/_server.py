@@ -15,6 +15,7 @@ from ._service import Input, Machine, S
 from ._types import nanoseconds
 from .errors import Closed, Error, error_of
 
+# What a process does for its service. Two processes can be publishers for a moment.
 Role: TypeAlias = Literal["loading", "standby", "publisher", "halted"]
 T = TypeVar("T")
 _SIGNAL_NS = 200_000_000  # another thread may get the signal
@@ -22,7 +23,7 @@ _log = logging.getLogger("leat")
 
 
 class Server(Generic[S]):
-    """run() serves on the calling thread. Any other thread may read() and stop()."""
+    """One process of a service. run() serves on the calling thread. Any other thread may read() and stop()."""
 
     def __init__(self, socket: str | None, name: str, factory: Callable[[], S], timeout: float,
                  on_role: Callable[[Role], object] | None, on_connection: Callable[[bool], object] | None) -> None:

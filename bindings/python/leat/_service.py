@@ -12,17 +12,20 @@ from . import _native
 from ._types import Bytes, unsigned
 from .errors import Error, error_of
 
+# Why a session has ended.
 CloseReason: TypeAlias = Literal["caller", "expired", "service", "operator"]
 _CLOSERS: dict[int, CloseReason] = {
     _native.CLOSED_BY_CALLER: "caller", _native.CLOSED_BY_SERVICE: "service", _native.CLOSED_BY_OPERATOR: "operator"}
 
 
 class Command(NamedTuple):
+    """What Service.apply() gets. Only a plain record of NAME.in can have a key."""
     value: bytes
     key: bytes | None = None
 
 
 class Event(NamedTuple):
+    """What a service has emitted. With a session, that session's caller gets it too."""
     value: bytes
     key: bytes | None = None
     session: int | None = None
@@ -45,7 +48,11 @@ class Input(NamedTuple):
 
 
 class Context:
-    """Describes one input, and acts for it. It is valid until the method that got it returns."""
+    """Describes one input, and acts for it. It is valid until the method that got it returns.
+
+    `time_ns` is the log time since 1970, and the service's only clock. `offset` is that of the record in NAME.in, and
+    `version` that of the logic in force. `session` and its uid `user` are None for a plain record or a timer.
+    """
     __slots__ = "_handle", "offset", "time_ns", "version", "session", "user", "deadline_ns", "close_reason"
 
     def __init__(self, handle: _native._Handle, given: Input) -> None:
@@ -65,11 +72,11 @@ class Context:
         return result == 1
 
     def reply(self, value: Bytes) -> None:
-        """Without it, the caller gets an empty reply."""
+        """Answers the command, at most once. Without it, the caller gets an empty reply."""
         self._act(_native.ACT_REPLY, value)
 
     def reject(self, reason: str) -> None:
-        """The caller gets Rejected. Changes of the state, events and timers are not undone."""
+        """Gives the caller Rejected instead of a reply. Changes of the state, events and timers are not undone."""
         self._act(_native.ACT_REJECT, reason.encode(errors="replace"))
 
     def emit(self, value: Bytes, key: Bytes | None = None, *, session: int | None = None) -> None:
@@ -82,11 +89,11 @@ class Context:
                          min(max(deadline_ns, 0), 2 ** 64 - 1))
 
     def cancel(self, timer: int) -> bool:
-        """Returns whether the timer existed."""
+        """Cancels a timer, and returns whether it existed."""
         return self._act(_native.ACT_CANCEL, b"", None, unsigned("timer", timer))
 
     def close_session(self, session: int) -> bool:
-        """Returns whether it was open. on_session_close() follows this input and its reply."""
+        """Closes a session, and returns whether it was open. on_session_close() follows this input and its reply."""
         return self._act(_native.ACT_CLOSE, b"", None, unsigned("session", session))
 
 

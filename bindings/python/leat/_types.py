@@ -10,7 +10,9 @@ from . import _native
 from ._native import Record
 
 Bytes: TypeAlias = Union[bytes, bytearray, memoryview]
+# An append is acknowledged, and readers get it, when a majority has it on disk, or else in memory.
 Level: TypeAlias = Literal["durable", "replicated"]
+# Where a reader begins: at an offset, at a log time, at the oldest record, or with the next one that is appended.
 Start: TypeAlias = Union[int, datetime, Literal["first", "end"], None]
 
 
@@ -37,28 +39,30 @@ setattr(Record, "_replace", _replace)
 
 
 class Position(NamedTuple):
+    """Where a record was appended. The offset is None if the leader changed while several appends were in flight."""
     partition: int
     offset: int | None
 
 
 class Placement(NamedTuple):
+    """The node ids of a log. The leader is None if there is none."""
     leader: int | None
     replicas: tuple[int, ...]
 
 
 @dataclasses.dataclass(frozen=True, kw_only=True)
 class Settings:
-    """Of a new log or topic. Times are seconds, and 0 stands for the default."""
-    accepts_replicated: bool = False
-    compacted: bool = False
-    replicas: int = 0
-    entry_bytes_max: int = 0
-    segment_bytes: int = 0
-    arena_bytes: int = 0
-    retention_bytes: int = 0
-    retention: float = 0
-    compact_lag: float = 0
-    tombstone_retention: float = 0
+    """The settings of a new log or topic. Times are seconds, and 0 stands for the default."""
+    accepts_replicated: bool = False  # it takes appends at the replicated level
+    compacted: bool = False  # the topic keeps only each key's newest record
+    replicas: int = 0  # the number of replicas: 1, 3, 5 or 7
+    entry_bytes_max: int = 0  # the largest record
+    segment_bytes: int = 0  # the unit of trimming
+    arena_bytes: int = 0  # the memory of each replica
+    retention_bytes: int = 0  # what exceeds this is trimmed
+    retention: float = 0  # what is older is trimmed
+    compact_lag: float = 0  # newer records are not compacted
+    tombstone_retention: float = 0  # how long compaction keeps a tombstone
 
 
 class Batch:
@@ -74,6 +78,7 @@ class Batch:
         return iter(_native.records(*self._range))
 
     def values(self) -> list[bytes | None]:
+        """The value of each record, or None for a tombstone."""
         return _native.values(*self._range)
 
     def joined(self) -> bytes:

@@ -6,7 +6,7 @@ from . import _native
 
 
 class Error(Exception):
-    """`code` and `name` are those of leat/error.h."""
+    """The base of Leat's exceptions. `code` and `name` are those of leat/error.h."""
 
     def __init__(self, code: int, detail: int = 0, explanation: str = "") -> None:
         super().__init__(code, detail, explanation)
@@ -27,6 +27,7 @@ class Undelivered(OutcomeUnknown):
 
     @property
     def count(self) -> int:
+        """How many appends may not be stored, or how many calls had no reply."""
         return self.detail
 
 
@@ -40,6 +41,7 @@ class ConditionFailed(Error):
 
     @property
     def next_offset(self) -> int:
+        """The log's real next offset."""
         return self.detail
 
 
@@ -48,6 +50,7 @@ class FencedOut(Error):
 
     @property
     def epoch(self) -> int:
+        """The log's epoch."""
         return self.detail
 
 

@@ -21,6 +21,8 @@ class Harness(Generic[S]):
     their outputs differ. An exception of the service passes through, and ends the harness."""
 
     def __init__(self, factory: Callable[[], S], *, time_ns: int = 0, snapshots: bool = True) -> None:
+        """`factory` makes an instance with the empty state. The clock starts at `time_ns`. Turn `snapshots` off for a
+        state that is too large to restore after each record."""
         self._machine = Machine(None, "", factory, _native.SERVER_TEST | _native.SERVER_NO_SNAPSHOTS * (not snapshots))
         weakref.finalize(self, _native.service_close, self._machine.handle)
         self._sessions = itertools.count(1)
@@ -30,6 +32,7 @@ class Harness(Generic[S]):
 
     @property
     def service(self) -> S:
+        """The first instance, whose state a test may inspect."""
         return self._machine.instances[0]
 
     def call(self, value: Bytes, *, session: int | None = None, key: bytes | None = None,
@@ -58,11 +61,13 @@ class Harness(Generic[S]):
         self._feed(_native.INPUT_TIMER)
 
     def open_session(self, label: str = "", *, user: int = 0) -> int:
+        """Opens a session for the uid `user`, and returns it. It does not expire by itself."""
         session = next(self._sessions)
         self._feed(_native.INPUT_SESSION_OPEN, data=label.encode(), session=session, user=unsigned("user", user, 32))
         return session
 
     def close_session(self, session: int, *, expired: bool = False) -> None:
+        """Ends a session as its caller would, or else as if it had expired."""
         self._feed(_native.INPUT_SESSION_CLOSE, code=expired, session=session)
 
     def close_as_operator(self, session: int) -> None:
@@ -70,6 +75,7 @@ class Harness(Generic[S]):
         self._feed(_native.INPUT_SESSION_CLOSE, code=_native.CLOSED_BY_OPERATOR, session=session)
 
     def upgrade(self, version: int) -> None:
+        """Raises the version in force, as `leat service upgrade` does."""
         self._feed(_native.INPUT_VERSION, version=unsigned("version", version))
 
     def _feed(self, kind: int, code: int = 0, data: bytes = b"", key: bytes | None = None, version: int = 0,

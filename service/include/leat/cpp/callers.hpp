@@ -13,7 +13,7 @@ namespace leat
 /** As leat_caller_remote_options. Zeros and empty strings are the defaults. */
 struct CallerOptions {
     std::string socket, label;
-    std::uint32_t flags = 0; /**< enum leat_caller_flag */
+    std::uint32_t flags = 0; /**< a set of enum leat_caller_flag */
     Duration timeout{}, session_timeout{}, spin{};
     std::uint32_t in_flight_max = 0;
     std::string gateways, user, password, ca_file;
@@ -24,7 +24,7 @@ struct Reply {
     leat_reply_kind kind;
     int error;
     std::uint64_t number, offset;
-    Bytes value; /**< or the reason for the error */
+    Bytes value; /**< the data, or the reason for the error */
     std::optional<Bytes> key;
 };
 
@@ -32,6 +32,7 @@ struct Reply {
 class Caller
 {
   public:
+    /** Opens a session, and waits until the service has seen it. See leat_caller_open. */
     explicit Caller(const std::string &name, const CallerOptions &given = {})
     {
         using detail::ns, detail::or_null;
@@ -48,7 +49,8 @@ class Caller
         detail::check(leat_caller_open(&options.base, &caller, &session_), why.data());
         caller_.reset(caller);
     }
-    /** Waits for the reply. A call that reaches the log after `deadline_ns` is rejected. */
+    /** Waits for the reply, or throws Rejected, OutcomeUnknown or another Error. A call that
+     * reaches the log after `deadline_ns` is rejected. */
     Bytes call(Bytes command, std::uint64_t deadline_ns = 0)
     {
         return ask(0, command, deadline_ns);
@@ -63,6 +65,7 @@ class Caller
     {
         return start(0, command, deadline_ns);
     }
+    /** Starts a query, as offer() starts a call. */
     [[nodiscard]] std::optional<std::uint64_t> offer_query(Bytes request)
     {
         return start(LEAT_REQUEST_QUERY, request, 0);
@@ -86,10 +89,12 @@ class Caller
         }
         return count;
     }
+    /** The number by which the service knows this session. */
     std::uint64_t session() const
     {
         return session_;
     }
+    /** The handle for the C functions. This object still owns it. */
     leat_caller *get() const
     {
         return caller_.get();

@@ -25,6 +25,7 @@
 namespace leat
 {
 
+/** Bytes that belong to someone else. They need not be text. */
 using Bytes = std::string_view;
 using Duration = std::chrono::nanoseconds;
 
@@ -32,6 +33,7 @@ using Duration = std::chrono::nanoseconds;
 class Error : public std::runtime_error
 {
   public:
+    /** what() is `why`, or else libleat's sentence for the code. */
     explicit Error(int code, Bytes why = {})
         : std::runtime_error(why.empty() ? std::string(leat_error_text(code)) : std::string(why)),
           code_(code)

@@ -13,7 +13,7 @@
 namespace leat
 {
 
-/** Its bytes are valid until the reader's next call. */
+/** A record that was read. Its bytes are valid until the reader's next call. */
 struct Record {
     Bytes value;
     std::optional<Bytes> key;
@@ -39,11 +39,12 @@ class Reader
         return Record{detail::bytes(record.data, record.length), detail::key(key, key_length),
                       record.offset, record.time_ns};
     }
-    /** Of the record that next() would give. */
+    /** The offset of the record that next() would give. */
     std::uint64_t offset() const
     {
         return leat_reader_offset(get());
     }
+    /** The handle for the C functions. This object still owns it. */
     leat_reader *get() const
     {
         return reader_.get();
@@ -96,7 +97,7 @@ class Log
                                     user, nullptr);
         return rc != LEAT_EAGAIN && detail::check(rc) == LEAT_OK;
     }
-    /** `value` is an offset or a time, as `from` says. */
+    /** Opens a reader. `value` is an offset or a time, as `from` says. */
     Reader read(leat_from from = LEAT_FROM_START, std::uint64_t value = 0) const
     {
         leat_reader *reader = nullptr;
@@ -115,6 +116,7 @@ class Log
     {
         return Log(connection_, id_, level);
     }
+    /** The log's id, for the C functions. */
     std::uint32_t id() const
     {
         return id_;
@@ -145,7 +147,7 @@ class Log
 class Client
 {
   public:
-    /** An empty socket is $LEAT_SOCKET, or else the local cluster's. */
+    /** Connects to the node. An empty socket is $LEAT_SOCKET, or else the local cluster's. */
     explicit Client(const std::string &socket = {}, Duration timeout = std::chrono::seconds(10))
         : connection_(std::make_shared<detail::Connection>())
     {
@@ -158,7 +160,7 @@ class Client
         options.explanation_bytes = why.size();
         detail::check(leat_attach(&options, &connection_->client), why.data());
     }
-    /** The partition 2 of the topic "orders" is the log "orders.2". */
+    /** Opens a log. The partition 2 of the topic "orders" is the log "orders.2". */
     Log log(const std::string &name) const
     {
         leat_log_entry entry{};
@@ -186,6 +188,7 @@ class Client
         });
         detail::check_append(rc);
     }
+    /** The handle for the C functions. This object still owns it. */
     leat_client *get() const
     {
         return connection_->client;

@@ -20,6 +20,7 @@ namespace leat
 class Context
 {
   public:
+    /** Wraps an input of leat_server_next. Server and Harness do this for each handler. */
     Context(leat_server *server, const leat_input &input) : server_(server), input_(input)
     {
     }
@@ -29,15 +30,17 @@ class Context
     {
         return input_.time_ns;
     }
+    /** The offset of the record in NAME.in. */
     std::uint64_t offset() const
     {
         return input_.offset;
     }
+    /** The version of the logic that is in force. A new service has 1. */
     std::uint64_t version() const
     {
         return input_.version;
     }
-    /** 0 for a plain record or a timer. */
+    /** The caller's session, or 0 for a plain record or a timer. */
     std::uint64_t session() const
     {
         return input_.session;
@@ -47,13 +50,13 @@ class Context
     {
         return input_.user;
     }
-    /** Of a plain record. */
+    /** The key of a plain record, if it has one. */
     std::optional<Bytes> key() const
     {
         return detail::key(input_.key, input_.key_length);
     }
 
-    /** At most once for a command. Without it, the caller gets an empty reply. */
+    /** Answers a command, at most once. Without it, the caller gets an empty reply. */
     void reply(Bytes value)
     {
         act(LEAT_ACT_REPLY, value);
@@ -68,15 +71,18 @@ class Context
     {
         act(LEAT_ACT_EMIT, value, session, 0, key);
     }
-    /** Sets or moves a timer. These three return whether the timer or the session existed. */
+    /** Sets or moves a timer, in log time. Returns whether it existed. */
     bool schedule(std::uint64_t timer, std::uint64_t deadline_ns)
     {
         return act(LEAT_ACT_SCHEDULE, {}, timer, deadline_ns);
     }
+    /** Cancels a timer, and returns whether it existed. */
     bool cancel(std::uint64_t timer)
     {
         return act(LEAT_ACT_CANCEL, {}, timer);
     }
+    /** Closes a session, and returns whether it was open. on_session_close() follows this input and
+     * its reply. */
     bool close_session(std::uint64_t session)
     {
         return act(LEAT_ACT_CLOSE, {}, session);
@@ -110,20 +116,25 @@ class Service
     static constexpr std::uint64_t version = 1;
 
     virtual ~Service() = default;
+    /** Handles a call, or a plain record of NAME.in. */
     virtual void apply(Bytes command, Context &context) = 0;
     /** Writes the whole state. */
     virtual void snapshot(std::ostream &file) const = 0;
-    /** Reads that into a new object. */
+    /** Reads a snapshot into a new object. */
     virtual void restore(std::istream &file) = 0;
+    /** The timer has fired, and no longer exists. */
     virtual void on_timer(std::uint64_t /* timer */, Context &)
     {
     }
+    /** A caller has connected as the context's session. */
     virtual void on_session_open(Bytes /* label */, Context &)
     {
     }
+    /** The context's session has ended. */
     virtual void on_session_close(leat_close_reason, Context &)
     {
     }
+    /** An operator has raised the context's version. */
     virtual void on_version(Context &)
     {
     }
@@ -134,6 +145,7 @@ class Queries
 {
   public:
     virtual ~Queries() = default;
+    /** Returns the answer. It must not change the state. */
     virtual std::string query(Bytes request, const Context &context) const = 0;
 };
 
@@ -253,6 +265,7 @@ template <class Class> class Machine
 
 } // namespace detail
 
+/** The options of a Server. */
 struct ServerOptions {
     std::string socket; /**< empty: as for a Client */
     Duration spin{};    /**< busy-wait for this long before sleeping */
@@ -264,6 +277,7 @@ template <class Class> class Server
     using Machine = detail::Machine<Class>;
 
   public:
+    /** Joins the service. See leat_server_open. */
     explicit Server(const std::string &name, const ServerOptions &options = {},
                     typename Machine::Factory factory = Machine::construct)
         : machine_(options.socket, name, 0, options.spin, std::move(factory))
@@ -282,11 +296,12 @@ template <class Class> class Server
                 on_role(static_cast<leat_server_role>(input.code));
         }
     }
-    /** From any thread, or a signal handler. */
+    /** Makes run() return. Any thread or a signal handler may call it. */
     void stop() noexcept
     {
         (void)leat_server_ask(get(), LEAT_ASK_STOP, 0, 0);
     }
+    /** The handle for the C functions. This object still owns it. */
     leat_server *get() const
     {
         return machine_.get();
@@ -311,6 +326,7 @@ template <class Class> class Harness
     using Machine = detail::Machine<Class>;
 
   public:
+    /** `factory` makes an object with the empty state. */
     explicit Harness(typename Machine::Factory factory = Machine::construct)
         : machine_({}, {}, LEAT_SERVER_TEST, {}, std::move(factory))
     {
@@ -321,16 +337,18 @@ template <class Class> class Harness
     {
         return feed(LEAT_INPUT_COMMAND, command, session);
     }
+    /** Returns the answer for the uid `user`, or throws Rejected. */
     std::string query(Bytes request, std::uint32_t user = 0)
     {
         return feed(LEAT_INPUT_QUERY, request, 0, user);
     }
+    /** Opens a session for the uid `user`, and returns it. */
     std::uint64_t open_session(Bytes label = {}, std::uint32_t user = 0)
     {
         feed(LEAT_INPUT_SESSION_OPEN, label, ++sessions_, user);
         return sessions_;
     }
-    /** Sessions of a test do not expire by themselves. */
+    /** Ends a session. Those of a test do not expire by themselves. */
     void close_session(std::uint64_t session, leat_close_reason reason = LEAT_CLOSED_BY_CALLER)
     {
         feed(LEAT_INPUT_SESSION_CLOSE, {}, session, 0, reason);
@@ -346,10 +364,12 @@ template <class Class> class Harness
     {
         feed(LEAT_INPUT_VERSION, {}, 0, 0, 0, version);
     }
+    /** All events so far. */
     const std::vector<Event> &events() const
     {
         return events_;
     }
+    /** The first instance, whose state a test may inspect. */
     const Class &service() const
     {
         return machine_.instance();

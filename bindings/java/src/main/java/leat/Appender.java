@@ -149,7 +149,7 @@ public final class Appender implements AutoCloseable {
         list(false);
     }
 
-    /** Flushes. */
+    /** Flushes, and closes the appender. */
     @Override
     public void close() {
         flush();

@@ -25,6 +25,7 @@ public final class Claim {
         thread = Thread.currentThread();
     }
 
+    /** The number of bytes that were claimed. */
     public int length() {
         return length;
     }
@@ -35,26 +36,31 @@ public final class Claim {
         return address;
     }
 
+    /** Writes a byte at that index. Each put throws an {@link IndexOutOfBoundsException} outside the claim. */
     public Claim put(int at, byte value) {
         window.put(locate(at, 1), value);
         return this;
     }
 
+    /** Writes two bytes at that index, and returns this claim. */
     public Claim putShort(int at, short value) {
         window.putShort(locate(at, Short.BYTES), Short.reverseBytes(value));
         return this;
     }
 
+    /** Writes four bytes at that index, and returns this claim. */
     public Claim putInt(int at, int value) {
         window.putInt(locate(at, Integer.BYTES), Integer.reverseBytes(value));
         return this;
     }
 
+    /** Writes eight bytes at that index, and returns this claim. */
     public Claim putLong(int at, long value) {
         window.putLong(locate(at, Long.BYTES), Long.reverseBytes(value));
         return this;
     }
 
+    /** Copies the array to that index, and returns this claim. */
     public Claim put(int at, byte[] value) {
         window.put(locate(at, value.length), value);
         return this;

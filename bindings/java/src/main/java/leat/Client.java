@@ -62,11 +62,13 @@ public final class Client implements AutoCloseable {
         connection.timeoutNs = Native.nanoseconds("timeout", timeout);
     }
 
+    /** Opens a log. If there is none, the reason is {@link LeatException.Reason#NO_LOG}. */
     public Log log(String name) {
         int log = look(Abi.ADMIN_LOG_OPEN, name).get(0).getInt(Abi.Resource.LOG);
         return new Log(connection, name, log, Level.DURABLE);
     }
 
+    /** Opens a topic. If there is none, the reason is {@link LeatException.Reason#NO_TOPIC}. */
     public Topic topic(String name) {
         try (Scope arena = new Scope()) {
             long text = arena.name(name).address();
@@ -81,6 +83,7 @@ public final class Client implements AutoCloseable {
         return service(name, new CallerOptions());
     }
 
+    /** Opens a session with these options, and waits until the service has seen it. */
     public Caller service(String name, CallerOptions options) {
         connection.client();
         return Threads.open(() -> new Caller(socket, name, options, connection.timeoutNs), Caller::close);
@@ -112,14 +115,17 @@ public final class Client implements AutoCloseable {
         return new Transaction(connection, null);
     }
 
+    /** Creates a log, and returns when it takes appends. */
     public void createLog(String name, Settings settings) {
         admin(Call.Effect.CHANGES, Abi.ADMIN_LOG_CREATE, name, 0, settings);
     }
 
+    /** Deletes a log and its records on every node. */
     public void deleteLog(String name) {
         admin(Call.Effect.CHANGES, Abi.ADMIN_LOG_DELETE, name, 0, new Settings());
     }
 
+    /** Creates a topic, and returns when it takes appends. */
     public void createTopic(String name, int partitions, Settings settings) {
         admin(Call.Effect.CHANGES, Abi.ADMIN_TOPIC_CREATE, name, partitions, settings);
     }
@@ -129,6 +135,7 @@ public final class Client implements AutoCloseable {
         admin(Call.Effect.CHANGES, Abi.ADMIN_TOPIC_GROW, name, partitions, new Settings());
     }
 
+    /** Deletes a topic and its records on every node. */
     public void deleteTopic(String name) {
         admin(Call.Effect.CHANGES, Abi.ADMIN_TOPIC_DELETE, name, 0, new Settings());
     }

@@ -32,22 +32,22 @@ public final class Context {
         return field(Abi.Input.TIME_NS);
     }
 
-    /** Of the timer that fires. */
+    /** The deadline of the timer that fires. */
     public long deadlineNanos() {
         return field(Abi.Input.DEADLINE_NS);
     }
 
-    /** Of the record in NAME.in. */
+    /** The offset of the record in NAME.in. */
     public long offset() {
         return field(Abi.Input.OFFSET) + run.index;
     }
 
-    /** Of the logic that is in force. A new service has 1. */
+    /** The version of the logic that is in force. A new service has 1. */
     public long version() {
         return field(Abi.Input.VERSION);
     }
 
-    /** 0 for a plain record or a timer. */
+    /** The caller's session, or 0 for a plain record or a timer. */
     public long session() {
         return field(Abi.Input.SESSION);
     }
@@ -57,7 +57,7 @@ public final class Context {
         return session() == 0 ? -1 : Integer.toUnsignedLong(input.getInt(Abi.Input.USER));
     }
 
-    /** Null outside {@link Service#onSessionClose}. */
+    /** Why the session has ended. Null outside {@link Service#onSessionClose}. */
     public CloseReason closeReason() {
         check();
         if (input.getInt(Abi.Input.KIND) != Abi.INPUT_SESSION_CLOSE) {
@@ -81,6 +81,7 @@ public final class Context {
         output(Abi.ACT_REPLY, null, value, 0);
     }
 
+    /** The same for an array. */
     public void reply(byte[] value) {
         output(Abi.ACT_REPLY, null, value, 0);
     }
@@ -95,15 +96,17 @@ public final class Context {
         emit(key, value, 0);
     }
 
+    /** The same for arrays. */
     public void emit(byte[] key, byte[] value) {
         emit(key, value, 0);
     }
 
-    /** The caller of a session other than 0 gets the event too. */
+    /** Publishes an event, which the caller of a session other than 0 gets too. */
     public void emit(ByteBuffer key, ByteBuffer value, long session) {
         output(Abi.ACT_EMIT, key, value, session);
     }
 
+    /** The same for arrays. */
     public void emit(byte[] key, byte[] value, long session) {
         output(Abi.ACT_EMIT, key, value, session);
     }
@@ -115,13 +118,16 @@ public final class Context {
         return act(Abi.ACT_SCHEDULE, 0, 0, 0, 0, timer);
     }
 
-    /** Returns whether the timer existed. */
+    /** Cancels a timer, and returns whether it existed. */
     public boolean cancel(long timer) {
         check();
         return act(Abi.ACT_CANCEL, 0, 0, 0, 0, timer);
     }
 
-    /** Returns whether it was open. {@link Service#onSessionClose} follows this input and its reply. */
+    /**
+     * Closes a session, and returns whether it was open. {@link Service#onSessionClose} follows this input and its
+     * reply.
+     */
     public boolean closeSession(long session) {
         check();
         return act(Abi.ACT_CLOSE, 0, 0, 0, 0, session);

@@ -22,6 +22,7 @@ public abstract sealed class Destination permits Log, Topic {
         this.level = Objects.requireNonNull(level, "level");
     }
 
+    /** The name that it was opened with. */
     public String name() {
         return name;
     }

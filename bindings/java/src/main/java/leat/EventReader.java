@@ -93,6 +93,7 @@ public final class EventReader implements Iterable<EventRecord>, AutoCloseable {
         };
     }
 
+    /** Closes the reader. Any thread may call it. */
     @Override
     public void close() {
         reader.close();

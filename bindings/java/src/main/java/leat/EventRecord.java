@@ -25,6 +25,7 @@ public record EventRecord(long offset, Instant time, long commandOffset, Event e
         return event.key();
     }
 
+    /** The value that the service has emitted. */
     public byte[] value() {
         return event.value();
     }

@@ -29,6 +29,7 @@ public final class Harness<S extends Service> implements AutoCloseable {
         this(factory, Instant.EPOCH);
     }
 
+    /** The clock starts at that time. The factory makes an instance with the empty state. */
     public Harness(Supplier<S> factory, Instant start) {
         timeNs = Native.nanoseconds("start", Duration.between(Instant.EPOCH, start));
         machine = new Machine<>(null, "test", Abi.SERVER_TEST, 0, factory);
@@ -77,6 +78,7 @@ public final class Harness<S extends Service> implements AutoCloseable {
         return sessions;
     }
 
+    /** Ends a session as its caller would, or else as if it had expired. */
     public void closeSession(long session, boolean expired) {
         feed(Abi.INPUT_SESSION_CLOSE, session, new byte[0],
             input -> input.setInt(Abi.Input.CODE, expired ? Abi.CLOSED_EXPIRED : Abi.CLOSED_BY_CALLER));
@@ -100,6 +102,7 @@ public final class Harness<S extends Service> implements AutoCloseable {
         return taken;
     }
 
+    /** Frees the harness. */
     @Override
     public synchronized void close() {
         if (!isClosed) {

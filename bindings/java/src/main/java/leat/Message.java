@@ -20,10 +20,12 @@ public record Message(byte[] value, byte[] key, List<Header> headers, Instant cr
         headers = List.copyOf(headers);
     }
 
+    /** A value without a key, headers or a time. */
     public static Message of(byte[] value) {
         return keyed(null, value);
     }
 
+    /** A value with a key, which chooses a topic's partition. */
     public static Message keyed(byte[] key, byte[] value) {
         return new Message(value, key, List.of(), null);
     }

@@ -104,7 +104,7 @@ public sealed class Reader implements Iterable<LogRecord>, AutoCloseable permits
             .onClose(this::close);
     }
 
-    /** A member leaves its group without committing. */
+    /** Closes the reader. A member leaves its group without committing. */
     @Override
     public void close() {
         connection.run(() -> {

@@ -32,10 +32,12 @@ public final class RecordView {
         return (field(Abi.Flat.FLAGS) & flag) != 0;
     }
 
+    /** The topic's partition, or 0 in a log. */
     public int partition() {
         return field(Abi.Flat.PARTITION);
     }
 
+    /** The record's offset in its log or partition. */
     public long offset() {
         return buffer.getLong(at + Abi.Flat.OFFSET);
     }
@@ -45,6 +47,7 @@ public final class RecordView {
         return buffer.getLong(at + Abi.Flat.TIME_NS);
     }
 
+    /** Whether the record has no value, which differs from an empty one. */
     public boolean isTombstone() {
         return has(Abi.FLAT_NULL);
     }
@@ -73,10 +76,12 @@ public final class RecordView {
         return at + field(Abi.Flat.SIZE);
     }
 
+    /** The number of bytes in the value. */
     public int valueLength() {
         return field(Abi.Flat.VALUE_LENGTH);
     }
 
+    /** Where the key begins in the buffer. */
     public long keyAt() {
         return valueAt() + valueLength();
     }

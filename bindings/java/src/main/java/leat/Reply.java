@@ -18,6 +18,7 @@ public final class Reply {
 
     Reply() { }
 
+    /** Whether this ends a call or a query, or is an event or a change of the connection. */
     public Kind kind() {
         return kind;
     }

@@ -14,6 +14,7 @@ public final class ServerOptions {
     /** Begins with the defaults. */
     public ServerOptions() { }
 
+    /** The listener gets each new role of this process. */
     public ServerOptions onRole(Consumer<Server.Role> listener) {
         onRole = Objects.requireNonNull(listener, "listener");
         return this;

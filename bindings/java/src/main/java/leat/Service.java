@@ -27,11 +27,13 @@ public interface Service {
         return 1;
     }
 
+    /** The timer has fired, and no longer exists. */
     default void onTimer(long timer, Context context) throws Exception { }
 
+    /** A caller has connected as {@link Context#session}. */
     default void onSessionOpen(String label, Context context) throws Exception { }
 
-    /** It has expired unless its caller closed it. {@link Context#closeReason} says more. */
+    /** A session has ended. It has expired unless its caller closed it. {@link Context#closeReason} says more. */
     default void onSessionClose(boolean expired, Context context) throws Exception { }
 
     /** The version in force has risen. */

@@ -17,26 +17,32 @@ public final class Settings {
         return flag(Abi.RESOURCE_REPLICATED);
     }
 
+    /** Sets the number of replicas: 1, 3, 5 or 7. */
     public Settings replicas(int count) {
         return setInt(Abi.Resource.REPLICAS, "replicas", count);
     }
 
+    /** Sets the size of the largest record. */
     public Settings entryBytesMax(int bytes) {
         return setInt(Abi.Resource.ENTRY_BYTES_MAX, "entryBytesMax", bytes);
     }
 
+    /** Sets the size of a segment, which is the unit of trimming. */
     public Settings segmentBytes(long bytes) {
         return setLong(Abi.Resource.SEGMENT_BYTES, Native.unsigned("segmentBytes", bytes));
     }
 
+    /** Sets the memory of each replica. */
     public Settings arenaBytes(long bytes) {
         return setLong(Abi.Resource.ARENA_BYTES, Native.unsigned("arenaBytes", bytes));
     }
 
+    /** Trims the oldest segments that exceed this size. */
     public Settings retentionBytes(long bytes) {
         return setLong(Abi.Resource.RETENTION_BYTES, Native.unsigned("retentionBytes", bytes));
     }
 
+    /** Trims the segments whose records are older than this. */
     public Settings retention(Duration age) {
         return setLong(Abi.Resource.RETENTION_NS, Native.nanoseconds("retention", age));
     }

@@ -17,6 +17,7 @@ public final class UndeliveredException extends OutcomeUnknownException {
         this.count = count;
     }
 
+    /** How many appends may not be stored, or how many calls had no reply. */
     public long count() {
         return count;
     }
