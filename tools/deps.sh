@@ -8,7 +8,7 @@ set -euo pipefail
 "$(dirname "$0")/platform.sh"
 
 packages=(gcc g++ meson ninja-build pkg-config libdpdk-dev liburing-dev libisal-dev libxxhash-dev libyaml-dev
-  libcjson-dev libbpf-dev libxdp-dev libnuma-dev libbsd-dev libmicrohttpd-dev libsystemd-dev
+  libcjson-dev libbpf-dev libxdp-dev libnuma-dev libbsd-dev libmicrohttpd-dev libncurses-dev libsystemd-dev
   libuv1-dev libsqlite3-dev libssl-dev libipsec-mb-dev libgmp-dev libpcre2-dev liblua5.1-0-dev
   libnghttp2-dev libprotobuf-c-dev protobuf-c-compiler
   libcurl4-openssl-dev libexpat1-dev iproute2 util-linux scdoc python3 tzdata)
@@ -18,7 +18,7 @@ first_test_packages=(libcmocka-dev kcat mariadb-client redis-tools)
 test_packages=("${first_test_packages[@]}" ccache git clang-format clang-tidy flake8 mypy shellcheck abigail-tools
   e2fsprogs xfsprogs nftables valgrind prometheus openssl python3-redis
   libhiredis-dev mariadb-server-core python3-pymysql python3-cryptography
-  python3-confluent-kafka python3-grpcio python3-protobuf python3-h2 protobuf-compiler systemd mkdocs)
+  python3-confluent-kafka python3-grpcio python3-protobuf python3-h2 protobuf-compiler systemd mkdocs eslint)
 test_packages+=(cmake python3-dev python3-venv maven) # for the bindings; toolchain.sh installs their compilers
 all_test_packages=(clang libclang-rt-dev libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium
   sysbench default-jdk-headless maven python3-pip golang-go ansible-core mmdebstrap debian-archive-keyring

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Lints the files that are not exempt: clang-tidy for C and C++, flake8 for Python, mypy for Python outside
-tests/, and shellcheck for shell. Prints TAP.
+tests/, shellcheck for shell, and eslint for JavaScript outside tests/. Prints TAP.
 
 tests/style/lint-exempt.txt exempts the files of release b7d519a. It follows them when they move
 (--follow-moves) and cannot grow. clang-tidy takes its compiler flags from a configured build.
@@ -29,7 +29,8 @@ EXEMPT_LIST = Path("tests/style/lint-exempt.txt")
 # Of the list's first column. Never change it: a new file is linted, not exempted.
 RELEASE_FILES_SHA256 = "326a2fbe07e4fb3a3b6038ae746891383bd087b36e2db31cdccbd0b70923bf25"
 NOT_EXEMPT = "-"
-SUFFIXES = {".c": "c", ".h": "c", ".cpp": "c", ".hpp": "c", ".py": "python", ".sh": "shell", ".bash": "shell"}
+SUFFIXES = {".c": "c", ".h": "c", ".cpp": "c", ".hpp": "c", ".py": "python", ".sh": "shell", ".bash": "shell",
+            ".js": "javascript"}
 # A seventh of the static analyzer's default budget for each function keeps the short test run short.
 ANALYZER_BUDGET = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=30000"]
 
@@ -154,9 +155,12 @@ def commands_for(files: list[Path], build: Path, unanalyzed: set[Path]) -> dict[
 
     c, python, shell = ([file for file in files if language_of(file) == name] for name in ("c", "python", "shell"))
     cache = build / "mypy-cache" if build.is_dir() else os.devnull
+    scripts = [file for file in files if language_of(file) == "javascript" and not is_test(file)]
     return {"mypy": together(["mypy", f"--cache-dir={cache}"], [file for file in python if not is_test(file)]),
             "flake8": together(["flake8", "--jobs=1"], python),
             "shellcheck": together(["shellcheck", "--external-sources", "--format=gcc"], shell),
+            # A node that is not Debian's does not find Debian's modules by itself.
+            "eslint": together(["env", "NODE_PATH=/usr/share/nodejs", "eslint", "--format=unix"], scripts),
             "clang-tidy": clang_tidy_commands(c, build, unanalyzed)}
 
 
@@ -171,7 +175,7 @@ def lint(named: list[Path], build: Path, jobs: int, quick: bool) -> int:
     exempt = read_exemptions()
     for file in named:
         if not file.is_file() or not language_of(file):
-            raise LintError(f"{file} is not a C, Python or shell file")
+            raise LintError(f"{file} is not a C, Python, JavaScript or shell file")
     files = named or [file for file in source_files() if str(file) not in exempt.values()]
     commands = commands_for(files, build, unchanged_since_release() if quick else set())
     cache = TidyCache(ROOT, build) if shutil.which("clang-tidy") else None

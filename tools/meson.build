@@ -10,6 +10,9 @@ leatd = executable('leatd', leatd_sources,
   install: true)
 launch_dep = declare_dependency(include_directories: 'launch',
   link_with: static_library('launch', 'launch/launch.c', dependencies: base_dep))
+top_page = custom_target('top_page', output: 'top_page.c', capture: true,
+  input: ['cli/top/embed.py', 'cli/top/page.html', 'cli/top/page.css', 'cli/top/page.js'],
+  command: [find_program('python3'), '@INPUT@'])
 # Without DPDK's libraries, which would slow each start.
 leat = executable('leat', 'cli/leat.c',
   'cli/common/errors.c', 'cli/common/leat_arguments.c', 'cli/common/leat_input.c', 'cli/common/leat_options.c',
@@ -34,6 +37,8 @@ leat = executable('leat', 'cli/leat.c',
   'cli/lock/leat_lock.c', 'cli/lock/lock_keeper.c', 'cli/lock/lock_link.c',
   'cli/node/leat_admin.c', 'cli/node/leat_health.c', 'cli/node/leat_join.c', 'cli/node/leat_node.c',
   'cli/node/health_compaction.c', 'cli/node/leat_status.c',
+  'cli/top/leat_top.c', 'cli/top/top_collect.c', 'cli/top/top_figures.c', 'cli/top/top_readers.c', 'cli/top/top_rows.c',
+  'cli/top/top_snapshot.c', 'cli/top/top_terminal.c', 'cli/top/top_text.c', 'cli/top/top_web.c', top_page,
   'cli/offline/leat_offline.c', 'cli/offline/leat_recover.c', 'cli/offline/leat_replica.c',
   'cli/setup/leat_cert.c', 'cli/setup/leat_config.c',
   'cli/cluster/cluster.c', 'cli/cluster/cluster_change.c', 'cli/cluster/cluster_config.c',
@@ -57,7 +62,7 @@ leat = executable('leat', 'cli/leat.c',
   include_directories: [include_directories('cli'), inc_service_private, inc_service, inc_leat, inc_base, inc_client, inc_dataplane, inc_node, inc_storage],
   link_with: [node_libs, dataplane_host_lib, dataplane_pure_lib, replication_lib],
   dependencies: [client_dep, crypto_dep, storage_dep, cjson_dep, yaml_dep, threads_dep, dependency('libcrypto'),
-    dependency('libssl'), lag_dep, launch_dep, service_dep],
+    dependency('libssl'), lag_dep, launch_dep, service_dep, http_dep, dependency('ncurses')],
   link_args: whole_program, install: true)
 install_data('cli/leat.bash', rename: 'leat',
   install_dir: get_option('datadir') / 'bash-completion' / 'completions')

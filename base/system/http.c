@@ -105,7 +105,13 @@ static enum MHD_Result serve(void *context, struct MHD_Connection *connection, c
     FILE *out = open_memstream(&body, &bytes);
     if (!out)
         return MHD_NO;
-    unsigned status = answer(method, path, out);
+    struct leat_http_request asked = {
+        .method = method,
+        .path = path,
+        .host = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_HOST),
+        .content_type = "text/plain; version=0.0.4; charset=utf-8"};
+    unsigned status =
+        http.route ? http.route(http.context, &asked, out) : answer(method, path, out);
     bool is_whole = !ferror(out);
     struct MHD_Response *response =
         fclose(out) == 0 && is_whole
@@ -115,10 +121,11 @@ static enum MHD_Result serve(void *context, struct MHD_Connection *connection, c
         free(body);
         return MHD_NO;
     }
-    MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE,
-                            "text/plain; version=0.0.4; charset=utf-8");
+    MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, asked.content_type);
+    for (size_t i = 0; http.headers && http.headers[i][0]; i++)
+        MHD_add_response_header(response, http.headers[i][0], http.headers[i][1]);
     if (status == MHD_HTTP_METHOD_NOT_ALLOWED)
-        MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
+        MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, http.route ? "GET" : "GET, HEAD");
     enum MHD_Result result = MHD_queue_response(connection, status, response);
     MHD_destroy_response(response);
     struct place *place = place_of(connection);

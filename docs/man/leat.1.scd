@@ -484,6 +484,29 @@ resumes the wait.
 *cluster* ...
 	Runs a cluster on this host. See *leat-cluster*(1).
 
+*top* [*--listen* [_ADDRESS_]:_PORT_] [*--interval* _TIME_]
+	Shows the nodes, the links to them, the problems of *health*, and a row for each topic, plain
+	log and service, the busiest first. It refreshes every _TIME_ (1 s), or less often if the node's
+	answers are long. Arrows, PgUp, PgDn, Home and End scroll, and *q* quits. It reconnects to a
+	node that restarts.
+
+	RECORDS/S and BYTES/S are what the log commits, through any node. Bytes include headers and
+	padding. Of a service, they count its commands. COMMIT is the mean time from an append to its
+	durable commit, in the slowest partition. REPL LAG is what the slowest follower lacks. LAG is
+	the records that the slowest group or consumer has not read, or the time that a service's
+	slowest process is behind.
+
+	A node knows the rates and LAG of its replicas, and COMMIT and REPL LAG of the logs that it
+	leads. A dash is unknown, and a star marks a figure that covers only those logs. Readers are asked
+	in turn, and Kafka's groups every five seconds. For topics of over 256 partitions, see *group ls*.
+
+	With *--json*, or if stdout is no terminal, it measures for one interval and prints that. The
+	object has _node_, _logs_, _interval_ns_, _total_, _problems_, _nodes_ and _rows_. An unknown
+	figure is null, and _partial_ names those with a star.
+
+	*--listen* serves a read-only web page instead, without authentication. The default _ADDRESS_
+	is 127.0.0.1. On loopback, it refuses a request for a host name other than localhost.
+
 *status* [_LOG_] [*-w*|*--watch* [_TIME_]]
 	Shows the node's disk, links and dropped packets, and says if it has no quorum. For each log
 	that it has a replica, a tail cache or a mirror of, it shows the leader (0 if there is none), the

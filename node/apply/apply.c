@@ -241,7 +241,10 @@ static void log_time_commit(struct node_log *log)
 {
     if (log->leading.timed_pos == 0 || log->leading.timed_pos > log->core.commit_d)
         return;
-    leat_histogram_record(&log->table->commit_latency, log->env->now_ns - log->leading.timed_ns);
+    uint64_t latency_ns = log->env->now_ns - log->leading.timed_ns;
+    leat_histogram_record(&log->table->commit_latency, latency_ns);
+    log->counters.commits_timed++;
+    log->counters.commits_timed_ns += latency_ns;
     log->leading.timed_pos = 0;
 }
 

@@ -230,6 +230,8 @@ static cJSON *status_log_json(const struct node_status *status, const struct nod
     add(counters, "tail_questions", log->log.tail_questions);
     add(counters, "part_reads", log->log.part_reads);
     add(counters, "tail_rounds", log->log.tail_rounds);
+    add(counters, "commits_timed", log->log.commits_timed);
+    add(counters, "commits_timed_ns", log->log.commits_timed_ns);
     if (status->one) {
         status_sessions_json(object, status);
         status_parts_json(object, status);

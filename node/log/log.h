@@ -163,6 +163,8 @@ struct node_log_counters {
     uint64_t appends_denied; /* by log_access.c */
     uint64_t tail_questions; /* of clients here, */
     uint64_t tail_rounds;    /* and rounds that answered them and other nodes' */
+    uint64_t commits_timed;  /* as leader, one at a time: from the append to the durable commit */
+    uint64_t commits_timed_ns;
 };
 
 /* The replicated state of a log as of one position. */

@@ -37,7 +37,7 @@ foreach folder, names : {
     'network': ['bad_links', 'cards', 'copies', 'namespaces', 'network', 'packets', 'udp'],
     'security': ['access', 'audit', 'cert', 'encryption', 'grants', 'hostile'],
     'storage': ['caches', 'disk', 'divergence', 'failure', 'lost_files', 'repair', 'sick_host', 'space', 'storage', 'tiering'],
-    'tools': ['bad_input', 'cli', 'cluster', 'demo', 'environment', 'health', 'json', 'metrics', 'setup', 'typed_input'],
+    'tools': ['bad_input', 'cli', 'cluster', 'demo', 'environment', 'health', 'json', 'metrics', 'setup', 'top', 'typed_input'],
     'topics': ['bank', 'compaction', 'consumers', 'groups', 'topic_rows', 'topics', 'txn', 'txn_links'],
   }
   foreach name : names
@@ -53,7 +53,7 @@ foreach name, bound : {'caches': 400, 'client_nodes': 600, 'tiering': 900, 'spar
     'lost_files': 300, 'divergence': 300, 'restore': 240, 'cluster': 240, 'udp': 300, 'network': 300, 'block': 240,
     'encryption': 600, 'cert': 240, 'txn': 400, 'txn_links': 300, 'bad_links': 400, 'backup_txn': 400, 'backup_cut': 400, 'bank': 600,
     'membership': 600, 'placement': 600, 'recover': 400, 'backup': 400, 'setup': 200, 'cards': 300, 'metrics': 400,
-    'copies': 300, 'async': 240, 'health': 400, 'space': 400, 'write_path': 300, 'topic_rows': 400, 'groups': 600, 'compaction': 900}
+    'copies': 300, 'top': 300, 'async': 240, 'health': 400, 'space': 400, 'write_path': 300, 'topic_rows': 400, 'groups': 600, 'compaction': 900}
   foreach stage : slow_tests.contains('test_' + name + '.py: ') ? ['short', 'slow'] : ['short']
     test('system ' + name + (stage == 'slow' ? ', slow' : ''), python, args: script_of[name],
       depends: system_depends, protocol: 'tap', timeout: bound, is_parallel: name not in alone[stage], priority: 5,

@@ -30,7 +30,7 @@ _leat() {
   done
   command=${COMP_WORDS[at]-} place=$((at + 1))
   if [ "$COMP_CWORD" -eq "$at" ]; then
-    mapfile -t COMPREPLY < <(compgen -W 'append tail tail-position fence lock txn log topic consumer group service node health status session counters transfer
+    mapfile -t COMPREPLY < <(compgen -W 'append tail tail-position fence lock txn log topic consumer group service node top health status session counters transfer
       amnesia damage backup restore cert config doctor format recover inspect verify replica cluster help version --help --version --socket --config --json' -- "$word")
     return
   fi
@@ -106,6 +106,7 @@ _leat() {
     'node drain') options='--end --no-wait --timeout' ;;
     'node prefer') options='--rack --end' ;;
     'node wait') options=--timeout ;;
+    top) options='--listen --interval' ;;
     status) options='--log --watch' logs=true ;;
     'session ls' | 'session list' | sessions) options=--log logs=true ;;
     'session close') options=--log ;;

@@ -80,6 +80,7 @@ static const char usage[] =
     "  node prefer    choose the racks or sites that should lead\n"
     "  node upgrade   raise the cluster's feature level\n"
     "\nHealth and repair:\n"
+    "  top            watch nodes, problems, rates and lag, on the terminal or a web page\n"
     "  health         list nodes that are down and logs that are at risk\n"
     "  status         show the local node's logs, links and disk\n"
     "  session ls     list a log's client sessions\n"
@@ -186,6 +187,7 @@ static const struct command {
     {"node prefer", cli_node_prefer},
     {"node upgrade", cli_node_upgrade},
     {"health", cli_health},
+    {"top", cli_top},
     {"status", cli_status},
     {"session ls", cli_session_ls},
     {"session close", cli_session_close},

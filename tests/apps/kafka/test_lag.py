@@ -68,6 +68,8 @@ def every_lag_is_shown_once(cluster):
     equal(listed("billing", "--topic", "u"), [("kafka", "billing", "u", 3)])
     table = run(node, "group", "ls").stdout.decode()
     check(re.search(r"^billing +t .* 7  kafka$", table, re.M), table)
+    until(lambda: {row["name"]: row["reader_lag_records"] for row in ask(node, "top", "--interval", "100ms")["rows"]
+                   if row["kind"] == "topic"} == {"t": 9, "u": 3}, "the largest lags in leat top")
 
     expected = ['{kind="consumer",name="one",topic="t"} 9', '{kind="group",name="own",topic="t"} 8',
                 r'{kind="kafka",name="a\"b\\c",topic="t"} 0', '{kind="kafka",name="billing",topic="t"} 7',

@@ -79,6 +79,10 @@ def ten_thousand(cluster):
         check(len(ask(new, "status")["logs"]) == LOGS + 2, "the status lacks logs")
         check(len(run(new, "log", "ls").stdout.splitlines()) >= LOGS, "the list lacks logs")
         check(b"t1" in run(new, "topic", "ls").stdout, "the list lacks a topic")
+    with step("leat top"):
+        rows = {row["name"]: row["partitions"] for row in ask(new, "top")["rows"]}
+        check(rows == {"default": 1, **{f"t{number}": TOPIC_LOGS - 1 for number in range(LOGS // TOPIC_LOGS)}},
+              f"leat top has the rows {rows}")
     with step("backup"):
         run(new, "backup", os.path.join(cluster.dir, "backup"))
 

@@ -312,6 +312,7 @@ int cli_node_prefer(int count, char **arguments);
 int cli_node_upgrade(int count, char **arguments);
 int cli_node_wait(int count, char **arguments);
 int cli_health(int count, char **arguments);
+int cli_top(int count, char **arguments);
 int cli_trim(int count, char **arguments);
 int cli_fence(int count, char **arguments);
 int cli_lock(int count, char **arguments);

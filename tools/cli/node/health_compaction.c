@@ -48,12 +48,12 @@ void cli_compaction_health(const struct cli_common *common, const cJSON *view, c
     free(logs);
 }
 
-void cli_compaction_health_put(const cJSON *finding)
+void cli_compaction_health_put(const cJSON *finding, FILE *out)
 {
     char bytes[32];
     char age[32];
-    printf(": %s wait, the oldest for %s; see leat-keeper on node %u",
-           cli_about_bytes(cli_json_number(finding, "bytes"), bytes),
-           cli_about_ns(cli_json_number(finding, "age_ns"), age),
-           (unsigned)cli_json_number(finding, "leader"));
+    fprintf(out, ": %s wait, the oldest for %s; see leat-keeper on node %u",
+            cli_about_bytes(cli_json_number(finding, "bytes"), bytes),
+            cli_about_ns(cli_json_number(finding, "age_ns"), age),
+            (unsigned)cli_json_number(finding, "leader"));
 }

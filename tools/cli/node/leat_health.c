@@ -2,6 +2,8 @@
  *
  * leat health: what is wrong with the cluster, as the local node sees it. See leat_view.h.
  */
+#include "node/leat_health.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <time.h>
@@ -62,66 +64,66 @@ struct problem {
     const char *field;
     const char *word;
     /* Prints what follows the log's name, or the node's id. NULL: the array holds node ids. */
-    void (*put_detail)(const cJSON *finding);
+    void (*put_detail)(const cJSON *finding, FILE *out);
     bool is_brief; /* it is normal for a moment after a start, an election or a new log */
 };
 
-static void put_nothing(const cJSON *finding)
+static void put_nothing(const cJSON *finding, FILE *out)
 {
-    (void)finding;
+    (void)finding, (void)out;
 }
 
-static void put_nodes(const cJSON *finding)
+static void put_nodes(const cJSON *finding, FILE *out)
 {
     char text[CLI_IDS_TEXT_BYTES];
     struct cli_ids ids = cli_ids_of(finding, "nodes");
-    printf(": on node%s %s", ids.count > 1 ? "s" : "", cli_ids_text(&ids, text));
+    fprintf(out, ": on node%s %s", ids.count > 1 ? "s" : "", cli_ids_text(&ids, text));
 }
 
-static void put_stalled(const cJSON *finding)
+static void put_stalled(const cJSON *finding, FILE *out)
 {
     unsigned writable = cli_ids_of(finding, "writable").count;
     uint64_t needed = cli_json_number(finding, "needed");
     if (writable < needed)
-        printf(": %u replicas can write, and it needs %" PRIu64, writable, needed);
+        fprintf(out, ": %u replicas can write, and it needs %" PRIu64, writable, needed);
     else
-        printf(": its appends do not commit");
+        fprintf(out, ": its appends do not commit");
 }
 
-static void put_blocked(const cJSON *finding)
+static void put_blocked(const cJSON *finding, FILE *out)
 {
     (void)finding;
-    printf(": see leat txn ls");
+    fprintf(out, ": see leat txn ls");
 }
 
-static void put_keeper(const cJSON *finding)
+static void put_keeper(const cJSON *finding, FILE *out)
 {
-    printf(": see leat-keeper on node %" PRIu64, cli_json_number(finding, "leader"));
+    fprintf(out, ": see leat-keeper on node %" PRIu64, cli_json_number(finding, "leader"));
 }
 
-static void put_under_replicated(const cJSON *finding)
+static void put_under_replicated(const cJSON *finding, FILE *out)
 {
-    printf(": %u of %" PRIu64 " replicas", cli_ids_of(finding, "live").count,
-           cli_json_number(finding, "wanted"));
+    fprintf(out, ": %u of %" PRIu64 " replicas", cli_ids_of(finding, "live").count,
+            cli_json_number(finding, "wanted"));
 }
 
-static void put_crowded(const cJSON *finding)
+static void put_crowded(const cJSON *finding, FILE *out)
 {
-    put_nodes(finding);
+    put_nodes(finding, out);
     if (cli_json_number(finding, "pinned"))
-        printf(", pinned by leat log move");
+        fprintf(out, ", pinned by leat log move");
 }
 
-static void put_conflict(const cJSON *finding)
+static void put_conflict(const cJSON *finding, FILE *out)
 {
     const char *address = cli_json_string(finding, "address");
-    printf("%s%s %s", address[0] ? " at " : "", address, cli_json_string(finding, "text"));
+    fprintf(out, "%s%s %s", address[0] ? " at " : "", address, cli_json_string(finding, "text"));
 }
 
-static void put_link(const cJSON *finding)
+static void put_link(const cJSON *finding, FILE *out)
 {
     struct cli_ids ids = cli_ids_of(finding, "nodes");
-    printf("between nodes %u and %u", ids.ids[0], ids.ids[1]);
+    fprintf(out, "between nodes %u and %u", ids.ids[0], ids.ids[1]);
 }
 
 static const struct problem problems[] = {
@@ -275,7 +277,7 @@ static void log_check_replicas(cJSON *report, const cJSON *log, const struct nod
     }
 }
 
-static cJSON *report_make(const cJSON *view)
+cJSON *cli_health_report(const cJSON *view)
 {
     struct nodes nodes = {.active_count = cli_view_holder_count(view),
                           .own_id = cli_json_number(view, "node_id")};
@@ -308,27 +310,42 @@ static bool report_may_be_outdated(const cJSON *report)
     return !cli_json_number(report, "healthy");
 }
 
+static void finding_put(const struct problem *problem, const cJSON *finding, FILE *out)
+{
+    uint64_t id = 0;
+    if (problem->put_detail == put_conflict)
+        fprintf(out, "node %" PRIu64, cli_json_number(finding, "node"));
+    else if (problem->put_detail && problem->put_detail != put_link)
+        fprintf(out, "log %" PRIu64 ", %s", cli_json_number(finding, "log"),
+                cli_json_string(finding, "name"));
+    if (problem->put_detail)
+        problem->put_detail(finding, out);
+    else if (leat_json_integer(finding, &id))
+        fprintf(out, "node %" PRIu64, id);
+}
+
 static void problem_print(const cJSON *report, const struct problem *problem)
 {
     const cJSON *finding;
     cJSON_ArrayForEach(finding, findings_of(report, problem->field))
     {
-        uint64_t id = 0;
         printf("%-17s ", problem->word);
-        if (problem->put_detail == put_conflict) {
-            printf("node %" PRIu64, cli_json_number(finding, "node"));
-            put_conflict(finding);
-        } else if (problem->put_detail == put_link) {
-            put_link(finding);
-        } else if (problem->put_detail) {
-            printf("log %" PRIu64 ", %s", cli_json_number(finding, "log"),
-                   cli_json_string(finding, "name"));
-            problem->put_detail(finding);
-        } else if (leat_json_integer(finding, &id)) {
-            printf("node %" PRIu64, id);
-        }
+        finding_put(problem, finding, stdout);
         putchar('\n');
     }
+}
+
+const cJSON *cli_health_findings(const cJSON *report, size_t kind, const char **ret_word)
+{
+    if (kind >= COUNT(problems))
+        return NULL;
+    *ret_word = problems[kind].word;
+    return findings_of(report, problems[kind].field);
+}
+
+void cli_health_finding_put(size_t kind, const cJSON *finding, FILE *out)
+{
+    finding_put(&problems[kind], finding, out);
 }
 
 static void report_print(const struct cli_common *common, const cJSON *view, const cJSON *report)
@@ -357,7 +374,7 @@ int cli_health(int count, char **arguments)
         exit_code = cli_view(&common, &view);
         if (exit_code != CLI_OK)
             break;
-        cJSON *report = report_make(view);
+        cJSON *report = cli_health_report(view);
         bool is_final = looks == LOOKS_MAX || cli_interrupted || !report_may_be_outdated(report);
         if (is_final)
             cli_compaction_health(&common, view, report);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The server of /metrics and /health in leatd, the gateways and leat-keeper, and Prometheus' text
- * format. A process has one server, which answers one request at a time.
+ * The server of /metrics and /health in leatd, the gateways and leat-keeper, and of leat top's
+ * page, and Prometheus' text format. A process has one server, which answers one request at a time.
  */
 #ifndef LEAT_BASE_HTTP_H
 #define LEAT_BASE_HTTP_H
@@ -11,11 +11,20 @@
 #include <stdio.h>
 #include <sys/socket.h>
 
+struct leat_http_request {
+    const char *method, *path;
+    const char *host;         /* the Host header; NULL: none */
+    const char *content_type; /* of the answer */
+};
+
 struct leat_http {
     struct sockaddr_storage address;
     /* Each writes the body of an answer, and returns whether its status is 200 and not 503. */
     bool (*metrics)(const void *context, FILE *out);
     bool (*health)(const void *context, FILE *out);
+    /* If set, it answers every request in their place, and returns the status. */
+    unsigned (*route)(const void *context, struct leat_http_request *request, FILE *out);
+    const char *const (*headers)[2]; /* of every answer, up to a NULL name; NULL: none */
     const void *context;
     bool is_dual_stack;    /* [::] takes IPv4 too */
     bool takes_any_method; /* and not only GET and HEAD */

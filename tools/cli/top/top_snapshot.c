@@ -1,0 +1,255 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The model as JSON. An unknown figure is null, and "partial" names those that leave out what only
+ * other nodes know. See top.h.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/leat_health.h"
+#include "top/top.h"
+
+#define FINDINGS_SHOWN 3u   /* of each kind; a node that is down has one for each of its logs */
+#define ROWS_CHARTED   200u /* the first rows have a history */
+
+static cJSON *element_add(cJSON *array)
+{
+    cJSON *element = cJSON_CreateObject();
+    cJSON_AddItemToArray(array, element);
+    return element;
+}
+
+/* Every text that is not a constant passes here, so no view sees a control character. */
+static void text_add(cJSON *object, const char *name, const char *text)
+{
+    char clean[TOP_LINE_BYTES];
+    (void)snprintf(clean, sizeof(clean), "%s", text);
+    for (char *at = clean; *at; at++) {
+        if (*at < ' ' || *at > '~')
+            *at = '?';
+    }
+    cJSON_AddStringToObject(object, name, clean);
+}
+
+/* To one decimal place. A negative value is unknown. */
+static cJSON *number_of(double value)
+{
+    return value < 0 ? cJSON_CreateNull()
+                     : cJSON_CreateNumber((double)(uint64_t)(value * 10 + 0.5) / 10);
+}
+
+static void figure_add(cJSON *object, const char *name, const struct top_figure *figure)
+{
+    cJSON_AddItemToObject(object, name, number_of(top_is_known(figure) ? figure->value : -1));
+    if (top_is_known(figure) && figure->is_partial)
+        cJSON_AddItemToArray(cJSON_GetObjectItemCaseSensitive(object, "partial"),
+                             cJSON_CreateString(name));
+}
+
+static void figures_add(cJSON *object, const struct top_figures *figures,
+                        const struct top_figure *reader_lag)
+{
+    cJSON_AddArrayToObject(object, "partial");
+    figure_add(object, "records_per_second", &figures->records);
+    figure_add(object, "bytes_per_second", &figures->bytes);
+    figure_add(object, "commit_ns", &figures->commit_ns);
+    figure_add(object, "replica_lag_bytes", &figures->replica_lag);
+    figure_add(object, "reader_lag_records", reader_lag);
+}
+
+/* ---- problems ---- */
+
+static void problem_add(cJSON *array, const char *word, const char *text)
+{
+    cJSON *problem = element_add(array);
+    cJSON_AddStringToObject(problem, "problem", word);
+    text_add(problem, "text", text);
+}
+
+static void findings_add(cJSON *array, struct top_table *table, size_t kind, const char *word,
+                         const cJSON *findings)
+{
+    const cJSON *finding;
+    size_t count = 0, total = (size_t)cJSON_GetArraySize(findings);
+    cJSON_ArrayForEach(finding, findings)
+    {
+        const struct top_log *log = top_table_log(table, cli_json_number(finding, "log"));
+        char text[TOP_LINE_BYTES] = "";
+        if (log && log->row != TOP_NO_ROW && !table->rows[log->row].state)
+            table->rows[log->row].state = word;
+        if (count++ > 0 && total > FINDINGS_SHOWN)
+            continue;
+        FILE *out = fmemopen(text, sizeof(text) - 1, "w");
+        if (out) {
+            cli_health_finding_put(kind, finding, out);
+            if (total > FINDINGS_SHOWN)
+                (void)fprintf(out, " (and %zu more)", total - 1);
+            (void)fclose(out);
+        }
+        problem_add(array, word, text);
+    }
+}
+
+static void service_problems_add(cJSON *array, struct top_row *row, const struct top_reader *reader)
+{
+    for (unsigned i = 0; i < SURVEY_PROBLEMS; i++) {
+        const char *explanation = cli_json_string(reader->problems, survey_words[i]);
+        char text[TOP_LINE_BYTES];
+        if (!explanation[0])
+            continue;
+        (void)snprintf(text, sizeof(text), "service %s: %s", reader->name, explanation);
+        problem_add(array, survey_words[i], text);
+        if (!row->state)
+            row->state = survey_words[i];
+    }
+    if (!row->state && !reader->has_lag)
+        row->state = reader->is_stopped ? "stopped" : "unknown";
+}
+
+/* Also gives each row its state. */
+static void problems_add(cJSON *root, struct top_table *table, const cJSON *report)
+{
+    cJSON *array = cJSON_AddArrayToObject(root, "problems");
+    const cJSON *findings;
+    const char *word;
+    for (size_t kind = 0; (findings = cli_health_findings(report, kind, &word)); kind++)
+        findings_add(array, table, kind, word, findings);
+    for (size_t i = 0; i < table->reader_count; i++) {
+        if (table->readers[i].service)
+            service_problems_add(array, &table->rows[table->readers[i].row], &table->readers[i]);
+    }
+}
+
+/* ---- nodes, each with the link to it ---- */
+
+static const char *node_state(const cJSON *node)
+{
+    if (!cli_json_number(node, "up"))
+        return cli_node_is(node, "joining") ? "joining" : "down";
+    if (!cli_node_is(node, "active"))
+        return cli_json_string(node, "state");
+    return cli_json_number(node, "client")    ? "client"
+           : cli_json_number(node, "drained") ? "drained"
+                                              : "up";
+}
+
+static double loss_percent(const cJSON *peer, const cJSON *before)
+{
+    uint64_t sent = cli_json_number(peer, "messages_sent");
+    uint64_t lost = cli_json_number(peer, "messages_lost");
+    uint64_t sent_before = cli_json_number(before, "messages_sent");
+    uint64_t lost_before = cli_json_number(before, "messages_lost");
+    if (!before || sent <= sent_before || lost < lost_before)
+        return -1;
+    return 100 * (double)lesser(lost - lost_before, sent - sent_before) /
+           (double)(sent - sent_before);
+}
+
+static void node_add(cJSON *array, const cJSON *node, const cJSON *status, const cJSON *before)
+{
+    uint64_t id = cli_json_number(node, "id");
+    bool is_up = cli_json_number(node, "up");
+    const cJSON *peer = is_up ? leat_json_row(status, "peers", "node", id) : NULL;
+    uint64_t round_trip_ns = cli_json_number(peer, "round_trip_ns");
+    cJSON *object = element_add(array);
+    cli_add_number(object, "id", id);
+    text_add(object, "state", node_state(node));
+    text_add(object, "address", cli_json_string(node, "address"));
+    text_add(object, "rack", cli_json_string(node, "rack"));
+    cli_add_number(object, "replicas", cli_json_number(node, "replicas"));
+    cli_add_number(object, "leaders", cli_json_number(node, "leaders"));
+    cJSON_AddItemToObject(object, "disk_free_bytes",
+                          number_of(is_up && cli_json_number(node, "disk_bytes")
+                                        ? (double)cli_json_number(node, "disk_free_bytes")
+                                        : -1));
+    cJSON_AddItemToObject(object, "round_trip_ns",
+                          number_of(round_trip_ns != 0 ? (double)round_trip_ns : -1));
+    cJSON_AddItemToObject(
+        object, "loss_percent",
+        number_of(loss_percent(peer, leat_json_row(before, "peers", "node", id))));
+}
+
+/* ---- rows ---- */
+
+static double rate_of(const struct top_row *row)
+{
+    return top_is_known(&row->figures.records) ? row->figures.records.value : 0;
+}
+
+static int by_rate(const void *first, const void *second)
+{
+    const struct top_row *one = *(const struct top_row *const *)first;
+    const struct top_row *other = *(const struct top_row *const *)second;
+    int order = (rate_of(one) < rate_of(other)) - (rate_of(one) > rate_of(other));
+    return order != 0 ? order : strverscmp(one->name, other->name);
+}
+
+static void row_add(cJSON *array, const struct top_row *row, bool is_charted)
+{
+    static const char *const kinds[] = {
+        [TOP_LOG] = "log", [TOP_TOPIC] = "topic", [TOP_SERVICE] = "service"};
+    cJSON *object = element_add(array);
+    text_add(object, "name", row->name);
+    cJSON_AddStringToObject(object, "kind", kinds[row->kind]);
+    cJSON_AddStringToObject(object, "state", row->state ? row->state : "ok");
+    cli_add_number(object, "partitions", row->partitions);
+    cli_ids_put(object, "leaders", &row->leaders);
+    figures_add(object, &row->figures, &row->reader_lag);
+    figure_add(object, "service_lag_ns", &row->service_lag_ns);
+    cJSON *history = is_charted ? cJSON_AddArrayToObject(object, "history") : NULL;
+    for (unsigned i = 0; history && i < TOP_HISTORY; i++)
+        cJSON_AddItemToArray(history, number_of(row->history[i]));
+}
+
+static void rows_add(cJSON *root, const struct top_table *table)
+{
+    static const struct top_row *sorted[LEAT_LOGS_MAX];
+    cJSON *array = cJSON_AddArrayToObject(root, "rows");
+    for (size_t i = 0; i < table->row_count; i++)
+        sorted[i] = &table->rows[i];
+    qsort(sorted, table->row_count, sizeof(const struct top_row *), by_rate);
+    for (size_t i = 0; i < table->row_count; i++)
+        row_add(array, sorted[i], i < ROWS_CHARTED);
+}
+
+static void history_add(cJSON *root, const struct top_model *model)
+{
+    cJSON *history = cJSON_AddObjectToObject(root, "history");
+    cJSON *records = cJSON_AddArrayToObject(history, "records_per_second");
+    cJSON *bytes = cJSON_AddArrayToObject(history, "bytes_per_second");
+    cJSON *commits = cJSON_AddArrayToObject(history, "commit_ns");
+    cJSON *lags = cJSON_AddArrayToObject(history, "reader_lag_records");
+    for (unsigned i = 0; i < TOP_HISTORY; i++) {
+        cJSON_AddItemToArray(records, number_of(model->history[i].records));
+        cJSON_AddItemToArray(bytes, number_of(model->history[i].bytes));
+        cJSON_AddItemToArray(commits, number_of(model->history[i].commit_ns));
+        cJSON_AddItemToArray(lags, number_of(model->history[i].reader_lag));
+    }
+}
+
+cJSON *top_snapshot(struct top_model *model, const cJSON *view, const cJSON *status,
+                    const cJSON *report)
+{
+    cJSON *root = cJSON_CreateObject();
+    const cJSON *node;
+    cli_add_number(root, "node", cli_json_number(view, "node_id"));
+    cli_add_number(root, "logs", model->table.log_count);
+    cli_add_number(root, "interval_ns", model->interval_ns);
+    figures_add(cJSON_AddObjectToObject(root, "total"), &model->total, &model->reader_lag);
+    problems_add(root, &model->table, report);
+    cJSON *nodes = cJSON_AddArrayToObject(root, "nodes");
+    cJSON_ArrayForEach(node, cli_view_nodes(view)) node_add(nodes, node, status, model->peers);
+    rows_add(root, &model->table);
+    history_add(root, model);
+    return root;
+}
+
+cJSON *top_snapshot_failed(const struct top_model *model, const char *why)
+{
+    char text[TOP_LINE_BYTES];
+    cJSON *root = cJSON_CreateObject();
+    (void)snprintf(text, sizeof(text), "%s: %s", cli_socket_path(model->common), why);
+    text_add(root, "error", text);
+    cli_add_number(root, "interval_ns", model->interval_ns);
+    return root;
+}
