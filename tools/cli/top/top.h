@@ -117,7 +117,8 @@ struct top_model {
     uint64_t answer_ns; /* how long the node took at the last refresh */
     uint64_t catalogue_version;
     struct top_table table;
-    uint64_t uptime_ms; /* of the node, at the last refresh */
+    uint64_t uptime_ms;   /* of the node, at the last refresh */
+    uint64_t answered_ns; /* when it said so */
     size_t next_reader;
     uint64_t compaction_ns;
     cJSON *uncompacted; /* findings as of then */

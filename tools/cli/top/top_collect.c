@@ -14,11 +14,12 @@
 #include "node/leat_health.h"
 #include "top/top.h"
 
-#define PAUSE_FACTOR   4u
-#define PAUSE_MAX_NS   (10 * CLI_SECOND_NS)
-#define COMPACTION_NS  (30 * CLI_SECOND_NS)
-#define SILENCE_NS     (2 * CLI_SECOND_NS) /* and SILENCE_LOG_NS for each log */
-#define SILENCE_LOG_NS 500000u
+#define PAUSE_FACTOR      4u
+#define PAUSE_MAX_NS      (10 * CLI_SECOND_NS)
+#define COMPACTION_NS     (30 * CLI_SECOND_NS)
+#define RESTART_MARGIN_MS 20u
+#define SILENCE_NS        (2 * CLI_SECOND_NS) /* and SILENCE_LOG_NS for each log */
+#define SILENCE_LOG_NS    500000u
 
 static struct {
     pthread_mutex_t lock;
@@ -76,6 +77,18 @@ static void compaction_check(struct top_model *model, const cJSON *view, cJSON *
     cJSON_AddItemReferenceToObject(report, "uncompacted", model->uncompacted);
 }
 
+/* Rates are timed by the node's uptime. After a restart, that has grown by less than the pause
+ * between the two requests. The margin is for rounding, and for the drift of the node's clock. */
+static void restart_check(struct top_model *model, const cJSON *status, uint64_t begin_ns)
+{
+    uint64_t uptime_ms = cli_json_number(status, "uptime_ms");
+    uint64_t pause_ms = (begin_ns - model->answered_ns) / (CLI_SECOND_NS / 1000);
+    if (uptime_ms + RESTART_MARGIN_MS + pause_ms / 100 < model->uptime_ms + pause_ms)
+        top_figures_forget(model);
+    model->uptime_ms = uptime_ms;
+    model->answered_ns = begin_ns + model->answer_ns;
+}
+
 static cJSON *model_take(struct top_model *model, const cJSON *view, cJSON *status, bool is_late)
 {
     cJSON *report = cli_health_report(view);
@@ -107,6 +120,7 @@ int top_refresh(struct top_model *model, cJSON **ret_snapshot)
         rc = leat_json_ask(leat_status, model->common->socket, &status);
     model->answer_ns = rc == LEAT_OK ? leat_now_ns(CLOCK_MONOTONIC) - begin_ns : 0;
     if (rc == LEAT_OK) {
+        restart_check(model, status, begin_ns);
         *ret_snapshot = model_take(model, view, status, model->answer_ns > silence_ns(model));
     } else {
         model->catalogue_version = 0;

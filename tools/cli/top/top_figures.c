@@ -143,9 +143,6 @@ void top_figures_take(struct top_model *model, const cJSON *view, const cJSON *s
     const cJSON *copies = cJSON_GetArrayItem(cJSON_GetObjectItemCaseSensitive(status, "logs"), 0);
     uint32_t own_id = (uint32_t)cli_json_number(view, "node_id");
     uint64_t uptime_ms = cli_json_number(status, "uptime_ms");
-    if (uptime_ms < model->uptime_ms)
-        top_figures_forget(model);
-    model->uptime_ms = uptime_ms;
     rows_clear(model);
     for (struct top_log *log = table->logs; log < table->logs + table->log_count; log++) {
         placement_take(table, log, seek(&placements, "id", log->id), own_id);
