@@ -144,12 +144,25 @@ static void latest_set(cJSON *snapshot, uint64_t valid_ns)
     cJSON_Delete(old);
 }
 
+/* The readers are asked after the node's status, and they wait long if the node has just lost its
+ * quorum. The status is then too old to show. The next refresh knows which logs have no leader, and
+ * leaves their readers out. */
+static cJSON *recent_snapshot(struct top_model *model)
+{
+    cJSON *snapshot;
+    if (top_refresh(model, &snapshot) == LEAT_OK &&
+        leat_now_ns(CLOCK_MONOTONIC) - model->answered_ns > silence_ns(model)) {
+        cJSON_Delete(snapshot);
+        (void)top_refresh(model, &snapshot);
+    }
+    return snapshot;
+}
+
 static void *collect(void *context)
 {
     struct top_model *model = context;
     for (;;) {
-        cJSON *snapshot;
-        (void)top_refresh(model, &snapshot);
+        cJSON *snapshot = recent_snapshot(model);
         uint64_t pause_ns =
             greater(model->interval_ns, lesser(PAUSE_FACTOR * model->answer_ns, PAUSE_MAX_NS));
         latest_set(snapshot, pause_ns + 2 * silence_ns(model));
