@@ -119,6 +119,8 @@ def terminal_survives(cluster):
     terminal.resize(4, 30)
     os.write(terminal.master, b"G")
     terminal.shows("zebra")
+    terminal.resize(24, 4)
+    terminal.shows("zeb~")
     terminal.resize(24, 200)
     node.stop()
     terminal.shows("<img src=x>?]0;owned")

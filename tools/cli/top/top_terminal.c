@@ -64,6 +64,9 @@ static void line_draw(int line, enum top_style style, const char *text)
     attrset(attributes[style]);
     mvhline(line, 0, ' ' | (style == TOP_HEADING ? A_REVERSE : A_NORMAL), COLS);
     mvaddnstr(line, 0, text, COLS);
+    /* A number that has lost its last digits must not pass for a smaller one. */
+    if (strlen(text) > (size_t)COLS && text[COLS - 1] != ' ' && text[COLS] != ' ')
+        mvaddch(line, COLS - 1, '~');
 }
 
 static void line_put(void *context, enum top_style style, const char *text)
