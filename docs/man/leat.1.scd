@@ -500,6 +500,9 @@ resumes the wait.
 	leads. A dash is unknown, and a star marks a figure that covers only those logs. Readers are asked
 	in turn, and Kafka's groups every five seconds. For topics of over 256 partitions, see *group ls*.
 
+	LOSS is that of the last interval. _via N_ means that the node sends around a bad link, through
+	node N, which is _relay_ in JSON. A tilde marks a word that the terminal's edge has cut.
+
 	With *--json*, or if stdout is no terminal, it measures for one interval and prints that. The
 	object has _node_, _logs_, _interval_ns_, _total_, _problems_, _nodes_ and _rows_. An unknown
 	figure is null, and _partial_ names those with a star.

@@ -7,7 +7,7 @@ import sys
 import folders  # noqa: F401
 import links
 from cluster import check, must_run, run_tests
-from members import Load, address, conclude, healthy, run, settings, until
+from members import Load, address, ask, conclude, healthy, run, settings, until
 from test_encryption import start as start_encrypted
 from test_health import problems
 from test_metrics import samples
@@ -45,6 +45,10 @@ def cut_link(cluster):
         check(f"between nodes {low} and {high}".encode() in run(third, "health", code=1).stdout, "the table")
         check(samples(hosts[third.id])['leat_cluster_bad_links{cause="cut"}'] == 1, "the metric")
         check(f"through node {third.id}".encode() in run(host, "status").stdout, "the status")
+        until(lambda: f" via {third.id} ".encode() in run(host, "top", "--interval", "100ms").stdout, "top's relay")
+        until(lambda: (leader.id, third.id, None) in [(node["id"], node["relay"], node["loss_percent"])
+                                                      for node in ask(host, "top", "--interval", "100ms")["nodes"]],
+              "top to give the relay, and no loss")
         until(lambda: host.says(f"is cut; sending through node {third.id}"), "the host's log to name the relay")
     finally:
         links.mend()

@@ -95,7 +95,7 @@ function nodeRow(node, ownId) {
   return tableRow(
     [node.id === ownId ? `${node.id} (this node)` : `${node.id}`, badge(node.state), node.address, node.rack],
     [count(node.replicas), count(node.leaders), figure(node, "disk_free_bytes", bytes),
-      figure(node, "round_trip_ns", time), figure(node, "loss_percent", percent)]);
+      figure(node, "round_trip_ns", time), node.relay ? `via ${node.relay}` : figure(node, "loss_percent", percent)]);
 }
 
 function drawRows(snapshot) {

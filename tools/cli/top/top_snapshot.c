@@ -151,6 +151,7 @@ static void node_add(cJSON *array, const cJSON *node, const cJSON *status, const
     bool is_up = cli_json_number(node, "up");
     const cJSON *peer = is_up ? leat_json_row(status, "peers", "node", id) : NULL;
     uint64_t round_trip_ns = cli_json_number(peer, "round_trip_ns");
+    uint64_t relay = cli_json_number(peer, "relay");
     cJSON *object = element_add(array);
     cli_add_number(object, "id", id);
     text_add(object, "state", node_state(node));
@@ -164,9 +165,11 @@ static void node_add(cJSON *array, const cJSON *node, const cJSON *status, const
                                         : -1));
     cJSON_AddItemToObject(object, "round_trip_ns",
                           number_of(round_trip_ns != 0 ? (double)round_trip_ns : -1));
+    /* Messages that go around a link say nothing of its loss. */
     cJSON_AddItemToObject(
         object, "loss_percent",
-        number_of(loss_percent(peer, leat_json_row(before, "peers", "node", id))));
+        number_of(relay ? -1 : loss_percent(peer, leat_json_row(before, "peers", "node", id))));
+    cli_add_number(object, "relay", relay);
 }
 
 /* ---- rows ---- */

@@ -88,6 +88,15 @@ void top_text_problems(const cJSON *snapshot, const struct top_output *output)
     }
 }
 
+static const char *loss_cell(const cJSON *node, char text[CELL_BYTES])
+{
+    uint64_t relay = cli_json_number(node, "relay");
+    if (relay == 0)
+        return cell(node, "loss_percent", UNIT_PERCENT, text);
+    (void)snprintf(text, CELL_BYTES, "via %" PRIu64 " ", relay);
+    return text;
+}
+
 void top_text_nodes(const cJSON *snapshot, const struct top_output *output)
 {
     char cells[3][CELL_BYTES];
@@ -102,8 +111,7 @@ void top_text_nodes(const cJSON *snapshot, const struct top_output *output)
                  cli_json_number(node, "id"), state, cli_json_number(node, "replicas"),
                  cli_json_number(node, "leaders"),
                  cell(node, "disk_free_bytes", UNIT_BYTES, cells[0]),
-                 cell(node, "round_trip_ns", UNIT_NS, cells[1]),
-                 cell(node, "loss_percent", UNIT_PERCENT, cells[2]),
+                 cell(node, "round_trip_ns", UNIT_NS, cells[1]), loss_cell(node, cells[2]),
                  cli_json_string(node, "address"), rack[0] ? ", rack " : "", rack);
     }
 }
