@@ -72,8 +72,10 @@ static int listener_add(struct node_control *control, const struct control_conne
     return LEAT_OK;
 }
 
-/* Copies the log's listener whose turn it is into the connection. */
-static int listener_choose(struct node_control *control, struct control_connection *connection)
+/* Finds the log's listener whose turn it is. */
+static int listener_choose(struct node_control *control,
+                           const struct control_connection *connection,
+                           struct channel_listener **ret_listener)
 {
     struct channel_listener *next = NULL;
     uint32_t count = 0;
@@ -89,8 +91,7 @@ static int listener_choose(struct node_control *control, struct control_connecti
         return LEAT_ENOTFOUND;
     if (connection->full_listeners >= count)
         return LEAT_EQUOTA;
-    next->turn = ++control->listener_clock;
-    connection->chosen = *next;
+    *ret_listener = next;
     return LEAT_OK;
 }
 
@@ -221,8 +222,15 @@ static int channel_step(struct node_control *control, struct control_connection 
         if (chosen_takes(control, connection, rc == LEAT_OK, reply))
             return LEAT_OK;
     }
-    rc = listener_choose(control, connection);
-    return rc == LEAT_OK ? rights_ask(control, connection, &connection->chosen.user) : rc;
+    struct channel_listener *next = NULL;
+    rc = listener_choose(control, connection, &next);
+    if (rc != LEAT_OK)
+        return rc;
+    connection->chosen = *next;
+    rc = rights_ask(control, connection, &connection->chosen.user);
+    if (rc == LEAT_OK) /* a caller that must try again does not use up the listener's turn */
+        next->turn = ++control->listener_clock;
+    return rc;
 }
 
 bool channel_done(struct node_control *control, struct control_connection *connection)
