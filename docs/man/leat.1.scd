@@ -323,8 +323,9 @@ a topic: run it again.
 
 *group ls* [_NAME_] [*--topic* _TOPIC_] [*--partitions*]
 	Lists groups with their members and their lag. The _kind_ is *leat* or *kafka*. A Kafka group has
-	a row for each topic in which it has stored offsets, and no _log_. If the user may not read the
-	log *kafka-state*, a warning says that Kafka's groups are missing.
+	a row for each topic in which it has stored offsets. Its _log_ is *kafka-state*, and its members
+	list no _partitions_, because Kafka's clients assign those. If the user may not read that log, a
+	warning says that Kafka's groups are missing.
 
 *group reset* _NAME_ *--to* _WHERE_ [*--topic* _TOPIC_]
 	Moves a group's offsets to *start*, *end*, an offset or a time. The group must have no members.

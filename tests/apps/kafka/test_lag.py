@@ -66,6 +66,8 @@ def every_lag_is_shown_once(cluster):
                                 ("leat", "own", "t", 8)])
     equal(sorted((row[1][:3], row[3]) for row in rows[3:5]), [("x?~", 4), ("x?~", 5)])
     equal(listed("billing", "--topic", "u"), [("kafka", "billing", "u", 3)])
+    for row in ask(node, "group", "ls")["groups"]:
+        check({"name", "topic", "owner", "log", "members", "lag"} <= row.keys(), row)
     table = run(node, "group", "ls").stdout.decode()
     check(re.search(r"^billing +t .* 7  kafka$", table, re.M), table)
     until(lambda: {row["name"]: row["reader_lag_records"] for row in ask(node, "top", "--interval", "100ms")["rows"]

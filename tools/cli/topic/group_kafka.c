@@ -12,7 +12,8 @@
 
 struct listing {
     struct leat_client *client;
-    const char *name, *topic; /* NULL: any */
+    const char *name, *topic;           /* NULL: any */
+    const struct leat_log_entry *state; /* the log kafka-state */
     const cJSON *view;
     cJSON *array;
 };
@@ -28,6 +29,7 @@ static void members_add(cJSON *object, const struct group_row *row)
         cJSON_AddStringToObject(one, "id", text);
         cJSON_AddStringToObject(one, "name", text);
         cJSON_AddBoolToObject(one, "expired", false);
+        cJSON_AddArrayToObject(one, "partitions"); /* Kafka's assignments are the clients' own */
     }
 }
 
@@ -42,8 +44,11 @@ static void group_add(void *context, const struct lag_kafka_group *group)
     cJSON_AddItemToArray(listing->array, object);
     cJSON_AddStringToObject(object, "name", group->name);
     cJSON_AddStringToObject(object, "kind", "kafka");
-    if (group->row->uid != NO_OWNER)
-        cli_add_number(object, "owner", (uint64_t)group->row->uid);
+    /* A program that reads every row finds the same fields as in a row of Leat's own groups. */
+    bool has_owner = group->row->uid != NO_OWNER;
+    cli_add_number(object, "owner",
+                   has_owner ? (uint64_t)group->row->uid : listing->state->owner_uid);
+    cli_add_number(object, "log", listing->state->log);
     members_add(object, group->row);
     if (!group->topic[0])
         return;
@@ -63,7 +68,8 @@ int cli_add_kafka_groups(const struct cli_common *common, const char *name, cons
     if (rc != LEAT_OK)
         return rc == LEAT_ENOTFOUND || rc == LEAT_ENOLOG ? LEAT_OK : rc;
     cJSON *view = cli_view_try(common->socket);
-    struct listing listing = {.name = name, .topic = topic, .view = view, .array = array};
+    struct listing listing = {
+        .name = name, .topic = topic, .state = &entry, .view = view, .array = array};
     rc = cli_lacks_leader(view, entry.log)
              ? LEAT_ENOLEADER
              : leat_attach(&(struct leat_options){.socket = common->socket}, &listing.client);

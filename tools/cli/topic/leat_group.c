@@ -179,13 +179,14 @@ static int group_describe(struct leat_client *client, size_t index, const cJSON 
 static void members_print(const cJSON *group)
 {
     const cJSON *member, *partition;
+    bool is_kafka = strcmp(cli_json_string(group, "kind"), "kafka") == 0;
     cJSON_ArrayForEach(member, cJSON_GetObjectItemCaseSensitive(group, "members"))
     {
         const cJSON *owned = cJSON_GetObjectItemCaseSensitive(member, "partitions");
         printf("  member ");
         for (const char *at = cli_json_string(member, "name"); *at; at++)
             putchar((unsigned char)*at < ' ' ? '?' : *at);
-        if (owned) /* Kafka's assignments are the clients' own */
+        if (!is_kafka) /* Kafka's assignments are the clients' own */
             printf("%s: %s", cli_json_number(member, "expired") ? " (expired)" : "",
                    owned->child ? "partitions" : "no partition");
         cJSON_ArrayForEach(partition, owned) printf(" %d", partition->valueint);
