@@ -5,12 +5,12 @@ import http.client
 import os
 import re
 import signal
-import socket
 import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
 from cluster import BUILD, CRIES, PATIENCE, check, must_run, run_tests, wait_for  # noqa: E402
+from ports import free_port  # noqa: E402
 
 # Sanitized gateways can run beside plain nodes, as sanitized nodes do in tests/system.
 PROGRAMS = os.environ.get("LEAT_GATEWAYS", BUILD)
@@ -18,12 +18,6 @@ PROGRAMS = os.environ.get("LEAT_GATEWAYS", BUILD)
 
 def program(kind):
     return os.path.join(PROGRAMS, "apps", kind, f"leat-{kind}")
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 class Gateway:

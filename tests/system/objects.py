@@ -18,7 +18,6 @@ import pathlib
 import re
 import secrets
 import shutil
-import socket
 import ssl
 import subprocess
 import sys
@@ -29,17 +28,13 @@ import urllib.parse
 
 from cluster import BUILD, PATIENCE, Skip, check
 from members import until
+from ports import free_port
 
 KEEPER = os.path.join(BUILD, "apps", "keeper", "leat-keeper")
 TOOLCHAIN = pathlib.Path(__file__).resolve().parents[2] / "tools" / "toolchain.sh"
 HOST, BUCKET = "127.0.0.1", "leat"
 KEY_ID, SECRET = secrets.token_hex(8), secrets.token_hex(20)
 CREDENTIALS = {"AWS_ACCESS_KEY_ID": KEY_ID, "AWS_SECRET_ACCESS_KEY": SECRET}
-
-
-def free_ports(count):
-    with contextlib.ExitStack() as stack:
-        return [stack.enter_context(socket.create_server((HOST, 0))).getsockname()[1] for _ in range(count)]
 
 
 def exchange(port, method, path, body=None, headers=None):
@@ -72,8 +67,8 @@ def seaweed():
     folder = pathlib.Path(tempfile.mkdtemp(prefix="leat-test-store-", dir=os.environ.get("LEAT_TEST_DIR", "/var/tmp")))
     (folder / "s3.json").write_text(json.dumps({"identities": [
         {"name": "test", "credentials": [{"accessKey": KEY_ID, "secretKey": SECRET}], "actions": ["Admin"]}]}))
-    ports = dict(zip((f"{part}.port{kind}" for part in ("master", "volume", "filer", "s3") for kind in ("", ".grpc")),
-                     free_ports(8)))
+    ports = {f"{part}.port{kind}": free_port()
+             for part in ("master", "volume", "filer", "s3") for kind in ("", ".grpc")}
     with open(folder / "log", "wb") as log:
         server = subprocess.Popen(
             [f"{found.stdout.strip()}/bin/weed", "-logtostderr", "server", "-s3", f"-ip={HOST}", f"-dir={folder}",
@@ -191,7 +186,7 @@ class Store:
 
 class Keeper:
     def __init__(self, node, store, *options, env=None):
-        self.port, = free_ports(1)
+        self.port = free_port()
         self.log = pathlib.Path(node.cluster.dir, f"keeper{node.id}.log")
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
