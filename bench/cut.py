@@ -41,7 +41,8 @@ def one_round(append: Callable[[], int], attempt: int) -> tuple[float, float, fl
     with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as control:
         control.connect(os.environ["LEAT_SOCKET"])
         began = time.monotonic()
-        control.send(struct.pack("<IHH200xQII272x", 0x4c544354, 4, 21, 1, attempt, SECOND_NS // 200))  # base/local/control.h
+        # The request's layout is in base/include/base/local/control.h.
+        control.send(struct.pack("<IHH200xQII272x", 0x4c544354, 4, 21, 1, attempt, SECOND_NS // 200))
         during = slowest_append(append, lambda: select.select([control], [], [], 0)[0])
         took = time.monotonic() - began
         error, rows = struct.unpack_from("<8xi20xQ", control.recv(4096))

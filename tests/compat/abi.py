@@ -44,9 +44,16 @@ def build_service(root, folder, libleat, include=None):
     sources = sorted(str(path.relative_to(root)) for path in root.glob("service/**/*.c"))
     headers = Path(include or "service/include")
     headers = headers.relative_to(root) if headers.is_relative_to(root) else headers
-    objects = compile_sources(root, sources, folder, more=[f"-I{headers}", "-Iservice"])
-    subprocess.run(["gcc", "-shared", "-Wl,-soname,libleat-service.so.0", *objects.values(), libleat, "-lcrypto",
-                    "-o", library], check=True)
+    more, remote = [f"-I{headers}", "-Iservice"], []
+    if Path(root, "service/remote/leat.proto").exists():  # older releases have no remote caller
+        subprocess.run(["protoc-c", "--proto_path=service/remote", f"--c_out={folder}", "leat.proto"], cwd=root,
+                       check=True)
+        more += [f"-I{folder}", "-Iservice/remote"]
+        sources.append(str(Path(folder, "leat.pb-c.c")))
+        remote = ["-lnghttp2", "-lprotobuf-c", "-lssl"]
+    objects = compile_sources(root, sources, folder, more=more)
+    subprocess.run(["gcc", "-shared", "-Wl,-soname,libleat-service.so.0", *objects.values(), libleat, *remote,
+                    "-lcrypto", "-o", library], check=True)
     return library
 
 

@@ -63,7 +63,8 @@ static const struct field leat_catalogue_row_fields[] = {
     F(leat_catalogue_row, created_ns, "log time of log 0"),
     F(leat_catalogue_row, access.owner_uid, "owner uid"),
     F(leat_catalogue_row, access.grants,
-      "one byte per grant: enum leat_access_who (high 4 bits), leat_access_verb (low)"),
+      "one byte per grant: enum leat_access_who (high 4 bits), leat_access_verb (low). "
+      "From feature level 7 on, a grant without a verb is the right `invoke`"),
     F(leat_catalogue_row, access.ids, "each grant's uid or gid"),
 };
 

@@ -23,9 +23,9 @@ ENOLEADER = -5
 
 
 def check_holds_nothing(node: Node) -> None:
-    folders = [os.path.basename(path) for path in glob.glob(f"{node.data}/w*/log-*")]
+    held = [os.path.basename(path) for path in glob.glob(f"{node.data}/w*/log-*")]
     placed = [row["name"] for row in view(node)["logs"] if node.id in row["replicas"] + row["target"]]
-    check(folders == ["log-0.1"] and not placed, f"node {node.id} has the folders {folders} and the logs {placed}")
+    check(held == ["log-0.1"] and not placed, f"node {node.id} has the folders {held} and the logs {placed}")
 
 
 def names(node: Node) -> set[str] | None:
