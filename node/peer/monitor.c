@@ -5,6 +5,7 @@
  */
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/compare.h"
 #include "transport.h"
 
@@ -26,6 +27,7 @@ void monitor_forget(struct peer_table *peers, unsigned index)
 {
     struct monitor_peer *monitor = &peers->all[index].monitor;
     monitor->health = (struct leat_link_health){0};
+    monitor->hold = (struct monitor_hold){0};
     monitor->counted_ns = monitor->report.heard_ns = 0;
 }
 
@@ -139,6 +141,38 @@ static bool link_is_silent(struct peer_table *peers, struct monitor_peer *monito
            peers->env->now_ns - monitor->direct_ns >= 2 * peers->env->config->election_max_ns;
 }
 
+/* Nothing has come from it lately, by any way. */
+static bool peer_is_dead(const struct peer_table *peers, const struct node_peer *peer,
+                         unsigned inbound)
+{
+    return (inbound & LEAT_TROUBLE_CUT) &&
+           peers_silent_ns(peers, peer) > 2 * peers->env->config->heartbeat_ns;
+}
+
+/* FT10. A link that loses only under load looks sound as soon as it is avoided. So if it fails
+ * again soon after it was trusted, it keeps counting as lossy for a while. Returns its troubles. */
+static unsigned link_hold(const struct peer_table *peers, struct node_peer *peer, unsigned inbound)
+{
+    const unsigned lossy = LEAT_TROUBLE_LOSSY | LEAT_TROUBLE_AVOID;
+    struct monitor_hold *hold = &peer->monitor.hold;
+    uint64_t now_ns = peers->env->now_ns, after_ns = peers->env->config->placement.balance_after_ns;
+    /* A rate limit drops long datagrams first, so it can also look like a small MTU. */
+    if (!(inbound & (LEAT_TROUBLE_CUT | LEAT_TROUBLE_SMALL_MTU)) && (inbound & lossy) != lossy) {
+        hold->is_failing = false;
+        return now_ns < hold->until_ns ? inbound | lossy : inbound;
+    }
+    if (peer_is_dead(peers, peer, inbound))
+        return inbound;
+    if (!hold->is_failing) {
+        bool is_soon = hold->until_ns != 0 && now_ns < hold->until_ns + after_ns;
+        hold->relapses = is_soon ? (uint8_t)least(hold->relapses + 1u, RELAPSES_MAX) : 0;
+    }
+    LEAT_ASSERT(hold->relapses <= RELAPSES_MAX);
+    hold->is_failing = true;
+    hold->until_ns = now_ns + (after_ns << hold->relapses) - after_ns;
+    return inbound;
+}
+
 static void link_judge(struct peer_table *peers, unsigned index)
 {
     const unsigned cut = LEAT_TROUBLE_CUT | LEAT_TROUBLE_AVOID | LEAT_TROUBLE_CONFIRMED;
@@ -150,6 +184,7 @@ static void link_judge(struct peer_table *peers, unsigned index)
         leat_health_troubles(&monitor->health, is_distant || peer->is_client || peers->is_client);
     if (link_is_silent(peers, monitor))
         inbound = cut;
+    inbound = link_hold(peers, peer, inbound);
     if (!relay_is_possible(peers, index))
         inbound |= LEAT_TROUBLE_NO_RELAY;
     unsigned outbound = report ? report->routes[peers->env->self].inbound : 0;
@@ -173,8 +208,7 @@ static const char *trouble_text(unsigned troubles)
 static void link_log_change(struct peer_table *peers, struct node_peer *peer)
 {
     uint8_t named = peer->monitor.both & LEAT_TROUBLE_NAMED;
-    bool is_dead = (peer->monitor.inbound & LEAT_TROUBLE_CUT) &&
-                   peers_silent_ns(peers, peer) > 2 * peers->env->config->heartbeat_ns;
+    bool is_dead = peer_is_dead(peers, peer, peer->monitor.inbound);
     if (peers->env->number != 0 || is_dead || named == peer->monitor.logged)
         return;
     peer->monitor.logged = named;

@@ -43,6 +43,11 @@ struct monitor_peer {
     uint64_t direct_ns, relayed_ns; /* when a message last came each way */
     uint64_t counted_ns;            /* when the present sample of loss began; 0: none has */
     uint32_t counted_sent, counted_heard;
+    struct monitor_hold { /* FT10 */
+        bool is_failing;
+        uint8_t relapses;
+        uint64_t until_ns; /* 0: the link has never failed */
+    } hold;
     struct leat_link_health health;
     struct monitor_report report;
 };

@@ -109,6 +109,11 @@ def relapse(_):
     assert run("slow_sending", sick_then=1, balance_after_ms=4000)["relapse_ms"] >= 7000
 
 
+def link_fails_again(_, fault):
+    """A link that fails twice in a row stays avoided for balance_after, and is then used again."""
+    assert 4000 <= run(fault, sick_then=1, balance_after_ms=4000)["relapse_ms"] < 8000
+
+
 def election(_):
     """The leader dies while one follower is sick. The simulator checks that the other one wins."""
     for seed in range(SEED, SEED + 8):
@@ -120,6 +125,7 @@ SHORT = [
     (leader, {"fault": "lossy_port"}),
     (leader, {"fault": "slow_disk"}),
     (link, {"fault": "cut_link"}),
+    (link_fails_again, {"fault": "lossy_link"}),
     (everyone, {"fault": "slow_sending", "sick_mbit": 100}),
 ]
 CASES = [
@@ -142,6 +148,7 @@ CASES = [
     (placed_by_hand, {}),
     (relay_dies, {}),
     (relapse, {}),
+    *((link_fails_again, {"fault": fault}) for fault in ("cut_receiving", "lossy_link")),
     (election, {}),
 ]
 

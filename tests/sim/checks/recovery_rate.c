@@ -116,17 +116,6 @@ static uint64_t most_changes(void)
     return most;
 }
 
-/* FT7. Returns the time from the fault's end until the preferred nodes lead. */
-static uint64_t relapse(unsigned sick)
-{
-    sickness_begin((enum sickness)draw.sickness, sick, sick);
-    (void)run_lightly(AFTER_NS);
-    sickness_end();
-    uint64_t ended_ns = world.now_ns;
-    await_preferred_leaders("after the second fault");
-    return world.now_ns - ended_ns;
-}
-
 /* FT8 */
 static void kill_leader(unsigned leader, unsigned sick)
 {
@@ -140,15 +129,29 @@ static void kill_leader(unsigned leader, unsigned sick)
         world_fail("L1", "nobody leads a second after the leader's death");
 }
 
-static void await_recovery(unsigned sick)
+static void await_sound_links(unsigned sick)
 {
-    await_preferred_leaders("after the fault");
     for (uint64_t until_ns = world.now_ns + SICK_WAIT_NS;
          !world.ending && troubles_named(sick) != 0;) {
         if (world.now_ns > until_ns)
             world_fail("L5", "a link is still reported after its fault");
         (void)run_lightly(100 * SIM_MS);
     }
+}
+
+/* FT7, FT10. Returns the time from the fault's end until the preferred nodes lead, or until a bad
+ * link is no longer named. */
+static uint64_t relapse(unsigned sick, unsigned leader, bool is_link)
+{
+    sickness_begin((enum sickness)draw.sickness, sick, leader);
+    (void)run_lightly(AFTER_NS);
+    sickness_end();
+    uint64_t ended_ns = world.now_ns;
+    if (is_link)
+        await_sound_links(sick);
+    else
+        await_preferred_leaders("after the second fault");
+    return world.now_ns - ended_ns;
 }
 
 void recovery_rate_run(void)
@@ -190,10 +193,12 @@ void recovery_rate_run(void)
                 world_fail("FT4", "the death of a relay that is not needed deposes the leader");
         }
     }
-    if (draw.sickness != SICK_DEAD && draw.sick_then < THEN_LEADER_DIES)
-        await_recovery(sick);
+    if (draw.sickness != SICK_DEAD && draw.sick_then < THEN_LEADER_DIES) {
+        await_preferred_leaders("after the fault");
+        await_sound_links(sick);
+    }
     uint64_t changes_afterwards = most_changes();
-    uint64_t relapse_ns = draw.sick_then == THEN_RELAPSE ? relapse(sick) : 0;
+    uint64_t relapse_ns = draw.sick_then == THEN_RELAPSE ? relapse(sick, leader, is_link) : 0;
     printf("sick: {\"rate\": %" PRIu64 ", \"changes\": %" PRIu64 ", \"troubles\": %u, "
            "\"leads\": %d, \"stayed\": %d, \"local\": %d, \"changes_afterwards\": %" PRIu64
            ", \"relapse_ms\": %" PRIu64 "}\n",
