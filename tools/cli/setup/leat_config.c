@@ -201,7 +201,8 @@ static void report(const struct plan *plan)
             ? " Then run there, as root:\n"
             : " Put ca.crt and the node's own\n.crt and .key beside it. Keep ca.key off the hosts: "
               "it signs the certificates of new nodes.\nThen run on each host, as root:\n"
-              "  chown leat /etc/leat/node*.key && chmod 600 /etc/leat/node*.key\n");
+              "  chown leat /etc/leat/node*.key && chmod 600 /etc/leat/node*.key\n"
+              "  ln -sf /etc/leat/node[0-9]*.key /etc/leat/node.key\n");
     printf("  leat doctor\n"
            "  runuser -u leat -- leat format --config /etc/leat/leat.yaml\n"
            "  systemctl enable --now leat\n");
