@@ -125,7 +125,7 @@ def cmake_example(prefix):
         f"-DCMAKE_PREFIX_PATH={prefix}", "-DCMAKE_CXX_FLAGS=-Wall -Wextra -Werror")
     run("cmake", "--build", build)
     seats = os.path.join(build, "seats")
-    with contextlib.closing(Cluster(count=1, window="4MiB", arena="16MiB")) as cluster:
+    with contextlib.closing(Cluster(count=1, segment="2MiB", window="4MiB", arena="16MiB")) as cluster:
         env = {**environment(prefix), "LEAT_SOCKET": cluster.start().socket}
         run(os.path.join(prefix, "bin", "leat"), "service", "create", "seats", env=env, timeout=60)
         cluster.helpers.append(subprocess.Popen([seats, "serve"], env=env))
