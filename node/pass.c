@@ -409,7 +409,7 @@ static void pass_timers(struct node_worker *worker)
     admin_tick(&worker->requests);
     tail_tick(&worker->requests);
     operate_tick(&worker->requests);
-    if (worker->deletion)
+    if (worker->deletion || worker->cache_deletion)
         life_tick(worker);
     repair_tick(&worker->logs);
     if (worker->env.now_ns >= worker->logs.walks.due_ns)

@@ -65,7 +65,8 @@ struct node_worker {
     bool full_told;           /* that the disk is full, in the node's log */
     bool deletion_asked;      /* of storage */
     struct node_command *creations[NODE_LIFE_COMMANDS]; /* logs that storage makes; NULL: free */
-    struct node_command *deletion;                      /* a log that ends */
+    struct node_command *deletion;                      /* a log on disk that ends */
+    struct node_command *cache_deletion; /* a tail cache that ends; it never waits for the disk */
     uint64_t cache_request; /* the highest request number of a deleted tail cache (TC6) */
     struct node_trace trace;
     struct leat_core_effects effects; /* of the log that is being gone over */

@@ -325,6 +325,13 @@ static bool life_configure_log(struct node_lifecycle *life, uint32_t at,
     return true;
 }
 
+/* The flag that is set while the worker deletes a copy of this kind. */
+static bool *deletion_flag(struct node_lifecycle *life, const struct life_running *running)
+{
+    bool *flags = running->is_cache || running->stands_in ? life->deletes_cache : life->deletes;
+    return &flags[running->worker];
+}
+
 static void life_delete_log(struct node_lifecycle *life, uint32_t log_id, uint32_t worker,
                             enum node_command_kind kind, bool evicts)
 {
@@ -332,9 +339,9 @@ static void life_delete_log(struct node_lifecycle *life, uint32_t log_id, uint32
     memset(&slot->command, 0, sizeof(slot->command));
     slot->command.kind = kind;
     slot->command.evicts = evicts;
-    slot->command.converts = kind == NODE_COMMAND_MIRROR_DELETE &&
-                             life_is_misfit(life, &life->running[running_find(life, log_id)]);
-    life->deletes[worker] = true;
+    const struct life_running *running = &life->running[running_find(life, log_id)];
+    slot->command.converts = kind == NODE_COMMAND_MIRROR_DELETE && life_is_misfit(life, running);
+    *deletion_flag(life, running) = true;
     slot->command.log_id = log_id;
     slot_start(life, slot);
 }
@@ -360,7 +367,8 @@ static void life_finish(struct node_lifecycle *life, struct life_slot *slot)
     struct life_running *running = &life->running[running_find(life, command->log_id)];
     running->has_command = false;
     life->busy_slots[running->worker]--;
-    life->deletes[running->worker] &= !deletes;
+    LEAT_ASSERT(!deletes || *deletion_flag(life, running));
+    *deletion_flag(life, running) &= !deletes;
     slot->busy = false;
     life->left = true;
     if (command->log && command->log == running->stand_in) {
@@ -426,7 +434,8 @@ static bool life_delete_some(struct node_lifecycle *life)
              !life_is_idle_mirror(life, &life->running[i], now_ns)) ||
             life_waits(life, &life->deleting, id))
             continue;
-        if (!life->deletes[worker] && !life->running[i].has_command && slot_free(life, worker))
+        if (!*deletion_flag(life, &life->running[i]) && !life->running[i].has_command &&
+            slot_free(life, worker))
             life_delete_log(life, id, worker,
                             is_gone ? NODE_COMMAND_LOG_DELETE : NODE_COMMAND_MIRROR_DELETE, evicts);
         left = true;
@@ -461,7 +470,8 @@ static bool life_create_some(struct node_lifecycle *life)
         left = true;
         uint32_t worker = row->log_id % life->config->worker_count;
         bool is_retry = life->creating.failed[row->log_id % NODE_LOGS_MAX];
-        if (life->deletes[worker] || life->busy_slots[worker] >= LIFE_CREATIONS ||
+        if (life->deletes[worker] || life->deletes_cache[worker] ||
+            life->busy_slots[worker] >= LIFE_CREATIONS ||
             (is_retry && life->busy_slots[worker] > 0) || life_makes_place(life, worker))
             continue;
         life->create_from = at + 1;

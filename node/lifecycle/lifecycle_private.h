@@ -100,7 +100,8 @@ struct node_lifecycle {
     struct life_slot slots[LEAT_WORKERS_MAX][NODE_LIFE_COMMANDS];
     uint32_t busy_slots[LEAT_WORKERS_MAX];
     uint32_t worker_logs[LEAT_WORKERS_MAX]; /* of `running` */
-    bool deletes[LEAT_WORKERS_MAX];         /* a worker deletes one log at a time */
+    bool deletes[LEAT_WORKERS_MAX];         /* a worker deletes one log on disk at a time, */
+    bool deletes_cache[LEAT_WORKERS_MAX];   /* and beside it one tail cache */
     uint64_t round_ns;                      /* no round begins before */
 };
 

@@ -172,8 +172,8 @@ bool life_interim_some(struct node_lifecycle *life)
             continue;
         left = true;
         /* one slot stays free, to delete the cache with */
-        if (!life->deletes[worker] && life->busy_slots[worker] + 1 < NODE_LIFE_COMMANDS &&
-            !life_makes_place(life, worker))
+        if (!life->deletes[worker] && !life->deletes_cache[worker] &&
+            life->busy_slots[worker] + 1 < NODE_LIFE_COMMANDS && !life_makes_place(life, worker))
             life_create_log(life, row, LIFE_ASIDE);
     }
     life->has_interims = has_interims;

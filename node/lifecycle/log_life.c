@@ -126,7 +126,9 @@ int life_delete(struct node_worker *worker, struct node_command *command)
     struct node_log *log = worker_log(&worker->logs, command->log_id);
     if (!log)
         return LEAT_ENOLOG;
-    if (worker->deletion ||
+    struct node_command **deletion =
+        log_is_cache(log) ? &worker->cache_deletion : &worker->deletion;
+    if (*deletion ||
         (command->kind == NODE_COMMAND_MIRROR_DELETE && !life_may_drop(worker, log, command)))
         return LEAT_EAGAIN;
     clients_drop_log(&worker->clients, log);
@@ -147,8 +149,7 @@ int life_delete(struct node_worker *worker, struct node_command *command)
         stand_in_end(log);
         mirrors_mark_copying(log->stand_in.replica);
     }
-    worker->deletion = command;
-    worker->deletion_asked = false;
+    *deletion = command;
     command->log = log;
     logger_line(worker->env.out, LEAT_LOG_INFO, "log %u: %s", log->id,
                 command->kind == NODE_COMMAND_MIRROR_DELETE ? "this node's unused copy is deleted"
@@ -159,35 +160,46 @@ int life_delete(struct node_worker *worker, struct node_command *command)
 /* A read that its catch-up still had in flight. */
 void life_read_done(struct node_worker *worker, const struct leat_storage_event *event)
 {
-    LEAT_ASSERT(worker->deletion);
-    struct node_log *log = worker->deletion->log;
+    const struct node_command *deletion = worker->deletion;
+    if (!deletion || deletion->log->index != event->log_index)
+        deletion = worker->cache_deletion;
+    LEAT_ASSERT(deletion && deletion->log->index == event->log_index);
+    struct node_log *log = deletion->log;
     log_send_read_done(log, (unsigned)((struct node_send *)event->cookie - log->sends), event);
 }
 
+static bool life_still_uses(struct node_worker *worker, struct node_log *log)
+{
+    return log_send_pending(log) || log->pages.has_job || worker->logs.retention.log == log ||
+           worker->txns.fetch.reading == log ||
+           leat_port_lowest_referenced(worker->env.port, log->index) != UINT64_MAX;
+}
+
+static void life_end_deletion(struct node_command **deletion)
+{
+    struct node_command *command = *deletion;
+    *deletion = NULL;
+    command->error = LEAT_OK;
+    atomic_store_explicit(&command->done, true, memory_order_release);
+}
+
+/* TC7: a cache makes way for its replica even while another log's deletion waits for the disk. */
 void life_tick(struct node_worker *worker)
 {
-    struct node_command *command = worker->deletion;
-    if (!command || worker->deletion_asked)
-        return;
-    struct node_log *log = command->log;
-    if (log_send_pending(log) || log->pages.has_job || worker->logs.retention.log == log ||
-        worker->txns.fetch.reading == log ||
-        leat_port_lowest_referenced(worker->env.port, log->index) != UINT64_MAX)
-        return;
-    if (log_is_cache(log)) {
-        leat_storage_take_back(worker->env.storage, log->index);
-        life_deleted(worker, log->index);
-        return;
+    if (worker->cache_deletion && !life_still_uses(worker, worker->cache_deletion->log)) {
+        leat_storage_take_back(worker->env.storage, worker->cache_deletion->log->index);
+        life_end_deletion(&worker->cache_deletion);
     }
-    leat_storage_log_delete(worker->env.storage, log->index);
-    worker->deletion_asked = true;
+    if (worker->deletion && !worker->deletion_asked &&
+        !life_still_uses(worker, worker->deletion->log)) {
+        leat_storage_log_delete(worker->env.storage, worker->deletion->log->index);
+        worker->deletion_asked = true;
+    }
 }
 
 void life_deleted(struct node_worker *worker, uint32_t index)
 {
-    struct node_command *command = worker->deletion;
-    LEAT_ASSERT(command && command->log->index == index);
-    worker->deletion = NULL;
-    command->error = LEAT_OK;
-    atomic_store_explicit(&command->done, true, memory_order_release);
+    LEAT_ASSERT(worker->deletion && worker->deletion->log->index == index);
+    worker->deletion_asked = false;
+    life_end_deletion(&worker->deletion);
 }

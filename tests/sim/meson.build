@@ -115,6 +115,13 @@ foreach set : ['nodes=1', 'logs=4', 'stop_ms=100', 'retention_ms=1', 'appends=10
   stop_args += ['--set', set]
 endforeach
 test('sim, retention during a stop', leat_sim, args: stop_args, suite: ['sim', 'unsanitized'], timeout: 300)
+# An idle mirror's deletion waits for the stuck disk when the log needs the vote of that disk's replica.
+stuck_args = sim_args + ['--seed', '4', '--seeds', '3', '--profile', 'bare']
+foreach set : ['upgrade_ms=1', 'sick_disk=1', 'sick_end=5', 'nodes=5', 'workers=1', 'logs=4', 'voters_least=3',
+    'full_mirrors=1', 'mirror_idle_ms=2000', 'safety_ms=300']
+  stuck_args += ['--set', set]
+endforeach
+test('sim, a deletion on a stuck disk', leat_sim, args: stuck_args, suite: ['sim', 'unsanitized'], timeout: 300)
 # Most seeds of these settings reach a rare end of a run, which the checks must accept.
 foreach name, sets : {'the feature level waits for a node': ['late_topics=1'],
     'a tail cache replaces a mirror during the audit': ['late_move=1', 'stream_ms=0', 'nodes=5', 'logs=1',
