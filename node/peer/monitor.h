@@ -43,7 +43,7 @@ struct monitor_peer {
     uint64_t direct_ns, relayed_ns; /* when a message last came each way */
     uint64_t counted_ns;            /* when the present sample of loss began; 0: none has */
     uint32_t counted_sent, counted_heard;
-    struct monitor_hold { /* FT10 */
+    struct monitor_hold { /* FT10: a link that fails again at once stays avoided */
         bool is_failing;
         uint8_t relapses;
         uint64_t until_ns; /* 0: the link has never failed */
