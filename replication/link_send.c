@@ -335,8 +335,6 @@ enum leat_link_timeout leat_link_tick(struct leat_link *link, uint64_t now_ns)
         return link_probes_early(link, now_ns) ? LEAT_LINK_PROBES : LEAT_LINK_WAITS;
     out->is_awaiting = false;
     if (out->pto_count >= SILENT_PROBES && now_ns - out->first_probe_ns >= SILENT_NS) {
-        for (uint32_t sequence = out->floor; sequence != out->next; sequence++)
-            link->lost_total += leat_link_entry(link, sequence)->state < LEAT_LINK_LOST;
         leat_link_give_up(link);
         leat_window_restart(&link->window);
         return LEAT_LINK_IS_SILENT;

@@ -150,8 +150,11 @@ static void test_delay_loses_nothing(void **state)
     }
     assert_int_equal(rig.from.lost_total, 0);
     assert_int_equal(leat_link_tick(&rig.from, rig.now_ns + 1000 * MS), LEAT_LINK_IS_SILENT);
-    assert_int_equal(rig.from.lost_total, 1);
     assert_int_equal(rig.from.window.bytes, 2 * BYTES);
+    /* What a stopped peer has missed is no loss, also when it answers again. */
+    rig.taken++;
+    assert_int_equal(stream(20, 0), 0);
+    assert_int_equal(rig.from.lost_total, 0);
 }
 
 static void test_jitter_does_not_close_the_window(void **state)

@@ -100,6 +100,7 @@ struct leat_link {
     struct leat_window window;
     struct leat_bulk_window bulk;
     uint32_t buffer_count;
+    /* Only a report makes a message lost (LK3), so those to a silent peer never count. */
     uint64_t sent_total, lost_total;
     uint64_t arrived[LEAT_LINK_RING / 64]; /* a bit for each ARRIVED entry */
     uint64_t holds[LEAT_LINK_RING / 64];
