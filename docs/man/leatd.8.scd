@@ -37,7 +37,9 @@ directory once with *leat format* *--config* _FILE_.
 # SIGNALS
 
 *SIGTERM*, *SIGINT*
-	Clean shutdown: the node refuses new appends, transfers leadership and flushes its disk.
+	Clean shutdown: the node refuses new appends, transfers leadership and flushes its disk. It
+	does not wait for requests that need a leader. A change that is under way then fails with
+	LEAT_EDEADLINE, and may still take effect.
 
 *SIGHUP*
 	Reopens *log.file*. A node without a log file shuts down.

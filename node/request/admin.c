@@ -336,6 +336,12 @@ __attribute__((noinline)) static void admin_step(struct request_table *requests,
         admin_finish(request, LEAT_OK, "", requests->logs->catalogue->committed->feature_level);
         return;
     }
+    if (requests->env->closing) {
+        admin_finish(request, LEAT_EDEADLINE,
+                     "this node is stopping; the change may still take effect: ask another node",
+                     0);
+        return;
+    }
     if (requests->env->now_ns - request->began_ns > ADMIN_DEADLINE_NS) {
         admin_finish(request, LEAT_EDEADLINE,
                      log->core.leader == LEAT_CORE_NOBODY

@@ -294,6 +294,12 @@ static void operate_step(struct request_table *requests, struct node_operation *
         operate_finish(requests, operation, LEAT_OK);
         return;
     }
+    if (requests->env->closing) {
+        snprintf(command->text, command->text_bytes,
+                 "this node is stopping: the operation may have taken effect");
+        operate_finish(requests, operation, LEAT_EDEADLINE);
+        return;
+    }
     if (requests->env->now_ns - operation->began_ns > OPERATE_DEADLINE_NS) {
         operate_give_up(requests, operation, log);
         return;

@@ -8,6 +8,9 @@
  *   cluster.c  those that concern nodes and placements, at the leader
  *   libraries.c  whether the attached clients can read a higher feature level
  *   topics.c   those that concern topics and labels, at the leader
+ *
+ * A node that closes takes no packets, and stops only when every command has its answer. So each
+ * of them ends as soon as env->closing is set.
  */
 #ifndef LEAT_NODE_REQUESTS_H
 #define LEAT_NODE_REQUESTS_H

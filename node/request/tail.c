@@ -164,7 +164,8 @@ static void tail_step(struct request_table *requests, struct node_tail_question 
         tail_finish(requests, question, LEAT_EREMOVED);
         return;
     }
-    if (log && log->group.leaves) { /* its client is dismissed only after an answer */
+    /* Its client is dismissed only after an answer. */
+    if (requests->env->closing || (log && log->group.leaves)) {
         tail_finish(requests, question, LEAT_EAGAIN);
         return;
     }

@@ -5,11 +5,13 @@ import json
 import os
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import folders  # noqa: F401
-from cluster import BUILD, LEAT, PATIENCE, check, run_tests, wait_for
+from cluster import BUILD, LEAT, PATIENCE, check, library, run_tests, wait_for
 
 TAILS = os.path.join(BUILD, "tests", "system", "tails")
+EAGAIN = -2
 
 
 def begin(cluster, least):
@@ -71,6 +73,20 @@ def leaderless(cluster):
     check(done.returncode == 1 and "no leader" in done.stderr, f"{done}")
 
 
+def stopping(cluster):
+    """A node that stops can get no answer, so it ends the question before the question's own deadline does."""
+    cluster.start()
+    node, *others = cluster.nodes
+    for other in others:
+        other.kill()
+    before = node.now(0)["counters"]["tail_questions"]
+    with ThreadPoolExecutor() as pool:
+        asked = pool.submit(library().lib.leat_logs_sync, node.socket.encode())
+        wait_for(lambda: node.now(0)["counters"]["tail_questions"] > before, "the question")
+        node.stop()
+        check(asked.result() == EAGAIN, f"the question ended with {asked.result()}")
+
+
 def shared(cluster):
     """Questions that come while a round is on its way share the next one."""
     leader = cluster.start()
@@ -96,6 +112,7 @@ def shared(cluster):
 TESTS = [
     ("questions share a round", shared, {"election": "[6s, 8s]"}),
     ("the tail without a leader", leaderless, {}),
+    ("a node that stops ends its questions", stopping, {}),
     ("the tail of an undisturbed log", undisturbed, {}),
     ("the tail while leaders are paused", paused, {}),
     ("the tail while leaders are killed", killed, {"workers": 2}),
