@@ -14,6 +14,7 @@
 #include "base/text/parse.h"
 #include "base/text/suggest.h"
 #include "common/leat_cli.h"
+#include "common/synonyms.h"
 
 /* An alias applies to every command that has the option. */
 static const struct {
@@ -92,9 +93,19 @@ static const struct cli_option *option_aliased(const struct scan *scan, const ch
 static int fail_unknown(const struct scan *scan, const char *word)
 {
     struct leat_suggestion suggestion = {.typed = word + strspn(word, "-")};
+    if ((strcmp(word, "-c") == 0 || strcmp(word, "--topic-config") == 0) &&
+        option_named(scan, "retention-age"))
+        return cli_usage(scan->common,
+                         "%s is not an option of this command: settings are options of their own, "
+                         "such as --retention-age and --retention-bytes",
+                         word);
     for (size_t i = 0; i < scan->option_count; i++)
         leat_suggest(&suggestion, scan->options[i].name);
     leat_suggest(&suggestion, "help");
+    /* "-replicas" is a mistyped option, and not "-r" with a value. */
+    const char *synonym = cli_option_synonym(word, scan->options, scan->option_count);
+    if (synonym && (!suggestion.best || word[1] == '-' || word[2] == 0))
+        suggestion.best = synonym;
     return cli_usage(scan->common, "%s is not an option of this command%s", word,
                      leat_suggestion_text(&suggestion, "--"));
 }

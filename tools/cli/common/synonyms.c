@@ -84,6 +84,29 @@ static const struct synonym {
     {"metrics", NULL, "counters"},
 };
 
+/* The first row whose option the command has counts. */
+static const struct {
+    const char *typed, *name;
+} option_synonyms[] = {
+    {"-p", "partitions"},
+    {"-r", "replicas"},
+    {"-g", "group"},
+    {"-o", "from"},
+    {"-o", "offset"},
+    {"-t", "topic"},
+    {"-k", "key"},
+    {"-H", "header"},
+    {"-n", "partitions"},
+    {"--num", "partitions"},
+    {"--num", "count"},
+    {"--offset", "from"},
+    {"--topics", "topic"},
+    {"--replication-factor", "replicas"},
+    {"--max-messages", "count"},
+    {"--brokers", "socket"},
+    {"--bootstrap-server", "socket"},
+};
+
 static bool has_later(const char *later, int count, char **words)
 {
     for (int i = 1; i < count && (i == 1 || later[0] == '-'); i++) {
@@ -103,6 +126,21 @@ const char *cli_synonym(int count, char **words)
         if (leat_same_word(first, row->first) &&
             (!row->later || has_later(row->later, count, words)))
             return row->command;
+    }
+    return NULL;
+}
+
+const char *cli_option_synonym(const char *word, const struct cli_option *options, size_t count)
+{
+    size_t length = word[1] == '-' ? strlen(word) : 2; /* a letter's value may be attached */
+    for (size_t i = 0; i < sizeof(option_synonyms) / sizeof(option_synonyms[0]); i++) {
+        const char *typed = option_synonyms[i].typed;
+        if (strlen(typed) != length || strncmp(typed, word, length) != 0)
+            continue;
+        for (size_t k = 0; k < count; k++) {
+            if (strcmp(options[k].name, option_synonyms[i].name) == 0)
+                return options[k].name;
+        }
     }
     return NULL;
 }
