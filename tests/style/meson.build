@@ -3,6 +3,7 @@ test('style', find_program('style.sh'), args: [meson.project_source_root()], pro
   suite: 'unsanitized')
 test('docs', find_program('docs.py'), protocol: 'tap', suite: 'unsanitized')
 test('docs of the APIs', find_program('api_pages.py'), protocol: 'tap', suite: 'unsanitized')
+test('docs, C examples of the man pages', find_program('man_code.py'), protocol: 'tap', suite: 'unsanitized')
 test('docs as a site', find_program('manual.py'), protocol: 'tap', timeout: 120, suite: 'unsanitized')
 # Without git's history and without a cache, this does the same work as the next test.
 test('lint', find_program('../../tools/lint.py'), args: ['--quick', '--build', meson.project_build_root()],
