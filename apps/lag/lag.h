@@ -20,13 +20,19 @@
 enum lag_kind { LAG_CONSUMER, LAG_GROUP, LAG_KAFKA };
 extern const char *const lag_kinds[3]; /* "consumer", "group" and "kafka" */
 
+/* The offsets between a stored one and the end. */
+struct lag {
+    uint64_t left;    /* those that can still be read */
+    uint64_t trimmed; /* those that were trimmed before they were read */
+};
+
 struct lag_row {
     enum lag_kind kind;
     char name[LAG_NAME_BYTES]; /* printable UTF-8 */
     char topic[LAG_NAME_BYTES];
     bool is_of_log; /* `topic` names the log of a consumer */
     int error;      /* why `lag` is not known */
-    uint64_t lag;   /* the offsets after the stored ones, in all partitions */
+    struct lag lag; /* of all partitions */
 };
 
 struct lag_limits {
@@ -46,10 +52,16 @@ struct lag_survey {
 /* A row for each reader and topic. Readers of deleted topics have none. */
 int lag_survey(const char *socket, const struct lag_limits *limits, struct lag_survey *survey);
 
-/* The lag in a partition that ends at `end`. Markers and aborted records at `offset` do not count,
- * because no consumer gets them. */
-uint64_t lag_of_partition(struct leat_topic *topic, uint32_t partition, uint64_t offset,
-                          uint64_t end);
+/* The lag in a partition that ends at `end`. It counts from the first record that a reader at
+ * `offset` would get, so it leaves out trimmed records, and markers and aborted records there. */
+struct lag lag_of_partition(struct leat_topic *topic, uint32_t partition, uint64_t offset,
+                            uint64_t end);
+
+static inline void lag_add(struct lag *total, struct lag lag)
+{
+    total->left += lag.left;
+    total->trimmed += lag.trimmed;
+}
 
 /* A Kafka group in one topic. */
 struct lag_kafka_group {

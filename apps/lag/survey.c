@@ -3,6 +3,7 @@
  * The lag of every consumer and group. See lag.h.
  */
 #include <inttypes.h>
+#include <leat/cluster.h>
 #include <leat/owner.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,7 +11,9 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "base/compare.h"
 #include "base/system/now.h"
+#include "base/text/json.h"
 #include "lag/lag.h"
 
 #define QUESTION_SHARE 4u  /* of the timeout, so that one log without a leader does not take all */
@@ -24,6 +27,8 @@ struct run {
     struct lag_survey *survey;
     struct leat_client *client; /* NULL until a reader is found */
     uint64_t deadline_ns, question_ns;
+    uint32_t *leaderless; /* the logs that had no leader when the client attached, in order */
+    size_t leaderless_count;
 };
 
 /* The length of the printable UTF-8 character at `at`, or 0. */
@@ -56,20 +61,24 @@ void lag_printable(const char *name, char text[LAG_NAME_BYTES])
     (void)snprintf(text + at, HASH_BYTES, "~%016" PRIx64, (uint64_t)XXH64(name, total, 0));
 }
 
-uint64_t lag_of_partition(struct leat_topic *topic, uint32_t partition, uint64_t offset,
-                          uint64_t end)
+struct lag lag_of_partition(struct leat_topic *topic, uint32_t partition, uint64_t offset,
+                            uint64_t end)
 {
     struct leat_topic_reader *reader;
     struct leat_record record;
-    if (offset < end &&
-        leat_partition_reader_open(topic, partition, offset, 0, &reader) == LEAT_OK) {
-        int rc = leat_topic_reader_next(reader, &record, NULL);
+    uint64_t kept = offset, next = offset;
+    if (offset >= end)
+        return (struct lag){0};
+    if (leat_partition_reader_open(topic, partition, offset, 0, &reader) == LEAT_OK) {
+        const struct leat_reader *lane = leat_topic_reader_of(reader, partition);
+        int rc;
+        while ((rc = leat_topic_reader_next(reader, &record, NULL)) == LEAT_ETRIMMED)
+            next = kept = leat_reader_offset(lane);
         if (rc == LEAT_OK || rc == LEAT_EAGAIN)
-            offset = rc == LEAT_OK ? record.offset
-                                   : leat_reader_offset(leat_topic_reader_of(reader, partition));
+            next = rc == LEAT_OK ? record.offset : leat_reader_offset(lane);
         leat_topic_reader_close(reader);
     }
-    return end > offset ? end - offset : 0;
+    return (struct lag){.left = end - least(next, end), .trimmed = least(kept, end) - offset};
 }
 
 static bool is_late(const struct run *run)
@@ -77,10 +86,40 @@ static bool is_late(const struct run *run)
     return leat_now_ns(CLOCK_MONOTONIC) >= run->deadline_ns;
 }
 
+static int log_compare(const void *left, const void *right)
+{
+    uint32_t a = *(const uint32_t *)left, b = *(const uint32_t *)right;
+    return (a > b) - (a < b);
+}
+
+/* A question about such a log would wait for seconds, and leave no time for the other readers. */
+static void leaderless_find(struct run *run)
+{
+    cJSON *view = NULL;
+    (void)leat_json_ask(leat_cluster_status, run->socket, &view);
+    const cJSON *logs = cJSON_GetObjectItemCaseSensitive(view, "logs");
+    run->leaderless = calloc((size_t)cJSON_GetArraySize(logs) + 1, sizeof(*run->leaderless));
+    for (const cJSON *log = logs ? logs->child : NULL; log && run->leaderless; log = log->next) {
+        if (leat_json_number(log, "leader") == 0)
+            run->leaderless[run->leaderless_count++] = (uint32_t)leat_json_number(log, "id");
+    }
+    cJSON_Delete(view);
+}
+
+static bool lacks_leader(const struct run *run, uint32_t log)
+{
+    return run->leaderless_count > 0 &&
+           bsearch(&log, run->leaderless, run->leaderless_count, sizeof(log), log_compare);
+}
+
 static int attach(struct run *run)
 {
-    return run->client ? LEAT_OK
-                       : leat_attach(&(struct leat_options){.socket = run->socket}, &run->client);
+    if (run->client)
+        return LEAT_OK;
+    int rc = leat_attach(&(struct leat_options){.socket = run->socket}, &run->client);
+    if (rc == LEAT_OK)
+        leaderless_find(run);
+    return rc;
 }
 
 /* When the time is up nobody is asked, and the reader counts as omitted. */
@@ -112,12 +151,14 @@ static int row_sum(const struct run *run, struct lag_row *row, struct leat_topic
         uint64_t end = 0;
         if (offsets[i] == LAG_NO_OFFSET)
             continue;
+        if (lacks_leader(run, leat_topic_log(topic, i)))
+            return LEAT_ENOLEADER;
         int rc = is_late(run)
                      ? LEAT_EDEADLINE
                      : leat_topic_offset(topic, i, LEAT_FROM_END, 0, run->question_ns, &end);
         if (rc != LEAT_OK)
             return rc;
-        row->lag += lag_of_partition(topic, i, offsets[i], end);
+        lag_add(&row->lag, lag_of_partition(topic, i, offsets[i], end));
     }
     return LEAT_OK;
 }
@@ -229,5 +270,6 @@ int lag_survey(const char *socket, const struct lag_limits *limits, struct lag_s
     if (rc == LEAT_OK)
         survey->kafka_error = kafka_survey(&run);
     leat_detach(run.client);
+    free(run.leaderless);
     return rc;
 }

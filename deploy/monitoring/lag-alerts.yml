@@ -11,6 +11,14 @@ groups:
           summary: "{{ $labels.name }} is {{ $value }} records behind in {{ $labels.topic }}{{ $labels.log }}."
           action: "Check that its members run: leat group ls, or leat consumer ls."
 
+      - alert: LeatConsumerMissesRecords
+        expr: max without (instance) (leat_consumer_trimmed_records) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} records of {{ $labels.topic }}{{ $labels.log }} were trimmed before {{ $labels.name }} read them."
+          action: "Check that its members run, or raise the retention. Delete it if it is no longer used."
+
       - alert: LeatConsumerLagUnknown
         expr: leat_consumer_lag_unknown > 0
         for: 10m

@@ -314,15 +314,15 @@ a topic: run it again.
 	Like the *log* commands, for all partitions. *topic rm* also deletes consumers and groups.
 
 *consumer ls* [_NAME_] [*--topic* _TOPIC_|*--log* _LOG_] [*--partitions*]
-	Lists consumers and their lag: the number of records after their stored offsets. The lag is
-	unknown if a log has no leader or may not be read. The JSON object then has _error_ instead of
-	_lag_.
+	Lists consumers and their lag: the number of records that they have left to read. Records that
+	were trimmed before they were read are shown apart, in JSON as _trimmed_. The lag is unknown if a
+	log has no leader or may not be read. The JSON object then has _error_ instead of both numbers.
 
 *consumer rm* _NAME_ [*--topic* _TOPIC_|*--log* _LOG_]
 	Deletes a consumer's stored offsets.
 
 *group ls* [_NAME_] [*--topic* _TOPIC_] [*--partitions*]
-	Lists groups with their members and their lag. The _kind_ is *leat* or *kafka*. A Kafka group has
+	Lists groups with their members, and their lag as for consumers. The _kind_ is *leat* or *kafka*. A Kafka group has
 	a row for each topic in which it has stored offsets. Its _log_ is *kafka-state*, and its members
 	list no _partitions_, because Kafka's clients assign those. If the user may not read that log, a
 	warning says that Kafka's groups are missing.

@@ -116,6 +116,8 @@ tests:
       - {series: 'leat_consumer_lag_records{instance="b",name="slow",topic="t"}', values: _x16 20000x4}
       - {series: 'leat_consumer_lag_records{instance="a",name="burst",topic="t"}', values: 0x15 20000x5}
       - {series: 'leat_consumer_lag_records{instance="a",name="quick",topic="t"}', values: 70x20}
+      - {series: 'leat_consumer_trimmed_records{instance="a",name="quick",topic="t"}', values: 0x20}
+      - {series: 'leat_consumer_trimmed_records{instance="a",name="dead",topic="t"}', values: 5x20}
       - {series: 'leat_consumer_lag_unknown{instance="a"}', values: 0x20}
       - {series: 'leat_consumer_lag_unknown{instance="b"}', values: 1x20}
     promql_expr_test:
@@ -123,4 +125,5 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="LeatConsumerBehind",name="slow"}', value: 1}
+          - {labels: '{alertname="LeatConsumerMissesRecords",name="dead"}', value: 1}
           - {labels: '{alertname="LeatConsumerLagUnknown",instance="b"}', value: 1}

@@ -34,5 +34,7 @@ foreach name, row : {'compressed': [[files('test_compressed.py'), 'cb5', 'cb3', 
   test('apps kafka ' + name, python, args: row[0], depends: [kafka_depends, leat_keeper], env: apps_env,
     protocol: 'tap', timeout: 900, priority: 5, suite: ['apps', 'unsanitized'] + row[1])
 endforeach
+lag_survey = executable('lag_survey', 'lag_survey.c', include_directories: inc_leat, dependencies: [base_dep, lag_dep],
+  link_with: libleat.get_static_lib())
 test('apps kafka lag', python, args: files('test_lag.py'), env: apps_env, protocol: 'tap', timeout: 600, priority: 5,
-  depends: [kafka_depends, leat_keeper, leat_grpc, leat_kv, leat_sql], suite: ['apps', 'unsanitized'])
+  depends: [kafka_depends, lag_survey, leat_keeper, leat_grpc, leat_kv, leat_sql], suite: ['apps', 'unsanitized'])

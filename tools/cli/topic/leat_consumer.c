@@ -15,8 +15,9 @@ static const char ls_help[] =
     "usage: leat consumer ls [NAME] [--topic TOPIC | --log LOG] [--partitions] [--json]\n"
     "                        [--socket PATH | --config FILE]\n"
     "\n"
-    "Lists consumers. LAG is the number of records after a consumer's stored offsets. It is '?'\n"
-    "if a log has no leader or may not be read.\n"
+    "Lists consumers. LAG is the number of records that a consumer has left to read. It is '?'\n"
+    "if a log has no leader or may not be read. Records that were trimmed before they were read\n"
+    "are shown on a line of their own.\n"
     "\n"
     "  --topic TOPIC  only the consumers of this topic\n"
     "  --log LOG      only the consumers of this log\n"
@@ -108,8 +109,7 @@ static void ls_table(const cJSON *array, bool shows_partitions)
         printf("%-*s  %-5s  %-*s  %5" PRIu32 "  %12s\n", name_width, at->name,
                at->source[0] ? kind : "-", source_width, at->source[0] ? at->source : "(deleted)",
                at->owner_uid, cli_number_text(object, "lag", text));
-        if (shows_partitions)
-            cli_lag_print(object);
+        cli_lag_print(object, shows_partitions);
     }
 }
 

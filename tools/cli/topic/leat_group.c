@@ -16,9 +16,10 @@ static const char ls_help[] =
     "usage: leat group ls [NAME] [--topic TOPIC] [--partitions] [--json]\n"
     "                     [--socket PATH | --config FILE]\n"
     "\n"
-    "Lists groups and their members. LAG is the number of offsets after the stored ones. It is\n"
+    "Lists groups and their members. LAG is the number of records that are left to read. It is\n"
     "'?' if a log has no leader or may not be read. KIND is leat or kafka. A Kafka group has a\n"
     "row for each of its topics, and is listed only if you may read the log kafka-state.\n"
+    "Records that were trimmed before they were read are shown on a line of their own.\n"
     "\n"
     "  --topic TOPIC  only the groups of this topic\n"
     "  --partitions   also show the offset, end and lag of each partition\n"
@@ -215,8 +216,7 @@ static void ls_table(const cJSON *array, bool shows_partitions)
                cJSON_HasObjectItem(object, "members") ? members : "?",
                cli_number_text(object, "lag", text), kind);
         members_print(object);
-        if (shows_partitions)
-            cli_lag_print(object);
+        cli_lag_print(object, shows_partitions);
     }
 }
 

@@ -64,7 +64,8 @@ int cli_topic_show(const struct cli_common *common);
 
 /* A question about a log without a leader would wait for seconds. `view` may be NULL. */
 bool cli_lacks_leader(const cJSON *view, uint32_t log);
-/* Adds "partitions", and "lag" if that of every partition is known. Returns a library's error. */
+/* Adds "partitions", and "lag" and "trimmed" if every partition has answered. Returns a library's
+ * error. */
 int cli_add_lag(cJSON *object, struct leat_topic *topic, const uint64_t *offsets,
                 const cJSON *view);
 /* Adds "error", unless it is LEAT_OK. */
@@ -81,8 +82,8 @@ int cli_list_readers(const struct cli_common *common, const struct cli_listing *
                      size_t count, bool shows_partitions);
 /* Deletes the log of a "consumer" or "group". */
 int cli_delete_reader(const struct cli_common *common, const char *kind, uint32_t log);
-/* Prints a line for each of an object's "partitions". */
-void cli_lag_print(const cJSON *object);
+/* Prints a line if records were trimmed, and one for each of an object's "partitions". */
+void cli_lag_print(const cJSON *object, bool shows_partitions);
 /* "?" if the object lacks the number. */
 const char *cli_number_text(const cJSON *object, const char *name, char text[24]);
 

@@ -15,9 +15,15 @@ bool cli_lacks_leader(const cJSON *view, uint32_t log)
     return cli_view_log(view, log) && cli_json_number(cli_view_log(view, log), "leader") == 0;
 }
 
+static void lag_put(cJSON *object, struct lag lag)
+{
+    cli_add_number(object, "lag", lag.left);
+    cli_add_number(object, "trimmed", lag.trimmed);
+}
+
 int cli_add_lag(cJSON *object, struct leat_topic *topic, const uint64_t *offsets, const cJSON *view)
 {
-    uint64_t total = 0;
+    struct lag total = {0};
     int error = LEAT_OK;
     cJSON *partitions = cJSON_AddArrayToObject(object, "partitions");
     for (uint32_t i = 0; i < leat_topic_partitions(topic) && !cli_interrupted; i++) {
@@ -35,13 +41,13 @@ int cli_add_lag(cJSON *object, struct leat_topic *topic, const uint64_t *offsets
             error = rc;
             continue;
         }
-        uint64_t lag = lag_of_partition(topic, i, offsets[i], end);
+        struct lag lag = lag_of_partition(topic, i, offsets[i], end);
         cli_add_number(one, "end", end);
-        cli_add_number(one, "lag", lag);
-        total += lag;
+        lag_put(one, lag);
+        lag_add(&total, lag);
     }
     if (error == LEAT_OK && !cli_interrupted)
-        cli_add_number(object, "lag", total);
+        lag_put(object, total);
     return error;
 }
 
@@ -60,15 +66,23 @@ const char *cli_number_text(const cJSON *object, const char *name, char text[24]
     return text;
 }
 
-void cli_lag_print(const cJSON *object)
+void cli_lag_print(const cJSON *object, bool shows_partitions)
 {
     char end[24], lag[24];
     const cJSON *one;
+    if (cli_json_number(object, "trimmed") > 0)
+        printf("  trimmed before they were read: %" PRIu64 " records\n",
+               cli_json_number(object, "trimmed"));
+    if (!shows_partitions)
+        return;
     cJSON_ArrayForEach(one, cJSON_GetObjectItemCaseSensitive(object, "partitions"))
     {
-        printf("  partition %" PRIu64 ": offset %" PRIu64 ", end %s, lag %s\n",
+        printf("  partition %" PRIu64 ": offset %" PRIu64 ", end %s, lag %s",
                cli_json_number(one, "partition"), cli_json_number(one, "offset"),
                cli_number_text(one, "end", end), cli_number_text(one, "lag", lag));
+        if (cli_json_number(one, "trimmed") > 0)
+            printf(", trimmed %" PRIu64, cli_json_number(one, "trimmed"));
+        putchar('\n');
     }
 }
 
