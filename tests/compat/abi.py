@@ -5,6 +5,8 @@ import shutil
 import subprocess
 from pathlib import Path
 
+from google.protobuf.descriptor_pb2 import FileDescriptorSet
+
 GCC = ["ccache", "gcc"] if shutil.which("ccache") else ["gcc"]
 FLAGS = ["-std=c11", "-g", "-O0", "-fPIC", "-fvisibility=hidden", "-D_GNU_SOURCE", "-D_FILE_OFFSET_BITS=64",
          '-DLEAT_VERSION="0"']
@@ -63,6 +65,16 @@ def describe(library, include, output):
                     "--no-corpus-path", "--no-comp-dir-path", "--no-show-locs", "--no-elf-needed",
                     "--out-file", output, library], check=True)
     return output
+
+
+def messages(proto, folder):
+    """The methods, fields and values of a .proto file, with all that generated code and the wire depend on."""
+    output = Path(folder, "descriptors")
+    subprocess.run(["protoc", f"-I{proto.parent}", f"--descriptor_set_out={output}", proto.name], check=True)
+    file, = FileDescriptorSet.FromString(output.read_bytes()).file
+    parts = [(each, each.method) for each in file.service] + [(each, each.field) for each in file.message_type]
+    parts += [(each, each.value) for each in file.enum_type]
+    return {" ".join(f"{file.package}.{each.name} {item}".split()) for each, items in parts for item in items}
 
 
 def constants(names_from, include, folder, *more_includes):

@@ -7,33 +7,51 @@ import shlex
 import subprocess
 
 from fixtures import leat
-from cluster import LEAT, LEATD, PATIENCE, wait_for
+from cluster import LEAT, LEATD, PATIENCE, check, wait_for
 
 SETTINGS = {"segment": "1MiB", "arena": "2MiB", "window": "512KiB", "largest_entry": "64KiB", "election": "[500ms, 1s]"}
 STOP = "(stop the nodes)"
 SERVE = "(serve the service tally)"
+OPEN = "(open a session of tally)"
+STEPS = STOP, SERVE, OPEN
 
 # A service needs a larger window than SETTINGS has, so these run on the cluster in $DIR/local.
 SERVICE_LINES = [
     "leat service create tally --replicas 1 --segment 4MiB --arena 16MiB --retention-bytes 1GiB --retention-age 30d"
     " --snapshot-bytes 8MiB --output-retention-bytes 1GiB --output-retention-age 30d --size-limit 4GiB"
     " --allow user:54321:call --timeout 60 --json",
-    "leat service configure tally --retention-age 0 --size-limit 0 --json",
-    "leat service allow tally everyone:read user:54321:serve --json",
+    "leat service configure tally --retention-age 0 --size-limit 0 --snapshot-age 1d --json",
+    "leat service allow tally everyone:read user:54321:serve user:54322:invoke --json",
     SERVE,
     "leat service call tally 'add 5' --timeout 60 --json", "leat service call tally --raw < add 1",
+    "leat service query tally total --timeout 60 --json", "leat service query tally --raw < echo a",
+    "leat service query tally nonsense --json", "leat service events tally --from start --follow --count 2 --json",
+    "leat service events tally --from end -f --count 0",
+    "leat service call tally 'add 2' --gateways $GATEWAY --timeout 60 --json",
+    "leat service query tally total --gateways $GATEWAY --timeout 60 --json",
+    r"leat service call tally a --gateways $GATEWAY --user nobody --password-file /dev/stdin --json < wrong\n",
+    "leat service query tally total --gateways $GATEWAY --tls --ca-file $DIR/certs/ca.crt --timeout 1 --json",
+    "leat top --listen $GATEWAY",
+    OPEN,
+    "leat service sessions tally --timeout 60 --json", "leat service close tally $SESSION --timeout 60 --json",
+    "leat service snapshot tally --force --json",
     "leat service snapshot tally --timeout 60 --json", "leat service upgrade tally 2 --force --timeout 60 --json",
     "leat service ls --json", "leat service ls --names", "leat service info tally --json",
     "leat service skip tally 999 --json", "leat service discard tally 999 --json",
+    "leat service skip tally 999 --timer 1 --json", "leat service skip tally 999 --session 1 --json",
+    "leat service skip tally 999 --command --json",
     "leat service resume tally --accept-loss --json", "leat service replay tally --json -- $TALLY tally 2",
     "leat service replay tally --from-snapshot 999 --json -- $TALLY tally 2",
     "leat backup $DIR/tally --service tally --max-pause 2s --json",
     "leat service replay tally --backup $DIR/missing --json -- $TALLY tally 2", "leat service rm tally --yes --json",
-    "leat restore $DIR/tally --service tally --run 1 --json", "leat service rm tally --yes",
+    "leat restore $DIR/tally --service tally --run 1 --arena 16MiB --json", "leat service rm tally --yes",
+    "leat service create former --replicas 1 --segment 4MiB --format 1 --json",
+    "leat service upgrade former --format 2 --timeout 60 --json", "leat service rm former --yes",
 ]
 # The command lines that make_release.py records. Together they have every flag. The input follows
 # " < ", with Python's escapes. $CONFIG, $SOCKET and $DATA are node 1's. $PEER is node 2's data directory,
-# and $DIR one for any files. $TALLY is the release's test service.
+# and $DIR one for any files. $TALLY is the release's test service. $GATEWAY is the address of leat-grpc in
+# $DIR/local, and $SESSION an open session there.
 LINES = [
     "leat --version", "leat --help", "leat help append", "leat log --help", "leat nonsense --json",
     "leatd --version", "leatd -V", "leatd --help", "leatd -h", "leatd", "leatd --config $CONFIG --check",
@@ -112,6 +130,7 @@ LINES = [
     "leat restore $DIR/clicks --database shop --json", "leat verify --transactions --json",
     "leat topic create quotes --partitions 1 --segment 1MiB --compact --compact-within 1d --json",
     "leat node upgrade --level 6 --json", "leat node add 10.77.0.11:7400 --client --id 11 --json",
+    "leat node upgrade --force --json", "leat top --interval 0.1 --json",
     "leat node cancel 11", "leat doctor --link 99 --seconds 0.1 --timeout 30 --config $CONFIG --json",
     "leat cert init --config $CONFIG --dir $DIR/certs --json",
     "leat cert issue 1 2 --dir $DIR/certs --ca $DIR/certs/ca.crt --ca-key $DIR/certs/ca.key --serial 7"
@@ -119,19 +138,23 @@ LINES = [
     "leat cert ls --dir $DIR/certs --json", "leat cert ls --json", "leat cert revoke 2 --serial 7 --json",
     "leat config init --hosts 10.77.0.1,10.77.0.2,10.77.0.3 --dir $DIR/hosts --net af_packet --interface eth9"
     " --racks a,b,c --mtu 9000 --cores 2,3 --data-dir /srv/leat --metrics :9400 --no-encrypt",
-    "leat cluster up --dir $DIR/local --nodes 1 --net udp --timeout 60 --json",
+    "leat cluster up --dir $DIR/local --nodes 1 --net udp --grpc --grpc-port 0 --timeout 60 --json",
     "leat cluster status --dir $DIR/local --json",
     *(re.sub("^leat ", "leat --config $DIR/local/node1.yaml ", line) for line in SERVICE_LINES),
     "leat cluster stop 1 --dir $DIR/local --json", "leat cluster start 1 --dir $DIR/local --timeout 60 --json",
     "leat cluster add --rack r2 --dir $DIR/local --timeout 60 --json",
+    "leat --config $DIR/local/node1.yaml node prefer --rack r2 --json",
+    "leat --config $DIR/local/node1.yaml node prefer --rack r2 --end --json",
     "leat cluster replace 2 --rack r2 --dir $DIR/local --timeout 60 --json",
     "leat cluster remove 3 --dir $DIR/local --timeout 60 --json",
     "leat cluster add --client --dir $DIR/local --timeout 60 --json", "leat cluster kill 1 --dir $DIR/local --json",
     "leat cluster down --dir $DIR/local --purge --json", "leat lock --help",
     "leat cluster up --dir $DIR/later --no-start --net udp --replicated --encrypt --sql --sql-port 13306 --kv"
-    " --kv-port 16379 --kafka --kafka-port 19092 --json", "leat cluster down --dir $DIR/later --purge",
+    " --kv-port 16379 --kafka --kafka-port 19092 --feature-level 6 --json",
+    "leat cluster down --dir $DIR/later --purge",
     STOP,
-    "leat status --json", "leat format --config $CONFIG --json", "leat format --config $CONFIG.new --json",
+    "leat status --json", "leat format --config $CONFIG --json",
+    "leat format --config $CONFIG.new --feature-level 5 --json",
     "leat inspect $DATA --identity --logs --votes --journal --segments --frames --json", "leat inspect $DATA",
     "leat verify $DATA --json", "leat verify --log default --begin 0 --end 64 --digest --json $DATA $PEER",
     "leat verify $DATA/missing --json", "leat format --config $CONFIG.new --join nonsense --json",
@@ -158,8 +181,22 @@ def fields(value, path, key=""):
     return {f"{path}: {'number' if type(value) in (int, float) else type(value).__name__}"}
 
 
+def local_node(cluster):
+    return json.loads(subprocess.check_output([LEAT, "cluster", "status", "--dir", f"{cluster.dir}/local",
+                                               "--json"]))["nodes"][0]
+
+
+def local_sessions(cluster):
+    return json.loads(subprocess.check_output([LEAT, "service", "sessions", "tally", "--json", "--socket",
+                                               local_node(cluster)["socket"]]))["sessions"]
+
+
 def observe(node, line):
     command, _, data = line.partition(" < ")
+    if "$GATEWAY" in command:
+        command = command.replace("$GATEWAY", local_node(node.cluster)["grpc"])
+    if "$SESSION" in command:
+        command = command.replace("$SESSION", str(local_sessions(node.cluster)[-1]["session"]))
     for name, value in (("$CONFIG", node.config), ("$SOCKET", node.socket), ("$DATA", node.data),
                         ("$PEER", node.cluster.nodes[1].data), ("$DIR", node.cluster.dir)):
         command = command.replace(name, value)
@@ -171,6 +208,8 @@ def observe(node, line):
     if "--json" in words:
         for row in map(json.loads, done.stdout.splitlines()):
             found |= fields(row, row.get("kind", ""))
+        if words[1] == "top":  # any of its figures may be null, and any list empty
+            found = {re.split(": | = ", fact)[0].removesuffix("[]") for fact in found}
     elif words[1:2] == ["tail"] or "--names" in words:
         found.add(f"stdout {done.stdout}")
     return found
@@ -196,8 +235,12 @@ def run(cluster, lines, tally):
             cluster.level()
             cluster.verify_digests()
         if line == SERVE:
-            local = json.loads(subprocess.check_output([LEAT, "cluster", "status", "--dir", f"{cluster.dir}/local",
-                                                        "--json"]))["nodes"][0]["socket"]
+            local = local_node(cluster)["socket"]
             cluster.helpers.append(subprocess.Popen([tally, "tally", "2"], stderr=subprocess.DEVNULL,
                                                     env={**os.environ, "LEAT_SOCKET": local}))
-        yield line, set() if line in (STOP, SERVE) else observe(node, line.replace("$TALLY", tally))
+        if line == OPEN:
+            caller = subprocess.Popen([tally], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+            cluster.helpers.append(caller)
+            print(f"open {local} tally ann {int(60000 * PATIENCE)} 3600000", file=caller.stdin, flush=True)
+            check(caller.stdout.readline().startswith("ok"), "the session did not open")
+        yield line, set() if line in STEPS else observe(node, line.replace("$TALLY", tally))

@@ -27,10 +27,12 @@ import abi  # noqa: E402
 import binding  # noqa: E402
 import commands  # noqa: E402
 import gateway_data  # noqa: E402
+import service_data  # noqa: E402
 from fixtures import HERE, digest, leat, pack, read_log, records, run, set_boot_id  # noqa: E402
 from cluster import BUILD, LEAT, Cluster, check, wait_for  # noqa: E402
 
 MIB = 1 << 20
+TALLY = os.path.join(BUILD, "tests/apps/service/tally")
 SETTINGS = {"segment": "1MiB", "arena": "2MiB", "window": "512KiB", "largest_entry": "64KiB"}
 
 
@@ -129,14 +131,13 @@ def record_data(release, preload):
 
 def record_commands(release):
     """Keeps what three runs have in common."""
-    runs, tally = [], os.path.join(BUILD, "tests/apps/service/tally")
+    runs = []
     for _ in range(3):
         with closing(Cluster(**commands.SETTINGS)) as cluster:
-            runs.append([found for _, found in commands.run(cluster, commands.LINES, tally)])
+            runs.append([found for _, found in commands.run(cluster, commands.LINES, TALLY)])
     rows = [[line, sorted(set.intersection(*found))] for line, *found in zip(commands.LINES, *runs)]
     for line, found in rows:
-        check(line in (commands.STOP, commands.SERVE) or any(fact.startswith("exit code") for fact in found),
-              f"{line}: its exit varies")
+        check(line in commands.STEPS or any(fact.startswith("exit code") for fact in found), f"{line}: its exit varies")
     write_json(release / "commands.json", rows)
 
 
@@ -150,12 +151,21 @@ def record_gateways(release):
         write_json(release / "gateways.json", {"cluster": cluster.uuid, "interfaces": sorted(interfaces)})
 
 
+def record_services(release):
+    with closing(Cluster(**service_data.SETTINGS)) as cluster:
+        interfaces = service_data.write(cluster, TALLY)
+        cluster.nodes[0].stop()
+        pack(cluster, release / "services.tar.xz", arenas=False)
+        write_json(release / "services.json", {"cluster": cluster.uuid, "interfaces": sorted(interfaces)})
+
+
 def main():
     release, source = HERE / sys.argv[1], Path(sys.argv[2]).resolve()
     shutil.copytree(source / "include", release / "include", dirs_exist_ok=True)
     shutil.copytree(source / "service/include", release / "service", dirs_exist_ok=True)
-    for program in source / "examples/counter.c", *source.glob("tests/apps/service/tally*.[ch]"):
-        shutil.copy(program, release)
+    for file in ("examples/counter.c", "tests/bindings/cpp_checks.cpp", "service/remote/leat.proto",
+                 *source.glob("tests/apps/service/tally*.[ch]")):
+        shutil.copy(source / file, release)
     (release / "config").mkdir(exist_ok=True)
     for config in source.glob("docs/leat.*.yaml"):
         shutil.copy(config, release / "config")
@@ -168,6 +178,7 @@ def main():
         subprocess.run(["gcc", "-shared", "-fPIC", "-D_GNU_SOURCE", HERE / "boot_id.c", "-o", preload], check=True)
         record_data(release, preload)
     record_gateways(release)
+    record_services(release)
     record_commands(release)
     (release / "bindings").mkdir(exist_ok=True)
     for language in binding.LANGUAGES:

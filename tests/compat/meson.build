@@ -20,14 +20,16 @@ foreach pair : [['abi', 'short'], ['data', 'short'], ['data', 'slow'], ['interfa
   name = pair[0]
   stage = pair[1]
   test('compat ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
-    depends: [leatd, leat, leat_keeper, libleat.get_shared_lib(), libservice, compat_boot_id, compat_programs, transact, owner],
+    depends: [leatd, leat, leat_keeper, leat_grpc, libleat.get_shared_lib(), libservice, compat_boot_id, compat_programs,
+              transact, owner],
     env: {'LEAT_BUILD': meson.project_build_root(), 'LEAT_BOOT_ID_PRELOAD': compat_boot_id.full_path(),
           'MALLOC_PERTURB_': '0', 'LEAT_TEST_STAGE': stage},
     protocol: 'tap', timeout: 240, priority: 6, suite: ['compat', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
 endforeach
 compat_env = {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}
 test('compat gateways', python, args: files('test_gateways.py'),
-  depends: [leatd, leat, leat_kv, leat_sql, leat_kafka, libleat.get_shared_lib(), compat_counters],
+  depends: [leatd, leat, leat_kv, leat_sql, leat_kafka, leat_grpc, libleat.get_shared_lib(), compat_counters,
+            compat_programs],
   env: compat_env, protocol: 'tap', timeout: 240, suite: ['compat', 'unsanitized'])
 test('compat sql upgrade', python, args: files('test_sql_upgrade.py'),
   depends: [leatd, leat, leat_sql, libleat.get_shared_lib()],

@@ -16,6 +16,7 @@ from tap import run_tests
 ROOT = HERE.parent.parent
 MAP = ROOT / "client/libleat.map"
 SERVICE = ROOT / "service/include"
+PROTO = ROOT / "service/remote/leat.proto"
 SERVICE_RELEASES = [release for release in RELEASES if (release / "libleat-service.abi").exists()]
 FIRST, FIRST_WITH_SERVICE = HERE / "b7d519a", HERE / "5ebc2217"
 
@@ -112,6 +113,25 @@ def changed_string_is_caught(folder):
     check([line.split()[0] for line in changed] == ["LEAT_DEFAULT_SOCKET"], f"{changed}")
 
 
+def messages_are_kept(release, folder):
+    changed = abi.messages(release / "leat.proto", folder) - abi.messages(PROTO, folder)
+    check(not changed, f"no longer so: {sorted(changed)}")
+
+
+def changed_field_is_caught(folder):
+    edited = Path(folder, "leat.proto")
+    edited.write_text(PROTO.read_text(encoding="utf-8").replace("bool close = 5", "bool close = 99"), encoding="utf-8")
+    changed = abi.messages(PROTO, folder) - abi.messages(edited, folder)
+    check(len(changed) == 1 and 'SessionRequest name: "close"' in min(changed), f"{changed}")
+
+
+def cpp_program_compiles(release, _):
+    """leat.hpp is only a header, so it has no ABI."""
+    done = subprocess.run(["c++", "-std=c++17", "-fsyntax-only", f"-I{ROOT}/include", f"-I{SERVICE}",
+                           release / "cpp_checks.cpp"], capture_output=True, text=True)
+    check(done.returncode == 0, done.stderr)
+
+
 @cache
 def inputs():
     return digest([*(ROOT / part for part in ("include", "base", "client", "service")), *RELEASES,
@@ -134,6 +154,11 @@ def main():
             *[(f"the constants of {r.name} are kept", partial(constants_are_kept, r)) for r in RELEASES],
             *[(f"the ABI of {r.name}'s libleat-service is kept", partial(service_is_kept, objects, r))
               for r in SERVICE_RELEASES],
+            *[(f"the leat.proto of {r.name} is kept", partial(messages_are_kept, r))
+              for r in RELEASES if (r / "leat.proto").exists()],
+            *[(f"the C++ program of {r.name} compiles", partial(cpp_program_compiles, r))
+              for r in RELEASES if (r / "cpp_checks.cpp").exists()],
+            ("a changed field of leat.proto is caught", changed_field_is_caught),
             ("a changed table of callbacks is caught", partial(changed_callbacks_are_caught, objects)),
             ("a changed struct is caught", partial(changed_struct_is_caught, objects)),
             ("a removed function is caught", partial(removed_function_is_caught, objects)),

@@ -7,6 +7,7 @@ from functools import partial
 
 import gateway_data
 import keyspace_data
+import service_data
 from fixtures import HERE, leat, unpack, unpack_backup, verify
 from cluster import BUILD, check
 from gateways import Gateway, run_gateway_tests
@@ -51,6 +52,13 @@ def restores(release, cluster):
     gateway_data.check_and_continue(node, *gateway_data.gateways(node), counter(release))
 
 
+def service_opens(release, cluster):
+    node, manifest = start(cluster, release / "services")
+    tally = os.path.join(BUILD, "tests/compat", f"tally-{release.name}")
+    missing = set(manifest["interfaces"]) - service_data.check_and_continue(node, tally)
+    check(not missing, f"options and metrics that are gone: {sorted(missing)}")
+
+
 def keyspace_opens(version, cluster):
     node, manifest = start(cluster, HERE / f"keyspace{version}/cluster")
     client = Client(Gateway(node, "kv").start().port)
@@ -82,7 +90,9 @@ sys.exit(run_gateway_tests([("storage format 13 opens", format13_opens, gateway_
                             ("compressed batches open and restore", compressed_opens, gateway_data.SETTINGS),
                             ("storage format 12 opens", format12_opens, gateway_data.SETTINGS),
                             *((f"a keyspace of version {version} opens", partial(keyspace_opens, version),
-                               gateway_data.SETTINGS) for version in (2, 3))] + [
+                               gateway_data.SETTINGS) for version in (2, 3)),
+                            *((f"the service of {path.parent.name} opens", partial(service_opens, path.parent),
+                               service_data.SETTINGS) for path in sorted(HERE.glob("*/services.json")))] + [
     test for release in RELEASES for test in (
         (f"the gateways' data of {release.name} opens", partial(opens, release), gateway_data.SETTINGS),
         (f"its backup by {release.name} restores", partial(restores, release), gateway_data.SETTINGS))]))
