@@ -122,7 +122,7 @@ static void control_judge(struct survey *survey)
         const struct member *member = &control->members[i];
         survey->offset = greater(survey->offset, member->offset);
         survey->version = greater(survey->version, member->version);
-        if (!member_is_alive(member, survey->now_ns))
+        if (!survey_process_runs(survey, member))
             continue;
         if (member->progress.format != 0) /* the step to format 2 may have been interrupted */
             survey->format = member->progress.format;

@@ -45,6 +45,13 @@ struct survey {
     char problems[SURVEY_PROBLEMS][2 * CONTROL_TEXT_BYTES]; /* each is empty, or explains */
 };
 
+/* A restored service lists the processes that ran at its backup, and their reports may be recent.
+ */
+static inline bool survey_process_runs(const struct survey *survey, const struct member *member)
+{
+    return member_is_alive(member, survey->now_ns) && member->seen_ns >= survey->store.created_ns;
+}
+
 /* In order of creation. Free *ret_services. Errors: as leat_topic_list. */
 int survey_list(const char *socket, struct listed_service **ret_services, size_t *ret_count);
 /* Fills the survey as far as it can. An error is also one of its first two problems. Close its

@@ -37,6 +37,25 @@ def backup_format_7_restores(cluster: Cluster) -> None:
     check_fixture(cluster)
 
 
+def a_restored_service_has_no_process(cluster: Cluster) -> None:
+    """The backup holds a process's report, which is still recent."""
+    service = Service(cluster)
+    process = service.serve()
+
+    def state() -> str:
+        return next(row["state"] for row in ask(service.node, "top", "--interval", "100ms")["rows"]
+                    if row["name"] == service.name)
+    until(lambda: state() == "ok", "leat top to see the process")
+    run(service.node, "backup", f"{cluster.dir}/backup")
+    process.kill()
+    service.do("rm", "-y")
+    run(service.node, "restore", f"{cluster.dir}/backup")
+    same(service.do("info")["processes"], [], "the processes")
+    check(state() != "ok", "leat top shows it as ok")
+    service.serve()
+    until(lambda: state() == "ok", "leat top to see the new process")
+
+
 def contents(service: Service) -> list[list[tuple[object, ...]]]:
     return [[(each.offset, each.time_ns, each.key, each.headers, each.value) for each in service.records(part)]
             for part in ("in", "out")]
@@ -92,4 +111,4 @@ def backups_under_a_load_of_runs(cluster: Cluster) -> None:
 
 if __name__ == "__main__":
     main((storage_format_14_opens, SETTINGS), (backup_format_7_restores, nodes(1) | {"feature_level": 6}),
-         (backups_under_a_load_of_runs, nodes()))
+         (a_restored_service_has_no_process, nodes(1)), (backups_under_a_load_of_runs, nodes()))

@@ -202,7 +202,7 @@ static void control_add(cJSON *root, const struct control *control)
     cJSON *rows = cJSON_AddArrayToObject(root, "processes");
     for (unsigned i = 0; i < CONTROL_MEMBERS; i++) {
         const struct member *member = &control->members[i];
-        if (!member_is_alive(member, survey.now_ns))
+        if (!survey_process_runs(&survey, member))
             continue;
         cJSON *row = row_add(rows);
         cJSON_AddStringToObject(row, "host", member->host);
@@ -288,7 +288,7 @@ static void control_print(const struct control *control)
                "HOST\n");
     for (unsigned i = 0; i < CONTROL_MEMBERS; i++) {
         const struct member *member = &control->members[i];
-        if (member_is_alive(member, survey.now_ns))
+        if (survey_process_runs(&survey, member))
             printf("%7" PRIu32 "  %-9s  %12" PRIu64 "  %8s  %11" PRIu64 "  %8" PRIu32 "  %8" PRIu32
                    "  %s%s\n",
                    member->pid, roles[member->role], member->offset,
