@@ -214,6 +214,8 @@ static int command_run(struct node_worker *worker, struct node_command *command)
         return clients_detach(&worker->clients, command);
     case NODE_COMMAND_STATUS:
         node_status_fill(worker, command->status);
+        if (command->status->asks_leaders && command->status->cursor == STATUS_CURSOR_END)
+            return status_leaders_begin(worker, command);
         return LEAT_OK;
     case NODE_COMMAND_CATALOGUE:
         if (mirrors_await_catalogue(worker, command))

@@ -409,6 +409,8 @@ static void pass_timers(struct node_worker *worker)
     admin_tick(&worker->requests);
     tail_tick(&worker->requests);
     operate_tick(&worker->requests);
+    if (worker->leaders_asking)
+        status_leaders_tick(worker);
     if (worker->deletion || worker->cache_deletion)
         life_tick(worker);
     repair_tick(&worker->logs);

@@ -236,7 +236,19 @@ pass_take_message(struct node_worker *worker, const struct leat_packet *packet,
     return true;
 }
 
-/* The kinds of wire_fitness.h. A relayed message has no packet that could be retained. */
+static bool pass_take_figures(struct node_worker *worker, unsigned index,
+                              const struct leat_wire_view *view)
+{
+    struct node_link *link = &worker->peers.all[index].links[view->header->worker];
+    if (!link->known || view->header->from_incarnation != link->incarnation)
+        peers_hear_stranger(&worker->logs, index, view->header);
+    else if (peers_take_once(&worker->peers, link, view->header))
+        status_leaders_take(worker, index, view);
+    return true;
+}
+
+/* FIGURES, and the kinds of wire_fitness.h. A relayed message has no packet that could be retained.
+ */
 __attribute__((noinline)) static bool pass_take_monitoring(struct node_worker *worker,
                                                            const struct leat_packet *packet,
                                                            const struct leat_wire_view *view)
@@ -246,8 +258,12 @@ __attribute__((noinline)) static bool pass_take_monitoring(struct node_worker *w
         struct leat_wire_view inner;
         int origin = relay_take(&worker->peers, packet->peer, packet->was_sealed, view, &inner);
         const struct leat_packet relayed = {.peer = (uint16_t)origin};
+        if (origin >= 0 && inner.header->kind == LEAT_WIRE_FIGURES)
+            return pass_take_figures(worker, (unsigned)origin, &inner);
         return origin < 0 || pass_take_message(worker, &relayed, &inner, false);
     }
+    if (view->header->kind == LEAT_WIRE_FIGURES)
+        return pass_take_figures(worker, packet->peer, view);
     if (!link->known || view->header->from_incarnation != link->incarnation)
         peers_hear_stranger(&worker->logs, packet->peer, view->header);
     else if (view->header->kind == LEAT_WIRE_FITNESS)

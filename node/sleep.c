@@ -87,7 +87,8 @@ static bool sleep_has_requests(const struct node_worker *worker)
     return (requests->admin && requests->admin->waiting > 0) || requests->operation_count > 0 ||
            worker->env.tail_count > 0 || worker->logs.repair.count > 0 ||
            worker->logs.fetch.count > 0 || worker->deletion || worker->cache_deletion ||
-           worker->parking.count > 0 || worker->cuts.is_busy || worker->env.draining;
+           worker->parking.count > 0 || worker->cuts.is_busy || worker->leaders_asking ||
+           worker->env.draining;
 }
 
 /* A source that cannot wake the worker is polled, less often the longer nothing has happened. */

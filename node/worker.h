@@ -67,6 +67,8 @@ struct node_worker {
     struct node_command *creations[NODE_LIFE_COMMANDS]; /* logs that storage makes; NULL: free */
     struct node_command *deletion;                      /* a log on disk that ends */
     struct node_command *cache_deletion; /* a tail cache that ends; it never waits for the disk */
+    struct node_command *leaders_asking; /* the first status that waits for leaders' figures */
+    uint64_t leaders_request;
     uint64_t cache_request; /* the highest request number of a deleted tail cache (TC6) */
     struct node_trace trace;
     struct leat_core_effects effects; /* of the log that is being gone over */
@@ -130,6 +132,11 @@ int log_apply_commits(struct node_worker *worker, struct node_log *log);
 void node_status_fill(struct node_worker *worker, struct node_status *status);
 /* status_view.c: the same for the cluster view. */
 void node_view_fill(const struct node_worker *worker, struct node_status *status);
+/* status_leaders.c: after this worker's own part, the figures of the logs that peers lead. */
+int status_leaders_begin(struct node_worker *worker, struct node_command *command);
+void status_leaders_take(struct node_worker *worker, unsigned peer,
+                         const struct leat_wire_view *view);
+void status_leaders_tick(struct node_worker *worker);
 
 /* trace.c: unlinks what a former life left; makes a file if configured. */
 int trace_open(struct node_worker *worker, char *error, unsigned error_bytes);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "client_private.h"
+#include "include/client/catalogue.h"
 
 #define STATUS_BYTES_MAX (64u << 20)
 
@@ -88,6 +89,13 @@ int leat_status_log(const char *socket, uint32_t log, char **ret_json)
 {
     struct leat_control_request request = client_request(LEAT_CONTROL_STATUS, log);
     request.position = 1;
+    return status_ask(socket, &request, ret_json);
+}
+
+int client_status_with_leaders(const char *socket, char **ret_json)
+{
+    struct leat_control_request request = client_request(LEAT_CONTROL_STATUS, 0);
+    request.position = LEAT_CONTROL_STATUS_LEADERS;
     return status_ask(socket, &request, ret_json);
 }
 

@@ -292,6 +292,11 @@ static int resume_find(const struct source *source, const struct consumer_place 
     return LEAT_OK;
 }
 
+void client_topic_trust_offsets(struct leat_topic *topic)
+{
+    topic->trusts_offsets = true;
+}
+
 int history_resume(const struct leat_topic *topic, const struct consumer_stored *stored,
                    uint32_t partition, bool asks_leader, uint64_t deadline_ns,
                    uint64_t store_until_ns, struct consumer_resume *ret_resume)
@@ -299,9 +304,11 @@ int history_resume(const struct leat_topic *topic, const struct consumer_stored 
     const struct source source = source_of(topic, partition, deadline_ns, store_until_ns);
     const struct consumer_place place = {stored->places.offsets[partition],
                                          stored->places.stamps[partition], stored->time_ns};
-    int rc = resume_find(&source, &place, asks_leader, ret_resume);
-    if (rc != LEAT_EVERIFYING || store_until_ns == READER_STORE_PATIENT)
-        return rc;
+    if (!topic->trusts_offsets) {
+        int rc = resume_find(&source, &place, asks_leader, ret_resume);
+        if (rc != LEAT_EVERIFYING || store_until_ns == READER_STORE_PATIENT)
+            return rc;
+    }
     *ret_resume = (struct consumer_resume){place.offset, place.stamp, .is_deferred = true,
                                            .stored_ns = place.stored_ns};
     return LEAT_OK;

@@ -40,6 +40,7 @@ struct leat_topic {
     uint32_t owner_uid;
     uint32_t oldest_log;   /* of its marker and partitions */
     uint64_t created_ns;   /* of that log */
+    bool trusts_offsets;   /* client_topic_trust_offsets() */
     uint32_t sticky;       /* the partition for messages without a key */
     uint64_t sticky_bytes; /* that it may still take */
     uint32_t count;

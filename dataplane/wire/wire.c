@@ -16,6 +16,7 @@
 #include "base/assert.h"
 #include "base/crc.h"
 #include "dataplane/wire_cut.h"
+#include "dataplane/wire_figures.h"
 #include "dataplane/wire_fitness.h"
 #include "dataplane/wire_items.h"
 #include "base/layout/records.h"
@@ -46,6 +47,7 @@ static const uint16_t wire_body_bytes[LEAT_WIRE_KIND_LAST + 1] = {
     [LEAT_WIRE_FITNESS] = sizeof(struct leat_wire_fitness),
     [LEAT_WIRE_TRAIN] = sizeof(struct leat_wire_train),
     [LEAT_WIRE_RELAY] = sizeof(struct leat_wire_relay),
+    [LEAT_WIRE_FIGURES] = sizeof(struct leat_wire_figures),
 };
 
 static bool wire_body_fits(const struct leat_wire_header *header)
@@ -301,6 +303,14 @@ static bool wire_relay_is_valid(const struct leat_wire_relay *relay, uint32_t pa
            payload_bytes >= sizeof(struct leat_wire_header);
 }
 
+/* A reply must advance, or the asker would never end. */
+static bool wire_figures_are_valid(const struct leat_wire_figures *figures, uint32_t payload_bytes)
+{
+    if (figures->next == 0)
+        return payload_bytes == 0;
+    return figures->next > figures->first && payload_bytes % sizeof(struct leat_wire_figure) == 0;
+}
+
 static bool wire_body_is_valid(const struct leat_wire_header *header, const void *body,
                                const uint8_t *payload)
 {
@@ -352,6 +362,8 @@ static bool wire_body_is_valid(const struct leat_wire_header *header, const void
         return true;
     case LEAT_WIRE_RELAY:
         return wire_relay_is_valid(body, header->payload_bytes);
+    case LEAT_WIRE_FIGURES:
+        return wire_figures_are_valid(body, header->payload_bytes);
     case LEAT_WIRE_CUT:
         return leat_wire_cut_is_valid(body, header->payload_bytes);
     case LEAT_WIRE_CONFLICT:

@@ -10,6 +10,7 @@
 
 #include "catalogue.h"
 #include "conflicts.h"
+#include "dataplane/wire_figures.h"
 #include "keyring.h"
 #include "log.h"
 #include "usage.h"
@@ -100,10 +101,34 @@ struct node_view_log {
     struct leat_wire_replica reports[LEAT_HOLDERS_MAX]; /* one for each node at most */
 };
 
+/* A log that another node leads, as that node has described it. */
+struct node_status_led {
+    struct leat_wire_figure figure;
+    uint32_t node_id;   /* 0: no node has */
+    uint64_t uptime_ns; /* of this node, when the reply came */
+};
+
+/* A link that has not described all of its logs yet. */
+struct status_question {
+    uint8_t peer, worker;
+    uint32_t first; /* as in struct leat_wire_figures */
+    uint64_t asked_ns, heard_ns;
+};
+
+/* The present worker's questions to the leaders (status_leaders.c). */
+struct status_asking {
+    struct node_command *next; /* of that worker's commands that wait for leaders */
+    uint64_t request, deadline_ns;
+    uint64_t silent; /* peers that later workers do not wait for again */
+    uint32_t count;
+    struct status_question questions[LEAT_PORT_PEERS_MAX * LEAT_WORKERS_MAX];
+};
+
 struct node_status {
     /* asked */
-    bool cluster; /* the cluster view: `view` is filled instead of `logs` */
-    bool one;     /* only the log `log_id` */
+    bool cluster;      /* the cluster view: `view` is filled instead of `logs` */
+    bool one;          /* only the log `log_id` */
+    bool asks_leaders; /* `led` is filled too */
     uint32_t log_id;
     /* how far it is */
     uint32_t worker;
@@ -164,6 +189,8 @@ struct node_status {
     uint32_t bad_link_count;
     struct node_status_bad_link bad_links[STATUS_BAD_LINKS_MAX];
     struct node_space space; /* for the cluster view */
+    struct status_asking asking;
+    struct node_status_led led[LEAT_LOGS_MAX]; /* by row of the catalogue */
 };
 
 /* status_cluster.c: node_status_json() of the cluster view. */

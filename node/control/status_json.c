@@ -28,6 +28,7 @@ struct node_status *node_status_new(uint64_t scope, uint32_t log_id)
         return NULL;
     status->one = scope == LEAT_CONTROL_STATUS_ONE;
     status->cluster = scope == LEAT_CONTROL_STATUS_CLUSTER;
+    status->asks_leaders = scope == LEAT_CONTROL_STATUS_LEADERS;
     status->log_id = log_id;
     return status;
 }
@@ -65,6 +66,10 @@ static void status_touch(struct node_status *status)
         touch_rows(catalogue->titles, sizeof(catalogue->titles[0]), first, count);
     if (status->cluster)
         touch_rows(status->view, sizeof(status->view[0]), first, count);
+    if (status->asks_leaders) {
+        touch_rows(&status->asking, sizeof(status->asking), 0, 1);
+        touch_rows(status->led, sizeof(status->led[0]), first, count);
+    }
 }
 
 /* Worker 0 first, for what is of the node; then, of one log, only its own. */
@@ -415,6 +420,28 @@ static void status_memory_json(cJSON *root, const struct node_status *status)
     add(object, "allocated_bytes", status->memory.allocated_bytes);
 }
 
+static void status_led_json(cJSON *root, const struct node_status *status)
+{
+    cJSON *logs = cJSON_AddArrayToObject(root, "led_elsewhere");
+    for (const struct node_status_led *led = status->led;
+         led < status->led + status->catalogue.count; led++) {
+        if (led->node_id == 0)
+            continue;
+        cJSON *object = cJSON_CreateObject();
+        add(object, "log", led->figure.log_id);
+        add(object, "leader", led->node_id);
+        add(object, "term", led->figure.term);
+        add(object, "uptime_ms", led->uptime_ns / 1000000);
+        add(object, "next_offset", led->figure.next_offset);
+        add(object, "commit_replicated", led->figure.commit_r);
+        add(object, "commits_timed", led->figure.commits_timed);
+        add(object, "commits_timed_ns", led->figure.commits_timed_ns);
+        if (led->figure.lag_bytes != LEAT_FIGURE_NO_LAG)
+            add(object, "lag_bytes", led->figure.lag_bytes);
+        cJSON_AddItemToArray(logs, object);
+    }
+}
+
 static int status_by_id(const void *a, const void *b)
 {
     const struct node_status_log *x = a, *y = b;
@@ -445,6 +472,8 @@ char *node_status_json(struct node_status *status)
     cJSON *logs = cJSON_AddArrayToObject(root, "logs");
     for (uint32_t i = 0; i < status->log_count; i++)
         cJSON_AddItemToArray(logs, status_log_json(status, &status->logs[i]));
+    if (status->asks_leaders)
+        status_led_json(root, status);
     status_peers_json(root, status);
     status_memory_json(root, status);
     status_sum(status, &sum);

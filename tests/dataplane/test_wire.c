@@ -6,6 +6,7 @@
 #include "base/crc.h"
 #include "base/rng.h"
 #include "dataplane/wire.h"
+#include "dataplane/wire_figures.h"
 #include "dataplane/wire_items.h"
 #include "parse_both_ways.h"
 
@@ -198,6 +199,14 @@ static void make_usage(struct datagram *datagram)
     usage->count = 3;
 }
 
+static void make_figures(struct datagram *datagram)
+{
+    struct leat_wire_figures *figures = body_of(datagram);
+    begin(datagram, LEAT_WIRE_FIGURES, sizeof(*figures), 2 * sizeof(struct leat_wire_figure));
+    figures->first = 1;
+    figures->next = 3;
+}
+
 /* An APPEND of 8 bytes and an acknowledgement. */
 struct two_items {
     struct leat_wire_logs body;
@@ -245,7 +254,7 @@ static void (*const makers[])(struct datagram *) = {
     make_forwarded,   make_admin,        make_tail,    make_tail_reply, make_repair,
     make_repair_data, make_administered, make_operate, make_operated,   make_probe,
     make_report,      make_usage,        make_note,    make_conflict,   make_pack,
-    make_logs,
+    make_logs,        make_figures,
 };
 #define MAKERS (sizeof(makers) / sizeof(makers[0]))
 
@@ -531,6 +540,8 @@ static void each_body_field_is_checked(void **state)
     BODY(make_probe, leat_wire_probe, body->client_first = 2);
     BODY(make_probe, leat_wire_probe, body->client_total = LEAT_WIRE_CLIENTS_MAX + 1);
     BODY(make_report, leat_wire_report, body->reserved = 1);
+    BODY(make_figures, leat_wire_figures, body->next = 0);
+    BODY(make_figures, leat_wire_figures, body->next = 1);
     BODY(make_usage, leat_wire_usage, body->first = 2);
     BODY(make_usage, leat_wire_usage, body->count = LEAT_LOGS_MAX + 1);
     BODY(make_logs, two_items, body->append.kind = LEAT_MESSAGE_NAK);

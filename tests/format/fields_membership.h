@@ -108,6 +108,23 @@ static const struct field leat_wire_copy_fields[] = {
     F(leat_wire_copy, size_mib, "of its segment files on the sender's disk"),
 };
 
+static const struct field leat_wire_figures_fields[] = {
+    F(leat_wire_figures, request, "the asker's number; a reply repeats it"),
+    F(leat_wire_figures, first, "a place in the leader's own table of logs; a reply repeats it"),
+    F(leat_wire_figures, next,
+      "0 in a question; the place to ask for next, or all ones at the end"),
+};
+
+static const struct field leat_wire_figure_fields[] = {
+    F(leat_wire_figure, log_id, "log id"),
+    F(leat_wire_figure, term, "in which the sender leads it"),
+    F(leat_wire_figure, next_offset, "the end of its committed records"),
+    F(leat_wire_figure, commit_r, "commitR"),
+    F(leat_wire_figure, commits_timed, "commits that the sender has timed since its start"),
+    F(leat_wire_figure, commits_timed_ns, "the sum of their times"),
+    F(leat_wire_figure, lag_bytes, "what the slowest follower lacks; all ones if it is unknown"),
+};
+
 static const struct field leat_wire_logs_fields[] = {
     F(leat_wire_logs, to_incarnation, "the receiver's, as every item's log knows it"),
 };

@@ -125,6 +125,8 @@ static const struct table tables[] = {
     TABLE(leat_wire_replica),
     TABLE(leat_wire_usage),
     TABLE(leat_wire_copy),
+    TABLE(leat_wire_figures),
+    TABLE(leat_wire_figure),
     TABLE(leat_link_trailer),
     TABLE(leat_link_report),
     TABLE(leat_wire_fitness),

@@ -162,7 +162,9 @@
                                                                                                    \
     N(LEAT_WIRE_LOGS)                                                                              \
     N(LEAT_WIRE_FETCH)                                                                             \
-    N(LEAT_WIRE_CUT) N(LEAT_WIRE_LINK) N(LEAT_WIRE_FITNESS) N(LEAT_WIRE_TRAIN) N(LEAT_WIRE_RELAY)
+    N(LEAT_WIRE_CUT)                                                                               \
+    N(LEAT_WIRE_LINK)                                                                              \
+    N(LEAT_WIRE_FITNESS) N(LEAT_WIRE_TRAIN) N(LEAT_WIRE_RELAY) N(LEAT_WIRE_FIGURES)
 #define CONFLICTS(N)                                                                               \
     N(LEAT_CONFLICT_NONE)                                                                          \
     N(LEAT_CONFLICT_REMOVED)                                                                       \

@@ -14,6 +14,7 @@
 #include "base/layout/run.h"
 #include "dataplane/wire.h"
 #include "dataplane/wire_cut.h"
+#include "dataplane/wire_figures.h"
 #include "dataplane/wire_fitness.h"
 #include "dataplane/wire_items.h"
 #include "fuzz.h"
@@ -169,6 +170,7 @@ static void put_kind(unsigned kind)
                                             {.log_id = 2, .kind = LEAT_MESSAGE_APPEND_ACK}};
     const uint8_t bytes[24] = {0};
     const struct leat_wire_route route = {.node_id = 3, .cost = 2, .hops = 2};
+    const struct leat_wire_figure figure = {.log_id = 1, .term = 1};
     const struct leat_wire_header inner = {.kind = LEAT_WIRE_HELLO};
     if (kind >= LEAT_WIRE_FITNESS)
         wire_version = LEAT_WIRE_VERSION_FITNESS;
@@ -247,6 +249,9 @@ static void put_kind(unsigned kind)
         break;
     case LEAT_WIRE_RELAY:
         PUT(leat_wire_relay, &inner, sizeof(inner), .to_node = 1, .hops = 1);
+        break;
+    case LEAT_WIRE_FIGURES:
+        PUT(leat_wire_figures, &figure, sizeof(figure), .request = 1, .next = LEAT_FIGURES_END);
         break;
     case LEAT_WIRE_CUT:
         PUT(leat_wire_cut, NULL, 0, .run = 1, .attempt = 1, .step = LEAT_CUT_PAUSE);

@@ -45,6 +45,11 @@ test('node-view',
       '-Wl,--wrap=leat_storage_oldest_write_ns']),
   protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')
 
+test('node-leaders',
+  executable('test_leaders', 'test_leaders.c', include_directories: inc_node_private, dependencies: [node_dep, cmocka_dep],
+    link_args: ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=path_datagram_bytes']),
+  protocol: 'tap', env: ['CMOCKA_MESSAGE_OUTPUT=TAP'], suite: 'node')
+
 test('node-tls',
   executable('test_tls', 'test_tls.c', link_args: '-Wl,--wrap=SSL_do_handshake',
     dependencies: [crypto_dep, base_dep, libcrypto_dep, libssl_dep, cmocka_dep]),

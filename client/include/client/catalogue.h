@@ -33,6 +33,13 @@ uint32_t client_catalogue_row(const struct client_catalogue *catalogue, uint32_t
 const struct leat_title_row *client_catalogue_title(const struct client_catalogue *catalogue,
                                                     uint32_t log);
 
+/* leat_status, with the figures of the logs that other nodes lead in "led_elsewhere". It waits for
+ * those nodes, for 1.5 s at most. */
+int client_status_with_leaders(const char *socket, char **ret_json);
+/* From now on, leat_consumer_describe and leat_group_describe give this handle's offsets as they
+ * are stored. They then read no partition. */
+void client_topic_trust_offsets(struct leat_topic *topic);
+
 /* LEAT_EINVAL if the cluster is below the level that `feature` needs. */
 int client_check_level(const char *socket, uint32_t level, const char *feature, char *explanation,
                        size_t explanation_bytes);

@@ -30,6 +30,7 @@
  *   CUT         struct leat_wire_cut       see wire_cut.h; version 16
  *   LINK        struct leat_link_report    its words; padding if it is reliable; version 17
  *   FITNESS, TRAIN, RELAY                  see wire_fitness.h; version 18
+ *   FIGURES     struct leat_wire_figures   see wire_figures.h; version 18
  *
  * In version 17, a struct leat_link_trailer ends the body, and `body_bytes` includes it.
  *
@@ -54,7 +55,7 @@
 #define LEAT_WIRE_VERSION_RELAY   15u /* adds relayed notes, packs, CONFLICT, USAGE and LOGS */
 #define LEAT_WIRE_VERSION_CUT     16u /* adds CUT */
 #define LEAT_WIRE_VERSION_LINK    17u /* adds LINK and the trailer */
-#define LEAT_WIRE_VERSION_FITNESS 18u /* adds FITNESS, TRAIN and RELAY */
+#define LEAT_WIRE_VERSION_FITNESS 18u /* adds FITNESS, TRAIN, RELAY and FIGURES */
 #define LEAT_WIRE_VERSION_MAX     LEAT_WIRE_VERSION_FITNESS
 #define LEAT_WIRE_NUMBER_BITS     48u
 #define LEAT_WIRE_ALIGN           8u /* where a message in a datagram begins: a multiple of it */
@@ -91,7 +92,8 @@ enum leat_wire_kind {
     LEAT_WIRE_FITNESS = 23,
     LEAT_WIRE_TRAIN = 24,
     LEAT_WIRE_RELAY = 25,
-    LEAT_WIRE_KIND_LAST = LEAT_WIRE_RELAY,
+    LEAT_WIRE_FIGURES = 26,
+    LEAT_WIRE_KIND_LAST = LEAT_WIRE_FIGURES,
 };
 
 struct leat_wire_header {

@@ -86,6 +86,9 @@ enum leat_extension_step {
 #define LEAT_CONTROL_STATUS_ONE 1u
 #define LEAT_CONTROL_STATUS_CLUSTER                                                                \
     2u /* as STATUS's position: the nodes, and where each log lives */
+/* Likewise: the status, and the figures of the logs that other nodes lead. A node before release
+ * 0.5 leaves those out. */
+#define LEAT_CONTROL_STATUS_LEADERS 3u
 /* As TAIL's position: a node without a copy of the log creates none, and only says whether the log
  * has a leader. */
 #define LEAT_CONTROL_TAIL_ANY  1u
