@@ -7,7 +7,7 @@ seal_rig_deps = [node_front_dep, crypto_dep, replication_dep, storage_dep.partia
 
 foreach folder : ['style', 'explorer', 'format', 'unit', 'dataplane', 'storage', 'node', 'replication', 'client',
     'system', 'pci', 'bindings', 'chaos', 'apps', 'operations', 'compat', 'package', 'deploy', 'guide', 'fuzz', 'sim',
-    'service_sim', 'gates', 'bench']
+    'service_sim', 'gates', 'bench', 'tools']
   if import('fs').is_file(folder / 'meson.build')
     subdir(folder)
   endif

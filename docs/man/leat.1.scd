@@ -497,9 +497,18 @@ resumes the wait.
 	the records that the slowest group or consumer has not read, or the time that a service's
 	slowest process is behind.
 
-	A node knows the rates and LAG of its replicas, and COMMIT and REPL LAG of the logs that it
-	leads. A dash is unknown, and a star marks a figure that covers only those logs. Readers are asked
-	in turn, and Kafka's groups every five seconds. For topics of over 256 partitions, see *group ls*.
+	A dash means that there is no such figure, or that it is unknown. A star marks a figure of which
+	a part is unknown. A narrow terminal omits BYTES/S and then REPL LAG, and shortens long names.
+
+	The node asks each log's leader for its figures, which wakes no log. A leader before release 0.5
+	gives none. Its logs then have a rate and LAG only on their replicas, and COMMIT and REPL LAG only
+	on that leader.
+
+	Groups, consumers and services are read in turn, and Kafka's groups every five seconds. If the
+	node has no replica of the logs that hold their state, it makes tail caches of those. It does
+	so for at most 64 of them, or 32 in rows without traffic. *group ls* and *service ls* show the rest.
+	If the node lacks a partition of a topic, or the topic has over 256, LAG is the difference of the
+	offsets. It then also counts trimmed and aborted records, and the markers of Kafka's transactions.
 
 	LOSS is that of the last interval. _via N_ means that the node sends around a bad link, through
 	node N, which is _relay_ in JSON. A tilde marks a word that the terminal's edge has cut.

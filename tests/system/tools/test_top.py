@@ -16,7 +16,7 @@ import termios
 
 import folders  # noqa: F401
 from cluster import LEAT, PATIENCE, check, must_run, run_tests
-from members import address, ask, by_id, create, move, placement, run, settings, until
+from members import add_client, address, ask, by_id, create, move, placement, run, settings, until
 
 SIZES = ("--segment", "4MiB", "--arena", "16MiB", "--timeout", 30 * PATIENCE)
 FAST = ("--interval", "100ms")
@@ -60,21 +60,69 @@ def snapshot_folds_and_measures(cluster):
     found = rows(top(one))
     check({name: row["kind"] for name, row in found.items()} ==
           {"default": "log", "busy": "log", "far": "log", "orders": "topic", "counter": "service"}, f"rows: {found}")
-    check(found["orders"]["partitions"] == 2 and found["far"]["records_per_second"] is None, f"figures: {found}")
+    check(found["orders"]["partitions"] == 2, f"partitions: {found}")
+    until(lambda: rows(top(one))["far"]["records_per_second"] == 0, "the rate of a log without a replica here")
 
     cluster.load(one, log=log, threads=1, inflight=1, rate=200)
 
     def busy(leads):
         leader = placement(one, log)["leader"]
         row = top(next(node for node in cluster.nodes if (node.id == leader) == leads or not leader))["rows"][0]
-        return row["name"] == "busy" and row["records_per_second"] and (row["commit_ns"] is not None) == leads
+        return row["name"] == "busy" and row["records_per_second"] and row["commit_ns"]
     until(lambda: busy(True), "the rate and the latency on the leader")
-    until(lambda: busy(False), "the rate without a latency on a follower")
+    until(lambda: busy(False), "the same on a follower")
     three.kill()
     until(lambda: {"problem": "down", "text": "node 3"} in top(two)["problems"], "the problem")
     text = run(two, "top", *FAST).stdout.decode()
     check(re.search(r"^ +3 down ", text, re.M) and re.search(r"^orders +topic ", text, re.M), text)
     run(three, "top", code=3)
+
+
+def a_client_node_sees_all(cluster):
+    one = cluster.start()
+    client = add_client(one)
+    run(one, "topic", "create", "orders", "--partitions", 4, *SIZES)
+    run(one, "service", "create", "counter", *SIZES)
+    busy = create(one, "busy")
+    run(one, "append", "--topic", "orders", data=b"x\n" * 10)
+    run(one, "tail", "--topic", "orders", "--consumer", "billing", "--count", 3)
+    cluster.load(one, log=busy, threads=1, inflight=1, rate=200)
+    host = serve(client)
+
+    def shows(name, **wanted):
+        def does():
+            row = rows(json.loads(fetch(host)[2])).get(name)
+            return row and not row["partial"] and all(
+                row[key] if value is True else row[key] == value for key, value in wanted.items())
+        until(does, f"{wanted} of {name}")
+    shows("busy", records_per_second=True, bytes_per_second=True, commit_ns=True, replica_lag_bytes=0)
+    shows("counter", state="stopped", records_per_second=0)
+    shows("orders", reader_lag_records=7, records_per_second=0)
+    run(one, "append", "--topic", "orders", data=b"x\n" * 5)
+    shows("orders", reader_lag_records=12)
+    run(one, "tail", "--topic", "orders", "--consumer", "billing", "--count", 4)
+    shows("orders", reader_lag_records=8)
+    copies = {log["name"] for log in client.answer()["logs"]}
+    check(not any(re.fullmatch(r"busy|default|orders\.\d+", name) for name in copies), f"it has copied {copies}")
+
+    def questions():
+        return {log["name"]: log["counters"]["tail_questions"] for log in client.answer()["logs"]
+                if log["log"] != 0 and not log["name"].startswith("counter")}
+
+    def rests():
+        before, seen = questions(), set()
+        until(lambda: seen.add(fetch(host)[2]) or len(seen) > 2, "two refreshes")
+        return any(before.values()) and questions() == before
+    until(rests, "an idle consumer to be left alone")
+
+
+def a_wide_topic_has_its_lag(cluster):
+    node = cluster.start()
+    run(node, "topic", "create", "wide", "--partitions", 257, "--segment", "1MiB", "--arena", "2MiB",
+        "--timeout", 120 * PATIENCE)
+    run(node, "append", "--topic", "wide", data=b"x\n" * 10)
+    run(node, "tail", "--topic", "wide", "--group", "billing", "--count", 3)
+    until(lambda: rows(top(node))["wide"]["reader_lag_records"] == 7, "the group's lag")
 
 
 class Terminal:
@@ -137,6 +185,25 @@ def terminal_survives(cluster):
         terminal.is_restored()
 
 
+def rows_fit_in_80_columns(cluster):
+    cluster.start()
+    one = cluster.nodes[0]
+    create(one, "a-log-with-a-rather-long-name")
+    terminal = Terminal(cluster, one.socket)
+
+    def has_line(pattern):
+        """ncurses crosses blanks by moving the cursor."""
+        def does():
+            terminal.seen = b""
+            terminal.shows("q quits")
+            return re.search(pattern, re.sub(r"\x1b(\[[0-9;?]*[A-Za-z]|\(B)", " ", terminal.seen.decode()))
+        until(does, f"{pattern} on the terminal")
+    has_line("RECORDS/S +BYTES/S +COMMIT +REPL LAG +LAG +STATE +LEADERS")
+    terminal.resize(24, 80)
+    cluster.nodes[2].kill()
+    has_line(r"RECORDS/S +COMMIT +LAG +STATE +LEADERS(?s:.*)a-log-with-a-\S*~ +log [-0 ]+ under-replicated +[12]\s")
+
+
 def page_is_guarded(cluster):
     node = cluster.start()
     path = os.path.join(cluster.dir, HOSTILE)
@@ -195,6 +262,10 @@ if __name__ == "__main__":
     sys.exit(run_tests([
         ("the snapshot folds logs and measures them", snapshot_folds_and_measures,
          {**settings(), "segment": "4MiB", "arena": "16MiB", "window": "4MiB"}),
+        ("a client node shows every figure, and copies no partition", a_client_node_sees_all,
+         {**settings(1, workers=2), "segment": "4MiB", "arena": "16MiB", "window": "4MiB"}),
+        ("a topic of 257 partitions has its lag", a_wide_topic_has_its_lag, settings(1)),
+        ("the rows fit in 80 columns", rows_fit_in_80_columns, settings()),
         ("the terminal survives resizes and its node, and is restored", terminal_survives, settings(1)),
         ("the page is read-only and guarded", page_is_guarded, settings(1)),
         ("a browser follows a leader's kill", browser_follows_a_kill, settings()),

@@ -25,8 +25,8 @@ static const char help[] =
     "  LAG        the records that the slowest group or consumer has not read, or the time that\n"
     "             a service's slowest process is behind\n"
     "\n"
-    "A node knows the rates and LAG of its replicas, and COMMIT and REPL LAG of the logs that it\n"
-    "leads. '-' is unknown, and '*' marks a figure that covers only those logs of the row.\n"
+    "'-' means that there is no such figure, as COMMIT of an idle log, or that it is unknown.\n"
+    "'*' marks a figure of which a part is unknown. A narrow terminal omits BYTES/S and REPL LAG.\n"
     "\n"
     "  --listen [ADDRESS]:PORT  serve a read-only web page instead; the default is 127.0.0.1\n"
     "  --interval TIME          between two refreshes [1s]\n"
@@ -43,9 +43,7 @@ static void line_print(void *context, enum top_style style, const char *line)
 
 static void snapshot_print(const cJSON *snapshot)
 {
-    const struct top_output output = {
-        .put = line_print,
-        .name_width = cli_widest(cJSON_GetObjectItemCaseSensitive(snapshot, "rows"), "name", 12)};
+    const struct top_output output = {.put = line_print};
     top_text_title(snapshot, &output);
     top_text_problems(snapshot, &output);
     putchar('\n');

@@ -5,7 +5,7 @@
  *   leat_top.c      the options, and the choice of a view
  *   top_collect.c   refreshes the model, and hands its snapshots to a view
  *   top_rows.c      folds the catalogue's logs into rows
- *   top_figures.c   rates, latency and replication lag, from the node's status
+ *   top_figures.c   rates, latency and replication lag, from the node's status and the leaders
  *   top_readers.c   the lag of services, groups and consumers
  *   top_snapshot.c  the model as JSON, which is all that a view sees
  *   top_text.c      a snapshot as lines of text
@@ -13,7 +13,8 @@
  *   top_web.c       the web page: page.html, page.css and page.js
  *
  * The model belongs to one thread, which may wait for the node. A view runs on another and never
- * does. Every text in a snapshot is printable ASCII. Tests: tests/system/tools/test_top.py.
+ * does. Every text in a snapshot is printable ASCII. Tests: tests/system/tools/test_top.py,
+ * tests/tools/test_top_collect.c.
  */
 #ifndef LEAT_TOOLS_TOP_H
 #define LEAT_TOOLS_TOP_H
@@ -37,7 +38,7 @@
 struct top_figure {
     double value;
     uint32_t parts;
-    bool is_partial; /* it leaves out what only other nodes know */
+    bool is_partial; /* it leaves out a part that this node cannot learn */
     bool has_gap;    /* a part is unknown for the moment */
 };
 
@@ -47,9 +48,10 @@ struct top_figures {
     struct top_figure replica_lag;    /* bytes */
 };
 
-/* What the node's copy of a log said when it last was up to date. */
+/* What a log's leader last said, or else the node's own copy when it was up to date. */
 struct top_sample {
     uint64_t uptime_ms; /* 0: there is none */
+    uint64_t term;      /* of the leader; 0: the sample is a follower's */
     uint64_t offset, position, commits, commits_ns;
 };
 
@@ -60,6 +62,8 @@ struct top_log {
     bool is_counted; /* it holds its row's records, and no internal state */
     bool is_local;   /* the node has a replica */
     bool has_leader;
+    bool has_end;       /* sample.offset is of this refresh */
+    uint64_t cached_ns; /* when it was last read as a reader's state, through a tail cache */
     struct top_sample sample;
     struct top_figures figures;
 };
@@ -72,6 +76,8 @@ struct top_row {
     uint32_t id; /* of its first log */
     uint32_t partitions;
     bool is_readable;  /* the node can read all of its records without a tail cache */
+    bool has_ends;     /* of all its counted logs */
+    uint64_t end_sum;  /* of those: it changes with every record and trim */
     const char *state; /* its first problem, or NULL */
     struct cli_ids leaders;
     struct top_figures figures;
@@ -91,6 +97,7 @@ struct top_reader {
     uint32_t log;                         /* that holds its state */
     const struct listed_service *service; /* or NULL */
     uint64_t asked_ns;                    /* 0: the rest is unknown */
+    uint64_t end_sum;                     /* of its row and its log then; 0: not known */
     uint64_t lag;                         /* records, or nanoseconds of a service */
     bool has_lag;
     bool is_stopped; /* no process of the service runs */
@@ -117,7 +124,7 @@ struct top_model {
     uint64_t answer_ns; /* how long the node took at the last refresh */
     uint64_t catalogue_version;
     struct top_table table;
-    uint64_t uptime_ms;   /* of the node, at the last refresh */
+    uint64_t incarnation; /* of the node, at the last refresh */
     uint64_t answered_ns; /* when it said so */
     size_t next_reader;
     uint64_t compaction_ns;
@@ -189,7 +196,7 @@ enum top_style { TOP_PLAIN, TOP_TITLE, TOP_HEADING, TOP_GOOD, TOP_BAD };
 struct top_output {
     void (*put)(void *context, enum top_style style, const char *line);
     void *context;
-    int name_width;
+    int columns; /* that the rows must fit in; 0: any number */
 };
 
 void top_text_title(const cJSON *snapshot, const struct top_output *output);
@@ -199,7 +206,7 @@ void top_text_nodes(const cJSON *snapshot, const struct top_output *output);
 void top_text_rows(const cJSON *snapshot, size_t first, size_t count,
                    const struct top_output *output);
 
-#define TOP_LEGEND "- unknown to this node   * only the logs that this node holds or leads"
+#define TOP_LEGEND "- none, or unknown   * a part is unknown"
 
 /* ---- the views: each runs until it is interrupted, and returns an exit code ---- */
 

@@ -3,8 +3,9 @@
  * Refreshes the model, and hands its snapshots to a view. See top.h.
  *
  * A refresh makes three requests, however many logs there are: the catalogue's version, the cluster
- * view and the status. It reads the catalogue only after a change. The answers grow with the logs,
- * so the pause after a refresh is at least PAUSE_FACTOR times as long as they took.
+ * view, and the status, for which the node asks the leaders. It reads the catalogue only after a
+ * change. The answers grow with the logs, so the pause after a refresh is at least PAUSE_FACTOR
+ * times as long as they took.
  */
 #include <errno.h>
 #include <pthread.h>
@@ -14,12 +15,11 @@
 #include "node/leat_health.h"
 #include "top/top.h"
 
-#define PAUSE_FACTOR      4u
-#define PAUSE_MAX_NS      (10 * CLI_SECOND_NS)
-#define COMPACTION_NS     (30 * CLI_SECOND_NS)
-#define RESTART_MARGIN_MS 20u
-#define SILENCE_NS        (2 * CLI_SECOND_NS) /* and SILENCE_LOG_NS for each log */
-#define SILENCE_LOG_NS    500000u
+#define PAUSE_FACTOR   4u
+#define PAUSE_MAX_NS   (10 * CLI_SECOND_NS)
+#define COMPACTION_NS  (30 * CLI_SECOND_NS)
+#define SILENCE_NS     (2 * CLI_SECOND_NS) /* and SILENCE_LOG_NS for each log */
+#define SILENCE_LOG_NS 500000u
 
 static struct {
     pthread_mutex_t lock;
@@ -77,16 +77,13 @@ static void compaction_check(struct top_model *model, const cJSON *view, cJSON *
     cJSON_AddItemReferenceToObject(report, "uncompacted", model->uncompacted);
 }
 
-/* Rates are timed by the node's uptime. After a restart, that has grown by less than the pause
- * between the two requests. The margin is for rounding, and for the drift of the node's clock. */
-static void restart_check(struct top_model *model, const cJSON *status, uint64_t begin_ns)
+/* Rates are timed by the node's uptime, so none spans a restart. */
+static void restart_check(struct top_model *model, const cJSON *status)
 {
-    uint64_t uptime_ms = cli_json_number(status, "uptime_ms");
-    uint64_t pause_ms = (begin_ns - model->answered_ns) / (CLI_SECOND_NS / 1000);
-    if (uptime_ms + RESTART_MARGIN_MS + pause_ms / 100 < model->uptime_ms + pause_ms)
+    uint64_t incarnation = cli_json_number(status, "incarnation");
+    if (incarnation != model->incarnation)
         top_figures_forget(model);
-    model->uptime_ms = uptime_ms;
-    model->answered_ns = begin_ns + model->answer_ns;
+    model->incarnation = incarnation;
 }
 
 static cJSON *model_take(struct top_model *model, const cJSON *view, cJSON *status, bool is_late)
@@ -117,10 +114,11 @@ int top_refresh(struct top_model *model, cJSON **ret_snapshot)
     if (rc == LEAT_OK && cli_view_is_outdated(view))
         rc = LEAT_EREMOVED;
     if (rc == LEAT_OK)
-        rc = leat_json_ask(leat_status, model->common->socket, &status);
+        rc = leat_json_ask(client_status_with_leaders, model->common->socket, &status);
     model->answer_ns = rc == LEAT_OK ? leat_now_ns(CLOCK_MONOTONIC) - begin_ns : 0;
     if (rc == LEAT_OK) {
-        restart_check(model, status, begin_ns);
+        model->answered_ns = begin_ns + model->answer_ns;
+        restart_check(model, status);
         *ret_snapshot = model_take(model, view, status, model->answer_ns > silence_ns(model));
     } else {
         model->catalogue_version = 0;
@@ -133,12 +131,12 @@ int top_refresh(struct top_model *model, cJSON **ret_snapshot)
     return rc;
 }
 
-static void latest_set(cJSON *snapshot, uint64_t valid_ns)
+static void latest_set(cJSON *snapshot, uint64_t overdue_ns)
 {
     pthread_mutex_lock(&latest.lock);
     cJSON *old = latest.snapshot;
     latest.snapshot = snapshot;
-    latest.overdue_ns = leat_now_ns(CLOCK_MONOTONIC) + valid_ns;
+    latest.overdue_ns = overdue_ns;
     latest.serial += 2;
     pthread_mutex_unlock(&latest.lock);
     cJSON_Delete(old);
@@ -147,13 +145,15 @@ static void latest_set(cJSON *snapshot, uint64_t valid_ns)
 /* The readers are asked after the node's status, and they wait long if the node has just lost its
  * quorum. The status is then too old to show. The next refresh knows which logs have no leader, and
  * leaves their readers out. */
-static cJSON *recent_snapshot(struct top_model *model)
+static cJSON *recent_snapshot(struct top_model *model, uint64_t *ret_taken_ns)
 {
     cJSON *snapshot;
-    if (top_refresh(model, &snapshot) == LEAT_OK &&
-        leat_now_ns(CLOCK_MONOTONIC) - model->answered_ns > silence_ns(model)) {
+    int rc = top_refresh(model, &snapshot);
+    *ret_taken_ns = leat_now_ns(CLOCK_MONOTONIC);
+    if (rc == LEAT_OK && *ret_taken_ns - model->answered_ns > silence_ns(model)) {
         cJSON_Delete(snapshot);
         (void)top_refresh(model, &snapshot);
+        *ret_taken_ns = leat_now_ns(CLOCK_MONOTONIC);
     }
     return snapshot;
 }
@@ -162,10 +162,11 @@ static void *collect(void *context)
 {
     struct top_model *model = context;
     for (;;) {
-        cJSON *snapshot = recent_snapshot(model);
+        uint64_t taken_ns;
+        cJSON *snapshot = recent_snapshot(model, &taken_ns);
         uint64_t pause_ns =
             greater(model->interval_ns, lesser(PAUSE_FACTOR * model->answer_ns, PAUSE_MAX_NS));
-        latest_set(snapshot, pause_ns + 2 * silence_ns(model));
+        latest_set(snapshot, taken_ns + pause_ns + 2 * silence_ns(model));
         (void)nanosleep(&(struct timespec){.tv_sec = (time_t)(pause_ns / CLI_SECOND_NS),
                                            .tv_nsec = (long)(pause_ns % CLI_SECOND_NS)},
                         NULL);

@@ -2,10 +2,11 @@
  *
  * Rates, commit latency and replication lag. See top.h.
  *
- * A rate is the growth of a log's committed end, which every replica knows, and which a new leader
- * continues. It is taken only between two moments at which the node's copy had all that its leader
- * had committed, so a copy that catches up does not count as load. Latency and replication lag are
- * known only to a log's leader.
+ * A log's leader knows all three, and the node asks the other leaders for its status. A rate is the
+ * growth of the committed end, which a new leader continues. If the leader does not answer, as one
+ * before release 0.5 does not, the node's own replica gives the rate. That is taken only between
+ * two moments at which it had all that its leader had committed, so catching up does not count as
+ * load.
  */
 #include <string.h>
 
@@ -65,26 +66,50 @@ static void rates_take(struct top_log *log, const struct top_sample *now)
     uint64_t bytes = now->offset > then->offset ? now->position - then->position : 0;
     log->figures.records = top_figure_of((double)(now->offset - then->offset) / seconds);
     log->figures.bytes = top_figure_of((double)bytes / seconds);
-    if (now->commits > then->commits)
+    if (now->term == then->term && now->commits > then->commits)
         log->figures.commit_ns = top_figure_of((double)(now->commits_ns - then->commits_ns) /
                                                (double)(now->commits - then->commits));
 }
 
+static void sample_take(struct top_log *log, const struct top_sample *now)
+{
+    rates_take(log, now);
+    log->sample = *now;
+    log->has_end = true;
+}
+
+/* `led` is what another node has said as the log's leader. */
+static void leader_take(struct top_log *log, const cJSON *led)
+{
+    log->figures.commit_ns = (struct top_figure){0};
+    log->figures.replica_lag = cJSON_HasObjectItem(led, "lag_bytes")
+                                   ? top_figure_of((double)cli_json_number(led, "lag_bytes"))
+                                   : gap;
+    sample_take(log, &(struct top_sample){.uptime_ms = cli_json_number(led, "uptime_ms"),
+                                          .term = cli_json_number(led, "term"),
+                                          .offset = cli_json_number(led, "next_offset"),
+                                          .position = cli_json_number(led, "commit_replicated"),
+                                          .commits = cli_json_number(led, "commits_timed"),
+                                          .commits_ns = cli_json_number(led, "commits_timed_ns")});
+}
+
 /* `copy` is the log's object in the node's status. NULL: the node has no copy. */
-static void log_take(struct top_log *log, const cJSON *copy, uint64_t uptime_ms)
+static void copy_take(struct top_log *log, const cJSON *copy, uint64_t uptime_ms)
 {
     const cJSON *counters = cJSON_GetObjectItemCaseSensitive(copy, "counters");
+    bool leads = strcmp(cli_json_string(copy, "role"), "leader") == 0;
     const struct top_sample now = {.uptime_ms = uptime_ms,
+                                   .term = leads ? cli_json_number(copy, "term") : 0,
                                    .offset = cli_json_number(copy, "next_offset"),
                                    .position = cli_json_number(copy, "commit_replicated"),
                                    .commits = cli_json_number(counters, "commits_timed"),
                                    .commits_ns = cli_json_number(counters, "commits_timed_ns")};
-    bool leads = strcmp(cli_json_string(copy, "role"), "leader") == 0;
     /* A new leader learns the committed end only with the first commit of its term. */
     bool is_current = leads ? now.position > 0 && now.position >= log->sample.position
                             : cli_json_number(copy, "has_leader_commit");
     log->figures.commit_ns = leads ? (struct top_figure){0} : elsewhere;
     log->figures.replica_lag = leads ? replica_lag(copy) : elsewhere;
+    log->has_end = false;
     if (!log->is_local || !copy) {
         log->figures.records = log->figures.bytes = log->is_local ? gap : elsewhere;
         log->sample.uptime_ms = 0;
@@ -92,8 +117,7 @@ static void log_take(struct top_log *log, const cJSON *copy, uint64_t uptime_ms)
         log->figures.records = log->figures.bytes = gap;
         log->sample.uptime_ms = 0;
     } else if (is_current) {
-        rates_take(log, &now);
-        log->sample = now;
+        sample_take(log, &now);
     } else if (log->sample.uptime_ms == 0 || uptime_ms - log->sample.uptime_ms > RATE_KEPT_MS) {
         log->figures.records = log->figures.bytes = gap;
     }
@@ -131,7 +155,8 @@ static void rows_clear(struct top_model *model)
         struct top_row *row = &model->table.rows[i];
         row->figures = (struct top_figures){0};
         row->leaders.count = 0;
-        row->is_readable = true;
+        row->is_readable = row->has_ends = true;
+        row->end_sum = 0;
         row->state = NULL;
     }
 }
@@ -141,23 +166,34 @@ void top_figures_take(struct top_model *model, const cJSON *view, const cJSON *s
     struct top_table *table = &model->table;
     const cJSON *placements = cJSON_GetArrayItem(cli_view_logs(view), 0);
     const cJSON *copies = cJSON_GetArrayItem(cJSON_GetObjectItemCaseSensitive(status, "logs"), 0);
+    const cJSON *leaders =
+        cJSON_GetArrayItem(cJSON_GetObjectItemCaseSensitive(status, "led_elsewhere"), 0);
     uint32_t own_id = (uint32_t)cli_json_number(view, "node_id");
     uint64_t uptime_ms = cli_json_number(status, "uptime_ms");
     rows_clear(model);
     for (struct top_log *log = table->logs; log < table->logs + table->log_count; log++) {
         placement_take(table, log, seek(&placements, "id", log->id), own_id);
+        const cJSON *copy = seek(&copies, "log", log->id), *led = seek(&leaders, "log", log->id);
+        if (led && cli_json_number(led, "term") >= cli_json_number(copy, "term"))
+            leader_take(log, led);
+        else
+            copy_take(log, copy, uptime_ms);
         if (!log->is_counted)
             continue;
-        log_take(log, seek(&copies, "log", log->id), uptime_ms);
-        figures_add(&table->rows[log->row].figures, &log->figures);
+        struct top_row *row = &table->rows[log->row];
+        row->has_ends &= log->has_end;
+        row->end_sum += log->sample.offset + log->sample.position;
+        figures_add(&row->figures, &log->figures);
         figures_add(&model->total, &log->figures);
     }
 }
 
 void top_figures_forget(struct top_model *model)
 {
-    for (size_t i = 0; i < model->table.log_count; i++)
+    for (size_t i = 0; i < model->table.log_count; i++) {
         model->table.logs[i].sample = (struct top_sample){0};
+        model->table.logs[i].has_end = false;
+    }
     rows_clear(model);
     cJSON_Delete(model->peers);
     model->peers = NULL;

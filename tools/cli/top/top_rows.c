@@ -185,6 +185,7 @@ static void table_inherit(struct top_table *table, struct top_table *old)
             continue;
         log->sample = before->sample;
         log->figures = before->figures;
+        log->cached_ns = before->cached_ns;
         if (log->row != TOP_NO_ROW && before->row != TOP_NO_ROW &&
             table->rows[log->row].id == log->id)
             memcpy(table->rows[log->row].history, old->rows[before->row].history,

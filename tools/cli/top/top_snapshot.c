@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The model as JSON. An unknown figure is null, and "partial" names those that leave out what only
- * other nodes know. See top.h.
+ * The model as JSON. An unknown figure is null, and "partial" names those that leave out an unknown
+ * part. See top.h.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -13,9 +13,7 @@
 
 #include "top/top.h"
 
-#define KEY_WAIT_MS     100
-#define FIGURES_COLUMNS 83 /* of a row, besides its name */
-#define NAME_COLUMNS    14 /* at least */
+#define KEY_WAIT_MS 100
 
 enum { PAIR_GOOD = 1, PAIR_BAD };
 
@@ -100,11 +98,8 @@ static void rows_draw(struct screen *screen, const cJSON *snapshot)
 {
     char footer[TOP_LINE_BYTES];
     const cJSON *rows = cJSON_GetObjectItemCaseSensitive(snapshot, "rows");
-    int count = cJSON_GetArraySize(rows), widest = cli_widest(rows, "name", NAME_COLUMNS);
-    const struct top_output output = {.put = line_put,
-                                      .context = screen,
-                                      .name_width =
-                                          within(COLS - FIGURES_COLUMNS, NAME_COLUMNS, widest)};
+    int count = cJSON_GetArraySize(rows);
+    const struct top_output output = {.put = line_put, .context = screen, .columns = COLS};
     bool has_footer = LINES - screen->line > 3;
     screen->end_line = LINES - has_footer;
     screen->page_rows = within(screen->end_line - screen->line - 1, 1, LINES);

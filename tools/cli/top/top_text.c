@@ -10,6 +10,12 @@
 
 #define CELL_BYTES 40u
 
+#define NAME_COLUMNS        14 /* at least */
+#define NAME_COLUMNS_WANTED 24 /* that a name may take from the figures that can be left out */
+#define LEADERS_COLUMNS     11 /* at most: six nodes */
+#define FIGURE_COLUMNS      10 /* of one that can be left out */
+#define FIXED_COLUMNS       39 /* KIND, RECORDS/S, COMMIT, LAG, and the spaces */
+
 enum unit { UNIT_COUNT, UNIT_BYTES, UNIT_NS, UNIT_PERCENT };
 
 __attribute__((format(printf, 3, 4))) static void
@@ -116,33 +122,83 @@ void top_text_nodes(const cJSON *snapshot, const struct top_output *output)
     }
 }
 
-static void row_put(const cJSON *row, const struct top_output *output)
+/* A narrow screen does without BYTES/S, and then without REPL LAG. The rest fits in 80 columns. */
+struct layout {
+    int name, state, bytes, replica_lag; /* widths */
+};
+
+static struct layout layout_of(const cJSON *rows, int columns)
 {
-    char cells[5][CELL_BYTES], ids[CLI_IDS_TEXT_BYTES], name[LEAT_LONG_NAME_BYTES];
+    char ids[CLI_IDS_TEXT_BYTES];
+    struct layout layout = {.name = cli_widest(rows, "name", NAME_COLUMNS),
+                            .state = cli_widest(rows, "state", (int)strlen("STATE")),
+                            .bytes = FIGURE_COLUMNS,
+                            .replica_lag = FIGURE_COLUMNS};
+    size_t leaders_width = strlen("LEADERS");
+    const cJSON *row;
+    if (columns == 0)
+        return layout;
+    cJSON_ArrayForEach(row, rows)
+    {
+        const struct cli_ids leaders = cli_ids_of(row, "leaders");
+        leaders_width = greater(leaders_width, strlen(cli_ids_text(&leaders, ids)));
+    }
+    int left = columns - FIXED_COLUMNS - layout.state - (int)lesser(leaders_width, LEADERS_COLUMNS);
+    int wanted = layout.name < NAME_COLUMNS_WANTED ? layout.name : NAME_COLUMNS_WANTED;
+    layout.bytes = left >= wanted + 2 * FIGURE_COLUMNS ? FIGURE_COLUMNS : 0;
+    layout.replica_lag = left >= wanted + FIGURE_COLUMNS ? FIGURE_COLUMNS : 0;
+    left -= layout.bytes + layout.replica_lag;
+    if (layout.name > left)
+        layout.name = left > NAME_COLUMNS ? left : NAME_COLUMNS;
+    return layout;
+}
+
+struct row_cells {
+    const char *name, *kind, *records, *bytes, *commit, *replica_lag, *lag, *state, *leaders;
+};
+
+static void cells_put(const struct row_cells *cells, const struct layout *layout,
+                      enum top_style style, const struct top_output *output)
+{
+    line_put(output, style, "%-*.*s %-7s %10s%*s%9s%*s%9s %-*s %s", layout->name, layout->name,
+             cells->name, cells->kind, cells->records, layout->bytes,
+             layout->bytes ? cells->bytes : "", cells->commit, layout->replica_lag,
+             layout->replica_lag ? cells->replica_lag : "", cells->lag, layout->state, cells->state,
+             cells->leaders);
+}
+
+static void row_put(const cJSON *row, const struct layout *layout, const struct top_output *output)
+{
+    char texts[5][CELL_BYTES], ids[CLI_IDS_TEXT_BYTES], name[LEAT_LONG_NAME_BYTES];
     const char *kind = cli_json_string(row, "kind"), *state = cli_json_string(row, "state");
     const struct cli_ids leaders = cli_ids_of(row, "leaders");
     bool is_fine =
         strcmp(state, "ok") == 0 || strcmp(state, "stopped") == 0 || strcmp(state, "unknown") == 0;
-    if (snprintf(name, sizeof(name), "%s", cli_json_string(row, "name")) > output->name_width)
-        name[output->name_width - 1] = '~';
-    line_put(output, is_fine ? TOP_PLAIN : TOP_BAD, "%-*.*s %-7s %10s%10s%9s%10s%9s %-16s %s",
-             output->name_width, output->name_width, name, kind,
-             cell(row, "records_per_second", UNIT_COUNT, cells[0]),
-             cell(row, "bytes_per_second", UNIT_BYTES, cells[1]),
-             cell(row, "commit_ns", UNIT_NS, cells[2]),
-             cell(row, "replica_lag_bytes", UNIT_BYTES, cells[3]),
-             strcmp(kind, "service") == 0 ? cell(row, "service_lag_ns", UNIT_NS, cells[4])
-                                          : cell(row, "reader_lag_records", UNIT_COUNT, cells[4]),
-             state, cli_ids_text(&leaders, ids));
+    if (snprintf(name, sizeof(name), "%s", cli_json_string(row, "name")) > layout->name)
+        name[layout->name - 1] = '~';
+    const struct row_cells cells = {
+        .name = name,
+        .kind = kind,
+        .records = cell(row, "records_per_second", UNIT_COUNT, texts[0]),
+        .bytes = cell(row, "bytes_per_second", UNIT_BYTES, texts[1]),
+        .commit = cell(row, "commit_ns", UNIT_NS, texts[2]),
+        .replica_lag = cell(row, "replica_lag_bytes", UNIT_BYTES, texts[3]),
+        .lag = strcmp(kind, "service") == 0 ? cell(row, "service_lag_ns", UNIT_NS, texts[4])
+                                            : cell(row, "reader_lag_records", UNIT_COUNT, texts[4]),
+        .state = state,
+        .leaders = cli_ids_text(&leaders, ids)};
+    cells_put(&cells, layout, is_fine ? TOP_PLAIN : TOP_BAD, output);
 }
 
 void top_text_rows(const cJSON *snapshot, size_t first, size_t count,
                    const struct top_output *output)
 {
+    static const struct row_cells heading = {"NAME",     "KIND",    "RECORDS/S ",
+                                             "BYTES/S ", "COMMIT ", "REPL LAG ",
+                                             "LAG ",     "STATE",   "LEADERS"};
+    const struct layout layout = layout_of(member(snapshot, "rows"), output->columns);
     const cJSON *row = cJSON_GetArrayItem(member(snapshot, "rows"), (int)first);
-    line_put(output, TOP_HEADING, "%-*s %-7s %10s%10s%9s%10s%9s %-16s %s", output->name_width,
-             "NAME", "KIND", "RECORDS/S ", "BYTES/S ", "COMMIT ", "REPL LAG ", "LAG ", "STATE",
-             "LEADERS");
+    cells_put(&heading, &layout, TOP_HEADING, output);
     for (; row && count > 0; row = row->next, count--)
-        row_put(row, output);
+        row_put(row, &layout, output);
 }
