@@ -4,23 +4,27 @@
 # there as a user with sudo. They must pass and leave no service enabled. Needs root. Nothing is left behind:
 # all mounts and processes are in namespaces of their own and end with them.
 #
-# usage: tools/clean_debian.sh [--quick] [--release NAME] [--confined] [--containerfile]
+# usage: tools/clean_debian.sh [--quick] [--release NAME] [--confined] [--containerfile | --packages]
 #   --quick          tools/test.sh --quick
 #   --release NAME   bookworm (Debian 12) or trixie (Debian 13) [bookworm]
 #   --confined       with a default container's limits: no io_uring, mounts or namespaces, and 64 MB of /dev/shm
 #   --containerfile  runs the Containerfile's steps instead, on trixie and confined
+#   --packages       runs tools/package.sh instead. A second minimal Debian installs the packages, and a user
+#                    without sudo follows docs/start/order-book.md there. pip needs its index for that.
 # Environment: LEAT_CLEAN_DIR, where the system goes, some 6 GB of a disk [/var/tmp]; LEAT_MIRROR, where its
-# packages come from [http://deb.debian.org/debian].
-# Exit code 0: both passed.
+# packages come from [http://deb.debian.org/debian]; LEAT_TEST_PACKAGES, a folder of packages that
+# --packages installs instead of building them.
+# Exit code 0: all passed.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-quick='' release=bookworm confined=false containerfile=false arguments=("$@")
+quick='' release=bookworm confined=false containerfile=false packages=false arguments=("$@")
 while [ $# -gt 0 ]; do
   case $1 in
     --quick) quick=' --quick' ;;
     --confined) confined=true ;;
     --containerfile) containerfile=true confined=true release=trixie ;;
+    --packages) packages=true ;;
     --release)
       release=${2:-}
       [[ $release =~ ^(bookworm|trixie)$ ]] ||
@@ -31,6 +35,7 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
+! { $containerfile && $packages; } || { echo "clean_debian.sh: give either --containerfile or --packages" >&2; exit 2; }
 [ "$(id -u)" -eq 0 ] || { echo "clean_debian.sh: needs root, for a system of its own" >&2; exit 2; }
 
 say() { printf 'clean Debian: %s\n' "$*"; }
@@ -78,26 +83,36 @@ mkdir "$system/leat"
 if git rev-parse --git-dir >/dev/null 2>&1; then git ls-files -z; else find . -type f -not -path './build*' -print0; fi |
   tar --create --null --files-from=- | tar --extract --directory "$system/leat"
 
-mount --bind "$system" "$system" # `ip netns exec` wants a root that is a mount
-mount -t proc proc "$system/proc"
-mount --rbind /sys "$system/sys"
-mount --rbind /dev "$system/dev"
-shm=50% enter=(chroot "$system")
-if $confined; then # the kernel refuses user namespaces in a chroot, and the other kinds need CAP_SYS_ADMIN
-  shm=64m
-  enter=(tests/without_io_uring.py "${enter[@]}" setpriv --bounding-set
-    -all,+chown,+dac_override,+fowner,+fsetid,+kill,+setgid,+setuid,+setpcap,+setfcap,+audit_write)
-fi
-mount -t tmpfs -o mode=1777,size=$shm leat-clean "$system/dev/shm"
-mount -t tmpfs -o mode=755 leat-clean "$system/run"
-mount -t tmpfs -o mode=1777 leat-clean "$system/tmp"
+# The build's dependencies would hide one that a package does not declare.
+fresh=$LEAT_CLEAN_ROOT/fresh
+if $packages; then cp -a "$system" "$fresh"; fi
+
+# use_system DIR: the following commands run there
+use_system() {
+  system=$1
+  mount --bind "$system" "$system" # `ip netns exec` wants a root that is a mount
+  mount -t proc proc "$system/proc"
+  mount --rbind /sys "$system/sys"
+  mount --rbind /dev "$system/dev"
+  shm=50% enter=(chroot "$system")
+  if $confined; then # the kernel refuses user namespaces in a chroot, and the other kinds need CAP_SYS_ADMIN
+    shm=64m
+    enter=(tests/without_io_uring.py "${enter[@]}" setpriv --bounding-set
+      -all,+chown,+dac_override,+fowner,+fsetid,+kill,+setgid,+setuid,+setpcap,+setfcap,+audit_write)
+  fi
+  mount -t tmpfs -o mode=1777,size=$shm leat-clean "$system/dev/shm"
+  mount -t tmpfs -o mode=755 leat-clean "$system/run"
+  mount -t tmpfs -o mode=1777 leat-clean "$system/tmp"
+}
+use_system "$system"
 
 # inside COMMAND: with an environment of its own
-failed=0 user=root
+failed=0 user=root outside=()
 inside() {
   local began=$SECONDS
   say "$1: begins"
-  if "${enter[@]}" setpriv --reuid=$user --regid=$user --init-groups --reset-env sh -c "cd /leat && $1" </dev/null; then
+  if "${outside[@]}" "${enter[@]}" setpriv --reuid="$user" --regid="$user" --init-groups --reset-env \
+    sh -c "cd /leat && $1" </dev/null; then
     say "$1: passed, $((SECONDS - began)) s"
   else
     say "$1: FAILED, exit status $?, $((SECONDS - began)) s"
@@ -117,12 +132,45 @@ if $containerfile; then
   exit $failed
 fi
 
-user=newcomer
-chroot "$system" useradd --create-home $user
-chroot "$system" chown -R $user: /leat
-echo "$user ALL=(ALL) NOPASSWD: ALL" >"$system/etc/sudoers.d/$user"
-echo "127.0.0.1 localhost $HOSTNAME" >"$system/etc/hosts"
+add_user() {
+  user=newcomer
+  chroot "$system" useradd --create-home $user
+  chroot "$system" chown -R $user: /leat
+  echo "127.0.0.1 localhost $HOSTNAME" >"$system/etc/hosts"
+}
 enabled_units() { find "$system/etc/systemd/system" -path '*.wants/*' -printf '%P\n' | sort; }
+apt_install() { user=root inside "DEBIAN_FRONTEND=noninteractive apt-get install -qq --no-install-recommends $* >/dev/null"; }
+# In a network namespace, the gateways' default ports are free.
+without_network() {
+  local outside=(unshare --net sh -c 'ip link set lo up && exec "$@"' sh)
+  inside "$1"
+}
+
+# Each step installs only what it needs, so that it cannot use the libraries of a later one.
+try_packages() {
+  local dist=${LEAT_TEST_PACKAGES:-$system/leat/dist}
+  [ -n "${LEAT_TEST_PACKAGES:-}" ] || inside tools/package.sh
+  [ $failed -eq 0 ] || return 0
+  cp -r "$dist" "$fresh/leat/dist"
+  use_system "$fresh"
+  add_user
+  user=root inside 'apt-get update -qq'
+  apt_install './dist/leat-*_*.deb' './dist/libleat0_*.deb'
+  if enabled_units | grep leat; then say 'FAILED: the packages have enabled these services'; failed=1; fi
+  without_network 'leat cluster up --sql --kv --kafka --grpc && leat health && leat cluster down --purge'
+  apt_install './dist/*.deb' gcc libc6-dev pkgconf
+  inside "cc -D_GNU_SOURCE -o /tmp/tally tests/apps/service/tally*.c \$(pkg-config --cflags --libs leat-service)"
+  apt_install python3-venv python3-dev
+  inside 'python3 -m venv ~/leat-venv && . ~/leat-venv/bin/activate && pip install --quiet ./bindings/python'
+  without_network '. ~/leat-venv/bin/activate && LEAT_SOURCE=/leat python3 tests/guide/test_guide.py start/order-book'
+}
+
+add_user
+echo "$user ALL=(ALL) NOPASSWD: ALL" >"$system/etc/sudoers.d/$user"
+if $packages; then
+  try_packages
+  exit $failed
+fi
 units=$(enabled_units)
 inside 'tools/demo.sh --keep LICENSE'
 inside "tools/test.sh$quick"

@@ -8,7 +8,8 @@ libleat are. Each page but the README begins with the exports of docs/start/inst
 is what it prints: `...` stands for anything, on a line or, alone, for lines. Also: nothing is left in /dev/shm; every
 key of the configuration is explained in the example and in the man page.
 
-With arguments such as `operate/operations`, runs those pages of docs/ in the same way instead."""
+With arguments such as `operate/operations`, runs those pages of docs/ in the same way instead. Without
+$LEAT_BUILD, they use the installed programs and Python package."""
 import os
 import re
 import select
@@ -24,7 +25,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(__file__), ".."))
 import tap
 from pathlib import Path
 
-SOURCE, BUILD = os.environ["LEAT_SOURCE"], os.environ["LEAT_BUILD"]
+SOURCE, BUILD = os.environ["LEAT_SOURCE"], os.environ.get("LEAT_BUILD")
 PATIENCE = float(os.environ.get("LEAT_TEST_PATIENCE", "1"))
 MARK = "@@ended"
 PAGES = "docs/start/guide.md", "docs/reference/c-examples.md", "README.md"
@@ -136,6 +137,8 @@ def write_program(frame, body, directory):
 
 def exports(body, directory):
     """What a shell keeps of a block that was typed in the source's directory."""
+    if not BUILD:
+        return ""
     source = os.path.join(directory, ".source")
     if not os.path.exists(source):
         os.mkdir(source)
@@ -149,7 +152,7 @@ def save(name, body, directory):
     if name == "app.c":
         write_program(body, "", directory)
     Path(directory, name).write_text(body, encoding="utf-8")
-    if not name.endswith(".py"):
+    if not BUILD or not name.endswith(".py"):
         return ""
     sys.path.insert(0, os.path.join(SOURCE, "tests", "bindings"))
     from binding import built
@@ -248,7 +251,7 @@ def run_document(document, found, report):
         left = [path for path in (*arenas, os.path.join(directory, ".state/leat/cluster")) if os.path.exists(path)]
         report(f"{document} leaves nothing behind", f"still there: {left}" if left else None)
     finally:
-        subprocess.run([os.path.join(BUILD, "tools", "leat"), "cluster", "down", "--purge"],
+        subprocess.run([os.path.join(BUILD, "tools", "leat") if BUILD else "leat", "cluster", "down", "--purge"],
                        env=environment(directory), capture_output=True, check=False)
         for folder in (directory, *arenas):
             shutil.rmtree(folder, ignore_errors=True)
