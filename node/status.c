@@ -144,6 +144,7 @@ static void status_fill_worker(struct node_worker *worker, struct node_status_wo
     out->sleeps = worker->sleeps;
     out->client_violations = worker->clients.violations;
     out->relayed = worker->peers.monitor.relayed;
+    out->train_bytes = worker->peers.monitor.train_bytes;
     out->short_paths = worker->peers.short_paths;
     out->unsent_without_key = worker->peers.sealer ? worker->peers.sealer->unsent : 0;
     out->absences = worker->logs.absence.count;

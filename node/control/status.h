@@ -84,6 +84,7 @@ struct node_status_bad_link {
 struct node_status_worker {
     uint32_t clients, log_count;
     uint64_t passes, busy_passes, rests, sleeps, client_violations, short_paths, relayed;
+    uint64_t train_bytes;
     uint64_t absences, absence_max_ns;
     uint64_t unsent_without_key;
     uint64_t drops[LEAT_WIRE_DROP_COUNT];

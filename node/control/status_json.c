@@ -297,6 +297,7 @@ static void status_counters_json(cJSON *root, const struct node_status_worker *w
     add(root, "client_violations", worker->client_violations);
     add(root, "short_paths", worker->short_paths);
     add(root, "relayed", worker->relayed);
+    add(root, "train_bytes", worker->train_bytes);
     add(root, "absences", worker->absences);
     add(root, "absence_max_ns", worker->absence_max_ns);
 }
@@ -348,6 +349,7 @@ static void status_sum(const struct node_status *status, struct node_status_work
         sum->client_violations += one->client_violations;
         sum->short_paths += one->short_paths;
         sum->relayed += one->relayed;
+        sum->train_bytes += one->train_bytes;
         sum->unsent_without_key += one->unsent_without_key;
         sum->absences += one->absences;
         sum->absence_max_ns = larger(sum->absence_max_ns, one->absence_max_ns);

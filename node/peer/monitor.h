@@ -67,7 +67,8 @@ struct node_monitor {
     uint64_t write_count, write_sum_ns, written_ns;
     uint64_t sick_ns, relapsed_until_ns; /* the last tick at which it was sick; FT7 */
     uint32_t relapses;
-    uint64_t relayed; /* messages of other nodes */
+    uint64_t relayed;     /* messages of other nodes */
+    uint64_t train_bytes; /* the padding of the trains that this worker has sent */
 };
 
 /* monitor.c */

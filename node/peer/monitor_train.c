@@ -84,6 +84,7 @@ static void train_send(struct peer_table *peers, unsigned index, unsigned other,
     peers_header(peers, index, LEAT_WIRE_TRAIN, &header);
     header.version = LEAT_WIRE_VERSION_FITNESS;
     peers_send_link(peers, index, other, &header, &body, sizeof(body), padding, padding_bytes);
+    peers->monitor.train_bytes += padding_bytes;
 }
 
 void monitor_send_short(struct peer_table *peers, unsigned index, unsigned other)

@@ -80,7 +80,10 @@ until_counted() { # until_counted NODE NAME
 }
 
 sent() { # sent NODE: payload bytes by reference, payload bytes copied, payloads copied
-  echo "$(counter "$1" port.tx_referenced_bytes) $(counter "$1" port.tx_gathered_bytes) $(counter "$1" port.tx_gathered)"
+  reach "$1" counters --all
+  # The padding of packet trains is no record's payload, and grows with the time that a step takes.
+  awk '{ n[$1] = $2 } END { print n["port.tx_referenced_bytes"], n["port.tx_gathered_bytes"] - n["train_bytes"],
+                                  n["port.tx_gathered"] - int(n["train_bytes"] / 1400) }' /tmp/read
 }
 
 # No follower can fall behind by a quarter of this arena. A stalled guest may make the leader use short datagrams.
