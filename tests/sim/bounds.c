@@ -72,6 +72,7 @@ static const struct sim_bounds table[] = {
     {"full_mirrors", 0, 1, SIM_ANY},
     {"segment_cache_kib", 1024, 1u << 20, SIM_ANY},
     {"backups", 0, 3, SIM_ANY},
+    {"watchers", 0, 2, SIM_ANY},
     {"holds_last", 0, 1, SIM_ANY},
     {"late_topics", 0, 1, SIM_ANY},
     {"late_move", 0, 1, SIM_ANY},

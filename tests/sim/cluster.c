@@ -20,6 +20,7 @@
 #include "tiers.h"
 #include "storage/format.h"
 #include "storage/join.h"
+#include "watchers.h"
 
 struct sim_cluster cluster;
 
@@ -311,6 +312,7 @@ bool cluster_power_cut(struct sim_node *node)
     streams_power_cut(&node->host);
     tiers_power_cut(&node->host);
     backups_power_cut(&node->host);
+    watchers_power_cut(&node->host);
     disk_power_cut(&node->host);
     files_power_cut(&node->host);
     host_new_boot(&node->host);

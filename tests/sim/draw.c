@@ -13,6 +13,7 @@
 #include "backups.h"
 #include "tiers.h"
 #include "world.h"
+#include "watchers.h"
 
 #define SESSIONS_MANY 64u          /* of a log: more than the clients of a run ever open */
 #define DEPTH_NS      (10 * SIM_S) /* all appends of a run, without faults */
@@ -395,8 +396,10 @@ void draw_make(const struct sim_overrides *overrides)
     draw_depth();
     draw_beside();
     stand_ins_draw(!scene_is_strict());
-    if (!scene_is_strict())
+    if (!scene_is_strict()) {
         backups_draw();
+        watchers_draw();
+    }
     if (draw.scene == 0)
         floods_draw();
     if (LEAT_SESSIONS_MAX < SESSIONS_MANY && draw.session_s > 3) /* the dead make room in time */

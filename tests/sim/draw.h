@@ -181,6 +181,7 @@
     X(segment_cache_kib, "memory.segment_cache")                                                   \
     X(tier_ms, "a keeper is killed or paused, or the store is down; 0: no log is tiered")          \
     X(store_fault_ppm, "requests to the store that are slow, corrupt or without effect")           \
+    X(watchers, "programs that ask for the figures of other nodes, up to 2")                       \
     X(backups, "backups that run at a time, up to 3")                                              \
     X(backup_ms, "each takes a cut")                                                               \
     X(holds_last, "1: no fault spoils a cut or breaks a hold; not drawn")                          \

@@ -182,7 +182,7 @@ static void go_bare(void)
     draw.down_most_ms = 100;
     draw.reshape_ms = draw.joiners = draw.txn_ppm = draw.owner_ppm = draw.upgrade_ms = 0;
     draw.new_founders = draw.flood_window = draw.ring_kib = 0;
-    draw.idle_after_ms = draw.backups = draw.scrub_kib_s = 0;
+    draw.idle_after_ms = draw.backups = draw.watchers = draw.scrub_kib_s = 0;
     scene_apply(draw.scene);
 }
 

@@ -25,6 +25,7 @@
 #include "tiers.h"
 #include "transact.h"
 #include "traffic.h"
+#include "watchers.h"
 
 #define START_NS    (20 * SIM_S) /* for all nodes to be formatted and up, before any fault */
 #define CONVERGE_NS (60 * SIM_S) /* after the healing */
@@ -333,6 +334,7 @@ static void run_load(void)
     tiers_begin();
     faults_begin();
     backups_begin();
+    watchers_begin();
     if (draw.counts)
         run_counted();
     else
@@ -385,6 +387,9 @@ static void run_phases(void)
         cluster_all_back();
     if (world.failed || !converges("a healed cluster"))
         return;
+    if (watchers_last_begin() && !run_until(watchers_have_seen_all, CONVERGE_NS, &why) &&
+        !world.failed)
+        world_fail("FG3", "a healed cluster is watched, and %s", why);
     run_detours();
     if (halted)
         return;

@@ -47,6 +47,7 @@ enum sim_stream {
     STREAM_FLOODS,
     STREAM_STAND_INS,
     STREAM_SICKNESS, /* lasting faults of one node */
+    STREAM_WATCHERS,
     STREAM_COUNT,
 };
 

@@ -52,6 +52,7 @@
     X(disowned)                                                                                    \
     X(backup_cuts)                                                                                 \
     X(backup_completions)                                                                          \
+    X(figures)                                                                                     \
     X(holds_kept)                                                                                  \
     X(holds_broken)                                                                                \
     X(tiers)                                                                                       \

@@ -11,6 +11,7 @@
 #include "storage/peek.h"
 #include "backups.h"
 #include "tiers.h"
+#include "watchers.h"
 
 #define DEAF_PASSES 50u
 
@@ -254,6 +255,8 @@ void check_rules(unsigned node, const struct replica *before, const struct node_
     replicated_look(node, before, log);
     trim_look(node, log);
     check_holds(node, log);
+    if (log->core.role == LEAT_LEADER)
+        watchers_note_leader(node, log->id, log->core.term, log->applied.next_offset);
     reached.folded_passes += log_at(log, log->chain.position) !=
                              (const uint8_t *)log->arena.header + LEAT_ARENA_HEADER_BYTES +
                                  log->chain.position % log->arena.arena_bytes;
