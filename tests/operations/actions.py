@@ -8,6 +8,7 @@ from links import cut as cut_links
 from links import mend
 from members import ask, by_id, forget, healthy, placement, run, states, until, view
 from rack import NODES, restored_site
+from test_health import problems
 from test_recover import lose, recover_all
 
 
@@ -101,6 +102,7 @@ def fill(rack, rng):
     node = rng.choice(rack.others())
     rack.disks[node].fill()
     until(lambda: run(rack.home, "health", code=None).returncode == 1, "health to fail")
+    until(lambda: node.id in problems(rack.home).get("disk_full", []), "health to name the disk")
     rack.load_advances()
     run(node, "tail", "default")
     rack.disks[node].make_room()

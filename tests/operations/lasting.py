@@ -3,10 +3,14 @@
 import os
 import re
 import subprocess
+import sys
 
 from subjects import TIMEOUT, Subject, base_of, records
-from cluster import BUILD, check
+from cluster import BUILD, PATIENCE, check
 from members import MIB, ask, run, until
+
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "bindings"))
+from binding import Driver, same  # noqa: E402
 
 TALLY = os.path.join(BUILD, "tests", "apps", "service", "tally")
 
@@ -58,26 +62,68 @@ class Archive(Keyed):
 
 
 class Service(Keyed):
-    """A call makes the service publish its number as an event."""
-    topic = "tally.out"
+    """A call makes the service publish its number as an event. Each call has a session of its own."""
+    service, topic = "tally", "tally.out"
 
     def create(self):
-        run(self.site.node, "service", "create", "tally", "--segment", "4MiB", "--snapshot-bytes", "1MiB",
+        run(self.site.node, "service", "create", self.service, "--segment", "4MiB", "--snapshot-bytes", "1MiB",
             "--retention-bytes", "8MiB", "--output-retention-bytes", "8MiB")
 
-    @staticmethod
-    def serve(node):
-        process = subprocess.Popen([TALLY, "tally", "1"], env={"LEAT_SOCKET": node.socket})
+    def serve(self, node):
+        process = subprocess.Popen([TALLY, self.service, "1"], env={"LEAT_SOCKET": node.socket})
         node.cluster.helpers.append(process)
         return process
 
     def write(self, numbers):
-        return run(self.site.caller, "service", "call", "tally", f"tell {numbers[0]} {'x' * 2000}", *TIMEOUT,
+        return run(self.site.caller, "service", "call", self.service, f"tell {numbers[0]} {'x' * 2000}", *TIMEOUT,
                    code=None).returncode == 0
 
     def read(self, site):
         """A reply does not wait for its output to be durable, and a backup may hold a command without it."""
         mark = f"mark{os.urandom(8).hex()}".encode()
-        check(mark in run(site.caller, "service", "call", "tally", f"echo {mark.decode()}").stdout, "the reply")
+        check(mark in run(site.caller, "service", "call", self.service, f"echo {mark.decode()}").stdout, "the reply")
         until(lambda: mark in run(site.caller, "tail", "--topic", self.topic).stdout, "the output to be durable")
         return super().read(site)
+
+
+class Session(Service):
+    """One session lasts for the whole run, and none of its calls or queries may fail. A subclass has `options`.
+
+    It is the only one to add to the total, so it knows each reply and each answer in advance.
+    """
+    calls = 20  # of one write, all in flight together
+
+    def __init__(self, site):
+        super().__init__(site)
+        self.caller = self.opened_at = self.total = None
+
+    def open(self):
+        self.caller, self.opened_at = Driver(self.site.node.cluster, TALLY), self.site
+        self.caller("open", self.site.node.socket, self.service, self.name, int(60_000 * PATIENCE), 3600_000,
+                    *self.options())
+        self.total = int(self.caller("call", "add 0")[0])
+        check(self.total >= self.calls * (max(self.acknowledged, default=-1) + 1), f"the {self.name} has lost calls")
+
+    def write(self, numbers):
+        if self.opened_at is not self.site:
+            self.open()
+        self.caller("call", f"tell {numbers[0]} {'x' * 2000}")
+        due = [str(self.total + 1 + i) for i in range(self.calls)]
+        same(self.caller("pipeline", self.calls, "add 1"), due, f"the replies of the {self.name}")
+        self.total += self.calls
+        same(self.caller("query", "total"), due[-1:], f"the answer of the {self.name}")
+        return True
+
+
+class DirectSession(Session):
+    service, topic = "direct", "direct.out"
+
+    def options(self):
+        return ["direct"]
+
+
+class RemoteSession(Session):
+    service, topic = "remote", "remote.out"
+
+    def options(self):
+        return ["gateways=" + ",".join(f"127.0.0.1:{gateway.port}" for gateway in self.site.grpc)]

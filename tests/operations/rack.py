@@ -13,9 +13,9 @@ FOUNDERS, NODES = 3, 4
 DISK_BYTES = 1024 * MIB
 
 
-def cluster_settings(count):
+def cluster_settings(count, **placement):
     """Every replacement takes a new node id and address."""
-    chosen = settings(count)
+    chosen = settings(count, **placement)
     network = chosen["addresses"][0].rsplit(".", 1)[0]
     return {**chosen, "addresses": [f"{network}.{i}" for i in range(1, 250)], "window": "4MiB", "arena": "16MiB"}
 
@@ -26,6 +26,7 @@ class Site:
     def __init__(self, node):
         self.node = self.caller = node  # the caller may become a client node
         self.gateways = {kind: Gateway(node, kind, "--snapshot-bytes", "262144") for kind in ("sql", "kv")}
+        self.grpc = []
 
     def start_gateways(self):
         for gateway in [gateway.spawn() for gateway in self.gateways.values()]:

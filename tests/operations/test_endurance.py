@@ -4,9 +4,12 @@
 
 Each round runs one action under all loads, audits what they wrote, and deletes it. The first node and its programs
 never restart, so their memory and descriptors must level off. So must the disk use of the cluster.
+One node is always denied io_uring. In every second round, one node also has a slow or lossy port, or a small MTU.
 Needs root, and Debian's Python for PyMySQL.
 """
 import argparse
+import collections
+import contextlib
 import copy
 import os
 import random
@@ -21,14 +24,16 @@ sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "
 import subjects  # noqa: E402 (it sets the import path)
 import actions  # noqa: E402
 import lasting  # noqa: E402
+import links  # noqa: E402
 import test_encryption as encryption  # noqa: E402
+import without_io_uring  # noqa: E402
 from brokers import equal, leat  # noqa: E402
 from cluster import LEDGER, PATIENCE, check, must_run, run_tests  # noqa: E402
 from fake_store import FakeStore  # noqa: E402
 from gateways import Gateway  # noqa: E402
 from links import cut, enter_namespace, lose, mend  # noqa: E402
 from load import Load as KafkaLoad  # noqa: E402
-from members import MIB, ask, create, healthy, join, next_address, run, until  # noqa: E402
+from members import MIB, address, ask, create, healthy, join, next_address, run, until  # noqa: E402
 from members import Load as NativeLoad  # noqa: E402
 from objects import Keeper  # noqa: E402
 from rack import Rack, cluster_settings, restored_site  # noqa: E402
@@ -41,13 +46,23 @@ LEASE_MS = 3000
 GROWTH_MAX = 1.1  # from the highest sample of the middle third to the median of the last
 ROUNDS_TO_JUDGE = 60
 MINUTES_TO_JUDGE = 30  # such a run goes on until it has enough rounds
+SICKNESSES = {"slow port": (lambda ip: links.limit_rate(ip, 50), links.lift_rate_limit),
+              "lossy port": (lambda ip: links.drop(f"ip saddr {ip} numgen random mod 100 < 10"), links.drop_nothing),
+              "small MTU": (lambda ip: links.drop(f"ip daddr {ip} meta length > 1000"), links.drop_nothing)}
+
+
+def listening(gateway):
+    """Starts it, on a port that it keeps."""
+    gateway.start().options += ["--listen", f"127.0.0.1:{gateway.port}"]
+    return gateway
 
 
 class MixedRack(Rack):
     def __init__(self, cluster):
         super().__init__(cluster)
         self.subjects = [kind(self.site) for kind in (subjects.Database, subjects.Cache, lasting.Table, lasting.Archive,
-                                                      lasting.Service)]
+                                                      lasting.Service, lasting.DirectSession, lasting.RemoteSession)]
+        self.without_io_uring = cluster.nodes[1]
         self.store, self.keepers, self.servers = FakeStore(), {}, {}
         self.promises = None  # of this round's backup
         self.brokers = self.kafka = self.native = self.log = None
@@ -56,7 +71,9 @@ class MixedRack(Rack):
     def start(self):
         for node in self.cluster.nodes:
             self.give_disk(node)
+        self.without_io_uring.enter = [without_io_uring.__file__]
         encryption.start(self.cluster)
+        run(self.home, "node", "upgrade")
         self.brokers = leat(self.cluster, *KAFKA_OPTIONS, lease_ms=LEASE_MS)
         self.keepers = {node: Keeper(node, self.store) for node in self.cluster.nodes}
         self.site.caller = self.join("add", "--client")
@@ -64,8 +81,14 @@ class MixedRack(Rack):
         self.log = create(self.home, "events")
         for subject in self.subjects:
             subject.create()
-        self.servers = {node: lasting.Service.serve(node) for node in (self.home, self.site.caller)}
+        self.servers = {node: self.serve(node) for node in (self.home, self.site.caller)}
+        self.site.grpc = [listening(Gateway(node, "grpc")) for node in (self.site.caller, self.home)]
+        links.send_singly()
         lose(LOSS_PERCENT)
+
+    def serve(self, node):
+        """Starts a process of each service."""
+        return {each.service: each.serve(node) for each in self.subjects if isinstance(each, lasting.Service)}
 
     def others(self):
         return [node for node in super().others() if node is not self.site.caller]
@@ -80,8 +103,7 @@ class MixedRack(Rack):
 
     def add_node(self, *command):
         node = self.join(*command)
-        gateway = Gateway(node, "kafka", "--lease-ms", str(LEASE_MS), *KAFKA_OPTIONS, metrics=True).start()
-        gateway.options += ["--listen", f"127.0.0.1:{gateway.port}"]
+        gateway = listening(Gateway(node, "kafka", "--lease-ms", str(LEASE_MS), *KAFKA_OPTIONS, metrics=True))
         self.brokers.gateways.append(gateway)
         self.brokers.ports = [*self.brokers.ports, gateway.port]
         return node
@@ -93,6 +115,10 @@ class MixedRack(Rack):
         gateway.process.kill()
         self.keepers.pop(node).stop()
         super().discard(node)
+        if node is self.without_io_uring:
+            self.without_io_uring = self.cluster.nodes[-1]
+            self.without_io_uring.enter = node.enter
+            self.without_io_uring.restart()
 
     def broker_of(self, node):
         return next(gateway for gateway in self.brokers.gateways if gateway.node is node)
@@ -134,7 +160,8 @@ class MixedRack(Rack):
     def resume(self):
         """A new cluster holds what the backup promised, and every load but the native one goes on there."""
         with restored_site(self.backup) as site:
-            keeper, server = Keeper(site.node, FakeStore()), lasting.Service.serve(site.node)
+            keeper, servers = Keeper(site.node, FakeStore()), self.serve(site.node)
+            site.grpc = [Gateway(site.node, "grpc").start()]
             for subject, promise in zip(map(copy.copy, self.subjects), self.promises):
                 subject.site, subject.acknowledged = site, promise.numbers
                 subject.start()
@@ -144,14 +171,17 @@ class MixedRack(Rack):
             brokers = leat(site.node.cluster)
             stored, partition = self.kafka.audit(brokers), brokers.leader(self.kafka.topic)
             check(partition.append(b"resumed") > stored[0][-1][0], "an offset is used again")
-            server.kill()
-            for process in keeper, *brokers.gateways:
+            for server in servers.values():
+                server.kill()
+            for process in keeper, *brokers.gateways, *site.grpc:
                 process.stop()
         self.promises = None
         shutil.rmtree(self.backup)
 
     def audit(self):
-        check(all(server.poll() is None for server in self.servers.values()), "a process of the service has ended")
+        for node, servers in self.servers.items():
+            check(all(server.poll() is None for server in servers.values()), f"a service has ended at node {node.id}")
+        equal([node for node in self.cluster.nodes if node.answer()["storage_io"] == "threads"], [self.without_io_uring])
         if self.promises:
             self.resume()
         self.audit_native()
@@ -180,6 +210,29 @@ def fault(victim_of, begin, end):
     return action
 
 
+def remote_fault(begin, end):
+    """One of the two gateways of the remote session."""
+    def action(rack, _rng):
+        getattr(rack.site.grpc[0], begin)()
+        rack.load_advances()
+        getattr(rack.site.grpc[0], end)()
+        rack.site.grpc[1].pause()  # the session returns to the first
+        rack.load_advances()
+        rack.site.grpc[1].go_on()
+        return "and a pause of the other"
+    return action
+
+
+@contextlib.contextmanager
+def sick_node(rack, rng):
+    node, name = rng.choice(rack.others()), rng.choice(list(SICKNESSES))
+    begin, end = SICKNESSES[name]
+    print(f" [{name} at node {node.id}]", end="", flush=True)
+    begin(address(rack.cluster, node.id))
+    yield
+    end()
+
+
 def isolate(rack, rng):
     node = rng.choice(rack.others())
     cut(rack.cluster, *((node.id, other.id) for other in rack.cluster.nodes if other is not node))
@@ -199,7 +252,7 @@ def pause_home(rack, _rng):
 
 def move(rack, rng):
     log = rng.choice(["events", "sql.db", "kv", "kafka-state", f"{rack.kafka.topic}.0", "table.0", "archive.0",
-                      "tally.in.0", "tally.out.0"])
+                      "tally.in.0", "tally.out.0", "direct.in.0", "direct.out.0", "remote.in.0", "remote.out.0"])
     to = ",".join(str(node.id) for node in rng.sample([rack.home, *rack.others()], 3))
     run(rack.home, "log", "move", log, "--to", to)
     return f"{log} to {to}"
@@ -213,12 +266,14 @@ def backup(rack, _rng):
 
 def crash_client(rack, _rng):
     node = rack.site.caller
-    rack.servers[node].kill()
+    for process in *rack.servers[node].values(), rack.site.grpc[0]:
+        process.kill()
     node.power_cut()
     rack.kafka.await_turns("without the client node", 3)
     node.start()
     rack.load_advances()
-    rack.servers[node] = lasting.Service.serve(node)
+    rack.servers[node] = rack.serve(node)
+    rack.site.grpc[0].start()
     return f"{node.id}"
 
 
@@ -228,12 +283,22 @@ ACTIONS = {
        for name, begin, end in (("kill", "kill", "start"), ("stop", "stop", "start"), ("pause", "pause", "go_on"))},
     "power cut": fault(lambda rack, node: node, "power_cut", "start"), "isolate": isolate, "pause": pause_home,
     "cut": actions.cut, "fill": actions.fill, "move": move, "replace": actions.replace, "backup": backup,
-    "crash of the client node": crash_client}
+    "crash of the client node": crash_client, "kill of leat-grpc": remote_fault("kill", "start")}
+
+
+def descriptor_kinds(process):
+    for link in Path(f"/proc/{process.pid}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):  # it was closed meanwhile
+            target = os.readlink(link)
+            yield ("sockets" if target.startswith("socket:") else
+                   "memory and events" if target.startswith(("anon_inode:", "/memfd:", "/dev/shm/")) else "files")
 
 
 def usage(rack):
     processes = {"leatd": rack.home.process, "leat-kafka": rack.broker_of(rack.home).process,
-                 "leat-keeper": rack.keepers[rack.home].process, "the service": rack.servers[rack.home],
+                 "leat-keeper": rack.keepers[rack.home].process, "leat-grpc": rack.site.grpc[1].process,
+                 **{f"the service {name}": server for name, server in rack.servers[rack.home].items()},
+                 **{f"the {each.name}": each.caller.process for each in rack.subjects if isinstance(each, lasting.Session)},
                  **{f"leat-{kind}": gateway.process for kind, gateway in rack.site.gateways.items()}}
     sample = {}
     for name, process in processes.items():
@@ -241,6 +306,8 @@ def usage(rack):
         sample[f"{name}, private KiB"] = int(status.split("RssAnon:")[1].split()[0])
         sample[f"{name}, mappings"] = Path(f"/proc/{process.pid}/maps").read_text(encoding="ascii").count("\n")
         sample[f"{name}, descriptors"] = len(os.listdir(f"/proc/{process.pid}/fd"))
+    kinds = collections.Counter(descriptor_kinds(rack.home.process))
+    sample |= {f"leatd, descriptors of {kind}": kinds[kind] for kind in ("files", "sockets", "memory and events")}
     for name, paths in (("arenas, KiB", [node.arena for node in rack.cluster.nodes]),
                         ("disks, KiB", [node.data for node in rack.cluster.nodes])):
         said = subprocess.run(["du", "-skc", *paths], capture_output=True, text=True, check=False).stdout
@@ -272,8 +339,9 @@ def endure(cluster, seed, minutes):
                 began = time.monotonic()
                 print(f"# round {len(samples) + 1}: {name}", end="", flush=True)
                 try:
-                    rack.begin_load()
-                    print(f" {ACTIONS[name](rack, rng)}", end="", flush=True)
+                    with sick_node(rack, rng) if len(samples) % 2 else contextlib.nullcontext():
+                        rack.begin_load()
+                        print(f" {ACTIONS[name](rack, rng)}", end="", flush=True)
                     rack.end_load()
                     rack.audit()
                 finally:
@@ -299,7 +367,7 @@ def main():
     enter_namespace()
     del sys.argv[1:]  # run_tests would choose tests by these words
     return run_tests([(f"mixed load of seed {given.seed}", lambda cluster: endure(cluster, given.seed, given.minutes),
-                       cluster_settings(NODES))])
+                       cluster_settings(NODES, balance_after="10s"))])
 
 
 sys.exit(main())

@@ -4,7 +4,7 @@ import os
 import subprocess
 import sys
 
-from cluster import Skip
+from cluster import Skip, must_run
 from members import address
 
 RULES = """
@@ -64,3 +64,16 @@ def drop_nothing():
 def lose(percent):
     """Every link drops that share of its datagrams from now on."""
     nft("add", "rule", "ip", "leat", "input", f"meta l4proto udp numgen random mod 100 < {percent} drop")
+
+
+def limit_rate(ip, mbit):
+    """What that address sends shares a port of this speed."""
+    nft(f"add table ip slow; add chain ip slow out {{ type filter hook output priority 0; }}; "
+        f"add rule ip slow out ip saddr {ip} meta priority set 1:1")
+    must_run("tc", "-batch", "-", input="qdisc add dev lo root handle 1: htb\n"
+             f"class add dev lo parent 1: classid 1:1 htb rate {mbit}mbit quantum 1500\n")
+
+
+def lift_rate_limit():
+    nft("delete table ip slow")
+    must_run("tc", "qdisc", "delete", "dev", "lo", "root")

@@ -6,7 +6,7 @@ import sys
 
 import folders  # noqa: F401
 import links
-from cluster import check, must_run, run_tests
+from cluster import check, run_tests
 from members import Load, address, ask, conclude, healthy, run, settings, until
 from test_encryption import start as start_encrypted
 from test_health import problems
@@ -102,12 +102,7 @@ def small_mtu(cluster):
 
 
 def slow_port(cluster):
-    def begin(ip):
-        links.nft(f"add table ip slow; add chain ip slow out {{ type filter hook output priority 0; }}; "
-                  f"add rule ip slow out ip saddr {ip} meta priority set 1:1")
-        must_run("tc", "-batch", "-", input="qdisc add dev lo root handle 1: htb\n"
-                 "class add dev lo parent 1: classid 1:1 htb rate 10mbit quantum 1500\n")
-    sick_leader(cluster, "slow_links", begin, lambda: links.nft("delete table ip slow"))
+    sick_leader(cluster, "slow_links", lambda ip: links.limit_rate(ip, 10), links.lift_rate_limit)
 
 
 TESTS = [
