@@ -270,26 +270,31 @@ static int has_version(struct store *store, uint64_t version)
     return census_of(store).version >= version ? 1 : refuse_if_unserved(store);
 }
 
-static int oldest_has_reported(struct store *store, uint64_t since_ns)
+static int all_have_reported(struct store *store, uint64_t since_ns)
 {
-    const struct member *oldest = census_of(store).oldest;
-    return !oldest || oldest->seen_ns > since_ns;
+    uint64_t now_ns = store_now_ns(store);
+    for (unsigned i = 0; i < CONTROL_MEMBERS; i++) {
+        const struct member *member = &store->control.members[i];
+        if (member_is_alive(member, now_ns) && member->seen_ns <= since_ns)
+            return 0;
+    }
+    return 1;
 }
 
-/* A process that was killed stays listed for MEMBER_LIFE_NS. So one that is too old for `version`
- * gets the time to report again or to drop out. check_upgrade then judges what is left. */
-static void await_old_processes(struct store *store, uint64_t version)
+/* A process that was killed stays listed for MEMBER_LIFE_NS. So before a step is refused because of
+ * a process, each gets the time to report again or to drop out. The step then judges what is left.
+ */
+static void await_reports(struct store *store)
 {
-    const struct member *oldest = control_load(store) == LEAT_OK ? census_of(store).oldest : NULL;
-    if (oldest && oldest->version_max < version)
-        (void)step_await(store, oldest_has_reported, store_now_ns(store), "a process is silent");
+    (void)step_await(store, all_have_reported, store_now_ns(store), "a process is silent");
 }
 
 int step_upgrade(struct store *store, uint64_t version, bool force, uint64_t *ret_offset)
 {
     const struct tag tag = {.kind = TAG_VERSION, .flags = TAG_BY_OWNER, .number = version};
-    if (!force)
-        await_old_processes(store, version);
+    const struct member *oldest = control_load(store) == LEAT_OK ? census_of(store).oldest : NULL;
+    if (!force && oldest && oldest->version_max < version)
+        await_reports(store);
     int rc = control_change(store, check_upgrade, &(struct upgrade){version, force});
     if (rc == LEAT_OK)
         rc = step_append(store, tag, ret_offset);
@@ -331,6 +336,10 @@ static int has_format(struct store *store, uint64_t format)
 int step_format(struct store *store)
 {
     int rc = control_change(store, raise_control, NULL);
+    if (rc == LEAT_EVERSION) {
+        await_reports(store);
+        rc = control_change(store, raise_control, NULL);
+    }
     if (rc == LEAT_OK)
         rc = step_append(store, tag_of_format(SERVICE_FORMAT), NULL);
     if (rc == LEAT_OK)

@@ -60,8 +60,7 @@ def a_service_is_upgraded_under_load(cluster):
         service.serve(process.node)
     load.advances()
     with processes[2].paused():
-        until(lambda: service.do("info")["process_count"] == 2, "the paused process to count as dead")
-        service.do("upgrade", "--format", 2)
+        service.do("upgrade", "--format", 2)  # it waits until the paused process counts as dead
         load.advances()
     check("LEAT_EVERSION" in processes[2].answer("ended"), "the old process does not stop")
     service.serve(processes[2].node)

@@ -181,7 +181,8 @@ class MixedRack(Rack):
     def audit(self):
         for node, servers in self.servers.items():
             check(all(server.poll() is None for server in servers.values()), f"a service has ended at node {node.id}")
-        equal([node for node in self.cluster.nodes if node.answer()["storage_io"] == "threads"], [self.without_io_uring])
+        equal([node.id for node in self.cluster.nodes if node.answer()["storage_io"] == "threads"],
+              [self.without_io_uring.id])
         if self.promises:
             self.resume()
         self.audit_native()
@@ -298,7 +299,8 @@ def usage(rack):
     processes = {"leatd": rack.home.process, "leat-kafka": rack.broker_of(rack.home).process,
                  "leat-keeper": rack.keepers[rack.home].process, "leat-grpc": rack.site.grpc[1].process,
                  **{f"the service {name}": server for name, server in rack.servers[rack.home].items()},
-                 **{f"the {each.name}": each.caller.process for each in rack.subjects if isinstance(each, lasting.Session)},
+                 **{f"the {each.name}": each.caller.process for each in rack.subjects
+                    if isinstance(each, lasting.Session)},
                  **{f"leat-{kind}": gateway.process for kind, gateway in rack.site.gateways.items()}}
     sample = {}
     for name, process in processes.items():
