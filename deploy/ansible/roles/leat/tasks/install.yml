@@ -32,6 +32,6 @@
 
     export DEBIAN_FRONTEND=noninteractive LC_ALL=C
     apt-get install -s "$@" >/dev/null 2>&1 || apt-get update -qq
-    apt-get install -y "$@"
+    apt-get install -y {{ '--allow-downgrades' if leat_allow_downgrade | bool else '' }} "$@"
   register: leat_install
   changed_when: "'Setting up' in leat_install.stdout"
