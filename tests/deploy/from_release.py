@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A release's own packages and playbooks form a cluster. The changelog's steps then upgrade it under load."""
+"""A release's own packages and playbooks form a cluster. The changelog's steps then upgrade it under load.
+
+The previous release also runs a service, and the cluster returns to that release once."""
+import glob
 import itertools
 import json
 import threading
@@ -10,10 +13,13 @@ from build_cache import cached, installed
 from hosts import Rack, run
 from members import Load, audit
 from playbooks import SOURCE, Playbooks, boot, build, package, process_of
+from service_load import ServiceLoad, compile_tally
 
-# What each release's programs print as their version, and its services.
-RELEASES = {"5ebc2217": ("0.1.0", ["leat", "leat-sql", "leat-kv"]),
-            "2d2b54e3": ("0.4.0~dev", ["leat", "leat-sql", "leat-kv", "leat-kafka", "leat-keeper"])}
+UNITS = ["leat", "leat-sql", "leat-kv", "leat-kafka", "leat-keeper"]
+PREVIOUS = "03b9be44"
+# What each release's programs print as their version, its units, and the version of its keyspaces.
+RELEASES = {"5ebc2217": ("0.1.0", UNITS[:3], "2"), "2d2b54e3": ("0.4.0~dev", UNITS, "2"),
+            PREVIOUS: ("0.4.0", UNITS, "3")}
 PAUSE_SECONDS = 0.5  # between writes; Ansible needs the cores
 
 
@@ -100,11 +106,38 @@ def running_versions(host, units):
     return {host.shell(f"/proc/{pid}/exe --version").stdout.split()[1] for pid in pids}
 
 
-def follow_changelog(books, hosts):
+def install(books, hosts, units, version, *options):
+    """Runs upgrade.yml. Every program must then have the version, and no node may have crashed."""
+    books.play("upgrade.yml", *options)
+    for host in hosts:
+        versions = running_versions(host, units)
+        check(versions == {version}, f"{host.name} runs {versions}")
+        check("0" in process_of(host), f"the node of {host.name} never crashed")
+        host.shell("systemctl is-active leat-keeper")
+
+
+def roll_back(books, hosts, old_dist, service):
+    """As docs/operate/upgrades.md says, after the new programs have served and have continued the backup."""
+    version, units, _ = RELEASES[PREVIOUS]
+    service.restart_processes(hosts[:2])
+    hosts[0].shell("leat service snapshot tally && leat backup /var/tmp/backup")
+    new, before = dict(books.variables), [process_of(host) for host in hosts]
+    books.variables |= {"leat_packages": old_dist, "leat_grpc": False}
+    out = books.play("upgrade.yml", code=2)[0]
+    check("--allow-downgrades" in out and [process_of(host) for host in hosts] == before, f"without consent: {out}")
+    install(books, hosts, units, version, "-e", "leat_allow_downgrade=true")
+    service.restart_processes(hosts)
+    for host in hosts:
+        host.shell("! systemctl is-active leat-grpc")
+    hosts[0].shell("leat backup /var/tmp/backup && leat backup --verify /var/tmp/backup")
+    books.variables = new
+
+
+def follow_changelog(books, hosts, keyspace):
     """The steps after the playbook."""
     first = hosts[0]
     first.shell("leat backup --verify /var/tmp/backup")
-    check(kv(first, "LEAT.UPGRADE") == "2", "the keyspace's version")
+    check(kv(first, "LEAT.UPGRADE") == keyspace, "the keyspace's version")
     first.shell("leat verify --transactions")
     check("feature level 7" in first.shell("leat node upgrade").stdout, "the feature level")
     check(kv(first, "LEAT.UPGRADE", "3") == "3" and kv(first, "SADD", "tags", "tea") == "1", "sets")
@@ -117,8 +150,9 @@ def follow_changelog(books, hosts):
 
 
 def upgrade_release(release, cluster):
-    (version, units), (dist, _, image) = RELEASES[release], build()
+    (version, units, keyspace), (dist, _, image) = RELEASES[release], build()
     old_source, old_dist = release_packages(release)
+    today = run("dpkg-deb", "--field", *glob.glob(f"{dist}/leat-server_*.deb"), "Version").stdout.strip().split("+")[0]
     with Rack(cluster.dir, image) as rack:
         hosts, books = boot(cluster, rack, 3), Playbooks(cluster, old_dist, old_source)
         books.variables["leat_kafka"] = has_kafka = "leat-kafka" in units
@@ -132,16 +166,22 @@ def upgrade_release(release, cluster):
         hosts[0].shell("leat log create audited")
         log = json.loads(hosts[0].shell("leat log info audited --json").stdout)["log"]
         load, gateway_load = Load(hosts, [log], rate=25), GatewayLoad(hosts, has_kafka)
+        service = release == PREVIOUS and ServiceLoad(hosts, compile_tally(old_source, old_dist, f"{cluster.dir}/old"))
         hosts[0].shell("leat backup /var/tmp/backup")
         books.source, books.variables["leat_packages"] = SOURCE, dist
-        books.play("upgrade.yml")
-        for host in hosts:
-            versions = running_versions(host, units)
-            check(len(versions) == 1 and versions != {version}, f"{host.name} runs {versions}")
-            check("0" in process_of(host), f"the node of {host.name} never crashed")
-            host.shell("systemctl is-active leat-keeper")
+        books.variables["leat_grpc"] = bool(service)
+        install(books, hosts, units, today)
         gateway_load.advances()
-        follow_changelog(books, hosts)
+        if service:
+            roll_back(books, hosts, old_dist, service)
+            gateway_load.advances()
+            install(books, hosts, [*units, "leat-grpc"], today)
+            gateway_load.advances()
+        follow_changelog(books, hosts, keyspace)
+        if service:
+            service.raise_format()
+            service.audit()
+            hosts[0].shell("leat health && leat backup /var/tmp/last && leat backup --verify /var/tmp/last")
         gateway_load.audit()
         load.stop()
         for host in hosts:
