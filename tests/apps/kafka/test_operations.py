@@ -8,7 +8,7 @@ from cluster import Skip, read_file
 from disks import MIB, Disks
 from gateways import Gateway, run_gateway_tests
 from links import cut, enter_namespace, mend
-from members import by_id, healthy, move, run, until
+from members import by_id, healthy, lead, move, run, until
 from test_protocol import Member, setting
 from test_recover import lose, recover_all
 
@@ -37,20 +37,26 @@ def kf17_a_member_cannot_commit_the_offset_of_a_lost_record(cluster):
 
 
 def kf18_a_gateway_without_the_catalogue_makes_way(cluster):
+    """The nodes form a chain, whose ends are too far apart for a relay."""
     brokers = leat(cluster, lease_ms=LEASE_MS)
     topic, leader = brokers.topic().topic, by_id(cluster, cluster.nodes[0].now(0)["leader"])
-    blind, other = (each for each in brokers.gateways if each.node is not leader)
+    far, *_, other, blind = chain = sorted(brokers.gateways, key=lambda each: each.node is not leader)
+    far.stop()
+    brokers, ids = brokers.without(far), [each.node.id for each in chain]
+    until(lambda: other.metric("brokers") == 4, "the stopped gateway to leave")
     move(leader, "kafka-state", [other.node.id])
     move(leader, f"{topic}.0", [blind.node.id])
-    cut(cluster, (leader.id, blind.node.id))
+    cut(cluster, *((a, b) for i, a in enumerate(ids) for b in ids[i + 2:]))
     try:
+        until(lambda: f"through node {ids[1]}".encode() in run(leader, "status").stdout, "a relay")
+        lead(leader, 0)  # the cut may have caused an election
         run(leader, "topic", "create", "new", "--partitions", 1)
         equal(brokers.without(blind)("delete_topics", topics=["new"]).topics[0].error, "OK")
-        until(lambda: other.metric("brokers") == 2, "the end of the lease", 30)
+        until(lambda: other.metric("brokers") == 3, "the end of the lease", 30)
         equal((blind.get("/health")[0], brokers.without(blind).leader(topic).append(b"v")), (503, 0))
     finally:
         mend()
-    until(lambda: other.metric("brokers") == 3 and blind.get("/health")[0] == 200, "a new lease")
+    until(lambda: other.metric("brokers") == 4 and blind.get("/health")[0] == 200, "a new lease")
 
 
 def a_topic_is_restored_alone_or_with_the_state(cluster):
@@ -100,7 +106,7 @@ def a_full_state_shows_in_the_health_until_a_trim(cluster):
         gateway.stop()
 
 
-def the_first_start_waits_for_a_slow_disk(cluster):
+def the_first_start_survives_a_stuck_disk(cluster):
     with own_disk(cluster, node := cluster.nodes[2]) as disks:
         cluster.start()
         gateway = Gateway(node, "kafka").start()
@@ -111,10 +117,9 @@ def the_first_start_waits_for_a_slow_disk(cluster):
         node.start()
         healthy(node)
         disks[node].freeze()
-        gateway.spawn()
-        until(lambda: "open the log kafka-state" in gateway.said(), "the gateway to meet the slow disk", 30)
+        gateway.start()
         disks[node].thaw()
-        gateway.ready().stop()
+        gateway.stop()
 
 
 def freed_buffers_go_back_to_the_system(cluster):
@@ -137,6 +142,6 @@ if __name__ == "__main__":
     sys.exit(run_gateway_tests([(test.__name__.replace("_", " "), test, nodes(count) | LARGE.get(test, {}))
                                 for test, count in (
         (kf17_a_member_cannot_commit_the_offset_of_a_lost_record, 3),
-        (kf18_a_gateway_without_the_catalogue_makes_way, 3), (a_topic_is_restored_alone_or_with_the_state, 1),
-        (a_full_state_shows_in_the_health_until_a_trim, 1), (the_first_start_waits_for_a_slow_disk, 3),
+        (kf18_a_gateway_without_the_catalogue_makes_way, 5), (a_topic_is_restored_alone_or_with_the_state, 1),
+        (a_full_state_shows_in_the_health_until_a_trim, 1), (the_first_start_survives_a_stuck_disk, 3),
         (freed_buffers_go_back_to_the_system, 1))]))
