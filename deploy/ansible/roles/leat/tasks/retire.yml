@@ -20,6 +20,7 @@
   changed_when: true
 
 # The arenas would keep their memory until the next boot. After a clean stop, the disk has their records.
+# A gateway that waits for its restart is stopped too, because its start would start the node again.
 - name: Stop the gateways and the node, and move the data directory aside
   ansible.builtin.shell: |
     set -e
@@ -27,7 +28,7 @@
     uuid=$(leat status --json | python3 -c 'import json, sys; print(json.load(sys.stdin)["uuid"])') || uuid=
     {% for unit in (['leat-sql'] if leat_sql | bool else []) + (['leat-kv'] if leat_kv | bool else []) +
                    (['leat-kafka'] if leat_kafka | bool else []) + (['leat-grpc'] if leat_grpc | bool else []) %}
-    if systemctl is-active --quiet {{ unit }}; then systemctl stop {{ unit }}; fi
+    [ "$(systemctl show {{ unit }} --property LoadState --value)" = not-found ] || systemctl stop {{ unit }}
     {% endfor %}
     systemctl disable --now leat
     if [ -n "$uuid" ] && [ "$(systemctl show leat --property Result --value)" = success ]; then
