@@ -29,7 +29,7 @@ static const struct {
     [LINK_OPEN] = {LEAT_ENOPROCESS, "the service's process on this node has died"},
     [LINK_ENDED] = {LEAT_ENOPROCESS, "the service's process on this node has stopped"},
     [LINK_NO_HANDLER] = {LEAT_EVERSION, "the service's program has no query handler"},
-    [LINK_NOT_SERVING] = {LEAT_ENOPROCESS, "the service's process on this node is loading or "
+    [LINK_NOT_SERVING] = {LEAT_ENOPROCESS, "the service's process on this node is starting or "
                                            "halted: see 'leat service info'"},
     [LINK_FULL] = {LEAT_ENOPROCESS, "the service's process on this node has too many callers"},
     [LINK_NO_LEADER] = {LEAT_ENOLEADER, "the service's process on this node reaches no majority"},

@@ -318,8 +318,10 @@ static int give_notice(struct live *live, struct leat_input *input)
                         log.leader_node != 0;
     if (live->status.state == PROCESS_REPLAYING && live->reading != READING_UNVERIFIED &&
         machine->progress.offset >= live->goal_offset &&
-        outbox_offset(machine) >= live->goal_output_offset)
+        outbox_offset(machine) >= live->goal_output_offset) {
         process_move(&live->status.state, PROCESS_SERVING);
+        live->has_served = true;
+    }
     if (live->is_connected != is_connected) {
         *input = machine_input(machine, LEAT_INPUT_CONNECTION);
         input->code = live->is_connected = is_connected;

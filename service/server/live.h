@@ -97,6 +97,7 @@ struct live {
     struct cursor outputs;   /* at the durable level */
     uint64_t trimmed_offset; /* of the output */
     bool is_connected;
+    bool has_served;
     bool is_disk_full;                       /* the next snapshot goes into memory */
     bool has_worked;                         /* since the descriptor was armed */
     uint64_t slice_offset, slice_end_offset; /* the records until the next upkeep */
@@ -143,6 +144,8 @@ int queries_begin_turn(struct live *live, struct leat_input *input);
 int queries_continue_turn(struct live *live, struct leat_input *input);
 /* Asks for wake-ups through the watch. False: there is work. */
 bool queries_may_sleep(struct live *live);
+/* The state is given up. The waiting queries need a new tail query once another state serves. */
+void queries_hold(struct live *live);
 /* Ends all askers, since the state no longer serves. */
 void queries_close(struct live *live);
 void queries_release(struct live *live);
@@ -175,7 +178,7 @@ static inline void live_abandon(struct live *live, const struct fault *fault)
     if (fault)
         live->status.fault = *fault;
     rings_close(live, false);
-    queries_close(live);
+    queries_hold(live);
     process_move(&live->status.state, PROCESS_DISCARDED);
     live->has_worked = true;
     live->exchange_ns = 0;

@@ -7,6 +7,7 @@
  *   ready_pos   the state has reached that tail, so the program may answer (SQ1)
  *
  * The askers take turns, and together get at most half of the time while commands wait (SQ2).
+ * While a process that has served loads a state again, their queries wait (SQ3).
  * Tests: tests/service_sim, tests/apps/service/test_service_queries.py.
  */
 #include <assert.h>
@@ -43,6 +44,18 @@ static void asker_remove(struct queries *queries, uint32_t place, enum link_stat
     queries->items[place] = queries->items[--queries->count];
 }
 
+void queries_hold(struct live *live)
+{
+    struct queries *queries = &live->queries;
+    assert(!queries->current);
+    for (uint32_t i = 0; i < queries->count; i++) {
+        struct served_asker *asker = queries->items[i];
+        asker->asked_pos = asker->ready_pos = asker->link.received.head_pos;
+    }
+    queries->tail = TAIL_UNASKED;
+    queries->wanted_ns = 0;
+}
+
 void queries_close(struct live *live)
 {
     struct queries *queries = &live->queries;
@@ -67,6 +80,13 @@ void queries_release(struct live *live)
         close(queries->watch);
 }
 
+static bool will_answer(const struct live *live)
+{
+    return live->status.state == PROCESS_SERVING ||
+           (live->has_served && live->status.state != PROCESS_FROZEN &&
+            live->instructions.halt.kind == FAULT_NONE);
+}
+
 /* A user other than the node's leaves half of the places to the others. */
 static enum link_state admission(const struct live *live, uint32_t user)
 {
@@ -76,7 +96,7 @@ static enum link_state admission(const struct live *live, uint32_t user)
         return LINK_NO_HANDLER;
     if (live->server.error != LEAT_OK)
         return LINK_ENDED;
-    if (live->status.state != PROCESS_SERVING)
+    if (!will_answer(live))
         return LINK_NOT_SERVING;
     for (uint32_t i = 0; i < queries->count; i++)
         own += user != 0 && queries->items[i]->channel.user == user;
@@ -150,6 +170,8 @@ static void reach_tail(struct live *live)
 void queries_step(struct live *live)
 {
     struct queries *queries = &live->queries;
+    if (!will_answer(live))
+        queries_close(live);
     for (uint32_t i = queries->count; i-- > 0;) {
         struct served_asker *asker = queries->items[i];
         asker_moved(asker, link_write(&asker->link));
@@ -167,10 +189,16 @@ static bool asker_needs_tail(const struct served_asker *asker)
     return asker->ready_pos < asker->link.whole_pos;
 }
 
+static bool tail_may_begin(const struct live *live)
+{
+    return live->queries.tail == TAIL_UNASKED && live->now_ns >= live->queries.paced_ns &&
+           live->status.state == PROCESS_SERVING;
+}
+
 bool queries_want_tail(struct live *live)
 {
     struct queries *queries = &live->queries;
-    if (queries->tail != TAIL_UNASKED || live->now_ns < queries->paced_ns)
+    if (!tail_may_begin(live))
         return false;
     for (uint32_t i = 0; i < queries->count; i++) {
         if (asker_needs_tail(queries->items[i])) {
@@ -287,12 +315,11 @@ int queries_continue_turn(struct live *live, struct leat_input *input)
 bool queries_may_sleep(struct live *live)
 {
     struct queries *queries = &live->queries;
-    bool is_paced = live->now_ns < queries->paced_ns;
-    if (is_paced)
+    if (live->now_ns < queries->paced_ns)
         live_wake_at(live, queries->paced_ns);
     for (uint32_t i = 0; i < queries->count; i++) {
         struct served_asker *asker = queries->items[i];
-        if ((is_paced || queries->tail != TAIL_UNASKED) && queue_bytes(&asker->link.sending) == 0)
+        if (!tail_may_begin(live) && queue_bytes(&asker->link.sending) == 0)
             continue;
         if (!asker->is_armed)
             link_arm(&asker->link);

@@ -140,5 +140,6 @@ void scene_direct(void);
 void scene_answered(void);
 void scene_doubt(void);
 void scene_queries(void);
+void scene_queried_checks(void);
 
 #endif

@@ -45,6 +45,7 @@ static const struct scene {
     {"doubt", scene_doubt, 2},
     {"answered", scene_answered, 1},
     {"queries", scene_queries, 2},
+    {"queried-checks", scene_queried_checks, 1},
     {"remote", scene_remote, 4},
 };
 #define SCENES (sizeof(scenes) / sizeof(scenes[0]))

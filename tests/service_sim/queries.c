@@ -317,3 +317,29 @@ void scene_queries(void)
     play_flood(first);
     require_reference_output();
 }
+
+/* SQ3: the commands are trimmed only after a standby has loaded two snapshots. */
+void scene_queried_checks(void)
+{
+    static struct control settings = {
+        .format = 2, .snapshot_bytes = 3000, .retention_bytes = 2 * SEGMENT_BYTES};
+    const uint64_t load_ns = random_below(2 * SECOND);
+    struct querier *queriers[2];
+    service_create(&settings);
+    for (unsigned i = 0; i < 2; i++) {
+        process_serve((struct build){.node = 1 + i, .load_ns = load_ns});
+        queriers[i] = querier_spawn(1 + i, 0);
+    }
+    caller_start(true);
+    for (uint64_t until_ns = world.now_ns + 120 * SECOND; cluster.logs[STORE_IN].begin == 0;) {
+        struct leat_caller *newcomer =
+            open_at(1 + (unsigned)random_below(2), LEAT_CALLER_QUERIES_ONLY);
+        require_query(newcomer, ASK_TOTAL, LEAT_OK, "SQ3");
+        leat_caller_close(newcomer);
+        REQUIRE(queriers[0]->failed + queriers[1]->failed == 0, "SQ3",
+                "a query has failed during the check of a snapshot");
+        REQUIRE(world.now_ns < until_ns, "SC4", "nothing is trimmed");
+        world_sleep(random_below(200 * MILLISECOND));
+    }
+    require_reference_output();
+}
