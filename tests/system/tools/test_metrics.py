@@ -169,7 +169,8 @@ def full_pipe(cluster):
     with contextlib.suppress(BlockingIOError):
         while os.write(ends, bytes(4096)):
             pass
-    return ["sh", "-c", f'exec "$@" >{path} 2>&1', "sh"]
+    sanitizer = f"ASAN_OPTIONS={os.environ.get('ASAN_OPTIONS', '')}:log_path={path}.asan"  # its warnings would block
+    return ["env", sanitizer, "sh", "-c", f'exec "$@" >{path} 2>&1', "sh"]
 
 
 def blocked_output(cluster):
