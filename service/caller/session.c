@@ -175,8 +175,8 @@ static int session_begin(struct leat_caller *caller, const char *label, uint64_t
     return caller->calls.state == CALLER_OPEN ? LEAT_OK : explain_silence(&caller->store);
 }
 
-/* A missing node fails the open after ATTACH_NS. One that accepts the connection and is only slow,
- * because hundreds of callers start together, has the caller's whole timeout. */
+/* A missing node fails the open after ATTACH_NS. One that is only slow, or closes the connection
+ * for lack of room, because hundreds of callers start together, has the caller's whole timeout. */
 static int caller_attach(struct leat_caller *caller, const struct leat_caller_options *options,
                          uint64_t deadline_ns)
 {
@@ -188,7 +188,7 @@ static int caller_attach(struct leat_caller *caller, const struct leat_caller_op
     for (;;) {
         int rc = store_open(&caller->store, &attach, options->name, caller->timeout_ns);
         uint64_t now_ns = system_now_ns();
-        if (rc != LEAT_EDEADLINE || now_ns >= deadline_ns)
+        if ((rc != LEAT_EDEADLINE && rc != LEAT_ECLOSED) || now_ns >= deadline_ns)
             return rc;
         store_close(&caller->store);
         attach.attach_timeout_ns = lesser(deadline_ns - now_ns, ATTACH_NS);

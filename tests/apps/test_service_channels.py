@@ -157,6 +157,21 @@ def a_slow_node_has_the_whole_timeout(cluster: Cluster) -> None:
     equal(caller.wait(), 0)
 
 
+def a_full_node_has_the_whole_timeout(cluster: Cluster) -> None:
+    """Silent connections take all places. The node closes them only after the caller's first attempt to attach."""
+    node = cluster.start()
+    create_service(cluster)
+    echo, environment = f"{BUILD}/tests/apps/service/echo", os.environ | {"LEAT_SOCKET": node.socket}
+    cluster.helpers.append(subprocess.Popen([echo, "serve", "s", "runs"], env=environment, stdout=subprocess.PIPE))
+    cluster.helpers[-1].stdout.readline()
+    with contextlib.ExitStack() as silent:
+        for _ in range(300):
+            silent.enter_context(socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)).connect(node.socket)
+        done = subprocess.run([echo, "call", "s", "direct", "1", "1", "10", "64"], env=environment,
+                              capture_output=True, timeout=300, check=False)
+    check(done.returncode == 0, f"{done}")
+
+
 def few_descriptors(cluster: Cluster) -> None:
     """Neither listeners nor their queues take the descriptors that the node needs."""
     cluster.nodes[0].enter = ["prlimit", "--nofile=256:256"]
@@ -178,5 +193,7 @@ if __name__ == "__main__":
                         ("many callers, full listeners and no descriptors", many_callers, nodes(1)),
                         ("callers start together", callers_start_together, nodes(1) | {"feature_level": 7}),
                         ("a slow node has the whole timeout", a_slow_node_has_the_whole_timeout,
+                         nodes(1) | {"feature_level": 7}),
+                        ("a full node has the whole timeout", a_full_node_has_the_whole_timeout,
                          nodes(1) | {"feature_level": 7}),
                         ("a node with few descriptors", few_descriptors, nodes(1))]))
