@@ -167,6 +167,12 @@ static void node_start(unsigned number, uint32_t epoch_bits)
     node->peers->all[0].node_id = 2 - number;
 }
 
+static void node_stop(unsigned number)
+{
+    handshaker_close(rig.nodes[number].handshaker);
+    logger_close(&rig.nodes[number].out);
+}
+
 void rig_open(uint32_t epoch_bits)
 {
     if (!directory[0])
@@ -180,13 +186,13 @@ void rig_open(uint32_t epoch_bits)
 
 void rig_close(void)
 {
-    handshaker_close(rig.nodes[0].handshaker);
-    handshaker_close(rig.nodes[1].handshaker);
+    node_stop(0);
+    node_stop(1);
 }
 
 void rig_restart(unsigned node)
 {
-    handshaker_close(rig.nodes[node].handshaker);
+    node_stop(node);
     node_start(node, rig.nodes[node].config.security.epoch_bits);
 }
 
