@@ -151,6 +151,7 @@ struct Serving {
 fn serve<const VERSION: u64>(client: Client, name: &str) -> Result<Serving> {
     let server = client.server_with_queries(name, Tally::<VERSION>::default)?;
     let (reader, stopper) = (server.remote(), server.remote());
+    *HEARD.lock().unwrap() = (Role::Loading, false);
     let listener = |news| match news {
         News::Role(role) => HEARD.lock().unwrap().0 = role,
         other => HEARD.lock().unwrap().1 = other == News::Connection(true),
