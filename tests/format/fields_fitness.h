@@ -2,7 +2,6 @@
  *
  * The fields of the messages that measure links and route around bad ones, as in fields.h.
  */
-#include "dataplane/wire_figures.h"
 #include "dataplane/wire_fitness.h"
 #include "field.h"
 

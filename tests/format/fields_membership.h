@@ -2,6 +2,7 @@
  *
  * The fields of the layouts of membership and placement, as docs/internals/format.md gives them.
  */
+#include "dataplane/wire_figures.h"
 #include "base/layout/base_frame.h"
 #include "base/local/control.h"
 #include "dataplane/wire.h"
