@@ -426,7 +426,6 @@ void leat_reader_close(struct leat_reader *reader)
     scout_close(reader->scout);
     reader_leave_frame(reader);
     reader_unmap(reader);
-    free(reader->piece);
     free(reader->buffer);
     free(reader);
 }
@@ -581,6 +580,8 @@ static int reader_next(struct leat_reader *reader, struct leat_record *ret_recor
             note_durable(reader);
         reader->is_at_end = rc == LEAT_EAGAIN && reader->arena &&
                             reader->attach_count == reader->client->attach_count;
+        if (reader->is_at_end && reader->piece && reader_in_arena(reader, reader->chain.position))
+            reader_leave_files(reader);
         look_after_node(reader);
     }
     if (!reader->arena)

@@ -32,12 +32,20 @@ void reader_forget_segment(struct leat_reader *reader)
     reader->piece_begin = reader->piece_end = 0;
 }
 
+void reader_leave_files(struct leat_reader *reader)
+{
+    reader_forget_segment(reader);
+    if (reader->piece)
+        munmap(reader->piece, READER_PIECE_BYTES);
+    reader->piece = NULL;
+}
+
 void reader_unmap(struct leat_reader *reader)
 {
     if (reader->arena)
         munmap((void *)reader->arena, reader->map_bytes);
     reader->arena = NULL;
-    reader_forget_segment(reader);
+    reader_leave_files(reader);
 }
 
 static bool same_log(const struct leat_reader *reader, const struct leat_arena_header *arena)
@@ -82,12 +90,8 @@ int reader_map(struct leat_reader *reader)
         return LEAT_OK;
     reader->buffer_bytes = frame_bytes_max(&reader->shape);
     reader->buffer = malloc(reader->buffer_bytes);
-    reader->piece = malloc(READER_PIECE_BYTES);
-    if (reader->buffer && reader->piece)
+    if (reader->buffer)
         return LEAT_OK;
-    free(reader->buffer);
-    free(reader->piece);
-    reader->buffer = reader->piece = NULL;
     reader_unmap(reader);
     return LEAT_ENOMEM;
 }
@@ -196,16 +200,35 @@ CLIENT_READS_ERRNO static int segment_read(const struct leat_reader *reader, uin
     return LEAT_OK;
 }
 
+/* Not from malloc, which would keep the pages of every reader that has been closed. */
+static bool piece_map(struct leat_reader *reader)
+{
+    void *map =
+        mmap(NULL, READER_PIECE_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    reader->piece = map == MAP_FAILED ? NULL : map;
+    return reader->piece != NULL;
+}
+
+/* The read-ahead doubles while reads are sequential, so a seek's probes read little. */
+static uint64_t piece_bytes(const struct leat_reader *reader, uint64_t position, uint64_t length)
+{
+    uint64_t bytes = length + READER_AHEAD_BYTES, left = reader->segment_end - position;
+    if (position >= reader->piece_begin && position <= reader->piece_end)
+        bytes += 2 * (reader->piece_end - reader->piece_begin);
+    bytes = bytes < READER_PIECE_BYTES ? bytes : READER_PIECE_BYTES;
+    return bytes < left ? bytes : left;
+}
+
 static int segment_copy(struct leat_reader *reader, uint64_t position, uint64_t length, void *to)
 {
     int rc = segment_open(reader, position);
     if (rc != LEAT_OK)
         return rc;
-    if (length > READER_PIECE_BYTES || position + length > reader->segment_end)
+    if (length > READER_PIECE_BYTES || position + length > reader->segment_end ||
+        (!reader->piece && !piece_map(reader)))
         return segment_read(reader, position, length, to);
     if (position < reader->piece_begin || position + length > reader->piece_end) {
-        uint64_t bytes = reader->segment_end - position;
-        bytes = bytes < READER_PIECE_BYTES ? bytes : READER_PIECE_BYTES;
+        uint64_t bytes = piece_bytes(reader, position, length);
         reader->piece_begin = reader->piece_end = 0;
         rc = segment_read(reader, position, bytes, reader->piece);
         if (rc != LEAT_OK)

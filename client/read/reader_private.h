@@ -20,6 +20,7 @@
 #include "client_private.h"
 
 #define READER_PIECE_BYTES (1u << 20)
+#define READER_AHEAD_BYTES (16u << 10) /* of the first read at a new place in a file */
 #define READER_NO_SEGMENT  UINT64_MAX
 #define READER_PATIENCE_NS (2000 * CLIENT_MS) /* with a node that reads a segment or repairs it */
 #define READER_RUN_UNKNOWN UINT64_MAX         /* of a chain that was begun within a run */
@@ -90,7 +91,7 @@ struct leat_reader {
     uint64_t segment_end; /* its file holds the log up to here */
     uint64_t file_pos;    /* of the last read, if it was from a segment's file; READER_NO_SEGMENT */
     uint64_t piece_begin, piece_end; /* positions that `piece` holds */
-    uint8_t *piece;
+    uint8_t *piece;                  /* NULL until a file is read */
 
     uint8_t *buffer; /* one frame */
     uint64_t buffer_bytes;
@@ -133,6 +134,8 @@ void reader_unmap(struct leat_reader *reader);
 /* The next read asks for the segment's file anew: the node may have put a repaired one in its
  * place. */
 void reader_forget_segment(struct leat_reader *reader);
+/* Also returns the memory of the read-ahead to the kernel. */
+void reader_leave_files(struct leat_reader *reader);
 
 /* What was read last, from a segment's file, does not hold: the node is told, looks, and repairs
  * it. False: it was not from a file. */

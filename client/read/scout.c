@@ -45,9 +45,8 @@ void scout_close(struct scout *scout)
 {
     if (!scout)
         return;
-    reader_forget_segment(&scout->place);
+    reader_leave_files(&scout->place);
     free(scout->place.buffer);
-    free(scout->place.piece);
     free(scout);
 }
 
@@ -64,10 +63,9 @@ static struct scout *scout_open(const struct leat_reader *reader)
                                         .shape = reader->shape,
                                         .segment = -1,
                                         .segment_base = READER_NO_SEGMENT,
-                                        .piece = malloc(READER_PIECE_BYTES),
                                         .buffer = malloc(reader->buffer_bytes),
                                         .buffer_bytes = reader->buffer_bytes};
-    if (scout->place.piece && scout->place.buffer)
+    if (scout->place.buffer)
         return scout;
     scout_close(scout);
     return NULL;

@@ -27,6 +27,11 @@ test('client on_demand',
     dependencies: [client_fake_dep, cmocka_dep], link_args: '-Wl,--wrap=fallocate64'),
   env: client_test_env, protocol: 'tap', timeout: 120)
 
+test('client read_ahead',
+  executable('test_read_ahead', 'test_read_ahead.c', include_directories: inc_client_private,
+    dependencies: [client_fake_dep, cmocka_dep], link_args: '-Wl,--wrap=pread64'),
+  env: client_test_env, protocol: 'tap', timeout: 120)
+
 test('client group_state',
   executable('test_group_state', 'test_group_state.c', include_directories: inc_client_private,
     dependencies: [client_dep, base_dep, cmocka_dep]),
