@@ -9,5 +9,5 @@ foreach name, row : {'operations, every action': [['--load', 'subjects', '--seed
     env: apps_env, protocol: 'tap', timeout: 600, priority: 6, suite: ['system', 'unsanitized'] + row[1])
 endforeach
 test('operations, mixed load', find_program('test_endurance.py'),
-  depends: [apps_depends, leat_kafka, leat_keeper, leat_kv, leat_sql, leat_grpc, tally],
+  depends: [apps_depends, leat_kafka, leat_keeper, leat_kv, leat_sql, leat_grpc, ledger, tally],
   env: apps_env, protocol: 'tap', timeout: 1200, priority: 6, suite: ['system', 'unsanitized', 'slow'])
