@@ -21,7 +21,7 @@
 #   sim         700 fresh simulator seeds, and at least 200 on its other builds and profiles
 #   planted     every planted bug; with --all, those in changed files and a fifth of the others
 #   chaos       every row of tests/chaos, with a fresh seed
-#   fuzz        ten seconds for each fuzz target
+#   fuzz        at least ten seconds for each fuzz target
 #
 # The last line is "N passed, N failed, N skipped". A subtest, a seed, a bug, a row and a target count
 # as one each. The run fails on a skip that tests/expected-skips.txt does not list, and on a count
