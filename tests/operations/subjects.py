@@ -255,4 +255,6 @@ class Cache(Subject):
 
 
 def base_of(node, log):
+    """A node without a copy knows no positions. The tail query gives it a tail cache."""
+    run(node, "tail-position", log)
     return ask(node, "log", "info", log)["base"]
