@@ -12,7 +12,7 @@ virtual_drivers = dpdk_shared ? '-Wl,--push-state,--no-as-needed,-l:librte_net_v
   : '-Wl,--whole-archive,-l:librte_net_vhost.a,--no-whole-archive'
 virtual_wraps = '-Wl'
 foreach name : ['eal_hotplug_add', 'eal_hotplug_remove', 'eth_dev_get_port_by_name', 'eth_dev_info_get', 'eth_dev_start',
-    'eth_dev_stop', 'eth_dev_reset', 'dev_dma_map']
+    'eth_dev_stop', 'eth_dev_reset', 'eth_link_get_nowait', 'dev_dma_map']
   virtual_wraps += ',--wrap=rte_' + name
 endforeach
 virtual_leatd = executable('virtual_leatd', objects: leatd.extract_all_objects(recursive: false),

@@ -42,6 +42,7 @@ def start(node: Node, card: str, more: str = "") -> None:
 def start_all(cluster: Cluster, more: str = "", first: str = LAZY) -> "subprocess.Popen[str]":
     """Returns the switch. Each socket's server starts before its client."""
     one, two, three = cluster.nodes
+    ready = os.environ["VIRTUAL_SWITCH_READY"] = os.path.join(cluster.dir, "switch-ready")
     start(one, first, f", backup: '{first[:-1]}1'{more}")
     start(two, LAZY, more)
     ports = [f"net_virtio_user{i},mac=02:00:00:00:00:0{i},queue_size=1024,path={path}"
@@ -54,6 +55,7 @@ def start_all(cluster: Cluster, more: str = "", first: str = LAZY) -> "subproces
         stdout=subprocess.PIPE, text=True, env={**os.environ, "RUNTIME_DIRECTORY": cluster.dir})
     cluster.helpers.append(switch)
     check(switch.stdout and switch.stdout.readline() == "ready\n", "the switch did not start")
+    write_file(ready, "")
     start(three, VIRTIO, more)
     cluster.leader()
     return switch

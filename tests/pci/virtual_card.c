@@ -11,10 +11,13 @@
  *                 would use freed memory in the ice driver.
  *
  * A port's `iface` or `path` gets the suffix .F, so that a backup has a socket of its own.
+ * No card has a link until the file $VIRTUAL_SWITCH_READY exists.
  */
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 #include "base/crc.h"
@@ -49,6 +52,7 @@ WRAPPED(int, rte_eth_dev_info_get, uint16_t port, struct rte_eth_dev_info *ret_i
 WRAPPED(int, rte_eth_dev_start, uint16_t port);
 WRAPPED(int, rte_eth_dev_stop, uint16_t port);
 WRAPPED(int, rte_eth_dev_reset, uint16_t port);
+WRAPPED(int, rte_eth_link_get_nowait, uint16_t port, struct rte_eth_link *ret_link);
 WRAPPED(int, rte_dev_dma_map, struct rte_device *device, void *bytes, uint64_t iova, size_t length);
 
 static char function_of(const char *address)
@@ -94,6 +98,19 @@ int __wrap_rte_eth_dev_info_get(uint16_t port, struct rte_eth_dev_info *ret_info
     int rc = __real_rte_eth_dev_info_get(port, ret_info);
     if (kind == CARD_PLAIN)
         ret_info->tx_offload_capa &= ~RTE_ETH_TX_OFFLOAD_MULTI_SEGS;
+    return rc;
+}
+
+/* vhost has its link before the switch has buffers, and a node resets a card that takes no frame.
+ * Only the first card looks for the file, so that its backup never gets a link before it. */
+int __wrap_rte_eth_link_get_nowait(uint16_t port, struct rte_eth_link *ret_link)
+{
+    static bool is_ready;
+    const char *path = getenv("VIRTUAL_SWITCH_READY");
+    is_ready = is_ready || (port == 0 && path != NULL && access(path, F_OK) == 0);
+    int rc = __real_rte_eth_link_get_nowait(port, ret_link);
+    if (!is_ready)
+        ret_link->link_status = RTE_ETH_LINK_DOWN;
     return rc;
 }
 
