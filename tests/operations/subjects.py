@@ -255,6 +255,9 @@ class Cache(Subject):
 
 
 def base_of(node, log):
-    """A node without a copy knows no positions. The tail query gives it a tail cache."""
-    run(node, "tail-position", log)
-    return ask(node, "log", "info", log)["base"]
+    """A node without a copy knows no positions. A tail query asks for one, and the balancer can take it away."""
+    def state_of_copy():
+        run(node, "tail-position", log)
+        state = ask(node, "log", "info", log)
+        return state["role"] != "none" and state
+    return until(state_of_copy, f"a copy of {log} on node {node.id}")["base"]
