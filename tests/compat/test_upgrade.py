@@ -18,7 +18,8 @@ from test_txn import streamed
 from transactions import PROGRAMS, Client, forgotten
 
 WITH_MIRRORS = "5ebc2217"
-RELEASES = WITH_MIRRORS, "ac792840", "2d2b54e3", "c865fc31"
+BEFORE_LEVEL_6 = WITH_MIRRORS, "ac792840", "2d2b54e3"
+RELEASES = *BEFORE_LEVEL_6, "c865fc31", "46ba8c5c"
 
 
 class Load(members.Load):
@@ -148,7 +149,7 @@ def upgrades(release, secure, cluster):
         mix_leaders(load, node, other)
     if members.view(two)["feature_level"] < 6:  # the release's clients only append, which the nodes cannot know
         members.refused(two, "node", "upgrade", saying=["uses libleat 0.3 or older"])
-    leat(two, "node", "upgrade", *["--force"] * (release != RELEASES[-1]))
+    leat(two, "node", "upgrade", *["--force"] * (release in BEFORE_LEVEL_6))
     load.advances_at(two)
     load.stop()
     streamed({name: client.stop_stream() for name, client in load.streams.items()}, three, parts)

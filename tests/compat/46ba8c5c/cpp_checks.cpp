@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Checks leat/leat.hpp, for test_cpp.py. Usage: cpp_checks harness | logs LOG | calls SERVICE.
+ */
+#include <atomic>
+#include <iostream>
+#include <leat/leat.hpp>
+#include <thread>
+
+using namespace std::chrono_literals;
+
+#define CHECK(condition) check(condition, __LINE__)
+#define THROWS(Type, error, statement)                                                             \
+    try {                                                                                          \
+        statement;                                                                                 \
+        CHECK(false);                                                                              \
+    } catch (const leat::Type &thrown) {                                                           \
+        CHECK(thrown.code() == (error));                                                           \
+    }
+
+static void check(bool holds, int line)
+{
+    if (!holds)
+        throw std::logic_error("the check in line " + std::to_string(line) + " has failed");
+}
+
+enum class Flaw { none, forgets, changes_in_query };
+
+class Counter : public leat::Service, public leat::Queries
+{
+  public:
+    static constexpr std::uint64_t version = 2;
+
+    explicit Counter(Flaw flaw = Flaw::none) : flaw_(flaw)
+    {
+    }
+    void apply(leat::Bytes command, leat::Context &context) override
+    {
+        if (command == "throw")
+            throw std::runtime_error("as asked");
+        if (command == "no")
+            return context.reject("refused");
+        if (command == "later")
+            context.schedule(7, context.time_ns() + 1000);
+        if (command == "leave")
+            context.close_session(context.session());
+        context.emit(command, leat::Bytes{}, context.session());
+        context.reply(std::to_string(++total_));
+    }
+    std::string query(leat::Bytes request, const leat::Context &context) const override
+    {
+        if (request == "throw")
+            throw std::runtime_error("as asked");
+        total_ += flaw_ == Flaw::changes_in_query;
+        return std::to_string(request == "user" ? context.user() : total_);
+    }
+    void on_timer(std::uint64_t timer, leat::Context &context) override
+    {
+        context.emit("timer " + std::to_string(timer));
+    }
+    void on_session_close(leat_close_reason reason, leat::Context &context) override
+    {
+        context.emit("closed " + std::to_string(reason));
+    }
+    void on_version(leat::Context &context) override
+    {
+        context.emit("version " + std::to_string(context.version()));
+    }
+    void snapshot(std::ostream &file) const override
+    {
+        file << (flaw_ == Flaw::forgets ? 0 : total_);
+    }
+    void restore(std::istream &file) override
+    {
+        file >> total_;
+    }
+
+  private:
+    Flaw flaw_;
+    mutable unsigned total_ = 0;
+};
+
+static leat::Harness<Counter> flawed(Flaw flaw)
+{
+    return leat::Harness<Counter>([flaw] { return std::make_unique<Counter>(flaw); });
+}
+
+static void harness()
+{
+    leat::Harness<Counter> test;
+    std::uint64_t session = test.open_session("ann", 1000);
+    CHECK(test.call("later", session) == "1");
+    CHECK(test.events().back().key == "" && test.events().back().session == session);
+    test.advance(1us);
+    CHECK(test.events().back().value == "timer 7" && !test.events().back().key);
+    THROWS(Rejected, LEAT_EREJECTED, test.call("no", session));
+    THROWS(Rejected, LEAT_EREJECTED, test.query("throw"));
+    CHECK(test.query("") == "1" && test.query("user", 1001) == "1001");
+    test.upgrade(2);
+    CHECK(test.events().back().value == "version 2");
+    test.close_session(session, LEAT_CLOSED_EXPIRED);
+    CHECK(test.events().back().value == "closed 1");
+    THROWS(Error, LEAT_EREJECTED, test.call("throw"));
+
+    auto forgetful = flawed(Flaw::forgets), changing = flawed(Flaw::changes_in_query);
+    THROWS(Error, LEAT_EDIFFERS, forgetful.call("a"); forgetful.call("b"));
+    THROWS(Error, LEAT_EDIFFERS, changing.query(""));
+}
+
+static void logs(const std::string &name)
+{
+    THROWS(Error, LEAT_ENOLOG, leat::Client().log("missing"));
+    leat::Reader reader = leat::Client().log(name).read(); /* it outlives both */
+    leat::Client client({}, 120s);
+    leat::Log log = client.log(name);
+    CHECK(!reader.next() && log.append("first") == 0 && log.append("", "key") == 1);
+    THROWS(Error, LEAT_ECONDITION, log.append_at(1, "late"));
+    std::uint64_t offered = 0, ended = 0;
+    while (ended < 10000) {
+        while (offered < 10000 && log.offer(std::to_string(offered), offered))
+            offered++;
+        client.poll(
+            [&](const leat_result &result) { CHECK(!result.error && result.user == ended++); }, 1s);
+    }
+    CHECK(log.offer("last"));
+    client.flush();
+    CHECK(log.tail() == 10003 && !reader.next(120s)->key && reader.next(120s)->key == "key");
+    for (std::uint64_t i = 0; i < 10000; i++)
+        CHECK(reader.next(120s)->value == std::to_string(i));
+    reader = log.read(LEAT_FROM_OFFSET, 10002); /* which ends the first client */
+    CHECK(reader.next(120s)->value == "last" && !reader.next(1ms));
+}
+
+static void call_and_query(const std::string &name)
+{
+    leat::CallerOptions options;
+    options.flags = LEAT_CALLER_EVENTS;
+    options.timeout = options.session_timeout = 120s;
+    THROWS(Error, LEAT_ENOTFOUND, leat::Caller("missing"));
+    leat::Caller caller(name, options);
+    CHECK(caller.call("a") == "1");
+    THROWS(Rejected, LEAT_EREJECTED, caller.call("no"));
+    THROWS(Rejected, LEAT_EREJECTED, caller.call("too late", 1));
+    std::uint64_t offered = 0, replies = 0, events = 0;
+    auto take = [&](const leat::Reply &reply) {
+        events += reply.kind == LEAT_REPLY_EVENT;
+        CHECK(reply.kind != LEAT_REPLY_CALL || reply.value == std::to_string(++replies + 1));
+    };
+    for (; replies < 10000; caller.poll(take, 1s)) {
+        while (offered < 10000 && caller.offer("b"))
+            offered++;
+    }
+    CHECK(events == 10001);
+    THROWS(Rejected, LEAT_EREJECTED, caller.query("throw"));
+    CHECK(caller.query("") == "10001" && caller.call("leave") == "10002");
+    THROWS(Error, LEAT_ENOSESSION, for (;;) caller.poll(take, 1s));
+}
+
+static void calls(const std::string &name)
+{
+    leat::Server<Counter> server(name);
+    std::atomic<bool> is_serving = false;
+    std::thread thread([&] {
+        server.run([&](leat_server_role role) { is_serving = role != LEAT_SERVER_LOADING; });
+    });
+    while (!is_serving)
+        std::this_thread::sleep_for(1ms);
+    try {
+        call_and_query(name);
+    } catch (...) {
+        server.stop();
+        thread.join();
+        throw;
+    }
+    server.stop();
+    thread.join();
+}
+
+int main(int argc, char **argv)
+{
+    try {
+        if (argc == 2)
+            harness();
+        else if (argc == 3)
+            (argv[1] == std::string("logs") ? logs : calls)(argv[2]);
+        return argc == 2 || argc == 3 ? 0 : 2;
+    } catch (const std::exception &error) {
+        std::cerr << error.what() << '\n';
+        return 1;
+    }
+}
