@@ -109,8 +109,7 @@ static void head_end(struct stream *stream)
 static int on_frame(nghttp2_session *http, const nghttp2_frame *frame, void *user)
 {
     struct stream *stream = stream_of(user, frame->hd.stream_id);
-    (void)http;
-    if (!stream)
+    if (!stream || nghttp2_session_get_stream_local_close(http, stream->id) == 1)
         return 0;
     if (frame->hd.type == NGHTTP2_RST_STREAM) /* a call that has been appended was real work */
         return offence_add(user, stream->number == 0);
@@ -159,17 +158,6 @@ static int on_data(nghttp2_session *http, uint8_t flags, int32_t id, const uint8
     return 0;
 }
 
-/* After the status, a client that still sends must be told to stop. */
-static int on_frame_sent(nghttp2_session *http, const nghttp2_frame *frame, void *user)
-{
-    (void)user;
-    if (frame->hd.type == NGHTTP2_HEADERS && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) &&
-        nghttp2_session_get_stream_remote_close(http, frame->hd.stream_id) == 0)
-        (void)nghttp2_submit_rst_stream(http, NGHTTP2_FLAG_NONE, frame->hd.stream_id,
-                                        NGHTTP2_NO_ERROR);
-    return 0;
-}
-
 static int on_stream_closed(nghttp2_session *http, int32_t id, uint32_t error, void *user)
 {
     struct stream *stream = stream_of(user, id);
@@ -191,7 +179,6 @@ bool clients_start(void)
     nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame);
     nghttp2_session_callbacks_set_on_invalid_frame_recv_callback(callbacks, on_invalid_frame);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
-    nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, on_frame_sent);
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_closed);
     nghttp2_option_set_no_auto_window_update(options, 1);
     nghttp2_option_set_no_closed_streams(options, 1);

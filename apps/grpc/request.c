@@ -55,13 +55,19 @@ void requests_serve(void)
     }
 }
 
-/* A status would wait behind the output, and this reset reads as RESOURCE_EXHAUSTED. */
-static void stream_drop_unread(struct stream *stream)
+/* Resets an ended stream that its client keeps open. Some clients drop their unread responses at a
+ * reset, so it comes only after the timeout, or when the client waits for a window to send more. */
+static void ended_stream_tick(struct stream *stream, bool is_stalled)
 {
-    stream_refuse(stream, LEAT_EQUOTA, "the client has not read its replies");
+    nghttp2_session *http = stream->client->http;
+    bool has_status = nghttp2_session_get_stream_local_close(http, stream->id) == 1;
+    bool is_blocked = nghttp2_session_get_stream_local_window_size(http, stream->id) == 0;
+    if (!is_stalled && !(has_status && is_blocked))
+        return;
     stream->moved_ms = now_ms();
-    (void)nghttp2_submit_rst_stream(stream->client->http, NGHTTP2_FLAG_NONE, stream->id,
-                                    NGHTTP2_ENHANCE_YOUR_CALM);
+    /* If the status waits behind unread output, the reset reads as RESOURCE_EXHAUSTED. */
+    (void)nghttp2_submit_rst_stream(http, NGHTTP2_FLAG_NONE, stream->id,
+                                    has_status ? NGHTTP2_NO_ERROR : NGHTTP2_ENHANCE_YOUR_CALM);
     client_touch(stream->client);
 }
 
@@ -70,9 +76,9 @@ void requests_tick(struct client *client)
     struct stream *stream;
     DL_FOREACH (client->streams, stream) {
         bool is_stalled = stream->has_responded && now_ms() - stream->moved_ms >= grpc.timeout_ms;
-        if (is_stalled && stream->has_ended)
-            stream_drop_unread(stream);
-        else if (stream->has_ended || !deadline_holds(stream) ||
+        if (stream->has_ended)
+            ended_stream_tick(stream, is_stalled);
+        else if (!deadline_holds(stream) ||
                  (stream->is_admitted && needs_cluster(stream) && !login_holds(stream)))
             continue;
         else if (is_stalled && stream->numbering.is_paused) {

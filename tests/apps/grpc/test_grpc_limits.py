@@ -116,6 +116,25 @@ def bad_requests_get_a_status(cluster):
     same(Remote(gateway, service).call("add 1"), "1", "another client's call")
 
 
+def no_reset_follows_the_last_response(cluster):
+    """A client such as grpclib would drop that response."""
+    service, gateway = served(cluster, "--timeout-ms", "600000")
+    raw = Raw(gateway)
+    request = pb.SessionRequest(open=pb.Open(service=service.name), calls=[b"add 1"], close=True)
+    closed = raw.send(raw.begin("Session"), framed(request))
+    raw.ends(closed, Code.OK)
+
+    sending = raw.begin("Missing")
+    raw.ends(sending, Code.UNIMPLEMENTED)
+    while room := min(raw.http.local_flow_control_window(sending), 16384):
+        raw.http.send_data(sending, bytes(room))
+    same(raw.wait(h2.events.StreamReset, sending).error_code, 0, "the end of a stream that waits for a window")
+    same([event.stream_id for event in raw.events if isinstance(event, h2.events.StreamReset)], [sending], "the resets")
+    raw.http.end_stream(closed)
+    raw.flush()
+    until(lambda: gateway.metric("streams") == 0, "the streams to be freed")
+
+
 def floods_end_their_connection(cluster):
     service, gateway = served(cluster)
     session = Remote(gateway, service).session().opened()
@@ -164,6 +183,7 @@ def slow_clients_are_bounded(cluster):
     resume = pb.Open(service=service.name, session=opened.opened.session, position=opened.position)
     unread, unfinished = raw.send(raw.begin("Session"), framed(pb.SessionRequest(open=resume))), raw.begin("Call")
     raw.ends(unfinished, Code.DEADLINE_EXCEEDED, "not complete")
+    same(raw.wait(h2.events.StreamReset, unfinished).error_code, 0, "the end of a stream that its client keeps open")
     same(raw.wait(h2.events.StreamReset, unread).error_code, CALM, "the end of a stream that is not read")
     session = Remote(gateway, service).session(session=resume.session, position=resume.position).opened(200)
     same(set(session.replies(1, 200)) == {"0" * 100000}, True, "whether the replies came after the resume")
@@ -262,4 +282,5 @@ def idle_sessions_over_tls_are_small(cluster):
 if __name__ == "__main__":
     main(bad_requests_get_a_status, floods_end_their_connection, wrong_passwords_wait_behind_other_addresses,
          slow_clients_are_bounded, one_login_does_not_fill_the_queue, sessions_and_services_are_limited,
-         dropped_streams_count_against_their_user, idle_sessions_are_small, idle_sessions_over_tls_are_small)
+         dropped_streams_count_against_their_user, idle_sessions_are_small, idle_sessions_over_tls_are_small,
+         no_reset_follows_the_last_response)
