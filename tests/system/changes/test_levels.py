@@ -96,7 +96,7 @@ def old_clients_prevent_an_upgrade(cluster):
         with attach_as(node, release):
             saying = [f"process {os.getpid()} on node {node.id} uses libleat 0.3 or older", "--force"]
             refused(two, "node", "upgrade", saying=saying)
-            refused(two, "service", "create", "s", saying=saying)
+            refused(two, "service", "create", "s", saying=["service create: process", *saying])
             check("uses libleat 0.3 or older" in run(one, "node", "ls").stdout.decode(), "the list names it")
         detached(node)
     check(level(one) == 1, "a refusal changes nothing")

@@ -98,7 +98,8 @@ int cli_operated(const struct cli_common *common, int rc, const char *explanatio
                         rc == LEAT_ECLOSED ? "the node closed the connection" : "timed out");
     if (explanation[0] == 0)
         return cli_fail_error(common, rc);
-    if (rc == LEAT_ENOTLEADER || rc == LEAT_EINVAL) /* the explanation is complete */
+    /* For these, the explanation is complete. */
+    if (rc == LEAT_ENOTLEADER || rc == LEAT_EINVAL || rc == LEAT_EINUSE)
         return cli_fail(cli_exit_for(rc), rc, "%s: %s", common->name, explanation);
     return cli_fail(cli_exit_for(rc), rc, "%s: %s (%s)", common->name, leat_error_text(rc),
                     explanation);
