@@ -110,7 +110,9 @@ def tails(cluster):
 def trimmed_tails(cluster):
     node = cluster.start()
     leat(node, f"log create orders {SMALL}")
-    leat(node, "append -q --log orders --raw --size 32K", data=bytes(4 * MIB))
+    leat(node, "append -q --log orders --raw --size 32K", data=bytes(MIB // 2))
+    leat(node, "log trim orders --keep-bytes 1K", says=["warning", "whole segments of 1.0 MiB", "KiB remain"])
+    leat(node, "append -q --log orders --raw --size 32K", data=bytes(7 * MIB // 2))
     leat(node, "log trim orders --keep-bytes 1M")
     wait_for(lambda: info(node, "orders")["base"] > 0, "the trim")
 

@@ -4,7 +4,9 @@
  */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "client/catalogue.h"
 #include "leat/owner.h"
 #include "service/commands.h"
 #include "topic/leat_topic.h"
@@ -87,6 +89,22 @@ static int trim_by_size(const struct cli_common *common, uint32_t log, uint64_t 
     return exit_code;
 }
 
+/* Warns if whole segments keep more than twice the size that was asked for. */
+static void warn_of_excess(const struct cli_common *common, uint32_t log, uint64_t position,
+                           uint64_t keep_bytes)
+{
+    char segment[32], kept[32];
+    struct client_catalogue *catalogue = malloc(sizeof(*catalogue));
+    int rc = catalogue ? client_catalogue_read(common->socket, catalogue) : LEAT_ENOMEM;
+    uint32_t row = rc == LEAT_OK ? client_catalogue_row(catalogue, log) : LEAT_NO_ROW;
+    uint64_t segment_bytes = row == LEAT_NO_ROW ? 0 : catalogue->entries[row].segment_bytes;
+    free(catalogue);
+    if (segment_bytes > 0 && position % segment_bytes > keep_bytes)
+        cli_warn(common, "only whole segments of %s are deleted, so up to %s remain",
+                 cli_about_bytes(segment_bytes, segment),
+                 cli_about_bytes(keep_bytes + position % segment_bytes, kept));
+}
+
 int cli_trim(int count, char **arguments)
 {
     struct cli_common common = {.name = "log trim", .help = trim_help};
@@ -114,9 +132,13 @@ int cli_trim(int count, char **arguments)
         exit_code = trim_by_offset(&common, log, offset, &position);
     if (exit_code == CLI_OK && by_size)
         exit_code = trim_by_size(&common, log, keep_bytes, &position);
-    if (exit_code != CLI_OK || common.done ||
-        (force && cli_service_trim(&common, log, position, &exit_code)))
+    if (exit_code != CLI_OK || common.done)
         return exit_code;
-    int rc = leat_trim(common.socket, log, position, explanation, sizeof(explanation));
-    return cli_operated(&common, rc, explanation);
+    if (!force || !cli_service_trim(&common, log, position, &exit_code)) {
+        int rc = leat_trim(common.socket, log, position, explanation, sizeof(explanation));
+        exit_code = cli_operated(&common, rc, explanation);
+    }
+    if (exit_code == CLI_OK && by_size)
+        warn_of_excess(&common, log, position, keep_bytes);
+    return exit_code;
 }
