@@ -81,6 +81,11 @@ class Migration:
         answer, = self.admin.describe_configs([admin.ConfigResource("topic", topic)]).values()
         return str(answer.result()[key].value)
 
+    def has_all_leaders(self) -> bool:
+        """A topic is listed before it has leaders. librdkafka keeps the last list, and delete_records relies on it."""
+        listed = self.admin.list_topics().topics
+        return all(topic in listed and listed[topic].partitions[index].leader >= 0 for topic, index in PLACES)
+
     def compare(self, *options: str) -> list[str]:
         """With Debian's client, as the package has it."""
         path = write_properties(self.cluster.dir + "/login", login(""))
@@ -108,7 +113,7 @@ class Migration:
         with ThreadPoolExecutor() as pool:
             produced = pool.submit(load, self.address, stop)
             try:
-                wait_for(lambda: TOPICS.keys() <= self.admin.list_topics().topics.keys(), "the topics", 240, every=1)
+                wait_for(self.has_all_leaders, "the topics and their leaders", 240, every=1)
                 equal(self.setting("t0", "retention.ms"), "-1")  # the broker's default
                 reader = self.consumer()
                 wait_for(lambda: reader.get_watermark_offsets(client.TopicPartition("t1", 0))[1], "records",
