@@ -9,6 +9,7 @@ import shutil
 import socket
 import subprocess
 import uuid
+from pathlib import Path
 
 from loads import FULL, ONE_CORE, RETENTION_BYTES, SINGLE, STEADY, Point, Stream
 from systems import Failed, NotUp, free_ports, listens
@@ -115,9 +116,13 @@ class Aeron(Jvm):
     def memory(self, number: int) -> str:
         return f"{self.shared_memory}/{os.path.basename(self.folder)}-{number}"
 
+    def count_printed(self, line: str, numbers: tuple[int, ...] = (1, 2, 3)) -> int:
+        """How many of these nodes have printed the line."""
+        logs = (Path(self.folder, f"node{number}.log") for number in numbers)
+        return sum(f"{line}\n" in log.read_text(encoding="utf-8", errors="replace") for log in logs)
+
     def leads(self) -> bool:
-        with open(os.path.join(self.folder, "node1.log"), encoding="utf-8", errors="replace") as log:
-            return "role LEADER" in log.read()
+        return self.count_printed("role LEADER", (1,)) == 1
 
     def start(self) -> None:
         ports = free_ports(15, socket.SOCK_DGRAM)
@@ -128,6 +133,8 @@ class Aeron(Jvm):
             self.spawn(i + 1, *self.java(*self.properties(), "AeronNode", str(i), self.place(i + 1), self.memory(i),
                                          members))
         self.wait(self.leads, "a leader")
+        # Two members elect it. The third may have no recording to purge yet, or need what the leader would purge.
+        self.wait(lambda: self.count_printed("joined") == 3, "all members to join")
         self.start_driver(*self.properties(), *self.caller())
 
     def caller(self) -> list[str]:
@@ -144,13 +151,10 @@ class Aeron(Jvm):
         self.tell_nodes("retain", RETENTION_BYTES)
 
     def check_stored(self) -> None:
-        def has_all(number: int) -> bool:
-            with open(os.path.join(self.folder, f"node{number}.log"), encoding="utf-8", errors="replace") as log:
-                return f"stored {self.acknowledged:.0f}\n" in log.read()
-
         self.tell_nodes("count", 1)
         try:
-            self.wait(lambda: sum(map(has_all, (1, 2, 3))) >= 2, "a majority to have recorded them")
+            self.wait(lambda: self.count_printed(f"stored {self.acknowledged:.0f}") >= 2,
+                      "a majority to have recorded them")
         except NotUp as error:
             raise Failed(f"{self.name}: the client counted {self.acknowledged:.0f} appends; {error}; "
                          f"the leader: {self.last_words(1)}") from error

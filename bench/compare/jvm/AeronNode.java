@@ -19,6 +19,7 @@ import java.io.IOException;
 import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.agrona.DirectBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
@@ -81,6 +82,13 @@ public final class AeronNode implements ClusteredService {
     @Override
     public void onRoleChange(Cluster.Role role) {
         System.out.println("role " + role);
+    }
+
+    /** This event comes from the log, so the archive has the log's recording by now. */
+    @Override
+    public void onNewLeadershipTermEvent(long term, long position, long timestamp, long termPosition,
+                                         int leader, int logSession, TimeUnit unit, int version) {
+        System.out.println("joined");
     }
 
     @Override
