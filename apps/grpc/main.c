@@ -2,6 +2,8 @@
  *
  * leat-grpc: replicated services over gRPC. This file has the options, the turn and the shutdown.
  */
+#include <malloc.h>
+
 #include "grpc.h"
 #include "leat/admin.h"
 
@@ -115,6 +117,15 @@ static void grpc_metrics(FILE *out)
                    targets_count());
 }
 
+/* Any thread of libuv's pool may open a service. By default, glibc gives each thread a heap, moves
+ * large tables there after the first free(), and keeps their pages when the service is closed. */
+static void heap_configure(void)
+{
+    (void)mallopt(M_ARENA_MAX, 1);
+    (void)mallopt(M_MMAP_THRESHOLD, 512 << 10);
+    (void)mallopt(M_TRIM_THRESHOLD, 2 << 20);
+}
+
 int main(int argc, char **argv)
 {
     static const uint64_t input_bytes = 1; /* nghttp2 takes all input */
@@ -157,5 +168,6 @@ int main(int argc, char **argv)
                                          .user_sessions_max = 256,
                                          .user_calls_max = 8192,
                                          .services_max = 16};
+    heap_configure();
     return gateway_main(&program, argc, argv);
 }

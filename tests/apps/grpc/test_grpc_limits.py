@@ -237,6 +237,18 @@ def sessions_and_services_are_limited(cluster):
     same((remote.call("add 1", name=other.name), gateway.metric("services")), ("1", 1), "the other service's reply")
 
 
+def reopened_services_reuse_their_memory(cluster):
+    service, gateway = served(cluster, "--max-services", "1")
+    other, remote, used = Service(cluster), Remote(gateway, service), []
+    other.serve()
+    for name in [service.name, other.name] * 20:
+        session = remote.session("add 1", name=name).opened()
+        session.replies(1, 1)
+        session.half_close().ends()
+        used.append(resident(gateway, "RssAnon"))
+    check(used[-1] - used[3] < 1 << 20 or IS_SANITIZED, f"the gateway's memory grows: {used}")
+
+
 def dropped_streams_count_against_their_user(cluster):
     service, gateway = served(cluster, "--user-sessions", "2000")
     ann, bob = (Remote(gateway, service, add_user(gateway, name, uid)) for name, uid in (("ann", 4001), ("bob", 4002)))
@@ -283,4 +295,4 @@ if __name__ == "__main__":
     main(bad_requests_get_a_status, floods_end_their_connection, wrong_passwords_wait_behind_other_addresses,
          slow_clients_are_bounded, one_login_does_not_fill_the_queue, sessions_and_services_are_limited,
          dropped_streams_count_against_their_user, idle_sessions_are_small, idle_sessions_over_tls_are_small,
-         no_reset_follows_the_last_response)
+         no_reset_follows_the_last_response, reopened_services_reuse_their_memory)
