@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Asks git what has changed. The linter and the selection of tests share this."""
+import re
 import subprocess
 from pathlib import Path
 
@@ -19,9 +20,12 @@ def git(*arguments: str, root: Path = Path()) -> str:
 
 
 def last_release(root: Path = Path()) -> str:
-    """Each release has a folder in tests/compat, named by its commit."""
-    releases = [path.parent.name for path in root.glob("tests/compat/*/libleat.abi")]
-    return git("rev-list", "-1", *releases, "--", root=root).strip()
+    """The changelog names each release's commit in a heading, and the newest comes first."""
+    changelog = root / "CHANGELOG.md"
+    text = changelog.read_text(encoding="utf-8") if changelog.exists() else ""
+    if not (heading := re.search(r"^## \S+ \(([0-9a-f]{7,})\)$", text, re.M)):
+        raise GitError(f"{changelog} names no release's commit")
+    return git("rev-list", "-1", heading[1], "--", root=root).strip()
 
 
 def changed_files(since: str, root: Path = Path()) -> list[str]:

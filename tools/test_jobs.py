@@ -32,7 +32,7 @@ FIRST = ("first run", "unit_*", "replication_*", "storage_*", "node-*", "client 
          "dataplane-doorbell", "sim seeds", "sim transactions", "sim is deterministic")
 # The slow tests that make up the stage "suites".
 SUITES = ("apps kafka*", "apps kv*", "apps sql*", "bindings *", "service in *", "service exchange", "deploy*",
-          "pci-guest*", "bench compare", "bench paired")
+          "apps grpc released", "pci-guest*", "bench compare", "bench paired")
 SHORT_STAGES = "first", "short"
 # LEAT_TEST_LIGHT of the short tests (tests/system/cluster.py). The others have "small udp".
 LIGHT = {f"system {name}": "small" for name in ("append", "bad_input", "bank", "block", "encryption",

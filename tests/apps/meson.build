@@ -43,10 +43,10 @@ foreach name : ['guard', 'cli', 'backup', 'frames', 'channels']
   endforeach
 endforeach
 
-foreach gateway : ['kafka', 'kv', 'sql']
+foreach gateway : ['grpc', 'kafka', 'kv', 'sql']
   test('apps ' + gateway + ' released', python, args: [files('test_released.py'), gateway],
-    depends: [kafka_depends, leat_kv, leat_sql, example_counter], env: apps_env, protocol: 'tap', timeout: 1800,
-    suite: ['apps', 'unsanitized', 'slow'])
+    depends: [kafka_depends, tally_depends, lag_survey, leat_grpc, leat_kv, leat_sql, example_counter],
+    env: apps_env, protocol: 'tap', timeout: 1800, suite: ['apps', 'unsanitized', 'slow'])
 endforeach
 test('apps planted bugs', python, args: [files('../sim/planted'), '--scripts', '--no-rebuild', '--jobs', '3'],
   depends: [kafka_depends, service_adder, leat_sql, leat_grpc, tally_depends], env: apps_env, timeout: 900, suite: ['apps', 'unsanitized', 'slow'])

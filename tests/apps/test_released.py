@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The previous release's short tests of a gateway pass on today's programs (TAP).
 
-Usage: test_released.py kafka|kv|sql [WORD...]
+Usage: test_released.py grpc|kafka|kv|sql [WORD...]
 
 The tests and their harness come from the git history. With words, only the files whose names contain one."""
 import os
@@ -16,36 +16,21 @@ from gateways import BUILD, check
 import tap
 from build_cache import cached
 
-RELEASE = "03b9be44"
+RELEASE = "7fbebc4c"
 ROOT = Path(__file__).resolve().parents[2]
 # The commands of its short jobs, in tests/apps.
 JOBS = {
+    "grpc": [f"grpc/test_{name}.py" for name in ("grpc", "grpc_limits", "remote_caller")],
     "kafka": ["kafka/test_compressed.py cb5 cb3 kf6", *(f"kafka/test_{name}.py" for name in (
-        "protocol", "rules", "format", "cut", "admin", "settings", "logins", "format2", "compare"))],
+        "protocol", "rules", "format", "cut", "admin", "settings", "logins", "format2", "compare", "lag"))],
     "kv": [f"test_{name}.py" for name in (
         "kv", "kv_backup", "kv_features", "kv_sets", "gateway", "service_limit", "local")],
     "sql": ["sql/compare.py", *(f"sql/test_{name}.py" for name in (
         "sql", "sql_formats", "sql_waits", "sql_plans", "sql_schema"))],
 }
-# It asserts a refusal before `leat node upgrade`, and a new cluster no longer starts at level 1.
-VARIABLES = {"test_service_limit.py": {"LEAT_FEATURE_LEVEL": "1"}}
 # Its assertions of a refusal or a wrong result that was corrected since. Only these are replaced, so the rest of their
 # subtests runs. Each row has the reason, the file, the old text and the new one.
-CORRECTED = [
-    ("max.message.bytes can be raised", "kafka/test_rules.py", ', "max.message.bytes": "2000000"', ""),
-    ("max.message.bytes can be raised", "kafka/test_settings.py",
-     '("MESSAGE_TOO_LARGE", "INVALID_CONFIG")', '("MESSAGE_TOO_LARGE", "OK")'),
-    ("a consumer reads on after a purged tombstone, as with Kafka", "kafka/test_rules.py",
-     'fetch(2, is_committed=True).error, "OFFSET_OUT_OF_RANGE"', 'fetch(2, is_committed=True).error, "OK"'),
-    ("an even replication factor is accepted", "kafka/test_settings.py", '"b", replicas=2', '"b", replicas=9'),
-    ("a text that is bound in a sum takes the other operand's type, as in MySQL", "sql/expressions.py",
-     "{self.literal(self.pick('12', '1.50', '-3', '1e2'))}", "'{self.pick('12', '1.50', '-3', '1e2')}'"),
-    ("SKIP LOCKED waits like any writer", "sql/test_sql_waits.py", ' ("SKIP LOCKED", 1205)', ""),
-    ("ALGORITHM on a large table gives a warning", "sql/test_sql_plans.py",
-     'ALGORITHM=INSTANT", None, 1846', 'ALGORITHM=INSTANT", None, None'),
-    ("LOCK=NONE on a large table gives a warning", "sql/test_sql_plans.py",
-     'LOCK=NONE", None, 1846', 'LOCK=NONE", None, None'),
-]
+CORRECTED: list[tuple[str, str, str, str]] = []
 
 
 def unpack(folder: Path) -> None:
@@ -61,8 +46,7 @@ def unpack(folder: Path) -> None:
 
 def output_of(job: str) -> tuple[int, str]:
     source, (script, *words) = cached(f"source-{RELEASE}", [repr(CORRECTED)], unpack), job.split()
-    variables = {**os.environ, "LEAT_BUILD": os.path.abspath(BUILD), "LEAT_TEST_STAGE": "short",
-                 **VARIABLES.get(script, {})}
+    variables = {**os.environ, "LEAT_BUILD": os.path.abspath(BUILD), "LEAT_TEST_STAGE": "short"}
     with subprocess.Popen([sys.executable, "-B", source / "tests/apps" / script, *words], env=variables, text=True,
                           errors="replace", stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
         try:

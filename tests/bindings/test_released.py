@@ -23,9 +23,14 @@ def unpack(release, folder, *paths):
     run("bash", "-o", "pipefail", "-c", 'git archive "${@:1}" | tar -x -C "$0"', folder, release, *paths, cwd=ROOT)
 
 
+def service_headers(release):
+    """Up to 0.4, libleat-service was a part of apps/."""
+    return run("git", "ls-tree", "--name-only", release, "service/include", "apps/service/include", cwd=ROOT).strip()
+
+
 def source_of(release, language, programs, is_upgraded):
     """A partial checkout with the release's programs and scenarios."""
-    headers = "service/include" if is_upgraded else "apps/service/include"
+    headers = "service/include" if is_upgraded else service_headers(release)
     library = [f"bindings/{language}", "bindings/common.sh", "include", headers, "client/libleat.map"]
 
     def make(folder):

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A release's own packages and playbooks form a cluster. The changelog's steps then upgrade it under load.
 
-The previous release also runs a service, and the cluster returns to that release once."""
+From 0.4.0 on, a release also runs a service, and the cluster returns to that release once."""
 import glob
 import itertools
 import json
@@ -16,10 +16,10 @@ from playbooks import SOURCE, Playbooks, boot, build, package, process_of
 from service_load import ServiceLoad, compile_tally
 
 UNITS = ["leat", "leat-sql", "leat-kv", "leat-kafka", "leat-keeper"]
-PREVIOUS = "03b9be44"
+FORMAT_1, PREVIOUS = "03b9be44", "7fbebc4c"  # the services of 0.4.0 have format 1
 # What each release's programs print as their version, its units, and the version of its keyspaces.
 RELEASES = {"5ebc2217": ("0.1.0", UNITS[:3], "2"), "2d2b54e3": ("0.4.0~dev", UNITS, "2"),
-            PREVIOUS: ("0.4.0", UNITS, "3")}
+            FORMAT_1: ("0.4.0", UNITS, "3"), PREVIOUS: ("0.5.0", [*UNITS, "leat-grpc"], "3")}
 PAUSE_SECONDS = 0.5  # between writes; Ansible needs the cores
 
 
@@ -116,18 +116,18 @@ def install(books, hosts, units, version, *options):
         host.shell("systemctl is-active leat-keeper")
 
 
-def roll_back(books, hosts, old_dist, service):
+def roll_back(books, hosts, release, old_dist, service):
     """As docs/operate/upgrades.md says, after the new programs have served and have continued the backup."""
-    version, units, _ = RELEASES[PREVIOUS]
+    version, units, _ = RELEASES[release]
     service.restart_processes(hosts[:2])
     hosts[0].shell("leat service snapshot tally && leat backup /var/tmp/backup")
     new, before = dict(books.variables), [process_of(host) for host in hosts]
-    books.variables |= {"leat_packages": old_dist, "leat_grpc": False}
+    books.variables |= {"leat_packages": old_dist, "leat_grpc": "leat-grpc" in units}
     out = books.play("upgrade.yml", code=2)[0]
     check("--allow-downgrades" in out and [process_of(host) for host in hosts] == before, f"without consent: {out}")
     install(books, hosts, units, version, "-e", "leat_allow_downgrade=true")
     service.restart_processes(hosts)
-    for host in hosts:
+    for host in hosts if "leat-grpc" not in units else []:
         host.shell("! systemctl is-active leat-grpc")
     hosts[0].shell("leat backup /var/tmp/backup && leat backup --verify /var/tmp/backup")
     books.variables = new
@@ -156,7 +156,7 @@ def upgrade_release(release, cluster):
     with Rack(cluster.dir, image) as rack:
         hosts, books = boot(cluster, rack, 3), Playbooks(cluster, old_dist, old_source)
         books.variables["leat_kafka"] = has_kafka = "leat-kafka" in units
-        books.variables["leat_grpc"] = False  # no release has it
+        books.variables["leat_grpc"] = "leat-grpc" in units
         for node_id, host in enumerate(hosts, 1):
             host.shell(f"ip link set lo up && ip address add 10.78.0.{node_id}/24 dev eth0")  # for Kafka's clients
             books.list(host, node_id, leat_rack=host.name, leat_kafka_listen=f"10.78.0.{node_id}:9092",
@@ -166,20 +166,22 @@ def upgrade_release(release, cluster):
         hosts[0].shell("leat log create audited")
         log = json.loads(hosts[0].shell("leat log info audited --json").stdout)["log"]
         load, gateway_load = Load(hosts, [log], rate=25), GatewayLoad(hosts, has_kafka)
-        service = release == PREVIOUS and ServiceLoad(hosts, compile_tally(old_source, old_dist, f"{cluster.dir}/old"))
+        has_service = release in (FORMAT_1, PREVIOUS)
+        service = has_service and ServiceLoad(hosts, compile_tally(old_source, old_dist, f"{cluster.dir}/old"))
         hosts[0].shell("leat backup /var/tmp/backup")
         books.source, books.variables["leat_packages"] = SOURCE, dist
-        books.variables["leat_grpc"] = bool(service)
+        books.variables["leat_grpc"] = has_service
         install(books, hosts, units, today)
         gateway_load.advances()
         if service:
-            roll_back(books, hosts, old_dist, service)
+            roll_back(books, hosts, release, old_dist, service)
             gateway_load.advances()
-            install(books, hosts, [*units, "leat-grpc"], today)
+            install(books, hosts, [*UNITS, "leat-grpc"], today)
             gateway_load.advances()
         follow_changelog(books, hosts, keyspace)
-        if service:
+        if release == FORMAT_1:
             service.raise_format()
+        if service:
             service.audit()
             hosts[0].shell("leat health && leat backup /var/tmp/last && leat backup --verify /var/tmp/last")
         gateway_load.audit()

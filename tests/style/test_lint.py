@@ -54,7 +54,7 @@ def git(folder, *words):
 def commit_release(folder):
     for command in (["init"], ["add", "."], ["commit", "-m", "release"]):
         git(folder, *command)
-    write(folder, f"tests/compat/{git(folder, 'rev-parse', '--short', 'HEAD')}/libleat.abi", "")
+    write(folder, "CHANGELOG.md", f"## Unreleased\n\n## 0.1.0 ({git(folder, 'rev-parse', '--short', 'HEAD')})\n")
 
 
 def each_linter_reports_a_new_file(folder):
