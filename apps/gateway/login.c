@@ -16,6 +16,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/text/line.h"
 #include "gateway_private.h"
 
 #define HASHING_MAX  2u
@@ -36,7 +37,7 @@ struct login {
     void (*identified)(void *session, const struct gateway_identity *identity); /* or this */
     struct peer *peer;
     char name[GATEWAY_NAME_BYTES];
-    uint8_t password[GATEWAY_PASSWORD_BYTES];
+    uint8_t password[LEAT_BOM_BYTES + GATEWAY_PASSWORD_BYTES + 2]; /* see login_hash_matches() */
     size_t password_bytes;
     bool is_anonymous, is_accepted, is_scram;
     uint64_t proven_version; /* of the user whose SCRAM proof was right; 0: none */
@@ -122,12 +123,29 @@ static void groups_find(struct gateway_identity *identity)
     identity->group_count = count < GATEWAY_GROUPS_MAX ? count : GATEWAY_GROUPS_MAX;
 }
 
+static bool hash_matches(const struct user *user, const void *password, size_t password_bytes)
+{
+    uint8_t hash[USER_HASH_BYTES];
+    return user_hash(&user->record, password, password_bytes, hash) &&
+           CRYPTO_memcmp(hash, user->record.hash, sizeof(hash)) == 0 && user->version != 0;
+}
+
+/* A client may send a file's byte order mark and line end along with the password. It is first
+ * tried as it came, because `user add` of 0.5.0 stored the mark too. */
+static bool login_hash_matches(const struct login *login)
+{
+    size_t length = login->password_bytes;
+    const char *text = leat_line_text((const char *)login->password, &length);
+    return hash_matches(&login->user, login->password, login->password_bytes) ||
+           (length < login->password_bytes && hash_matches(&login->user, text, length));
+}
+
 /* On a thread of the pool. */
 static void login_check(uv_work_t *work)
 {
     struct login *login = work->data;
     struct user *user = &login->user;
-    uint8_t digest[USER_HASH_BYTES], hash[USER_HASH_BYTES];
+    uint8_t digest[USER_HASH_BYTES];
     if (login->is_scram) {
         login->is_accepted = user->version != 0 && user->version == login->proven_version;
     } else if (!login->is_anonymous &&
@@ -135,8 +153,7 @@ static void login_check(uv_work_t *work)
                     login->password_bytes, digest, NULL)) {
         login->is_accepted =
             (user->has_digest && CRYPTO_memcmp(digest, user->digest, sizeof(digest)) == 0) ||
-            (user_hash(&user->record, login->password, login->password_bytes, hash) &&
-             CRYPTO_memcmp(hash, user->record.hash, sizeof(hash)) == 0 && user->version != 0);
+            login_hash_matches(login);
         memcpy(user->digest, digest, sizeof(digest));
     }
     if (login->is_accepted)

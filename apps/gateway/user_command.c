@@ -7,9 +7,26 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "base/text/line.h"
 #include "gateway_private.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.@"
+
+/* The first line of stdin. A longer one than `capacity` is cut, and so is too long a password. */
+static size_t line_read(char *password, size_t capacity)
+{
+    char line[LEAT_BOM_BYTES + GATEWAY_PASSWORD_BYTES + 2];
+    size_t length = fgets(line, sizeof(line), stdin) ? strcspn(line, "\r\n") : 0;
+    if (length > 0 && line[length] == 0 && leat_is_utf16(line, length + 1)) {
+        gateway_say("stdin " LEAT_UTF16_ADVICE);
+        length = 0;
+    }
+    const char *text = leat_line_text(line, &length);
+    length = length < capacity ? length : capacity;
+    memcpy(password, text, length);
+    explicit_bzero(line, sizeof(line));
+    return length;
+}
 
 static size_t password_read(char *password, int capacity)
 {
@@ -21,7 +38,7 @@ static size_t password_read(char *password, int capacity)
         (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &hidden);
         (void)fputs("Password: ", stderr);
     }
-    size_t length = fgets(password, capacity, stdin) ? strcspn(password, "\r\n") : 0;
+    size_t length = line_read(password, (size_t)capacity);
     if (is_terminal)
         (void)tcsetattr(STDIN_FILENO, TCSANOW, &shown);
     return length;

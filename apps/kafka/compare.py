@@ -263,7 +263,8 @@ def main() -> int:
         comparison = Comparison(Cluster(given.kafka, given.kafka_config, given.timeout),
                                 Cluster(given.leat, given.leat_config, given.timeout), *patterns)
         for line in comparison.differences():
-            print(line, flush=True)
+            # Any client can choose a group's name.
+            print("".join(each if each.isprintable() else ascii(each)[1:-1] for each in line), flush=True)
             count += 1
     except (Failure, KafkaException, OSError, ValueError, re.error) as error:
         print(f"leat-kafka-compare: {error}", file=sys.stderr)

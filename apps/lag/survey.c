@@ -14,6 +14,7 @@
 #include "base/compare.h"
 #include "base/system/now.h"
 #include "base/text/json.h"
+#include "base/text/printable.h"
 #include "lag/lag.h"
 
 #define QUESTION_SHARE 4u  /* of the timeout, so that one log without a leader does not take all */
@@ -31,26 +32,10 @@ struct run {
     size_t leaderless_count;
 };
 
-/* The length of the printable UTF-8 character at `at`, or 0. */
-static size_t character_length(const uint8_t *at)
-{
-    static const uint32_t lowest[] = {0, 0, 0xa0, 0x800, 0x10000};
-    if (at[0] < 0xc0 || at[0] > 0xf4)
-        return at[0] >= ' ' && at[0] < 0x7f;
-    size_t length = at[0] < 0xe0 ? 2 : at[0] < 0xf0 ? 3 : 4;
-    uint32_t code = at[0] & (0x7fu >> length);
-    for (size_t i = 1; i < length; i++) {
-        if ((at[i] & 0xc0) != 0x80)
-            return 0;
-        code = code << 6 | (at[i] & 0x3fu);
-    }
-    return code >= lowest[length] && code <= 0x10ffff && code >> 11 != 0xd800 >> 11 ? length : 0;
-}
-
 void lag_printable(const char *name, char text[LAG_NAME_BYTES])
 {
     size_t total = strlen(name), at = 0;
-    for (size_t length; (length = character_length((const uint8_t *)name + at));)
+    for (size_t length; at < total && (length = leat_printable_length(name + at, total - at));)
         at += length;
     if (at == total && total < LAG_NAME_BYTES) {
         memcpy(text, name, total + 1);

@@ -20,6 +20,7 @@
 
 #include "base/assert.h"
 #include "base/system/now.h"
+#include "base/text/printable.h"
 
 #define HUNG_NS       1000000000u
 #define DRAIN_NS      5000000000u /* for a reader that is slow but does not hang */
@@ -298,8 +299,9 @@ void leat_stderr_put(const char *line, size_t bytes)
 void leat_stderr_say(const char *program, const char *text)
 {
     char line[LEAT_SPOOL_LINE_BYTES];
-    size_t bytes = (size_t)snprintf(line, sizeof(line), "%s: %s", program, text);
-    bytes = bytes < sizeof(line) ? bytes : sizeof(line) - 1;
+    size_t bytes = (size_t)snprintf(line, sizeof(line), "%.255s: ", program);
+    bytes += leat_escape(text, strlen(text), LEAT_ESCAPE_ALL, line + bytes,
+                         sizeof(line) - 1 - bytes, NULL);
     line[bytes] = '\n';
     leat_stderr_put(line, bytes + 1);
 }

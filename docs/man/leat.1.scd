@@ -214,7 +214,8 @@ node without a replica, *tail* reads older segments from a replica.
 
 *--raw*, *--lines* [_N_], *--length-prefix*, *--json*
 	Prints records unchanged, each ending with a newline, each after its length, or as objects. The
-	default is *--lines* on a terminal, and *--raw* elsewhere.
+	default is *--lines* on a terminal, and *--raw* elsewhere. On a terminal, *--lines* escapes
+	control characters other than tabs and line ends, for example as \\x1b.
 	*--lines* _N_ also means *-n* _N_, as in *tail*(1). An object has _offset_, _position_,
 	_time_ns_, and _data_ or, if that is not UTF-8, _data_base64_. Records that share a frame have
 	the same _position_, so resume and deduplicate by _offset_.
@@ -367,6 +368,9 @@ service-operations.md has the procedures.
 	command. It exits with 1 after a rejection, and with 4 if a command may have been applied.
 	*--json* prints offset, and reply or reply_base64.
 
+	A line is sent without its LF or CRLF, and without a byte order mark. UTF-16 is refused. A pipe
+	or a file gets each reply's exact bytes. A terminal gets control characters escaped, as in *tail*.
+
 	With *--gateways* _HOST_:_PORT_,..., it goes through *leat-grpc*, and needs no node on this host.
 	*--user* _NAME_ logs in, with the password in the first line of *--password-file* _FILE_, or else
 	in $LEAT_PASSWORD. *--tls* verifies the gateways with the system's certificates, and *--ca-file*
@@ -383,6 +387,9 @@ service-operations.md has the procedures.
 	offset or a time, as for *tail*. *--json* prints offset, time_ns, session, command_offset, key
 	or key_base64, and data or data_base64. If an operator has made output void, it says so, goes
 	on, and exits with 1. *--json* then prints offset and void_offset, the ends of that output.
+
+	Each event is one line: LF and CR are printed as \\n and \\r, and a tab in a key as \\t. A
+	terminal also gets other control characters escaped. *--json* gives the exact bytes.
 
 *service sessions* _NAME_ [*--timeout* _TIME_]
 	Lists the open sessions. *--json* prints _sessions_, each with session, uid, calls, opened_ns,
@@ -629,7 +636,7 @@ groups.
 
 *--key-file* encrypts a new backup with the secret in _FILE_, and every later use of that backup
 needs it. The secret is 32 to 1,024 random bytes, without trailing white space. Other users must
-have no access to _FILE_.
+have no access to _FILE_. The key still fits if an editor adds or drops a byte order mark.
 
 With *--json* these commands print _path_, _cluster_, _finished_ns_, _copied_bytes_, _run_, _logs_,
 _skipped_logs_ and _failed_logs_. Each of _logs_ has log, name, first_offset, next_offset,

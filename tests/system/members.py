@@ -6,10 +6,12 @@ the older nodes know of a new one only through the node table.
 """
 import errno
 import json
+import pty
 import random
 import shutil
 import socket
 import subprocess
+import tty
 
 from cluster import LEAT, LEDGER, PATIENCE, Node, check, must_run, wait_for
 
@@ -50,6 +52,19 @@ def run(node, *words, code=0, data=b"", enter=()):
     check(code in (None, done.returncode),
           f"leat {words} on node {node.id}: exit {done.returncode}: {done.stdout[-500:]} {done.stderr}")
     return done
+
+
+def on_terminal(*words):
+    """What a command with little output writes to a terminal."""
+    ours, theirs = pty.openpty()
+    tty.setraw(theirs)
+    with open(ours, "rb", buffering=0) as screen, open(theirs, "wb", buffering=0) as terminal:
+        subprocess.run([LEAT, *map(str, words)], stdout=terminal, timeout=90 * PATIENCE, check=True)
+        terminal.write(b"$")
+        shown = b""
+        while not shown.endswith(b"$"):
+            shown += screen.read(4096)
+    return shown[:-1]
 
 
 def ask(node, *words, **options):

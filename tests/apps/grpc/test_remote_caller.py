@@ -3,13 +3,16 @@
 """The libraries' own caller, through leat-grpc."""
 import contextlib
 import socket
+import subprocess
 import sys
 import threading
+from pathlib import Path
 
 from remote import Gateway, Service, allow, certificate, check, nodes, run_gateway_tests, same, served, until
-from gateways import free_port
-from rig import HOUR_MS, WAIT_MS, Tally
+from gateways import free_port, program
+from rig import HOUR_MS, WAIT_MS, Tally, run
 
+BOM = b"\xef\xbb\xbf"
 PING = 6  # HTTP/2's type of frame
 
 
@@ -40,6 +43,34 @@ def secured(cluster, count=1):
         probe(*opening(service, addresses(gateway), *login, "queries"))
         until(lambda: probe.answer("query", "total")[0] == "ok", "the gateway to know the grant")
     return service, gateways, login
+
+
+def files_may_have_a_mark_and_crlf(cluster):
+    cert, key = certificate(cluster)
+    for path in map(Path, (cert, key)):
+        path.write_bytes(BOM + path.read_bytes().replace(b"\n", b"\r\n"))
+    service, gateway = served(cluster, "--tls-cert", cert, "--tls-key", key)
+    allow(service, 4001)
+    file, longest = Path(cluster.dir, "password"), b"x" * 256
+
+    def add(name, line):
+        return subprocess.run([program("grpc"), "user", "add", name, "--uid", "4001", "--config", service.node.config],
+                              input=line, capture_output=True, check=False)
+
+    def query(name, line):
+        file.write_bytes(line)
+        return run(service.node, "service", "query", service.name, "who", "--gateways", f"127.0.0.1:{gateway.port}",
+                   "--ca-file", cert, "--user", name, "--password-file", file, code=None)
+    same(add("ann", BOM + longest + b"\r\n").returncode, 0, "the longest password")
+    same(add("old", BOM + BOM + b"secret\n").returncode, 0, "a password with a mark, as 0.5.0 stored it")
+    same(add("bob", BOM + longest + b"y\n").returncode, 2, "too long a password")
+    check(b"is UTF-16" in add("bob", "secret\r\n".encode("utf-16")).stderr, "UTF-16 is refused")
+    until(lambda: query("old", BOM + b"secret\r\n").stdout == b"4001\n", "the old login")
+    for line in longest + b"\n", BOM + longest + b"\r\n":
+        same(query("ann", line).stdout, b"4001\n", "the login")
+    check(b"wrong user name or password" in query("ann", BOM + longest[1:]).stderr, "a wrong password")
+    said = add("\x1b[2J\nforged", b"").stderr
+    check(said.count(b"\n") == 1 and b"\\x1b[2J\\nforged" in said, f"a gateway's message: {said}")
 
 
 def commands(service):
@@ -219,5 +250,5 @@ if __name__ == "__main__":
              for test in (outcomes_are_those_of_a_local_caller, a_call_that_timed_out_is_applied_once,
                           only_a_live_caller_keeps_its_session, a_query_finds_a_process,
                           a_query_survives_a_retired_connection, a_gateway_that_hangs_behind_a_proxy_is_left,
-                          mistakes_are_explained)]
+                          mistakes_are_explained, files_may_have_a_mark_and_crlf)]
     sys.exit(run_gateway_tests([*TESTS, *map(in_language, ("c", "go", "java", "python", "rust"))]))

@@ -62,6 +62,9 @@ static void apply(struct leat_server *server, struct tally *tally, const struct 
     } else if (strcmp(verb, "kick") == 0) {
         action.kind = LEAT_ACT_CLOSE;
         say(server, LEAT_ACT_REPLY, NULL, "%d", leat_server_act(server, &action));
+    } else if (strcmp(verb, "reject") == 0) {
+        action.kind = LEAT_ACT_REJECT;
+        leat_server_act(server, &action);
     } else if (strcmp(verb, "pad") == 0) {
         say(server, LEAT_ACT_REPLY, NULL, "%ld", tally->padding += number * PIECE_BYTES);
     } else if (strcmp(verb, "tell") == 0) {

@@ -3,11 +3,28 @@
 import json
 
 from rig import EVENT, PATIENCE, Service, check, main, nodes, run, same, until
-from members import spawn
+from members import on_terminal, spawn
 
 
 def printed(service, *words, code=0):
     return run(service.node, "service", "events", service.name, *words, code=code).stdout.decode().splitlines()
+
+
+def it_keeps_a_callers_text_as_text(service):
+    text, socket = "é\x1b[2J\x9b\r\n99\ttrade\\", ("--socket", service.node.socket)
+    same(run(service.node, "service", "call", service.name, "echo " + text).stdout.decode(), text + "\n", "a pipe")
+    same(on_terminal("service", "call", service.name, "echo " + text, *socket).decode(),
+         "é\\x1b[2J\\xc2\\x9b\r\n99\ttrade\\\n", "a reply on a terminal")
+    run(service.node, "service", "call", service.name, "emit " + text)
+    offset = until(lambda: [output.offset for output in service.outputs()
+                            if output.kind == EVENT and "trade" in output.value], "the event")[0]
+    words = "service", "events", service.name, "--from", offset, "--count", 1
+    same(run(service.node, *words).stdout.decode(), f"{offset}\t\té\x1b[2J\x9b\\r\\n99\ttrade\\\n", "a pipe's line")
+    same(on_terminal(*words, *socket).decode(), f"{offset}\t\té\\x1b[2J\\xc2\\x9b\\r\\n99\ttrade\\\n", "a terminal's")
+    line = on_terminal(*words, "--json", *socket).decode()
+    check(json.loads(line)["data"] == text and line[:-1].isprintable(), f"the object: {line!r}")
+    said = run(service.node, "service", "call", service.name, "reject " + text, code=1).stderr.decode()
+    check(said.endswith("rejected: é\\x1b[2J\\xc2\\x9b\\r\\n99\\ttrade\\\n"), f"the reason: {said!r}")
 
 
 def it_prints_events_and_resumes(cluster):
@@ -32,6 +49,7 @@ def it_prints_events_and_resumes(cluster):
     same(follower.stdout.readline(), lines[-1] + "\n", "the follower's first line")
     caller("call", "add 1")
     check(follower.communicate(timeout=60 * PATIENCE)[0].endswith("\ttotal\t6\n"), "the follower's event")
+    it_keeps_a_callers_text_as_text(service)
     service.refuses("events", "--from", -3, saying="expected start, end, an offset or a time")
     Service(cluster, name="none").refuses("events", saying="no service is named")
 

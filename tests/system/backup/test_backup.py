@@ -424,6 +424,10 @@ def encrypted(cluster):
         append(node, "confidential", (f"payload {turn} {i}" for i in range(100000)))
         run(node, "backup", dest, "--key-file", key)
     run(node, "backup", clear)
+    marked = write_key(os.path.join(cluster.dir, "marked"), f"\ufeff{secret}\r\n")
+    for first, second in (key, marked), (marked, key):  # an editor adds or drops a byte order mark
+        for words in ("--key-file", first), ("--key-file", second), ("--verify", "--key-file", first):
+            run(node, "backup", first + ".backup", "--log", "default", *words)
     for path in glob.glob(f"{dest}/*"):
         stored = read_file(path, "rb")
         check(not any(word in stored for word in (b"payload", b"confidential", secret.encode())),

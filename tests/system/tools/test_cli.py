@@ -21,6 +21,7 @@ import time
 
 import folders  # noqa: F401
 from cluster import LEAT, LEATD, PATIENCE, check, must_run, read_file, run_tests, wait_for
+from members import on_terminal
 from test_sessions import Client
 
 
@@ -304,16 +305,13 @@ def records_end_on_a_terminal(cluster):
     for value in b"5", b"10\n", b"17":
         subprocess.run([LEAT, "append", "-q", "--raw", "--socket", node.socket], input=value, check=True)
     check(run("tail", "--socket", node.socket) == b"510\n17", "a pipe gets the bytes unchanged")
-    for options, expected in ([], b"5\r\n10\r\n17\r\n"), (["--raw"], b"510\r\n17"):
-        ours, theirs = pty.openpty()
-        subprocess.run([LEAT, "tail", *options, "--socket", node.socket], stdout=theirs, check=True)
-        os.write(theirs, b"$")
-        shown = b""
-        while not shown.endswith(b"$"):
-            shown += os.read(ours, 4096)
-        os.close(ours)
-        os.close(theirs)
-        check(shown == expected + b"$", f"{options}: {shown}")
+    for options, expected in ([], b"5\n10\n17\n"), (["--raw"], b"510\n17"):
+        shown = on_terminal("tail", *options, "--socket", node.socket)
+        check(shown == expected, f"{options}: {shown}")
+    forged = b"\x1b[2J\ra\tb\n"
+    subprocess.run([LEAT, "append", "-q", "--socket", node.socket], input=forged, check=True)
+    tail = "tail", "-n", "1", "--socket", node.socket
+    check(run(*tail, "--lines") == forged and on_terminal(*tail) == b"\\x1b[2J\\ra\tb\n", "control characters")
 
 
 def watched_on_a_terminal(cluster):

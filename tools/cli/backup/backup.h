@@ -263,6 +263,8 @@ void cipher_apply(void *cipher, uint8_t *bytes, size_t size);
 /* Frees the cipher, which may be NULL if `ret_tag` is. */
 void cipher_end(void *cipher, uint8_t *ret_tag);
 bool cipher_recognizes(const void *file, size_t size);
+/* A key file's byte order mark is a part of the secret. Adds or removes it to match this file. */
+void cipher_match_bom(struct backup *backup, const char *name, const void *file, size_t size);
 /* Verifies a whole file, and leaves its size - CIPHER_EXTRA_BYTES of cleartext at its start. */
 enum cipher_verdict cipher_open(const struct backup *backup, const char *name, uint8_t *file,
                                 size_t size);

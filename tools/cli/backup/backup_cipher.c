@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "backup/backup.h"
+#include "base/text/line.h"
 
 #define SECRET_BYTES_MIN 32u
 #define KEY_BYTES        32u
@@ -122,6 +123,37 @@ void cipher_end(void *cipher, uint8_t *ret_tag)
 bool cipher_recognizes(const void *file, size_t size)
 {
     return size >= sizeof(magic) && memcmp(file, magic, sizeof(magic)) == 0;
+}
+
+static bool is_key_of(const struct backup *backup, const char *name,
+                      const struct cipher_head *stored)
+{
+    struct cipher_head head = *stored;
+    EVP_CIPHER_CTX_free(cipher_new(backup, name, &head, 0));
+    return CRYPTO_memcmp(head.check, stored->check, sizeof(head.check)) == 0;
+}
+
+static void secret_toggle_bom(struct backup *backup)
+{
+    if (leat_has_bom(backup->secret, backup->secret_bytes)) {
+        backup->secret_bytes -= LEAT_BOM_BYTES;
+        memmove(backup->secret, backup->secret + LEAT_BOM_BYTES, backup->secret_bytes);
+    } else if (backup->secret_bytes + LEAT_BOM_BYTES <= sizeof(backup->secret)) {
+        memmove(backup->secret + LEAT_BOM_BYTES, backup->secret, backup->secret_bytes);
+        memcpy(backup->secret, LEAT_BOM, LEAT_BOM_BYTES);
+        backup->secret_bytes += LEAT_BOM_BYTES;
+    }
+}
+
+void cipher_match_bom(struct backup *backup, const char *name, const void *file, size_t size)
+{
+    struct cipher_head head;
+    if (size < CIPHER_EXTRA_BYTES)
+        return;
+    memcpy(&head, file, sizeof(head));
+    /* If neither form is the key, the second turn restores the first. */
+    for (unsigned turn = 0; turn < 2 && !is_key_of(backup, name, &head); turn++)
+        secret_toggle_bom(backup);
 }
 
 enum cipher_verdict cipher_open(const struct backup *backup, const char *name, uint8_t *file,

@@ -455,6 +455,7 @@ static int manifest_open(struct backup *backup, const char *name, char *text, si
         return cli_fail(CLI_FAILED, LEAT_EINVAL,
                         "%s: %s is not encrypted: omit --key-file, or name another directory",
                         command, backup->path);
+    cipher_match_bom(backup, CIPHER_NAME, text, bytes);
     enum cipher_verdict verdict = cipher_open(backup, CIPHER_NAME, (uint8_t *)text, bytes);
     if (verdict == CIPHER_WRONG_KEY)
         return cli_fail(CLI_FAILED, LEAT_EINVAL,

@@ -5,9 +5,13 @@
  */
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
+#include "base/text/printable.h"
 #include "common/leat_cli.h"
 #include "launch.h"
+
+#define MESSAGE_BYTES 8192u
 
 volatile sig_atomic_t cli_interrupted;
 int64_t cli_about_log = -1;
@@ -21,10 +25,12 @@ static struct {
 int cli_say(int exit_code, const char *format, ...)
 {
     va_list arguments;
-    fputs("leat: ", stderr);
+    char text[MESSAGE_BYTES], shown[LEAT_ESCAPE_BYTES * MESSAGE_BYTES];
     va_start(arguments, format);
-    vfprintf(stderr, format, arguments);
+    vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
+    size_t bytes = leat_escape(text, strlen(text), LEAT_ESCAPE_ALL, shown, sizeof(shown), NULL);
+    (void)fprintf(stderr, "leat: %.*s", (int)bytes, shown);
     /* A node keeps a request that waits for memory, so its client sees only the deadline. */
     if (exit_code == CLI_UNKNOWN && launch_memory_share(1).free_mib == 0)
         (void)fputs(" (/dev/shm is full: free space there)", stderr);

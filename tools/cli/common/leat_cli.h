@@ -42,7 +42,7 @@ extern volatile sig_atomic_t cli_interrupted;
 /* The log that a command is about, once it is known; -1: it is not. */
 extern int64_t cli_about_log;
 
-/* "leat: ..." on stderr. Returns `exit_code`. */
+/* "leat: ..." on stderr, with line breaks and control characters escaped. Returns `exit_code`. */
 int cli_say(int exit_code, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* As above, for a command that ends by it: with --json the end has an object of the same text, and
@@ -268,6 +268,11 @@ bool cli_input_measure(struct cli_input *input);
 
 /* ---- leat_text.c ---- */
 
+/* Text that another user chose, as a part of one line. */
+void cli_put_text(const char *text);
+/* The bytes of a record or a reply. A terminal gets its control characters escaped, and every
+ * output gets `escapes` (enum leat_escape). */
+void cli_put_data(const void *data, size_t length, unsigned escapes);
 void cli_put_json_text(const uint8_t *bytes, size_t length);
 void cli_put_base64(const uint8_t *bytes, size_t length);
 bool cli_is_utf8(const uint8_t *bytes, size_t length);

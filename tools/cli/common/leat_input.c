@@ -15,6 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/text/line.h"
 #include "common/leat_cli.h"
 
 #define BUFFER_BYTES (256u << 10)
@@ -92,13 +93,11 @@ static int next_line(struct cli_input *input, size_t *ret_bytes)
 static int line_unmark(struct cli_input *input, size_t *io_bytes)
 {
     char *line = input->record;
-    if (input->record_count == 0 && *io_bytes >= 2 && memchr(line, 0, *io_bytes) &&
-        (memcmp(line, "\xff\xfe", 2) == 0 || memcmp(line, "\xfe\xff", 2) == 0))
-        return input_broken(input,
-                            "is UTF-16, expected UTF-8: convert it with iconv -f UTF-16 -t UTF-8");
-    if (*io_bytes >= 3 && *io_bytes <= input->record_max && memcmp(line, "\xef\xbb\xbf", 3) == 0) {
-        *io_bytes -= 3;
-        memmove(line, line + 3, *io_bytes);
+    if (input->record_count == 0 && leat_is_utf16(line, *io_bytes))
+        return input_broken(input, LEAT_UTF16_ADVICE);
+    if (*io_bytes <= input->record_max && leat_has_bom(line, *io_bytes)) {
+        *io_bytes -= LEAT_BOM_BYTES;
+        memmove(line, line + LEAT_BOM_BYTES, *io_bytes);
     }
     return 1;
 }

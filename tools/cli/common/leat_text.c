@@ -8,42 +8,59 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/text/json.h"
+#include "base/text/printable.h"
 #include "common/leat_cli.h"
-
-/* Length of the UTF-8 sequence at `at`; 0: none (RFC 3629: no overlong forms, no surrogates). */
-static size_t utf8_length(const uint8_t *at, size_t left)
-{
-    static const uint8_t low[] = {0x80, 0xa0, 0x80, 0x90};
-    static const uint8_t high[] = {0xbf, 0xbf, 0x9f, 0x8f};
-    size_t length = at[0] < 0x80                     ? 1
-                    : at[0] >= 0xc2 && at[0] <= 0xdf ? 2
-                    : at[0] >= 0xe0 && at[0] <= 0xef ? 3
-                    : at[0] >= 0xf0 && at[0] <= 0xf4 ? 4
-                                                     : 0;
-    if (length == 0 || length > left)
-        return 0;
-    unsigned rule = at[0] == 0xe0 ? 1 : at[0] == 0xed ? 2 : at[0] == 0xf0 ? 3 : 0;
-    uint8_t last = at[0] == 0xf4 ? high[3] : high[rule == 2 ? 2 : 0];
-    if (length > 1 && (at[1] < low[rule] || at[1] > last))
-        return 0;
-    for (size_t i = 2; i < length; i++) {
-        if (at[i] < 0x80 || at[i] > 0xbf)
-            return 0;
-    }
-    return length;
-}
 
 bool cli_is_utf8(const uint8_t *bytes, size_t length)
 {
     for (size_t i = 0; i < length;) {
-        size_t step = utf8_length(bytes + i, length - i);
+        size_t step = leat_utf8_length(bytes + i, length - i);
         if (step == 0)
             return false;
         i += step;
     }
     return true;
+}
+
+static void put_escaped(const void *text, size_t length, unsigned escapes)
+{
+    char piece[1024];
+    for (size_t at = 0, taken; at < length; at += taken) {
+        size_t bytes = leat_escape((const char *)text + at, length - at, escapes, piece,
+                                   sizeof(piece), &taken);
+        (void)fwrite(piece, 1, bytes, stdout);
+    }
+}
+
+void cli_put_text(const char *text)
+{
+    put_escaped(text, strlen(text), LEAT_ESCAPE_ALL);
+}
+
+void cli_put_data(const void *data, size_t length, unsigned escapes)
+{
+    static int is_terminal = -1;
+    if (is_terminal < 0)
+        is_terminal = isatty(STDOUT_FILENO);
+    if (is_terminal || escapes != 0)
+        put_escaped(data, length, escapes | (is_terminal ? LEAT_ESCAPE_CONTROLS : 0));
+    else if (length > 0)
+        (void)fwrite(data, 1, length, stdout);
+}
+
+/* JSON allows U+007F to U+009F in a string, but a terminal obeys some. Returns the bytes taken. */
+static size_t json_put_byte(const uint8_t *at, size_t left)
+{
+    size_t length = at[0] == 0x7f || at[0] == 0xc2 ? leat_utf8_length(at, left) : 0;
+    if (length > 0 && leat_printable_length(at, left) == 0) {
+        printf("\\u%04x", at[length - 1]);
+        return length;
+    }
+    putchar(at[0]);
+    return 1;
 }
 
 void cli_put_json_text(const uint8_t *bytes, size_t length)
@@ -57,7 +74,7 @@ void cli_put_json_text(const uint8_t *bytes, size_t length)
         else if (bytes[i] < 0x20)
             printf("\\u%04x", bytes[i]);
         else
-            putchar(bytes[i]);
+            i += json_put_byte(bytes + i, length - i) - 1;
     }
     putchar('"');
 }
@@ -88,8 +105,10 @@ void cli_add_number(cJSON *object, const char *name, uint64_t value)
 void cli_put_json(cJSON *object)
 {
     char *text = leat_json_print(object);
+    for (size_t at = 0, length = text ? strlen(text) : 0; at < length;)
+        at += json_put_byte((const uint8_t *)text + at, length - at);
     if (text)
-        puts(text);
+        putchar('\n');
     cJSON_free(text);
     cJSON_Delete(object);
 }

@@ -32,7 +32,7 @@ static const char help[] =
     "  --level LEVEL    what counts as committed: durable or replicated [durable]\n"
     "  --raw            print the records' bytes unchanged [default, except on a terminal]\n"
     "  --lines [N]      add a newline to records that lack one [default on a terminal];\n"
-    "                   N is like -n N\n"
+    "                   N is like -n N. A terminal gets control characters escaped\n"
     "  --length-prefix  print each record's length before it (4 bytes, little-endian)\n"
     "  --key-separator SEP  print a record's key and SEP before it, if it has a key\n"
     "  --null MARK      print MARK for a null value\n"

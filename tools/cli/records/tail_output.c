@@ -52,6 +52,14 @@ static void put_json(const struct leat_reader *reader, const struct leat_record 
     (void)fputs("}\n", stdout);
 }
 
+static void put_bytes(const struct cli_output *output, const void *bytes, size_t length)
+{
+    if (output->form == CLI_FORM_LINES)
+        cli_put_data(bytes, length, 0);
+    else
+        (void)fwrite(bytes, 1, length, stdout);
+}
+
 /* main() checks stdout for errors. */
 void cli_put_record(const struct cli_output *output, const struct leat_reader *reader,
                     const struct leat_record *record, uint32_t partition)
@@ -70,10 +78,10 @@ void cli_put_record(const struct cli_output *output, const struct leat_reader *r
             putchar((int)(length >> shift & 0xff));
     }
     if (output->key_separator && envelope.key) {
-        (void)fwrite(envelope.key, 1, envelope.key_length, stdout);
+        put_bytes(output, envelope.key, envelope.key_length);
         (void)fputs(output->key_separator, stdout);
     }
-    (void)fwrite(bytes, 1, length, stdout);
+    put_bytes(output, bytes, length);
     /* A null value has no line ending of its own. */
     bool ends_line = output->form == CLI_FORM_LINES ||
                      (output->form == CLI_FORM_RAW && (envelope.flags & LEAT_ENVELOPE_NULL) &&

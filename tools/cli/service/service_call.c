@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/text/line.h"
 #include "leat/caller.h"
 #include "leat/server.h"
 #include "service/service.h"
@@ -101,8 +102,8 @@ static int call(const struct calling *calling, struct span command)
             printf("\"offset\":%" PRIu64 ",", reply.offset);
         service_put_bytes("reply", (struct span){reply.data, reply.length});
         putchar('}');
-    } else if (reply.length > 0) {
-        (void)fwrite(reply.data, 1, reply.length, stdout);
+    } else {
+        cli_put_data(reply.data, reply.length, 0);
     }
     if (calling->common.json || !calling->is_raw)
         putchar('\n');
@@ -115,18 +116,24 @@ static int input_call(const struct calling *calling)
     static char command[COMMAND_BYTES];
     bool is_raw = calling->is_raw;
     int exit_code = CLI_OK;
-    for (int byte = 0; byte != EOF && exit_code == CLI_OK;) {
+    bool is_first = true;
+    for (int byte = 0; byte != EOF && exit_code == CLI_OK; is_first = false) {
         size_t length = 0;
         while (length < sizeof(command) && (byte = getchar()) != EOF && (is_raw || byte != '\n'))
             command[length++] = (char)byte;
         if (ferror(stdin))
             return cli_fail(CLI_FAILED, LEAT_EIO, "%s: cannot read stdin", calling->common.name);
+        if (!is_raw && is_first && leat_is_utf16(command, length))
+            return cli_fail(CLI_FAILED, LEAT_EINVAL, "%s: stdin " LEAT_UTF16_ADVICE,
+                            calling->common.name);
+        const char *text = is_raw ? command : leat_line_text(command, &length);
         if (is_raw || length > 0 || byte != EOF)
-            exit_code = call(calling, (struct span){command, length});
+            exit_code = call(calling, (struct span){text, length});
     }
     return exit_code;
 }
 
+/* A byte order mark stays, because a login of 0.5.0 may include it. The gateway tries both. */
 static int read_password(struct calling *calling)
 {
     FILE *file = fopen(calling->password_file, "re");
@@ -138,6 +145,8 @@ static int read_password(struct calling *calling)
     if (!has_line)
         return cli_fail(CLI_FAILED, LEAT_EIO, "%s: %s has no password", calling->common.name,
                         calling->password_file);
+    if (leat_is_utf16(calling->password, strlen(calling->password) + 1))
+        cli_warn(&calling->common, "%s " LEAT_UTF16_ADVICE, calling->password_file);
     calling->password[strcspn(calling->password, "\r\n")] = 0;
     calling->options.password = calling->password;
     return CLI_OK;

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/text/printable.h"
 #include "leat/output.h"
 #include "service/service.h"
 
@@ -15,6 +16,10 @@ static const char help[] =
     "Prints the service's events, without its replies. Each line has the offset, the key and the\n"
     "value, separated by tabs. To resume, give --from the last offset plus 1. If an operator has\n"
     "made output void, it says so, goes on, and exits with 1.\n"
+    "\n"
+    "A line break, and a tab in a key, are printed as \\n, \\r and \\t. A terminal also gets "
+    "other\n"
+    "control characters escaped. --json gives the exact bytes.\n"
     "\n"
     "  --from WHERE  start, end, an offset, or a time as for leat tail [start]\n"
     "  -f, --follow  keep waiting for new events\n"
@@ -43,11 +48,9 @@ static void put_json(const struct leat_record *record, const struct leat_output 
 static void put_line(const struct leat_record *record, struct span key)
 {
     printf("%" PRIu64 "\t", record->offset);
-    if (key.length > 0)
-        (void)fwrite(key.data, 1, key.length, stdout);
+    cli_put_data(key.data, key.length, LEAT_ESCAPE_BREAKS | LEAT_ESCAPE_TABS);
     putchar('\t');
-    if (record->length > 0)
-        (void)fwrite(record->data, 1, record->length, stdout);
+    cli_put_data(record->data, record->length, LEAT_ESCAPE_BREAKS);
     putchar('\n');
 }
 

@@ -116,8 +116,9 @@ void cli_service_health_print(const cJSON *report)
     const cJSON *row;
     cJSON_ArrayForEach(row, cJSON_GetObjectItemCaseSensitive(report, "services"))
     {
-        printf("%-17s service %s: %s\n", cli_json_string(row, "problem"),
-               cli_json_string(row, "name"), cli_json_string(row, "text"));
+        printf("%-17s service %s: ", cli_json_string(row, "problem"), cli_json_string(row, "name"));
+        cli_put_text(cli_json_string(row, "text"));
+        putchar('\n');
     }
 }
 
@@ -288,13 +289,15 @@ static void control_print(const struct control *control)
                "HOST\n");
     for (unsigned i = 0; i < CONTROL_MEMBERS; i++) {
         const struct member *member = &control->members[i];
-        if (survey_process_runs(&survey, member))
-            printf("%7" PRIu32 "  %-9s  %12" PRIu64 "  %8s  %11" PRIu64 "  %8" PRIu32 "  %8" PRIu32
-                   "  %s%s\n",
-                   member->pid, roles[member->role], member->offset,
-                   cli_about_ns(member->lag_ns, texts[0]), member->version_max, member->sessions,
-                   member->timers, member->host,
-                   member == control_senior(control, survey.now_ns) ? " (senior)" : "");
+        if (!survey_process_runs(&survey, member))
+            continue;
+        printf("%7" PRIu32 "  %-9s  %12" PRIu64 "  %8s  %11" PRIu64 "  %8" PRIu32 "  %8" PRIu32
+               "  ",
+               member->pid, roles[member->role], member->offset,
+               cli_about_ns(member->lag_ns, texts[0]), member->version_max, member->sessions,
+               member->timers);
+        cli_put_text(member->host);
+        puts(member == control_senior(control, survey.now_ns) ? " (senior)" : "");
     }
     if (control->snapshot_count > 0)
         printf("\n    SNAPSHOT  TIME                        SIZE  VERSION  LOADED\n");
@@ -319,8 +322,11 @@ static void info_print(const struct cli_common *common, const struct listed_serv
     char text[112];
     printf("service        %s\nstate          %s\n", service->name, state_word());
     for (unsigned i = 0; i < SURVEY_PROBLEMS; i++) {
-        if (survey.problems[i][0])
-            printf("%-14s %s\n", survey_words[i], survey.problems[i]);
+        if (!survey.problems[i][0])
+            continue;
+        printf("%-14s ", survey_words[i]);
+        cli_put_text(survey.problems[i]);
+        putchar('\n');
     }
     printf("version        %" PRIu64 "\n", survey.version);
     printf("format         %" PRIu64 "\n", survey.format);

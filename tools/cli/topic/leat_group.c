@@ -185,8 +185,7 @@ static void members_print(const cJSON *group)
     {
         const cJSON *owned = cJSON_GetObjectItemCaseSensitive(member, "partitions");
         printf("  member ");
-        for (const char *at = cli_json_string(member, "name"); *at; at++)
-            putchar((unsigned char)*at < ' ' ? '?' : *at);
+        cli_put_text(cli_json_string(member, "name"));
         if (!is_kafka) /* Kafka's assignments are the clients' own */
             printf("%s: %s", cli_json_number(member, "expired") ? " (expired)" : "",
                    owned->child ? "partitions" : "no partition");

@@ -48,7 +48,7 @@ void leat_spool_close(struct leat_spool *spool);
  * to be had, lines are written at once. */
 void leat_stderr_start(void);
 void leat_stderr_put(const char *line, size_t bytes);
-/* "PROGRAM: TEXT" and a newline. */
+/* "PROGRAM: TEXT" and a newline. It is one line, whatever a client has put into the text. */
 void leat_stderr_say(const char *program, const char *text);
 /* Before _exit() and exec. */
 void leat_stderr_drain(void);
