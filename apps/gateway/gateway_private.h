@@ -119,7 +119,8 @@ bool tls_encrypt(struct gateway_connection *connection);
 void tls_close(struct gateway_connection *connection);
 
 /* users.c */
-int users_open(struct leat_host *host); /* blocks until the table is current */
+int users_open(struct leat_host *host);    /* blocks until the table is current */
+int users_refresh(struct leat_host *host); /* waits until the table has every earlier change */
 int users_change(struct leat_host *host, const struct user_record *record);
 unsigned users_count(void);
 bool users_are_required(void); /* stays true when the last user is removed */

@@ -44,8 +44,8 @@ static const struct gateway_option common_options[] = {
      &gateway_settings.snapshot_bytes, 4096, 1ull << 50},
     {"log-limit", "BYTES  the size limit of each log that it creates for its state (none)", NULL,
      &gateway_settings.log_limit_bytes, 32u << 20, 1ull << 50},
-    {"uid", "UID  user add: whose grants the user has (your own)", NULL, &gateway_settings.uid, 0,
-     UINT32_MAX - 1},
+    {"uid", "UID  user add: whose grants the user has (unchanged; for a new user, your own)", NULL,
+     &gateway_settings.uid, 0, UINT32_MAX - 1},
     {0},
 };
 

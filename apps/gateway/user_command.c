@@ -48,7 +48,6 @@ static bool verifier_fill(struct user_record *record)
 {
     char password[GATEWAY_PASSWORD_BYTES + 2];
     size_t length = password_read(password, sizeof(password));
-    record->uid = gateway_settings.uid == UINT32_MAX ? geteuid() : (uint32_t)gateway_settings.uid;
     record->iterations = USER_ITERATIONS;
     bool is_filled = length > 0 && length <= GATEWAY_PASSWORD_BYTES &&
                      RAND_bytes(record->salt, sizeof(record->salt)) == 1 &&
@@ -58,6 +57,21 @@ static bool verifier_fill(struct user_record *record)
         gateway_say("give a password of 1 to %u bytes as one line on stdin",
                     GATEWAY_PASSWORD_BYTES);
     return is_filled;
+}
+
+/* Without --uid, an existing user keeps its uid. The table is read again, because it may have
+ * changed during the wait for the password. A user that was removed meanwhile does not return. */
+static int uid_fill(struct leat_host *host, struct user_record *record)
+{
+    uint32_t slot;
+    record->uid = (uint32_t)gateway_settings.uid;
+    if (gateway_settings.uid != UINT32_MAX)
+        return LEAT_OK;
+    bool has_existed = users_find(record->name, &slot) != NULL;
+    int rc = users_refresh(host);
+    const struct user *user = users_find(record->name, &slot);
+    record->uid = user ? user->record.uid : geteuid();
+    return rc == LEAT_OK && has_existed && !user ? LEAT_ENOTFOUND : rc;
 }
 
 static int user_list(void)
@@ -96,7 +110,9 @@ int user_command(struct leat_host *host)
     memcpy(record.name, name, length);
     if (record.kind == USER_SET && !verifier_fill(&record))
         return GATEWAY_EXIT_USAGE;
-    int rc = users_change(host, &record);
+    int rc = record.kind == USER_SET ? uid_fill(host, &record) : LEAT_OK;
+    if (rc == LEAT_OK)
+        rc = users_change(host, &record);
     if (rc == LEAT_EQUOTA)
         gateway_say("cannot add user %s: the limit is %u users", name, USERS_MAX);
     else if (rc != LEAT_OK)

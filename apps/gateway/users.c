@@ -202,6 +202,14 @@ int users_change(struct leat_host *host, const struct user_record *record)
     return rc != LEAT_OK ? rc : outcome_await(host, &outcome);
 }
 
+int users_refresh(struct leat_host *host)
+{
+    static int outcome;
+    outcome = WAITING;
+    int rc = gateway_users_read(outcome_set, &outcome);
+    return rc != LEAT_OK ? rc : outcome_await(host, &outcome);
+}
+
 int users_open(struct leat_host *host)
 {
     static const struct leat_machine machine = {.apply = users_apply,
@@ -210,7 +218,6 @@ int users_open(struct leat_host *host)
                                                 .restore_write = users_refuse_bytes,
                                                 .restore_end = users_refuse_restore,
                                                 .stopped = users_stopped};
-    static int outcome;
     struct leat_log_entry log = {.name = USERS_LOG,
                                  .segment_bytes = USERS_SEGMENT_BYTES,
                                  .retention_bytes = gateway_log_limit() ? USERS_LIMIT_BYTES : 0};
@@ -230,9 +237,7 @@ int users_open(struct leat_host *host)
                               &(struct leat_service_options){.log = log.log, .machine = &machine},
                               &service);
     for (int i = 0; rc == LEAT_OK || (rc == LEAT_EDEADLINE && i < USERS_OPEN_TRIES); i++) {
-        outcome = WAITING;
-        rc = gateway_users_read(outcome_set, &outcome);
-        if (rc == LEAT_OK && (rc = outcome_await(host, &outcome)) == LEAT_OK)
+        if ((rc = users_refresh(host)) == LEAT_OK)
             return LEAT_OK;
     }
     gateway_say("cannot read the log " USERS_LOG ": %s", leat_error_text(rc));

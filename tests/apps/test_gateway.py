@@ -80,7 +80,8 @@ def test_users(cluster):
     anonymous = Client(gateways[1].port, cert)
     expect(anonymous("SET", "big", "x" * 500000), "OK")
     log = anonymous.info("leat_log")
-    gateways[0].user("add", "ann", "--uid", "54321", password="secret one")
+    gateways[0].user("add", "ann", "--uid", "54321", password="secret zero")
+    gateways[2].user("add", "ann", password="secret one")  # she keeps her uid
     wait_for(lambda: code_of(anonymous("GET", "k")) == "NOAUTH", "anonymous access to end")
     gateways[0].user("add", "default", password="secret two")
     refused(1, "remove all users first", "--config", cluster.nodes[0].config, "user", "allow-anonymous")
@@ -120,13 +121,31 @@ def test_users(cluster):
     expect([root("RESET"), code_of(root("GET", "k"))], ["RESET", "NOAUTH"])
 
 
+def change_during_a_prompt(gateway, *words):
+    """Runs a `user` command while `user add ann` waits for its password, and returns the latter's exit code."""
+    terminal, slave = os.openpty()
+    with subprocess.Popen([program("kv"), "user", "add", "ann", "--config", gateway.node.config], stdin=slave,
+                          stderr=subprocess.PIPE) as waiting:
+        expect(waiting.stderr.read(10), b"Password: ")
+        gateway.user(*words, password="other")
+        os.write(terminal, b"secret\n")
+        code = waiting.wait(60 * PATIENCE)
+    os.close(terminal)
+    os.close(slave)
+    return code
+
+
 def test_access(cluster):
     """The IPv4-mapped address is on the loopback interface, but the gateway counts it as beyond loopback."""
     cluster.start()
     node, beyond, nobody = cluster.nodes[0], ("--listen", "[::ffff:127.0.0.1]:0"), pwd.getpwnam("nobody")
     insecure = Gateway(node, "kv", *beyond, "--allow-insecure").start()
     log = Client(insecure.port).info("leat_log")
-    insecure.user("add", "ann", "--uid", str(nobody.pw_uid), password="secret")
+    insecure.user("add", "ann", "--uid", "54321", password="first")
+    expect((change_during_a_prompt(insecure, "remove", "ann"), insecure.user("list")), (1, ""))
+    expect(change_during_a_prompt(insecure, "add", "ann", "--uid", str(nobody.pw_uid)), 0)
+    expect(insecure.user("list"), f"ann {nobody.pw_uid}\n")
+    wait_for(lambda: code_of(Client(insecure.port)("AUTH", "ann", "secret")) == "OK", "the last password")
     guesser = Client(insecure.port)
     expect([code_of(guesser("AUTH", "ann", i)) for i in range(8)], ["WRONGPASS"] * 8)
     guesser.send("PING")
