@@ -587,6 +587,31 @@ def directories(cluster):
     check(not os.path.exists(os.path.join(deep, "other")), "it was formatted")
 
 
+def configured_at_a_lagging_node(cluster):
+    """The node has missed a change, and a command there must not write the older value back."""
+    cluster.start()
+    *others, late = cluster.nodes
+    described(late, "log", "create", "l", "--segment", "1MiB", "--arena", "2MiB")
+    described(late, "topic", "create", "t", "--partitions", "1")
+    changes = ("log", "configure", "l"), ("topic", "configure", "t")
+    late.stop()
+    for words in changes:
+        described(others[0], *words, "--retention-age", "1h")
+    for node in others:
+        node.pause()
+    late.start()
+    wait_for(lambda: b"t.0" in subprocess.run([LEAT, "log", "ls", "--names", "--socket", late.socket],
+                                              capture_output=True, check=False).stdout, "the old catalogue")
+    commands = [subprocess.Popen([LEAT, *words, "--retention-bytes", "1GiB", "--socket", late.socket],
+                                 stdout=subprocess.PIPE, text=True) for words in changes]
+    for command in commands:
+        wait_for(lambda: "poll" in read_file(f"/proc/{command.pid}/wchan"), "the command to wait for the node")
+    for node in others:
+        node.go_on()
+    said = [command.communicate(timeout=60 * PATIENCE)[0] for command in commands]
+    check(all("retention 1GiB 1h" in line for line in said), f"{said}")
+
+
 TESTS = [
     ("the examples run as they are copied", examples, {"count": 1}),
     ("directories are made", directories, {"count": 1}),
@@ -598,6 +623,7 @@ TESTS = [
                                              "largest_entry": "64KiB"}),
     ("a log that may come to be", create_unanswered, {"count": 1}),
     ("logs come and go", logs, {}),
+    ("a change at a lagging node keeps the other settings", configured_at_a_lagging_node, {}),
     ("batches, conditions, fences", written, {}),
     ("a log is read from a time", by_time, {"segment": "1MiB", "arena": "2MiB", "window": "512KiB",
                                             "largest_entry": "64KiB"}),

@@ -460,6 +460,8 @@ int cli_log_configure(int count, char **arguments)
     if (!has_bytes && !has_age && !has_local)
         return cli_usage(&common, "--local-bytes, --retention-bytes or --retention-age is missing");
     exit_code = cli_only_log(&common, option, false, &log);
+    if (exit_code == CLI_OK) /* the limit that is not given is written back */
+        exit_code = cli_view_refresh(&common);
     if (exit_code == CLI_OK)
         exit_code = log_entry(&common, log, &entry);
     if (exit_code == CLI_OK && !force)

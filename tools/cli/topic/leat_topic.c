@@ -258,6 +258,16 @@ int cli_topic_create(int count, char **arguments)
                          : topic_changed(&common, rc, explanation);
 }
 
+/* For a command that writes all settings back. A node that lags would undo the latest change. */
+static int current_topic(const struct cli_common *common, struct leat_topic_info *ret_topic)
+{
+    *ret_topic = (struct leat_topic_info){0};
+    int exit_code = cli_name_operand(common);
+    if (exit_code == CLI_OK)
+        exit_code = cli_view_refresh(common);
+    return exit_code == CLI_OK ? cli_topic_operand(common, ret_topic) : exit_code;
+}
+
 /* For a leat-keeper of 0.4.0 or earlier, which does not know CP6. */
 static int tombstones_keep(const struct cli_common *common, struct leat_topic_info *topic,
                            char *explanation, size_t explanation_bytes)
@@ -286,7 +296,7 @@ int cli_topic_grow(int count, char **arguments)
         return exit_code;
     exit_code = partitions_check(&common, has_partitions, partitions);
     if (exit_code == CLI_OK)
-        exit_code = cli_topic_operand(&common, &topic);
+        exit_code = current_topic(&common, &topic);
     if (exit_code != CLI_OK)
         return exit_code;
     end_on_signal();
@@ -331,7 +341,7 @@ int cli_topic_configure(int count, char **arguments)
         return cli_usage(&common, "--partitions cannot be changed here: see leat topic grow");
     if (!given[0] && !given[1] && !given[2] && !given[3] && !given[4] && !has_local)
         return cli_usage(&common, "--local-bytes, --retention-bytes or --retention-age is missing");
-    exit_code = cli_topic_operand(&common, &topic);
+    exit_code = current_topic(&common, &topic);
     if (exit_code != CLI_OK)
         return exit_code;
     if ((given[2] || given[3] || given[4]) && !(topic.flags & LEAT_TOPIC_COMPACTED))
