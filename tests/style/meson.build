@@ -15,3 +15,4 @@ test('layers', find_program('layers.py'), args: [meson.project_build_root()], pr
   depends: [node_libs, storage_lib, storage_disk_lib, libleat.get_static_lib(), leat, leatd, leat_keeper, leat_grpc, leat_kafka, leat_kv, leat_sql],
   suite: 'unsanitized')
 test('storage ownership', find_program('storage.py'), protocol: 'tap', suite: 'unsanitized')
+test('systemd units', find_program('units.py'), protocol: 'tap', suite: 'unsanitized')
