@@ -6,21 +6,26 @@
  *
  * Frames that cost work and achieve nothing are offences. They are forgiven at a fixed rate, and
  * too many end the connection.
+ *
+ * A client repeats the streams above a GOAWAY's number, so none of those may be served (SN4).
+ * nghttp2 queues GOAWAYs of its own too, and accepts new streams until it has sent them. It then
+ * closes those streams. So client_input sends all queued frames before any new stream is served.
  */
 #include <stdlib.h>
 #include <sys/mman.h>
 
 #include "grpc.h"
 
-#define PAGE_BYTES        4096u
-#define STREAMS_MAX       256u
-#define STREAM_WINDOW     (2 << 20)
-#define CONNECTION_WINDOW (16 << 20)
-#define INPUT_BYTES_MAX   (32u << 20) /* of all streams of a connection */
-#define CONTINUATIONS_MAX 8u          /* of one block of headers */
-#define OFFENCES_MAX      1000u
-#define OFFENCES_PER_TICK 30u
-#define LARGE_HEAD_COST   100u /* in offences */
+#define PAGE_BYTES          4096u
+#define STREAMS_MAX         256u
+#define STREAM_WINDOW       (2 << 20)
+#define CONNECTION_WINDOW   (16 << 20)
+#define INPUT_BYTES_MAX     (32u << 20) /* of all streams of a connection */
+#define CONTINUATIONS_MAX   8u          /* of one block of headers */
+#define SETTINGS_MAX        32u         /* of one frame */
+#define OFFENCES_MAX        1000u
+#define OFFENCES_PER_SECOND 300u
+#define LARGE_HEAD_COST     100u /* in offences */
 
 static nghttp2_session_callbacks *callbacks;
 static nghttp2_option *options;
@@ -51,12 +56,8 @@ static int offence_add(struct client *client, unsigned count)
 
 static int on_frame_begin(nghttp2_session *http, const nghttp2_frame_hd *frame, void *user)
 {
-    struct client *client = user;
     (void)http;
-    client->continuations = frame->type == NGHTTP2_CONTINUATION ? client->continuations + 1 : 0;
-    if (client->continuations > CONTINUATIONS_MAX)
-        return offence_add(client, OFFENCES_MAX + 1);
-    return offence_add(client, frame->type == NGHTTP2_PRIORITY || frame->type == NGHTTP2_SETTINGS);
+    return offence_add(user, frame->type == NGHTTP2_PRIORITY || frame->type == NGHTTP2_SETTINGS);
 }
 
 static int on_headers_begin(nghttp2_session *http, const nghttp2_frame *frame, void *user)
@@ -71,8 +72,6 @@ static int on_headers_begin(nghttp2_session *http, const nghttp2_frame *frame, v
     stream->id = frame->hd.stream_id;
     stream->deadline_ms = stream->patience_ms = NEVER;
     stream->moved_ms = now_ms();
-    if (client->is_dismissed)
-        stream->head.problem = (struct problem){STATUS_UNAVAILABLE, "the connection is closing"};
     DL_APPEND(client->streams, stream);
     grpc.counters.streams++;
     grpc.counters.requests++;
@@ -122,6 +121,16 @@ static int on_frame(nghttp2_session *http, const nghttp2_frame *frame, void *use
         session_hear(stream->numbering.session);
     if (!stream->queue && !stream->ignores_input)
         stream_park(stream, &grpc.due);
+    return 0;
+}
+
+/* nghttp2 gives INTERNAL_ERROR as the reason for too many resets. */
+static int on_frame_sent(nghttp2_session *http, const nghttp2_frame *frame, void *user)
+{
+    (void)http, (void)user;
+    grpc.counters.floods += frame->hd.type == NGHTTP2_GOAWAY &&
+                            (frame->goaway.error_code == NGHTTP2_ENHANCE_YOUR_CALM ||
+                             frame->goaway.error_code == NGHTTP2_INTERNAL_ERROR);
     return 0;
 }
 
@@ -177,11 +186,18 @@ bool clients_start(void)
     nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, on_headers_begin);
     nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
     nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame);
+    nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, on_frame_sent);
     nghttp2_session_callbacks_set_on_invalid_frame_recv_callback(callbacks, on_invalid_frame);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_closed);
     nghttp2_option_set_no_auto_window_update(options, 1);
     nghttp2_option_set_no_closed_streams(options, 1);
+    nghttp2_option_set_max_continuations(options, CONTINUATIONS_MAX);
+    nghttp2_option_set_max_settings(options, SETTINGS_MAX);
+    nghttp2_option_set_max_outbound_ack(options, OFFENCES_MAX);
+    /* nghttp2 counts every reset, and forgives only once a second. So it needs that much more. */
+    nghttp2_option_set_stream_reset_rate_limit(options, OFFENCES_MAX + OFFENCES_PER_SECOND,
+                                               OFFENCES_PER_SECOND);
     return true;
 }
 
@@ -264,18 +280,23 @@ static void window_update(struct client *client)
     client->withheld_bytes = kept;
 }
 
+/* False: nghttp2 has nothing to send. */
+static bool frame_send(struct client *client)
+{
+    const uint8_t *data;
+    ssize_t length = nghttp2_session_mem_send(client->http, &data);
+    if (length < 0)
+        gateway_abort(client->connection);
+    if (length > 0)
+        gateway_write(client->connection, data, (size_t)length);
+    return length > 0;
+}
+
 static void client_send(struct client *client)
 {
     window_update(client);
-    while (!gateway_is_congested(client->connection)) {
-        const uint8_t *data;
-        ssize_t length = nghttp2_session_mem_send(client->http, &data);
-        if (length < 0)
-            gateway_abort(client->connection);
-        if (length <= 0)
-            break;
-        gateway_write(client->connection, data, (size_t)length);
-    }
+    while (!gateway_is_congested(client->connection) && frame_send(client))
+        continue;
     if (!nghttp2_session_want_read(client->http) && !nghttp2_session_want_write(client->http))
         gateway_close(client->connection);
 }
@@ -285,13 +306,16 @@ size_t client_input(void *session, const uint8_t *data, size_t length)
     struct client *client = session;
     ssize_t rc = nghttp2_session_mem_recv(client->http, data, length);
     if (rc < 0) {
-        bool is_flood = client->offences > OFFENCES_MAX || rc == NGHTTP2_ERR_FLOODED;
-        grpc.counters.floods += is_flood;
+        bool is_flood = client->offences > OFFENCES_MAX || rc == NGHTTP2_ERR_FLOODED ||
+                        rc == NGHTTP2_ERR_TOO_MANY_CONTINUATIONS;
         (void)nghttp2_session_terminate_session(client->http, is_flood ? NGHTTP2_ENHANCE_YOUR_CALM
                                                                        : NGHTTP2_PROTOCOL_ERROR);
-        client_send(client);
-        gateway_close(client->connection);
     }
+    /* The queue has no DATA, and a congested connection gets no more input. So this is bounded. */
+    while (nghttp2_session_get_outbound_queue_size(client->http) > 0 && frame_send(client))
+        continue;
+    if (rc < 0)
+        gateway_close(client->connection);
     client_touch(client);
     return length;
 }
@@ -328,7 +352,7 @@ size_t client_held_bytes(void *session)
 
 void client_tick(struct client *client)
 {
-    client->offences -= (unsigned)lesser(client->offences, OFFENCES_PER_TICK);
+    client->offences -= (unsigned)lesser(client->offences, OFFENCES_PER_SECOND * TICK_MS / 1000);
     requests_tick(client);
     calls_review(client, false);
 }

@@ -27,6 +27,7 @@
 #include "wire.h"
 
 #define NEVER              UINT64_MAX
+#define TICK_MS            100u
 #define SESSION_TIMEOUT_NS (10 * SECOND)
 #define TEXT_BYTES         1024u /* of a status. Clients refuse trailers above 8 KiB */
 #define WHY_BYTES          512u
@@ -54,7 +55,7 @@ struct client {
     struct unary_session *unary_sessions;
     size_t input_bytes;    /* of all streams */
     size_t withheld_bytes; /* of the connection's window, until a login is checked */
-    unsigned continuations, offences;
+    unsigned offences;
     bool is_due, is_dismissed, is_wide;
 
     struct login *logins, *checked; /* the cache, and the one that is being checked */

@@ -7,7 +7,6 @@
 #include "grpc.h"
 #include "leat/admin.h"
 
-#define TICK_MS   100u
 #define FINISH_MS 2000u /* for unary requests at a shutdown */
 
 static uv_timer_t step_timer, tick_timer;

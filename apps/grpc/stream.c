@@ -20,7 +20,6 @@ void client_touch(struct client *client)
     LL_PREPEND2(grpc.due_clients, client, next_due);
 }
 
-/* A client repeats the streams above the GOAWAY's number, so client.c serves none of them (SN4). */
 void client_dismiss(struct client *client)
 {
     if (client->is_dismissed)

@@ -8,6 +8,7 @@ import resource
 import socket
 import ssl
 import struct
+import time
 from pathlib import Path
 from urllib.parse import unquote
 
@@ -143,8 +144,7 @@ def floods_end_their_connection(cluster):
         resets.http.reset_stream(resets.begin("Call"), 8)
     headers.begin("Call", *[("padding", "x" * 4000)] * 2000)
     for raw in resets, headers:
-        code = raw.wait(h2.events.ConnectionTerminated).error_code
-        check(code == CALM or raw is resets, f"the reason is {code}")  # nghttp2 may have its own limit on resets
+        same(raw.wait(h2.events.ConnectionTerminated).error_code, CALM, "the reason")
     check(gateway.metric("floods_total") > 0 and gateway.metric("requests_total") < 2500, gateway.metrics_text())
     until(lambda: gateway.metric("streams") == 1, "the streams to be freed")
     same(session.send("add 1").replies(1, 1), ["1"], "another client's reply")
@@ -154,6 +154,34 @@ def floods_end_their_connection(cluster):
     for guess in range(9):
         fails(lambda: guesser.call("add 1", login=f"ann:{guess}"), Code.UNAUTHENTICATED, "wrong")
     same(gateway.metric("connections_accepted_total") - accepted, 2, "the connections for nine guesses")
+
+
+def cancellations_never_repeat_a_call(cluster):
+    """SN4. Only nghttp2 counts the resets of a stream that has ended, and it queues a GOAWAY of its own for them."""
+    service, gateway = served(cluster)
+    raw, call = Raw(gateway), framed(pb.CallRequest(service=service.name, data=b"add 1"))
+    reset = struct.pack(">IBII", 4 << 8 | 3, 0, 1, 8)  # RST_STREAM with CANCEL for stream 1
+
+    def call_behind_resets(count):
+        stream = raw.begin("Call")
+        raw.http.send_data(stream, call, end_stream=True)
+        raw.socket.sendall(reset * count + raw.http.data_to_send())
+        return stream
+    raw.ends(call_behind_resets(0), Code.OK)
+    raw.ends(call_behind_resets(1000), Code.OK)
+    for _ in range(5):  # the documented rate
+        time.sleep(0.1)
+        raw.ends(call_behind_resets(30), Code.OK)
+    for count in range(7, 100):  # in small steps, so that the last reset and the call arrive together
+        stream, seen = call_behind_resets(200), len(raw.events)
+        while not (ends := [event for event in raw.events[seen:]
+                            if isinstance(event, (h2.events.StreamEnded, h2.events.ConnectionTerminated))]):
+            raw.receive()
+        if isinstance(ends[0], h2.events.ConnectionTerminated):
+            break
+    same(getattr(ends[0], "last_stream_id", None), stream - 2, "the GOAWAY's number")
+    same(Remote(gateway, service).call("add 0"), str(count), "the calls up to that number")
+    same((gateway.metric("calls_total"), gateway.metric("floods_total")), (count + 1, 1), "the calls and the floods")
 
 
 def wrong_passwords_wait_behind_other_addresses(cluster):
@@ -295,4 +323,5 @@ if __name__ == "__main__":
     main(bad_requests_get_a_status, floods_end_their_connection, wrong_passwords_wait_behind_other_addresses,
          slow_clients_are_bounded, one_login_does_not_fill_the_queue, sessions_and_services_are_limited,
          dropped_streams_count_against_their_user, idle_sessions_are_small, idle_sessions_over_tls_are_small,
-         no_reset_follows_the_last_response, reopened_services_reuse_their_memory)
+         no_reset_follows_the_last_response, reopened_services_reuse_their_memory,
+         cancellations_never_repeat_a_call)
