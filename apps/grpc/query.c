@@ -29,7 +29,10 @@ static void answer_send(struct stream *stream, const struct asker_answer *answer
     }
     (void)span_put((uint8_t *)why,
                    (struct span){answer->data.data, lesser(answer->data.length, sizeof(why) - 1)});
-    stream_refuse(stream, answer->error, why);
+    if (answer->is_suspect) /* SQ4: clients and proxies send on what ends with UNAVAILABLE */
+        stream_fail(stream, STATUS_FAILED_PRECONDITION, answer->error, "%s", why);
+    else
+        stream_refuse(stream, answer->error, why);
 }
 
 static int target_open(struct target *target)

@@ -207,7 +207,8 @@ LEAT_EVERSION
 	The program has no query handler.
 
 LEAT_ENOPROCESS
-	No process serves on this node now.
+	No process serves on this node now, or it has died while it had the query. The query may be the
+	cause, so limit the attempts to repeat it.
 
 LEAT_EDEADLINE, LEAT_ENOLEADER, LEAT_ENONODE, LEAT_ENOLOG, LEAT_EACCESS, LEAT_ENOSESSION
 	The data says why.

@@ -13,11 +13,17 @@
 #define OLD_NS        (5 * SECOND)
 #define SENDING_BYTES SERVICE_LIMIT(1u << 20, 400u)
 
+struct waiting_query {
+    uint64_t id;
+    uint64_t end_pos; /* in the ring of queries */
+};
+
 struct asker {
     struct leat_channel channel;
     struct link link;
-    struct queue ids; /* of the waiting queries */
+    struct queue waiting; /* of struct waiting_query */
     uint64_t opened_ns;
+    uint64_t suspect_pos; /* the process has died after it had read this far */
     int error;
     const char *why;
 };
@@ -48,6 +54,8 @@ static void asker_fail(struct asker *asker, int error, const char *why)
 static void asker_end(struct asker *asker, uint64_t state)
 {
     state = state < LINK_STATES ? state : LINK_BROKEN;
+    if (state == LINK_OPEN)
+        asker->suspect_pos = atomic_load(&asker->link.out.header->head_pos);
     asker_fail(asker, endings[state].error, endings[state].why);
 }
 
@@ -95,7 +103,7 @@ static void asker_release(struct asker *asker)
 {
     leat_channel_close(&asker->channel);
     link_release(&asker->link);
-    free(asker->ids.bytes);
+    free(asker->waiting.bytes);
 }
 
 int asker_open(const char *socket, uint32_t command_log, uint64_t timeout_ns,
@@ -133,14 +141,15 @@ int asker_send(struct asker *asker, uint64_t id, uint32_t user, struct span data
         return LEAT_ETOOBIG;
     if (queue_bytes(&asker->link.sending) > SENDING_BYTES)
         return LEAT_EAGAIN;
-    uint64_t *entry = queue_add(&asker->ids, sizeof(id));
-    if (!entry)
+    struct waiting_query *query = queue_add(&asker->waiting, sizeof(*query));
+    if (!query)
         return LEAT_ENOMEM;
-    *entry = id;
-    if (message_add(&asker->link.sending, user, data))
-        return LEAT_OK;
-    asker->ids.tail_pos -= sizeof(id);
-    return LEAT_ENOMEM;
+    if (!message_add(&asker->link.sending, user, data)) {
+        asker->waiting.tail_pos -= sizeof(*query);
+        return LEAT_ENOMEM;
+    }
+    *query = (struct waiting_query){id, asker->link.sending.tail_pos};
+    return LEAT_OK;
 }
 
 void asker_flush(struct asker *asker)
@@ -166,6 +175,8 @@ void asker_step(struct asker *asker, bool has_rung)
 
 bool asker_take(struct asker *asker, struct asker_answer *ret_answer)
 {
+    static const char suspicion[] = "the service's process has died while it had this query. If "
+                                    "the query was the cause, it would end other processes too";
     const struct link_message *message = link_first(&asker->link);
     int error = message ? (int32_t)message->word : LEAT_OK;
     if (error != LEAT_OK && error != LEAT_EREJECTED && error != LEAT_ETOOBIG) {
@@ -174,11 +185,15 @@ bool asker_take(struct asker *asker, struct asker_answer *ret_answer)
     }
     if (asker_waiting(asker) == 0 || (!message && asker->error == LEAT_OK))
         return false;
-    ret_answer->id = *(const uint64_t *)queue_at(&asker->ids, asker->ids.head_pos);
-    ret_answer->error = message ? error : asker->error;
-    ret_answer->data =
-        message ? message_data(message) : (struct span){asker->why, strlen(asker->why)};
-    asker->ids.head_pos += sizeof(uint64_t);
+    const struct waiting_query *query = queue_at(&asker->waiting, asker->waiting.head_pos);
+    bool is_suspect = !message && query->end_pos <= asker->suspect_pos;
+    const char *why = is_suspect ? suspicion : asker->why;
+    *ret_answer = (struct asker_answer){.id = query->id,
+                                        .error = message ? error : asker->error,
+                                        .is_suspect = is_suspect,
+                                        .data = message ? message_data(message)
+                                                        : (struct span){why, strlen(why)}};
+    asker->waiting.head_pos += sizeof(*query);
     if (message)
         link_drop_first(&asker->link);
     return true;
@@ -207,7 +222,7 @@ const char *asker_why(const struct asker *asker)
 
 uint64_t asker_waiting(const struct asker *asker)
 {
-    return queue_bytes(&asker->ids) / sizeof(uint64_t);
+    return queue_bytes(&asker->waiting) / sizeof(struct waiting_query);
 }
 
 bool asker_is_old(const struct asker *asker, uint64_t now_ns)

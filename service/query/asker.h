@@ -24,6 +24,8 @@ struct asker_answer {
     uint64_t id;
     /* 0, LEAT_EREJECTED, LEAT_ETOOBIG (the answer was too large), or asker_error. */
     int error;
+    /* The process has died after it had read this query, which must not be sent on (SQ4). */
+    bool is_suspect;
     struct span data; /* or why it failed. Valid until the next asker_step */
 };
 

@@ -9,11 +9,14 @@
 
 #define KEPT_BYTES  (64u << 20)
 #define STARTED_MAX 256u /* which bounds the memory of answers that wait for an earlier one */
+#define LOSSES_MAX  2u
 
 struct remote_query {
     struct remote_query *next;
     struct uplink_stream stream;
     uint64_t deadline_ns;
+    unsigned losses;
+    int loss_error; /* of the last one */
     size_t length;
     uint8_t bytes[];
 };
@@ -54,10 +57,45 @@ static void forget_first(struct remote_queries *queries)
     free(query);
 }
 
+/* As its connection is left: a process may have got it, and nobody has told what came of that. */
+static bool is_lost(const struct remote_query *query)
+{
+    const struct uplink_stream *stream = &query->stream;
+    return stream->id > 0 && !stream->was_ignored && stream->status != 0 &&
+           (stream->error == LEAT_OK || stream->error == LEAT_EDEADLINE);
+}
+
+/* It goes to no other gateway, and only waits for the queries before it. */
+static bool has_failed(const struct remote_query *query)
+{
+    return query->losses == LOSSES_MAX ||
+           (query->stream.has_ended && uplink_stream_is_refused(&query->stream));
+}
+
+/* A query that has failed already keeps its own reason. */
 static void fail_first(struct remote_queries *queries, int error, const char *why)
 {
+    const struct remote_query *query = queries->first;
+    if (query->losses == LOSSES_MAX) {
+        error = query->loss_error;
+        why = "the query was sent twice, and its gateway gave no answer. It is not sent again, in "
+              "case it ends the process that runs it: see 'leat service info'";
+    } else if (has_failed(query)) {
+        error = uplink_stream_error(&query->stream);
+        why = uplink_stream_why(&query->stream);
+    }
     queries->answer(queries->owner, error, (struct span){why, strlen(why)});
     forget_first(queries);
+}
+
+static bool has_open_streams(const struct remote_queries *queries)
+{
+    for (const struct remote_query *query = queries->first; query && query != queries->unstarted;
+         query = query->next) {
+        if (query->stream.id > 0 && !query->stream.has_ended)
+            return true;
+    }
+    return false;
 }
 
 /* False: this gateway has not answered it. */
@@ -66,16 +104,16 @@ static bool answer_first(struct remote_queries *queries)
     struct uplink_stream *stream = &queries->first->stream;
     Leat__V1__QueryResponse *response = NULL;
     struct span message;
-    if (uplink_stream_is_refused(stream)) {
-        fail_first(queries, uplink_stream_error(stream), uplink_stream_why(stream));
+    if (has_failed(queries->first)) {
+        fail_first(queries, LEAT_OK, "");
         return true;
     }
+    if (!stream->has_ended)
+        return false;
     if (stream->status == 0 && uplink_take(&queries->link, stream, &message))
         response = leat__v1__query_response__unpack(NULL, message.length, message.data);
-    if (!response) {
-        uplink_fail(&queries->link, uplink_stream_error(stream), uplink_stream_why(stream));
+    if (!response)
         return false;
-    }
     queries->answer(queries->owner, LEAT_OK,
                     (struct span){response->data.data, response->data.len});
     leat__v1__query_response__free_unpacked(response, NULL);
@@ -83,18 +121,40 @@ static bool answer_first(struct remote_queries *queries)
     return true;
 }
 
+/* A gateway that works is left only when all its streams have ended, so that no query is lost. */
+static void consider_leaving(struct remote_queries *queries, uint64_t now_ns)
+{
+    struct uplink *link = &queries->link;
+    const struct remote_query *first = queries->first;
+    bool is_unanswered = first && first->stream.has_ended;
+    if ((is_unanswered && is_lost(first)) || !has_open_streams(queries)) {
+        uplink_heed_retirement(link);
+        if (is_unanswered)
+            uplink_fail(link, uplink_stream_error(&first->stream),
+                        uplink_stream_why(&first->stream));
+    }
+    if (first && first->deadline_ns < now_ns && link->http)
+        uplink_fail(link, LEAT_EDEADLINE, "no answer came in time");
+}
+
 static void leave_gateway(struct remote_queries *queries, uint64_t now_ns)
 {
     struct uplink *link = &queries->link;
-    if (link->failures == 0 || link->error != LEAT_ENONODE || queries->error == LEAT_ENONODE)
-        queries->error = remote_explain(queries->why, link->error, "%s", link->why);
-    bool has_failed = !link->is_retired || !queries->has_answered;
+    int error = link->error;
+    if (link->failures == 0 || error != LEAT_ENONODE || queries->error == LEAT_ENONODE)
+        queries->error = remote_explain(queries->why, error, "%s", link->why);
+    bool is_failure = !link->is_retired || !queries->has_answered;
     uplink_drop(link, now_ns);
-    if (!has_failed) /* a proxy retires a connection after some number of requests */
+    if (!is_failure) /* a proxy retires a connection after some number of requests */
         link->failures = 0, link->retry_ns = 0;
     queries->has_answered = false;
-    for (struct remote_query *query = queries->first; query; query = query->next)
+    for (struct remote_query *query = queries->first; query; query = query->next) {
+        if (has_failed(query))
+            continue;
+        query->losses += is_lost(query);
+        query->loss_error = error == LEAT_EDEADLINE ? error : LEAT_ENONODE;
         uplink_stream_release(&query->stream);
+    }
     queries->unstarted = queries->first;
     queries->started = 0;
 }
@@ -104,24 +164,24 @@ void remote_queries_receive(struct remote_queries *queries, uint64_t now_ns)
     struct uplink *link = &queries->link;
     link->is_waiting = queries->first != NULL;
     uplink_receive(link, now_ns);
-    while (queries->first && queries->first->stream.has_ended && answer_first(queries))
+    while (queries->first && answer_first(queries))
         link->failures = 0, queries->has_answered = true;
-    bool is_late = queries->first && queries->first->deadline_ns < now_ns;
-    if (is_late && link->http)
-        uplink_fail(link, LEAT_EDEADLINE, "no answer came in time");
+    consider_leaving(queries, now_ns);
     if (link->error != LEAT_OK) {
         leave_gateway(queries, now_ns);
         /* A gateway that was only slow gets more patience in the next round. */
         while (queries->first && uplink_has_tried_all(link) && !link->was_silent)
             fail_first(queries, queries->error, queries->why);
     }
-    while (queries->first && queries->first->deadline_ns < now_ns)
+    while (queries->first && (has_failed(queries->first) || queries->first->deadline_ns < now_ns))
         fail_first(queries, LEAT_EDEADLINE, "no answer came in time: see 'leat service info'");
 }
 
+/* If the first query has ended here, this gateway is being left. */
 static bool may_start(const struct remote_queries *queries)
 {
-    return queries->unstarted && queries->started < STARTED_MAX && uplink_is_up(&queries->link);
+    return queries->unstarted && queries->started < STARTED_MAX && uplink_is_up(&queries->link) &&
+           !queries->first->stream.has_ended;
 }
 
 void remote_queries_send(struct remote_queries *queries)
@@ -129,12 +189,14 @@ void remote_queries_send(struct remote_queries *queries)
     for (; may_start(queries); queries->started++) {
         Leat__V1__QueryRequest request = LEAT__V1__QUERY_REQUEST__INIT;
         struct remote_query *query = queries->unstarted;
+        queries->unstarted = query->next;
+        if (has_failed(query))
+            continue;
         request.service = queries->service;
         request.data = (ProtobufCBinaryData){query->length, query->bytes};
         query->stream.is_unary = true;
         uplink_start(&queries->link, &query->stream, "/leat.v1.Services/Query");
         uplink_send(&queries->link, &query->stream, &request.base);
-        queries->unstarted = query->next;
     }
     uplink_flush(&queries->link);
 }

@@ -3,6 +3,10 @@
  * A remote caller's queries. Each is a unary request, which goes to the next gateway if this one
  * fails or has no process on its node. They have a connection of their own, so that the session
  * stays where it is meanwhile. Answers come in the order of the queries. Nothing here waits.
+ *
+ * A query may end the process that runs it, so it must not visit one process after another (SQ4).
+ * The gateway refuses a query whose process has died. If the gateway leaves the outcome unknown,
+ * the query is *lost*. That is usually the gateway's own fault, so it is sent once more.
  */
 #ifndef LEAT_SERVICE_REMOTE_QUERIES_H
 #define LEAT_SERVICE_REMOTE_QUERIES_H

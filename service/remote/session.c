@@ -190,6 +190,7 @@ void remote_session_receive(struct remote_session *session, uint64_t now_ns)
     link->is_waiting = !session->is_open || session->answered < session->offered ||
                        session->sent_ns >= link->heard_ns; /* a sign of life must arrive too */
     uplink_receive(link, now_ns);
+    uplink_heed_retirement(link);
     while (!session->has_ended && uplink_take(link, stream, &message)) {
         session->heard_ns = now_ns;
         take_message(session, message);

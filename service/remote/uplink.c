@@ -90,8 +90,6 @@ static int on_frame(nghttp2_session *http, const nghttp2_frame *frame, void *con
     int32_t id = frame->hd.stream_id;
     link->has_settings |= frame->hd.type == NGHTTP2_SETTINGS;
     link->is_retired |= frame->hd.type == NGHTTP2_GOAWAY;
-    if (link->is_retired)
-        uplink_fail(link, LEAT_ENONODE, "it is closing the connection");
     if (frame->hd.type != NGHTTP2_HEADERS || !(frame->hd.flags & NGHTTP2_FLAG_END_STREAM))
         return 0;
     struct uplink_stream *stream = nghttp2_session_get_stream_user_data(http, id);
@@ -106,9 +104,11 @@ static int on_frame(nghttp2_session *http, const nghttp2_frame *frame, void *con
 static int on_close(nghttp2_session *http, int32_t id, uint32_t error, void *context)
 {
     struct uplink_stream *stream = nghttp2_session_get_stream_user_data(http, id);
-    (void)error, (void)context;
-    if (stream)
+    (void)context;
+    if (stream) {
         stream->has_ended = true;
+        stream->was_ignored = error == NGHTTP2_REFUSED_STREAM;
+    }
     return 0;
 }
 
@@ -142,6 +142,12 @@ void uplink_fail(struct uplink *link, int error, const char *why)
     if (link->error == LEAT_OK)
         link->error = remote_explain(link->why, error, "%.64s: %s", link->name->text,
                                      why[0] ? why : leat_error_text(error));
+}
+
+void uplink_heed_retirement(struct uplink *link)
+{
+    if (link->is_retired)
+        uplink_fail(link, LEAT_ENONODE, "it is closing the connection");
 }
 
 static bool http_begin(struct uplink *link)
@@ -281,8 +287,10 @@ void uplink_flush(struct uplink *link)
         why[0] = 0;
         if (rc != LEAT_OK || (rc = transport_flush(transport, why)) != LEAT_OK)
             uplink_fail(link, rc, why);
-        else if (!nghttp2_session_want_read(link->http))
+        if (!nghttp2_session_want_read(link->http)) {
+            uplink_heed_retirement(link);
             uplink_fail(link, LEAT_EPROTO, "it does not speak gRPC");
+        }
         has_more &= !transport->is_blocked;
     }
 }

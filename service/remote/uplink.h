@@ -4,6 +4,7 @@
  *
  *     uplink_receive(link, now_ns);
  *     take the streams' messages, and look at the streams that have ended;
+ *     uplink_heed_retirement(link), unless it waits for its streams to end;
  *     if (link->error != LEAT_OK) release all streams, and uplink_drop(link, now_ns);
  *     if (uplink_is_up(link)) start streams, and add messages;
  *     uplink_flush(link);
@@ -44,8 +45,9 @@ struct uplink {
 struct uplink_stream {
     int32_t id; /* 0: not started */
     bool is_unary, has_ended;
-    int status; /* of gRPC; -1: none has come */
-    int error;  /* from the trailer leat-error; 0: none */
+    bool was_ignored; /* HTTP/2 guarantees that the gateway has done nothing with it */
+    int status;       /* of gRPC; -1: none has come */
+    int error;        /* from the trailer leat-error; 0: none */
     struct queue unsent, received;
     char *message; /* of the status; may be NULL */
 };
@@ -56,6 +58,8 @@ void uplink_receive(struct uplink *link, uint64_t now_ns);
 void uplink_flush(struct uplink *link);
 /* Sets link->error, unless it has one. */
 void uplink_fail(struct uplink *link, int error, const char *why);
+/* Fails a link that has got a GOAWAY. Until then, its older streams go on. */
+void uplink_heed_retirement(struct uplink *link);
 void uplink_close(struct uplink *link);
 /* Closes the connection too. The next one goes to the next gateway. */
 void uplink_drop(struct uplink *link, uint64_t now_ns);
@@ -66,7 +70,7 @@ uint64_t uplink_wait(const struct uplink *link, struct pollfd *ret_wait);
 
 static inline bool uplink_is_up(const struct uplink *link)
 {
-    return link->has_settings && link->error == LEAT_OK;
+    return link->has_settings && !link->is_retired && link->error == LEAT_OK;
 }
 
 /* A unary stream ends with the one message that follows. These two fail the link if memory runs

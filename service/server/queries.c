@@ -59,6 +59,9 @@ void queries_hold(struct live *live)
 void queries_close(struct live *live)
 {
     struct queries *queries = &live->queries;
+    /* The last run may have caused the stop. Without its answers, it would be sent on (SQ4). */
+    if (queries->current && live->server.answers.error == LEAT_OK)
+        (void)link_write(&queries->current->link);
     queries->current = NULL;
     while (queries->count > 0)
         asker_remove(queries, queries->count - 1,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Callers that query, and the scene for SQ1 and SQ2. The total only grows. So the queries are
- * linearizable if none sees less than a reply or an answer that had ended before it began.
+ * Callers that query, and the scene for SQ1, SQ2 and SQ4. The total only grows. So the queries
+ * are linearizable if none sees less than a reply or an answer that had ended before it began.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -242,6 +242,41 @@ static uint64_t user_seen(uint32_t user)
     return finding.user;
 }
 
+/* SQ4: a process dies or is stopped during a query, and before it has read the next one. */
+static void play_fatal_query(bool dies)
+{
+    const struct question question = question_new(ASK_SLOW, SLOW_NS);
+    const struct span request = {&question, sizeof(question)};
+    struct process *process = process_serve((struct build){.node = 2});
+    struct asker *asker;
+    struct asker_answer running, unread;
+    const char *why;
+    int rc = asker_open("1", operator_store.logs[STORE_IN], SECOND, &asker, &why);
+    REQUIRE(rc == LEAT_OK && asker_send(asker, 1, 0, request) == LEAT_OK, "liveness",
+            "an asker fails: %s", why);
+    asker_flush(asker);
+    for (uint64_t until_ns = world.now_ns + QUERY_NS; process->queries == 0;) {
+        REQUIRE(world.now_ns < until_ns, "liveness", "a query does not begin");
+        world_sleep(MILLISECOND);
+    }
+    REQUIRE(asker_send(asker, 2, 0, request) == LEAT_OK, "liveness", "a query is refused");
+    asker_flush(asker);
+    if (dies)
+        world_kill(&process->program);
+    else
+        leat_server_ask(process->server, LEAT_ASK_STOP, 0, 0);
+    AWAIT((asker_step(asker, true), asker_error(asker) != LEAT_OK), 2, "liveness",
+          "an asker outlives its process");
+    REQUIRE(asker_take(asker, &running) && asker_take(asker, &unread), "liveness",
+            "a query does not end with its process");
+    REQUIRE(running.is_suspect == dies && running.error == (dies ? LEAT_ENOPROCESS : LEAT_OK),
+            "SQ4", "the query that has ended a process may be sent on");
+    REQUIRE(!unread.is_suspect && unread.error == LEAT_ENOPROCESS, "SQ4",
+            "a query that has reached no process may not be sent on");
+    asker_close(asker);
+    AWAIT(process->program.is_dead, 10, "liveness", "a process does not stop");
+}
+
 /* The only process gets slow queries without a pause. */
 static void play_flood(struct leat_caller *reader)
 {
@@ -313,6 +348,7 @@ void scene_queries(void)
     REQUIRE(leat_caller_poll(second, &reply, 1, 50 * MILLISECOND) == 1 &&
                 reply.error == LEAT_ENOPROCESS,
             "liveness", "a query does not end with its process");
+    play_fatal_query(one_in(2));
     require_query(first, ASK_TOTAL, LEAT_OK, "liveness");
     play_flood(first);
     require_reference_output();

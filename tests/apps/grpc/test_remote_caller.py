@@ -8,7 +8,8 @@ import sys
 import threading
 from pathlib import Path
 
-from remote import Gateway, Service, allow, certificate, check, nodes, run_gateway_tests, same, served, until
+from remote import (Code, Gateway, Remote, Service, allow, certificate, check, fails, nodes, run_gateway_tests, same,
+                    served, until)
 from gateways import free_port, program
 from rig import HOUR_MS, WAIT_MS, Tally, run
 
@@ -143,13 +144,54 @@ def only_a_live_caller_keeps_its_session(cluster):
 
 def a_query_finds_a_process(cluster):
     service = Service(cluster)
-    gateways = [Gateway(node, "grpc").spawn() for node in cluster.nodes[:2]]
-    process = service.serve(cluster.nodes[1])
+    gateways = [Gateway(node, "grpc").spawn() for node in cluster.nodes]
+    process = service.serve(cluster.nodes[2])
     ann = caller(service, addresses(*(gateway.ready() for gateway in gateways)), "queries")
     service.call("add 7")
-    same((ann.session, ann("query", "total")), (0, ["7"]), "the answer of the second gateway")
+    same((ann.session, ann("queries", 300, "offer", "total")), (0, ["7"] * 300), "the answers of the third gateway")
     process.kill()
     ann.refuses("ENOPROCESS", "query", "total", saying="process")
+
+
+def a_query_ends_only_one_process(cluster):
+    """SQ4. A gateway's first query connects it to one of the node's processes."""
+    service, *gateways = served(cluster, count=3)
+    ann = caller(service, addresses(*gateways), "queries")
+    same(ann("query", "total"), ["0"], "the answer")
+    others = [service.serve() for _ in range(3)]
+    with service.process.paused():
+        ann.send("query", "echo unread")
+        until(lambda: gateways[0].metric("queries_total") == 2, "the query to wait for the process")
+        service.process.kill()
+    same(ann.result(), ["unread"], "the answer to a query that the dead process had not read")
+
+    def alive():
+        return sum(other.process.poll() is None for other in others)
+    ann.refuses("ENOPROCESS", "query", "die", saying="died while it had this query")
+    until(lambda: alive() < 3, "a process to end")
+    same((ann("query", "total"), alive()), (["0"], 2), "the next answer, and the processes")
+    fails(lambda: Remote(gateways[0], service).query("die"), Code.FAILED_PRECONDITION, "died", error=-62)
+
+
+def a_query_outlives_one_gateway_but_not_two(cluster):
+    """SQ4. Whatever has ended a gateway during a query may have ended its process too."""
+    service, *gateways = served(cluster, count=4)
+    ann = caller(service, addresses(*gateways), "queries")
+
+    def kill_during_query(gateway, count):
+        until(lambda: gateway.metric("queries_total") == count, "the query to wait for the process")
+        gateway.kill()
+    with service.process.paused():
+        ann.send("query", "total")
+        kill_during_query(gateways[0], 1)
+    same(ann.result(), ["0"], "the answer of the second gateway")
+    with service.process.paused():
+        ann.send("query", "total")
+        kill_during_query(gateways[1], 2)
+        kill_during_query(gateways[2], 1)
+    got = " ".join(ann.receive())
+    check(got.startswith("error LEAT_ENONODE") and "sent twice" in got, got)
+    same((ann("query", "total"), gateways[3].metric("queries_total")), (["0"], 1), "the last gateway's only query")
 
 
 def a_gateway_that_hangs_behind_a_proxy_is_left(cluster):
@@ -249,6 +291,7 @@ if __name__ == "__main__":
     TESTS = [(test.__name__.replace("_", " "), test, nodes(3 if test is a_query_finds_a_process else 1))
              for test in (outcomes_are_those_of_a_local_caller, a_call_that_timed_out_is_applied_once,
                           only_a_live_caller_keeps_its_session, a_query_finds_a_process,
+                          a_query_ends_only_one_process, a_query_outlives_one_gateway_but_not_two,
                           a_query_survives_a_retired_connection, a_gateway_that_hangs_behind_a_proxy_is_left,
                           mistakes_are_explained, files_may_have_a_mark_and_crlf)]
     sys.exit(run_gateway_tests([*TESTS, *map(in_language, ("c", "go", "java", "python", "rust"))]))

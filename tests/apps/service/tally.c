@@ -104,6 +104,8 @@ static void answer(struct leat_server *server, struct tally *tally, const struct
         say(server, LEAT_ACT_REPLY, NULL, "%u", in->user);
     } else if (strcmp(verb, "bump") == 0) {
         say(server, LEAT_ACT_REPLY, NULL, "%ld", ++tally->total);
+    } else if (strcmp(verb, "die") == 0) {
+        _exit(9);
     } else if (strcmp(verb, "crash") == 0) {
         say(server, LEAT_ACT_FAIL, NULL, "on purpose");
     } else {
