@@ -11,6 +11,7 @@
  * $LEAT_SOCKET selects the node.
  */
 #include <leat/leat.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -18,6 +19,7 @@
 
 #define TIMEOUT_NS 10000000000ull
 #define NO_FUNDS   1
+#define OVERFLOWS  2
 
 struct account {
     uint32_t log;
@@ -66,6 +68,8 @@ static int transfer_prepare(struct leat_client *client, struct account *from, st
         rc = account_read(client, to);
     if (rc == LEAT_OK && from->balance < amount)
         return NO_FUNDS;
+    if (rc == LEAT_OK && to->balance > LLONG_MAX - amount)
+        return OVERFLOWS;
     if (rc == LEAT_OK)
         rc = leat_txn_begin(client);
     if (rc == LEAT_OK)
@@ -76,7 +80,9 @@ static int transfer_prepare(struct leat_client *client, struct account *from, st
 static int fail(const char *what, int error)
 {
     (void)fprintf(stderr, "bank: %s: %s\n", what,
-                  error == NO_FUNDS ? "insufficient funds" : leat_error_text(error));
+                  error == NO_FUNDS    ? "insufficient funds"
+                  : error == OVERFLOWS ? "the balance would overflow"
+                                       : leat_error_text(error));
     return 1; /* what is open ends with the process */
 }
 
@@ -88,7 +94,7 @@ int main(int argc, char **argv)
     struct account accounts[2];
     char *end = NULL;
     long long amount = argc == 4 ? strtoll(argv[3], &end, 10) : 0;
-    if (amount <= 0 || *end != 0) {
+    if (amount <= 0 || amount == LLONG_MAX || *end != 0) {
         (void)fputs("usage: bank FROM TO AMOUNT, with an amount above 0\n", stderr);
         return 2;
     }

@@ -6,6 +6,7 @@
  *     cc counter.c $(pkg-config --cflags --libs leat-service) -o counter
  *     leat log create counter && ./counter counter 5 7
  */
+#include <errno.h>
 #include <inttypes.h>
 #include <leat/service.h>
 #include <poll.h>
@@ -29,8 +30,8 @@ static int apply(void *context, const struct leat_command *command)
 {
     int64_t amount;
     (void)context;
-    if (command->length != sizeof(amount))
-        return LEAT_EPROTO;
+    if (command->length != sizeof(amount)) /* an error would stop every process, at each start */
+        return LEAT_OK;
     memcpy(&amount, command->data, sizeof(amount));
     total = (int64_t)((uint64_t)total + (uint64_t)amount);
     if (command->user) /* this process appended it */
@@ -140,10 +141,15 @@ int main(int argc, char **argv)
     require(leat_service_open(
         host, &(struct leat_service_options){.log = log.log, .machine = &machine}, &service));
     for (int i = 2; i < argc; i++) {
-        int64_t amount = strtoll(argv[i], NULL, 10);
+        char *end;
+        errno = 0;
+        int64_t amount = strtoll(argv[i], &end, 10);
         if (strcmp(argv[i], "snapshot") == 0) {
             leat_service_snapshot(service);
             snapshots++;
+        } else if (errno != 0 || end == argv[i] || *end != 0) {
+            fprintf(stderr, "counter: '%s' is no 64-bit number, and was not added\n", argv[i]);
+            exit(2);
         } else {
             require(leat_service_append(service, &amount, sizeof(amount), argv[i]));
             waiting++;

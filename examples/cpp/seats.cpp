@@ -19,13 +19,15 @@
 class Seats : public leat::Service, public leat::Queries
 {
   public:
-    /* A command is a seat and a name, such as "14C ann". */
+    /* A command is a seat and a name, such as "14C ann". It is validated before the state changes.
+     * The lengths matter too, because emit() throws if an event is too large. */
     void apply(leat::Bytes command, leat::Context &context) override
     {
         std::istringstream words{std::string(command)};
         std::string seat, name;
-        if (!(words >> seat >> name))
-            return context.reject("expected a seat and a name");
+        words.imbue(std::locale::classic());
+        if (!(words >> seat >> name) || seat.size() + name.size() > 1000)
+            return context.reject("expected a seat and a name, of at most 1000 bytes together");
         if (!holders_.emplace(seat, name).second)
             return context.reject(seat + " is taken");
         context.emit(name, seat);

@@ -51,6 +51,10 @@ def test_counter(cluster):
         leat(first, "log", "trim", "counter", "--offset", end["next_offset"] - 1, "--force")
         wait_for(lambda: all(node.now(log)["base"] > end["position"] - (1200 << 10) for node in cluster.nodes),
                  "the trim")
+    for word in "", "1x", "9" * 20:
+        expect(counter(first, word).returncode, 2)
+    leat(first, "append", "--log", "counter", "--raw", "--size", 33,
+         data=struct.pack("<4sIQQQb", b"LSv1", COMMAND, 76, 0, 0, 1))  # a command of the wrong length is ignored
     expect(counter(first, 5, 7).stdout, "12\n")
     append(first, (SEAL, 77, 0, 0), (COMMAND, 77, 0, 1000), (COMMAND, 78, 0, 100), (COMMAND, 77, 1, 200))
     expect(counter(first, -2).stdout, "310\n")  # only the sealed writer's late command is void

@@ -80,7 +80,8 @@ public final class ExchangeTest {
     @Test
     public void aBadCommandChangesNothing() {
         call(ann, "buy 5 100");
-        for (String text : List.of("", "sell 0 1", "sell 1 -1", "sell 9999999999 1", "cancel 1", "cancel 2")) {
+        for (String text : List.of("", "sell 0 1", "sell 1 -1", "sell 9999999999 1", "cancel 1", "cancel 2",
+                "sell \u0663 1", "sell 1 1 9999999999", "cancel " + "9".repeat(19), "9".repeat(1_000_000))) {
             assertTrue(assertThrows(LeatException.class, () -> call(bob, text)).is(LeatException.Reason.REJECTED));
         }
         assertEquals("orders 1 resting 1 traded 0 bid 100 ask -", call(bob, "book"));

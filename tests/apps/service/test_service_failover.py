@@ -85,11 +85,26 @@ def replicas_move_and_the_service_is_removed(cluster):
     same(caller.hears(), "ended", "the news")
 
 
+HOSTILE = r"""
+from leat.testing import Harness
+harness, largest = Harness(CLASS), (1 << 20) - 256
+for word in (b"", b"9" * 4301, b"9" * largest, b"-1", b"1/0", b"1_0", b"\xff", b"1\0", "\u0663\u00b2".encode()):
+    for command in (word, b"buy " + word[:9999] + b" 1"):
+        try:
+            raise SystemExit(f"{command[:20]} gave {harness.call(command, session=harness.open_session())}")
+        except leat.Rejected:
+            pass
+"""
+
+
 def the_manuals_counter_survives_its_leader(cluster):
     source, *_, unit = re.findall(r"```python\n(.*?)```", (ROOT / "docs/develop/services.md").read_text(), re.S)
     check(source in (ROOT / "README.md").read_text(), "the README has another example")
     environment = library_environment() | {"PYTHONPATH": str(built("python"))}
     subprocess.run([sys.executable, "-c", source.split("leat.attach")[0] + unit], env=environment, check=True)
+    book = re.search(r"```python book.py\n(.*?)if __name__", (ROOT / "docs/start/order-book.md").read_text(), re.S)[1]
+    for text, name in (source.split("leat.attach")[0], "Counter"), (book, "Book"):
+        subprocess.run([sys.executable, "-c", text + HOSTILE.replace("CLASS", name)], env=environment, check=True)
     run(cluster.start(), "service", "create", "counter")
     cluster.helpers += [subprocess.Popen([sys.executable, "-c", source], env=environment | {"LEAT_SOCKET": node.socket})
                         for node in cluster.nodes]
