@@ -75,7 +75,8 @@ struct snapshot {
     uint64_t was_loaded;
     /* Format 2: */
     uint64_t suspicion;
-    uint64_t reserved[2];
+    uint64_t is_marked; /* LEAT_SERVER_MARKS_SNAPSHOTS */
+    uint64_t reserved[1];
 };
 
 enum fault_kind {

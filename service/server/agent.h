@@ -32,6 +32,7 @@ struct status {
 struct instructions {
     uint64_t generation, revision;
     bool has_base;           /* agent.base_file and agent.amendments are ready */
+    bool is_base_marked;     /* LEAT_SERVER_MARKS_SNAPSHOTS */
     bool may_run;            /* the end of the load is reported (SC3) */
     bool is_held;            /* after a halt, until the others have compared the output again */
     bool is_relief;          /* the publisher has claimed a snapshot (SC4) */
@@ -62,7 +63,7 @@ struct agent {
     struct amendments amendments;
 
     atomic_bool has_instructions, is_closing;
-    const struct leat_server *server; /* for its atomic fields */
+    const struct leat_server *server; /* for its atomic and constant fields */
     int wake, program_wake;
     pid_t pid; /* 0: the thread does not run */
     pthread_t thread;

@@ -31,7 +31,8 @@ int server_give_snapshot(struct leat_server *server, int file, struct leat_input
     return give_file(server, LEAT_INPUT_SNAPSHOT, input);
 }
 
-int server_give_restore(struct leat_server *server, int file, struct leat_input *input)
+int server_give_restore(struct leat_server *server, int file, bool is_marked,
+                        struct leat_input *input)
 {
     struct machine *machine = server->machine;
     int rc = LEAT_OK;
@@ -40,8 +41,11 @@ int server_give_restore(struct leat_server *server, int file, struct leat_input 
         machine_reset(machine, NULL);
     else if ((rc = machine_load(machine, file)) != LEAT_OK)
         return rc;
-    if (machine->progress.version <= machine->version_max)
-        return give_file(server, LEAT_INPUT_RESTORE, input);
+    if (machine->progress.version <= machine->version_max) {
+        rc = give_file(server, LEAT_INPUT_RESTORE, input);
+        input->id = file >= 0 && is_marked;
+        return rc;
+    }
     fault_write(&server->fault, FAULT_TOO_OLD, machine->progress.offset - 1,
                 "the snapshot at offset %" PRIu64 " has version %" PRIu64
                 ", and the program has only version %" PRIu64,

@@ -192,11 +192,11 @@ static int harness_next(struct leat_server *server, struct leat_input *input)
     switch (harness->stage) {
     case STAGE_NEW:
         turn_to(harness, 0, STAGE_RESTORE);
-        return server_give_restore(server, -1, input);
+        return server_give_restore(server, -1, false, input);
     case STAGE_RESTORE:
         turn_to(harness, 1, STAGE_FIRST);
         harness->file = -1;
-        return server_give_restore(server, file, input);
+        return server_give_restore(server, file, server->marks_snapshots, input);
     case STAGE_SECOND:
         turn_to(harness, 1, STAGE_COMPARE);
         harness->second.command = server->first.command;

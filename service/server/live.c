@@ -166,7 +166,7 @@ static int give_base(struct live *live, struct leat_input *input)
     output_reset(live);
     if (file >= 0)
         guard_begin(&live->agent);
-    return server_give_restore(&live->server, file, input);
+    return server_give_restore(&live->server, file, live->instructions.is_base_marked, input);
 }
 
 /* SC5. The state may have doubled since the last snapshot. */

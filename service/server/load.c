@@ -83,6 +83,7 @@ static int give_base(struct agent *agent, const struct snapshot *base)
     pthread_mutex_unlock(&agent->lock);
     instructions->first_format = control->first_format;
     instructions->may_run = agent->report.member.attempt == ATTEMPT_NONE;
+    instructions->is_base_marked = base->is_marked;
     instructions->has_base = true;
     agent_move(&agent->state, AGENT_LOADING);
     return LEAT_OK;

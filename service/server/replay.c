@@ -104,7 +104,7 @@ static int replay_begin(struct replay *replay, struct leat_input *input)
     replay->report->begin_offset = replay->report->offset = base.progress.offset;
     replay->server.first.amendments = store->control.amendments;
     replay->server.first.first_format = store->control.first_format;
-    return server_give_restore(&replay->server, file, input);
+    return server_give_restore(&replay->server, file, base.is_marked, input);
 }
 
 static void report_output(struct report_output *to, struct span stored)

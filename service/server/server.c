@@ -18,8 +18,8 @@ static const char *server_why(const struct leat_server *server, int error)
 int leat_server_open(const struct leat_server_options *options, struct leat_server **ret_server)
 {
     if (!options || options->size < sizeof(*options) ||
-        (options->flags &
-         ~(uint32_t)(LEAT_SERVER_NO_SNAPSHOTS | LEAT_SERVER_TEST | LEAT_SERVER_QUERIES)))
+        (options->flags & ~(uint32_t)(LEAT_SERVER_NO_SNAPSHOTS | LEAT_SERVER_TEST |
+                                      LEAT_SERVER_QUERIES | LEAT_SERVER_MARKS_SNAPSHOTS)))
         return LEAT_EINVAL;
     const struct driver *driver = options->flags & LEAT_SERVER_TEST ? &harness_driver
                                   : secure_getenv(REPORT_VARIABLE)  ? &replay_driver
@@ -31,6 +31,7 @@ int leat_server_open(const struct leat_server_options *options, struct leat_serv
         server->first.version_max = greater(options->version, 1);
         server->has_snapshots = !(options->flags & LEAT_SERVER_NO_SNAPSHOTS);
         server->has_queries = options->flags & LEAT_SERVER_QUERIES;
+        server->marks_snapshots = options->flags & LEAT_SERVER_MARKS_SNAPSHOTS;
         server->file = -1;
         if (options->size >= sizeof(struct leat_server_run_options))
             server->runs.shared = ((const struct leat_server_run_options *)options)->run;

@@ -58,7 +58,7 @@ struct leat_server {
     const struct driver *driver;
     struct machine *machine;
     uint32_t instance;
-    bool has_snapshots, has_queries;
+    bool has_snapshots, has_queries, marks_snapshots;
     atomic_bool is_asked_to_stop;
     int wake;             /* an eventfd */
     uint64_t timeout_ns;  /* of this leat_server_next */
@@ -123,7 +123,8 @@ void answers_end(struct leat_server *server);
 /* Both return as leat_server_next. They take `file`. For a restore, -1 stands for the empty
  * state. */
 int server_give_snapshot(struct leat_server *server, int file, struct leat_input *input);
-int server_give_restore(struct leat_server *server, int file, struct leat_input *input);
+int server_give_restore(struct leat_server *server, int file, bool is_marked,
+                        struct leat_input *input);
 void server_fail_file(struct leat_server *server, struct span reason);
 int server_end_file(struct leat_server *server);
 

@@ -150,6 +150,7 @@ static int store_taken(struct agent *agent, struct taken *taken)
                              (struct store_pulse){agent_pulse, agent});
     close(taken->file);
     taken->file = -1;
+    listing.snapshot.is_marked = agent->server->marks_snapshots && store->control.format >= 2;
     if (rc == LEAT_OK)
         return control_change(store, list_snapshot, &listing);
     if (rc != LEAT_EAGAIN)

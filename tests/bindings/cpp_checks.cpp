@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Checks leat/leat.hpp, for test_cpp.py. Usage: cpp_checks harness | logs LOG | calls SERVICE.
+ * cpp_numbers.cpp checks the snapshots' numbers.
  */
 #include <atomic>
 #include <iostream>
@@ -51,6 +52,8 @@ class Counter : public leat::Service, public leat::Queries
     {
         if (request == "throw")
             throw std::runtime_error("as asked");
+        if (request == "throw a number")
+            throw 7;
         total_ += flaw_ == Flaw::changes_in_query;
         return std::to_string(request == "user" ? context.user() : total_);
     }
@@ -95,16 +98,38 @@ static void harness()
     CHECK(test.events().back().value == "timer 7" && !test.events().back().key);
     THROWS(Rejected, LEAT_EREJECTED, test.call("no", session));
     THROWS(Rejected, LEAT_EREJECTED, test.query("throw"));
+    THROWS(Rejected, LEAT_EREJECTED, test.query("throw a number"));
     CHECK(test.query("") == "1" && test.query("user", 1001) == "1001");
     test.upgrade(2);
     CHECK(test.events().back().value == "version 2");
     test.close_session(session, LEAT_CLOSED_EXPIRED);
     CHECK(test.events().back().value == "closed 1");
     THROWS(Error, LEAT_EREJECTED, test.call("throw"));
+    const auto &events = std::move(*std::make_unique<decltype(test)>(std::move(test))).events();
+    CHECK(events.back().value == "closed 1");
 
     auto forgetful = flawed(Flaw::forgets), changing = flawed(Flaw::changes_in_query);
     THROWS(Error, LEAT_EDIFFERS, forgetful.call("a"); forgetful.call("b"));
     THROWS(Error, LEAT_EDIFFERS, changing.query(""));
+}
+
+/* The log begins with "first", and then an empty record with the key "key". */
+static void temporary_readers(const leat::Log &log)
+{
+    auto record = log.read().next(120s);
+    std::optional<leat::Record> named = log.read(LEAT_FROM_OFFSET, 1).next(120s);
+    auto value = log.read().next(120s)->value.substr(1);
+    auto [text, key, offset, time_ns] = *log.read(LEAT_FROM_OFFSET, 1).next(120s);
+    CHECK(record->value == "first" && !record->key && named->key == "key" && value == "irst");
+    CHECK(text.empty() && key == "key" && offset == 1 && time_ns > 0);
+
+    /* These were right with the header of 0.5.0 too. */
+    leat::Reader reader = log.read();
+    leat::Bytes view = std::move(reader).next(120s)->value;
+    CHECK(view == "first" && log.read().next(120s)->key.value_or("none") == "none");
+    CHECK(log.read().next(120s).value_or(leat::Record{"", {}, 7, 0}).offset == 0);
+    const auto &[next_text, next_key, next_offset, next_ns] = leat::Record(*reader.next(120s));
+    CHECK(next_text.empty() && next_key == "key" && next_offset == 1 && next_ns == time_ns);
 }
 
 static void logs(const std::string &name)
@@ -114,6 +139,7 @@ static void logs(const std::string &name)
     leat::Client client({}, 120s);
     leat::Log log = client.log(name);
     CHECK(!reader.next() && log.append("first") == 0 && log.append("", "key") == 1);
+    temporary_readers(log);
     THROWS(Error, LEAT_ECONDITION, log.append_at(1, "late"));
     std::uint64_t offered = 0, ended = 0;
     while (ended < 10000) {
@@ -154,6 +180,13 @@ static void call_and_query(const std::string &name)
     THROWS(Rejected, LEAT_EREJECTED, caller.query("throw"));
     CHECK(caller.query("") == "10001" && caller.call("leave") == "10002");
     THROWS(Error, LEAT_ENOSESSION, for (;;) caller.poll(take, 1s));
+
+    auto reply = leat::Caller(name, options).call("c");
+    auto answer = leat::Caller(name, options).query("").substr(1);
+    CHECK(reply == "10003" && answer == "0003");
+    caller = leat::Caller(name, options);
+    leat::Bytes view = std::move(caller).call("d");
+    CHECK(view == "10004");
 }
 
 static void calls(const std::string &name)

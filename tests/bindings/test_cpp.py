@@ -4,30 +4,40 @@
 import functools
 import os
 import shutil
+import subprocess
 import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/apps/service"))
 from rig import BUILD, PATIENCE, Service, library_environment, main, nodes, run  # noqa: E402
-from cluster import must_run  # noqa: E402
+from cluster import check, must_run  # noqa: E402
+
+
+RELEASED = ROOT / "tests/compat/46ba8c5c/service"  # the headers of 0.5.0
 
 
 @functools.cache
-def program():
-    path, compiler = Path(BUILD, "tests/bindings/cpp_checks"), ["ccache"] * bool(shutil.which("ccache")) + ["c++"]
+def program(source, headers=ROOT / "service/include"):
+    path = Path(BUILD, "tests/bindings", f"{Path(source).stem}-{headers.name}")
+    compiler = ["ccache"] * bool(shutil.which("ccache")) + ["c++"]
     path.parent.mkdir(exist_ok=True)
     must_run(*compiler, "-std=c++17", "-Wall", "-Wextra", "-Wshadow", "-Wconversion", "-pedantic", "-Werror",
-             f"-I{ROOT}/include", f"-I{ROOT}/service/include", "-c", str(Path(__file__).with_name("cpp_checks.cpp")),
+             f"-I{ROOT}/include", f"-I{headers}", "-c", str(Path(__file__).parent / source),
              "-o", f"{path}.o", timeout=300 * PATIENCE)
     must_run("c++", f"{path}.o", "-o", str(path), f"-L{BUILD}/client", f"-L{BUILD}/service", "-lleat-service", "-lleat",
              "-pthread", timeout=300 * PATIENCE)
     return str(path)
 
 
+def environment(socket):
+    """malloc overwrites what is freed, so that a dangling view has wrong bytes."""
+    return {**os.environ, **library_environment(), "LEAT_SOCKET": socket, "MALLOC_PERTURB_": "63",
+            "GLIBC_TUNABLES": "glibc.malloc.tcache_count=0"}
+
+
 def passes(socket, *words):
-    must_run(program(), *words, env={**os.environ, **library_environment(), "LEAT_SOCKET": socket},
-             timeout=120 * PATIENCE)
+    must_run(program("cpp_checks.cpp"), *words, env=environment(socket), timeout=120 * PATIENCE)
 
 
 def the_harness_finds_flaws(_):
@@ -41,5 +51,51 @@ def it_appends_reads_serves_and_calls(cluster):
     passes(service.node.socket, "calls", service.name)
 
 
+def snapshots_do_not_follow_the_locale(cluster):
+    service = Service(cluster)
+    new, old = program("cpp_numbers.cpp"), program("cpp_numbers.cpp", RELEASED)
+
+    def numbers(path, locale, layout, action):
+        return must_run(path, service.name, locale, layout, action, env=environment(service.node.socket),
+                        timeout=120 * PATIENCE).stdout.strip()
+
+    def restores(writer, layout, *readers):
+        """Each reader is a program, a locale, and what it must make of the writer's snapshot."""
+        process = subprocess.Popen([writer[0], service.name, writer[1], layout, "write"], stdout=subprocess.PIPE,
+                                   env=environment(service.node.socket))
+        cluster.helpers.append(process)
+        check(process.stdout.readline() == b"ready\n", "the writer has ended")
+        service.do("snapshot")
+        process.terminate()
+        process.communicate()
+        for path, locale, expected in readers:
+            got = numbers(path, locale, layout, "read")
+            check(got == expected, f"{layout} of {writer} are {got} for {path} in {locale}")
+
+    anywhere = [(new, locale, "right") for locale in ("C", "en", "de")]
+    restores((new, "C"), "commas", *anywhere, (old, "C", "right"))
+    restores((new, "en"), "commas", *anywhere)
+    restores((new, "de"), "formats", *anywhere, (old, "de", "right"))
+    restores((new, "de"), "own", (new, "de", "right"))
+    restores((old, "en"), "integer", (new, "en", "right"), (new, "C", "refused"), (new, "de", "refused"))
+    restores((old, "de"), "formats", (new, "de", "right"), (new, "C", "refused"))
+    restores((old, "de"), "fraction", (new, "de", "right"), (new, "en", "refused"))
+    restores((old, "C"), "fraction", (new, "C", "right"), (new, "de", "refused"))
+
+
+def the_example_survives_bad_commands(cluster):
+    service = Service(cluster, name="seats")
+    service.do("create", "--segment", "4MiB")
+    seats, variables = program("../../examples/cpp/seats.cpp"), environment(service.node.socket)
+    cluster.helpers.append(subprocess.Popen([seats, "serve"], env=variables))
+    largest = (1 << 20) - 256
+    for command in (b"", b"14C", b"\xff\xfe", b"1 " + b"n" * largest, b"s" * largest + b" n"):
+        done = subprocess.run([f"{BUILD}/tools/leat", "service", "call", "seats", "--raw", "--timeout", "60s"],
+                              input=command, env=variables, capture_output=True, check=False)
+        check(b"expected a seat" in done.stderr, f"{command[:9]!r}: {done.stderr!r}")
+    check(must_run(seats, "book", "1", "ann", env=variables).stdout == "1 is yours\n", "the booking")
+
+
 if __name__ == "__main__":
-    main((the_harness_finds_flaws, nodes(1)), (it_appends_reads_serves_and_calls, nodes(1)))
+    main((the_harness_finds_flaws, nodes(1)), (it_appends_reads_serves_and_calls, nodes(1)),
+         (snapshots_do_not_follow_the_locale, nodes(1)), (the_example_survives_bad_commands, nodes(1)))

@@ -51,14 +51,24 @@ class Caller
     }
     /** Waits for the reply, or throws Rejected, OutcomeUnknown or another Error. A call that
      * reaches the log after `deadline_ns` is rejected. */
-    Bytes call(Bytes command, std::uint64_t deadline_ns = 0)
+    Bytes call(Bytes command, std::uint64_t deadline_ns = 0) &
     {
         return ask(0, command, deadline_ns);
     }
+    /** A temporary caller gives a copy of the reply. */
+    OwnedBytes call(Bytes command, std::uint64_t deadline_ns = 0) &&
+    {
+        return copy_ = call(command, deadline_ns);
+    }
     /** Reads the state, and appends nothing. */
-    Bytes query(Bytes request)
+    Bytes query(Bytes request) &
     {
         return ask(LEAT_REQUEST_QUERY, request, 0);
+    }
+    /** A temporary caller gives a copy of the answer. */
+    OwnedBytes query(Bytes request) &&
+    {
+        return copy_ = query(request);
     }
     /** Starts a call, and returns its number. None: poll and try again. */
     [[nodiscard]] std::optional<std::uint64_t> offer(Bytes command, std::uint64_t deadline_ns = 0)
@@ -123,6 +133,7 @@ class Caller
 
     std::unique_ptr<leat_caller, detail::Closer<leat_caller_close>> caller_;
     std::uint64_t session_ = 0;
+    OwnedBytes copy_; /* so that a view of std::move(caller).call() lasts as long as any other */
 };
 
 } // namespace leat

@@ -13,6 +13,8 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <type_traits>
+#include <utility>
 
 /* Some of the functions have the name of a struct. */
 #pragma GCC diagnostic push
@@ -28,6 +30,30 @@ namespace leat
 /** Bytes that belong to someone else. They need not be text. */
 using Bytes = std::string_view;
 using Duration = std::chrono::nanoseconds;
+
+/** Bytes that keep themselves alive. A temporary reader or caller gives these. As with a
+ * std::string, a plain Bytes that is made from them does not keep them alive. */
+class OwnedBytes : public Bytes
+{
+  public:
+    OwnedBytes() = default;
+    /** Copies the bytes. */
+    template <class Text, class = std::enable_if_t<std::is_convertible_v<const Text &, Bytes>>>
+    OwnedBytes(const Text &text) : owner_(std::make_shared<const std::string>(Bytes(text)))
+    {
+        Bytes::operator=(*owner_);
+    }
+    /** As Bytes::substr, and the part keeps the bytes alive too. */
+    OwnedBytes substr(size_type at = 0, size_type count = npos) const
+    {
+        OwnedBytes part = *this;
+        part.Bytes::operator=(Bytes::substr(at, count));
+        return part;
+    }
+
+  private:
+    std::shared_ptr<const std::string> owner_;
+};
 
 /** Nothing has changed, unless the error is an OutcomeUnknown or a Rejected. */
 class Error : public std::runtime_error

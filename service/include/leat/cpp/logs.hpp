@@ -5,6 +5,7 @@
 #ifndef LEAT_CPP_LOGS_HPP
 #define LEAT_CPP_LOGS_HPP
 
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -18,6 +19,32 @@ struct Record {
     Bytes value;
     std::optional<Bytes> key;
     std::uint64_t offset, time_ns;
+    std::shared_ptr<const void> owner = nullptr; /**< of the bytes, if they are a copy */
+
+  private:
+    /* A structured binding has four names, and omits the owner. */
+    template <std::size_t index, class Any,
+              class = std::enable_if_t<std::is_base_of_v<Record, std::decay_t<Any>>>>
+    friend constexpr auto &&get(Any &&record)
+    {
+        return std::get<index>(std::forward_as_tuple(
+            std::forward<Any>(record).value, std::forward<Any>(record).key,
+            std::forward<Any>(record).offset, std::forward<Any>(record).time_ns));
+    }
+};
+
+/** What a temporary reader gives. Its bytes last as long as any copy of it, also as a Record. */
+struct OwnedRecord : Record {
+    /** Copies the bytes. */
+    OwnedRecord(const Record &record = {}) : Record(record), value(record.value), key(record.key)
+    {
+        Record::value = value;
+        Record::key = key;
+        owner = std::make_shared<std::pair<OwnedBytes, std::optional<OwnedBytes>>>(value, key);
+    }
+
+    OwnedBytes value;
+    std::optional<OwnedBytes> key;
 };
 
 /** Follows one log, in order and without gaps. */
@@ -25,7 +52,7 @@ class Reader
 {
   public:
     /** The next record, or none if the log has no more within the timeout. */
-    std::optional<Record> next(Duration timeout = {})
+    std::optional<Record> next(Duration timeout = {}) &
     {
         leat_record record{};
         const void *key = nullptr;
@@ -38,6 +65,13 @@ class Reader
         detail::check(leat_reader_key(get(), &key, &key_length));
         return Record{detail::bytes(record.data, record.length), detail::key(key, key_length),
                       record.offset, record.time_ns};
+    }
+    /** A temporary reader gives a copy of the record. */
+    std::optional<OwnedRecord> next(Duration timeout = {}) &&
+    {
+        std::optional<OwnedRecord> record(next(timeout));
+        copy_ = record ? record->owner : nullptr;
+        return record;
     }
     /** The offset of the record that next() would give. */
     std::uint64_t offset() const
@@ -64,6 +98,7 @@ class Reader
         }
     };
     std::unique_ptr<leat_reader, Close> reader_;
+    std::shared_ptr<const void> copy_; /* as in Caller */
 };
 
 /** A log, or one partition of a topic. Copies are cheap. */
@@ -215,5 +250,19 @@ class Client
 };
 
 } // namespace leat
+
+template <> struct std::tuple_size<leat::Record> : std::integral_constant<std::size_t, 4> {
+};
+template <> struct std::tuple_size<leat::OwnedRecord> : std::tuple_size<leat::Record> {
+};
+template <std::size_t index> struct std::tuple_element<index, leat::Record> {
+    using type =
+        tuple_element_t<index, tuple<leat::Bytes, optional<leat::Bytes>, uint64_t, uint64_t>>;
+};
+template <std::size_t index> struct std::tuple_element<index, leat::OwnedRecord> {
+    using type =
+        tuple_element_t<index,
+                        tuple<leat::OwnedBytes, optional<leat::OwnedBytes>, uint64_t, uint64_t>>;
+};
 
 #endif

@@ -5,13 +5,13 @@
 #ifndef LEAT_CPP_SERVICES_HPP
 #define LEAT_CPP_SERVICES_HPP
 
-#include <fstream>
 #include <functional>
 #include <type_traits>
 #include <utility>
 #include <vector>
 
 #include "leat/cpp/common.hpp"
+#include "leat/cpp/snapshots.hpp"
 
 namespace leat
 {
@@ -118,7 +118,7 @@ class Service
     virtual ~Service() = default;
     /** Handles a call, or a plain record of NAME.in. */
     virtual void apply(Bytes command, Context &context) = 0;
-    /** Writes the whole state. */
+    /** Writes the whole state. The stream's numbers do not follow the global locale. */
     virtual void snapshot(std::ostream &file) const = 0;
     /** Reads a snapshot into a new object. */
     virtual void restore(std::istream &file) = 0;
@@ -170,6 +170,7 @@ template <class Class> class Machine
         static_assert(std::is_base_of_v<Service, Class>, "the class must be a leat::Service");
         Explanation why{};
         leat_server *server = nullptr;
+        flags |= LEAT_SERVER_MARKS_SNAPSHOTS;
         if (std::is_base_of_v<Queries, Class>)
             flags |= LEAT_SERVER_QUERIES;
         const leat_server_options options = {sizeof(options), flags,          or_null(socket),
@@ -188,7 +189,7 @@ template <class Class> class Machine
             if (rc == 1)
                 give(input, instances_.at(input.instance));
         } catch (const std::exception &error) {
-            fail(error.what());
+            fail(error.what() ? error.what() : "");
         } catch (...) {
             fail("the handler has thrown something that is no std::exception");
         }
@@ -209,25 +210,24 @@ template <class Class> class Machine
         const leat_action action = {LEAT_ACT_FAIL, 0, why.data(), why.size(), nullptr, 0, 0, 0};
         (void)leat_server_act(get(), &action);
     }
-    static void snapshot(const Class &instance, const char *path)
-    {
-        std::ofstream file(path, std::ios::binary);
-        instance.snapshot(file);
-        file.close();
-        if (!file)
-            throw Error(LEAT_EIO, "the snapshot could not be written");
-    }
-    void restore(std::unique_ptr<Class> &instance, const char *path)
+    Class &renew(std::unique_ptr<Class> &instance)
     {
         instance.reset();
         instance = factory_();
-        if (!path)
-            return;
-        std::ifstream file(path, std::ios::binary);
-        if (file)
-            instance->restore(file);
-        if (file.bad() || (file.fail() && !file.eof()))
-            throw Error(LEAT_ECORRUPT, "the snapshot could not be read");
+        return *instance;
+    }
+    void restore(std::unique_ptr<Class> &instance, const char *path, bool is_marked)
+    {
+        const std::locale global;
+        if (is_marked && has_plain_numbers(global))
+            return read_snapshot(renew(instance), path, plain_locale(), false);
+        try {
+            if (is_marked)
+                return read_snapshot(renew(instance), path, plain_locale(), true);
+        } catch (const std::exception &) { /* NOLINT(bugprone-empty-catch) */
+            /* The class may have formatted numbers itself, in the global locale. */
+        }
+        read_snapshot(renew(instance), path, global, true);
     }
     void give(const leat_input &input, std::unique_ptr<Class> &instance)
     {
@@ -246,9 +246,11 @@ template <class Class> class Machine
         case LEAT_INPUT_VERSION:
             return service->on_version(context);
         case LEAT_INPUT_SNAPSHOT:
-            return snapshot(*instance, data.data());
+            return write_snapshot(*instance, data.data());
         case LEAT_INPUT_RESTORE:
-            return restore(instance, input.code < 0 ? nullptr : data.data());
+            if (input.code < 0)
+                return (void)renew(instance);
+            return restore(instance, data.data(), input.id == 1);
         case LEAT_INPUT_QUERY:
             if constexpr (std::is_base_of_v<Queries, Class>)
                 context.reply(static_cast<const Queries &>(*instance).query(data, context));
@@ -365,7 +367,12 @@ template <class Class> class Harness
         feed(LEAT_INPUT_VERSION, {}, 0, 0, 0, version);
     }
     /** All events so far. */
-    const std::vector<Event> &events() const
+    const std::vector<Event> &events() const &
+    {
+        return events_;
+    }
+    /** A temporary harness gives a copy. */
+    std::vector<Event> events() const &&
     {
         return events_;
     }
