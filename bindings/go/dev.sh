@@ -15,9 +15,11 @@ step_lint() {
   diff <(gofmt -d . 2>&1) /dev/null
 }
 
-step_test() { "$LEAT_OUT/test"; }
+step_test() { "$LEAT_OUT/test" -test.skip TestServed; }
 
-step_race() { go test -race -vet=off -count=1 .; }
+step_service() { "$LEAT_OUT/test" -test.run TestServed; }
+
+step_race() { go test -race -vet=off -count=1 -skip TestServed .; }
 
 step_missing() {
   ! CPATH=$(gcc -print-file-name=include) go tool cgo -objdir "$LEAT_SCRATCH" -- -nostdinc client.go

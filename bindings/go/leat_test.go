@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// What the shared scenarios cannot ask. The tests need a node at $LEAT_SOCKET.
+// What the shared scenarios cannot ask. The tests need a node at $LEAT_SOCKET. TestServed*
+// also need the service "echo" there.
 
 package leat
 
@@ -10,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -181,6 +183,67 @@ func TestReplyFromAStructWithPointers(t *testing.T) {
 	harness := must(NewHarness(func() *keeper { return &keeper{} }))
 	if reply := must(harness.Call(must(harness.OpenSession("", 0)), []byte("four"))); string(reply) != "four" {
 		t.Errorf("got %q", reply)
+	}
+}
+
+// quitter ends each command and query in the way that it names.
+type quitter struct{ keeper }
+
+type faultyError struct{ text string }
+
+func (e *faultyError) Error() string { return e.text }
+
+func (*quitter) Query(request []byte, _ uint32) ([]byte, error) {
+	switch string(request) {
+	case "Goexit":
+		runtime.Goexit()
+	case "panic":
+		panic("panic")
+	case "nil":
+		return nil, (*faultyError)(nil)
+	}
+	return request, nil
+}
+func (q *quitter) Apply(_ *Input, command []byte) error { return failure(q.Query(command, 0)) }
+
+func TestNoQueryEndsTheServer(t *testing.T) {
+	harness := must(NewHarness(func() *quitter { return &quitter{} }))
+	defer harness.Close()
+	for _, way := range []string{"Goexit", "panic", "nil"} {
+		if err := failure(harness.Query(0, []byte(way))); !errors.Is(err, ErrRejected) || !strings.Contains(err.Error(), way) {
+			t.Error(way, err)
+		}
+		must(harness.Query(0, []byte("fine")))
+	}
+}
+
+func TestServedReadFailsAlone(t *testing.T) {
+	client, _ := open(t)
+	server := must(NewServer(client, "echo", func() *quitter { return &quitter{} }, ServerOptions{}))
+	serving, stop := context.WithTimeout(ctx, 2*time.Minute)
+	ended := make(chan error)
+	go func() { ended <- server.Run(serving) }()
+	for way, want := range map[string]error{"Goexit": ErrRejected, "panic": ErrRejected, "fine": nil} {
+		expect(t, server.Read(serving, func(q *quitter) { _, _ = q.Query([]byte(way), 0) }), want)
+	}
+	stop()
+	expect(t, <-ended, nil)
+}
+
+func TestEveryFailedCommandIsReported(t *testing.T) {
+	for _, way := range []string{"Goexit", "panic", "nil"} {
+		harness := must(NewHarness(func() *quitter { return &quitter{} }))
+		var call sync.WaitGroup
+		call.Add(1)
+		go func() {
+			defer call.Done()
+			_, _ = harness.Call(0, []byte(way))
+		}()
+		call.Wait()
+		if err := harness.machine.step(0); err == nil || !strings.Contains(err.Error(), "offset 0") {
+			t.Error(way, err)
+		}
+		harness.Close()
 	}
 }
 

@@ -85,8 +85,9 @@ func (s *Server[S]) Run(ctx context.Context) error {
 	}
 }
 
-// Read calls look on the serving goroutine, once the state includes every command that was applied
-// anywhere. look must not change the state. It has not run if Read fails.
+// Read calls look while the serving goroutine waits, once the state includes every command that was
+// applied anywhere. look must not change the state. If it panics, Read returns [ErrRejected]. After
+// any other error, it has not run.
 func (s *Server[S]) Read(ctx context.Context, look func(S)) error {
 	deadline, done := s.client.deadline(ctx), make(chan error, 1)
 	ctx, cancel := context.WithDeadline(ctx, deadline)
@@ -97,7 +98,9 @@ func (s *Server[S]) Read(ctx context.Context, look func(S)) error {
 	}
 	ticket, err := s.ask(C.LEAT_ASK_READ, left, func(err error) {
 		if err == nil {
-			look(s.machine.instances[0])
+			if cause := apart(func() { look(s.machine.instances[0]) }); cause != nil {
+				err = &Error{Code: ErrRejected, text: "the read has failed: " + cause.Error()}
+			}
 		}
 		done <- err
 	})

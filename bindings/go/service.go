@@ -16,6 +16,7 @@ import "C"
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -50,8 +51,9 @@ type Service interface {
 
 // A QueryHandler is a [Service] that can answer queries. See [ServerOptions.Queries].
 type QueryHandler interface {
-	// Query returns the answer for the uid user. It must not change the state. An error or a panic
-	// fails only this query: its caller gets [ErrRejected], with the error's text.
+	// Query returns the answer for the uid user. It must not change the state. An error, a panic or
+	// runtime.Goexit fails only this query: its caller gets [ErrRejected], with the error's text.
+	// Query runs on a goroutine of its own, while that of the other methods waits.
 	Query(request []byte, user uint32) ([]byte, error)
 }
 
@@ -241,10 +243,34 @@ func (m *machine[S]) step(timeout C.uint64_t) error {
 		if m.input.kind >= C.LEAT_INPUT_SNAPSHOT {
 			log.Print("leat: the snapshot or restore failed: ", m.failure)
 		}
-		reason := []byte(m.failure.Error())
-		C.act(m.raw, C.LEAT_ACT_FAIL, chars(reason), C.size_t(len(reason)), nil, 0, 0, 0)
+		m.fail(m.failure)
 	}
 	return nil
+}
+
+func (m *machine[S]) fail(err error) {
+	reason := fmt.Append(nil, err) // fmt survives a panic of the Error method
+	C.act(m.raw, C.LEAT_ACT_FAIL, chars(reason), C.size_t(len(reason)), nil, 0, 0, 0)
+}
+
+var errGoexit = errors.New("the function has called runtime.Goexit")
+
+// apart runs work on another goroutine, because nothing can stop runtime.Goexit from ending one.
+// It waits, and returns an error unless work has returned.
+func apart(work func()) error {
+	done := make(chan error, 1)
+	go func() {
+		err := errGoexit
+		defer func() {
+			if cause := recover(); cause != nil {
+				err = fmt.Errorf("%v", cause)
+			}
+			done <- err
+		}()
+		work()
+		err = nil
+	}()
+	return <-done
 }
 
 func (m *machine[S]) newInput(raw *C.struct_leat_input, index C.uint32_t) *Input {
@@ -261,22 +287,33 @@ func (m *machine[S]) newInput(raw *C.struct_leat_input, index C.uint32_t) *Input
 }
 
 func (m *machine[S]) dispatch(raw *C.struct_leat_input) (err error) {
-	in := m.newInput(raw, 0)
+	in, hasReturned := m.newInput(raw, 0), false
 	defer func() {
 		in.server = nil
 		if cause := recover(); cause != nil {
 			err = fmt.Errorf("%v", cause)
 			log.Printf("leat: the service panicked: %v\n%s", cause, debug.Stack())
+		} else if !hasReturned { // Run will not return, but its deferred close reports the offset
+			err, m.failure = errGoexit, errGoexit
+			log.Printf("leat: the service failed: %v\n%s", err, debug.Stack())
+			m.fail(err)
 		}
 	}()
-	switch service := m.instances[raw.instance]; raw.kind {
+	err, hasReturned = m.give(raw, &in), true
+	return err
+}
+
+// give keeps *current at the Input that the service has now.
+func (m *machine[S]) give(raw *C.struct_leat_input, current **Input) error {
+	switch in, service := *current, m.instances[raw.instance]; raw.kind {
 	case C.LEAT_INPUT_COMMAND:
 		for index := C.uint32_t(1); ; index++ {
-			if err = service.Apply(in, m.run.begin(index-1, raw.data)); err != nil || index >= m.run.raw.count {
+			if err := service.Apply(in, m.run.begin(index-1, raw.data)); err != nil || index >= m.run.raw.count {
 				return err
 			}
 			in.server = nil
 			in = m.newInput(raw, index)
+			*current = in
 		}
 	case C.LEAT_INPUT_QUERY:
 		m.answer(any(service).(QueryHandler), in)
@@ -299,21 +336,20 @@ func (m *machine[S]) dispatch(raw *C.struct_leat_input) (err error) {
 	return nil
 }
 
-func ask(handler QueryHandler, request []byte, user uint32) (answer []byte, err error) {
-	defer func() {
-		if cause := recover(); cause != nil {
-			err = fmt.Errorf("%v", cause)
-		}
-	}()
-	return handler.Query(request, user)
-}
-
+// answer uses one goroutine for the whole run of queries, and another after each that has ended it.
 func (m *machine[S]) answer(handler QueryHandler, in *Input) {
 	for index := C.uint32_t(0); index < m.run.raw.count; index++ {
-		if answer, err := ask(handler, m.run.begin(index, m.input.data), in.User); err != nil {
+		err := apart(func() {
+			for ; index < m.run.raw.count; index++ {
+				if answer, err := handler.Query(m.run.begin(index, m.input.data), in.User); err != nil {
+					in.Reject(err.Error())
+				} else {
+					in.Reply(answer)
+				}
+			}
+		})
+		if err != nil {
 			in.Reject(err.Error())
-		} else {
-			in.Reply(answer)
 		}
 	}
 }

@@ -19,6 +19,8 @@ step_lint() { flake8 --config ../../.flake8 --extend-ignore E301,E302,E305,E704 
 
 step_test() { PYTHONPATH=$LEAT_OUT "$python" -S -X dev tests/test_leat.py; }
 
+step_service() { PYTHONPATH=$LEAT_OUT "$python" -S -X dev tests/test_hooks.py; }
+
 # example DIR FILE REQUIREMENT
 example() {
   "$1/venv/bin/pip" install --quiet "$3"

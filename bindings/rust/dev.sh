@@ -16,7 +16,9 @@ step_lint() {
   cargo clippy --all-targets -- -D warnings
 }
 
-step_test() { for program in "$LEAT_OUT"/tests/*; do "$program" --test-threads 1; done; }
+step_test() { for program in "$LEAT_OUT"/tests/*; do "$program" --test-threads 1 --skip served_; done; }
+
+step_service() { for program in "$LEAT_OUT"/tests/service-*; do "$program" served_; done; }
 
 step_missing() { ! PKG_CONFIG_PATH='' PKG_CONFIG_LIBDIR=/nonexistent cargo check; }
 

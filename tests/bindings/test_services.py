@@ -329,7 +329,10 @@ def the_scenarios_pass_with_an_installed_package(cluster, language):
 
 def its_own_tests_pass(cluster, language):
     Service(cluster, name="echo").do("create", "--segment", "4MiB")
-    run(built(language) / "junit", "leat.ServiceIT", "ExchangeTest", LEAT_SOCKET=cluster.nodes[0].socket)
+    if language.startswith("java"):
+        run(built(language) / "junit", "leat.ServiceIT", "ExchangeTest", LEAT_SOCKET=cluster.nodes[0].socket)
+    else:
+        dev(language, "service", LEAT_SOCKET=cluster.nodes[0].socket)
 
 
 SOURCES = {"go": "internal/tally/main.go", "java": "src/test/java/Tally.java", "python": "tests/tally.py",
@@ -347,7 +350,7 @@ def main():
     if len(sys.argv) < 3 or sys.argv[2] not in ("short", "slow"):
         sys.exit(__doc__)
     language, part, *chosen = sys.argv[1:]
-    short = SHORT + runs.SCENARIOS * (language != "c") + [its_own_tests_pass] * language.startswith("java")
+    short = SHORT + [*runs.SCENARIOS, its_own_tests_pass] * (language != "c")
     slow = short + SLOW[:-1] if language in RUNTIMES else SLOW  # their programs use the package already
     tests = [(test.__name__.replace("_", " "), lambda cluster, test=test: test(cluster, language))
              for test in (short if part == "short" else slow)

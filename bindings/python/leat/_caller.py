@@ -15,6 +15,7 @@ from typing import Literal, NamedTuple, Self, TypeAlias, TypeVar
 
 from . import _native
 from ._connection import reconcile, time_left_ns, unknown_after
+from ._hooks import checked
 from ._service import Event
 from ._types import Bytes, deadline_number, nanoseconds, unsigned
 from .errors import Closed, Error, Forked, OutcomeUnknown, Undelivered, error_of
@@ -59,14 +60,16 @@ def _tell(listener: Callable[[T], object] | None, news: T) -> None:
     try:
         if listener:
             listener(news)
-    except Exception:
+    except BaseException:  # even SystemExit, which would end only this thread, and the session with it
         logging.getLogger("leat").exception("a caller's listener failed")
 
 
 class Session:
     def __init__(self, route: Route, name: str, label: str, timeout: float, session_timeout: float,
                  in_flight_max: int, listeners: Listeners, queries_only: bool) -> None:
-        self.timeout, self.listeners, self.pid = timeout, listeners, os.getpid()
+        self.timeout, self.pid = timeout, os.getpid()
+        self.listeners = Listeners(checked("on_event", listeners.on_event),
+                                   checked("on_connection", listeners.on_connection))
         self.changed = threading.Condition()
         self.futures: dict[int, Future[bytes]] = {}
         self.queries: dict[int, Future[bytes]] = {}

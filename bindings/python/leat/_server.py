@@ -11,6 +11,7 @@ from concurrent.futures import Future
 from typing import Any, Generic, Literal, TypeAlias, TypeVar, get_args
 
 from . import _native
+from ._hooks import checked, is_from_signal
 from ._service import Input, Machine, S
 from ._types import nanoseconds
 from .errors import Closed, Error, error_of
@@ -28,7 +29,7 @@ class Server(Generic[S]):
     def __init__(self, socket: str | None, name: str, factory: Callable[[], S], timeout: float,
                  on_role: Callable[[Role], object] | None, on_connection: Callable[[bool], object] | None) -> None:
         self.name, self._timeout = name, timeout
-        self._on_role, self._on_connection = on_role, on_connection
+        self._on_role, self._on_connection = checked("on_role", on_role), checked("on_connection", on_connection)
         self._reads: dict[int, tuple[Callable[[S], Any], Future[Any]]] = {}
         self._tickets = itertools.count()
         self._turn = threading.Lock()  # whoever takes it closes the native server
@@ -100,7 +101,10 @@ class Server(Generic[S]):
                 if given.code:
                     raise _read_error(given.code)
                 read[1].set_result(read[0](self._machine.instances[0]))
-            except Exception as error:
+            except BaseException as error:
+                if is_from_signal(error):
+                    self._reads[given.id] = read  # so that _end() fails it
+                    raise
                 read[1].set_exception(error)
 
     def _end(self) -> None:

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from typing import BinaryIO, ClassVar, Generic, Literal, NamedTuple, TypeAlias, TypeVar, cast
 
 from . import _native
+from ._hooks import check_function, check_result, is_from_signal
 from ._types import Bytes, unsigned
 from .errors import Error, error_of
 
@@ -98,7 +99,8 @@ class Context:
 
 
 class Service(ABC):
-    """A deterministic state machine. Its methods run on one thread. An exception stops the process."""
+    """A deterministic state machine. Its methods run on one thread, and cannot be async. An exception stops the
+    process."""
     VERSION: ClassVar[int] = 1  # the newest logic that the class has; context.version is the one in force
 
     @abstractmethod
@@ -136,10 +138,22 @@ class QueryHandler(ABC):
 
 
 S = TypeVar("S", bound=Service)
+_HOOKS = "apply", "on_timer", "on_session_open", "on_session_close", "on_version", "snapshot", "restore"
 
 
-def _reason_of(error: Exception) -> bytes:
-    return "".join(traceback.format_exception_only(type(error), error)).strip().encode(errors="replace")
+def _reason_of(error: BaseException) -> bytes:
+    """Raises the error again if it is a signal's, and not the service's."""
+    if is_from_signal(error):
+        raise error
+    try:
+        text = "".join(traceback.format_exception_only(type(error), error)).strip()
+    except Exception:  # its class is faulty too
+        text = type(error).__name__
+    return text.encode(errors="replace")
+
+
+def _call(service: Service, hook: str, *arguments: object) -> None:
+    check_result(f"{type(service).__name__}.{hook}()", getattr(service, hook)(*arguments))
 
 
 class Machine(Generic[S]):
@@ -148,11 +162,13 @@ class Machine(Generic[S]):
     def __init__(self, socket: str | None, name: str, factory: Callable[[], S], flags: int = 0) -> None:
         if isinstance(factory, Service) or not isinstance(sample := factory(), Service):
             raise TypeError("expected a subclass of leat.Service, or a function that returns a new instance of one")
+        for hook in _HOOKS + ("query",) * isinstance(sample, QueryHandler):
+            check_function(f"{type(sample).__name__}.{hook}()", getattr(sample, hook))
         if type(sample).snapshot is Service.snapshot and type(sample).restore is Service.restore:
             flags |= _native.SERVER_NO_SNAPSHOTS
         flags |= _native.SERVER_QUERIES * isinstance(sample, QueryHandler)
         self.factory, self.instances = factory, [sample, sample]
-        self.cause: Exception | None = None
+        self.cause: BaseException | None = None
         self.handle = _native.server_open(socket, name, flags, unsigned("VERSION", sample.VERSION))
 
     def step(self, timeout_ns: int) -> Input:
@@ -171,9 +187,9 @@ class Machine(Generic[S]):
                 self.answer(cast(QueryHandler, self.instances[0]), given.user)
             elif 0 < given.kind <= _native.INPUT_VERSION:
                 self.notify(self.instances[given.instance], given)
-        except Exception as error:
-            self.cause = error
+        except BaseException as error:
             _native.server_act(self.handle, _native.ACT_FAIL, _reason_of(error), None, 0, 0)
+            self.cause = error
         return given
 
     def apply(self, service: S, given: Input) -> None:
@@ -194,7 +210,7 @@ class Machine(Generic[S]):
         while (request := _native.server_begin(handle, index)) is not None:
             try:
                 _native.server_act(handle, _native.ACT_REPLY, service.query(request, user), None, 0, 0)
-            except Exception as error:
+            except BaseException as error:
                 _native.server_act(handle, _native.ACT_REJECT, _reason_of(error), None, 0, 0)
             index += 1
 
@@ -202,21 +218,21 @@ class Machine(Generic[S]):
         context = Context(self.handle, given)
         try:
             if given.kind == _native.INPUT_TIMER:
-                service.on_timer(given.id, context)
+                _call(service, "on_timer", given.id, context)
             elif given.kind == _native.INPUT_SESSION_OPEN:
-                service.on_session_open(given.data.decode(errors="replace"), context)
+                _call(service, "on_session_open", given.data.decode(errors="replace"), context)
             elif given.kind == _native.INPUT_SESSION_CLOSE:
                 context.close_reason = _CLOSERS.get(given.code, "expired")
-                service.on_session_close(given.code != 0, context)
+                _call(service, "on_session_close", given.code != 0, context)
             else:
-                service.on_version(context)
+                _call(service, "on_version", context)
         finally:
             context._handle = None
 
     def transfer(self, given: Input) -> None:
         if given.kind == _native.INPUT_SNAPSHOT:
             with os.fdopen(os.dup(given.code), "wb") as sink:
-                self.instances[given.instance].snapshot(sink)
+                _call(self.instances[given.instance], "snapshot", sink)
             return
         service = self.factory()
         if any(service is known for known in self.instances):
@@ -224,4 +240,4 @@ class Machine(Generic[S]):
         self.instances[given.instance] = service
         if given.code >= 0:
             with os.fdopen(os.dup(given.code), "rb") as source:
-                service.restore(source)
+                _call(service, "restore", source)

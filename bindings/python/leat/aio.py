@@ -18,6 +18,7 @@ from ._caller import RETRY_SECONDS, CallerBase, Link, Listeners, Route, Session,
 from ._connection import DEFAULT_TIMEOUT, Operation, attach_slices, reconcile, time_left_ns, unknown_after
 from ._events import EventReaderBase, EventRecord, EventStart, first_offset, output_log
 from ._handles import READ_LIMIT, MemberBase, ReaderBase, StreamBase, TransactionBase, keyed
+from ._hooks import checked
 from ._loop import LoopConnection
 from ._native import Record
 from ._server import Role
@@ -196,6 +197,7 @@ class Caller(CallerBase):
 def _listeners_here(on_event: Callable[[Event], object] | None,
                     on_connection: Callable[[Link], object] | None) -> Listeners:
     soon = asyncio.get_running_loop().call_soon_threadsafe
+    on_event, on_connection = checked("on_event", on_event), checked("on_connection", on_connection)
     return Listeners(on_event and partial(soon, on_event), on_connection and partial(soon, on_connection))
 
 
@@ -272,6 +274,7 @@ class Client:
         """The listeners run in this event loop."""
         self._connection.check()
         soon = asyncio.get_running_loop().call_soon_threadsafe
+        on_role, on_connection = checked("on_role", on_role), checked("on_connection", on_connection)
         server = await asyncio.to_thread(lambda: Server(_server.Server(
             self._connection.socket, name, factory, self._connection.timeout, on_role and partial(soon, on_role),
             on_connection and partial(soon, on_connection))))

@@ -60,10 +60,13 @@ pub trait QueryHandler: Service {
 
 type Handler<S> = fn(&S, &[u8], u32, &mut Vec<u8>) -> Outcome;
 
-fn caught(work: impl FnOnce() -> Outcome) -> Outcome {
-    catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| {
+/// Gives the text of an error or a panic. Formatting or dropping either runs the program's code, and may panic too.
+pub fn caught(work: impl FnOnce() -> Outcome) -> std::result::Result<(), String> {
+    catch_unwind(AssertUnwindSafe(|| work().map_err(|error| error.to_string()))).unwrap_or_else(|panic| {
         let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
-        Err(text.unwrap_or("a panic").into())
+        let text = text.unwrap_or("a panic").to_owned();
+        std::mem::forget(catch_unwind(AssertUnwindSafe(|| drop(panic))));
+        Err(text)
     })
 }
 
@@ -250,7 +253,7 @@ impl<S: Service> Machine<S> {
         let mut context = Context { server: self.server, input: &input, index: 0, run };
         let outcome = match self.handler {
             Some(handler) if input.kind == sys::INPUT_QUERY => {
-                Self::answer(service, handler, &mut self.answer, &mut context)
+                caught(|| Self::answer(service, handler, &mut self.answer, &mut context))
             }
             _ => caught(|| Self::dispatch(service, &mut self.factory, bytes, &mut context)),
         };
@@ -258,7 +261,7 @@ impl<S: Service> Machine<S> {
             if input.kind >= sys::INPUT_SNAPSHOT {
                 eprintln!("leat: the snapshot or restore failed: {reason}");
             }
-            context.act(sys::ACT_FAIL, reason.to_string().as_bytes(), leat_action::default())?;
+            context.act(sys::ACT_FAIL, reason.as_bytes(), leat_action::default())?;
         }
         Ok(Given { input, bytes, service: &self.instances[0] })
     }
@@ -280,7 +283,7 @@ impl<S: Service> Machine<S> {
             answer.clear();
             match caught(|| handler(service, request.unwrap_or_default(), context.input.user, answer)) {
                 Ok(()) => context.reply(&answer)?,
-                Err(reason) => context.reject(&reason.to_string())?,
+                Err(reason) => context.reject(&reason)?,
             }
             context.index += 1;
         }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //! One process of a replicated service.
-use super::machine::{Given, Machine, QueryHandler, Service};
+use super::machine::{Given, Machine, QueryHandler, Service, caught};
 use super::sys::{self, failure};
 use crate::error::check;
 use crate::op::nanoseconds;
@@ -61,6 +61,7 @@ impl<S> Remote<S> {
     }
 
     /// Calls `look` on the serving thread, once the state includes every command that was applied anywhere.
+    /// If it panics, the read fails with [`Code::REJECTED`], and the server goes on.
     pub fn read<T: Send + 'static>(&self, timeout: Duration, look: impl FnOnce(&S) -> T + Send + 'static) -> Result<T> {
         let (sender, answer) = mpsc::channel();
         let mut reads = self.lock();
@@ -68,7 +69,16 @@ impl<S> Remote<S> {
         // SAFETY: the lock keeps the server open.
         check(unsafe { sys::leat_server_ask(server, sys::ASK_READ, ticket, nanoseconds(timeout)) })?;
         reads.tickets += 1;
-        reads.waiting.insert(ticket, Box::new(move |service| drop(sender.send(service.map(look)))));
+        let reply = move |service: Result<&S>| {
+            let outcome = caught(|| {
+                drop(sender.send(service.map(look)));
+                Ok(())
+            });
+            if let Err(reason) = outcome {
+                drop(sender.send(Err(failure(Code::REJECTED.0, reason.as_bytes()))));
+            }
+        };
+        reads.waiting.insert(ticket, Box::new(reply));
         drop(reads);
         answer
             .recv_timeout(timeout)

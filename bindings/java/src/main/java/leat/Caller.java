@@ -472,7 +472,7 @@ public final class Caller implements AutoCloseable {
             if (listener != null) {
                 listener.accept(news);
             }
-        } catch (Exception | Error error) {
+        } catch (Throwable error) {
             Machine.log("a caller's listener failed", error);
         }
     }

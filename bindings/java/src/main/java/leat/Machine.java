@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Supplier;
 
 /** A server of libleat-service, and the instances that its inputs go to. One thread uses it at a time. */
@@ -87,6 +88,15 @@ final class Machine<S extends Service> {
         System.getLogger("leat").log(System.Logger.Level.ERROR, message, cause);
     }
 
+    /** toString is the program's code too, and may throw or return null. */
+    private static String describe(Throwable error) {
+        try {
+            return Objects.requireNonNull(error.toString());
+        } catch (Throwable faulty) {
+            return error.getClass().getName();
+        }
+    }
+
     void close() {
         Native.Services.SERVER_CLOSE.call(server);
         Reference.reachabilityFence(run);
@@ -123,9 +133,9 @@ final class Machine<S extends Service> {
         try {
             context.thread = kind < Abi.INPUT_SNAPSHOT || kind == Abi.INPUT_QUERY ? Thread.currentThread() : null;
             dispatch(kind, input.getInt(Abi.Input.INSTANCE));
-        } catch (Exception | Error error) {
+        } catch (Throwable error) {
             failure = error;
-            context.fail(error.toString());
+            context.fail(describe(error));
             if (kind >= Abi.INPUT_SNAPSHOT) {
                 log(kind == Abi.INPUT_SNAPSHOT ? "the snapshot failed" : "the restore failed", error);
             }
@@ -163,8 +173,8 @@ final class Machine<S extends Service> {
         for (int index = 0; index < run.count; index++) {
             try {
                 context.reply(handler.query(run.begin(index, data, commands), user));
-            } catch (Exception | Error error) {
-                context.reject(error.toString());
+            } catch (Throwable error) {
+                context.reject(describe(error));
             }
         }
     }

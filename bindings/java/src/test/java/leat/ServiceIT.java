@@ -57,6 +57,30 @@ public final class ServiceIT {
         }
     }
 
+    /** It can throw what is neither an Exception nor an Error, as Kotlin and Scala do. */
+    private record Thrower(Throwable thrown) implements Service, QueryHandler {
+        @SuppressWarnings("unchecked")
+        private <T extends Throwable> ByteBuffer fail() throws T {
+            throw (T) thrown;
+        }
+
+        @Override
+        public ByteBuffer query(ByteBuffer request, long user) {
+            return request.hasRemaining() ? request : fail();
+        }
+
+        @Override
+        public void apply(ByteBuffer command, Context context) {
+            fail();
+        }
+
+        @Override
+        public void snapshot(DataOutputStream out) { }
+
+        @Override
+        public void restore(DataInputStream in) { }
+    }
+
     @BeforeClass
     public static void serve() {
         client = Client.attach();
@@ -73,6 +97,26 @@ public final class ServiceIT {
 
     private static void fails(Reason reason, Runnable work) {
         assertTrue(assertThrows(LeatException.class, work::run).is(reason));
+    }
+
+    @Test
+    public void anyThrowableFailsOnlyItsQueryAndACommandNamesItsOffset() {
+        var faulty = new IllegalStateException() {
+            private static final long serialVersionUID = 1;
+
+            @Override
+            public String getMessage() {
+                throw new UnsupportedOperationException();
+            }
+        };
+        for (Throwable thrown : new Throwable[] {new Throwable(), new StackOverflowError(), faulty}) {
+            try (var harness = new Harness<>(() -> new Thrower(thrown))) {
+                fails(Reason.REJECTED, () -> harness.query(0, new byte[0]));
+                assertArrayEquals(SAMPLE, harness.query(0, SAMPLE));
+                assertTrue(assertThrows(AssertionError.class, () -> harness.call(SAMPLE)).getMessage()
+                    .contains("offset 0"));
+            }
+        }
     }
 
     @Test

@@ -1,0 +1,125 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Async methods, and exceptions that must not end a server. Needs the service "echo" at $LEAT_SOCKET."""
+import asyncio
+import functools
+import signal
+import sys
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+import leat
+import leat.aio
+from leat.testing import Harness
+
+
+class Plain(leat.Service, leat.QueryHandler):
+    def apply(self, command: leat.Command, context: leat.Context) -> None:
+        context.schedule(1, 1)
+
+    def query(self, request: bytes, user: int) -> bytes:
+        return b"fine"
+
+    def snapshot(self, file: Any) -> None:
+        pass
+
+    def restore(self, file: Any) -> None:
+        pass
+
+
+def having(**methods: Any) -> Any:
+    return type("Changed", (Plain,), methods)
+
+
+def raising(error: BaseException) -> Any:
+    def method(*_: object) -> None:
+        raise error
+    return method
+
+
+async def coroutine(*_: object) -> None:
+    pass
+
+
+class Hooks(unittest.TestCase):
+    HOOKS = "on_timer", "on_session_open", "on_session_close", "on_version", "snapshot", "restore"
+
+    @staticmethod
+    def exercise(factory: Any) -> None:
+        harness = Harness(factory)
+        session = harness.open_session()
+        harness.call(b"")
+        harness.advance(1)
+        harness.upgrade(2)
+        harness.close_session(session)
+
+    def test_a_method_whose_call_would_not_run_it_is_refused_at_the_start(self) -> None:
+        def generator(*_: object) -> Any:
+            yield
+
+        async def stream(*_: object) -> Any:
+            yield
+        functor = type("Functor", (), {"__call__": coroutine})()
+        for hook in (*self.HOOKS, "apply", "query"):
+            for method in (coroutine, generator, stream, functor, staticmethod(functools.partial(functor, 1)),
+                           functools.partialmethod(coroutine, 1), classmethod(coroutine)):
+                with self.assertRaisesRegex(TypeError, rf"Changed.{hook}\(\) must not be async"):
+                    Harness(having(**{hook: method}))
+
+    def test_a_decorator_must_run_the_coroutine_that_it_hides(self) -> None:
+        hiding = functools.wraps(coroutine)(lambda *_: coroutine())
+        running = functools.wraps(coroutine)(lambda *_: asyncio.run(coroutine()))
+        for hook in self.HOOKS:
+            with self.assertRaisesRegex(TypeError, rf"{hook}\(\) must not be async"):
+                self.exercise(having(VERSION=2, **{hook: hiding}))
+        self.exercise(having(VERSION=2, **dict.fromkeys(self.HOOKS, running)))
+
+    def test_an_async_listener_is_refused(self) -> None:
+        async def refused(method: str, listener: str) -> None:
+            arguments = ("none", Plain) if method == "server" else ("none",)
+            with leat.attach() as client, self.assertRaisesRegex(TypeError, f"{listener} must not be async"):
+                getattr(client, method)(*arguments, **{listener: coroutine})
+            async with await leat.aio.attach() as tasks:
+                with self.assertRaisesRegex(TypeError, f"{listener} must not be async"):
+                    await getattr(tasks, method)(*arguments, **{listener: coroutine})
+        for method, listener in ("server", "on_role"), ("service", "on_event"):
+            asyncio.run(refused(method, listener))
+            asyncio.run(refused(method, "on_connection"))
+
+    def test_any_exception_fails_only_its_query(self) -> None:
+        faulty = type("Faulty", (Exception,), {"__notes__": property(raising(ValueError()))})
+        for error in SystemExit(3), KeyboardInterrupt(), asyncio.CancelledError(), BaseException(), faulty():
+            harness = Harness(having(query=raising(error)))
+            with self.assertRaisesRegex(leat.Rejected, type(error).__name__):
+                harness.query(b"")
+            harness.call(b"")
+
+    def test_any_exception_of_a_command_is_reported(self) -> None:
+        for error in SystemExit(0), KeyboardInterrupt():
+            harness = Harness(having(apply=raising(error)))
+            self.assertRaises(type(error), harness.call, b"")
+            with self.assertRaisesRegex(leat.Rejected, f"offset 0.*{type(error).__name__}"):
+                harness._machine.step(0)
+
+    def test_an_exit_in_a_read_or_a_callers_listener_ends_nothing(self) -> None:
+        emitting = having(apply=lambda _, command, context: context.emit(b"", session=context.session))
+        with ThreadPoolExecutor() as pool, leat.attach(timeout=120) as client:
+            server = client.server("echo", emitting)
+            pool.submit(server.run)
+            self.assertRaises(SystemExit, server.read, raising(SystemExit()))
+            with self.assertLogs("leat"), client.service("echo", on_event=raising(SystemExit())) as caller:
+                self.assertEqual(caller.call(b""), b"")
+
+    def test_a_signal_during_a_query_still_ends_the_process(self) -> None:
+        def leave(number: int, frame: object) -> None:
+            sys.exit(0)
+        self.addCleanup(signal.signal, signal.SIGUSR1, signal.getsignal(signal.SIGUSR1))
+        for handler, error in ((signal.default_int_handler, KeyboardInterrupt), (leave, SystemExit),
+                               (lambda *_: sys.exit(0), SystemExit)):
+            signal.signal(signal.SIGUSR1, handler)
+            harness = Harness(having(query=lambda *_: signal.raise_signal(signal.SIGUSR1)))
+            self.assertRaises(error, harness.query, b"")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+//! Panics that must not end a server. The tests `served_*` need the service "echo" at `$LEAT_SOCKET`.
+use leat::Code;
+use leat::service::{Command, Context, Harness, Outcome, QueryHandler, Service};
+use std::fmt;
+use std::io::{BufRead, Write};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Duration;
+
+#[derive(Debug)]
+struct Faulty(bool);
+
+impl fmt::Display for Faulty {
+    fn fmt(&self, _: &mut fmt::Formatter) -> fmt::Result {
+        panic!("in Display")
+    }
+}
+
+impl Drop for Faulty {
+    fn drop(&mut self) {
+        assert!(!self.0, "in Drop");
+    }
+}
+
+impl std::error::Error for Faulty {}
+
+struct Failing;
+
+fn fail(way: &[u8]) -> Outcome {
+    match way {
+        b"display" => Err(Box::new(Faulty(false))),
+        b"drop" => std::panic::panic_any(Faulty(true)),
+        _ => Ok(()),
+    }
+}
+
+impl Service for Failing {
+    fn apply(&mut self, command: Command, _: &mut Context) -> Outcome {
+        fail(command.value)
+    }
+    fn snapshot(&self, _: &mut dyn Write) -> Outcome {
+        Ok(())
+    }
+    fn restore(&mut self, _: &mut dyn BufRead) -> Outcome {
+        Ok(())
+    }
+}
+
+impl QueryHandler for Failing {
+    fn query(&self, request: &[u8], _: u32, _: &mut Vec<u8>) -> Outcome {
+        fail(request)
+    }
+}
+
+#[test]
+fn a_query_fails_alone_and_a_command_names_its_offset() -> leat::Result<()> {
+    for way in ["display", "drop"] {
+        let mut harness = Harness::new(|| Failing)?;
+        assert!(harness.query(0, way).unwrap_err().is(Code::REJECTED));
+        harness.query(0, "fine")?;
+        let report = catch_unwind(AssertUnwindSafe(|| harness.call(None, way))).unwrap_err();
+        assert!(report.downcast_ref::<String>().is_some_and(|text| text.contains("offset 0")));
+    }
+    Ok(())
+}
+
+#[test]
+fn served_read_fails_alone() -> leat::Result<()> {
+    let (server, wait) = (leat::attach()?.server("echo", || Failing)?, Duration::from_secs(120));
+    let remote = server.remote();
+    let reader = std::thread::spawn(move || {
+        let results = (remote.read(wait, |_| fail(b"drop").is_ok()), remote.read(wait, |_| 7));
+        remote.stop();
+        results
+    });
+    server.run()?;
+    let (failed, next) = reader.join().unwrap();
+    assert!(failed.unwrap_err().is(Code::REJECTED) && next? == 7);
+    Ok(())
+}
