@@ -12,6 +12,7 @@ client_sources = files(
   'read/reader.c', 'read/reader_bytes.c', 'read/reader_memory.c', 'read/reader_seek.c', 'read/tail.c',
   'read/expansion.c', 'read/reader_compressed.c',
   'read/reader_wait.c', 'read/scout.c', 'read/txn_read.c', 'read/verdicts.c', 'read/watch.c',
+  'bookmark/resume.c', 'bookmark/rules.c', 'bookmark/take.c', 'bookmark/witness.c',
   'admin/admin.c', 'admin/catalogue.c', 'admin/cluster.c', 'admin/grants.c', 'admin/logs.c',
   'topic/consumer.c', 'topic/consumer_history.c', 'topic/consumer_stored.c', 'topic/image_read.c', 'topic/outputs.c',
   'topic/topic.c', 'topic/topic_admin.c', 'topic/topic_by_logs.c', 'topic/topic_lane.c', 'topic/topic_list.c',
@@ -33,7 +34,8 @@ libleat = both_libraries('leat', client_sources, call_sources,
 install_headers('../include/leat/leat.h', '../include/leat/error.h', '../include/leat/txn.h',
   '../include/leat/cluster.h', '../include/leat/topic.h', '../include/leat/stream.h', '../include/leat/group.h',
   '../include/leat/async.h', '../include/leat/admin.h', '../include/leat/bulk.h', '../include/leat/names.h',
-  '../include/leat/owner.h', '../include/leat/tier.h', '../include/leat/channel.h', subdir: 'leat')
+  '../include/leat/owner.h', '../include/leat/tier.h', '../include/leat/channel.h', '../include/leat/bookmark.h',
+  subdir: 'leat')
 # Our own programs and tests link the archive as it is built, with all its names.
 meson.add_install_script(files('../tools/localize.sh'), get_option('libdir'), client_map, find_program('objcopy'),
   find_program('ar'), cc.cmd_array())

@@ -147,6 +147,7 @@ static int boot_memory(struct node_worker *worker)
         return LEAT_OK;
     worker->catalogue.committed = calloc(1, sizeof(*worker->catalogue.committed));
     worker->catalogue.tail = calloc(1, sizeof(*worker->catalogue.tail));
+    worker->catalogue.forks = calloc(1, sizeof(*worker->catalogue.forks));
     worker->catalogue.tiered = calloc(LEAT_LOGS_MAX, sizeof(*worker->catalogue.tiered));
     worker->requests.admin = calloc(1, sizeof(*worker->requests.admin));
     worker->catalogue.access = calloc(1, sizeof(*worker->catalogue.access));
@@ -154,7 +155,7 @@ static int boot_memory(struct node_worker *worker)
     worker->env.lineage = calloc(1, sizeof(*worker->env.lineage));
     return worker->catalogue.committed && worker->catalogue.tail && worker->requests.admin &&
                    worker->catalogue.tiered && worker->catalogue.access && worker->logs.usage &&
-                   worker->env.lineage
+                   worker->env.lineage && worker->catalogue.forks
                ? LEAT_OK
                : LEAT_ENOMEM;
 }
@@ -302,6 +303,7 @@ void worker_shut(struct node_worker *worker)
     }
     free(worker->catalogue.committed);
     free(worker->catalogue.tail);
+    free(worker->catalogue.forks);
     free(worker->catalogue.tiered);
     free(worker->requests.admin);
     boot_unmap(worker, sizeof(*worker));

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "arena_history.h"
 #include "base/assert.h"
 #include "status.h"
 #include "storage/sparse.h"
@@ -135,6 +136,8 @@ static int command_catalogue(struct node_worker *worker, struct node_command *co
     if (!worker->catalogue.committed)
         return LEAT_EWORKER;
     catalogue_copy(command->catalogue, worker->catalogue.committed);
+    if (command->forks)
+        forks_copy(command->forks, worker->catalogue.forks);
     return LEAT_OK;
 }
 
@@ -152,7 +155,7 @@ static int command_partitions(const struct node_worker *worker, struct node_comm
 static int command_of_log(struct node_worker *worker, struct node_log *log,
                           struct node_command *command)
 {
-    if (!log || (log->group.leaves && command->user))
+    if (!log || (log->group.leaves && command->user) || mirrors_await_history(worker, command))
         return mirrors_park(worker, command);
     if (log->core.diverged && command->kind != NODE_COMMAND_LOG_CONFIGURE)
         return LEAT_EDIVERGED;
@@ -187,10 +190,12 @@ static int command_of_log(struct node_worker *worker, struct node_log *log,
     case NODE_COMMAND_LOG_CONFIGURE:
         log_configure(log, command);
         log_place(log, command->placement);
+        log_tell_history(log, command->history);
         if (log->stand_in.replica) {
             worker_wake(log->stand_in.replica);
             log_configure(log->stand_in.replica, command);
             log_place(log->stand_in.replica, command->placement);
+            log_tell_history(log->stand_in.replica, command->history);
         }
         return LEAT_OK;
     default:

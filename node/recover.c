@@ -50,6 +50,13 @@ static size_t order_bytes(const struct recovery_order *order)
            (is_long ? order->log_count : LEAT_LOGS_FEW) * sizeof(order->logs[0]);
 }
 
+#define REPORT_BYTES offsetof(struct recovery_report, commits)
+
+static uint32_t forks_crc(const struct recovery_forks *forks)
+{
+    return leat_crc32c(0, forks->offsets, forks->count * sizeof(forks->offsets[0]));
+}
+
 static uint32_t file_crc(const struct recovery_file *file, size_t bytes)
 {
     return leat_crc32c(0, &file->reserved, bytes - offsetof(struct recovery_file, reserved));
@@ -63,13 +70,34 @@ static void file_seal(struct recovery_file *file, size_t bytes, uint32_t magic,
     file->crc = file_crc(file, bytes);
 }
 
-static int file_write(const char *path, const void *bytes, size_t count, struct refusal refusal)
+static bool bytes_write(int fd, const void *bytes, size_t count, size_t at)
+{
+    size_t done = 0;
+    for (ssize_t more = 1; done < count && more > 0; done += more > 0 ? (size_t)more : 0)
+        more = pwrite(fd, (const char *)bytes + done, count - done, (off_t)(at + done));
+    return done == count;
+}
+
+static size_t bytes_read(int fd, void *bytes, size_t count, size_t at)
+{
+    size_t done = 0;
+    for (ssize_t more = 1; done < count && more > 0; done += more > 0 ? (size_t)more : 0)
+        more = pread(fd, (char *)bytes + done, count - done, (off_t)(at + done));
+    return done;
+}
+
+static size_t forks_bytes(const struct recovery_forks *forks)
+{
+    return offsetof(struct recovery_forks, offsets) + forks->count * sizeof(forks->offsets[0]);
+}
+
+static int file_write(const char *path, const void *bytes, size_t count,
+                      struct recovery_forks *forks, struct refusal refusal)
 {
     int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    size_t done = 0;
-    for (ssize_t more = 1; fd >= 0 && done < count && more > 0; done += more > 0 ? (size_t)more : 0)
-        more = pwrite(fd, (const char *)bytes + done, count - done, (off_t)done);
-    int rc = done == count && fsync(fd) == 0
+    forks->crc = forks_crc(forks);
+    int rc = fd >= 0 && bytes_write(fd, bytes, count, 0) &&
+                     bytes_write(fd, forks, forks_bytes(forks), count) && fsync(fd) == 0
                  ? LEAT_OK
                  : refuse(refusal, LEAT_ESYSTEM, "cannot write %s: %s", path, strerror(errno));
     if (fd >= 0)
@@ -78,17 +106,21 @@ static int file_write(const char *path, const void *bytes, size_t count, struct 
 }
 
 static int file_read(const char *path, struct recovery_file *file, size_t count, uint32_t magic,
-                     const struct leat_config *config, struct refusal refusal)
+                     struct recovery_forks *forks, const struct leat_config *config,
+                     struct refusal refusal)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
-    size_t done = 0;
     if (fd < 0)
         return refuse(refusal, LEAT_ESYSTEM, "cannot read %s: %s", path, strerror(errno));
-    for (ssize_t more = 1; done < count && more > 0; done += more > 0 ? (size_t)more : 0)
-        more = pread(fd, (char *)file + done, count - done, (off_t)done);
-    close(fd);
+    size_t done = bytes_read(fd, file, count, 0);
     if (magic == RECOVERY_ORDER_MAGIC && done >= offsetof(struct recovery_order, logs))
         count = order_bytes((const void *)file);
+    size_t behind = bytes_read(fd, forks, sizeof(*forks), count);
+    close(fd);
+    /* Without them, readers of the earlier history start over. */
+    if (behind < offsetof(struct recovery_forks, offsets) || behind != forks_bytes(forks) ||
+        forks->crc != forks_crc(forks))
+        forks->count = 0;
     if (done < count || file->magic != magic || file->version != RECOVERY_VERSION ||
         file->crc != file_crc(file, count))
         return refuse(refusal, LEAT_ECORRUPT,
@@ -137,7 +169,8 @@ int recover_load(const struct leat_config *config, struct recovery_order **ret_o
     struct recovery_order *order = malloc(sizeof(*order));
     if (!order)
         return refuse(refusal, LEAT_ENOMEM, "out of memory");
-    int rc = file_read(path, &order->file, sizeof(*order), RECOVERY_ORDER_MAGIC, config, refusal);
+    int rc = file_read(path, &order->file, offsetof(struct recovery_order, forks),
+                       RECOVERY_ORDER_MAGIC, &order->forks, config, refusal);
     if (rc == LEAT_OK &&
         (!recovery_order_is_sane(order) || !recovery_has_survivor(order, config->node_id)))
         rc = refuse(refusal, LEAT_ECORRUPT, "%s is not an order for node %" PRIu32, path,
@@ -158,7 +191,9 @@ int recover_consume(const struct leat_config *config, char *error, unsigned erro
 
 struct survey {
     struct recovery_report *report;
+    const struct leat_survey *storage;
     struct recovery_copy copy; /* being read */
+    uint64_t commit_offset;    /* of that copy */
     bool begun;
     bool misfit;  /* a frame of log 0 does not fit its catalogue */
     bool unclean; /* some copy may have more in its arena */
@@ -201,6 +236,8 @@ static void survey_frame(void *context, uint64_t position, const struct leat_fra
     unsigned type = leat_frame_type(frame);
     if (!survey->begun)
         survey_begin(survey, payload);
+    if (position < survey->storage->commit_d)
+        survey->commit_offset = frame->offset + leat_frame_records(frame);
     if (type == LEAT_FRAME_TERM)
         survey_add_run(&survey->copy, frame->term, position);
     if (type == LEAT_FRAME_CONFIG)
@@ -217,6 +254,7 @@ static void survey_found(void *context, const struct leat_storage_log_info *info
                          const struct leat_recovered *recovered)
 {
     struct survey *survey = context;
+    struct recovery_report *report = survey->report;
     struct recovery_copy *copy = &survey->copy;
     copy->name = info->replica.name;
     copy->term = info->vote_term > recovered->chain.term ? info->vote_term : recovered->chain.term;
@@ -229,9 +267,14 @@ static void survey_found(void *context, const struct leat_storage_log_info *info
     copy->commit_d = recovered->commit_d;
     copy->next_offset = recovered->chain.next_offset;
     survey->unclean |= !recovered->clean && !(info->entry.flags & LEAT_JOURNAL_DAMAGED);
-    if (survey->begun && survey->report->copy_count < LEAT_LOGS_MAX)
-        survey->report->copies[survey->report->copy_count++] = *copy;
+    if (survey->begun && report->copy_count < LEAT_LOGS_MAX) {
+        /* A damaged copy may answer for less than its journal says. */
+        report->commits.offsets[report->commits.count++] =
+            recovered->commit_d >= survey->storage->commit_d ? survey->commit_offset : 0;
+        report->copies[report->copy_count++] = *copy;
+    }
     memset(copy, 0, sizeof(*copy));
+    survey->commit_offset = 0;
     survey->begun = false;
 }
 
@@ -240,6 +283,7 @@ static int report_make(const struct leat_config *config, struct recovery_report 
 {
     struct survey survey = {.report = report};
     struct leat_survey storage = {.context = &survey, .visit = survey_frame, .found = survey_found};
+    survey.storage = &storage;
     int rc = leat_replicas_survey(config->data_dir, &storage, refusal.text, refusal.bytes);
     if (rc != LEAT_OK)
         return rc;
@@ -270,7 +314,7 @@ static int report_make(const struct leat_config *config, struct recovery_report 
     if (survey.misfit || !recovery_report_is_sane(report))
         return refuse(refusal, LEAT_ECORRUPT, "log 0 in %s is unreadable: count this node as lost",
                       config->data_dir);
-    file_seal(&report->file, sizeof(*report), RECOVERY_REPORT_MAGIC, &config->cluster);
+    file_seal(&report->file, REPORT_BYTES, RECOVERY_REPORT_MAGIC, &config->cluster);
     return LEAT_OK;
 }
 
@@ -282,7 +326,7 @@ int leat_node_report(const struct leat_config *config, const char *path, char *e
     int rc = report ? report_make(config, report, refusal)
                     : refuse(refusal, LEAT_ENOMEM, "out of memory");
     if (rc == LEAT_OK)
-        rc = file_write(path, report, sizeof(*report), refusal);
+        rc = file_write(path, report, REPORT_BYTES, &report->commits, refusal);
     free(report);
     return rc;
 }
@@ -324,8 +368,8 @@ static int reports_read(struct reports *reports, const struct leat_config *confi
     struct recovery_report *report = calloc(1, sizeof(*report));
     if (!report)
         return refuse(refusal, LEAT_ENOMEM, "out of memory");
-    int rc = path ? file_read(path, &report->file, sizeof(*report), RECOVERY_REPORT_MAGIC, config,
-                              refusal)
+    int rc = path ? file_read(path, &report->file, REPORT_BYTES, RECOVERY_REPORT_MAGIC,
+                              &report->commits, config, refusal)
                   : report_make(config, report, refusal);
     if (rc == LEAT_OK && !recovery_report_is_sane(report))
         rc = refuse(refusal, LEAT_ECORRUPT, "%s is not a valid report", path);
@@ -372,7 +416,8 @@ static int order_make(const struct leat_config *config, const struct leat_recove
         rc = refuse(refusal, LEAT_EINUSE,
                     "node %" PRIu32 " was started meanwhile: nothing was changed", config->node_id);
     if (rc == LEAT_OK)
-        rc = file_write(order_path(config, ".tmp", path), order, order_bytes(order), refusal);
+        rc = file_write(order_path(config, ".tmp", path), order, order_bytes(order), &order->forks,
+                        refusal);
     free(order);
     return rc == LEAT_OK ? order_rename(config, ".tmp", ".new", refusal) : rc;
 }

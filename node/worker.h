@@ -161,7 +161,12 @@ void expulsion_store(const struct leat_config *config, struct node_logger *out,
 void expulsion_follow(struct node_worker *worker);
 
 /* mirrors.c */
-/* CN3: the catalogue here may be of another history, or lack a log that the client has used. */
+/* Worker 0, after the committed catalogue has changed. */
+void mirrors_note_recovery(struct node_worker *worker);
+/* HI4: no log serves a client until the catalogue has its new history id. */
+bool mirrors_await_history(const struct node_worker *worker, const struct node_command *command);
+/* That, or CN3: the catalogue here may be of another history, or lack a log that the client has
+ * used. */
 bool mirrors_await_catalogue(const struct node_worker *worker, const struct node_command *command);
 /* For a command whose log has no copy here. Returns its result, or NODE_COMMAND_LATER. */
 int mirrors_park(struct node_worker *worker, struct node_command *command);

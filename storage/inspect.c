@@ -518,6 +518,7 @@ int leat_replicas_survey(const char *directory, struct leat_survey *survey, char
             struct leat_storage_log_info info;
             struct leat_recovered recovered;
             leat_storage_log_info(storage, i, &info);
+            survey->commit_d = info.entry.commit_d;
             rc = leat_storage_recover(storage, i, &none, survey->visit, survey->context, &recovered,
                                       error, error_bytes);
             if (rc == LEAT_OK)

@@ -10,6 +10,7 @@
 
 #include "admin/logs_private.h"
 #include "base/local/control_version.h"
+#include "include/client/history.h"
 #include "leat/admin.h"
 
 #define PROTECT_NS (2000 * CLIENT_MS)  /* a service starts without the catalogue's leader too */
@@ -261,11 +262,20 @@ int leat_log_protect(const char *socket, uint32_t log, uint64_t *ret_limit_bytes
     return rc;
 }
 
-int leat_log_new_history(const char *socket, uint32_t log, char *explanation,
-                         size_t explanation_bytes)
+int client_log_fork(const char *socket, uint32_t log, const struct leat_fork *fork,
+                    char *explanation, size_t explanation_bytes)
 {
-    int rc = client_topic_ask(socket, &(struct leat_catalogue_row){.log_id = log},
+    struct leat_catalogue_row row = {.log_id = log};
+    leat_fork_put(fork, &row);
+    int rc = client_topic_ask(socket, &row,
                               &(struct leat_topic_request){.operation = LEAT_TOPIC_NEW_HISTORY},
                               CHANGE_NS, NULL, explanation, explanation_bytes);
     return rc == LEAT_EPROTO ? LEAT_EVERSION : rc; /* an older node calls the request malformed */
+}
+
+int leat_log_new_history(const char *socket, uint32_t log, char *explanation,
+                         size_t explanation_bytes)
+{
+    return client_log_fork(socket, log, &(struct leat_fork){.offset = LEAT_FORK_UNKNOWN},
+                           explanation, explanation_bytes);
 }

@@ -8,10 +8,11 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/compare.h"
+#include "bookmark/bookmark_private.h"
 #include "call/call_private.h"
 #include "group/group_private.h"
 #include "include/client/stamp.h"
-#include "read/reader_private.h"
 
 #define READ_BYTES (64u << 10)
 #define REFRESH_NS (1000 * CLIENT_MS) /* between two looks for added partitions */
@@ -26,9 +27,12 @@ struct leat_feed {
     struct leat_topic *topic;
 
     uint64_t *ends; /* for each partition; NULL: it follows */
+    /* Likewise: 1 + the offset of a record that was taken beyond the end, and dropped; 0: none. */
+    uint64_t *dropped;
     struct client_task *refresh;
     uint64_t refresh_ns;
     int error; /* for the next read; LEAT_ENOMEM stays, because a record was lost */
+    uint32_t error_partition;
     bool is_renewing;
     uint8_t *buffer;
     size_t buffer_bytes;
@@ -78,6 +82,7 @@ unsigned leat_feed_partitions(const struct leat_feed *feed, uint32_t *partitions
 struct open_arguments {
     struct leat_feed_options options;
     char topic[LEAT_LONG_NAME_BYTES], group[LEAT_LONG_NAME_BYTES], member[LEAT_LONG_NAME_BYTES];
+    struct leat_bookmark bookmarks[];
 };
 
 static int open_topic(struct leat_call *call, struct leat_feed *feed, const char *name)
@@ -97,7 +102,11 @@ static int open_topic(struct leat_call *call, struct leat_feed *feed, const char
 static int open_ends(struct leat_call *call, struct leat_feed *feed,
                      const struct leat_feed_options *options)
 {
-    int rc = (feed->ends = calloc(feed_count(feed), sizeof(*feed->ends))) ? LEAT_OK : LEAT_ENOMEM;
+    int rc = LEAT_OK;
+    feed->ends = calloc(2 * (size_t)feed_count(feed), sizeof(*feed->ends));
+    if (!feed->ends)
+        return LEAT_ENOMEM;
+    feed->dropped = feed->ends + feed_count(feed);
     for (uint32_t i = 0; rc == LEAT_OK && i < feed_count(feed); i++) {
         do
             rc = leat_tail(feed->client, feed->topic ? feed->topic->logs[i] : options->log,
@@ -121,6 +130,11 @@ static int open_source(struct leat_call *call, struct leat_feed *feed,
         return leat_group_join(feed->topic, options->group, &member,
                                topic_time_left(call->deadline_ns), &feed->group, call->explanation,
                                sizeof(call->explanation));
+    if (options->bookmarks && feed->topic)
+        return leat_topic_reader_open_at(feed->topic, options->bookmarks, options->bookmark_count,
+                                         &feed->lanes);
+    if (options->bookmarks)
+        return leat_reader_open_at(feed->client, options->log, options->bookmarks, &feed->reader);
     if (feed->topic)
         return leat_topic_reader_open(feed->topic, from, options->value, level, &feed->lanes);
     return leat_reader_open(feed->client, options->log, from, options->value, level, &feed->reader);
@@ -141,13 +155,16 @@ static int open_run(void *argument)
     feed->client = call->client;
     feed->refresh_ns = client_now_ns() + REFRESH_NS;
     int rc = options->topic ? open_topic(call, feed, options->topic) : LEAT_OK;
-    if (rc == LEAT_OK && !options->group && !(options->flags & LEAT_FEED_FOLLOW))
+    bool has_ends = !options->group && !(options->flags & LEAT_FEED_FOLLOW);
+    if (rc == LEAT_OK && has_ends && !options->bookmarks)
         rc = open_ends(call, feed, options);
     if (rc == LEAT_OK) {
         do
             rc = open_source(call, feed, options);
         while (call_retries(call, rc));
     }
+    if (rc == LEAT_OK && has_ends && options->bookmarks) /* they can add partitions */
+        rc = open_ends(call, feed, options);
     if (rc < 0) {
         leat_feed_close(feed);
         return rc;
@@ -155,7 +172,7 @@ static int open_run(void *argument)
     for (uint32_t i = 0; feed->ends && options->from == LEAT_FROM_END && i < feed_count(feed); i++)
         feed->ends[i] = 0;
     for (uint32_t i = 0; feed->ends && feed->lanes && i < feed_count(feed); i++)
-        feed->lanes->lanes[i].is_paused = feed->ends[i] == 0;
+        feed->lanes->lanes[i].is_paused = feed->ends[i] == 0 && !feed_reader(feed, i)->resume;
     if (feed->reader)
         reader_heed_verdicts(feed->reader, 0);
     call->answer.handle = feed;
@@ -163,15 +180,32 @@ static int open_run(void *argument)
     return LEAT_OK;
 }
 
-int leat_feed_open_start(struct leat_client *client, const struct leat_feed_options *options,
+static bool options_are_legal(const struct leat_feed_options *options)
+{
+    if ((options->flags & ~(uint32_t)LEAT_FEED_FOLLOW) || options->reserved_word != 0 ||
+        (options->group && (!options->topic || options->level > LEAT_ACK_DURABLE)))
+        return false;
+    if (!options->bookmarks)
+        return options->bookmark_count == 0;
+    return !options->group && options->level <= LEAT_ACK_DURABLE &&
+           (options->topic ? options->bookmark_count <= LEAT_TOPIC_PARTITIONS_MAX
+                           : options->bookmark_count == 1);
+}
+
+int leat_feed_open_start(struct leat_client *client, const struct leat_feed_options *given,
                          uint64_t timeout_ns, struct leat_call **ret_call)
 {
+    const size_t old_bytes = offsetof(struct leat_feed_options, bookmarks);
+    struct leat_feed_options whole = {0};
+    const struct leat_feed_options *options = &whole;
     struct leat_call *call;
-    if (options->size < sizeof(*options) || (options->flags & ~(uint32_t)LEAT_FEED_FOLLOW) ||
-        options->reserved_word != 0 ||
-        (options->group && (!options->topic || options->level > LEAT_ACK_DURABLE)))
+    if (given->size < old_bytes)
         return LEAT_EINVAL;
-    int rc = call_new(client, CALL_LOOKS, sizeof(struct open_arguments), &call);
+    memcpy(&whole, given, given->size < sizeof(whole) ? old_bytes : sizeof(whole));
+    if (!options_are_legal(options))
+        return LEAT_EINVAL;
+    size_t bookmarks_bytes = options->bookmark_count * sizeof(*options->bookmarks);
+    int rc = call_new(client, CALL_LOOKS, sizeof(struct open_arguments) + bookmarks_bytes, &call);
     if (rc != LEAT_OK)
         return rc;
     struct open_arguments *copy = call_arguments(call);
@@ -185,6 +219,10 @@ int leat_feed_open_start(struct leat_client *client, const struct leat_feed_opti
     copy->options.topic = options->topic ? copy->topic : NULL;
     copy->options.group = options->group ? copy->group : NULL;
     copy->options.member = copy->member;
+    if (options->bookmarks) {
+        copy->options.bookmarks = memcpy(copy->bookmarks, options->bookmarks, bookmarks_bytes);
+        copy->options.from = LEAT_FROM_OFFSET;
+    }
     copy->options.level = options->level != 0 ? options->level : LEAT_ACK_DURABLE;
     return call_begin(call, open_run, timeout_ns, ret_call);
 }
@@ -316,9 +354,12 @@ static int log_fill(struct leat_feed *feed, struct sink *sink)
     struct leat_reader *reader = feed->reader;
     struct leat_record record;
     uint64_t end = feed->ends ? feed->ends[0] : UINT64_MAX;
-    int rc = leat_reader_offset(reader) >= end ? LEAT_EEND : leat_reader_next(reader, &record);
+    bool has_ended = !reader->resume && leat_reader_offset(reader) >= end;
+    int rc = has_ended ? LEAT_EEND : leat_reader_next(reader, &record);
     while (rc == LEAT_OK) {
         size_t at = sink->used;
+        if (record.offset >= end)
+            feed->dropped[0] = record.offset + 1;
         rc = record.offset >= end ? LEAT_EEND : record_put(feed, reader, &record, 0, sink);
         if (rc != LEAT_OK || sink_is_full(sink) || record.offset + 1 == end)
             break;
@@ -327,7 +368,8 @@ static int log_fill(struct leat_feed *feed, struct sink *sink)
         if (!reader_give(reader, &record))
             rc = leat_reader_next(reader, &record);
     }
-    if (rc == LEAT_EROLLBACK && feed->ends) /* the log may never get that far again */
+    /* The log may never get that far again. */
+    if (rc == LEAT_EROLLBACK && feed->ends && reader->level == LEAT_ACK_REPLICATED)
         feed->ends[0] = 0;
     return rc == LEAT_EAGAIN && leat_reader_offset(reader) >= end ? LEAT_EEND : rc;
 }
@@ -337,7 +379,8 @@ static int log_fill(struct leat_feed *feed, struct sink *sink)
 static bool lane_has_ended(const struct leat_feed *feed, uint32_t partition, uint64_t offset)
 {
     const struct topic_lane *lane = &feed->lanes->lanes[partition];
-    return offset >= feed->ends[partition] && !lane->reader->is_in_image && !lane->task;
+    return offset >= feed->ends[partition] && !lane->reader->is_in_image && !lane->task &&
+           !lane->reader->resume;
 }
 
 static bool lanes_have_ended(struct leat_feed *feed)
@@ -380,12 +423,15 @@ static int topic_fill(struct leat_feed *feed, struct sink *sink)
                          : leat_topic_reader_next(feed->lanes, &record, &partition);
         if (rc == LEAT_OK && feed->ends && lane_has_ended(feed, partition, record.offset + 1))
             feed->lanes->lanes[partition].is_paused = true;
-        if (rc == LEAT_OK && !(feed->ends && lane_has_ended(feed, partition, record.offset)))
+        if (rc == LEAT_OK && feed->ends && lane_has_ended(feed, partition, record.offset))
+            feed->dropped[partition] = record.offset + 1;
+        else if (rc == LEAT_OK)
             rc = record_put(feed, feed_reader(feed, partition), &record, partition, sink);
     }
+    feed->error_partition = partition;
     if (rc == LEAT_EREVOKED) /* these are another member's now */
         sink->used = sink->count = 0;
-    if (rc == LEAT_EROLLBACK && feed->ends)
+    if (rc == LEAT_EROLLBACK && feed->ends && feed->lanes->level == LEAT_ACK_REPLICATED)
         feed->ends[partition] = 0;
     if (rc == LEAT_ENOLEADER || rc == LEAT_ENONODE)
         client_remind(feed->client, client_now_ns() + RETRY_NS);
@@ -438,6 +484,22 @@ int leat_feed_read_into(struct leat_feed *feed, unsigned max, void *buffer, size
         *ret_bytes = sink.used;
     }
     return rc;
+}
+
+int leat_feed_bookmarks(struct leat_feed *feed, struct leat_bookmark *bookmarks, size_t max)
+{
+    struct leat_bookmark unwanted;
+    if (feed->group || feed->error == LEAT_ENOMEM)
+        return feed->group ? LEAT_EINVAL : LEAT_ENOMEM;
+    int rc = feed->lanes ? leat_topic_reader_bookmarks(feed->lanes, bookmarks, max)
+                         : leat_reader_bookmark(feed->reader, max > 0 ? bookmarks : &unwanted);
+    for (uint32_t i = 0; rc >= 0 && i < feed_count(feed) && i < max; i++) {
+        if (feed->dropped && feed->dropped[i] != 0)
+            bookmarks[i].offset = least(bookmarks[i].offset, feed->dropped[i] - 1);
+        if (i == feed->error_partition && feed_reader(feed, i)) /* the program has not had it yet */
+            bookmark_before_error(feed_reader(feed, i), feed->error, &bookmarks[i]);
+    }
+    return rc < 0 || feed->lanes ? rc : 1;
 }
 
 /* ---- groups ---- */

@@ -13,11 +13,14 @@
 #ifndef LEAT_CLIENT_READER_PRIVATE_H
 #define LEAT_CLIENT_READER_PRIVATE_H
 
+#include <stdlib.h>
+
 #include "base/layout/keyed.h"
 #include "base/layout/records.h"
 #include "include/client/expansion.h"
 #include "include/client/inspect.h"
 #include "client_private.h"
+#include "leat/bookmark.h"
 
 #define READER_PIECE_BYTES (1u << 20)
 #define READER_AHEAD_BYTES (16u << 10) /* of the first read at a new place in a file */
@@ -35,6 +38,12 @@
 struct reader_given {
     uint64_t end_offset; /* behind the record; 0: there is none */
     uint64_t time_ns;
+};
+
+struct reader_witness {
+    uint64_t end_offset; /* behind the record; 0: there is none */
+    uint64_t time_ns;
+    uint32_t crc;
 };
 
 struct leat_reader {
@@ -113,6 +122,18 @@ struct leat_reader {
     struct scout *scout;   /* NULL: it has never looked for a verdict */
     uint64_t searched_pos; /* the last call found no verdict up to here; else 0 */
     uint64_t effort_bytes; /* searched or skipped since it last let other work run */
+
+    /* For bookmarks (bookmark/bookmark_private.h): */
+    int (*resume)(struct leat_reader *reader); /* checks `resumed`; NULL: that is done */
+    struct leat_bookmark resumed;              /* at which it was opened */
+    uint64_t resume_offset;                    /* the check's result */
+    struct topic_lane *lane;                   /* whose reader it is; NULL: none */
+    bool has_begun;                            /* it has been placed, */
+    uint64_t begin_offset;                     /* first here */
+    uint64_t relied_end; /* what it gave depends on records below this; 0: on no later ones */
+    struct reader_witness witness; /* of its last bookmark */
+    uint64_t history, history_end; /* that history has what it read below that offset */
+    bool is_rewritten;             /* LEAT_ARENA_HISTORY_REWRITTEN was seen */
 };
 
 /* It stands at the end of a frame of which some records are still to be given. */
@@ -125,6 +146,38 @@ static inline uint64_t reader_first_pos(const struct leat_reader *reader)
 {
     return reader->is_held ? reader->held_pos : client_load(&reader->arena->base_pos.value);
 }
+
+/* Makes a reader go on at `offset`, as if it had been opened there. */
+static inline void reader_move(struct leat_reader *reader, uint64_t offset)
+{
+    reader->from = LEAT_FROM_OFFSET;
+    reader->placed = false;
+    reader->pending = LEAT_OK;
+    reader->value = reader->image_offset = reader->begin_offset = offset;
+}
+
+/* A durable place in the reader's mapping, for reader_locate() and reader_step(). The caller frees
+ * its buffer, which is NULL if there is no memory, and calls reader_leave_files(). */
+static inline struct leat_reader reader_second_place(const struct leat_reader *reader)
+{
+    return (struct leat_reader){.client = reader->client,
+                                .log_id = reader->log_id,
+                                .level = LEAT_ACK_DURABLE,
+                                .arena = reader->arena,
+                                .bytes = reader->bytes,
+                                .arena_bytes = reader->arena_bytes,
+                                .shape = reader->shape,
+                                .segment = -1,
+                                .segment_base = READER_NO_SEGMENT,
+                                .file_pos = READER_NO_SEGMENT,
+                                .buffer = malloc(reader->buffer_bytes),
+                                .buffer_bytes = reader->buffer_bytes};
+}
+
+/* ---- watch.c ---- */
+
+/* A node of an earlier release tells nothing, and the id is then 0. */
+struct leat_history client_arena_history(const struct leat_arena_header *header);
 
 /* ---- reader_bytes.c ---- */
 
@@ -160,6 +213,9 @@ bool reader_is_in_store(const struct leat_reader *reader);
 
 /* Returns `run`'s result, or LEAT_EPENDING while it runs as the reader's task. */
 int reader_in_task(struct leat_reader *reader, int (*run)(void *reader));
+/* Runs what may wait, as *task if the client may not. Errors: as leat_reader_next. */
+int reader_run_task(struct leat_client *client, struct client_task **task, int (*run)(void *),
+                    void *argument);
 
 /* ---- reader_compressed.c ---- */
 

@@ -356,6 +356,9 @@ static int locate_in(struct leat_reader *reader, const struct seek *seek, uint64
         reader->value = reader->chain.next_offset;
     reader->placed_offset =
         reader->from == LEAT_FROM_OFFSET ? reader->value : reader->chain.next_offset;
+    if (!reader->has_begun)
+        reader->begin_offset = reader->placed_offset;
+    reader->has_begun = true;
     return LEAT_OK;
 }
 

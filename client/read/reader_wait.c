@@ -36,6 +36,16 @@ int reader_in_task(struct leat_reader *reader, int (*run)(void *reader))
     return rc == LEAT_OK ? LEAT_EPENDING : rc;
 }
 
+int reader_run_task(struct leat_client *client, struct client_task **task, int (*run)(void *),
+                    void *argument)
+{
+    int rc = client_may_wait(client) && !*task ? run(argument)
+                                               : client_task_try(client, task, run, argument);
+    if (client->is_nonblocking && rc != LEAT_OK && rc != LEAT_EPENDING)
+        client_remind(client, client_now_ns() + CLIENT_LOOK_NS);
+    return rc == LEAT_EDEADLINE || rc == LEAT_EAGAIN || rc == LEAT_ECLOSED ? LEAT_ENONODE : rc;
+}
+
 static int reader_try(struct leat_reader *reader, struct leat_record *ret_record)
 {
     struct leat_client *client = reader->client;
@@ -57,9 +67,12 @@ static int reader_try(struct leat_reader *reader, struct leat_record *ret_record
 
 int leat_reader_next(struct leat_reader *reader, struct leat_record *ret_record)
 {
+    int rc = reader->resume ? reader->resume(reader) : LEAT_OK;
+    if (rc != LEAT_OK)
+        return rc;
     if (reader->client->is_nonblocking && (reader->task || !reader->client->tasks.running))
         return reader_try(reader, ret_record);
-    int rc = reader_advance(reader, ret_record);
+    rc = reader_advance(reader, ret_record);
     return reader_is_damage(rc) ? repair_await(reader, rc, ret_record) : rc;
 }
 

@@ -57,14 +57,7 @@ static struct scout *scout_open(const struct leat_reader *reader)
     if (!scout)
         return NULL;
     memset(scout, 0, offsetof(struct scout, verdicts.ring));
-    scout->place = (struct leat_reader){.client = reader->client,
-                                        .log_id = reader->log_id,
-                                        .level = LEAT_ACK_DURABLE,
-                                        .shape = reader->shape,
-                                        .segment = -1,
-                                        .segment_base = READER_NO_SEGMENT,
-                                        .buffer = malloc(reader->buffer_bytes),
-                                        .buffer_bytes = reader->buffer_bytes};
+    scout->place = reader_second_place(reader);
     if (scout->place.buffer)
         return scout;
     scout_close(scout);
@@ -181,6 +174,9 @@ static int scout_search(struct leat_reader *reader, const struct leat_chain *beh
         if ((rc = scout_advance(reader, producer)) != LEAT_OK)
             break;
     }
+    /* A bookmark is valid only while the log has this verdict (HI1). */
+    if (rc >= 0 && reader->relied_end < scout->place.chain.next_offset)
+        reader->relied_end = scout->place.chain.next_offset;
     return rc;
 }
 

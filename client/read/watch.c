@@ -5,7 +5,9 @@
  */
 #include <string.h>
 
-#include "client_private.h"
+#include "base/layout/fork.h"
+#include "include/client/history.h"
+#include "read/reader_private.h"
 
 #define WATCH_TRIES 64u /* a change of leader is five stores */
 
@@ -43,6 +45,38 @@ static bool leadership_read(const struct leat_arena_header *header, struct leat_
     return false;
 }
 
+struct leat_history client_arena_history(const struct leat_arena_header *header)
+{
+    const struct leat_arena_history *from = &header->history;
+    for (unsigned i = 0; i < WATCH_TRIES; i++) {
+        uint64_t running = client_load(&header->instance.value);
+        uint64_t counter = client_load(&from->counter); /* pairs with the writer's release */
+        uint64_t instance = __atomic_load_n(&from->instance, __ATOMIC_RELAXED);
+        const struct leat_history history = {
+            __atomic_load_n(&from->history.id, __ATOMIC_RELAXED),
+            __atomic_load_n(&from->history.previous, __ATOMIC_RELAXED),
+            __atomic_load_n(&from->history.fork_offset, __ATOMIC_RELAXED),
+            __atomic_load_n(&from->history.flags, __ATOMIC_RELAXED)};
+        __atomic_thread_fence(__ATOMIC_ACQUIRE); /* pairs with the writer's release fence */
+        if (counter % 2 == 0 && counter == __atomic_load_n(&from->counter, __ATOMIC_RELAXED))
+            return instance >= running && counter != 0
+                       ? history
+                       : (struct leat_history){.fork_offset = LEAT_FORK_UNKNOWN};
+    }
+    return (struct leat_history){.fork_offset = LEAT_FORK_UNKNOWN,
+                                 .flags = LEAT_ARENA_HISTORY_PENDING};
+}
+
+int client_log_history(struct leat_client *client, uint32_t log_id,
+                       struct leat_history *ret_history)
+{
+    uint32_t place;
+    int rc = client_log(client, log_id, &place);
+    if (rc == LEAT_OK)
+        *ret_history = client_arena_history(client->logs[place].header);
+    return rc;
+}
+
 int leat_log_info(struct leat_client *client, uint32_t log_id, struct leat_log_info *ret_info)
 {
     uint32_t place;
@@ -59,6 +93,7 @@ int leat_log_info(struct leat_client *client, uint32_t log_id, struct leat_log_i
         return LEAT_ENOLOG;
     if (!leadership_read(header, &now))
         now.leader_node = 0;
+    const struct leat_history history = client_arena_history(header);
     *ret_info = (struct leat_log_info){
         .log = log_id,
         .entry_bytes_max = log->entry_bytes_max,
@@ -75,6 +110,9 @@ int leat_log_info(struct leat_client *client, uint32_t log_id, struct leat_log_i
         .leader_node = now.leader_node,
         .role = now.role,
         .rollbacks = client_load(&header->epoch.value),
+        .history = history.id,
+        .previous_history = history.previous,
+        .fork_offset = history.fork_offset,
     };
     return LEAT_OK;
 }

@@ -180,10 +180,7 @@ static int entry_find(const struct source *source, const struct image_view *view
                                &cursor);
     if (rc != LEAT_OK)
         return rc;
-    cursor->wanted = 0;
-    do
-        rc = image_cursor_wait(source->client, cursor, source->deadline_ns, ret_entry);
-    while (rc == LEAT_OK && ret_entry->offset < offset && ret_entry->time_ns < time_ns);
+    rc = image_cursor_find(source->client, cursor, offset, time_ns, source->deadline_ns, ret_entry);
     image_cursor_close(cursor);
     return rc;
 }

@@ -63,6 +63,11 @@ int image_cursor_next(struct image_cursor *cursor, struct image_entry *ret_entry
 int image_cursor_wait(struct leat_client *client, struct image_cursor *cursor, uint64_t deadline_ns,
                       struct image_entry *ret_entry);
 
+/* The first entry of the cursor's first chunk, or of a later one, that reaches `offset` or
+ * `time_ns`. Returns as image_cursor_wait(). */
+int image_cursor_find(struct leat_client *client, struct image_cursor *cursor, uint64_t offset,
+                      uint64_t time_ns, uint64_t deadline_ns, struct image_entry *ret_entry);
+
 /* Returns 0, IMAGE_END or ECORRUPT. */
 int image_entries_next(struct image_entries *entries, struct image_entry *ret_entry);
 

@@ -260,3 +260,14 @@ int image_cursor_wait(struct leat_client *client, struct image_cursor *cursor, u
     while (topic_retries(client, rc, deadline_ns));
     return rc;
 }
+
+int image_cursor_find(struct leat_client *client, struct image_cursor *cursor, uint64_t offset,
+                      uint64_t time_ns, uint64_t deadline_ns, struct image_entry *ret_entry)
+{
+    int rc;
+    cursor->wanted = 0;
+    do
+        rc = image_cursor_wait(client, cursor, deadline_ns, ret_entry);
+    while (rc == LEAT_OK && ret_entry->offset < offset && ret_entry->time_ns < time_ns);
+    return rc;
+}

@@ -6,8 +6,9 @@
  * Tests: tests/system/topics/test_compaction.py, test_readers.py, tests/sim/.
  */
 #include "base/assert.h"
+#include "base/compare.h"
+#include "bookmark/bookmark_private.h"
 #include "include/client/stamp.h"
-#include "read/reader_private.h"
 #include "topic/image_private.h"
 
 int topic_lane_open(struct topic_lane *lane, const struct leat_topic *topic, uint32_t partition,
@@ -26,6 +27,7 @@ int topic_lane_open(struct topic_lane *lane, const struct leat_topic *topic, uin
     reader->image_offset = from == LEAT_FROM_OFFSET ? value : leat_reader_offset(reader);
     reader->has_image = topic->images[partition] != 0;
     reader->store_until_ns = READER_STORE_PATIENT;
+    reader->lane = lane;
     reader_heed_verdicts(reader, 0);
     topic_lane_close(lane);
     *lane = (struct topic_lane){.reader = reader,
@@ -36,12 +38,8 @@ int topic_lane_open(struct topic_lane *lane, const struct leat_topic *topic, uin
 
 void topic_lane_move(struct topic_lane *lane, uint64_t offset)
 {
-    struct leat_reader *reader = lane->reader;
     LEAT_ASSERT(!lane->has_keys && !lane->image);
-    reader->from = LEAT_FROM_OFFSET;
-    reader->placed = false;
-    reader->pending = LEAT_OK;
-    reader->value = reader->image_offset = offset;
+    reader_move(lane->reader, offset);
 }
 
 void topic_lane_close(struct topic_lane *lane)
@@ -54,13 +52,7 @@ void topic_lane_close(struct topic_lane *lane)
 
 int topic_lane_run(struct topic_lane *lane, int (*run)(void *lane))
 {
-    struct leat_client *client = lane->reader->client;
-    int rc = client_may_wait(client) && !lane->task
-                 ? run(lane)
-                 : client_task_try(client, &lane->task, run, lane);
-    if (client->is_nonblocking && rc != LEAT_OK && rc != LEAT_EPENDING)
-        client_remind(client, client_now_ns() + CLIENT_LOOK_NS);
-    return rc == LEAT_EDEADLINE || rc == LEAT_EAGAIN || rc == LEAT_ECLOSED ? LEAT_ENONODE : rc;
+    return reader_run_task(lane->reader->client, &lane->task, run, lane);
 }
 
 /* The image has stood for all below `cut`. LEAT_ETRIMMED: the partition begins above that. */
@@ -102,7 +94,7 @@ static int lane_open_image(void *argument)
     struct topic_lane *lane = argument;
     struct leat_reader *reader = lane->reader;
     struct image_view view;
-    uint64_t deadline_ns = client_now_ns() + READER_PATIENCE_NS;
+    uint64_t deadline_ns = client_now_ns() + READER_PATIENCE_NS, end = 0;
     int rc = image_view_load(reader->client, lane->image_log, lane->partition, deadline_ns, &view);
     if (rc != LEAT_OK)
         return rc;
@@ -114,8 +106,13 @@ static int lane_open_image(void *argument)
     if (view.manifest.cut <= reader->image_offset ||
         view.manifest_offset + 1 == lane->trimmed_manifest)
         return lane_leave_image(lane, 0);
-    rc = image_cursor_open(reader->client, lane->image_log, &view, reader->image_offset,
-                           deadline_ns, &lane->image);
+    /* HI1: the compaction has relied on verdicts beyond its cut, and they lie below this end. */
+    rc = topic_log_end(reader->client, reader->log_id, deadline_ns, NULL, &end);
+    if (rc == LEAT_OK)
+        rc = image_cursor_open(reader->client, lane->image_log, &view, reader->image_offset,
+                               deadline_ns, &lane->image);
+    if (rc == LEAT_OK)
+        reader->relied_end = larger(reader->relied_end, larger(end, view.manifest.cut));
     if (rc == LEAT_ETRIMMED)
         lane->trimmed_manifest = view.manifest_offset + 1;
     return rc == LEAT_ETRIMMED ? LEAT_OK : rc;
@@ -131,6 +128,10 @@ static void lane_give(struct leat_reader *reader, const struct image_entry *entr
                                       : (struct leat_keyed_prefix){0};
     reader->last_given = (struct reader_given){entry->offset + 1, entry->time_ns};
     reader->image_offset = entry->offset + 1;
+    if (entry->offset + 1 == reader->relied_end) /* the partition no longer has this witness */
+        reader->witness =
+            (struct reader_witness){entry->offset + 1, entry->time_ns,
+                                    witness_crc(entry->bytes, entry->length, reader->is_keyed)};
     *ret_record = (struct leat_record){.data = entry->bytes + reader->prefix.value_at,
                                        .length = entry->length - reader->prefix.value_at,
                                        .offset = entry->offset,

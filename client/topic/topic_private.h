@@ -206,8 +206,15 @@ struct leat_topic_reader {
     uint64_t patience_ns; /* for how long of that a call waits */
     bool is_single;       /* from leat_partition_reader_open: the turn stays */
     uint32_t flags;       /* enum leat_partition_flag */
+    /* NULL, or the bookmarks by partition, if it was opened with more than the topic has. Those
+     * from `count` on are zeroed as they give LEAT_EROLLBACK. */
+    struct leat_bookmark *lost;
+    uint32_t lost_end;
     struct topic_lane lanes[LEAT_TOPIC_PARTITIONS_MAX];
 };
+
+/* Offset 0 of every partition, for `added_offsets`. */
+extern const uint64_t topic_beginnings[LEAT_TOPIC_PARTITIONS_MAX];
 
 /* A durable reader without open lanes. NULL: no memory. */
 struct leat_topic_reader *topic_reader_new(struct leat_topic *topic);

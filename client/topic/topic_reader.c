@@ -15,6 +15,8 @@
 #define PROBE_NS     (50 * CLIENT_MS)    /* between two probes, while other lanes have records */
 #define SEARCH_NS    (10000 * CLIENT_MS) /* for a time in the image of one partition */
 
+const uint64_t topic_beginnings[LEAT_TOPIC_PARTITIONS_MAX];
+
 static int lane_open(struct leat_topic_reader *reader, uint32_t partition, enum leat_from from,
                      uint64_t value, uint64_t store_until_ns)
 {
@@ -51,7 +53,6 @@ struct leat_topic_reader *topic_reader_new(struct leat_topic *topic)
 int leat_topic_reader_open(struct leat_topic *topic, enum leat_from from, uint64_t value,
                            enum leat_ack level, struct leat_topic_reader **ret_reader)
 {
-    static const uint64_t beginnings[LEAT_TOPIC_PARTITIONS_MAX];
     int rc = topic_check_restored(topic);
     if (rc != LEAT_OK)
         return rc;
@@ -59,7 +60,7 @@ int leat_topic_reader_open(struct leat_topic *topic, enum leat_from from, uint64
     if (!reader)
         return LEAT_ENOMEM;
     reader->level = level;
-    reader->added_offsets = beginnings;
+    reader->added_offsets = topic_beginnings;
     uint64_t store_until_ns = client_now_ns() + TOPIC_STORE_NS;
     for (uint32_t i = 0; i < topic->count; i++) {
         rc = lane_open(reader, i, from, value, store_until_ns);
@@ -97,6 +98,8 @@ void leat_topic_reader_close(struct leat_topic_reader *reader)
 {
     for (uint32_t i = 0; reader && i < reader->topic->count; i++)
         topic_lane_close(&reader->lanes[i]);
+    if (reader)
+        free(reader->lost);
     free(reader);
 }
 
@@ -148,6 +151,21 @@ static int lanes_add(struct leat_topic_reader *reader, uint32_t *partition)
     return LEAT_EAGAIN;
 }
 
+/* HI6: each partition that was read and no longer exists gives LEAT_EROLLBACK. */
+static bool lost_take(struct leat_topic_reader *reader, uint32_t *partition)
+{
+    for (uint32_t i = reader->count; i < reader->lost_end; i++) {
+        if (reader->lost[i].offset == 0)
+            continue;
+        reader->lost[i] = (struct leat_bookmark){0};
+        *partition = i;
+        return true;
+    }
+    free(reader->lost);
+    reader->lost = NULL;
+    return false;
+}
+
 static int lane_next(struct topic_lane *lane, struct leat_record *ret_record)
 {
     int rc = lane->is_deferred ? history_check_deferred(lane) : LEAT_OK;
@@ -172,8 +190,8 @@ static int lane_take_turn(struct leat_topic_reader *reader, struct topic_lane *l
     int rc = lane_next(lane, ret_record);
     lane->reader->is_hurried = false;
     lane->reader->store_until_ns = READER_STORE_PATIENT;
-    lane->awaits_store =
-        rc == LEAT_EVERIFYING && (lane->is_deferred || reader_is_in_store(lane->reader));
+    lane->awaits_store = rc == LEAT_EVERIFYING && (lane->is_deferred || lane->reader->resume ||
+                                                   reader_is_in_store(lane->reader));
     if (lane->awaits_store && reader->probe_ns == UINT64_MAX)
         reader->probe_ns = 0;
     if (rc == LEAT_EVERIFYING && !lane->awaits_store)
@@ -254,6 +272,8 @@ int leat_topic_reader_next(struct leat_topic_reader *reader, struct leat_record 
     uint32_t unused;
     partition = partition ? partition : &unused;
     *partition = reader->turn;
+    if (reader->lost && lost_take(reader, partition))
+        return LEAT_EROLLBACK;
     int later = lanes_add(reader, partition);
     if (later != LEAT_EAGAIN && later != LEAT_ENONODE)
         return later;

@@ -28,6 +28,7 @@ int leat_feed_commit_start(struct leat_feed *feed, uint64_t timeout_ns, struct l
 int leat_feed_renew_start(struct leat_feed *feed, uint64_t timeout_ns, struct leat_call
         **ret_call);
 int leat_feed_rewind(struct leat_feed *feed);
+int leat_feed_bookmarks(struct leat_feed *feed, struct leat_bookmark *bookmarks, size_t max);
 unsigned leat_feed_partitions(const struct leat_feed *feed, uint32_t *partitions, unsigned max);
 ```
 
@@ -67,6 +68,11 @@ is none now, also during an election or a restart of the node.
 
 *leat_feed_read_into* writes them to the caller's buffer, until half of it is used. If the last record
 does not fit, all are at _ret_overflow_ instead. Otherwise that is NULL.
+
+*leat_feed_bookmarks* writes a bookmark for each partition, behind every record that the feed has
+returned. A feed that is opened with them in _bookmarks_ and _bookmark_count_ goes on there, as
+*leat_bookmark*(3) describes. After LEAT_EROLLBACK, its bookmarks show how far each partition has
+gone back. A group's feed has none.
 
 *leat_feed_commit_start* stores a member's offsets behind every record that the feed has returned.
 *leat_feed_renew_start* renews its lease, as *leat_group_renew*(3) does.

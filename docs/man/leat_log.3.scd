@@ -42,7 +42,7 @@ returns when the log accepts appends at this node. *leat_log_create_replicas* cr
 *leat_log_allow* sets who may use it besides its owner.
 
 *leat_logs* lists the logs. *leat_log_find* finds one by name. *leat_log_info* returns a log's
-settings and its leader.
+settings, its leader, and the offset at which a restore or a forced recovery began its history.
 
 *leat_logs_sync* waits until *leat_logs* shows every change that had ended on any node before the
 call. Only the node's user and root may call it.

@@ -38,7 +38,7 @@ one. Seeking is a binary search.
 
 *leat_reader_next* returns the next record. *leat_reader_wait* blocks until there is one.
 *leat_reader_offset* returns the offset of the next record. Call *leat_reader_close* before
-*leat_detach*.
+*leat_detach*. To resume later, store a bookmark (*leat_bookmark*(3)) instead of that offset.
 
 *leat_wait_position* waits until this node knows that the record at _position_ is committed. Readers
 on this node then see it.
@@ -68,8 +68,9 @@ LEAT_EVERIFYING
 	seconds. Call again.
 
 LEAT_ETRIMMED, LEAT_EROLLBACK
-	The next records were trimmed, or records that were read at the replicated level were rolled
-	back. This is reported once. *leat_reader_offset* says where the reader continues.
+	The next records were trimmed, or records were lost that were read at the replicated level or
+	before the reader's bookmark. This is reported once. *leat_reader_offset* says where the reader
+	continues.
 
 LEAT_ECORRUPT, LEAT_EIO
 	The node's copy is corrupt and was not repaired within two seconds. A later call continues when
@@ -89,4 +90,4 @@ LEAT_ENOLOG, LEAT_EINVAL, LEAT_ENOMEM
 
 # SEE ALSO
 
-*leat_append*(3), *leat_log*(3)
+*leat_append*(3), *leat_bookmark*(3), *leat_log*(3)

@@ -98,6 +98,11 @@ All other functions remain supported. The pages of the core also describe varian
 *leat_poll_fd*(3)
 	A descriptor for a client that may block. The core uses *leat_async*(3).
 
+## For programs that store their own place
+
+*leat_bookmark*(3)
+	Resume reading without missing a record, also after a restore. The core uses groups.
+
 ## Services, in libleat-service
 
 *leat_server*(3), *leat_caller*(3), *leat_output*(3)

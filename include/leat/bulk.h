@@ -7,6 +7,7 @@
 #define LEAT_BULK_H
 
 #include "leat/async.h"
+#include "leat/bookmark.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -103,6 +104,10 @@ struct leat_feed_options {
     uint32_t level; /* enum leat_ack; 0: durable, which a group always is */
     uint32_t reserved_word;
     uint64_t lease_ns; /* it and `member` are as in leat_group_options */
+    /* Not NULL: the feed goes on at these, one for each partition, instead of at `from`. See
+     * leat_topic_reader_open_at. It must be durable and have no group. A log takes exactly one. */
+    const struct leat_bookmark *bookmarks;
+    size_t bookmark_count;
 };
 
 /* Opens a feed in a call. The handle is the feed. Without LEAT_FEED_FOLLOW, the feed ends at the
@@ -130,6 +135,12 @@ LEAT_API int leat_feed_read(struct leat_feed *feed, unsigned max, const void **r
  * the last record did not fit. All the records are then there instead, as after leat_feed_read. */
 LEAT_API int leat_feed_read_into(struct leat_feed *feed, unsigned max, void *buffer,
                                  size_t capacity, const void **ret_overflow, size_t *ret_bytes);
+
+/* leat_topic_reader_bookmarks, behind all that leat_feed_read has returned. A log has one. To leave
+ * records of the last read out, lower each partition's `offset` to the first of them. Errors: also
+ * EINVAL for a group's feed. */
+LEAT_API int leat_feed_bookmarks(struct leat_feed *feed, struct leat_bookmark *bookmarks,
+                                 size_t max);
 
 /* leat_group_commit as a call. It covers every record that leat_feed_read has returned, and the
  * feed gives none until the call has ended. Further errors of the start: EINVAL (the feed has no

@@ -486,7 +486,11 @@ struct leat_log_info {
     uint32_t reserved_word;
     uint64_t rollbacks; /* counts cuts of what readers at the replicated level were shown; anew when
                            this node lost its memory */
-    uint64_t reserved[6];
+    uint64_t history;   /* as in struct leat_log_label; also 0 just after the node's start */
+    /* If a restore or a forced recovery began that history, the records below fork_offset are those
+     * of previous_history (0: not known). Otherwise these are 0 and UINT64_MAX. */
+    uint64_t previous_history, fork_offset;
+    uint64_t reserved[3];
 };
 
 /* Errors: ENOLOG, EACCESS, EAGAIN (not attached just now, and the log was not used before),

@@ -68,6 +68,21 @@ static bool log_apply_catalogue(struct node_worker *worker, const struct node_lo
     return true;
 }
 
+/* HI3: the PLACE frame of a forced recovery names the fork's offset. The label has the rest. */
+static int catalogue_apply_noting_fork(struct catalogue_state *state,
+                                       const struct leat_cluster_payload *payload)
+{
+    uint32_t log_id = payload->placement.log_id;
+    bool forks = payload->effect == LEAT_EFFECT_PLACE && (payload->index & LEAT_PLACE_RECOVERED);
+    const struct leat_label_row *label = forks ? catalogue_label(state->committed, log_id) : NULL;
+    struct leat_fork fork = leat_fork_of(&payload->row);
+    fork.previous = label ? label->history : 0;
+    int rc = catalogue_apply_cluster(state->committed, payload);
+    if (rc == LEAT_OK && label)
+        forks_note(state->forks, state->committed, log_id, fork);
+    return rc;
+}
+
 static bool log_apply_cluster(struct node_worker *worker, const struct node_log *log,
                               const struct leat_cluster_payload *payload)
 {
@@ -76,8 +91,9 @@ static bool log_apply_cluster(struct node_worker *worker, const struct node_log 
                     "the cluster is at feature level %u, and this release supports %u: upgrade "
                     "this node; its data directory is intact",
                     payload->result, LEAT_FEATURE_LEVEL_MAX);
-    if (log->id != 0 || catalogue_apply_cluster(worker->catalogue.committed, payload) != LEAT_OK)
+    if (log->id != 0 || catalogue_apply_noting_fork(&worker->catalogue, payload) != LEAT_OK)
         return false;
+    mirrors_note_recovery(worker);
     if (payload->effect == LEAT_EFFECT_PLACE)
         worker->catalogue.version++; /* no grant and no node has changed */
     else
@@ -98,6 +114,9 @@ static bool log_apply_topic(struct node_worker *worker, const struct node_log *l
         catalogue_note_tiered(&worker->catalogue);
     if (log->id != 0 || catalogue_apply_topic(worker->catalogue.committed, payload) != LEAT_OK)
         return false;
+    if (payload->change.operation == LEAT_TOPIC_NEW_HISTORY)
+        forks_note(worker->catalogue.forks, worker->catalogue.committed, payload->result,
+                   leat_fork_of(&payload->row));
     catalogue_changed(&worker->catalogue);
     catalogue_note_request(&worker->catalogue, &payload->request, log->core.term, true);
     admin_applied(&worker->requests, &payload->request, payload->result);

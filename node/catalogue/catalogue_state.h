@@ -12,6 +12,7 @@
 
 #include "access.h"
 #include "forced.h"
+#include "forks.h"
 
 #define NODE_ADMIN_RECENT 256u
 
@@ -25,6 +26,7 @@ struct catalogue_state {
     /* worker 0 only: log 0's state, as committed and as of its end */
     struct node_catalogue *committed;
     struct node_catalogue *tail;
+    struct node_forks *forks;         /* as committed */
     _Atomic uint64_t version;         /* counts its changes, for the lifecycle thread */
     struct node_access_table *access; /* of all logs: worker 0's, which the others read */
     uint32_t recent_next;

@@ -6,6 +6,8 @@
 
 #include <string.h>
 
+#include "base/layout/fork.h"
+
 bool recovery_order_is_sane(const struct recovery_order *order)
 {
     if (order->lost_count > LEAT_NODES_MAX || order->survivor_count == 0 ||
@@ -207,6 +209,10 @@ static bool next_placement(const struct recovery_order *order,
             ret_payload->index = log->outcome == RECOVERY_WHOLE
                                      ? LEAT_PLACE_RECOVERED
                                      : LEAT_PLACE_RECOVERED | LEAT_PLACE_SHORTENED;
+            if (order->forks.count == order->log_count)
+                leat_fork_put(
+                    &(struct leat_fork){.offset = order->forks.offsets[log - order->logs]},
+                    &ret_payload->row);
         }
         return true;
     }

@@ -45,6 +45,15 @@ struct recovery_copy {
     struct leat_run runs[RECOVERY_RUNS]; /* the newest */
 };
 
+/* HI3. This follows the bytes that a file's own CRC covers. So survivors of different releases
+ * still read each other's reports, and agree on the order's id. All zeros: the file has none. */
+struct recovery_forks {
+    uint32_t count;
+    uint32_t crc; /* of `count` offsets */
+    /* A report has the offset at each copy's commit, and an order each log's fork. */
+    uint64_t offsets[LEAT_LOGS_MAX];
+};
+
 struct recovery_report {
     struct recovery_file file;
     struct leat_node_row node;
@@ -55,6 +64,7 @@ struct recovery_report {
     uint32_t reserved;
     struct node_catalogue catalogue; /* as of the end of its copy of log 0 */
     struct recovery_copy copies[LEAT_LOGS_MAX];
+    struct recovery_forks commits;
 };
 
 enum recovery_outcome {
@@ -88,6 +98,7 @@ struct recovery_order {
     /* By id. The client nodes follow them, with their new disks (CN4), and then zeros. */
     struct leat_node_row survivors[LEAT_NODES_MAX];
     struct recovery_log logs[LEAT_LOGS_MAX]; /* by id */
+    struct recovery_forks forks;
 };
 
 /* ---- forced_plan.c ---- */

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/compare.h"
 #include "forced.h"
 #include "topics.h"
 
@@ -291,6 +292,22 @@ static void plan_surviving_log(const struct planning *plan, const struct recover
     }
 }
 
+/* HI3: behind the commit, the chosen copy may have a deposed leader's records. It cannot if a
+ * quorum survives, because it is then the log that an election would have kept. */
+static uint64_t plan_fork(const struct planning *plan, const struct recovery_log *log)
+{
+    uint64_t fork = 0;
+    if (log->outcome == RECOVERY_WHOLE)
+        return log->next_offset;
+    for (uint32_t i = 0; i < plan->count; i++) {
+        const struct recovery_report *report = plan->reports[i];
+        const struct recovery_copy *copy = copy_of(report, log->row.log_id);
+        if (copy && !copy->diverged && report->commits.count == report->copy_count)
+            fork = larger(fork, report->commits.offsets[copy - report->copies]);
+    }
+    return least(fork, log->next_offset);
+}
+
 static int plan_empty_log(const struct planning *plan, struct recovery_log *log)
 {
     log->outcome = RECOVERY_EMPTY;
@@ -329,9 +346,11 @@ static int plan_log(const struct planning *plan, const struct leat_catalogue_row
     }
     log->term++;
     log->config.epoch++;
+    order->forks.count = order->log_count;
     if (!chosen)
         return plan_empty_log(plan, log);
     plan_surviving_log(plan, chosen, log);
+    order->forks.offsets[log - order->logs] = plan_fork(plan, log);
     const struct leat_label_row *label = catalogue_label(&plan->source->catalogue, row->log_id);
     if (label && label->role == LEAT_LABEL_PARTITION && (label->flags & LEAT_LABEL_COMPACTED) &&
         log->outcome != RECOVERY_WHOLE)

@@ -162,6 +162,7 @@ struct node_command {
     struct leat_cluster_request cluster;       /* CHANGE; operation 0: `change` is all */
     struct leat_topic_request topic;           /* likewise */
     const struct log_placement *placement;     /* LOG_CREATE, LOG_CONFIGURE */
+    const struct leat_history *history;        /* likewise */
     const struct leat_placement_row *founding; /* LOG_CREATE; NULL below feature level 2 */
     struct node_remote remote;                 /* SEGMENT */
     struct node_fetch fetch;
@@ -170,7 +171,8 @@ struct node_command {
     struct node_log *log;
     struct node_status *status;
     struct node_catalogue *catalogue;
-    char *text; /* one line that explains `error`, may stay empty */
+    struct node_forks *forks; /* CATALOGUE; NULL: they are not wanted */
+    char *text;               /* one line that explains `error`, may stay empty */
     uint32_t text_bytes;
     int32_t error;  /* enum leat_error */
     int descriptor; /* -1: none */

@@ -131,6 +131,9 @@ static void running_told(struct node_lifecycle *life, uint32_t at,
     life->running[at].placement = life_placement(life, (uint32_t)(row - life->catalogue.rows));
     slot->placement = life->running[at].placement;
     slot->command.placement = &slot->placement;
+    life->running[at].history = life_history(life, (uint32_t)(row - life->catalogue.rows));
+    slot->history = life->running[at].history;
+    slot->command.history = &slot->history;
 }
 
 void running_remove(struct node_lifecycle *life, uint32_t log_id)
@@ -162,8 +165,8 @@ static bool life_ask(struct node_lifecycle *life)
 static bool life_take_catalogue(struct node_lifecycle *life)
 {
     uint64_t version = atomic_load(&life->workers[0]->catalogue.version);
-    life->command =
-        (struct node_command){.kind = NODE_COMMAND_CATALOGUE, .catalogue = &life->catalogue};
+    life->command = (struct node_command){
+        .kind = NODE_COMMAND_CATALOGUE, .catalogue = &life->catalogue, .forks = &life->forks};
     if (!life_ask(life))
         return false;
     life->version = version;
@@ -305,10 +308,12 @@ static bool life_configure_log(struct node_lifecycle *life, uint32_t at,
     struct life_slot *slot = slot_free(life, life->running[at].worker);
     const struct log_placement placement =
         life_placement(life, (uint32_t)(row - life->catalogue.rows));
+    const struct leat_history history = life_history(life, (uint32_t)(row - life->catalogue.rows));
     life->has_moves |= placement.moving;
     life->running[at].owner_uid = row->access.owner_uid;
     if (life->running[at].retention_bytes == row->retention_bytes &&
         memcmp(&life->running[at].placement, &placement, sizeof(placement)) == 0 &&
+        memcmp(&life->running[at].history, &history, sizeof(history)) == 0 &&
         life->running[at].retention_ns == row->retention_ns &&
         life->running[at].is_service ==
             catalogue_is_service(&life->catalogue, (uint32_t)(row - life->catalogue.rows)) &&

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "arena_history.h"
 #include "lifecycle_private.h"
 
 #define REPORT_RETRY_NS 100000000u
@@ -292,12 +293,20 @@ static bool report_move(struct node_lifecycle *life, struct leat_cluster_request
 }
 
 /* CT4: the other nodes may have been rolled back with this one. */
-static bool owes_histories(const struct node_lifecycle *life)
+static bool needs_new_histories(const struct node_lifecycle *life)
 {
     bool was_restored = false;
     for (uint32_t w = 0; w < life->config->worker_count; w++)
         was_restored |= life->workers[w]->env.was_restored;
-    return was_restored && !life->renewed_histories && catalogue_has_labels(&life->catalogue);
+    return was_restored && catalogue_has_labels(&life->catalogue);
+}
+
+struct leat_history life_history(const struct node_lifecycle *life, uint32_t index)
+{
+    bool is_renewed = life->renewed_version != 0 && life->version >= life->renewed_version;
+    return is_renewed || !needs_new_histories(life)
+               ? forks_history(&life->forks, &life->catalogue, index)
+               : history_pending;
 }
 
 /* A request without an operation asks for new history ids. */
@@ -321,7 +330,10 @@ static void reports_settle(struct node_lifecycle *life)
         const struct node_command *command = &life->report[life->reports - 1];
         if (!atomic_load_explicit(&command->done, memory_order_acquire))
             return;
-        life->renewed_histories |= command->topic.operation != 0 && command->error == LEAT_OK;
+        if (command->topic.operation != 0 && command->error == LEAT_OK) {
+            life->renewed_version = atomic_load(&life->workers[0]->catalogue.version);
+            life->left = true;
+        }
         if (command->error != LEAT_OK)
             life->report_ns = leat_clock_monotonic_ns() + REPORT_RETRY_NS;
     }
@@ -345,6 +357,6 @@ void life_tell_leader(struct node_lifecycle *life)
         if (is_first_again || !report_start(life, &request))
             return;
     }
-    if (life->reports == 0 && owes_histories(life))
+    if (life->reports == 0 && life->renewed_version == 0 && needs_new_histories(life))
         report_start(life, &(struct leat_cluster_request){0});
 }

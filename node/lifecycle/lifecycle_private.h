@@ -31,16 +31,18 @@ struct life_running {
     uint64_t arena_bytes;
     uint64_t retention_bytes, retention_ns; /* as the worker was told, */
     bool is_service;
-    struct log_placement placement; /* and so is this */
-    struct node_log *log;           /* only its atomic words are read here */
-    struct node_log *stand_in;      /* a tail cache for it (stand_in.h); NULL: none */
-    bool stands_in;                 /* the worker has taken that */
+    struct log_placement placement; /* and so are these */
+    struct leat_history history;
+    struct node_log *log;      /* only its atomic words are read here */
+    struct node_log *stand_in; /* a tail cache for it (stand_in.h); NULL: none */
+    bool stands_in;            /* the worker has taken that */
 };
 
 struct life_slot {
     struct node_command command;
     struct log_placement placement; /* the command points to these */
     struct leat_placement_row founding;
+    struct leat_history history;
     bool busy;
     uint64_t began_ns;
     bool is_aside;             /* it creates a replica that is not in `running` (TC9) */
@@ -69,7 +71,8 @@ struct node_lifecycle {
     struct node_pause *pause;
     atomic_bool stop;
     struct node_catalogue catalogue;
-    uint64_t version; /* of it */
+    struct node_forks forks;
+    uint64_t version; /* of both */
     uint32_t running_count;
     struct life_running
         running[2 * NODE_LOGS_MAX]; /* by id: created, being created or being deleted here */
@@ -95,8 +98,8 @@ struct node_lifecycle {
     bool has_stand_ins;        /* one may have to be created, or freed */
     bool has_interims;         /* one may be in `running` */
     bool stored_expulsion;
-    bool renewed_histories;
-    bool refused_disk; /* the node table pins another disk for this node, as logged */
+    uint64_t renewed_version; /* of a catalogue with the new history ids (CT4); 0: none has them */
+    bool refused_disk;        /* the node table pins another disk for this node, as logged */
     struct life_slot slots[LEAT_WORKERS_MAX][NODE_LIFE_COMMANDS];
     uint32_t busy_slots[LEAT_WORKERS_MAX];
     uint32_t worker_logs[LEAT_WORKERS_MAX]; /* of `running` */
@@ -136,6 +139,8 @@ bool life_has_room(const struct node_lifecycle *life, uint64_t arena_bytes);
 bool life_has_place(const struct node_lifecycle *life, uint32_t worker);
 /* Where the catalogue puts the log of rows[index]; all zeros below feature level 2. */
 struct log_placement life_placement(const struct node_lifecycle *life, uint32_t index);
+/* What the readers of that log are to be told. */
+struct leat_history life_history(const struct node_lifecycle *life, uint32_t index);
 /* MB10: the node table has this node, with this disk. Always true below feature level 2. */
 bool life_is_member(const struct node_lifecycle *life);
 /* This node holds the log of rows[index], or a client waits for a mirror that fits. */

@@ -32,6 +32,8 @@ static void life_offer_stand_in(struct node_lifecycle *life, struct life_running
     slot_fill_creation(life, slot, row, running->stand_in);
     slot->placement = running->placement;
     slot->command.placement = &slot->placement;
+    slot->history = running->history;
+    slot->command.history = &slot->history;
     slot->command.topic.label.role = running->is_service ? LEAT_LABEL_SERVICE : LEAT_LABEL_PLAIN;
     slot_start(life, slot);
 }

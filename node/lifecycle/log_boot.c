@@ -12,6 +12,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "arena_history.h"
 #include "base/assert.h"
 #include "base/crc.h"
 #include "pager.h"
@@ -206,6 +207,7 @@ static void boot_publish(struct node_log *log, const struct leat_recovered *reco
     log_publish_first(log);
     leat_storage_stamp_at(log->env->storage, log->index, &header->stamp);
     log_tell_leadership(log);
+    node_arena_history(&log->arena, header->instance.value + 1, &history_pending);
     __atomic_store_n(&header->instance.value, header->instance.value + 1, __ATOMIC_RELEASE);
 }
 
@@ -255,8 +257,10 @@ static int boot_recover(struct node_worker *worker, struct node_log *log,
         commit_d = arena->commit_d;
     for (unsigned i = 0; i < 2; i++) {
         state->walk = (struct boot_walk){.worker = worker, .log = log, .commit_d = commit_d};
-        if (log->id == 0)
+        if (log->id == 0) {
             catalogue_forget_requests(log->table->catalogue);
+            log->table->catalogue->forks->count = 0;
+        }
         int rc = leat_storage_recover(log->env->storage, log->index, arena, boot_visit,
                                       &state->walk, &state->recovered, error, error_bytes);
         if (rc != LEAT_OK)
@@ -280,6 +284,8 @@ static int boot_recover(struct node_worker *worker, struct node_log *log,
         if (!misfit && log->applied.position <= commit_d) {
             /* a second look may find more, where a disk reads by fits and starts */
             state->recovered.commit_d = log->applied.position;
+            if (log->id == 0) /* a BASE frame may stand for the frames of a forced recovery */
+                mirrors_note_recovery(worker);
             return LEAT_OK;
         }
     }

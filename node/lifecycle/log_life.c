@@ -12,6 +12,7 @@
  */
 #include <string.h>
 
+#include "arena_history.h"
 #include "base/assert.h"
 #include "worker.h"
 
@@ -24,6 +25,7 @@ static void life_serve(struct node_worker *worker, struct node_command *command,
     struct node_log *log = command->log;
     log_configure(log, command);
     log_begin_created(worker, log, genesis_end, command->placement);
+    log_tell_history(log, command->history);
     if (log->core.request < worker->cache_request) /* TC6 */
         log->core.request = worker->cache_request;
     if (stand_in_is_behind(log))

@@ -54,10 +54,25 @@ static bool reads_catalogue(const struct node_command *command)
     return command->kind == NODE_COMMAND_CATALOGUE || command->kind == NODE_COMMAND_PARTITIONS;
 }
 
+void mirrors_note_recovery(struct node_worker *worker)
+{
+    atomic_store(&worker->peers.own_standing.is_recovered,
+                 recovery_is_applied(worker->env.recovery, worker->catalogue.committed));
+}
+
+bool mirrors_await_history(const struct node_worker *worker, const struct node_command *command)
+{
+    return worker->env.recovery && command->user && command->log_id != 0 &&
+           !reads_catalogue(command) && !atomic_load(&worker->peers.standing->is_recovered);
+}
+
 bool mirrors_await_catalogue(const struct node_worker *worker, const struct node_command *command)
 {
-    return command->user && !atomic_load(&worker->peers.standing->is_current) &&
-           !worker->env.is_expelled && peers_may_be_client(&worker->peers);
+    if (!command->user || worker->env.is_expelled)
+        return false;
+    return mirrors_await_history(worker, command) ||
+           (!atomic_load(&worker->peers.standing->is_current) &&
+            peers_may_be_client(&worker->peers));
 }
 
 int mirrors_park(struct node_worker *worker, struct node_command *command)
@@ -121,7 +136,9 @@ static int catalogue_verdict(struct node_worker *worker, struct node_parked *par
         if (!is_late)
             return NODE_COMMAND_LATER;
         snprintf(command->text, command->text_bytes,
-                 "node %u has not reached the leader of log 0 since its start: try again",
+                 mirrors_await_history(worker, command)
+                     ? "node %u has not completed its forced recovery: start all survivors"
+                     : "node %u has not reached the leader of log 0 since its start: try again",
                  worker->env.config->node_id);
         return reads_catalogue(command) ? LEAT_ENOLEADER : LEAT_EAGAIN;
     }

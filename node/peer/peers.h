@@ -148,8 +148,9 @@ struct node_peer {
 struct node_standing {
     _Atomic uint8_t expelled;               /* by worker 0, once: enum leat_conflict */
     atomic_bool is_empty[LEAT_WORKERS_MAX]; /* by each worker: a lone founder's, without records */
-    atomic_bool is_current; /* by the lifecycle thread: the catalogue has caught up (CN3) */
-    atomic_bool restarts;   /* by worker 0, once: this client node must start again (CN4, CN5), */
+    atomic_bool is_current;   /* by the lifecycle thread: the catalogue has caught up (CN3) */
+    atomic_bool is_recovered; /* by worker 0: log 0 has committed all of a forced recovery (HI4) */
+    atomic_bool restarts;     /* by worker 0, once: this client node must start again (CN4, CN5), */
     struct leat_uuid next_disk; /* and with this disk; zero: with its present one */
 };
 

@@ -37,6 +37,11 @@ test('client group_state',
     dependencies: [client_dep, base_dep, cmocka_dep]),
   env: client_test_env, protocol: 'tap')
 
+test('client bookmark_rules',
+  executable('test_bookmark_rules', 'test_bookmark_rules.c', include_directories: inc_client_private,
+    dependencies: [client_dep, base_dep, cmocka_dep]),
+  env: client_test_env, protocol: 'tap', timeout: 120)
+
 fake_leatd = executable('fake_leatd', 'fake_leatd.c', dependencies: client_fake_dep)
 test('client cli', find_program('test_cli.sh'), args: [leat, fake_leatd], env: client_test_env,
   timeout: 60, priority: 4)

@@ -269,6 +269,14 @@ static const struct field leat_arena_header_fields[] = {
     F(leat_arena_header, local_pos, "a hint: below, only the object store has the log"),
     F(leat_arena_header, fold, "0, or 1 + the base of the segment whose place all use (version 4)"),
     F(leat_arena_header, may_fold, "1: every client that has mapped the file knows fold"),
+    F(leat_arena_header, history, "struct leat_arena_history"),
+};
+
+static const struct field leat_arena_history_fields[] = {
+    F(leat_arena_history, counter, "odd while it is written; 0: it never was"),
+    F(leat_arena_history, instance, "of the node that wrote it; ignored if below the header's"),
+    F(leat_arena_history, history, "the id, the previous id, the fork's offset and flags"),
+    F(leat_arena_history, pad, "zero"),
 };
 
 static const struct field leat_arena_leadership_fields[] = {

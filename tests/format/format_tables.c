@@ -82,6 +82,7 @@ static const struct table tables[] = {
     TABLE(leat_vote_replica),
     TABLE(leat_arena_header),
     TABLE(leat_arena_leadership),
+    TABLE(leat_arena_history),
     TABLE(leat_trace_header),
     TABLE(leat_trace_event),
     TABLE(leat_ring_client),

@@ -25,7 +25,7 @@ wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram
 with_core = [node_dep.partial_dependency(compile_args: true, includes: true), replication_dep, base_dep]
 needs = {'lifecycle': node_dep, 'heartbeats': with_core, 'absence': with_core, 'slow_disk': with_core,
   'probe': with_core, 'items': with_core, 'waits': with_core}
-foreach name : ['catalogue', 'resend', 'replay', 'receive', 'doubt', 'forward', 'gather', 'lifecycle', 'budget', 'held', 'access', 'heartbeats', 'absence', 'slow_disk', 'pages', 'part_fetch', 'probe', 'items', 'placement', 'preferred_racks', 'pool', 'forced', 'topics', 'reassembly', 'repair', 'cut', 'dispatch', 'rounds', 'sparse', 'trims', 'segments', 'waits', 'membership']
+foreach name : ['catalogue', 'resend', 'replay', 'receive', 'doubt', 'forward', 'gather', 'lifecycle', 'budget', 'held', 'access', 'heartbeats', 'absence', 'slow_disk', 'pages', 'part_fetch', 'probe', 'items', 'placement', 'preferred_racks', 'pool', 'forced', 'forks', 'topics', 'reassembly', 'repair', 'cut', 'dispatch', 'rounds', 'sparse', 'trims', 'segments', 'waits', 'membership']
   sources = ['test_' + name + '.c']
   foreach source : alone.get(name, [])
     sources += '../../node/' + source + '.c'

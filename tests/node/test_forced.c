@@ -79,6 +79,28 @@ static void a_later_branch_without_the_highest_commit_loses(void **state)
     assert_int_equal(order.logs[1].chosen_id, 1);
 }
 
+static void hi3_a_log_forks_at_the_highest_commit_unless_a_quorum_survives(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 2; i++) {
+        reports[i].commits.count = reports[i].copy_count;
+        reports[i].commits.offsets[1] = 28 - 8 * i;
+    }
+    reports[1].copies[1].commit_d = 500;
+    reports[1].copies[1].end_pos = 2000;
+    reports[1].copies[1].next_offset = 35;
+    assert_int_equal(plan(3), LEAT_OK);
+    assert_int_equal(order.forks.count, order.log_count);
+    assert_int_equal(order.forks.offsets[1], 28);
+    reports[0].commits.count = 0; /* the report of an earlier release */
+    assert_int_equal(plan(3), LEAT_OK);
+    assert_int_equal(order.forks.offsets[1], 20);
+    reports[1].copies[1].config.voters = 0x7;
+    assert_int_equal(plan(3), LEAT_OK);
+    assert_int_equal(order.logs[1].outcome, RECOVERY_WHOLE);
+    assert_int_equal(order.forks.offsets[1], 35);
+}
+
 static void every_node_that_any_copy_names_is_accounted_for(void **state)
 {
     struct leat_log_config *config = &reports[1].copies[1].config;
@@ -149,6 +171,8 @@ int main(void)
         cmocka_unit_test_setup(a_mirror_is_no_surviving_voter, set_up),
         cmocka_unit_test_setup(the_longest_copy_wins_although_it_knows_a_lower_commit, set_up),
         cmocka_unit_test_setup(a_later_branch_without_the_highest_commit_loses, set_up),
+        cmocka_unit_test_setup(hi3_a_log_forks_at_the_highest_commit_unless_a_quorum_survives,
+                               set_up),
         cmocka_unit_test_setup(every_node_that_any_copy_names_is_accounted_for, set_up),
         cmocka_unit_test_setup(a_catalogue_that_is_behind_is_raised, set_up),
         cmocka_unit_test_setup(a_diverged_copy_is_never_chosen, set_up),

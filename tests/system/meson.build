@@ -38,13 +38,13 @@ foreach folder, names : {
     'security': ['access', 'audit', 'cert', 'encryption', 'grants', 'hostile'],
     'storage': ['caches', 'disk', 'divergence', 'failure', 'lost_files', 'repair', 'sick_host', 'space', 'storage', 'tiering'],
     'tools': ['bad_input', 'cli', 'cluster', 'demo', 'environment', 'health', 'json', 'metrics', 'setup', 'top', 'typed_input'],
-    'topics': ['bank', 'compaction', 'consumers', 'groups', 'topic_rows', 'topics', 'txn', 'txn_links'],
+    'topics': ['bank', 'bookmarks', 'compaction', 'consumers', 'groups', 'topic_rows', 'topics', 'txn', 'txn_links'],
   }
   foreach name : names
     script_of += {name: files(folder / 'test_' + name + '.py')}
   endforeach
 endforeach
-foreach name, bound : {'caches': 400, 'client_nodes': 600, 'tiering': 900, 'sparse': 400,
+foreach name, bound : {'bookmarks': 900, 'caches': 400, 'client_nodes': 600, 'tiering': 900, 'sparse': 400,
     'disk': 600, 'namespaces': 300, 'repair': 400, 'failure': 600, 'storage': 300, 'packets': 300,
     'readers': 400, 'sick_host': 400, 'levels': 240,
     'topics': 400, 'backup_history': 400, 'consumers': 400, 'json': 120, 'histories': 400, 'owners': 400, 'packing': 120, 'backup_verdicts': 400,

@@ -14,7 +14,9 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "arena_history.h"
 #include "base/assert.h"
+#include "base/layout/fork.h"
 #include "base/system/descriptors.h"
 #include "base/system/pages.h"
 #include "directories.h"
@@ -241,6 +243,24 @@ void node_arena_leadership(struct node_arena *arena, uint32_t term, uint32_t lea
     __atomic_store_n(&to->term, term, __ATOMIC_RELAXED);
     __atomic_store_n(&to->leader_node, leader_node, __ATOMIC_RELAXED);
     __atomic_store_n(&to->role, (uint64_t)role, __ATOMIC_RELAXED);
+    __atomic_store_n(&to->counter, counter + 2, __ATOMIC_RELEASE); /* pairs with its acquire */
+}
+
+const struct leat_history history_pending = {.fork_offset = LEAT_FORK_UNKNOWN,
+                                             .flags = LEAT_ARENA_HISTORY_PENDING};
+
+void node_arena_history(struct node_arena *arena, uint64_t instance,
+                        const struct leat_history *history)
+{
+    struct leat_arena_history *to = &arena->header->history;
+    uint64_t counter = (to->counter + 1) & ~1ull; /* odd: an earlier incarnation died in between */
+    __atomic_store_n(&to->counter, counter + 1, __ATOMIC_RELAXED);
+    atomic_thread_fence(memory_order_release); /* pairs with client_arena_history() */
+    __atomic_store_n(&to->instance, instance, __ATOMIC_RELAXED);
+    __atomic_store_n(&to->history.id, history->id, __ATOMIC_RELAXED);
+    __atomic_store_n(&to->history.previous, history->previous, __ATOMIC_RELAXED);
+    __atomic_store_n(&to->history.fork_offset, history->fork_offset, __ATOMIC_RELAXED);
+    __atomic_store_n(&to->history.flags, history->flags, __ATOMIC_RELAXED);
     __atomic_store_n(&to->counter, counter + 2, __ATOMIC_RELEASE); /* pairs with its acquire */
 }
 

@@ -92,6 +92,7 @@ struct leat_survey {
     /* After the frames of each replica. */
     void (*found)(void *context, const struct leat_storage_log_info *info,
                   const struct leat_recovered *recovered);
+    uint64_t commit_d;             /* of the replica that is visited, by its journal */
     struct leat_identity identity; /* results */
     uint64_t incarnation;
 };

@@ -148,6 +148,8 @@ struct backup_log {
     uint64_t local_bytes;
     uint32_t is_sparse;
     uint64_t fence_epoch;
+    uint64_t history;       /* its id when end_offset was set; 0: not known */
+    bool is_rewritten;      /* as in struct leat_fork */
     bool deleted;           /* the cluster no longer has it */
     uint64_t deleted_ns;    /* when a run first found it deleted; 0: not known */
     uint64_t copied_ns;     /* when end_offset was the log's end; 0: it was never copied whole */

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "backup/backup.h"
+#include "client/history.h"
 #include "base/crc.h"
 #include "client/inspect.h"
 #include "client/restore.h"
@@ -297,6 +298,7 @@ static int copy_accept(struct copy *copy, uint64_t began_ns, uint64_t end_offset
         log->missed_records += first - log->end_offset;
     }
     log->copied_ns = began_ns;
+    log->history = log->label.history;
     log->first_offset = first;
     log->oldest_offset = oldest;
     log->end_offset = end_offset;
@@ -461,6 +463,7 @@ static bool must_keep_to_plan(const struct backup_log *log)
 int backup_copy(struct backup *backup, struct backup_log *log)
 {
     struct copy copy = {.backup = backup, .log = log};
+    struct leat_history history;
     bool is_planned = log->plan.began_ns != 0;
     uint64_t began_ns = is_planned ? log->plan.began_ns : backup_now_ns();
     if (leat_is_restoring(log->entry.retention_ns))
@@ -474,6 +477,9 @@ int backup_copy(struct backup *backup, struct backup_log *log)
                                   : copy_attempt(&copy, backup->client, began_ns, is_planned);
     if (exit_code == BACKUP_AGAIN && !must_keep_to_plan(log))
         exit_code = copy_attempt(&copy, backup->client, began_ns, false);
+    if (exit_code == CLI_OK &&
+        client_log_history(backup->client, log->entry.log, &history) == LEAT_OK)
+        log->is_rewritten |= (history.flags & LEAT_ARENA_HISTORY_REWRITTEN) != 0;
     backup_client_end(backup, log, exit_code);
     return exit_code;
 }

@@ -4,6 +4,7 @@
  * along. A manifest that was written below feature level 4 has none. It then gets those that the
  * cluster's own conversion gives.
  */
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,6 +28,11 @@ void backup_label_put(cJSON *object, const struct backup_log *log)
     cli_add_number(label, "role", log->label.role);
     cli_add_number(label, "index", log->label.index);
     cli_add_number(label, "flags", log->label.flags);
+    char history[24];
+    (void)snprintf(history, sizeof(history), "%016" PRIx64, log->history);
+    cJSON_AddStringToObject(label, "history", history);
+    if (log->is_rewritten)
+        cJSON_AddTrueToObject(label, "rewritten");
     cJSON_AddStringToObject(label, "title", log->title.name);
     cJSON *settings = cJSON_AddArrayToObject(label, "settings");
     for (unsigned i = 0; i < LEAT_TITLE_SETTINGS; i++) {
@@ -48,6 +54,8 @@ bool backup_label_take(struct backup_log *log, const cJSON *object)
     log->label = (struct leat_label_row){.role = (uint16_t)cli_json_number(label, "role"),
                                          .index = (uint32_t)cli_json_number(label, "index"),
                                          .flags = (uint16_t)cli_json_number(label, "flags")};
+    log->history = strtoull(cli_json_string(label, "history"), NULL, 16);
+    log->is_rewritten = cJSON_HasObjectItem(label, "rewritten");
     (void)snprintf(log->title.name, sizeof(log->title.name), "%s", cli_json_string(label, "title"));
     cJSON_ArrayForEach(item, cJSON_GetObjectItemCaseSensitive(label, "settings"))
     {

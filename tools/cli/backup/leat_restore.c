@@ -15,6 +15,7 @@
 #include "leat/admin.h"
 #include "log/leat_tier.h"
 #include "backup/backup.h"
+#include "client/history.h"
 #include "base/compare.h"
 #include "base/layout/small_arenas.h"
 #include "client/grants.h"
@@ -364,6 +365,35 @@ static int log_fill(struct restore *restore, struct backup_log *log)
                : exit_code;
 }
 
+/* The first offset at which the restore appends anything but the log's own record. */
+static uint64_t log_fork_offset(const struct backup_log *log)
+{
+    uint64_t offset = log->end_offset;
+    if (log->markers.count > 0)
+        offset = least(offset, log->markers.first_offset);
+    if (log->completion.count > 0)
+        offset = least(offset, log->completion.first_offset);
+    if (log->shift_count > 0)
+        offset = least(offset, log->shifts[0].restored_offset);
+    return log->abort_count > 0 ? least(offset, log->aborts[0]) : offset;
+}
+
+/* HI3. Only after the records: a log whose restore is given up must not claim them. */
+static int log_fork(struct restore *restore, struct backup_log *log)
+{
+    char why[512] = "";
+    const struct leat_fork fork = {log->history, log_fork_offset(log),
+                                   log->is_rewritten || log->abort_count > 0};
+    bool has_readers = log->label.role == LEAT_LABEL_PLAIN ||
+                       log->label.role == LEAT_LABEL_PARTITION ||
+                       log->label.role == LEAT_LABEL_SERVICE;
+    if (log->keeps_settings || !has_readers || restore->feature_level < LEAT_FEATURE_LEVEL_TOPICS)
+        return CLI_OK;
+    int rc =
+        client_log_fork(restore->backup.common->socket, log->restored_id, &fork, why, sizeof(why));
+    return rc == LEAT_OK ? CLI_OK : fail_change(log, rc, why);
+}
+
 /* ---- all logs ---- */
 
 static int logs_each(struct restore *restore, int (*step)(struct restore *, struct backup_log *))
@@ -467,6 +497,8 @@ static int restore_run(struct restore *restore)
         exit_code = logs_each(restore, log_fill);
     if (exit_code == CLI_OK)
         exit_code = logs_each(restore, log_refill);
+    if (exit_code == CLI_OK)
+        exit_code = logs_each(restore, log_fork);
     if (exit_code == CLI_OK)
         exit_code = logs_each(restore, log_settle_consumer);
     if (exit_code == CLI_OK)

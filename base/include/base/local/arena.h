@@ -66,6 +66,27 @@ struct leat_arena_leadership {
     uint64_t pad[4];
 };
 
+enum leat_arena_history_flag {
+    LEAT_ARENA_HISTORY_PENDING = 1,   /* the node has not learned it since its start */
+    LEAT_ARENA_HISTORY_RESTORING = 2, /* leat restore has not finished the log */
+    LEAT_ARENA_HISTORY_REWRITTEN = 4, /* struct leat_fork's is_rewritten, of any of its forks */
+};
+
+/* What bookmarks are compared with (docs/internals/bookmarks.md). */
+struct leat_history {
+    uint64_t id;                    /* 0: not known */
+    uint64_t previous, fork_offset; /* as in struct leat_fork */
+    uint64_t flags;                 /* enum leat_arena_history_flag */
+};
+
+/* Written and read as struct leat_arena_leadership is. */
+struct leat_arena_history {
+    uint64_t counter;
+    uint64_t instance; /* that wrote it. A node of an earlier release leaves it behind */
+    struct leat_history history;
+    uint64_t pad[2];
+};
+
 struct leat_arena_header {
     uint64_t magic;
     uint32_t version;
@@ -93,6 +114,7 @@ struct leat_arena_header {
     struct leat_arena_word local_pos; /* a hint: below, only the object store has the log */
     struct leat_arena_word fold; /* 0, or 1 + the base of the segment whose place all use (LG7) */
     struct leat_arena_word may_fold; /* 1: every client that has mapped the file knows `fold` */
+    struct leat_arena_history history;
 };
 _Static_assert(offsetof(struct leat_arena_header, published_end) == 128, "own cache lines");
 _Static_assert(sizeof(struct leat_arena_header) <= LEAT_ARENA_HEADER_BYTES, "one page");
