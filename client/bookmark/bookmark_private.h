@@ -18,7 +18,7 @@
 /* ---- witness.c ---- */
 
 /* Of a record as a log or an image stores it. A restore and a compaction keep the result. */
-uint32_t witness_crc(const uint8_t *bytes, size_t length, bool is_keyed);
+uint32_t witness_hash(const uint8_t *bytes, size_t length, bool is_keyed);
 
 /* The record before `end`, as this node has it. The reader must be mapped, and stays where it is.
  * Errors: EAGAIN (it is not committed here), ETRIMMED, ENOMEM, and as leat_reader_next. */

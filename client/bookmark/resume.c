@@ -39,7 +39,7 @@ static int witness_in_view(const struct leat_reader *reader, const struct image_
     if (rc == LEAT_OK && entry.offset == offset)
         *ret_state = witness_compare(
             bookmark, entry.time_ns,
-            witness_crc(entry.bytes, entry.length, entry.flags & IMAGE_ENTRY_KEYED));
+            witness_hash(entry.bytes, entry.length, entry.flags & IMAGE_ENTRY_KEYED));
     else if (rc == LEAT_OK && (entry.offset < offset || entry.time_ns < time_ns))
         *ret_state = WITNESS_OTHER;
     image_cursor_close(cursor);

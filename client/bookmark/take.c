@@ -18,7 +18,7 @@ static bool witness_find(struct leat_reader *reader, uint64_t end)
     if (is_last_given && reader->stored.bytes && !reader->keeps_batch && !reader->task)
         found = (struct reader_witness){
             end, reader->last_given.time_ns,
-            witness_crc(reader->stored.bytes, reader->stored.length_bytes, reader->is_keyed)};
+            witness_hash(reader->stored.bytes, reader->stored.length_bytes, reader->is_keyed)};
     else if (!reader->arena || witness_read(reader, end, READER_STORE_NEVER, &found) != LEAT_OK)
         return false;
     if (is_last_given && found.time_ns != reader->last_given.time_ns)

@@ -10,7 +10,7 @@
 #include "include/client/stamp.h"
 
 /* A compaction removes stamps, so only a marker's counts. It never keeps a marker. */
-uint32_t witness_crc(const uint8_t *bytes, size_t length, bool is_keyed)
+uint32_t witness_hash(const uint8_t *bytes, size_t length, bool is_keyed)
 {
     if (!is_keyed)
         return leat_crc32c(0, bytes, length);
@@ -57,7 +57,7 @@ static int record_find(struct leat_reader *place, struct reader_witness *ret_wit
         (void)reader_next_part(place, &part);
     *ret_witness = (struct reader_witness){
         offset + 1, frame.time_ns,
-        witness_crc(part.bytes, part.length_bytes, frame.type_flags & LEAT_FRAME_FLAG_KEYED)};
+        witness_hash(part.bytes, part.length_bytes, frame.type_flags & LEAT_FRAME_FLAG_KEYED)};
     return LEAT_OK;
 }
 

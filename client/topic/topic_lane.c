@@ -131,7 +131,7 @@ static void lane_give(struct leat_reader *reader, const struct image_entry *entr
     if (entry->offset + 1 == reader->relied_end) /* the partition no longer has this witness */
         reader->witness =
             (struct reader_witness){entry->offset + 1, entry->time_ns,
-                                    witness_crc(entry->bytes, entry->length, reader->is_keyed)};
+                                    witness_hash(entry->bytes, entry->length, reader->is_keyed)};
     *ret_record = (struct leat_record){.data = entry->bytes + reader->prefix.value_at,
                                        .length = entry->length - reader->prefix.value_at,
                                        .offset = entry->offset,
