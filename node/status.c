@@ -37,6 +37,8 @@ static void status_fill_log(const struct node_log *log, struct node_status_log *
         .cache = log_is_cache(log),
         .has_leader_commit = core->role == LEAT_FOLLOWER && core->leader != LEAT_CORE_NOBODY &&
                              core->reconciled && core->leader_commit_d <= core->memory_pos,
+        .leader_commit_d =
+            core->leader_commit_d > core->commit_d ? core->leader_commit_d : core->commit_d,
         .local_start_pos = log->committed.tier.local_start_pos,
         .stored_end_pos = log->committed.tier.stored_end_pos,
         .unstored_bytes = tiering_backlog_bytes(log),

@@ -269,6 +269,8 @@ Any node accepts these commands.
 
 *log trim* _LOG_ *--position* _P_|*--offset* _N_|*--keep-bytes* _SIZE_ [*--force*]
 	Deletes the whole segments before that point. It succeeds if they are deleted already.
+	*--keep-bytes* counts from the leader's end, also on a node whose copy is behind. *--offset*
+	fails on a node that lacks that record.
 	Without *--force* it refuses the log of a service, a group, a consumer or a compacted topic, which
 	could lose its state. A node without a copy of the log knows only the gateways' default names.
 	The commands of a replicated service are trimmed at most up to its second-newest intact snapshot.

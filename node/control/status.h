@@ -36,7 +36,8 @@ struct node_status_log {
     uint64_t memory_pos, durable_pos, commit_r, commit_d, base_pos, next_offset, epoch,
         writer_epoch, time_ns;
     bool cache;
-    bool has_leader_commit; /* a follower has, in memory, all that its leader says is committed */
+    bool has_leader_commit;   /* a follower has, in memory, all that its leader says is committed */
+    uint64_t leader_commit_d; /* as last heard; commit_d stays below it while this copy is behind */
     uint64_t local_start_pos, stored_end_pos, unstored_bytes;
     struct leat_core_counters core;
     struct node_log_counters log;

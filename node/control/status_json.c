@@ -198,6 +198,7 @@ static cJSON *status_log_json(const struct node_status *status, const struct nod
     add(object, "damaged_segments", log->damaged_segments);
     cJSON_AddBoolToObject(object, "reconciled", log->reconciled);
     cJSON_AddBoolToObject(object, "has_leader_commit", log->has_leader_commit);
+    add(object, "leader_commit_durable", log->leader_commit_d);
     cJSON_AddBoolToObject(object, "behind", (log->flags & LEAT_REPLICA_BEHIND) != 0);
     cJSON_AddBoolToObject(object, "stalled", (log->flags & LEAT_REPLICA_STALLED) != 0);
     cJSON_AddBoolToObject(object, "blocked", (log->flags & LEAT_REPLICA_LOCKED) != 0);

@@ -13,6 +13,7 @@ import threading
 import time
 
 import folders  # noqa: F401
+import members
 from cluster import CALM, LEAT, Library, check, must_run, needs_root, run_tests, wait_for, write_file
 from disks import MIB, Disks, command
 
@@ -200,6 +201,26 @@ def full_follower_hears_of_a_trim(cluster):
         must_run(LEAT, "trim", "1", "--position", str(28 * MIB), "--socket", leader.socket, timeout=30)
         wait_for(lambda: node.now()["base"] == 28 * MIB, "the full node to trim")
         settle(cluster, True, "--trimmed-allowed")
+
+
+def trim_on_a_full_follower(cluster):
+    """Its copy ends far below the log's end."""
+    node = cluster.nodes[2]
+    with Disks(cluster, [node], 96 * MIB) as disks:
+        cluster.start()
+        lead_elsewhere(cluster, node, 1)
+        leader = cluster.leader(but=node)
+        disks[node].fill()
+        ledger = load(cluster, leader, size=60000, rate=400)
+        wait_for(lambda: leader.now()["commit_durable"] > node.now()["commit_durable"] + 8 * MIB,
+                 "the full node to fall behind", 60)
+        stop(ledger)
+        end = members.ask(leader, "tail-position", "1")
+        members.refused(node, "log", "trim", 1, "--offset", end["next_offset"] - 1, saying=["on this node", "is full"])
+        members.refused(node, "log", "trim", 1, "--position", 1 << 63, saying=["is not committed"])
+        for _ in range(2):  # the second has nothing to do
+            members.run(node, "log", "trim", 1, "--keep-bytes", "2MiB")
+            check(end["position"] - leader.now()["base"] < 3 * MIB, f"it kept {leader.now()}")
 
 
 def retained(cluster):
@@ -392,6 +413,7 @@ TESTS = [
     ("a log that filled all disks is trimmed", trimmed_when_full, SMALL),
     ("a log that filled a single node's disk is trimmed", trimmed_when_full, {"count": 1, **SMALL}),
     ("a full follower hears of a trim", full_follower_hears_of_a_trim, SMALL),
+    ("a trim on a full follower counts from the end", trim_on_a_full_follower, SMALL),
     ("retention keeps a log on its disk", retained, SMALL),
     *((f"{which} under a running node", functools.partial(file_goes, which=which), SMALL)
       for which in ("journal truncated", "journal removed", "votes replaced", "segment truncated", "segment removed", "segment replaced")),

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/layout/trim.h"
 #include "client/catalogue.h"
 #include "leat/owner.h"
 #include "service/commands.h"
@@ -41,6 +42,17 @@ static int trim_is_done(struct cli_common *common, uint64_t offset)
                         : cli_say(CLI_OK, "log trim: %s", text);
 }
 
+/* Only a copy can say where a record lies, and this node's ends before the record. */
+static int fail_beyond_copy(const struct cli_common *common, uint32_t log, uint64_t offset)
+{
+    char problem[CLI_QUORUM_BYTES];
+    bool is_stopped = cli_disk_problem(common, log, problem);
+    return cli_fail(CLI_FAILED, LEAT_ENOTFOUND,
+                    "log trim: --offset %" PRIu64 " is beyond the last committed record%s: %s",
+                    offset, is_stopped ? " on this node" : "",
+                    is_stopped ? problem : "see leat log info");
+}
+
 /* The record's position; or `done`. */
 static int trim_by_offset(struct cli_common *common, uint32_t log, uint64_t offset,
                           uint64_t *ret_position)
@@ -65,28 +77,11 @@ static int trim_by_offset(struct cli_common *common, uint32_t log, uint64_t offs
     if (rc == LEAT_ETRIMMED)
         return trim_is_done(common, offset);
     if (rc == LEAT_EAGAIN)
-        return cli_fail(CLI_FAILED, LEAT_ENOTFOUND,
-                        "log trim: --offset %" PRIu64
-                        " is beyond the last committed record: see leat log info",
-                        offset);
+        return fail_beyond_copy(common, log, offset);
     if (rc != LEAT_OK)
         return cli_fail_look(common, rc);
     *ret_position = record.position;
     return CLI_OK;
-}
-
-static int trim_by_size(const struct cli_common *common, uint32_t log, uint64_t keep_bytes,
-                        uint64_t *ret_position)
-{
-    cJSON *state = NULL;
-    int exit_code = cli_copy_state(common, log, &state);
-    uint64_t commit_d = cli_json_number(state, "commit_durable");
-    if (exit_code == CLI_OK && !state)
-        exit_code = cli_log_end(common, log, &commit_d);
-    cJSON_Delete(state);
-    if (exit_code == CLI_OK)
-        *ret_position = commit_d > keep_bytes ? commit_d - keep_bytes : 0;
-    return exit_code;
 }
 
 /* Warns if whole segments keep more than twice the size that was asked for. */
@@ -105,11 +100,65 @@ static void warn_of_excess(const struct cli_common *common, uint32_t log, uint64
                  cli_about_bytes(keep_bytes + position % segment_bytes, kept));
 }
 
+static int trim_to(const struct cli_common *common, uint32_t log, uint64_t position, bool force)
+{
+    char explanation[512] = "";
+    int exit_code;
+    if (position >= LEAT_TRIM_CLOSES) /* the node would take the highest bits for flags */
+        return cli_fail(CLI_FAILED, LEAT_EINVAL,
+                        "log trim: position %" PRIu64 " is not committed yet: see leat log info",
+                        position);
+    if (force && cli_service_trim(common, log, position, &exit_code))
+        return exit_code;
+    int rc = leat_trim(common->socket, log, position, explanation, sizeof(explanation));
+    return cli_operated(common, rc, explanation);
+}
+
+/* The leader's end, as this node has last heard it. Its own copy may be far behind, and leat_tail()
+ * would wait for that copy. */
+static int end_find(const struct cli_common *common, uint32_t log, uint64_t *ret_position,
+                    bool *ret_is_current)
+{
+    char problem[CLI_QUORUM_BYTES];
+    cJSON *copy = NULL;
+    int exit_code = cli_copy_state(common, log, &copy);
+    bool has_heard = cJSON_HasObjectItem(copy, "leader_commit_durable"); /* 0.5.0 does not say */
+    *ret_position = cli_json_number(copy, has_heard ? "leader_commit_durable" : "commit_durable");
+    *ret_is_current = !copy || cli_json_number(copy, "leader") != 0;
+    if (exit_code == CLI_OK && !copy)
+        exit_code = cli_log_end(common, log, ret_position);
+    else if (exit_code == CLI_OK && !has_heard && cli_disk_stops_reads(common, log, problem))
+        exit_code = cli_fail(CLI_FAILED, LEAT_EAGAIN, "log trim: %s", problem);
+    cJSON_Delete(copy);
+    return exit_code;
+}
+
+static int trim_by_size(const struct cli_common *common, uint32_t log, uint64_t keep_bytes,
+                        bool force)
+{
+    uint64_t end;
+    bool is_current;
+    int exit_code = end_find(common, log, &end, &is_current);
+    if (exit_code == CLI_OK && !is_current) {
+        /* A trim of nothing waits for a leader, which then tells this node its end. */
+        (void)leat_trim(common->socket, log, 0, NULL, 0);
+        exit_code = end_find(common, log, &end, &is_current);
+    }
+    if (exit_code != CLI_OK)
+        return exit_code;
+    if (!is_current)
+        return cli_fail_error(common, LEAT_ENOLEADER);
+    uint64_t position = end > keep_bytes ? end - keep_bytes : 0;
+    exit_code = trim_to(common, log, position, force);
+    if (exit_code == CLI_OK)
+        warn_of_excess(common, log, position, keep_bytes);
+    return exit_code;
+}
+
 int cli_trim(int count, char **arguments)
 {
     struct cli_common common = {.name = "log trim", .help = trim_help};
     const char *option = NULL;
-    char explanation[512] = "";
     uint64_t position = 0, offset = 0, keep_bytes = 0;
     bool by_position = false, by_offset = false, by_size = false, force = false;
     uint32_t log;
@@ -130,15 +179,8 @@ int cli_trim(int count, char **arguments)
         exit_code = cli_guard_trim(&common, log);
     if (exit_code == CLI_OK && by_offset)
         exit_code = trim_by_offset(&common, log, offset, &position);
-    if (exit_code == CLI_OK && by_size)
-        exit_code = trim_by_size(&common, log, keep_bytes, &position);
     if (exit_code != CLI_OK || common.done)
         return exit_code;
-    if (!force || !cli_service_trim(&common, log, position, &exit_code)) {
-        int rc = leat_trim(common.socket, log, position, explanation, sizeof(explanation));
-        exit_code = cli_operated(&common, rc, explanation);
-    }
-    if (exit_code == CLI_OK && by_size)
-        warn_of_excess(&common, log, position, keep_bytes);
-    return exit_code;
+    return by_size ? trim_by_size(&common, log, keep_bytes, force)
+                   : trim_to(&common, log, position, force);
 }
