@@ -48,6 +48,7 @@
 #include "base/local/spin.h"
 #include "connection/extension.h"
 #include "connection/task_private.h"
+#include "include/client/deadline.h"
 #include "include/client/local.h"
 #include "leat/async.h"
 
@@ -435,7 +436,8 @@ int client_invalid(char *explanation, size_t explanation_bytes, const char *form
 struct leat_control_request client_request(enum leat_control_kind kind, uint32_t log_id);
 
 /* On an attached client's socket; the reply's error is returned too. EAGAIN while it is not UP, and
- * when no answer comes in time: that hangs up. Also EAGAIN unless client_may_wait(). */
+ * when no answer comes in time: that hangs up, unless the call's deadline has cut the wait short.
+ * Also EAGAIN unless client_may_wait(). */
 int client_ask(struct leat_client *client, const struct leat_control_request *request,
                struct client_reply *ret_reply);
 

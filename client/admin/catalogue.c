@@ -198,6 +198,7 @@ int client_topic_ask(const char *socket, const struct leat_catalogue_row *row,
 {
     struct leat_control_topic packet = {client_request(LEAT_CONTROL_TOPIC, 0), *request};
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     packet.head.change.row = *row;
     for (;;) {
         int rc = client_cluster_ask(socket, &packet.head, timeout_ns, ret_log, explanation,
@@ -216,6 +217,7 @@ int client_log_create_labelled(const char *socket, const struct leat_log_entry *
     struct leat_catalogue_row row = {.access.owner_uid = settings->owner_uid};
     struct leat_topic_request create = *request;
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     uint32_t log = 0;
     create.operation = LEAT_TOPIC_CREATE_LOG;
     memcpy(row.name, settings->name, strnlen(settings->name, sizeof(row.name) - 1));

@@ -168,6 +168,7 @@ static int log_create(const char *socket, const struct leat_log_entry *settings,
     struct leat_catalogue_payload change = {.operation = LEAT_CATALOGUE_CREATE,
                                             .row.access.owner_uid = owner_uid};
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     uint32_t log = 0;
     if (strnlen(settings->name, sizeof(settings->name)) == sizeof(settings->name))
         return LEAT_EINVAL;
@@ -199,6 +200,7 @@ int leat_log_create_sparse(const char *socket, const struct leat_log_entry *sett
                            uint32_t replicas, uint64_t timeout_ns, uint32_t *ret_log,
                            char *explanation, size_t explanation_bytes)
 {
+    CLIENT_KEEP_DEADLINE(client_deadline(client_now_ns(), timeout_ns));
     int rc =
         client_raise_level(socket, LEAT_FEATURE_LEVEL_TOPICS, NULL, explanation, explanation_bytes);
     if (rc == LEAT_EPERM)
@@ -296,14 +298,18 @@ void client_logs_refresh(const char *socket)
     (void)leat_logs_sync(socket);
 }
 
-/* On a connection of its own, because it may take seconds and the other tasks need the socket. */
+/* On a connection of its own, because it may take seconds and later requests need the socket. */
 static int tail_ask_apart(struct leat_client *client, const struct leat_control_request *request,
                           struct client_reply *ret_reply)
 {
     uint32_t place;
     int rc = client_check_wait(client);
-    if (rc == LEAT_OK)
+    if (rc == LEAT_OK && client->is_nonblocking)
         rc = client_log(client, request->log_id, &place);
+    else if (rc == LEAT_OK && client->state == CLIENT_UP && client_node_is_gone(client))
+        client_hang_up(client, LEAT_ECLOSED, client_now_ns());
+    if (rc == LEAT_OK && client->state == CLIENT_FAILED)
+        rc = client->error;
     if (rc != LEAT_OK || client->state != CLIENT_UP) /* only attaching notices a restored node */
         return rc != LEAT_OK ? rc : LEAT_EAGAIN;
     rc = client_logs_ask(client->path, request, NULL, CLIENT_TAIL_NS, ret_reply);
@@ -318,7 +324,9 @@ int leat_tail(struct leat_client *client, uint32_t log, enum leat_ack level, uin
     if (level != LEAT_ACK_DURABLE && level != LEAT_ACK_REPLICATED)
         return LEAT_EINVAL;
     request.node_id = (uint32_t)level;
-    int rc = (client->is_nonblocking ? tail_ask_apart : client_ask)(client, &request, &reply);
+    uint64_t until_ns = client_now_ns() + CLIENT_TAIL_NS;
+    bool may_give_up = client->is_nonblocking || client_wait_end_ns(until_ns) < until_ns;
+    int rc = (may_give_up ? tail_ask_apart : client_ask)(client, &request, &reply);
     if (rc != LEAT_OK)
         return rc;
     client_reply_close(&reply);

@@ -134,6 +134,7 @@ int client_run(struct leat_client *client, client_starter *start, uint32_t log, 
     struct client_wish left = *wish;
     uint64_t start_ns = client_now_ns();
     uint64_t deadline_ns = client_deadline(start_ns, wish->timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     struct client_pace pace = {0};
     client_result_begin(result, log, wish);
     if (!client_may_wait(client))

@@ -249,12 +249,14 @@ static int txn_start_in_time(struct leat_client *client, uint64_t deadline_ns)
 
 int leat_txn_commit(struct leat_client *client, uint64_t timeout_ns, struct leat_result *result)
 {
+    uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     struct client_txn *txn = client->txn;
     client_result_begin(result, 0, &(struct client_wish){.ack = LEAT_ACK_DURABLE});
     result->error = client_may_wait(client) ? txn_check_open(client) : LEAT_EBLOCKS;
     if (result->error != LEAT_OK)
         return result->error;
-    result->error = txn_start_in_time(client, client_deadline(client_now_ns(), timeout_ns));
+    result->error = txn_start_in_time(client, deadline_ns);
     result->log = txn->error_log;
     txn->state = TXN_NONE;
     if (result->error != LEAT_OK)

@@ -228,7 +228,7 @@ void client_drive(struct leat_client *client, uint64_t now_ns)
 void client_reconnect(struct leat_client *client, uint64_t timeout_ns)
 {
     struct client_pace pace = {.looks = CLIENT_SPINS - 1}; /* no spinning */
-    uint64_t now_ns = client_now_ns(), deadline_ns = now_ns + timeout_ns;
+    uint64_t now_ns = client_now_ns(), deadline_ns = client_wait_end_ns(now_ns + timeout_ns);
     if (client->state == CLIENT_UP)
         client_look(client, now_ns);
     if (client->state == CLIENT_UP && client->looked_ns != now_ns && client_node_is_gone(client))

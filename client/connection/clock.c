@@ -17,6 +17,39 @@ __attribute__((no_stack_protector)) uint64_t client_now_ns(void)
     return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
 }
 
+/* A task may go on in another thread, so no caller may keep this variable's address. */
+static _Thread_local uint64_t call_deadline_ns = UINT64_MAX;
+
+__attribute__((noinline)) uint64_t client_deadline_swap(uint64_t deadline_ns)
+{
+    uint64_t former_ns = call_deadline_ns;
+    call_deadline_ns = deadline_ns;
+    return former_ns;
+}
+
+__attribute__((noinline)) uint64_t client_deadline_enter(uint64_t deadline_ns)
+{
+    uint64_t outer_ns = call_deadline_ns;
+    call_deadline_ns = deadline_ns < outer_ns ? deadline_ns : outer_ns;
+    return outer_ns;
+}
+
+__attribute__((noinline)) void client_deadline_leave(const uint64_t *outer_ns)
+{
+    call_deadline_ns = *outer_ns;
+}
+
+__attribute__((noinline)) uint64_t client_wait_end_ns(uint64_t until_ns)
+{
+    uint64_t deadline_ns = call_deadline_ns;
+    if (until_ns <= deadline_ns)
+        return until_ns;
+    uint64_t now_ns = client_now_ns();
+    uint64_t end_ns = client_deadline(now_ns < deadline_ns ? now_ns : deadline_ns, CLIENT_GRACE_NS);
+    end_ns = end_ns > deadline_ns ? end_ns : deadline_ns;
+    return end_ns < until_ns ? end_ns : until_ns;
+}
+
 bool client_is_late(uint64_t deadline_ns)
 {
     const struct client_task *task = client_task_current();

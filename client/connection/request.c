@@ -112,7 +112,7 @@ CLIENT_READS_ERRNO int client_receive(int descriptor, unsigned kind, struct clie
 static int reply_await(int descriptor, unsigned kind, struct client_reply *ret_reply, char *text,
                        uint64_t timeout_ns)
 {
-    uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    uint64_t deadline_ns = client_wait_end_ns(client_deadline(client_now_ns(), timeout_ns));
     for (;;) {
         int rc = client_receive(descriptor, kind, ret_reply, text);
         if (rc != LEAT_EAGAIN)
@@ -157,9 +157,16 @@ void client_reply_close(struct client_reply *reply)
     }
 }
 
-/* A stopped task leaves its reply to the next one, which discards it. */
-static int task_exchange(struct leat_client *client, int socket,
-                         const struct leat_control_request *request, struct client_reply *ret_reply)
+/* Has the task's or the call's deadline ended a wait that could have lasted until `until_ns`? */
+static bool is_cut_short(int rc, uint64_t until_ns)
+{
+    return rc == LEAT_EDEADLINE && (client_is_late(UINT64_MAX) || client_now_ns() < until_ns);
+}
+
+/* A wait that is cut short leaves its reply to the next request, which discards it. */
+static int attached_exchange(struct leat_client *client, int socket,
+                             const struct leat_control_request *request, uint64_t timeout_ns,
+                             struct client_reply *ret_reply)
 {
     struct client_tasks *tasks = &client->tasks;
     if (tasks->owed_kind != 0 && tasks->owed_attach_count == client->attach_count) {
@@ -174,7 +181,7 @@ static int task_exchange(struct leat_client *client, int socket,
         return rc;
     tasks->owed_kind = request->kind;
     tasks->owed_attach_count = client->attach_count;
-    rc = reply_await(socket, request->kind, ret_reply, NULL, CLIENT_REQUEST_NS);
+    rc = reply_await(socket, request->kind, ret_reply, NULL, timeout_ns);
     if (rc == LEAT_OK)
         tasks->owed_kind = 0;
     return rc;
@@ -196,7 +203,8 @@ static int task_ask(struct leat_client *client, const struct leat_control_reques
     if (socket < 0)
         return LEAT_ESYSTEM;
     tasks->socket_is_free = false;
-    int rc = task_exchange(client, socket, request, ret_reply);
+    uint64_t until_ns = client_now_ns() + CLIENT_REQUEST_NS;
+    int rc = attached_exchange(client, socket, request, CLIENT_REQUEST_NS, ret_reply);
     tasks->socket_is_free = true;
     close(socket);
     bool is_same = client->state == CLIENT_UP && client->attach_count == attach_count;
@@ -204,7 +212,7 @@ static int task_ask(struct leat_client *client, const struct leat_control_reques
         return LEAT_OK;
     if (rc == LEAT_OK) {
         client_reply_close(ret_reply);
-    } else if (is_same && !(rc == LEAT_EDEADLINE && client_is_late(UINT64_MAX))) {
+    } else if (is_same && !is_cut_short(rc, until_ns)) {
         client_hang_up(client, LEAT_ECLOSED, client_now_ns());
         client_remind(client, 0);
     }
@@ -216,11 +224,11 @@ static int blocking_ask(struct leat_client *client, const struct leat_control_re
 {
     uint64_t timeout_ns = request->kind == LEAT_CONTROL_TAIL ? CLIENT_TAIL_NS : CLIENT_REQUEST_NS;
     client_linger_end(client);
-    if (client_exchange(client->socket, request, ret_reply, NULL, timeout_ns) == LEAT_OK)
-        return LEAT_OK;
-    /* An answer that comes later would be taken for another's. */
-    client_hang_up(client, LEAT_ECLOSED, client_now_ns());
-    return LEAT_EAGAIN;
+    uint64_t until_ns = client_now_ns() + CLIENT_REQUEST_NS;
+    int rc = attached_exchange(client, client->socket, request, timeout_ns, ret_reply);
+    if (rc != LEAT_OK && !is_cut_short(rc, until_ns))
+        client_hang_up(client, LEAT_ECLOSED, client_now_ns());
+    return rc == LEAT_OK ? LEAT_OK : LEAT_EAGAIN;
 }
 
 int client_ask(struct leat_client *client, const struct leat_control_request *request,

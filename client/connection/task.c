@@ -87,7 +87,9 @@ static void task_resume(struct client_task *task)
     LEAT_ASSERT(!task->has_ended && task != outer);
     current = tasks->running = task;
     txn_swap(task);
+    uint64_t outer_ns = client_deadline_swap(task->call_deadline_ns);
     task->has_ended = leat_stack_resume(task->stack);
+    task->call_deadline_ns = client_deadline_swap(outer_ns);
     txn_swap(task);
     current = outer;
     tasks->running = running;
@@ -147,6 +149,7 @@ int client_task_start(const struct client_task *from, struct client_task **ret_t
     *task = *from;
     task->argument = task->key != 0 ? task : task->argument;
     task->stack = stack;
+    task->call_deadline_ns = UINT64_MAX;
     task->wait = (struct client_wait){.descriptor = -1};
     task->link = client->tasks.end;
     *task->link = task;

@@ -38,8 +38,9 @@ struct client_task {
 
     bool has_ended;
     int rc;
-    struct client_wait wait; /* once a keyed task has ended, `until_ns` says when it is dropped */
-    struct client_txn *txn;  /* its own; while it runs, that of whoever resumed it */
+    struct client_wait wait;   /* once a keyed task has ended, `until_ns` says when it is dropped */
+    struct client_txn *txn;    /* its own; while it runs, that of whoever resumed it */
+    uint64_t call_deadline_ns; /* while it is suspended: see client/deadline.h */
     struct leat_stack *stack;
     struct client_task *next, **link;
 };
@@ -66,7 +67,7 @@ struct client_tasks {
 
     /* The attached socket carries one request at a time. */
     bool socket_is_free;
-    unsigned owed_kind; /* of a reply that a stopped task left behind; 0: none */
+    unsigned owed_kind; /* of a reply that nobody waits for any more; 0: none */
     uint64_t owed_attach_count;
 };
 

@@ -94,6 +94,7 @@ static void wake_ask_for_logs(struct leat_client *client)
 
 static void wake_ask_all(struct leat_client *client)
 {
+    CLIENT_LIFT_DEADLINE(); /* it asks only once in each attach */
     if (client->wake_attach_count != client->attach_count)
         wake_ask(client);
     wake_ask_for_logs(client);

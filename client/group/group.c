@@ -263,6 +263,7 @@ int leat_group_join(struct leat_topic *topic, const char *name,
                                                        .from = LEAT_FROM_START};
     const struct topic_why why = {explanation, explanation_bytes};
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     options = options ? options : &defaults;
     topic_explain(&why, LEAT_OK, "%s", "");
     int rc = join_check(topic, options, deadline_ns, &why);
@@ -337,7 +338,13 @@ static int group_step(struct leat_group *group, uint64_t now_ns)
         if (rc == LEAT_ENOLOG)
             return rc;
     }
-    int rc = group_maintain(group, client_now_ns() + WRITE_NS);
+    /* A short timeout must not cut every renewal on a slow disk short, only a hopeless one. */
+    struct leat_log_info info;
+    uint64_t deadline_ns = client_now_ns() + WRITE_NS;
+    if (write_is_due(group, now_ns) &&
+        (leat_log_info(client, group->log.id, &info) != LEAT_OK || info.leader_node == 0))
+        deadline_ns = client_wait_end_ns(deadline_ns);
+    int rc = group_maintain(group, deadline_ns);
     now_ns = client_now_ns();
     if (rc == LEAT_OK && now_ns - group->renewed_ns < group->own.lease_ns) {
         group->look_ns = now_ns + LOOK_NS;
@@ -428,6 +435,7 @@ int leat_group_wait(struct leat_group *group, uint64_t timeout_ns, struct leat_r
     if (!client_may_wait(group->topic->client))
         return LEAT_EBLOCKS;
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     struct client_pace pace = {0};
     for (;;) {
         int rc = leat_group_next(group, ret_record, partition);

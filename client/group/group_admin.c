@@ -35,8 +35,10 @@ int leat_group_describe(struct leat_topic *topic, const char *name, uint64_t tim
                         struct leat_group_member *members, unsigned max,
                         struct leat_group_partition *partitions)
 {
+    uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     struct visit *visit;
-    int rc = visit_begin(topic, name, client_deadline(client_now_ns(), timeout_ns), &visit);
+    int rc = visit_begin(topic, name, deadline_ns, &visit);
     if (rc != LEAT_OK)
         return visit_end(visit, rc);
     struct group_state *state = &visit->log.state;
@@ -52,8 +54,10 @@ int leat_group_describe(struct leat_topic *topic, const char *name, uint64_t tim
     for (uint32_t i = 0; i < topic->count; i++) {
         /* A partition that cannot be read now leaves its offset as it is stored. */
         struct consumer_resume resume = {.offset = state->stored.places.offsets[i]};
-        (void)history_resume(topic, &state->stored, i, false, client_now_ns(), store_until_ns,
-                             &resume);
+        rc = history_resume(topic, &state->stored, i, false, client_now_ns(), store_until_ns,
+                            &resume);
+        if (rc < 0 && client_is_late(client_wait_end_ns(UINT64_MAX)))
+            return visit_end(visit, LEAT_EDEADLINE);
         partitions[i] = (struct leat_group_partition){
             .offset = resume.offset,
             .member = state->owners[i] == GROUP_NOBODY ? 0 : state->members[state->owners[i]].id};
@@ -108,6 +112,7 @@ int leat_group_reset(struct leat_topic *topic, const char *name, enum leat_from 
 {
     struct visit *visit;
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     if ((unsigned)from > LEAT_FROM_TIME)
         return LEAT_EINVAL;
     int rc = visit_begin(topic, name, deadline_ns, &visit);

@@ -71,6 +71,7 @@ int leat_group_renew(struct leat_group *group, uint64_t timeout_ns)
         return LEAT_EBLOCKS;
     struct leat_result result;
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     int rc = step_finish(group);
     if (rc == LEAT_OK)
         rc = group_write(group, WRITE_LEASE, deadline_ns, &result);
@@ -109,6 +110,8 @@ static bool lanes_have_moved(struct leat_group *group)
 
 int leat_group_commit(struct leat_group *group, uint64_t timeout_ns)
 {
+    uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     if (!client_may_wait(group->topic->client))
         return LEAT_EBLOCKS;
     struct leat_result result;
@@ -118,7 +121,7 @@ int leat_group_commit(struct leat_group *group, uint64_t timeout_ns)
     else if (group->needs_rewind)
         rc = LEAT_EINVAL;
     else if (lanes_have_moved(group))
-        rc = group_commit(group, false, client_deadline(client_now_ns(), timeout_ns), &result);
+        rc = group_commit(group, false, deadline_ns, &result);
     return rc == LEAT_EREVOKED ? client_txn_fail(group->topic->client, group->log.id, rc) : rc;
 }
 
@@ -128,6 +131,7 @@ int leat_group_commit_txn(struct leat_group *group, uint64_t timeout_ns, struct 
         return result->error = LEAT_EBLOCKS;
     struct leat_client *client = group->topic->client;
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     int rc = step_finish(group);
     if (rc == LEAT_OK)
         rc = group->needs_rewind || !client->txn || client->txn->state != TXN_OPEN

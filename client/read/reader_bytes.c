@@ -149,7 +149,7 @@ static int segment_ask(struct leat_reader *reader, const struct leat_control_req
         deadline_ns = reader->store_until_ns == READER_STORE_ONCE ? 0 : reader->store_until_ns;
     }
     while ((rc = client_ask(reader->client, request, ret_reply)) == LEAT_EVERIFYING &&
-           !reader->is_hurried && !client_is_late(deadline_ns))
+           !reader->is_hurried && !client_is_late(client_wait_end_ns(deadline_ns)))
         client_pause(&pace);
     return rc == LEAT_EAGAIN ? LEAT_ENONODE : rc;
 }

@@ -13,6 +13,7 @@ static int repair_await(struct leat_reader *reader, int rc, struct leat_record *
 {
     struct client_pace pace = {0};
     uint64_t deadline_ns = client_now_ns() + READER_PATIENCE_NS;
+    CLIENT_LIFT_DEADLINE(); /* or a short timeout would make the damage look final */
     reader->store_until_ns = READER_STORE_PATIENT;
     while (reader_is_damage(rc) && !client_is_late(deadline_ns) && reader_tell_damage(reader)) {
         client_pause(&pace);
@@ -82,6 +83,7 @@ int leat_reader_wait(struct leat_reader *reader, uint64_t timeout_ns,
     if (!client_may_wait(reader->client))
         return LEAT_EBLOCKS;
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     struct client_pace pace = {0};
     for (;;) {
         int rc = leat_reader_next(reader, ret_record);

@@ -143,6 +143,7 @@ int leat_txn_wait(struct leat_client *client, uint64_t timeout_ns, struct leat_t
     struct client_txn *txn = client->txn;
     struct client_pace pace = {0};
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     if (client_check_wait(client) != LEAT_OK)
         return client_check_wait(client);
     if (!txn || txn->state != TXN_COMMITTED)

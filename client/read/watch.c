@@ -189,6 +189,7 @@ int leat_wait_position(struct leat_client *client, uint32_t log_id, uint64_t pos
     if (!client_may_wait(client))
         return LEAT_EBLOCKS;
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     struct client_pace pace = {0};
     if ((level != LEAT_ACK_DURABLE && level != LEAT_ACK_REPLICATED) || position == UINT64_MAX)
         return LEAT_EINVAL;

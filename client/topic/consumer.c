@@ -291,6 +291,7 @@ int leat_consumer_open(struct leat_topic *topic, const char *name, enum leat_fro
         return LEAT_EBLOCKS;
     const struct topic_why why = {explanation, explanation_bytes};
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     struct consumer_log got = {0};
     topic_explain(&why, LEAT_OK, "%s", "");
     int rc = consumer_check(topic, name, from, deadline_ns, &why);
@@ -346,6 +347,7 @@ int leat_consumer_describe(struct leat_topic *topic, const char *name, uint64_t 
     struct leat_label_row label;
     struct consumer_stored stored = {0};
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     if (!leat_name_is_legal(name, LEAT_CONSUMER_NAME_BYTES, "-_"))
         return LEAT_ENOTFOUND;
     int rc = consumer_find(topic, name, &entry, &label);
@@ -361,7 +363,9 @@ int leat_consumer_describe(struct leat_topic *topic, const char *name, uint64_t 
     for (uint32_t i = 0; i < topic->count && i < max; i++) {
         /* A partition that cannot be read now leaves its offset as it is stored. */
         struct consumer_resume resume = {.offset = stored.places.offsets[i]};
-        (void)history_resume(topic, &stored, i, false, client_now_ns(), store_until_ns, &resume);
+        rc = history_resume(topic, &stored, i, false, client_now_ns(), store_until_ns, &resume);
+        if (rc < 0 && client_is_late(client_wait_end_ns(UINT64_MAX)))
+            return LEAT_EDEADLINE;
         ret_offsets[i] = resume.offset;
     }
     return LEAT_OK;
@@ -388,6 +392,7 @@ static bool reader_places(const struct leat_consumer *consumer, struct consumer_
 
 int leat_consumer_commit(struct leat_consumer *consumer, uint64_t timeout_ns)
 {
+    CLIENT_KEEP_DEADLINE(client_deadline(client_now_ns(), timeout_ns));
     if (!client_may_wait(consumer->topic->client))
         return LEAT_EBLOCKS;
     struct consumer_places places;
@@ -409,6 +414,7 @@ int leat_consumer_commit_txn(struct leat_consumer *consumer, uint64_t timeout_ns
     struct consumer_places places;
     (void)reader_places(consumer, &places);
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     int rc = consumer->needs_rewind ? LEAT_EINVAL
                                     : topic_outputs_settle(&consumer->outputs, client, deadline_ns);
     if (rc == LEAT_OK)
@@ -431,6 +437,7 @@ int leat_consumer_rewind(struct leat_consumer *consumer, uint64_t timeout_ns)
     if (!client_may_wait(consumer->topic->client))
         return LEAT_EBLOCKS;
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     uint64_t version = consumer->stored.version;
     int rc = consumer_load(consumer, deadline_ns, &(struct topic_why){0});
     if (rc == LEAT_OK && consumer->stored.version == 0)

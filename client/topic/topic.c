@@ -229,6 +229,7 @@ int topic_log_end(struct leat_client *client, uint32_t log, uint64_t deadline_ns
                   uint64_t *ret_position, uint64_t *ret_offset)
 {
     int rc;
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     do
         rc = leat_tail(client, log, LEAT_ACK_DURABLE, ret_position, ret_offset);
     while (topic_retries(client, rc, deadline_ns));

@@ -211,6 +211,7 @@ static int define(const char *socket, const struct leat_topic_info *info, bool n
 {
     struct change change = {.socket = socket, .why = {explanation, explanation_bytes}};
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     int rc = define_check(info, &change.why);
     if (rc != LEAT_OK)
         return rc;
@@ -273,6 +274,7 @@ int leat_topic_grow(const char *socket, const char *name, uint32_t partitions, u
                             .why = {explanation, explanation_bytes},
                             .request.partitions = partitions};
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     int rc = check_partitions(partitions, &change.why);
     if (rc == LEAT_OK)
         rc = change_begin(&change, name);

@@ -27,7 +27,7 @@ int topic_explain(const struct topic_why *why, int error, const char *format, ..
 bool topic_pause(uint64_t deadline_ns)
 {
     client_sleep(5 * CLIENT_MS);
-    return !client_is_late(deadline_ns);
+    return !client_is_late(client_wait_end_ns(deadline_ns));
 }
 
 int topic_catalogue_read(const char *socket, struct topic_catalogue **catalogue)

@@ -69,6 +69,7 @@ int leat_topic_offset(struct leat_topic *topic, uint32_t partition, enum leat_fr
     if (!client_may_wait(topic->client))
         return LEAT_EBLOCKS;
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     int rc = LEAT_OK;
     if (partition >= topic->count)
         return LEAT_EINVAL;

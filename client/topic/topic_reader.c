@@ -310,6 +310,7 @@ int leat_topic_reader_wait(struct leat_topic_reader *reader, uint64_t timeout_ns
     if (!client_may_wait(reader->topic->client))
         return LEAT_EBLOCKS;
     uint64_t deadline_ns = client_deadline(client_now_ns(), timeout_ns);
+    CLIENT_KEEP_DEADLINE(deadline_ns);
     struct client_pace pace = {0};
     for (;;) {
         int rc = leat_topic_reader_next(reader, ret_record, partition);

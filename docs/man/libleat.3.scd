@@ -138,6 +138,12 @@ All other functions remain supported. The pages of the core also describe varian
 The times are the longest waits, with a node that is alive and silent. A first use comes again after
 each restart of the node. Inside a call (*leat_async*(3)), every wait suspends the call instead.
 
+A function that waits for a timeout also ends its requests to the node by then. A request that begins
+near the end still gets up to 250 ms, so a timeout of 0 makes one attempt. Two waits keep their own
+time, because giving up would do harm: 2 s for the repair of a damaged segment, and 1 s for a group's
+renewal while its log has a leader. A local caller with LEAT_CALLER_QUERIES_ONLY waits up to 5 s for
+the node when it opens.
+
 [< *functions*
 :< *an ordinary client waits*
 :< *a non-blocking client*
@@ -181,7 +187,7 @@ each restart of the node. Inside a call (*leat_async*(3)), every wait suspends t
 :  for the timeout
 :  LEAT_EBLOCKS
 |  all that take a socket
-:  5 to 12 s for each request, or the timeout
+:  for the timeout; without one, 5 to 12 s for each request
 :  the same; use leat_call_start
 
 # NAMES

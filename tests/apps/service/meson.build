@@ -21,6 +21,10 @@ foreach name : ['direct', 'events', 'queries', 'unit']
     protocol: 'tap', timeout: 600, priority: 5, suite: ['apps', 'unsanitized'])
 endforeach
 
+timeouts = executable('timeouts', 'timeouts.c', dependencies: service_dep)
+test('service timeouts', python, args: files('test_service_timeouts.py'), depends: tally_depends + [timeouts],
+  env: apps_env, protocol: 'tap', timeout: 600, is_parallel: false, suite: ['apps', 'unsanitized', 'slow', 'quiet'])
+
 idle_remotes = executable('idle_remotes', 'idle_remotes.c', include_directories: inc_service_private,
   dependencies: service_dep)
 test('service remote', python, args: files('test_service_remote.py'),

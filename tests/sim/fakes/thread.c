@@ -12,6 +12,8 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "client/deadline.h"
+
 #define STACK_BYTES (256u << 10)
 #define STACKS_KEPT 64u
 #define FOR_EVER    (UINT64_MAX / 2)
@@ -44,7 +46,9 @@ static void thread_leave(void)
 {
     struct sim_thread *thread = sim_current;
     sim_current = NULL;
+    uint64_t deadline_ns = client_deadline_swap(UINT64_MAX); /* libleat keeps one for each thread */
     stack_switch(&thread->stack_pointer, scheduler_stack_pointer);
+    (void)client_deadline_swap(deadline_ns);
 }
 
 static void stack_give(struct sim_thread *thread)

@@ -135,6 +135,7 @@ struct cli_common {
     char split_hint[160]; /* for an error: an option's value seems to be split in two arguments */
     const char *config;   /* --config's file; NULL: none */
     const char *socket;   /* resolved; NULL: the library's default */
+    uint64_t timeout_ns;  /* of the command's --timeout, or its default; 0: none */
     char **operands;      /* what is not an option, in order */
     int operand_count;
     bool done;        /* nothing is left to do: exit_code is the end */
@@ -163,6 +164,9 @@ const char *cli_log_suggestion(const struct cli_common *common, const char *name
 /* ---- requests.c ---- */
 
 extern char cli_attach_refusal[128]; /* why the last attach failed */
+
+/* When a request that begins now must end, by --timeout. For client/deadline.h. */
+uint64_t cli_deadline_ns(const struct cli_common *common);
 
 /* Attaches with a small ring, for what appends little or nothing. */
 int cli_attach(const struct cli_common *common, struct leat_client **ret_client);

@@ -64,6 +64,10 @@ static int common_read(struct cli_common *common, const struct cli_option *optio
     if (option_count > 0)
         memcpy(all + 3, options, option_count * sizeof(*options));
     int exit_code = cli_arguments(common, all, option_count + 3, count, arguments);
+    for (size_t i = 0; i < option_count; i++) {
+        if (options[i].kind == CLI_SECONDS && strcmp(options[i].name, "timeout") == 0)
+            common->timeout_ns = *(const uint64_t *)options[i].to;
+    }
     if (exit_code == CLI_OK)
         warn_of_unused(common);
     if (exit_code == CLI_OK && common->config && !common->socket && !common->reads_config_itself)

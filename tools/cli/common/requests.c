@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/system/now.h"
+#include "client/deadline.h"
 #include "common/leat_view.h"
 
 #define REATTACH_NS       3000000000u
@@ -92,6 +93,13 @@ int cli_view(const struct cli_common *common, cJSON **ret_view)
     return rc == LEAT_OK ? CLI_OK : cli_fail_look(common, rc);
 }
 
+uint64_t cli_deadline_ns(const struct cli_common *common)
+{
+    uint64_t now_ns = leat_now_ns(CLOCK_MONOTONIC);
+    bool is_endless = common->timeout_ns == 0 || common->timeout_ns > UINT64_MAX - now_ns;
+    return is_endless ? UINT64_MAX : now_ns + common->timeout_ns;
+}
+
 int cli_ask_end(struct leat_client *client, uint32_t log, enum leat_ack level,
                 uint64_t *ret_position, uint64_t *ret_offset)
 {
@@ -116,6 +124,7 @@ static int tail_ask(const struct cli_common *common, uint32_t log, uint64_t *ret
     int exit_code = cli_attach(common, &client);
     if (exit_code != CLI_OK)
         return exit_code;
+    CLIENT_KEEP_DEADLINE(cli_deadline_ns(common));
     int rc = cli_ask_end(client, log, LEAT_ACK_DURABLE, ret_position, NULL);
     leat_detach(client);
     *ret_rc = rc == LEAT_EDEADLINE ? LEAT_ENOLEADER : rc;
@@ -168,6 +177,7 @@ int cli_mirror_await(const struct cli_common *common, struct leat_client *client
         if (rc != LEAT_OK && commit_pos <= reached_pos)
             return cli_fail_error(common, LEAT_ENOLEADER);
         reached_pos = commit_pos;
+        CLIENT_KEEP_DEADLINE(cli_deadline_ns(common));
         rc = leat_tail(client, log, LEAT_ACK_DURABLE, NULL, NULL);
     } while ((rc == LEAT_EDEADLINE || rc == LEAT_ENOLEADER) && !cli_interrupted);
     return CLI_OK;

@@ -118,7 +118,8 @@ static int tail_edge(const struct cli_common *common, struct tail_run *run, enum
         return cli_fail_look(common, rc);
     leat_reader_keep_compressed(reader, LEAT_KEEP_ALL);
     do {
-        rc = leat_reader_wait(reader, rc == LEAT_ENONODE ? 100000000 : 0, &record);
+        rc = rc == LEAT_ENONODE ? leat_reader_wait(reader, 100000000, &record)
+                                : leat_reader_next(reader, &record);
         if (rc == LEAT_ENONODE)
             exit_code = tail_away(run, reader);
         if (rc == LEAT_EVERIFYING)
@@ -129,7 +130,8 @@ static int tail_edge(const struct cli_common *common, struct tail_run *run, enum
     *ret_offset = rc == LEAT_OK ? record.offset : leat_reader_offset(reader);
     leat_reader_close(reader);
     run->away_ns = 0;
-    if (exit_code != CLI_OK || cli_interrupted || rc == LEAT_OK || rc == LEAT_EDEADLINE)
+    if (exit_code != CLI_OK || cli_interrupted || rc == LEAT_OK || rc == LEAT_EDEADLINE ||
+        rc == LEAT_EAGAIN)
         return exit_code;
     return cli_fail_look(common, rc);
 }

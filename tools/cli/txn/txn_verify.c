@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/deadline.h"
 #include "client/inspect.h"
 #include "dataplane/clock.h"
 #include "common/leat_cli.h"
@@ -65,6 +66,7 @@ static int tail_take(struct check *check, uint32_t log_id, uint64_t *ret_positio
 {
     uint64_t deadline_ns = leat_clock_monotonic_ns() + check->timeout_ns;
     for (;;) {
+        CLIENT_KEEP_DEADLINE(deadline_ns);
         int rc = leat_tail(check->client, log_id, LEAT_ACK_DURABLE, ret_position, NULL);
         if ((rc != LEAT_EAGAIN && rc != LEAT_EDEADLINE && rc != LEAT_ENOLEADER) ||
             leat_clock_monotonic_ns() >= deadline_ns || cli_interrupted)
@@ -254,6 +256,12 @@ static int check_report(struct check *check)
     return splits > 0 ? CLI_DAMAGE : CLI_OK;
 }
 
+static int catalogue_sync(const struct check *check)
+{
+    CLIENT_KEEP_DEADLINE(cli_deadline_ns(check->common));
+    return leat_logs_sync(check->common->socket);
+}
+
 static int check_run(struct check *check)
 {
     size_t most = leat_limits()->logs_max;
@@ -264,7 +272,9 @@ static int check_run(struct check *check)
     int exit_code = cli_attach(check->common, &check->client);
     if (exit_code != CLI_OK)
         return exit_code;
-    int rc = leat_logs_sync(check->common->socket);
+    int rc = catalogue_sync(check);
+    if (rc == LEAT_EDEADLINE && cli_timeout_cause(check->common, rc))
+        rc = LEAT_ENOLEADER;
     if (rc == LEAT_OK)
         rc = leat_logs(check->common->socket, check->entries, most, &check->count);
     if (rc != LEAT_OK)
