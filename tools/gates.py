@@ -32,7 +32,7 @@ FUZZ = [os.path.join(ROOT, "tests", "fuzz", "run")]
 SIM_FAILURES_MAX = 3  # the rest of a broken build's seeds say no more
 SEEDS_OF_ALL_ROWS = 700  # so many meet each fault that the simulator has
 # The small ring's; the others occur in a few of a thousand seeds, and planted bugs need them.
-SELDOM = {"ring_rounds", "rollbacks", "rolled_back", "txn_reads", "holds_broken"}
+SELDOM = {"ring_rounds", "rollbacks", "rolled_back", "went_back", "txn_reads", "holds_broken"}
 ON_REQUEST = {"restored", "origins"}  # need --set restore_ppm; the tests "sim restores" do that
 ENCRYPTED = {"sealed", "migrated"}  # only the profile "encryption" reaches these, and it must
 # Only the profile "topics" reaches these, and it must. It runs with small tables.

@@ -27,7 +27,7 @@ sim_sources = files(
   'checks/client_nodes.c', 'checks/footprint.c', 'checks/ledger.c', 'checks/overflows.c', 'checks/roster.c', 'checks/sealing.c',
   'checks/check_transport.c', 'checks/costs.c', 'checks/traffic.c', 'actors/senders.c', 'actors/witness.c', 'faults/stand_ins.c',
   'checks/spread.c', 'checks/check_tier.c', 'checks/check_cut.c', 'checks/check_holds.c', 'actors/backups.c',
-  'actors/watchers.c',
+  'actors/bookmarks.c', 'actors/watchers.c',
   'actors/answers.c', 'actors/client.c', 'actors/guests.c', 'actors/operator.c', 'actors/owners.c', 'actors/passing.c',
   'actors/reader.c', 'actors/reshape.c', 'actors/restore.c', 'actors/streams.c', 'actors/streams_catalogue.c',
   'actors/compressed.c', 'actors/floods.c', 'actors/streams_feeds.c', 'actors/streams_loop.c', 'actors/streams_service.c',
@@ -84,6 +84,7 @@ foreach name, run : {'seeds': [16, 48, []], 'beyond the atlas': [2, 8, ['--profi
     'compressed batches': [2, 20, ['--profile', 'membership', '--set', 'upgrade_ms=1', '--set', 'batch_ppm=500000',
       '--set', 'restore_ppm=200000']],
     'watchers': [1, 10, ['--profile', 'bare', '--set', 'watchers=2']],
+    'bookmarks': [2, 20, ['--scene', 'disaster', '--set', 'readers=4', '--set', 'upgrade_ms=1']],
     'holds': [1, 10, ['--profile', 'holds']],
     'founding': [1, 20, ['--profile', 'membership', '--set', 'upgrade_ms=1', '--set', 'new_founders=7']],
     'service topics': [1, 10, ['--scene', 'topics', '--set', 'upgrade_ms=1', '--set', 'safety_ms=2000']],
@@ -94,7 +95,7 @@ foreach name, run : {'seeds': [16, 48, []], 'beyond the atlas': [2, 8, ['--profi
   test('sim ' + name, leat_sim, args: args + [run[0].to_string(), '--seed', '1'], timeout: 600, priority: 3,
     suite: ['sim', 'unsanitized'])
   test('sim ' + name + ', further seeds', leat_sim, args: args + [run[1].to_string(), '--seed', (run[0] + 1).to_string()],
-    timeout: 600, suite: name in ['beyond the atlas', 'holds', 'service topics', 'compressed batches'] ?
+    timeout: 600, suite: name in ['beyond the atlas', 'bookmarks', 'holds', 'service topics', 'compressed batches'] ?
       ['sim', 'unsanitized', 'slow'] : 'long')
 endforeach
 test('sim sparse arenas, fresh seeds', leat_sim,

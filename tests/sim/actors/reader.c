@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "aim.h"
+#include "bookmarks.h"
 #include "check.h"
 #include "cluster.h"
 #include "draw.h"
@@ -62,6 +63,7 @@ struct follower {
     uint64_t least;
     struct shown shown[SHOWN_MAX]; /* at the replicated level, and not proved yet */
     unsigned shown_count;
+    struct leat_bookmark resumed; /* offset 0: it was not opened at one, or that is checked */
 };
 
 static struct {
@@ -113,7 +115,9 @@ static void rolled_back(struct follower *self, const struct leat_reader *reader)
 {
     unsigned kept = 0;
     reached.rolled_back++;
-    if (self->level == LEAT_ACK_DURABLE)
+    if (self->resumed.offset > 0)
+        bookmarks_went_back(self->node, self->log, &self->resumed);
+    else if (self->level == LEAT_ACK_DURABLE)
         world_fail("C7", "a reader of log %u on node %u at the durable level is rolled back",
                    self->log, self->node + 1);
     self->least = leat_reader_offset(reader);
@@ -164,6 +168,8 @@ static bool follow_once(struct follower *self, struct leat_reader *reader)
     if (rc == LEAT_OK) {
         record_look(self, &record);
         retreat_look(self, reader, record.offset);
+        if (self->level == LEAT_ACK_DURABLE)
+            bookmarks_note(self->log, reader, &record);
         rest(self, reader, record.position);
     } else if (rc == LEAT_EROLLBACK)
         rolled_back(self, reader);
@@ -174,6 +180,10 @@ static bool follow_once(struct follower *self, struct leat_reader *reader)
                    self->log, self->node + 1);
     else if (rc != LEAT_EAGAIN && rc != LEAT_EVERIFYING && rc != LEAT_ENONODE)
         return false;
+    if (self->resumed.offset > 0 && !reader->resume) {
+        self->resumed.offset = 0;
+        reached.resumed++;
+    }
     if (rc != LEAT_OK)
         thread_sleep(world_exponential(STREAM_CLIENTS, 3 * SIM_MS));
     return true;
@@ -194,8 +204,17 @@ static void follow(struct follower *self)
                       : 0;
     self->expected = LEDGER_NOWHERE;
     self->shown_count = 0;
-    if (leat_reader_open(self->client, self->log, from, self->least, self->level, &reader) !=
-        LEAT_OK)
+    const struct leat_bookmark *bookmark = from == LEAT_FROM_OFFSET &&
+                                                   self->level == LEAT_ACK_DURABLE &&
+                                                   world_chance(STREAM_READS, 500000)
+                                               ? bookmarks_choose(self->log)
+                                               : NULL;
+    self->resumed = bookmark ? *bookmark : (struct leat_bookmark){0};
+    if (bookmark)
+        self->expected = self->least = bookmark->offset;
+    if ((bookmark ? leat_reader_open_at(self->client, self->log, &self->resumed, &reader)
+                  : leat_reader_open(self->client, self->log, from, self->least, self->level,
+                                     &reader)) != LEAT_OK)
         return;
     while (!all.stop && world.now_ns < self->until_ns && follow_once(self, reader))
         leat_poll(self->client, NULL, 0); /* attaches again when the node is back */

@@ -38,6 +38,8 @@
     X(followed)                                                                                    \
     X(ring_rounds)                                                                                 \
     X(rolled_back)                                                                                 \
+    X(resumed)                                                                                     \
+    X(went_back)                                                                                   \
     X(batches)                                                                                     \
     X(compressed)                                                                                  \
     X(packed)                                                                                      \

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "bookmarks.h"
 #include "check_private.h"
 #include "client.h"
 #include "faults.h"
@@ -382,7 +383,23 @@ static void *append_main(void *context)
     uint32_t id = (uint32_t)(uintptr_t)context;
     const char *socket = cluster_socket(sim_current->process->host->number);
     all.logs[id].is_appended = socket && operator_append(socket, id);
+    if (all.logs[id].is_appended)
+        bookmarks_audit(sim_current->process->host->number, id);
     all.is_busy = false;
+    return NULL;
+}
+
+static void *probe_main(void *context)
+{
+    unsigned node = sim_current->process->host->number;
+    uint32_t id = (uint32_t)(uintptr_t)context;
+    const struct node_worker *worker = check_workers[node][0];
+    uint64_t incarnation = worker ? worker->env.incarnation : 0;
+    bool serves = bookmarks_log_serves(node, id);
+    worker = check_workers[node][0];
+    if (serves && worker && worker->env.incarnation == incarnation &&
+        !recovery_is_applied(worker->env.recovery, worker->catalogue.committed))
+        world_fail("HI4", "node %u serves log %u under its old history id", node + 1, id);
     return NULL;
 }
 
@@ -395,6 +412,8 @@ bool disaster_is_over(const char **ret_why)
     if (world.now_ns - all.started_ns < CRASHES_NS) {
         if (any(20) == 0)
             (void)(any(2) ? cluster_kill(node) : cluster_power_cut(node));
+        else if (all.survives[node->host.number] && node->process && any(4) == 0)
+            process_start(&node->host, probe_main, (void *)(uintptr_t)(1 + any(draw.logs)));
         return false;
     }
     *ret_why = "a node table does not list exactly the survivors, or forgets a lost id";

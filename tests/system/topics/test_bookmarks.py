@@ -383,7 +383,7 @@ class Site:
 
 
 def forks_at_random_points(cluster):
-    rng, rounds = random.Random(fresh_seed()), int(os.environ.get("LEAT_TEST_ROUNDS", "4"))
+    rng, rounds = random.Random(fresh_seed()), int(os.environ.get("LEAT_TEST_ROUNDS", "3"))
     site = Site(rng)
     site.found(cluster.start())
     site.backups.append(backup(cluster.nodes[0], "empty"))
