@@ -202,6 +202,12 @@ node without a replica, *tail* reads older segments from a replica.
 	Like *--consumer*, but shares the topic's partitions with the group's other members. They take
 	over the partitions of a member that dies or pauses when its lease ends, after 10 s by default.
 
+*--bookmark* _FILE_
+	Like *--consumer*, but keeps the place in _FILE_ (*leat_bookmark*(3)). *--from* applies only if
+	_FILE_ is missing or empty. If a restore or a forced recovery has undone records that were
+	printed, *tail* names the offset from which they are void, goes on there, and exits with 1.
+	*--json* then prints an object with _rollback_offset_, and for a topic _partition_.
+
 *--null* _MARK_
 	Prints _MARK_ for a null value.
 
@@ -218,7 +224,7 @@ node without a replica, *tail* reads older segments from a replica.
 	control characters other than tabs and line ends, for example as \\x1b.
 	*--lines* _N_ also means *-n* _N_, as in *tail*(1). An object has _offset_, _position_,
 	_time_ns_, and _data_ or, if that is not UTF-8, _data_base64_. Records that share a frame have
-	the same _position_, so resume and deduplicate by _offset_.
+	the same _position_, so identify them by _offset_.
 
 If the node stops answering, *tail* waits for 10 s and then exits with 3, naming the first missing
 offset. With *-f* it waits indefinitely. If records are trimmed before *tail* reaches them, or
@@ -384,11 +390,12 @@ service-operations.md has the procedures.
 	appends nothing. It exits with 1 if a query fails, and never with 4. The options are those of
 	*service call*. *--json* prints reply or reply_base64.
 
-*service events* _NAME_ [*--from* _WHERE_] [*-f*|*--follow*] [*--count* _N_]
+*service events* _NAME_ [*--from* _WHERE_] [*--bookmark* _FILE_] [*-f*|*--follow*] [*--count* _N_]
 	Prints the offset, key and value of each event, separated by tabs. _WHERE_ is *start*, *end*, an
 	offset or a time, as for *tail*. *--json* prints offset, time_ns, session, command_offset, key
 	or key_base64, and data or data_base64. If an operator has made output void, it says so, goes
 	on, and exits with 1. *--json* then prints offset and void_offset, the ends of that output.
+	*--bookmark* resumes as for *tail*.
 
 	Each event is one line: LF and CR are printed as \\n and \\r, and a tab in a key as \\t. A
 	terminal also gets other control characters escaped. *--json* gives the exact bytes.

@@ -26,7 +26,7 @@ record. Set _output->size_ to the size of the struct first. Any thread may call 
 
 An event's key, value, offset and time are those of its record. _output->command_offset_ is the
 offset of the record in NAME.in that caused it. _output->session_ is the session whose caller gets
-the event too, or 0. To resume, read from the offset behind the last record.
+the event too, or 0. To resume later, store the reader's bookmark (*leat_bookmark*(3)).
 
 # ERRORS
 

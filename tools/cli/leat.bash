@@ -59,7 +59,7 @@ _leat() {
     append) options='--log --ack --lines --length-prefix --raw --size --batch --if-offset --writer-epoch --timeout
       --in-flight --quiet --topic --key --key-separator --header --null --create-time' ;;
     tail) options='--log --from --last --count --follow --level --raw --lines --length-prefix --topic --consumer
-      --group --lease --null --key-separator' logs=true ;;
+      --group --lease --bookmark --null --key-separator' logs=true ;;
     tail-position) options=--level logs=true ;;
     lock) options='--server --lease --wait --user --tls --tls-ca' ;;
     fence) options=--timeout logs=true ;;
@@ -89,7 +89,7 @@ _leat() {
     'service configure') options='--retention-bytes --retention-age --snapshot-bytes --snapshot-age --output-retention-bytes --output-retention-age --size-limit' ;;
     'service ls' | services) options=--names ;;
     'service call' | 'service query') options='--raw --timeout --gateways --user --password-file --ca-file --tls' ;;
-    'service events') options='--from --follow --count' ;;
+    'service events') options='--from --bookmark --follow --count' ;;
     'service discard' | 'service sessions' | 'service close') options=--timeout ;;
     'service snapshot') options='--force --timeout' ;;
     'service skip') options='--timer --session --command --timeout' ;;

@@ -9,8 +9,8 @@
  *     leat_reader_headers(reader, &header, 1);
  *     if (leat_output_decode(&header, &output) == 1) ...
  *
- * An event's key, value, offset and time are those of its record. To resume, read from the offset
- * behind the last record. leat/stream.h explains `size`.
+ * An event's key, value, offset and time are those of its record. To resume later, store the
+ * reader's bookmark (leat/bookmark.h). leat/stream.h explains `size`.
  */
 #ifndef LEAT_OUTPUT_H
 #define LEAT_OUTPUT_H

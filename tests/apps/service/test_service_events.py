@@ -40,6 +40,9 @@ def it_prints_events_and_resumes(cluster):
     same(printed(service), lines, "all events")
     same(printed(service, "--from", events[1].offset + 1, "--count", 1), lines[2:3], "the next event")
     same(printed(service, "--from", "end"), [], "the events from now on")
+    place = "--bookmark", f"{cluster.dir}/place"
+    same([printed(service, *place, "--count", 2), printed(service, *place), printed(service, *place)],
+         [lines[:2], lines[2:], []], "the events from a bookmark")
     times = {record.offset: record.time_ns for record in service.records("out")}
     same(list(map(json.loads, printed(service, "--json"))),
          [{"offset": event.offset, "time_ns": times[event.offset], "session": event.session,

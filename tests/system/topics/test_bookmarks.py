@@ -12,9 +12,9 @@ import struct
 import sys
 
 import folders  # noqa: F401
-from cluster import check, run_tests, watched
+from cluster import check, read_file, run_tests, watched, write_file
 from followers import Bookmark, Feed, Follower, LogReader, TopicReader, bookmarks_of, log_feed, packed
-from members import ask, healthy, run, settings, until
+from members import ask, healthy, refused, run, settings, until
 from readers import DURABLE, attach, call, make
 from tap import fresh_seed
 from test_backup_verdicts import Gateway
@@ -22,7 +22,7 @@ from test_compaction import KEYED, is_trimmed, keeper
 from test_owners import ABORT, COMMIT, TXN, fill, put, record, same
 from test_recover import lose, recover, recover_all
 from test_restore import copy, restore
-from test_topics import topic
+from test_topics import records, topic
 
 SOURCES = LogReader, log_feed, TopicReader, Feed
 OF_TOPICS = TopicReader, Feed
@@ -103,6 +103,35 @@ def a_restore_takes_readers_back_to_the_fork(cluster):
     audit(node, beyond, [])
     restore_topic(node, dest)
     audit(node, beyond, [(0, 0)])  # the backup is of an older history than their bookmarks
+
+
+def leat_tail_keeps_bookmarks(cluster):
+    node = cluster.start()
+    places = {source: os.path.join(cluster.dir, source[1]) for source in (("--log", "t.0"), ("--topic", "t"))}
+
+    def tail(source, *words, code=0):
+        return [row.get("offset", row) for row in records(node, *source, "--bookmark", places[source], *words, code=code)]
+    topic(node, "t", 1)
+    write(node, 4)
+    dest = backup(node)
+    write(node, 4)
+    for source in places:
+        same([tail(source, "--from", 1, "--count", 2), tail(source, "--from", 1), tail(source)], [[1, 2], [3, 4, 5, 6, 7], []])
+    restore_topic(node, dest)
+    check(b"beyond the end of partition 0" in run(node, "tail", "--topic", "t", "--from", 8).stderr, "no warning")
+    write(node, 5)
+    for source, partition in zip(places, ({}, {"partition": 0})):
+        same([tail(source, code=1), tail(source)], [[{"rollback_offset": 4} | partition, 4, 5, 6, 7, 8], []])
+
+    of_log, of_topic = places.values()
+    refused(node, "tail", "--topic", "t", "--bookmark", of_log, saying=["of log t.0, not of topic t"])
+    for damage in lambda text: text[:-9], lambda text: text[:-9] + "ffffffff\n", lambda text: "notes\n":
+        write_file(path := of_topic + ".damaged", text := damage(read_file(of_topic)))
+        refused(node, "tail", "--topic", "t", "--bookmark", path, saying=["not a bookmark file"])
+        same(read_file(path), text)
+    refused(node, "tail", "t.0", "--bookmark", of_log + ".missing/file", saying=["cannot write"])
+    refused(node, "tail", "t.0", "--bookmark", "/dev/null", saying=["regular file"], code=2)
+    refused(node, "tail", "t.0", "--bookmark", of_log, "-n", 1, saying=["last N records"], code=2)
 
 
 def a_reader_that_has_read_nothing_has_a_witness(cluster):
@@ -408,6 +437,7 @@ def at_level_7(count=1):
 
 TESTS = [
     ("a restore takes readers back to the fork", a_restore_takes_readers_back_to_the_fork, at_level_7()),
+    ("leat tail keeps bookmarks", leat_tail_keeps_bookmarks, at_level_7()),
     ("a reader that has read nothing has a witness", a_reader_that_has_read_nothing_has_a_witness, at_level_7()),
     ("a lost verdict makes a reader start over", a_lost_verdict_makes_a_reader_start_over, at_level_7()),
     ("a changed verdict is noticed behind a witness", a_changed_verdict_is_noticed_behind_a_witness, at_level_7()),

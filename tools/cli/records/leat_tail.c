@@ -10,8 +10,8 @@
 
 #include "base/system/now.h"
 #include "leat/owner.h"
+#include "records/tail_bookmarks.h"
 #include "records/verdicts.h"
-#include "topic/leat_topic.h"
 
 static const char help[] =
     "usage: leat tail [LOG] [OPTION...]\n"
@@ -29,6 +29,9 @@ static const char help[] =
     "                   ones each second and at the end; --from places a new consumer\n"
     "  --group NAME     the same, and share the topic's partitions with the group's other members\n"
     "  --lease TIME     how long they wait for this member if it dies or pauses [10s]\n"
+    "  --bookmark FILE  the same as --consumer, but keep the place in FILE. If a restore has "
+    "undone\n"
+    "                   records that were printed, it says so, goes back, and exits with 1\n"
     "  --level LEVEL    what counts as committed: durable or replicated [durable]\n"
     "  --raw            print the records' bytes unchanged [default, except on a terminal]\n"
     "  --lines [N]      add a newline to records that lack one [default on a terminal];\n"
@@ -65,6 +68,7 @@ struct tail_run {
     const struct cli_tail_topic *options;
     bool torn; /* what was printed is not what the log is: some is missing, or was taken back */
     uint64_t away_ns; /* the node does not give what there is since then; 0: it does */
+    struct tail_bookmarks bookmarks;
 };
 
 /* ---- reading ---- */
@@ -78,6 +82,8 @@ static int tail_away(struct tail_run *run, const struct leat_reader *reader)
         run->away_ns = now;
     if (run->follow || now - run->away_ns < AWAY_NS)
         return CLI_OK;
+    if (tail_bookmarks_explain_wait(&run->bookmarks, run->client) != CLI_OK)
+        return CLI_FAILED;
     return cli_fail(CLI_UNREACHABLE, LEAT_ENONODE,
                     "tail: the node stopped answering: the records from offset "
                     "%" PRIu64 " on were not printed",
@@ -88,6 +94,11 @@ static int tail_away(struct tail_run *run, const struct leat_reader *reader)
 static void tail_moved(struct tail_run *run, const struct leat_reader *reader, int rc)
 {
     char text[256];
+    if (rc == LEAT_EROLLBACK && run->level == LEAT_ACK_DURABLE) {
+        tail_bookmarks_went_back(&run->bookmarks, CLI_NO_PARTITION, leat_reader_offset(reader));
+        run->torn = true;
+        return;
+    }
     fflush(stdout);
     snprintf(text, sizeof(text), "%s; going on at offset %" PRIu64,
              rc == LEAT_EVERIFYING ? "waiting for the node to fetch or verify a segment"
@@ -212,6 +223,8 @@ static int tail_all(const struct cli_common *common, struct tail_run *run,
         bool end = false;
         if (run->follow)
             cli_watch_contact(common, run->client, &contact);
+        if (tail_bookmarks_store(&run->bookmarks, reader, NULL, false) != CLI_OK)
+            return CLI_FAILED;
         int rc = leat_reader_next(reader, &record);
         if (rc == LEAT_ENONODE || (rc == LEAT_EAGAIN && run->follow)) {
             fflush(stdout);
@@ -262,18 +275,25 @@ static int tail_read(const struct cli_common *common, struct tail_run *run)
     struct leat_reader *reader;
     enum leat_from from;
     uint64_t value;
-    int exit_code = tail_place(common, run, &from, &value);
+    int exit_code = tail_bookmarks_load(common, run->options, &run->bookmarks);
+    if (run->bookmarks.count > 0) /* any trim is then a loss */
+        run->start = (struct cli_start){.kind = CLI_START_OFFSET};
+    if (exit_code == CLI_OK)
+        exit_code = tail_place(common, run, &from, &value);
     if (exit_code != CLI_OK)
         return exit_code;
-    int rc = leat_reader_open(run->client, run->log, from, value, run->level, &reader);
+    int rc = run->bookmarks.count > 0
+                 ? leat_reader_open_at(run->client, run->log, run->bookmarks.all, &reader)
+                 : leat_reader_open(run->client, run->log, from, value, run->level, &reader);
     if (rc != LEAT_OK)
-        return cli_fail_look(common, rc);
+        return tail_bookmarks_refused(&run->bookmarks, rc);
     reader_heed_verdicts(reader, 0);
     exit_code = tail_all(common, run, reader);
     if (!run->follow)
         cli_warn_if_undecided(common, reader, run->log);
+    int stored = tail_bookmarks_store(&run->bookmarks, reader, NULL, true);
     leat_reader_close(reader);
-    return exit_code;
+    return exit_code != CLI_OK ? exit_code : stored;
 }
 
 /* `lines` is the value of --lines, which tail(1) uses for -n. */
@@ -317,6 +337,13 @@ static int tail_check(struct cli_common *common, const char *log, struct cli_tai
         return cli_usage(common, "--group needs --topic, and excludes --consumer");
     if (tail->lease_ns != 0 && !tail->group)
         return cli_usage(common, "--lease needs --group");
+    if (tail->bookmark && (tail->consumer || tail->group))
+        return cli_usage(common, "expected at most one of --bookmark, --consumer and --group");
+    if (tail->bookmark && (tail->level != LEAT_ACK_DURABLE || tail->start.kind == CLI_START_LAST ||
+                           tail->start.kind == CLI_START_SKIP))
+        return cli_usage(common,
+                         "--bookmark reads at --level durable only, and cannot start at the "
+                         "last N records: use --from with start, end, an offset or a time");
     if ((tail->consumer || tail->group) &&
         (tail->start.kind == CLI_START_LAST || tail->start.kind == CLI_START_SKIP))
         return cli_usage(common, "a consumer cannot start at the last N records: use --from with "
@@ -342,6 +369,7 @@ int cli_tail(int count, char **arguments)
         {"topic", CLI_TEXT, &tail.topic, NULL},
         {"consumer", CLI_TEXT, &tail.consumer, NULL},
         {"group", CLI_TEXT, &tail.group, NULL},
+        {"bookmark", CLI_TEXT, &tail.bookmark, NULL},
         {"lease", CLI_SECONDS, &tail.lease_ns, &has_lease},
         {"null", CLI_TEXT, &tail.output.null_mark, NULL},
         {"from", CLI_TEXT, &from, &tail.has_start},

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "dataplane/clock.h"
+#include "records/tail_bookmarks.h"
 #include "records/verdicts.h"
-#include "topic/leat_topic.h"
 
 #define TIMEOUT_NS (10 * CLI_SECOND_NS)
 #define COMMIT_NS  CLI_SECOND_NS /* between two commits of a consumer */
@@ -32,6 +32,7 @@ struct tail {
     uint64_t away_ns;   /* since when the node has not given what there is; 0: it does */
     uint64_t waited_ns; /* when it last said that it waits for a segment */
     bool has_gap;       /* records are missing from the output, or were taken back */
+    struct tail_bookmarks bookmarks;
 };
 
 /* ---- where to begin ---- */
@@ -134,6 +135,23 @@ static void warn_of_missing(const struct tail *tail)
     cli_warn_if_restoring(tail->common, logs, leat_topic_partitions(tail->topic));
 }
 
+/* Such an offset may stem from before a restore. */
+static void warn_if_beyond_end(const struct tail *tail)
+{
+    uint64_t offset = tail->options->start.value, end = 0;
+    for (uint32_t i = 0; i < leat_topic_partitions(tail->topic); i++) {
+        if (leat_topic_offset(tail->topic, i, LEAT_FROM_END, 0, WAIT_NS, &end) != LEAT_OK)
+            return; /* a missing leader has its own warning */
+        if (end >= offset)
+            continue;
+        cli_say(CLI_OK,
+                "tail: --from %" PRIu64 " is beyond the end of partition %" PRIu32
+                ": its next offset is %" PRIu64,
+                offset, i, end);
+        return;
+    }
+}
+
 static int reader_open(struct tail *tail)
 {
     const struct cli_start *start = &tail->options->start;
@@ -148,12 +166,17 @@ static int reader_open(struct tail *tail)
     }
     if (tail->options->consumer)
         return consumer_open(tail, from);
-    int rc = leat_topic_reader_open(tail->topic, from, start->value, tail->options->level,
-                                    &tail->reader);
+    const struct tail_bookmarks *saved = &tail->bookmarks;
+    int rc = saved->count > 0
+                 ? leat_topic_reader_open_at(tail->topic, saved->all, saved->count, &tail->reader)
+                 : leat_topic_reader_open(tail->topic, from, start->value, tail->options->level,
+                                          &tail->reader);
     if (rc == LEAT_EAGAIN)
         warn_of_missing(tail);
     if (rc != LEAT_OK)
-        return cli_fail_look(tail->common, rc);
+        return tail_bookmarks_refused(saved, rc);
+    if (saved->count == 0 && start->kind == CLI_START_OFFSET && start->value > 0)
+        warn_if_beyond_end(tail);
     return start->kind == CLI_START_LAST || start->kind == CLI_START_SKIP ? seek_by_count(tail)
                                                                           : CLI_OK;
 }
@@ -274,6 +297,8 @@ static int note_away(struct tail *tail, int error)
         return cli_fail(CLI_FAILED, error,
                         "tail: the group's log takes no appends, so some records were not printed: "
                         "see leat health");
+    if (tail_bookmarks_explain_wait(&tail->bookmarks, tail->client) != CLI_OK)
+        return CLI_FAILED;
     return cli_fail(CLI_UNREACHABLE, LEAT_ENONODE,
                     "tail: the node stopped answering: some records were not printed");
 }
@@ -290,13 +315,19 @@ static void note_wait(struct tail *tail)
 
 static void note_move(struct tail *tail, uint32_t partition, int error)
 {
+    const struct leat_reader *reader = reader_of(tail, partition); /* NULL: it no longer exists */
     tail->has_gap = true;
+    if (error == LEAT_EROLLBACK && tail->bookmarks.path) {
+        tail_bookmarks_went_back(&tail->bookmarks, partition,
+                                 reader ? leat_reader_offset(reader) : 0);
+        return;
+    }
     cli_fail(CLI_FAILED, error, "tail: partition %" PRIu32 ": %s; going on at offset %" PRIu64,
              partition,
              error == LEAT_EROLLBACK && (tail->group || tail->consumer)
                  ? "a restore or a forced recovery has undone consumed records"
                  : leat_error_text(error),
-             leat_reader_offset(reader_of(tail, partition)));
+             leat_reader_offset(reader));
 }
 
 /* CR1: a partition does not end within its compacted records. */
@@ -314,9 +345,10 @@ static int fail_stale(const struct tail *tail, uint32_t partition)
                     ": the reader fell behind by more than --tombstone-age, and may have missed "
                     "deletions: start over%s",
                     partition,
-                    tail->group      ? " with leat group reset"
-                    : tail->consumer ? " after leat consumer rm"
-                                     : "");
+                    tail->bookmarks.path ? " after deleting the bookmark file"
+                    : tail->group        ? " with leat group reset"
+                    : tail->consumer     ? " after leat consumer rm"
+                                         : "");
 }
 
 /* CR2. A reader that began at an offset goes on after its first LEAT_ESTALE, unless it fell behind.
@@ -382,6 +414,8 @@ static int read_all(struct tail *tail)
            tail->printed < tail->options->count) {
         if (tail->options->follow)
             cli_watch_contact(tail->common, tail->client, &contact);
+        if (tail_bookmarks_store(&tail->bookmarks, NULL, tail->reader, false) != CLI_OK)
+            return CLI_FAILED;
         int exit_code = read_one(tail, &is_done);
         if (exit_code != CLI_OK)
             return exit_code;
@@ -412,9 +446,14 @@ int cli_tail_topic(const struct cli_common *common, const struct cli_tail_topic 
         exit_code = rc == LEAT_OK ? CLI_OK : cli_fail_look(common, rc);
     }
     if (exit_code == CLI_OK)
-        exit_code = reader_open(&tail);
+        exit_code = tail_bookmarks_load(common, options, &tail.bookmarks);
     if (exit_code == CLI_OK)
+        exit_code = reader_open(&tail);
+    if (exit_code == CLI_OK) {
         exit_code = read_all(&tail);
+        int stored = tail_bookmarks_store(&tail.bookmarks, NULL, tail.reader, true);
+        exit_code = exit_code != CLI_OK ? exit_code : stored;
+    }
     leat_group_leave(tail.group);
     if (tail.consumer)
         leat_consumer_close(tail.consumer);

@@ -11,25 +11,29 @@
 #include "service/service.h"
 
 static const char help[] =
-    "usage: leat service events NAME [--from WHERE] [--follow] [--count N] [--json]\n"
+    "usage: leat service events NAME [--from WHERE] [--bookmark FILE] [-f] [--count N] [--json]\n"
     "\n"
     "Prints the service's events, without its replies. Each line has the offset, the key and the\n"
-    "value, separated by tabs. To resume, give --from the last offset plus 1. If an operator has\n"
-    "made output void, it says so, goes on, and exits with 1.\n"
+    "value, separated by tabs. If an operator has made output void, or a restore has undone "
+    "events\n"
+    "before the bookmark, it says so, goes on, and exits with 1.\n"
     "\n"
     "A line break, and a tab in a key, are printed as \\n, \\r and \\t. A terminal also gets "
     "other\n"
     "control characters escaped. --json gives the exact bytes.\n"
     "\n"
     "  --from WHERE  start, end, an offset, or a time as for leat tail [start]\n"
+    "  --bookmark FILE  resume at the place in FILE, and store the new one each second and at\n"
+    "                the end; --from applies only if FILE is new\n"
     "  -f, --follow  keep waiting for new events\n"
     "  --count N     stop after N events\n"
     "  --json        print one JSON object per event: offset, time_ns, session, command_offset,\n"
     "                key and data (or key_base64 and data_base64 if they are not UTF-8). Void\n"
-    "                output gives an object with offset and void_offset\n"
+    "                output gives an object with offset and void_offset, and a restore one\n"
+    "                with rollback_offset\n"
     "\n"
     "example:\n"
-    "  leat service events exchange --from end -f\n";
+    "  leat service events exchange --bookmark exchange.place -f\n";
 
 static void put_json(const struct leat_record *record, const struct leat_output *event,
                      struct span key)
@@ -105,6 +109,7 @@ int cli_service_events(int count, char **arguments)
     struct cli_tail_topic tail = {.count = UINT64_MAX, .level = LEAT_ACK_DURABLE, .put = put_event};
     const char *from = "start";
     const struct cli_option options[] = {{"from", CLI_TEXT, &from, NULL},
+                                         {"bookmark", CLI_TEXT, &tail.bookmark, NULL},
                                          {"follow", CLI_FLAG, &tail.follow, NULL},
                                          {"count", CLI_NUMBER, &tail.count, NULL}};
     int exit_code = cli_read(&common, options, COUNT(options), count, arguments);

@@ -159,6 +159,7 @@ struct cli_tail_topic {
     const char *topic;    /* NULL: `log` is read */
     const char *consumer; /* NULL: none */
     const char *group;    /* likewise */
+    const char *bookmark; /* the file; likewise */
     uint64_t lease_ns;    /* 0: the default */
     uint32_t log;
     struct cli_start start;
