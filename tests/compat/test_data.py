@@ -276,6 +276,20 @@ def purged_restores(cluster):
     check(row["key"] == "second", f"a consumer within the image goes on at {row}")
 
 
+def bookmarks_resume(cluster):
+    def resumed(name, code):
+        path = shutil.copy(HERE / "bookmarks" / name, cluster.dir)
+        done = members.run(node, "tail", "--topic", "t", "--bookmark", path, "--json", code=code)
+        return [row.get("data", row.get("rollback_offset")) for row in map(json.loads, done.stdout.splitlines())]
+    unpack_nodes(cluster, "bookmarks")
+    node, = start(cluster)
+    members.healthy(node)
+    owners.same([resumed("kept", 0), resumed("lost", 1)], [["new\n"], [2, "new\n"]])
+    leat(node, "topic", "rm", "t", "--yes")
+    leat(node, "restore", unpack_backup(cluster, "bookmarks"))
+    owners.same([resumed("kept", 0), resumed("lost", 1)], [[], [2]])
+
+
 def backup5_restores(cluster):
     shutil.unpack_archive(HERE / "backup5" / "completions.tar.xz", cluster.dir)
     completions_restore(cluster.start(), cluster.dir + "/backup")
@@ -311,6 +325,7 @@ sys.exit(run_tests([case(release, *how) for release in RELEASES for how in (
     ("backup format 4 restores", backup4_restores, members.settings(1)),
     ("backup format 5 restores", backup5_restores, members.settings(1)),
     ("an image with a purged tombstone restores", purged_restores, members.settings(1)),
+    ("stored bookmarks and a stored fork resume", bookmarks_resume, members.settings(0)),
     ("a founding record opens", founding_record_opens, members.settings(0)),
     ("arena version 4 opens", arena4_opens, members.settings(0)),
     ("storage format 11 opens", format11_opens, members.settings(0)),
