@@ -222,7 +222,11 @@ func TestServedReadFailsAlone(t *testing.T) {
 	server := must(NewServer(client, "echo", func() *quitter { return &quitter{} }, ServerOptions{}))
 	serving, stop := context.WithTimeout(ctx, 2*time.Minute)
 	ended := make(chan error)
-	go func() { ended <- server.Run(serving) }()
+	go func() {
+		err := errors.New("Run has not returned")
+		defer func() { ended <- err }()
+		err = server.Run(serving)
+	}()
 	for way, want := range map[string]error{"Goexit": ErrRejected, "panic": ErrRejected, "fine": nil} {
 		expect(t, server.Read(serving, func(q *quitter) { _, _ = q.Query([]byte(way), 0) }), want)
 	}
