@@ -8,6 +8,18 @@
 #include "bookmark/bookmark_private.h"
 #include "topic/consumer_private.h"
 
+/* A trimmed record is looked for only once. An idle partition would pay for every bookmark. */
+static bool witness_look_up(struct leat_reader *reader, uint64_t end,
+                            struct reader_witness *ret_witness)
+{
+    if (!reader->arena || end == reader->trimmed_end)
+        return false;
+    int rc = witness_read(reader, end, READER_STORE_NEVER, ret_witness);
+    if (rc == LEAT_ETRIMMED)
+        reader->trimmed_end = end;
+    return rc == LEAT_OK;
+}
+
 /* False: it cannot be had without waiting. */
 static bool witness_find(struct leat_reader *reader, uint64_t end)
 {
@@ -19,7 +31,7 @@ static bool witness_find(struct leat_reader *reader, uint64_t end)
         found = (struct reader_witness){
             end, reader->last_given.time_ns,
             witness_hash(reader->stored.bytes, reader->stored.length_bytes, reader->is_keyed)};
-    else if (!reader->arena || witness_read(reader, end, READER_STORE_NEVER, &found) != LEAT_OK)
+    else if (!witness_look_up(reader, end, &found))
         return false;
     if (is_last_given && found.time_ns != reader->last_given.time_ns)
         return false; /* the node has replaced its copy */

@@ -132,6 +132,7 @@ struct leat_reader {
     uint64_t begin_offset;                     /* first here */
     uint64_t relied_end; /* what it gave depends on records below this; 0: on no later ones */
     struct reader_witness witness; /* of its last bookmark */
+    uint64_t trimmed_end;          /* of the last witness that was found trimmed */
     uint64_t history, history_end; /* that history has what it read below that offset */
     bool is_rewritten;             /* LEAT_ARENA_HISTORY_REWRITTEN was seen */
 };
