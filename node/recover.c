@@ -323,8 +323,9 @@ int leat_node_report(const struct leat_config *config, const char *path, char *e
 {
     const struct refusal refusal = {error, error_bytes};
     struct recovery_report *report = calloc(1, sizeof(*report));
-    int rc = report ? report_make(config, report, refusal)
-                    : refuse(refusal, LEAT_ENOMEM, "out of memory");
+    if (!report)
+        return refuse(refusal, LEAT_ENOMEM, "out of memory");
+    int rc = report_make(config, report, refusal);
     if (rc == LEAT_OK)
         rc = file_write(path, report, REPORT_BYTES, &report->commits, refusal);
     free(report);

@@ -91,8 +91,8 @@ class Feed:
         self.client, self.unread, answer = client, [], (c_uint64 * 7)(56)
         topic, marks = ctypes.create_string_buffer(name.encode()), ctypes.create_string_buffer(packed(bookmarks))
         log = ask(node, "log", "info", f"{name}.0")["log"] if is_log else 0
-        options = struct.pack("IIPPPIIQIIQPQ", 80, 0, 0 if is_log else ctypes.addressof(topic), 0, 0, log, 0, 0, 0, 0, 0,
-                              ctypes.addressof(marks), max(len(bookmarks), is_log))
+        options = struct.pack("IIPPPIIQIIQPQ", 80, 0, 0 if is_log else ctypes.addressof(topic), 0, 0, log,
+                              0, 0, 0, 0, 0, ctypes.addressof(marks), max(len(bookmarks), is_log))
         call("nonblocking", client)
         opening = make("feed_open_start", client, options, TIMEOUT)
         result = call("call_wait", opening, answer)

@@ -110,13 +110,15 @@ def leat_tail_keeps_bookmarks(cluster):
     places = {source: os.path.join(cluster.dir, source[1]) for source in (("--log", "t.0"), ("--topic", "t"))}
 
     def tail(source, *words, code=0):
-        return [row.get("offset", row) for row in records(node, *source, "--bookmark", places[source], *words, code=code)]
+        rows = records(node, *source, "--bookmark", places[source], *words, code=code)
+        return [row.get("offset", row) for row in rows]
     topic(node, "t", 1)
     write(node, 4)
     dest = backup(node)
     write(node, 4)
     for source in places:
-        same([tail(source, "--from", 1, "--count", 2), tail(source, "--from", 1), tail(source)], [[1, 2], [3, 4, 5, 6, 7], []])
+        same([tail(source, "--from", 1, "--count", 2), tail(source, "--from", 1), tail(source)],
+             [[1, 2], [3, 4, 5, 6, 7], []])
     restore_topic(node, dest)
     check(b"beyond the end of partition 0" in run(node, "tail", "--topic", "t", "--from", 8).stderr, "no warning")
     write(node, 5)
