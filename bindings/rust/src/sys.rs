@@ -115,7 +115,7 @@ declare! {
     }
     struct leat_feed_options {
         size: u32, flags: u32, topic: *const c_char, group: *const c_char, member: *const c_char, log: u32, from: u32,
-        value: u64, level: u32, reserved_word: u32, lease_ns: u64
+        value: u64, level: u32, reserved_word: u32, lease_ns: u64, bookmarks: *const u8, bookmark_count: usize
     }
     struct leat_resource {
         size: u32, flags: u32, name: [u8; 256], log: u32, partitions: u32, replicas: u32, entry_bytes_max: u32,

@@ -124,7 +124,9 @@ final class Abi {
         int VALUE = 40;
         int LEVEL = 48;
         int LEASE_NS = 56;
-        int SIZEOF = 64;
+        int BOOKMARKS = 64;
+        int BOOKMARK_COUNT = 72;
+        int SIZEOF = 80;
     }
 
     interface Flat {
