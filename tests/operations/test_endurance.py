@@ -11,6 +11,8 @@ import argparse
 import collections
 import contextlib
 import copy
+import io
+import itertools
 import os
 import random
 import shutil
@@ -28,7 +30,7 @@ import links  # noqa: E402
 import test_encryption as encryption  # noqa: E402
 import without_io_uring  # noqa: E402
 from brokers import equal, leat  # noqa: E402
-from cluster import LEDGER, PATIENCE, check, must_run, run_tests  # noqa: E402
+from cluster import LEDGER, PATIENCE, Failure, check, must_run, run_tests  # noqa: E402
 from fake_store import FakeStore  # noqa: E402
 from gateways import Gateway  # noqa: E402
 from links import cut, enter_namespace, lose, mend  # noqa: E402
@@ -44,6 +46,8 @@ LOSS_PERCENT = 1
 KAFKA_OPTIONS = "--unhealthy-ms", "2000", "--timeout-ms", "10000"
 LEASE_MS = 3000
 GROWTH_MAX = 1.1  # from the highest sample of the middle third to the median of the last
+STEADY_RISE_MAX = 0.05  # over the last two thirds, as a share of their median
+NOISE_FACTOR = 4  # a rise must also be this many times the usual change between two rounds
 ROUNDS_TO_JUDGE = 60
 MINUTES_TO_JUDGE = 30  # such a run goes on until it has enough rounds
 SICKNESSES = {"slow port": (lambda ip: links.limit_rate(ip, 50), links.lift_rate_limit),
@@ -317,17 +321,52 @@ def usage(rack):
     return sample
 
 
+def slope(values):
+    """Per round. It is the median over all pairs, so a few spikes do not move it."""
+    return statistics.median((b - a) / (j - i) for (i, a), (j, b) in itertools.combinations(enumerate(values), 2))
+
+
+def rises_steadily(middle, last):
+    """It rises within both thirds and between them. A step does only one or two of these."""
+    both = middle + last
+    least = min(slope(middle), slope(last), 2 * (statistics.median(last) - statistics.median(middle)) / len(both))
+    noise = statistics.median(abs(b - a - least) for a, b in zip(both, both[1:]))
+    return least * len(both) > max(STEADY_RISE_MAX * statistics.median(both), NOISE_FACTOR * noise)
+
+
 def judge(samples):
     third, growing = len(samples) // 3, []
     for name in samples[0]:
         first, middle, last = ([each[name] for each in part]
                                for part in (samples[:third], samples[third:-third], samples[-third:]))
         print(f"# {name}, the median of each third:", *(statistics.median_low(part) for part in (first, middle, last)))
-        if statistics.median(last) > GROWTH_MAX * max(middle):
+        if statistics.median(last) > GROWTH_MAX * max(middle) or (third > 1 and rises_steadily(middle, last)):
             growing.append(name)
     if len(samples) < ROUNDS_TO_JUDGE:
         print(f"# growth is judged only from {ROUNDS_TO_JUDGE} rounds on")
     check(len(samples) < ROUNDS_TO_JUDGE or not growing, f"these still grow: {growing}")
+
+
+def check_judge():
+    """Made-up samples, which `judge` must tell apart."""
+    def passes(value_in):
+        with contextlib.suppress(Failure), contextlib.redirect_stdout(io.StringIO()):
+            judge([{"made up": value_in(at)} for at in range(ROUNDS_TO_JUDGE)])
+            return True
+        return False
+
+    rng = random.Random(1)
+    leaks = {"a steady leak": lambda at: 1000 + 3 * at,
+             "a leak under noise": lambda at: 1000 + 10 * at + rng.randint(-30, 30),
+             "a leak with one spike": lambda at: 5000 if at == 30 else 1000 + 10 * at,
+             "a descriptor in every fourth round": lambda at: 40 + at // 4}
+    bounded = {"noise": lambda at: 1000 + rng.randint(-100, 100),
+               "a bounded cache": lambda at: rng.randint(23, 48),
+               "a cache that fills and is emptied": lambda at: 23 + at % 26,
+               "a slope that levels off": lambda at: 100 + 5 * min(at, 35),
+               "a step that levels off": lambda at: (1000 if at < 35 else 1500) + rng.randint(-5, 5)}
+    for _ in range(20):
+        equal([name for name, value_in in (leaks | bounded).items() if passes(value_in)], list(bounded))
 
 
 def endure(cluster, seed, minutes):
@@ -366,6 +405,7 @@ def main():
     parser.add_argument("--seed", type=int, default=fresh_seed(), help="fixes the order of the actions")
     parser.add_argument("--minutes", type=float, default=0, help="repeat the actions for so long")
     given = parser.parse_args()
+    check_judge()
     enter_namespace()
     del sys.argv[1:]  # run_tests would choose tests by these words
     return run_tests([(f"mixed load of seed {given.seed}", lambda cluster: endure(cluster, given.seed, given.minutes),
