@@ -2,7 +2,7 @@
  *
  * A member of a group (group_private.h). Its lanes follow the state that it has read: a lane is
  * open while the state gives it the partition, and paused while it is being released. It gives no
- * record after a write whose outcome is unknown, until another one has succeeded.
+ * record after a write whose outcome is unknown, until that or another one has succeeded.
  * Tests: tests/system/topics/test_groups.py, tests/sim/.
  */
 #include <inttypes.h>
@@ -84,9 +84,30 @@ static int lanes_sync(struct leat_group *group)
     return LEAT_OK;
 }
 
+/* In log time. 0: it is no member. */
+static uint64_t stored_renewal_ns(const struct leat_group *group)
+{
+    unsigned member = group_find(&group->log.state, group->own.id);
+    return member == GROUP_NOBODY ? 0 : group->log.state.members[member].renewed_ns;
+}
+
+/* A write can outlast its call's timeout. The next record ends it, because it is conditional (CG1),
+ * and only this member's own writes renew its lease. So short timeouts suffice on a slow disk. */
+static void unknown_write_settle(struct leat_group *group)
+{
+    if (group->unknown.began_ns == 0 || group->log.state.stored.version <= group->unknown.version)
+        return;
+    uint64_t renewed_ns = stored_renewal_ns(group);
+    if (renewed_ns != 0 && renewed_ns != group->unknown.renewed_ns)
+        member_write_ended(group, LEAT_OK, group->unknown.began_ns);
+    group->unknown.began_ns = 0;
+}
+
 int member_look(struct leat_group *group, uint64_t deadline_ns)
 {
     int rc = group_log_follow(&group->log, deadline_ns);
+    if (rc == LEAT_OK)
+        unknown_write_settle(group);
     return rc == LEAT_OK ? lanes_sync(group) : rc;
 }
 
@@ -119,10 +140,18 @@ bool member_next_make(struct leat_group *group, bool commits)
 
 void member_write_ended(struct leat_group *group, int rc, uint64_t began_ns)
 {
-    if (rc == LEAT_OK)
+    if (rc == LEAT_OK) {
         group->renewed_ns = began_ns;
-    if (rc == LEAT_OK || leat_outcome(rc) == LEAT_END_UNKNOWN)
-        group->is_unsettled = rc != LEAT_OK;
+        group->is_unsettled = false;
+        group->unknown.began_ns = 0;
+    } else if (leat_outcome(rc) == LEAT_END_UNKNOWN) {
+        group->is_unsettled = true;
+        if (group->unknown.began_ns != 0)
+            return;
+        group->unknown.began_ns = began_ns;
+        group->unknown.version = group->log.state.stored.version;
+        group->unknown.renewed_ns = stored_renewal_ns(group);
+    }
 }
 
 bool member_backs_off(struct leat_group *group, unsigned races, uint64_t deadline_ns)
@@ -338,13 +367,7 @@ static int group_step(struct leat_group *group, uint64_t now_ns)
         if (rc == LEAT_ENOLOG)
             return rc;
     }
-    /* A short timeout must not cut every renewal on a slow disk short, only a hopeless one. */
-    struct leat_log_info info;
-    uint64_t deadline_ns = client_now_ns() + WRITE_NS;
-    if (write_is_due(group, now_ns) &&
-        (leat_log_info(client, group->log.id, &info) != LEAT_OK || info.leader_node == 0))
-        deadline_ns = client_wait_end_ns(deadline_ns);
-    int rc = group_maintain(group, deadline_ns);
+    int rc = group_maintain(group, client_wait_end_ns(client_now_ns() + WRITE_NS));
     now_ns = client_now_ns();
     if (rc == LEAT_OK && now_ns - group->renewed_ns < group->own.lease_ns) {
         group->look_ns = now_ns + LOOK_NS;

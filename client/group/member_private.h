@@ -22,6 +22,12 @@ struct leat_group {
     uint64_t synced_version;
     uint64_t renewed_ns; /* when its last successful write began */
     uint64_t look_ns, refresh_ns;
+    /* The first write with an unknown outcome, until the log shows whether it was stored. */
+    struct {
+        uint64_t began_ns;   /* 0: there is none */
+        uint64_t version;    /* on which it is conditional */
+        uint64_t renewed_ns; /* of this member in that version, in log time */
+    } unknown;
     uint64_t stepped_ns;                     /* when its step last began, or wrote */
     bool is_held[LEAT_TOPIC_PARTITIONS_MAX]; /* it has given records there since its last commit */
     struct topic_outputs outputs;

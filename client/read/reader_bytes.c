@@ -148,9 +148,14 @@ static int segment_ask(struct leat_reader *reader, const struct leat_control_req
             return LEAT_EVERIFYING;
         deadline_ns = reader->store_until_ns == READER_STORE_ONCE ? 0 : reader->store_until_ns;
     }
-    while ((rc = client_ask(reader->client, request, ret_reply)) == LEAT_EVERIFYING &&
-           !reader->is_hurried && !client_is_late(client_wait_end_ns(deadline_ns)))
+    rc = client_ask(reader->client, request, ret_reply);
+    while (rc == LEAT_EVERIFYING && !reader->is_hurried &&
+           !client_is_late(client_wait_end_ns(deadline_ns))) {
         client_pause(&pace);
+        rc = client_ask(reader->client, request, ret_reply);
+        if (rc == LEAT_EAGAIN && client_is_late(client_wait_end_ns(UINT64_MAX)))
+            return LEAT_EVERIFYING; /* the call's timeout has ended that request */
+    }
     return rc == LEAT_EAGAIN ? LEAT_ENONODE : rc;
 }
 

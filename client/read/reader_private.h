@@ -99,8 +99,9 @@ struct leat_reader {
     uint64_t segment_base;
     uint64_t segment_end; /* its file holds the log up to here */
     uint64_t file_pos;    /* of the last read, if it was from a segment's file; READER_NO_SEGMENT */
-    uint64_t piece_begin, piece_end; /* positions that `piece` holds */
-    uint8_t *piece;                  /* NULL until a file is read */
+    uint64_t repair_pos, repair_until_ns; /* the damage whose repair it awaits; 0 ns: none */
+    uint64_t piece_begin, piece_end;      /* positions that `piece` holds */
+    uint8_t *piece;                       /* NULL until a file is read */
 
     uint8_t *buffer; /* one frame */
     uint64_t buffer_bytes;

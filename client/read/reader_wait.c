@@ -8,17 +8,29 @@
 
 #define RETRY_NS (10 * CLIENT_MS)
 
-/* Damage on the node's disk is mostly repaired from its peers within a moment, once it is known. */
+/* Damage on the node's disk is mostly repaired from its peers within a moment, once it is known.
+ * If the call's timeout ends first, the next call waits for the rest of that time. */
 static int repair_await(struct leat_reader *reader, int rc, struct leat_record *ret_record)
 {
     struct client_pace pace = {0};
-    uint64_t deadline_ns = client_now_ns() + READER_PATIENCE_NS;
-    CLIENT_LIFT_DEADLINE(); /* or a short timeout would make the damage look final */
+    uint64_t call_end_ns = client_wait_end_ns(UINT64_MAX);
     reader->store_until_ns = READER_STORE_PATIENT;
-    while (reader_is_damage(rc) && !client_is_late(deadline_ns) && reader_tell_damage(reader)) {
+    if (!reader_is_damage(rc))
+        return rc;
+    if (reader->repair_until_ns == 0 || reader->repair_pos != reader->file_pos)
+        reader->repair_until_ns = client_now_ns() + READER_PATIENCE_NS;
+    reader->repair_pos = reader->file_pos;
+    while (reader_is_damage(rc) && !client_is_late(reader->repair_until_ns) &&
+           reader_tell_damage(reader)) {
+        if (client_is_late(call_end_ns))
+            return LEAT_EVERIFYING;
         client_pause(&pace);
         rc = reader_advance(reader, ret_record);
     }
+    if (rc == LEAT_ENONODE && client_is_late(call_end_ns))
+        return LEAT_EVERIFYING; /* the timeout has ended a request */
+    if (rc != LEAT_EVERIFYING && rc != LEAT_ENONODE)
+        reader->repair_until_ns = 0;
     return rc;
 }
 

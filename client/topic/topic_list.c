@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "leat/admin.h"
 #include "topic/topic_private.h"
 
 #define DEFAULT_LAG_NS       (CLIENT_MS * 1000 * 60 * 15)
@@ -127,6 +128,13 @@ int leat_topic_describe(const char *socket, const char *name, struct leat_topic_
 {
     return info->size < sizeof(*info) ? LEAT_EINVAL
                                       : topic_find(socket, name, NULL, info, logs, max);
+}
+
+int leat_topic_describe_within(const char *socket, const char *name, uint64_t timeout_ns,
+                               struct leat_topic_info *info, uint32_t *logs, size_t max)
+{
+    CLIENT_KEEP_DEADLINE(client_deadline(client_now_ns(), timeout_ns));
+    return leat_topic_describe(socket, name, info, logs, max);
 }
 
 /* ---- consumers and groups ---- */

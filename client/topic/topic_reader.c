@@ -261,7 +261,8 @@ static int lanes_next_blocking(struct leat_topic_reader *reader, struct leat_rec
         if (reader_is_for_later(rc))
             rc = lanes_take_turns(reader, READER_STORE_NEVER, ret_record, partition);
         if (rc != LEAT_EVERIFYING || reader->probe_ns == UINT64_MAX ||
-            (probes && store_is_overdue(reader)))
+            (probes &&
+             (store_is_overdue(reader) || client_is_late(client_wait_end_ns(UINT64_MAX)))))
             return rc;
     }
 }

@@ -13,6 +13,8 @@ leat_admin - administer logs and topics by name, with timeouts
 ```
 const char *leat_version(void);
 int leat_default_socket(char *ret_path, size_t path_bytes);
+int leat_topic_describe_within(const char *socket, const char *name, uint64_t timeout_ns,
+        struct leat_topic_info *info, uint32_t *logs, size_t max);
 void leat_free(void *memory);
 int leat_placements(const char *socket, struct leat_placement *placements, size_t max, size_t
         *ret_count);
@@ -46,6 +48,8 @@ that are up. Only equality has a meaning. A version of 0 means that the node is 
 LEAT_ALLOW_GRANTS, of which *struct leat_log_entry* shows the first four.
 
 *leat_is_restoring* says whether a log with a given _retention_ns_ is being restored.
+
+*leat_topic_describe_within* is *leat_topic_describe*(3) with a timeout.
 
 *leat_default_socket* gives the path that a NULL socket stands for now; see *leat_attach*(3). It fails
 with LEAT_EINVAL if the path does not fit.

@@ -65,7 +65,7 @@ LEAT_EREMOVED
 
 LEAT_EVERIFYING
 	There are more records, but the node has been fetching or verifying their segment for over two
-	seconds. Call again.
+	seconds, or a timeout ended the wait for that or for a repair. Call again.
 
 LEAT_ETRIMMED, LEAT_EROLLBACK
 	The next records were trimmed, or records were lost that were read at the replicated level or

@@ -139,10 +139,8 @@ The times are the longest waits, with a node that is alive and silent. A first u
 each restart of the node. Inside a call (*leat_async*(3)), every wait suspends the call instead.
 
 A function that waits for a timeout also ends its requests to the node by then. A request that begins
-near the end still gets up to 250 ms, so a timeout of 0 makes one attempt. Two waits keep their own
-time, because giving up would do harm: 2 s for the repair of a damaged segment, and 1 s for a group's
-renewal while its log has a leader. A local caller with LEAT_CALLER_QUERIES_ONLY waits up to 5 s for
-the node when it opens.
+near the end still gets up to 250 ms, so a timeout of 0 makes one attempt. A repair or a group's
+renewal that takes longer goes on, and a later call sees its result.
 
 [< *functions*
 :< *an ordinary client waits*

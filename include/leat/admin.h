@@ -21,6 +21,12 @@ LEAT_API const char *leat_version(void);
  * Errors: EINVAL (it does not fit). */
 LEAT_API int leat_default_socket(char *ret_path, size_t path_bytes);
 
+struct leat_topic_info;
+
+/* leat_topic_describe (leat/stream.h), which gives LEAT_EDEADLINE after the timeout. */
+LEAT_API int leat_topic_describe_within(const char *socket, const char *name, uint64_t timeout_ns,
+                                        struct leat_topic_info *info, uint32_t *logs, size_t max);
+
 /* Frees what the library has allocated for the caller, such as leat_status's text. */
 LEAT_API void leat_free(void *memory);
 

@@ -208,7 +208,7 @@ static int caller_connect(struct leat_caller *caller, const struct leat_caller_o
         return rc == LEAT_OK ? keeper_start(caller) : rc;
     }
     if (caller->has_no_session) {
-        int rc = store_find(store, options->socket, options->name);
+        int rc = store_find(store, options->socket, options->name, caller->timeout_ns);
         caller->descriptor = -1;
         return rc == LEAT_OK ? keeper_start(caller) : rc;
     }

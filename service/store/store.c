@@ -34,7 +34,7 @@ static int find_topic(struct store *store, enum store_log log, uint32_t *ret_log
     char name[LEAT_LONG_NAME_BYTES + 8];
     struct leat_topic_info info = {.size = sizeof(info)};
     snprintf(name, sizeof(name), "%s%s", store->name, store_suffixes[log]);
-    int rc = leat_topic_describe(store->socket, name, &info, ret_log, 1);
+    int rc = leat_topic_describe_within(store->socket, name, store->timeout_ns, &info, ret_log, 1);
     if (rc != LEAT_OK)
         return rc;
     if (log == STORE_CTL)
@@ -66,9 +66,10 @@ static int store_begin(struct store *store, const char *socket, const char *name
     return socket && !(store->socket = strdup(socket)) ? LEAT_ENOMEM : LEAT_OK;
 }
 
-int store_find(struct store *store, const char *socket, const char *name)
+int store_find(struct store *store, const char *socket, const char *name, uint64_t timeout_ns)
 {
     int rc = store_begin(store, socket, name);
+    store->timeout_ns = timeout_ns;
     return rc == LEAT_OK ? find_topics(store) : rc;
 }
 

@@ -38,7 +38,7 @@ struct store {
 int store_open(struct store *store, const struct leat_options *options, const char *name,
                uint64_t timeout_ns);
 /* Only finds the topics, and leaves store->client NULL. */
-int store_find(struct store *store, const char *socket, const char *name);
+int store_find(struct store *store, const char *socket, const char *name, uint64_t timeout_ns);
 void store_close(struct store *store);
 
 /* Writes store->why, and returns `error`. */

@@ -223,7 +223,15 @@ static void goes_on_behind_a_repair(uint64_t at, uint64_t good, enum leat_ack le
     struct leat_reader *reader = open_reader(LEAT_FROM_START, 0, level);
     expect(reader, 0, good);
     expect_error(reader, LEAT_ECORRUPT);
-    expect_error(reader, LEAT_ECORRUPT);
+    /* Short timeouts neither make the damage look final at once, nor hide it for ever. */
+    struct leat_record record;
+    uint64_t began_ns = fake_now_ns();
+    int rc = leat_reader_wait(reader, 0, &record);
+    assert_int_equal(rc, LEAT_EVERIFYING);
+    while (rc == LEAT_EVERIFYING && fake_now_ns() < began_ns + 30 * SECOND)
+        rc = leat_reader_wait(reader, 0, &record);
+    assert_int_equal(rc, LEAT_ECORRUPT);
+    assert_true(fake_now_ns() >= began_ns + 2 * SECOND);
     assert_int_equal(rename(whole, path), 0);
     expect(reader, good, written);
     leat_reader_close(reader);

@@ -429,10 +429,11 @@ int leat_log_info(struct leat_client *client, uint32_t id, struct leat_log_info 
     return LEAT_OK;
 }
 
-int leat_topic_describe(const char *socket, const char *name, struct leat_topic_info *info,
-                        uint32_t *logs, size_t max)
+int leat_topic_describe_within(const char *socket, const char *name, uint64_t timeout_ns,
+                               struct leat_topic_info *info, uint32_t *logs, size_t max)
 {
     enum store_log log = 0;
+    (void)timeout_ns;
     if (!node_is_up(node_of(socket)))
         return LEAT_ENONODE;
     while (strcmp(strrchr(name, '.'), store_suffixes[log]) != 0)

@@ -16,11 +16,12 @@ LOG, CUT, KIND_AT, ATTEMPT_AT = 2, 21, 6, 216  # base/local/control.h
 class Relay:
     """Calls `before` ahead of the first attempt at a cut, and `after` between the cut and the copy. With
     `breaks_hold` the first hold ends there. With `is_old` the node answers as one without cuts does.
-    `hangs_up` is the number of a request or reply for a log's arena, at which that connection ends."""
+    `hangs_up` is the number of a request or reply for a log's arena, at which that connection ends.
+    Requests of the kind `drops` get no answer."""
 
-    def __init__(self, node, before=None, after=None, breaks_hold=False, is_old=False, hangs_up=0):
+    def __init__(self, node, before=None, after=None, breaks_hold=False, is_old=False, hangs_up=0, drops=None):
         self.node, self.before, self.after, self.breaks_hold, self.is_old = node, before, after, breaks_hold, is_old
-        self.is_open, self.ends, self.hangs_up = True, {}, hangs_up
+        self.is_open, self.ends, self.hangs_up, self.drops = True, {}, hangs_up, drops
 
     def connect(self):
         end = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
@@ -49,7 +50,7 @@ class Relay:
             if packet and packet[KIND_AT] == LOG:
                 self.hangs_up -= 1
                 packet = packet if self.hangs_up else b""
-            if packet:
+            if packet and packet[KIND_AT] != self.drops:
                 socket.send_fds(self.ends[end], [packet], descriptors)
             for descriptor in descriptors:
                 os.close(descriptor)

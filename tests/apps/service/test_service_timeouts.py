@@ -1,22 +1,41 @@
 # SPDX-License-Identifier: Apache-2.0
 """Each function and command that takes a timeout keeps it. timeouts.c has the table of the functions."""
+import contextlib
 import os
 import subprocess
 import time
 
 from rig import Service, check, main, nodes, run, same, until
 from cluster import BUILD
+from control_relay import Relay
+from members import ask
 
 # For a timeout of 100 ms. It is below the shortest patience that an inner wait has, which is one second.
 LONGEST_MS = 900
-# libleat(3) names these: a lease's renewal, and the lookup of a service without a session.
-SILENT_EXCEPTIONS = "leat_group_wait", "LEAT_CALLER_QUERIES_ONLY"
+CLUSTER_REQUEST = 16  # base/local/control.h
+CHANGES = ["node drain 1", "node remove 3", "log move default --to 1"]
 COMMANDS = [
     "append", "append --topic t --key k", "txn", "fence default 2", "log create new", "log create new --replicas 3",
     "log move default --to 1", "topic create new --partitions 1", "topic grow t --partitions 2",
     "topic compact compacted", "node wait", "node wait 2", "node drain 1", "node remove 3", "verify --transactions",
     "service create new", "service call s total", "service query s total", "service sessions s", "service snapshot s",
     "service discard s 1", "service skip s 1", "service upgrade s 2", "service resume s", "service close s 1"]
+
+
+def start_calls(node, *words):
+    calls = subprocess.Popen([os.path.join(BUILD, "tests/apps/service/timeouts"), node.socket, *words], text=True,
+                             stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=1)
+    node.cluster.helpers.append(calls)
+    return calls
+
+
+@contextlib.contextmanager
+def paused(node):
+    node.pause()
+    try:
+        yield
+    finally:
+        node.go_on()
 
 
 def prepared(cluster):
@@ -27,9 +46,7 @@ def prepared(cluster):
     run(node, "topic", "create", "t", "--partitions", 1)
     run(node, "topic", "create", "compacted", "--partitions", 1, "--compact")
     run(node, "append", "--topic", "t", data=b"record\n")
-    calls = subprocess.Popen([os.path.join(BUILD, "tests/apps/service/timeouts"), node.socket, service.name], text=True,
-                             stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-    cluster.helpers.append(calls)
+    calls = start_calls(node, service.name)
     same(calls.stdout.readline(), "ready\n", "the program's first line")
     return node, calls
 
@@ -54,6 +71,11 @@ def judge(rows):
 
 def without_a_majority(cluster):
     node, calls = prepared(cluster)
+    # To the command, this is a majority that is lost after its first check.
+    with Relay(node, drops=CLUSTER_REQUEST).front() as front:
+        changes = [timed_command(front, command) for command in CHANGES]
+    judge(changes)
+    same([text for _, text in changes if text[0] != "4" or "may still take effect" not in text], [], "other outcomes")
     for other in cluster.nodes[1:]:
         other.kill()
     until(lambda: not any(log["leader"] for log in node.answer()["logs"]), "every log to lose its leader")
@@ -62,12 +84,31 @@ def without_a_majority(cluster):
 
 def with_a_silent_node(cluster):
     node, calls = prepared(cluster)
-    node.pause()
-    try:
+    with paused(node):
         rows = timed_calls(calls)
-    finally:
-        node.go_on()
-    judge([row for row in rows if not any(call in row[1] for call in SILENT_EXCEPTIONS)])
+    judge(rows)
+    a_late_renewal_counts(node)
+
+
+def a_late_renewal_counts(node):
+    """On a slow disk, every renewal outlasts a short timeout. The member must still get its records."""
+    def call(name):
+        print(name, file=member.stdin)
+        return member.stdout.readline().strip()
+
+    def version():
+        return ask(node, "tail-position", group_log)["next_offset"]
+
+    run(node, "append", "--topic", "t", data=b"second\n")
+    member = start_calls(node)
+    same(member.stdout.readline().strip(), "LEAT_OK", "the first record")
+    group_log = max(log["log"] for log in node.answer()["logs"])
+    before = version()
+    with paused(node):
+        same([call("renew"), call("wait")], ["LEAT_EAGAIN", "LEAT_ENOLEADER"], "the calls during the renewal")
+    until(lambda: version() > before, "the renewal to be stored")
+    with paused(node):
+        same(call("wait"), "LEAT_OK", "a read that cannot renew again")
 
 
 if __name__ == "__main__":

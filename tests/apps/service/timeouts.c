@@ -3,11 +3,15 @@
  * timeouts SOCKET SERVICE: calls each function that waits with a timeout of 100 ms, for
  * test_service_timeouts.py. It prints "ready" once each call has handles of its own, and goes on at
  * the end of stdin. It then prints each call's milliseconds, its result and its source text.
+ *
+ * timeouts SOCKET: a group's member makes one call for each line of stdin, "renew" or "wait".
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 
+#include "leat/admin.h"
+#include "leat/bookmark.h"
 #include "leat/caller.h"
 #include "leat/channel.h"
 #include "leat/group.h"
@@ -30,6 +34,7 @@ static struct leat_group_member member;
 static struct leat_group_partition partition;
 static struct leat_txn_part part;
 static struct leat_channel channel = {.size = sizeof(channel), .bytes = 4096};
+static struct leat_topic_info described = {.size = sizeof(described)};
 static const struct leat_log_entry settings = {.name = "new"};
 static const struct leat_topic_info info = {
     .size = sizeof(info), .name = "new-topic", .partitions = 1};
@@ -77,6 +82,14 @@ static void readers(struct handles *own)
          "reader");
     must(leat_topic_reader_open(own->topic, LEAT_FROM_END, 0, DURABLE, &own->topic_reader),
          "topic reader");
+}
+
+/* Only the leader can tell whether such a bookmark is ahead of this copy, or was rolled back. */
+static void far_readers(struct handles *own)
+{
+    const struct leat_bookmark far = {.offset = 1000};
+    must(leat_reader_open_at(own->client, own->log, &far, &own->reader), "reader");
+    must(leat_topic_reader_open_at(own->topic, &far, 1, &own->topic_reader), "topic reader");
 }
 
 static void open_txn(struct handles *own)
@@ -152,6 +165,8 @@ static void caller(struct handles *own)
     X(done_txn, leat_txn_wait(own->client, TIMEOUT, &part, 1))                                     \
     X(readers, leat_reader_wait(own->reader, TIMEOUT, &record))                                    \
     X(readers, leat_topic_reader_wait(own->topic_reader, TIMEOUT, &record, NULL))                  \
+    X(far_readers, leat_reader_wait(own->reader, TIMEOUT, &record))                                \
+    X(far_readers, leat_topic_reader_wait(own->topic_reader, TIMEOUT, &record, NULL))              \
     X(consumer, leat_consumer_commit(own->consumer, TIMEOUT))                                      \
     X(consumer, leat_consumer_commit_txn(own->consumer, TIMEOUT, &result))                         \
     X(consumer, leat_consumer_rewind(own->consumer, TIMEOUT))                                      \
@@ -174,6 +189,7 @@ static void caller(struct handles *own)
     X(nothing, leat_topic_create(path, &settings, 1, 0, TIMEOUT, NULL, 0))                         \
     X(nothing, leat_topic_define(path, &info, TIMEOUT, NULL, 0))                                   \
     X(nothing, leat_topic_grow(path, "t", 2, TIMEOUT, NULL, 0))                                    \
+    X(nothing, leat_topic_describe_within(path, "t", TIMEOUT, &described, NULL, 0))                \
     X(nothing, leat_channel_listen(path, own->log, TIMEOUT))                                       \
     X(nothing, leat_channel_connect(path, own->log, TIMEOUT, &channel))                            \
     X(nothing, caller_open(0, &own->caller))                                                       \
@@ -204,19 +220,41 @@ static void report(int rc, const char *call, uint64_t *io_began_ms)
     *io_began_ms = now_ms();
 }
 
+static void attach(struct handles *own)
+{
+    const struct leat_options options = {
+        .socket = path, .ring_bytes = 1u << 20, .attach_timeout_ns = AMPLE};
+    must(leat_attach(&options, &own->client), "attach");
+    must(leat_topic_open(own->client, "t", &own->topic), "topic");
+    own->log = leat_topic_log(own->topic, 0);
+}
+
+static int member_run(struct handles *own)
+{
+    static const struct leat_group_options options = {
+        .size = sizeof(options), .from = LEAT_FROM_START, .lease_ns = 60 * AMPLE};
+    char line[16];
+    attach(own);
+    must(leat_group_join(own->topic, "slow", &options, AMPLE, &own->group, NULL, 0), "join");
+    int rc = leat_group_wait(own->group, AMPLE, &record, NULL);
+    while (puts(leat_error_name(rc)) >= 0 && fflush(stdout) == 0 &&
+           fgets(line, sizeof(line), stdin))
+        rc = line[0] == 'r' ? leat_group_renew(own->group, TIMEOUT)
+                            : leat_group_wait(own->group, TIMEOUT, &record, NULL);
+    return 0;
+}
+
 int main(int count, char **arguments)
 {
     static struct handles all[CALL_COUNT];
-    if (count != 3)
+    if (count != 2 && count != 3)
         return 2;
     path = arguments[1];
     service = arguments[2];
+    if (!service)
+        return member_run(all);
     for (size_t i = 0; i < CALL_COUNT; i++) {
-        const struct leat_options options = {
-            .socket = path, .ring_bytes = 1u << 20, .attach_timeout_ns = AMPLE};
-        must(leat_attach(&options, &all[i].client), "attach");
-        must(leat_topic_open(all[i].client, "t", &all[i].topic), "topic");
-        all[i].log = leat_topic_log(all[i].topic, 0);
+        attach(&all[i]);
         preparations[i](&all[i]);
     }
     puts("ready");

@@ -186,6 +186,7 @@ def interrupted_changes_resume(cluster):
         check(line, "node wait ended without showing its progress")
     waiting.send_signal(signal.SIGINT)
     check(waiting.wait(30 * PATIENCE) == 130 and "continues" in waiting.stderr.read(), "an interrupted wait")
+    ask(two, "node", "remove", 3, "--no-wait")
     refused(two, "node", "remove", 3, "--timeout", "50ms", code=4, saying=["moving", "continues"])
     load = Load([one])
     check(placement(one, 1)["moving"], "the move ended before the restart")

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/deadline.h"
 #include "common/leat_view.h"
 
 static const char help[] =
@@ -95,12 +96,31 @@ static int target_exchange(struct move *move, const struct cli_ids *target)
     return CLI_OK;
 }
 
+static int move_send(const struct move *move, char *explanation, size_t bytes)
+{
+    const struct cli_goal *goal = &move->goal;
+    const char *socket = move->common.socket;
+    CLIENT_KEEP_DEADLINE(cli_deadline_ns(&move->common));
+    if (move->unpin)
+        return leat_log_unpin(socket, goal->log, explanation, bytes);
+    if (move->cancel)
+        return leat_log_move_cancel(socket, goal->log, explanation, bytes);
+    return leat_log_move(socket, goal->log, goal->target.ids, goal->target.count, explanation,
+                         bytes);
+}
+
+static int move_ask(const struct move *move)
+{
+    char explanation[512] = "";
+    int rc = move_send(move, explanation, sizeof(explanation));
+    return cli_changed(&move->common, rc, explanation);
+}
+
 /* Sets the goal's target, and asks for it unless the log is pinned there already. */
 static int move_request(struct move *move, const cJSON *view)
 {
     const struct cli_common *common = &move->common;
     struct cli_goal *goal = &move->goal;
-    char explanation[512] = "";
     const cJSON *log = cli_view_log(view, goal->log);
     struct cli_ids target = cli_ids_of(log, "target");
     if (!log)
@@ -115,22 +135,16 @@ static int move_request(struct move *move, const cJSON *view)
                    cJSON_IsFalse(cJSON_GetObjectItemCaseSensitive(log, "pinned"));
     if (exit_code != CLI_OK || (cli_ids_equal(&target, &goal->target) && !may_pin))
         return exit_code;
-    int rc = move->cancel
-                 ? leat_log_move_cancel(common->socket, goal->log, explanation, sizeof(explanation))
-                 : leat_log_move(common->socket, goal->log, goal->target.ids, goal->target.count,
-                                 explanation, sizeof(explanation));
-    return cli_changed(common, rc, explanation);
+    return move_ask(move);
 }
 
 static int move_unpin(const struct move *move, const cJSON *view)
 {
-    char text[512] = "";
+    char text[64];
     const struct cli_common *common = &move->common;
-    int rc = cli_json_number(view, "feature_level") > 1
-                 ? leat_log_unpin(common->socket, move->goal.log, text, sizeof(text))
-                 : LEAT_OK;
-    if (rc != LEAT_OK)
-        return cli_changed(common, rc, text);
+    int exit_code = cli_json_number(view, "feature_level") > 1 ? move_ask(move) : CLI_OK;
+    if (exit_code != CLI_OK)
+        return exit_code;
     (void)snprintf(text, sizeof(text), "log %" PRIu32 " is not pinned", move->goal.log);
     return cli_operated(common, LEAT_OK, text);
 }

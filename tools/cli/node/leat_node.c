@@ -8,6 +8,7 @@
 
 #include "base/layout/membership.h"
 #include "client/catalogue.h"
+#include "client/deadline.h"
 #include "common/leat_view.h"
 #include "base/local/library_level.h"
 
@@ -223,9 +224,11 @@ int cli_node_remove(int count, char **arguments)
         return exit_code;
     if (node.has_left)
         return cli_operated(&common, LEAT_OK, about_node(node.id, "has left the cluster", done));
-    int rc = node.is_leaving
-                 ? LEAT_OK
-                 : leat_cluster_remove(common.socket, node.id, explanation, sizeof(explanation));
+    int rc = LEAT_OK;
+    if (!node.is_leaving) {
+        CLIENT_KEEP_DEADLINE(cli_deadline_ns(&common));
+        rc = leat_cluster_remove(common.socket, node.id, explanation, sizeof(explanation));
+    }
     if (rc != LEAT_OK)
         return cli_changed(&common, rc, explanation);
     goal.node = node.id;
@@ -271,6 +274,13 @@ static void drain_warn(const struct cli_common *common, uint32_t id)
     cJSON_Delete(view);
 }
 
+static int drain_ask(const struct cli_common *common, uint32_t id, bool drained,
+                     char explanation[512])
+{
+    CLIENT_KEEP_DEADLINE(cli_deadline_ns(common));
+    return leat_cluster_drain(common->socket, id, drained, explanation, 512);
+}
+
 int cli_node_drain(int count, char **arguments)
 {
     struct cli_common common = {
@@ -290,7 +300,7 @@ int cli_node_drain(int count, char **arguments)
     exit_code = subject_read(&common, false, &node);
     if (exit_code != CLI_OK)
         return exit_code;
-    int rc = leat_cluster_drain(common.socket, node.id, !end, explanation, sizeof(explanation));
+    int rc = drain_ask(&common, node.id, !end, explanation);
     if (rc != LEAT_OK)
         return cli_changed(&common, rc, explanation);
     if (end)
