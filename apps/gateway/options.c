@@ -8,13 +8,15 @@
 #include <string.h>
 #include <yaml.h>
 
-#include "base/text/parse_option.h"
+#include "base/assert.h"
+#include "base/text/arguments.h"
 #include "gateway_private.h"
 #include "leat/admin.h"
 
 #define GO_ON (-1)
 
 #define HELP_COLUMN 26
+#define OPTIONS_MAX 48
 
 struct gateway_settings gateway_settings = {.connections_max = 1024,
                                             .timeout_ms = 10000,
@@ -75,16 +77,6 @@ static void usage_print(void)
            gateway_program->port, name);
 }
 
-static const struct gateway_option *option_find(const struct gateway_option *option,
-                                                const char *name, size_t length)
-{
-    for (; option && option->name; option++) {
-        if (strlen(option->name) == length && memcmp(option->name, name, length) == 0)
-            return option;
-    }
-    return NULL;
-}
-
 static enum leat_unit unit_of(const struct gateway_option *option)
 {
     const char *last_word = strrchr(option->name, '-');
@@ -93,38 +85,16 @@ static enum leat_unit unit_of(const struct gateway_option *option)
     return strncmp(option->help, "BYTES", strlen("BYTES")) == 0 ? LEAT_UNIT_BYTES : LEAT_UNIT_COUNT;
 }
 
-static bool option_set(const struct gateway_option *option, const char *value)
+/* Returns the new count of `table`. */
+static size_t options_add(struct leat_option *table, size_t count,
+                          const struct gateway_option *from)
 {
-    char expected[LEAT_EXPECTED_BYTES];
-    if (option->text) {
-        *option->text = value;
-        return true;
+    for (; from && from->name; from++) {
+        LEAT_ASSERT(count < OPTIONS_MAX);
+        table[count++] = (struct leat_option){
+            from->name, NULL, from->text, from->number, unit_of(from), from->min, .max = from->max};
     }
-    if (leat_parse_option(value, unit_of(option), option->min, option->max, option->number,
-                          expected))
-        return true;
-    gateway_say("--%s is '%s', expected %s", option->name, value, expected);
-    return false;
-}
-
-/* Takes argv[*at], and its value. */
-static bool option_take(int argc, char **argv, int *at)
-{
-    const char *name = argv[*at] + 2;
-    size_t length = strcspn(name, "=");
-    const struct gateway_option *option = option_find(common_options, name, length);
-    if (!option)
-        option = option_find(gateway_program->options, name, length);
-    if (!option) {
-        gateway_say("unknown option --%s; see --help", name);
-        return false;
-    }
-    if (name[length] == '=')
-        return option_set(option, name + length + 1);
-    if (++*at < argc)
-        return option_set(option, argv[*at]);
-    gateway_say("--%s needs a value", name);
-    return false;
+    return count;
 }
 
 static bool address_parse(const char *option, const char *text, struct sockaddr_storage *ret)
@@ -258,21 +228,30 @@ static bool settings_complete(struct gateway_settings *settings)
 int options_parse(int argc, char **argv)
 {
     struct gateway_settings *settings = &gateway_settings;
-    for (int at = 1; at < argc; at++) {
-        if (strcmp(argv[at], "--help") == 0 || strcmp(argv[at], "-h") == 0) {
+    bool wants_help = false, wants_version = false;
+    struct leat_option table[OPTIONS_MAX] = {
+        {"help", .flag = &wants_help},
+        {"version", .flag = &wants_version},
+        {"allow-insecure", .flag = &settings->allows_insecure}};
+    size_t count =
+        options_add(table, options_add(table, 3, common_options), gateway_program->options);
+    /* Without aliases, because a user's name may begin with a dash. */
+    struct leat_arguments scan = {argv + 1, argv + argc, table, count, .is_exact = true};
+    for (int found; (found = leat_arguments_next(&scan)) != LEAT_ARGUMENT_END;) {
+        if (found == LEAT_ARGUMENT_ERROR) {
+            gateway_say("%s; see --help", scan.error);
+            return GATEWAY_EXIT_USAGE;
+        }
+        if (wants_help || strcmp(scan.argument, "-h") == 0) {
             usage_print();
             return 0;
         }
-        if (strcmp(argv[at], "--version") == 0) {
+        if (wants_version) {
             printf("%s %s\n", gateway_program->name, LEAT_VERSION);
             return 0;
         }
-        if (strcmp(argv[at], "--allow-insecure") == 0)
-            settings->allows_insecure = true;
-        else if (strncmp(argv[at], "--", 2) != 0)
-            settings->words[settings->word_count++ % 3] = argv[at];
-        else if (!option_take(argc, argv, &at))
-            return GATEWAY_EXIT_USAGE;
+        if (found == LEAT_ARGUMENT_OPERAND)
+            settings->words[settings->word_count++ % 3] = scan.argument;
     }
     return settings_complete(settings) ? GO_ON : GATEWAY_EXIT_USAGE;
 }

@@ -2,14 +2,13 @@
  *
  * leat-keeper(8): options, signals and the loop (keeper.h).
  */
-#include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <time.h>
 
 #include "base/system/http.h"
-#include "base/text/parse_option.h"
+#include "base/text/arguments.h"
 #include "base/system/spool.h"
 #include "tiering.h"
 
@@ -48,66 +47,44 @@ static const char help[] =
 
 static atomic_int stops;
 static struct keeper keeper = {.stops = &stops};
-static struct tiering_settings tiering;
+static struct tiering_settings tiering = {.interval_ms = 5000,
+                                          .uploads = 2,
+                                          .downloads = 4,
+                                          .catch_up_mib = 25,
+                                          .delete_after_s = 86400,
+                                          .store = {.part_mib = 64, .timeout_s = 30}};
 static const char *metrics;
-static uint64_t memory_mib, rate_mib;
+static uint64_t memory_mib = 384, rate_mib;
 static bool wants_version, wants_help;
 
-/* An option sets one of `number`, `text` and `flag`. */
-static const struct setting {
-    const char *name;
-    struct {
-        uint64_t *value;
-        enum leat_unit unit;
-        uint64_t low, high, preset;
-    } number;
-    const char **text;
-    bool *flag;
-} settings[] = {
+static const struct leat_option settings[] = {
     {"help", .flag = &wants_help},
     {"version", .flag = &wants_version},
     {"socket", .text = &keeper.socket},
     {"metrics", .text = &metrics},
-    {"interval-ms", .number = {&tiering.interval_ms, LEAT_UNIT_MS, 10, 3600000, 5000}},
-    {"memory-mib", .number = {&memory_mib, LEAT_UNIT_MIB, 1, 1u << 20, 384}},
-    {"rate-mib", .number = {&rate_mib, LEAT_UNIT_MIB, 0, 1u << 20, 0}},
+    {"interval-ms", .number = &tiering.interval_ms, LEAT_UNIT_MS, 10, .max = 3600000},
+    {"memory-mib", .number = &memory_mib, LEAT_UNIT_MIB, 1, .max = 1u << 20},
+    {"rate-mib", .number = &rate_mib, LEAT_UNIT_MIB, 0, .max = 1u << 20},
     [FIRST_OF_STORE] = {"store", .text = &tiering.store.url},
     {"virtual-host", .flag = &tiering.store.is_virtual_host},
     {"region", .text = &tiering.store.region},
     {"credentials", .text = &tiering.store.credentials_path},
     {"store-ca", .text = &tiering.store.ca_path},
     {"read-only", .flag = &tiering.is_read_only},
-    {"uploads", .number = {&tiering.uploads, LEAT_UNIT_COUNT, 1, TIERING_TRANSFERS_MAX, 2}},
-    {"downloads", .number = {&tiering.downloads, LEAT_UNIT_COUNT, 1, TIERING_TRANSFERS_MAX, 4}},
-    {"upload-mib", .number = {&tiering.upload_mib, LEAT_UNIT_MIB, 0, 1u << 20, 0}},
-    {"catch-up-mib", .number = {&tiering.catch_up_mib, LEAT_UNIT_MIB, 0, 1u << 20, 25}},
-    {"part-mib", .number = {&tiering.store.part_mib, LEAT_UNIT_MIB, 5, 1024, 64}},
-    {"store-timeout-s", .number = {&tiering.store.timeout_s, LEAT_UNIT_S, 1, 3600, 30}},
-    {"delete-after-s", .number = {&tiering.delete_after_s, LEAT_UNIT_S, 1, UINT32_MAX, 86400}},
+    {"uploads", .number = &tiering.uploads, LEAT_UNIT_COUNT, 1, .max = TIERING_TRANSFERS_MAX},
+    {"downloads", .number = &tiering.downloads, LEAT_UNIT_COUNT, 1, .max = TIERING_TRANSFERS_MAX},
+    {"upload-mib", .number = &tiering.upload_mib, LEAT_UNIT_MIB, 0, .max = 1u << 20},
+    {"catch-up-mib", .number = &tiering.catch_up_mib, LEAT_UNIT_MIB, 0, .max = 1u << 20},
+    {"part-mib", .number = &tiering.store.part_mib, LEAT_UNIT_MIB, 5, .max = 1024},
+    {"store-timeout-s", .number = &tiering.store.timeout_s, LEAT_UNIT_S, 1, .max = 3600},
+    {"delete-after-s", .number = &tiering.delete_after_s, LEAT_UNIT_S, 1, .max = UINT32_MAX},
 };
-#define SETTING_COUNT (int)(sizeof(settings) / sizeof(settings[0]))
+static const struct leat_alias aliases[] = {{"-h", "help"}, {0}};
 
 static void on_signal(int number)
 {
     (void)number;
     stops = 1;
-}
-
-static int setting_take(const struct setting *setting)
-{
-    char expected[LEAT_EXPECTED_BYTES];
-    if (setting->flag)
-        *setting->flag = true;
-    if (setting->text)
-        *setting->text = optarg;
-    if (wants_help || wants_version)
-        return fputs(wants_help ? help : "leat-keeper " LEAT_VERSION "\n", stdout) < 0;
-    if (!setting->number.value ||
-        leat_parse_option(optarg, setting->number.unit, setting->number.low, setting->number.high,
-                          setting->number.value, expected))
-        return GO_ON;
-    keeper_say("--%s is '%s', expected %s", setting->name, optarg, expected);
-    return EXIT_USAGE;
 }
 
 static int store_check(bool needs_store)
@@ -124,26 +101,24 @@ static int store_check(bool needs_store)
 
 static int options_read(int count, char **arguments)
 {
-    struct option options[SETTING_COUNT + 1] = {{0}};
+    struct leat_arguments scan = {arguments + 1, arguments + count, settings,
+                                  sizeof(settings) / sizeof(settings[0]), .aliases = aliases};
+    const char *operand = NULL;
     bool needs_store = false;
-    for (int i = 0; i < SETTING_COUNT; i++) {
-        options[i] = (struct option){settings[i].name, !settings[i].flag, NULL, i};
-        if (settings[i].number.value)
-            *settings[i].number.value = settings[i].number.preset;
-    }
-    for (int found; (found = getopt_long(count, arguments, "h", options, NULL)) != -1;) {
-        if (found == '?') {
-            keeper_say("see leat-keeper --help");
+    for (int found; (found = leat_arguments_next(&scan)) != LEAT_ARGUMENT_END;) {
+        if (found == LEAT_ARGUMENT_ERROR) {
+            keeper_say("%s; see leat-keeper --help", scan.error);
             return EXIT_USAGE;
         }
-        int exit_code = setting_take(&settings[found == 'h' ? 0 : found]);
-        if (exit_code != GO_ON)
-            return exit_code;
+        if (wants_help || wants_version)
+            return fputs(wants_help ? help : "leat-keeper " LEAT_VERSION "\n", stdout) < 0;
+        if (found == LEAT_ARGUMENT_OPERAND && !operand)
+            operand = scan.argument;
         needs_store |= found >= FIRST_OF_STORE;
     }
-    if (optind == count)
+    if (!operand)
         return store_check(needs_store);
-    keeper_say("unexpected argument '%s'; see leat-keeper --help", arguments[optind]);
+    keeper_say("unexpected argument '%s'; see leat-keeper --help", operand);
     return EXIT_USAGE;
 }
 

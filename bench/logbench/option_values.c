@@ -50,11 +50,6 @@ bool parse_amount(const char *text, uint64_t unit_bytes, double low, double high
     return true;
 }
 
-bool parse_whole(const char *text, double low, double high, unsigned *ret_value)
-{
-    return parse_amount(text, 0, low, high, ret_value);
-}
-
 bool parse_seconds(const char *text, double low, double high, double *ret_seconds)
 {
     uint64_t ns = 0;
@@ -93,11 +88,6 @@ bool parse_amounts(const char *text, uint64_t unit_bytes, double low, double hig
     return fits;
 }
 
-bool parse_list(const char *text, double low, double high, struct bench_list *ret_list)
-{
-    return parse_amounts(text, 0, low, high, ret_list);
-}
-
 int parse_word(const char *text, const char *const *words)
 {
     size_t length = 0;
@@ -132,7 +122,7 @@ bool parse_levels(const char *text, struct bench_list *ret_list)
 
 bool parse_nodes(const char *text, struct bench_list *ret_list)
 {
-    bool good = parse_list(text, 1, BENCH_NODES_MAX, ret_list);
+    bool good = parse_amounts(text, 0, 1, BENCH_NODES_MAX, ret_list);
     for (unsigned i = 0; i < ret_list->count; i++)
         good = good && ret_list->values[i] % 2 == 1;
     (void)snprintf(expected, sizeof(expected), "1, 3, 5 or 7");

@@ -15,8 +15,6 @@ const char *parse_expected(void);
 bool parse_amount(const char *text, uint64_t unit_bytes, double low, double high,
                   unsigned *ret_value);
 
-bool parse_whole(const char *text, double low, double high, unsigned *ret_value);
-
 bool parse_seconds(const char *text, double low, double high, double *ret_seconds);
 
 /* Per cent, with or without the sign. */
@@ -25,8 +23,6 @@ bool parse_loss(const char *text, double *ret_percent);
 /* Amounts, separated by commas. */
 bool parse_amounts(const char *text, uint64_t unit_bytes, double low, double high,
                    struct bench_list *ret_list);
-
-bool parse_list(const char *text, double low, double high, struct bench_list *ret_list);
 
 /* The place of a word among those that are allowed, or -1. */
 int parse_word(const char *text, const char *const *words);

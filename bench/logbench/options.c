@@ -4,13 +4,12 @@
  */
 #include "options.h"
 
-#include <getopt.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text/suggest.h"
+#include "base/text/arguments.h"
 #include "dataplane/port.h"
 #include "members.h"
 #include "option_values.h"
@@ -21,7 +20,7 @@
 #define OPEN_BYTES      (16u << 20) /* of payloads in flight */
 
 enum option_code {
-    OPTION_LOCAL = 256,
+    OPTION_LOCAL,
     OPTION_ATTACH,
     OPTION_NET,
     OPTION_PROFILE,
@@ -63,56 +62,88 @@ enum option_code {
     OPTION_HTML,
     OPTION_QUIET,
     OPTION_HELP,
+    OPTION_COUNT,
 };
 
-static const struct option long_options[] = {
-    {"local", required_argument, NULL, OPTION_LOCAL},
-    {"attach", required_argument, NULL, OPTION_ATTACH},
-    {"net", required_argument, NULL, OPTION_NET},
-    {"profile", required_argument, NULL, OPTION_PROFILE},
-    {"idle", required_argument, NULL, OPTION_IDLE},
-    {"pace", required_argument, NULL, OPTION_PACE},
-    {"fault", required_argument, NULL, OPTION_FAULT},
-    {"runs", required_argument, NULL, OPTION_RUNS},
-    {"idle-logs", required_argument, NULL, OPTION_IDLE_LOGS},
-    {"keys", required_argument, NULL, OPTION_KEYS},
-    {"readers", required_argument, NULL, OPTION_READERS},
-    {"ack", required_argument, NULL, OPTION_ACK},
-    {"size", required_argument, NULL, OPTION_SIZE},
-    {"in-flight", required_argument, NULL, OPTION_IN_FLIGHT},
-    {"inflight", required_argument, NULL, OPTION_IN_FLIGHT},
-    {"clients", required_argument, NULL, OPTION_CLIENTS},
-    {"logs", required_argument, NULL, OPTION_LOGS},
-    {"partitions", required_argument, NULL, OPTION_PARTITIONS},
-    {"linger", required_argument, NULL, OPTION_LINGER},
-    {"length", required_argument, NULL, OPTION_LENGTH},
-    {"over", required_argument, NULL, OPTION_OVER},
-    {"workers", required_argument, NULL, OPTION_WORKERS},
-    {"rate", required_argument, NULL, OPTION_RATE},
-    {"seconds", required_argument, NULL, OPTION_SECONDS},
-    {"warm", required_argument, NULL, OPTION_WARM},
-    {"directory", required_argument, NULL, OPTION_DIRECTORY},
-    {"share", required_argument, NULL, OPTION_SHARE},
-    {"retain", required_argument, NULL, OPTION_RETAIN},
-    {"nodes", required_argument, NULL, OPTION_NODES},
-    {"throttle", required_argument, NULL, OPTION_THROTTLE},
-    {"mtu", required_argument, NULL, OPTION_MTU},
-    {"loss", required_argument, NULL, OPTION_LOSS},
-    {"delay", required_argument, NULL, OPTION_DELAY},
-    {"bottleneck", required_argument, NULL, OPTION_BOTTLENECK},
-    {"follower", no_argument, NULL, OPTION_FOLLOWER},
-    {"no-limits", no_argument, NULL, OPTION_NO_LIMITS},
-    {"no-pin", no_argument, NULL, OPTION_NO_PIN},
-    {"encrypt", no_argument, NULL, OPTION_ENCRYPT},
-    {"rekey", required_argument, NULL, OPTION_REKEY},
-    {"json", no_argument, NULL, OPTION_JSON},
-    {"html", required_argument, NULL, OPTION_HTML},
-    {"quiet", no_argument, NULL, OPTION_QUIET},
-    {"help", no_argument, NULL, OPTION_HELP},
-    {NULL, 0, NULL, 0},
+static struct arguments typed;
+static bool wants_help;
+
+static const char *const faults[] = {"kill", "pause", "transfer", NULL};
+static const char *const overs[] = {"logs", "nodes", "clients", "length", NULL};
+static const char *const profiles[] = {"development", "rack", NULL};
+static const char *const rekeys[] = {"1s", "10s", "60s", "600s", NULL};
+static const char *const paces[] = {"100us", "250us", "500us", "1ms", "2ms", NULL};
+static const char *const idles[] = {"yield", "sleep", "spin", "block", NULL};
+static const char *const nets[] = {"memif", "af_packet", "af_xdp", "pci", "udp", NULL};
+
+/* value_store() knows the options that have only a name. */
+static const struct setting {
+    const char *name;
+    double low, high;
+    unsigned *amount;
+    struct bench_list *list;
+    double *seconds;
+    const char **text;
+    bool *flag;
+    uint64_t unit_bytes;      /* of `amount` or `list`; 0: a count */
+    const char *const *words; /* for `text`; NULL: any */
+} settings[OPTION_COUNT] = {
+    [OPTION_LOCAL] = {.name = "local"},
+    [OPTION_ATTACH] = {"attach", .text = &typed.options.attach},
+    [OPTION_NET] = {"net", .text = &typed.options.net, .words = nets},
+    [OPTION_PROFILE] = {"profile", .text = &typed.options.profile, .words = profiles},
+    [OPTION_IDLE] = {"idle", .text = &typed.options.idle, .words = idles},
+    [OPTION_PACE] = {"pace", .text = &typed.options.pace, .words = paces},
+    [OPTION_FAULT] = {.name = "fault"},
+    [OPTION_RUNS] = {"runs", 1, 100000, .amount = &typed.options.runs},
+    [OPTION_IDLE_LOGS] = {"idle-logs", 100, LEAT_LOGS_MAX - 3, .amount = &typed.options.idle_logs},
+    [OPTION_KEYS] = {"keys", 1, 1000000000, .amount = &typed.options.keys},
+    [OPTION_READERS] = {"readers", 1, BENCH_CLIENTS_MAX, .amount = &typed.options.readers},
+    [OPTION_ACK] = {.name = "ack"},
+    [OPTION_SIZE] = {"size", 0, 1 << 20, .list = &typed.lists.sizes, .unit_bytes = 1},
+    [OPTION_IN_FLIGHT] = {"in-flight", 1, 65536, .list = &typed.lists.in_flights},
+    [OPTION_CLIENTS] = {"clients", 1, BENCH_CLIENTS_MAX, .list = &typed.lists.clients},
+    [OPTION_LOGS] = {"logs", 1, BENCH_LOGS_MAX, .list = &typed.lists.logs},
+    [OPTION_PARTITIONS] = {"partitions", 1, BENCH_LOGS_MAX - 1,
+                           .amount = &typed.options.partitions},
+    [OPTION_LINGER] = {"linger", 0, 1, .seconds = &typed.options.linger_seconds},
+    [OPTION_LENGTH] = {.name = "length"},
+    [OPTION_OVER] = {.name = "over"},
+    [OPTION_WORKERS] = {"workers", 1, 16, .amount = &typed.options.workers},
+    [OPTION_RATE] = {"rate", 1, 1e9, .amount = &typed.options.rate},
+    [OPTION_SECONDS] = {"seconds", 0.1, 86400, .seconds = &typed.options.seconds},
+    [OPTION_WARM] = {"warm", 0, 3600, .seconds = &typed.options.warm_seconds},
+    [OPTION_DIRECTORY] = {"directory", .text = &typed.options.directory},
+    [OPTION_SHARE] = {"share", 1, 100, .amount = &typed.options.share},
+    [OPTION_RETAIN] = {"retain", 1, 1 << 20, &typed.options.retain_mib, .unit_bytes = 1 << 20},
+    [OPTION_NODES] = {"nodes", MEMBERS_FOUNDERS, LEAT_NODES_MAX, .amount = &typed.options.nodes},
+    [OPTION_THROTTLE] = {"throttle", 1, 65536, &typed.options.throttle_mib, .unit_bytes = 1 << 20},
+    [OPTION_MTU] = {"mtu", LEAT_PORT_MTU_MIN, LEAT_PORT_MTU_MAX,
+                    .amount = &typed.options.mtu_bytes},
+    [OPTION_LOSS] = {.name = "loss"},
+    [OPTION_DELAY] = {"delay", 0, 0.5, .seconds = &typed.options.delay_seconds},
+    [OPTION_BOTTLENECK] = {"bottleneck", 1, 400000, .amount = &typed.options.bottleneck_mbit},
+    [OPTION_FOLLOWER] = {"follower", .flag = &typed.options.at_follower},
+    [OPTION_NO_LIMITS] = {"no-limits", .flag = &typed.options.no_limits},
+    [OPTION_NO_PIN] = {"no-pin", .flag = &typed.options.no_pin},
+    [OPTION_ENCRYPT] = {"encrypt", .flag = &typed.options.encrypt},
+    [OPTION_REKEY] = {"rekey", .text = &typed.options.rekey, .words = rekeys},
+    [OPTION_JSON] = {"json", .flag = &typed.options.json},
+    [OPTION_HTML] = {"html", .text = &typed.options.html},
+    [OPTION_QUIET] = {"quiet", .flag = &typed.options.quiet},
+    [OPTION_HELP] = {"help", .flag = &wants_help},
 };
 
-#define BIT(code) (1ull << ((code)-OPTION_LOCAL))
+static const struct leat_alias aliases[] = {{"-h", "help"},
+                                            {"--inflight", "in-flight"},
+                                            {"--infligh", "in-flight"},
+                                            {"--inflig", "in-flight"},
+                                            {"--infli", "in-flight"},
+                                            {"--infl", "in-flight"},
+                                            {"--inf", "in-flight"},
+                                            {0}};
+
+#define BIT(code) (1ull << (code))
 
 struct command {
     const char *name;
@@ -127,192 +158,53 @@ int usage_error(const char *what, const char *value)
     return 2;
 }
 
-static const char *option_name(int code)
+static bool value_store(int code, const char *value)
 {
-    const struct option *option = long_options;
-    while (option->val != code)
-        option++;
-    return option->name;
-}
-
-static int refuse_value(int code, const char *value)
-{
-    char text[320];
-    snprintf(text, sizeof(text), "--%s is '%.100s', expected", option_name(code), value);
-    return usage_error(text, parse_expected());
-}
-
-/* After getopt_long() returned '?' for `word`. */
-static int refuse_option(const char *word)
-{
-    char text[256], name[64];
-    struct leat_suggestion suggestion = {.typed = name};
-    const char *bare = word + strspn(word, "-");
-    snprintf(name, sizeof(name), "%.*s", (int)strcspn(bare, "="), bare);
-    for (const struct option *option = long_options; option->name; option++)
-        leat_suggest(&suggestion, option->name);
-    if (optopt >= OPTION_LOCAL)
-        snprintf(text, sizeof(text), "--%s takes no value", option_name(optopt));
-    else if (optopt != 0)
-        snprintf(text, sizeof(text), "unknown option '-%c'", optopt);
-    else
-        snprintf(text, sizeof(text), "unknown option '--%s'%s", name,
-                 leat_suggestion_text(&suggestion, "--"));
-    return usage_error(text, NULL);
+    const struct setting *row = &settings[code];
+    if (row->amount)
+        return parse_amount(value, row->unit_bytes, row->low, row->high, row->amount);
+    if (row->list)
+        return parse_amounts(value, row->unit_bytes, row->low, row->high, row->list);
+    if (row->seconds)
+        return parse_seconds(value, row->low, row->high, row->seconds);
+    if (row->words)
+        return parse_choice(value, row->words, row->text);
+    switch (code) {
+    case OPTION_LOCAL:
+        return parse_nodes(value, &typed.lists.nodes);
+    case OPTION_ACK:
+        return parse_levels(value, &typed.lists.levels);
+    case OPTION_LENGTH:
+        return parse_lengths(value, &typed.lists.lengths);
+    case OPTION_LOSS:
+        return parse_loss(value, &typed.options.loss_percent);
+    case OPTION_FAULT:
+        typed.options.fault = (enum bench_fault)parse_word(value, faults);
+        return (int)typed.options.fault >= 0;
+    case OPTION_OVER:
+        typed.options.over = parse_word(value, overs);
+        return typed.options.over >= 0;
+    default:
+        return true;
+    }
 }
 
 /* Returns 0, or 2 after a line. */
-static int take_option(struct arguments *arguments, int code, const char *value)
+static int take_option(int code, const char *value)
 {
-    static const char *const faults[] = {"kill", "pause", "transfer", NULL};
-    static const char *const overs[] = {"logs", "nodes", "clients", "length", NULL};
-    static const char *const profiles[] = {"development", "rack", NULL};
-    static const char *const rekeys[] = {"1s", "10s", "60s", "600s", NULL};
-    static const char *const paces[] = {"100us", "250us", "500us", "1ms", "2ms", NULL};
-    static const char *const idles[] = {"yield", "sleep", "spin", "block", NULL};
-    static const char *const nets[] = {"memif", "af_packet", "af_xdp", "pci", "udp", NULL};
-    struct bench_options *options = &arguments->options;
-    struct bench_lists *lists = &arguments->lists;
-    int word;
-    bool good = true;
-    if (code >= OPTION_LOCAL && value && (arguments->given & BIT(code)))
+    char text[320];
+    if (value && (typed.given & BIT(code)))
         fprintf(stderr, "logbench: warning: --%s is given more than once; using '%s'\n",
-                option_name(code), value);
-    if (code >= OPTION_LOCAL)
-        arguments->given |= BIT(code);
-    switch (code) {
-    case OPTION_LOCAL:
-        good = parse_nodes(value, &lists->nodes);
-        break;
-    case OPTION_ATTACH:
-        options->attach = value;
-        break;
-    case OPTION_NET:
-        good = parse_choice(value, nets, &options->net);
-        break;
-    case OPTION_PROFILE:
-        good = parse_choice(value, profiles, &options->profile);
-        break;
-    case OPTION_REKEY:
-        good = parse_choice(value, rekeys, &options->rekey);
-        options->encrypt = true;
-        break;
-    case OPTION_IDLE:
-        good = parse_choice(value, idles, &options->idle);
-        break;
-    case OPTION_PACE:
-        good = parse_choice(value, paces, &options->pace);
-        break;
-    case OPTION_FAULT:
-        word = parse_word(value, faults);
-        good = word >= 0;
-        options->fault = (enum bench_fault)word;
-        break;
-    case OPTION_RUNS:
-        good = parse_whole(value, 1, 100000, &options->runs);
-        break;
-    case OPTION_IDLE_LOGS:
-        good = parse_whole(value, 100, LEAT_LOGS_MAX - 3, &options->idle_logs);
-        break;
-    case OPTION_KEYS:
-        good = parse_whole(value, 1, 1000000000, &options->keys);
-        break;
-    case OPTION_READERS:
-        good = parse_whole(value, 1, BENCH_CLIENTS_MAX, &options->readers);
-        break;
-    case OPTION_ACK:
-        good = parse_levels(value, &lists->levels);
-        break;
-    case OPTION_SIZE:
-        good = parse_amounts(value, 1, 0, 1 << 20, &lists->sizes);
-        break;
-    case OPTION_IN_FLIGHT:
-        good = parse_list(value, 1, 65536, &lists->in_flights);
-        break;
-    case OPTION_CLIENTS:
-        good = parse_list(value, 1, BENCH_CLIENTS_MAX, &lists->clients);
-        break;
-    case OPTION_LOGS:
-        good = parse_list(value, 1, BENCH_LOGS_MAX, &lists->logs);
-        break;
-    case OPTION_PARTITIONS:
-        good = parse_whole(value, 1, BENCH_LOGS_MAX - 1, &options->partitions);
-        options->logs = options->partitions;
-        break;
-    case OPTION_LINGER:
-        good = parse_seconds(value, 0, 1, &options->linger_seconds);
-        break;
-    case OPTION_OVER:
-        options->over = parse_word(value, overs);
-        good = options->over >= 0;
-        break;
-    case OPTION_LENGTH:
-        good = parse_lengths(value, &lists->lengths);
-        break;
-    case OPTION_WORKERS:
-        good = parse_whole(value, 1, 16, &options->workers);
-        break;
-    case OPTION_RATE:
-        good = parse_whole(value, 1, 1e9, &options->rate);
-        break;
-    case OPTION_SECONDS:
-        good = parse_seconds(value, 0.1, 86400, &options->seconds);
-        break;
-    case OPTION_WARM:
-        good = parse_seconds(value, 0, 3600, &options->warm_seconds);
-        break;
-    case OPTION_DIRECTORY:
-        options->directory = value;
-        break;
-    case OPTION_SHARE:
-        good = parse_whole(value, 1, 100, &options->share);
-        break;
-    case OPTION_RETAIN:
-        good = parse_amount(value, 1 << 20, 1, 1 << 20, &options->retain_mib);
-        break;
-    case OPTION_NODES:
-        good = parse_whole(value, MEMBERS_FOUNDERS, LEAT_NODES_MAX, &options->nodes);
-        break;
-    case OPTION_THROTTLE:
-        good = parse_amount(value, 1 << 20, 1, 65536, &options->throttle_mib);
-        break;
-    case OPTION_MTU:
-        good = parse_whole(value, LEAT_PORT_MTU_MIN, LEAT_PORT_MTU_MAX, &options->mtu_bytes);
-        break;
-    case OPTION_LOSS:
-        good = parse_loss(value, &options->loss_percent);
-        break;
-    case OPTION_DELAY:
-        good = parse_seconds(value, 0, 0.5, &options->delay_seconds);
-        break;
-    case OPTION_BOTTLENECK:
-        good = parse_whole(value, 1, 400000, &options->bottleneck_mbit);
-        break;
-    case OPTION_FOLLOWER:
-        options->at_follower = true;
-        break;
-    case OPTION_NO_LIMITS:
-        options->no_limits = true;
-        break;
-    case OPTION_NO_PIN:
-        options->no_pin = true;
-        break;
-    case OPTION_ENCRYPT:
-        options->encrypt = true;
-        break;
-    case OPTION_JSON:
-        options->json = true;
-        break;
-    case OPTION_HTML:
-        options->html = value;
-        break;
-    case OPTION_QUIET:
-        options->quiet = true;
-        break;
-    default:
-        break;
+                settings[code].name, value);
+    typed.given |= BIT(code);
+    if (value && !value_store(code, value)) {
+        snprintf(text, sizeof(text), "--%s is '%.100s', expected", settings[code].name, value);
+        return usage_error(text, parse_expected());
     }
-    return good ? 0 : refuse_value(code, value);
+    typed.options.encrypt |= code == OPTION_REKEY;
+    if (code == OPTION_PARTITIONS)
+        typed.options.logs = typed.options.partitions;
+    return 0;
 }
 
 #define USES_HOST (BIT(OPTION_NET) | BIT(OPTION_DIRECTORY) | BIT(OPTION_JSON) | BIT(OPTION_QUIET))
@@ -403,14 +295,11 @@ static int refuse_unused(const struct arguments *arguments)
         unused = arguments->given & BIT(options->partitions ? OPTION_LOGS : OPTION_LINGER);
         what = options->partitions ? "a topic (--partitions)" : "a run without --partitions";
     }
-    for (const struct option *option = long_options; option->name && unused; option++) {
-        if (option->val >= OPTION_LOCAL && (unused & BIT(option->val))) {
-            char text[64];
-            snprintf(text, sizeof(text), "--%s is not for", option->name);
-            return usage_error(text, what);
-        }
-    }
-    return 0;
+    if (unused == 0)
+        return 0;
+    char text[64];
+    snprintf(text, sizeof(text), "--%s is not for", settings[__builtin_ctzll(unused)].name);
+    return usage_error(text, what);
 }
 
 /* Of the open loop: what is offered is not to wait for a place. */
@@ -539,31 +428,33 @@ int arguments_read(int argc, char **argv, struct arguments *ret_arguments)
         .seconds = 3,
         .warm_seconds = 0.5,
     };
-    struct arguments *arguments = ret_arguments;
-    int code;
-    *arguments = (struct arguments){.options = defaults};
-    opterr = 0; /* an error is one line, ours */
-    while ((code = getopt_long(argc, argv, ":h", long_options, NULL)) != -1) {
-        if (code == OPTION_HELP || code == 'h') {
+    struct leat_option table[OPTION_COUNT];
+    struct leat_arguments scan = {argv + 1, argv + argc, table, OPTION_COUNT, .aliases = aliases};
+    const char *operands[2] = {NULL, NULL};
+    for (int i = 0; i < OPTION_COUNT; i++)
+        table[i] =
+            (struct leat_option){settings[i].name, settings[i].flag, .text = settings[i].text};
+    typed = (struct arguments){.options = defaults};
+    for (int code; (code = leat_arguments_next(&scan)) != LEAT_ARGUMENT_END;) {
+        if (wants_help) {
             fputs(options_usage, stdout);
             return ARGUMENTS_HELP;
         }
-        if (code == '?')
-            return refuse_option(argv[optind - 1]);
-        if (code == ':')
-            return usage_error("a value is missing after", argv[optind - 1]);
-        int rc = take_option(arguments, code, optarg);
-        if (rc != 0)
-            return rc;
+        if (code == LEAT_ARGUMENT_ERROR)
+            return usage_error(scan.error, NULL);
+        if (code == LEAT_ARGUMENT_OPERAND && !operands[1])
+            operands[operands[0] != NULL] = scan.argument;
+        if (code >= 0 && take_option(code, scan.value) != 0)
+            return 2;
     }
-    if (optind == argc)
+    if (!operands[0])
         return usage_error("say what to do: limits, append, tail, breakdown, sustain, failover, "
                            "txn, topics, report, sweep, scale, grow, idle, rebuild or move",
                            NULL);
-    if (!command_of(argv[optind], &arguments->command))
-        return refuse_command(argv[optind]);
-    if (optind + 1 != argc)
-        return usage_error("expected one command, but there is also the argument",
-                           argv[optind + 1]);
-    return settle(arguments);
+    if (!command_of(operands[0], &typed.command))
+        return refuse_command(operands[0]);
+    if (operands[1])
+        return usage_error("expected one command, but there is also the argument", operands[1]);
+    *ret_arguments = typed;
+    return settle(ret_arguments);
 }

@@ -383,7 +383,7 @@ def refused(folder):
                           (["append", "--seconds", "2d"], "expected a duration from 0.1s to 86400s"),
                           (["sustain", "--retain", "1500K"], "in steps of 1MiB"), (["apend"], "did you mean 'append'"),
                           (["append", "--secnds", "1"], "did you mean '--seconds'"), (["append", "--json=1"], "takes no value"),
-                          (["append", "--size", "1", "KiB"], "argument KiB"), (["append", "-x1"], "unknown option '-x'")):
+                          (["append", "--size", "1", "KiB"], "argument KiB"), (["append", "-x1"], "unknown option -x1")):
         done = run(folder, *words, code=(2,))
         check(reason in done.stderr and "--help" in done.stderr and done.stderr.count("\n") == 1,
               f"{words}: {done.stderr}")

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 unit_env = environment()
 unit_env.set('CMOCKA_MESSAGE_OUTPUT', 'TAP')
-foreach name : ['access', 'base', 'batch', 'frame', 'json', 'lineage', 'parse', 'records', 'scatter', 'spool', 'text', 'tier']
+foreach name : ['access', 'arguments', 'base', 'batch', 'frame', 'json', 'lineage', 'parse', 'records', 'scatter', 'spool', 'text', 'tier']
   test('unit_' + name,
     executable('test_' + name, 'test_' + name + '.c', dependencies: [base_dep, cjson_dep, cmocka_dep]),
     protocol: 'tap', env: unit_env, timeout: 60, suite: 'unit')

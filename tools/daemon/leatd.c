@@ -3,7 +3,6 @@
  * leatd: one node of a Leat cluster.
  */
 #include <errno.h>
-#include <getopt.h>
 #include <malloc.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -18,7 +17,7 @@
 #include "base/system/http.h"
 #include "base/text/parse.h"
 #include "base/system/spool.h"
-#include "base/text/suggest.h"
+#include "base/text/arguments.h"
 #include "daemon.h"
 #include "dataplane/host.h"
 #include "leat/error.h"
@@ -47,12 +46,18 @@ static const char usage[] =
     "Exit codes: 0 clean shutdown, 1 failure, 2 invalid configuration or usage, 6 fail-stop\n"
     "after a failed write or flush.\n";
 
-static const struct option options[] = {
-    {"config", required_argument, NULL, 'c'},  {"check", no_argument, NULL, 'k'},
-    {"link", required_argument, NULL, 'l'},    {"seconds", required_argument, NULL, 's'},
-    {"timeout", required_argument, NULL, 't'}, {"help", no_argument, NULL, 'h'},
-    {"version", no_argument, NULL, 'V'},       {NULL, 0, NULL, 0},
-};
+static bool check, wants_help, wants_version;
+
+enum { OPTION_CONFIG, OPTION_LINK, OPTION_SECONDS, OPTION_TIMEOUT };
+static const struct leat_option options[] = {{.name = "config"},
+                                             {.name = "link"},
+                                             {.name = "seconds"},
+                                             {.name = "timeout"},
+                                             {"check", .flag = &check},
+                                             {"help", .flag = &wants_help},
+                                             {"version", .flag = &wants_version}};
+static const struct leat_alias aliases[] = {
+    {"-c", "config"}, {"-h", "help"}, {"-V", "version"}, {0}};
 
 /* After what was asked for was printed. */
 static int output_done(void)
@@ -74,25 +79,10 @@ __attribute__((format(printf, 1, 2))) static int usage_error(const char *format,
     return EXIT_USAGE;
 }
 
-/* After getopt_long() returned '?'. `word` is the last argument that it finished. */
-static int option_error(const char *word)
-{
-    char name[64];
-    struct leat_suggestion suggestion = {.typed = name};
-    if (optopt != 0 && !(strncmp(word, "--", 2) == 0 && strchr(word, '=')))
-        return usage_error("unknown option -%c", optopt);
-    if (optopt != 0)
-        return usage_error("%s: this option takes no value", word);
-    snprintf(name, sizeof(name), "%.*s", (int)strcspn(word + 2, "="), word + 2);
-    for (const struct option *option = options; option->name; option++)
-        leat_suggest(&suggestion, option->name);
-    return usage_error("unknown option %s%s", word, leat_suggestion_text(&suggestion, "--"));
-}
-
 /* False after a message. */
 static bool read_link_option(int option, const char *text, struct link_options *link)
 {
-    if (option == 'l') {
+    if (option == OPTION_LINK) {
         char *end;
         unsigned long id = strtoul(text, &end, 10);
         link->peer_id = *end == 0 && id <= UINT32_MAX ? (uint32_t)id : 0;
@@ -100,11 +90,10 @@ static bool read_link_option(int option, const char *text, struct link_options *
             usage_error("--link is '%s', expected a node's id", text);
         return link->peer_id != 0;
     }
-    uint64_t *ns = option == 's' ? &link->step_ns : &link->timeout_ns;
+    uint64_t *ns = option == OPTION_SECONDS ? &link->step_ns : &link->timeout_ns;
     if (leat_parse_duration(text, SECOND_NS, ns) == LEAT_PARSED && *ns > 0)
         return true;
-    usage_error("--%s is '%s', expected a time above 0, such as 5s",
-                option == 's' ? "seconds" : "timeout", text);
+    usage_error("--%s is '%s', expected a time above 0, such as 5s", options[option].name, text);
     return false;
 }
 
@@ -192,48 +181,37 @@ static int run(const struct leat_config *config)
 int main(int argc, char **argv)
 {
     static struct leat_config config;
-    const char *path = NULL;
+    const char *path = NULL, *operand = NULL;
     char error[768];
     struct link_options link = {.step_ns = SECOND_NS, .timeout_ns = 60 * SECOND_NS};
     bool tests_link = false;
-    int check = 0;
-    int option;
+    struct leat_arguments scan = {argv + 1, argv + argc, options,
+                                  sizeof(options) / sizeof(options[0]), .aliases = aliases};
     leat_descriptors_fill();
     restart_remember(argv);
-    opterr = 0; /* an error is one line, ours */
-    while ((option = getopt_long(argc, argv, ":c:hV", options, NULL)) != -1) {
-        switch (option) {
-        case 'c':
-            if (path && strcmp(path, optarg) != 0)
+    for (int found; (found = leat_arguments_next(&scan)) != LEAT_ARGUMENT_END;) {
+        if (found == LEAT_ARGUMENT_ERROR)
+            return usage_error("%s", scan.error);
+        if (wants_help || wants_version) {
+            fputs(wants_help ? usage : "leatd " LEAT_VERSION "\n", stdout);
+            return output_done();
+        }
+        if (found == LEAT_ARGUMENT_OPERAND && !operand) {
+            operand = scan.argument;
+        } else if (found == OPTION_CONFIG) {
+            if (path && strcmp(path, scan.value) != 0)
                 fprintf(stderr, "leatd: warning: --config is given twice: using '%s', not '%s'\n",
-                        optarg, path);
-            path = optarg;
-            break;
-        case 'k':
-            check = 1;
-            break;
-        case 'l':
-        case 's':
-        case 't':
+                        scan.value, path);
+            path = scan.value;
+        } else if (found >= OPTION_LINK && found <= OPTION_TIMEOUT) {
             tests_link = true;
-            if (!read_link_option(option, optarg, &link))
+            if (!read_link_option(found, scan.value, &link))
                 return EXIT_USAGE;
-            break;
-        case 'h':
-            fputs(usage, stdout);
-            return output_done();
-        case 'V':
-            puts("leatd " LEAT_VERSION);
-            return output_done();
-        case ':':
-            return usage_error("%s needs a value", optopt == 'c' ? "--config" : argv[optind - 1]);
-        default:
-            return option_error(argv[optind - 1]);
         }
     }
-    if (optind != argc)
+    if (operand)
         return usage_error("unexpected argument '%s', expected only --config FILE and --check",
-                           argv[optind]);
+                           operand);
     if (!path)
         return usage_error("--config FILE is missing");
     if (tests_link && (check || link.peer_id == 0))

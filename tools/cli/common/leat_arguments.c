@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Splits a command's arguments into options and operands. The syntax is that of getopt_long():
- * --name VALUE, --name=VALUE, unique prefixes, grouped letters, and "--" before operands. In
- * addition, aliases never make a prefix ambiguous, and errors can suggest what was meant.
+ * A command's options on top of base/text/arguments.h: their aliases, kinds of values and repeats.
  * One thread. Tests: tests/system/tools/test_typed_input.py, tests/client/test_cli.sh.
  */
 #include <ctype.h>
@@ -11,15 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text/arguments.h"
 #include "base/text/parse.h"
-#include "base/text/suggest.h"
 #include "common/leat_cli.h"
 #include "common/synonyms.h"
 
 /* An alias applies to every command that has the option. */
-static const struct {
-    const char *alias, *name;
-} aliases[] = {
+static const struct leat_alias aliases[] = {
     {"-f", "follow"},
     {"-F", "follow"},
     {"-n", "last"},
@@ -34,13 +30,13 @@ static const struct {
     /* These were unique prefixes in release 0.1.0. */
     {"--t", "timeout"},
     {"--con", "config"},
+    {0},
 };
 
 struct scan {
     struct cli_common *common;
     const struct cli_option *options;
-    size_t option_count;
-    char **next, **end;                  /* the arguments that are not read yet */
+    struct leat_arguments line;
     const char *values[CLI_OPTIONS_MAX]; /* of the options so far */
 };
 
@@ -70,69 +66,25 @@ static bool looks_like_number(const char *text)
     return isdigit((unsigned char)text[text[0] == '.']) != 0;
 }
 
-/* ---- names ---- */
-
-static const struct cli_option *option_named(const struct scan *scan, const char *name)
+static int fail_option(struct scan *scan)
 {
-    for (size_t i = 0; i < scan->option_count; i++) {
-        if (strcmp(scan->options[i].name, name) == 0)
-            return &scan->options[i];
-    }
-    return NULL;
-}
-
-static const struct cli_option *option_aliased(const struct scan *scan, const char *alias)
-{
-    for (size_t i = 0; i < sizeof(aliases) / sizeof(aliases[0]); i++) {
-        if (strcmp(aliases[i].alias, alias) == 0)
-            return option_named(scan, aliases[i].name);
-    }
-    return NULL;
-}
-
-static int fail_unknown(const struct scan *scan, const char *word)
-{
-    struct leat_suggestion suggestion = {.typed = word + strspn(word, "-")};
+    const char *word = scan->line.unknown;
+    struct leat_suggestion *suggestion = &scan->line.suggestion;
+    if (!word[0])
+        return cli_usage(scan->common, "%s", scan->line.error);
     if ((strcmp(word, "-c") == 0 || strcmp(word, "--topic-config") == 0) &&
-        option_named(scan, "retention-age"))
+        leat_option_named(&scan->line, "retention-age"))
         return cli_usage(scan->common,
                          "%s is not an option of this command: settings are options of their own, "
                          "such as --retention-age and --retention-bytes",
                          word);
-    for (size_t i = 0; i < scan->option_count; i++)
-        leat_suggest(&suggestion, scan->options[i].name);
-    leat_suggest(&suggestion, "help");
+    leat_suggest(suggestion, "help");
     /* "-replicas" is a mistyped option, and not "-r" with a value. */
-    const char *synonym = cli_option_synonym(word, scan->options, scan->option_count);
-    if (synonym && (!suggestion.best || word[1] == '-' || word[2] == 0))
-        suggestion.best = synonym;
+    const char *synonym = cli_option_synonym(word, scan->options, scan->line.option_count);
+    if (synonym && (!suggestion->best || word[1] == '-' || word[2] == 0))
+        suggestion->best = synonym;
     return cli_usage(scan->common, "%s is not an option of this command%s", word,
-                     leat_suggestion_text(&suggestion, "--"));
-}
-
-/* `word` is "--name", an alias or a prefix. Returns NULL after an error message. */
-static const struct cli_option *option_find(const struct scan *scan, const char *word)
-{
-    char names[256] = "";
-    unsigned matches = 0;
-    const char *prefix = word + 2;
-    const struct cli_option *found = option_named(scan, prefix);
-    found = found ? found : option_aliased(scan, word);
-    if (found)
-        return found;
-    for (size_t i = 0; i < scan->option_count; i++) {
-        if (strncmp(scan->options[i].name, prefix, strlen(prefix)) != 0)
-            continue;
-        found = &scan->options[i];
-        size_t length = strlen(names);
-        (void)snprintf(names + length, sizeof(names) - length, "%s--%s", matches++ ? " or " : "",
-                       found->name);
-    }
-    if (matches == 0)
-        fail_unknown(scan, word);
-    else if (matches > 1)
-        cli_usage(scan->common, "%s is ambiguous, expected %s", word, names);
-    return matches == 1 ? found : NULL;
+                     leat_suggestion_text(suggestion, "--"));
 }
 
 /* ---- values ---- */
@@ -165,11 +117,11 @@ static void note_split_value(struct scan *scan, const struct cli_option *option,
 {
     char joined[80];
     uint64_t value;
-    if (scan->next == scan->end)
+    if (scan->line.next == scan->line.end)
         return;
-    (void)snprintf(joined, sizeof(joined), "%s%s", text, *scan->next);
+    (void)snprintf(joined, sizeof(joined), "%s%s", text, *scan->line.next);
     bool joins_digits = text[0] && isdigit((unsigned char)text[strlen(text) - 1]) &&
-                        !isalpha((unsigned char)**scan->next);
+                        !isalpha((unsigned char)**scan->line.next);
     if (!joins_digits && amount_parse(option->kind, joined, &value) == LEAT_PARSED)
         (void)snprintf(scan->common->split_hint, sizeof(scan->common->split_hint),
                        " (did you mean '--%s %s'?)", option->name, joined);
@@ -182,7 +134,6 @@ static int value_store(struct scan *scan, const struct cli_option *option, const
     bool has_unit = false;
     switch (option->kind) {
     case CLI_FLAG:
-        *(bool *)option->to = true;
         break;
     case CLI_TEXT:
     case CLI_MAYBE:
@@ -224,7 +175,7 @@ static int value_store(struct scan *scan, const struct cli_option *option, const
  * error, because the user probably expects the command to act on both. */
 static int check_repetition(struct scan *scan, const struct cli_option *option, const char *text)
 {
-    for (size_t i = 0; i < scan->option_count && option->kind != CLI_LIST; i++) {
+    for (size_t i = 0; i < scan->line.option_count && option->kind != CLI_LIST; i++) {
         const char *earlier = scan->values[i];
         if (scan->options[i].to != option->to || !earlier)
             continue;
@@ -241,26 +192,20 @@ static int check_repetition(struct scan *scan, const struct cli_option *option, 
     return CLI_OK;
 }
 
-/* `attached` is the value that was part of the option's own argument, or NULL. */
-static int option_take(struct scan *scan, const struct cli_option *option, const char *attached)
+static bool may_lack_value(const struct cli_option *option)
 {
-    const char *text = attached;
-    const char *following = scan->next < scan->end ? *scan->next : NULL;
+    return option->kind == CLI_MAYBE || option->kind == CLI_MAYBE_SECONDS;
+}
+
+static int option_take(struct scan *scan, const struct cli_option *option)
+{
+    const char *text = scan->line.value;
+    const char *following = scan->line.next < scan->line.end ? *scan->line.next : "";
     uint64_t unused;
-    if (option->kind == CLI_FLAG && attached)
-        return cli_usage(scan->common, "--%s takes no value, but was given '%s'", option->name,
-                         attached);
-    if (option->kind == CLI_MAYBE || option->kind == CLI_MAYBE_SECONDS) {
-        bool is_value = following && looks_like_number(following) &&
-                        (option->kind == CLI_MAYBE_SECONDS ||
-                         following[strspn(following, "+-.0123456789")] == 0);
-        if (!text && is_value && cli_seconds(following + (following[0] == '-'), &unused))
-            text = *scan->next++;
-    } else if (option->kind != CLI_FLAG && !text) {
-        if (!following)
-            return cli_usage(scan->common, "--%s needs a value", option->name);
-        text = *scan->next++;
-    }
+    if (!text && may_lack_value(option) && looks_like_number(following) &&
+        (option->kind == CLI_MAYBE_SECONDS || following[strspn(following, "+-.0123456789")] == 0) &&
+        cli_seconds(following + (following[0] == '-'), &unused))
+        text = *scan->line.next++;
     text = text ? text : "";
     if (option->given)
         *option->given = true;
@@ -268,60 +213,29 @@ static int option_take(struct scan *scan, const struct cli_option *option, const
     return exit_code == CLI_OK ? check_repetition(scan, option, text) : exit_code;
 }
 
-/* ---- arguments ---- */
-
-static int long_option_take(struct scan *scan, const char *argument)
-{
-    char word[64];
-    const char *equals = strchr(argument, '=');
-    (void)snprintf(word, sizeof(word), "%.*s", (int)strcspn(argument, "="), argument);
-    const struct cli_option *option = option_find(scan, word);
-    return option ? option_take(scan, option, equals ? equals + 1 : NULL) : CLI_USAGE;
-}
-
-/* -f, -fn 10, -n10, and -10 for -n 10. */
-static int letters_take(struct scan *scan, const char *argument)
-{
-    const struct cli_option *last = option_aliased(scan, "-n");
-    if (last && isdigit((unsigned char)argument[1]))
-        return option_take(scan, last, argument + 1);
-    for (const char *at = argument + 1; *at; at++) {
-        const struct cli_option *option = option_aliased(scan, (char[]){'-', *at, 0});
-        if (!option)
-            return fail_unknown(scan, argument);
-        if (option->kind != CLI_FLAG)
-            return option_take(scan, option, at[1] ? at + 1 + (at[1] == '=') : NULL);
-        int exit_code = option_take(scan, option, NULL);
-        if (exit_code != CLI_OK)
-            return exit_code;
-    }
-    return CLI_OK;
-}
-
 int cli_arguments(struct cli_common *common, const struct cli_option *options, size_t option_count,
                   int count, char **arguments)
 {
-    struct scan scan = {common, options, option_count, arguments + 1, arguments + count, {NULL}};
-    bool options_ended = false;
-    int exit_code = CLI_OK;
+    struct leat_option table[CLI_OPTIONS_MAX];
+    struct scan scan = {common, options,
+                        .line = {arguments + 1, arguments + count, table, option_count, aliases,
+                                 .is_like_tail = true}};
+    int exit_code = CLI_OK, found;
+    for (size_t i = 0; i < option_count; i++)
+        table[i] = (struct leat_option){options[i].name,
+                                        options[i].kind == CLI_FLAG ? options[i].to : NULL,
+                                        .may_lack_value = may_lack_value(&options[i])};
     free(operands);
     operands = calloc((size_t)count, sizeof(*operands));
     if (!operands)
         return cli_fail(CLI_FAILED, LEAT_ENOMEM, "out of memory");
     common->operands = operands;
     common->operand_count = 0;
-    while (exit_code == CLI_OK && scan.next < scan.end) {
-        char *argument = *scan.next++;
-        if (options_ended || argument[0] != '-' || argument[1] == 0)
-            operands[common->operand_count++] = argument;
-        else if (strcmp(argument, "--") == 0)
-            options_ended = true;
-        else if (argument[1] == '-')
-            exit_code = long_option_take(&scan, argument);
-        else if (option_named(&scan, argument + 1)) /* "-follow" is not a group of letters */
-            exit_code = fail_unknown(&scan, argument);
+    while (exit_code == CLI_OK && (found = leat_arguments_next(&scan.line)) != LEAT_ARGUMENT_END) {
+        if (found == LEAT_ARGUMENT_OPERAND)
+            operands[common->operand_count++] = scan.line.argument;
         else
-            exit_code = letters_take(&scan, argument);
+            exit_code = found < 0 ? fail_option(&scan) : option_take(&scan, &options[found]);
     }
     return exit_code;
 }
