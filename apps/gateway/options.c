@@ -236,13 +236,13 @@ int options_parse(int argc, char **argv)
     size_t count =
         options_add(table, options_add(table, 3, common_options), gateway_program->options);
     /* Without aliases, because a user's name may begin with a dash. */
-    struct leat_arguments scan = {argv + 1, argv + argc, table, count, .is_exact = true};
+    struct leat_arguments scan = {argv + 1, argv + argc, table, count, .aliases = NULL};
     for (int found; (found = leat_arguments_next(&scan)) != LEAT_ARGUMENT_END;) {
         if (found == LEAT_ARGUMENT_ERROR) {
             gateway_say("%s; see --help", scan.error);
             return GATEWAY_EXIT_USAGE;
         }
-        if (wants_help || strcmp(scan.argument, "-h") == 0) {
+        if (wants_help || (!scan.has_only_operands && strcmp(scan.argument, "-h") == 0)) {
             usage_print();
             return 0;
         }

@@ -33,7 +33,7 @@ static int fail_unknown(struct leat_arguments *scan, const char *word)
 {
     (void)snprintf(scan->unknown, sizeof(scan->unknown), "%s", word);
     scan->suggestion.typed = scan->unknown + strspn(scan->unknown, "-");
-    for (size_t i = 0; i < scan->option_count && !scan->is_exact; i++)
+    for (size_t i = 0; i < scan->option_count; i++)
         leat_suggest(&scan->suggestion, scan->options[i].name);
     return FAIL(scan, "unknown option %.255s%s", word,
                 leat_suggestion_text(&scan->suggestion, "--"));
@@ -74,7 +74,7 @@ static int word_take(struct leat_arguments *scan)
     found = found ? found : option_aliased(scan, word);
     if (found)
         return option_take(scan, found, value);
-    for (size_t i = 0; i < scan->option_count && !scan->is_exact; i++) {
+    for (size_t i = 0; i < scan->option_count; i++) {
         if (strncmp(scan->options[i].name, prefix, strlen(prefix)) != 0)
             continue;
         found = &scan->options[i];
@@ -104,8 +104,7 @@ int leat_arguments_next(struct leat_arguments *scan)
 {
     if (scan->letters)
         return letter_take(scan, scan->letters);
-    if (!scan->is_exact && !scan->has_only_operands && scan->next < scan->end &&
-        strcmp(*scan->next, "--") == 0) {
+    if (!scan->has_only_operands && scan->next < scan->end && strcmp(*scan->next, "--") == 0) {
         scan->has_only_operands = true;
         scan->next++;
     }

@@ -134,6 +134,7 @@ static const struct setting {
     [OPTION_HELP] = {"help", .flag = &wants_help},
 };
 
+/* Those after --inflight were unique prefixes in a release. */
 static const struct leat_alias aliases[] = {{"-h", "help"},
                                             {"--inflight", "in-flight"},
                                             {"--infligh", "in-flight"},
@@ -141,6 +142,12 @@ static const struct leat_alias aliases[] = {{"-h", "help"},
                                             {"--infli", "in-flight"},
                                             {"--infl", "in-flight"},
                                             {"--inf", "in-flight"},
+                                            {"--d", "directory"},
+                                            {"--f", "fault"},
+                                            {"--id", "idle"},
+                                            {"--idl", "idle"},
+                                            {"--p", "profile"},
+                                            {"--pa", "pace"},
                                             {0}};
 
 #define BIT(code) (1ull << (code))

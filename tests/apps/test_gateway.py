@@ -25,7 +25,9 @@ def test_options(cluster):
     """Each refusal comes before the gateway listens."""
     cluster.start()
     node, (cert, key) = ("--config", cluster.nodes[0].config), certificate(cluster)
-    refused(2, "unknown option --lisen", *node, "--lisen", "x")
+    refused(2, "unknown option --lisen (did you mean '--listen'?)", *node, "--lisen", "x")
+    refused(2, "--listen is 'x'", *node, "--lis", "x")
+    refused(2, "give a password", *node, "user", "add", "--", "-h")
     refused(2, "ADDRESS:PORT", *node, "--listen", "6379")
     refused(2, "from 1 to", *node, "--max-connections", "0")
     refused(2, "a duration from 100ms to 1h", *node, "--max-memory", "1G", "--unhealthy-ms", "5s", "--timeout-ms", "2h")

@@ -36,7 +36,6 @@ struct leat_arguments {
     size_t option_count;
     const struct leat_alias *aliases; /* ends with {0}. NULL: "-x" is an operand */
     bool is_like_tail;                /* -10 and -n=10 mean -n 10, and -follow is an error */
-    bool is_exact;                    /* no prefixes, no "--" and no suggestions */
 
     char *argument;    /* the last option or operand, as it was typed */
     const char *value; /* of the last option; NULL: it has none */
