@@ -207,6 +207,8 @@ node without a replica, *tail* reads older segments from a replica.
 	_FILE_ is missing or empty. If a restore or a forced recovery has undone records that were
 	printed, *tail* names the offset from which they are void, goes on there, and exits with 1.
 	*--json* then prints an object with _rollback_offset_, and for a topic _partition_.
+	_FILE_ may also hold the bytes of a library's bookmark. *tail* replaces them with its own text
+	form, which the libraries read too.
 
 *--null* _MARK_
 	Prints _MARK_ for a null value.

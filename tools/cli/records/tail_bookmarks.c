@@ -75,13 +75,25 @@ static bool bookmark_parse(const char *line, struct leat_bookmark *ret_bookmark)
     return true;
 }
 
+/* The bytes that a program has got from a library. Opening the reader checks their fields. */
+static int file_parse_bytes(FILE *file, uint32_t most, struct tail_bookmarks *bookmarks)
+{
+    rewind(file);
+    size_t bytes = fread(bookmarks->all, 1, most * sizeof(*bookmarks->all), file);
+    bool is_whole = bytes % sizeof(*bookmarks->all) == 0 && fgetc(file) == EOF;
+    bookmarks->count = (uint32_t)(bytes / sizeof(*bookmarks->all));
+    if (ferror(file))
+        return fail_file(bookmarks, "read");
+    return is_whole ? CLI_OK : fail_contents(bookmarks);
+}
+
 static int file_parse(FILE *file, uint32_t most, struct tail_bookmarks *bookmarks)
 {
     char line[sizeof(bookmarks->title) + 2];
     if (!line_read(file, line, sizeof(line)))
         return ferror(file) ? fail_file(bookmarks, "read") : CLI_OK;
     if (strncmp(line, TITLE_START, strlen(TITLE_START)) != 0)
-        return fail_contents(bookmarks);
+        return file_parse_bytes(file, most, bookmarks);
     if (strcmp(line, bookmarks->title) != 0)
         return cli_fail(CLI_FAILED, LEAT_EINVAL,
                         "%s: %s has the bookmarks of %s, not of %s: give --bookmark another file",

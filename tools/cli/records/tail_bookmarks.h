@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The file of --bookmark, for leat tail and leat service events. Its first line names the log or
- * the topic. Each further line has a partition's bookmark, as 96 hexadecimal digits. The file is
- * replaced only after the records before it were written to stdout, so a record may be printed
- * twice but is never skipped. Functions that return an int return an exit code, and have printed
- * the error. Tests: tests/system/topics/test_bookmarks.py.
+ * the topic. Each further line has a partition's bookmark, as 96 hexadecimal digits. A file with
+ * just the bookmarks' bytes is read too. The file is replaced only after the records before it were
+ * written to stdout, so a record may be printed twice but is never skipped. Functions that return
+ * an int return an exit code, and have printed the error. Tests:
+ * tests/system/topics/test_bookmarks.py.
  */
 #ifndef LEAT_TOOLS_TAIL_BOOKMARKS_H
 #define LEAT_TOOLS_TAIL_BOOKMARKS_H
