@@ -29,7 +29,7 @@ const (
 	ErrFencedOut  Code = C.LEAT_EFENCEDOUT // Error.Detail is the log's epoch
 	ErrConflict   Code = C.LEAT_ECONFLICT  // retry the transaction after a random pause
 	ErrTrimmed    Code = C.LEAT_ETRIMMED   // the reader goes on at the oldest record
-	ErrRolledBack Code = C.LEAT_EROLLBACK  // the reader goes on before the lost records; see also [Record.Event]
+	ErrRolledBack Code = C.LEAT_EROLLBACK  // the reader goes on before the lost records; see [Error] and [Record.Event]
 	ErrRevoked    Code = C.LEAT_EREVOKED   // the member's next read joins again
 	ErrStale      Code = C.LEAT_ESTALE     // a deletion may be missed: read the compacted topic again
 
@@ -45,13 +45,15 @@ func (c Code) Error() string { return C.GoString(C.leat_error_text(C.int(c))) }
 // Name returns the constant's name in C, such as "LEAT_ENOLOG".
 func (c Code) Name() string { return C.GoString(C.leat_error_name(C.int(c))) }
 
-// An Error means that the change was not made.
+// An Error means that the change was not made. With [ErrRolledBack], a reader that was opened at a
+// bookmark says that the records of Partition must be undone from the offset Detail on.
 type Error struct {
-	Code     Code
-	Detail   uint64
-	text     string
-	cause    error // the context's
-	nodeDown bool
+	Code      Code
+	Detail    uint64
+	Partition uint32
+	text      string
+	cause     error // the context's
+	nodeDown  bool
 }
 
 // Error returns the explanation, and says so if the node is down.

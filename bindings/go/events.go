@@ -59,7 +59,7 @@ func (r Record) Event() (*EventRecord, error) {
 
 // EventOptions configure a reader of events. By default it gives all events up to the present tail.
 type EventOptions struct {
-	Start  Start // the oldest event, [FromOffset] or [FromEnd]
+	Start  Start // the oldest event, [FromOffset], [FromBookmark] or [FromEnd]
 	Follow bool  // wait for more events at the tail
 }
 
@@ -74,7 +74,7 @@ type EventReader struct {
 func (c *Client) Events(ctx context.Context, name string, options EventOptions) (*EventReader, error) {
 	start := options.Start
 	if start.given && start.from == C.LEAT_FROM_TIME {
-		return nil, invalid("events start at the oldest one, at an offset or at the end")
+		return nil, invalid("events start at the oldest one, at an offset, at a bookmark or at the end")
 	}
 	log, err := c.Log(ctx, name+".out.0")
 	if errors.Is(err, ErrNoLog) {
@@ -91,6 +91,9 @@ func (c *Client) Events(ctx context.Context, name string, options EventOptions) 
 	if err != nil {
 		return nil, err
 	}
+	if start.resumes {
+		start.value = offsetIn(reader.resumed, 0)
+	}
 	return &EventReader{reader, start.value}, nil
 }
 
@@ -102,6 +105,8 @@ func (e *EventReader) All(ctx context.Context) iter.Seq2[*EventRecord, error] {
 			if err == nil {
 				e.next = record.Offset() + 1
 				event, err = record.Event()
+			} else if failure := (*Error)(nil); errors.As(err, &failure) && failure.Code == ErrRolledBack {
+				e.next = failure.Detail
 			}
 			if (event != nil || err != nil) && (!yield(event, err) || err != nil) {
 				return
@@ -118,7 +123,11 @@ func (e *EventReader) Next(ctx context.Context) (*EventRecord, error) {
 	return nil, io.EOF
 }
 
-// NextOffset returns the offset at which a new reader goes on where this one is.
+// Bookmark returns the place behind all events and errors that the reader has given. See
+// [Reader.Bookmark] and [FromBookmark].
+func (e *EventReader) Bookmark() ([]byte, error) { return e.reader.Bookmark() }
+
+// NextOffset returns the offset behind the last event. To resume, store the bookmark instead.
 func (e *EventReader) NextOffset() uint64 { return e.next }
 
 // Close ends the wait of a goroutine that reads.

@@ -2,7 +2,7 @@
  *
  * libleat's headers for cgo.
  */
-#if __has_include(<leat/output.h>)
+#if __has_include(<leat/bookmark.h>) && __has_include(<leat/output.h>)
 #include <leat/admin.h>
 #include <leat/bulk.h>
 #include <leat/caller.h>
@@ -10,7 +10,7 @@
 #include <leat/server.h>
 #else
 #error                                                                                             \
-    "leat needs libleat 0.5 or later. Install Leat's Debian package libleat-dev, or run `sudo meson install -C build` in Leat's source. For another prefix, set CGO_CFLAGS and CGO_LDFLAGS."
+    "leat needs libleat 0.6 or later. Install Leat's Debian package libleat-dev, or run `sudo meson install -C build` in Leat's source. For another prefix, set CGO_CFLAGS and CGO_LDFLAGS."
 #endif
 
 #include <poll.h>

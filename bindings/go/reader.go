@@ -8,6 +8,7 @@ import "C"
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"iter"
 	"sync/atomic"
@@ -17,20 +18,23 @@ import (
 
 // A Start is where a reader begins. The zero value is the oldest record.
 type Start struct {
-	given bool
-	from  C.uint32_t
-	value uint64
+	given, resumes bool
+	from           C.uint32_t
+	value          uint64
+	bookmark       string // not a slice, so that starts can be compared
 }
 
 // FromOffset begins at that offset.
-func FromOffset(offset uint64) Start { return Start{true, C.LEAT_FROM_OFFSET, offset} }
+func FromOffset(offset uint64) Start {
+	return Start{given: true, from: C.LEAT_FROM_OFFSET, value: offset}
+}
 
 // FromEnd begins with the next record that is appended.
-func FromEnd() Start { return Start{true, C.LEAT_FROM_END, 0} }
+func FromEnd() Start { return Start{given: true, from: C.LEAT_FROM_END} }
 
 // FromTime begins at the first record whose log time is not before t.
 func FromTime(t time.Time) Start {
-	return Start{true, C.LEAT_FROM_TIME, uint64(max(0, t.Sub(time.Unix(0, 0))))}
+	return Start{given: true, from: C.LEAT_FROM_TIME, value: uint64(max(0, t.Sub(time.Unix(0, 0))))}
 }
 
 // ReadOptions configure a reader. By default it gives all durable records up to the present tail.
@@ -53,6 +57,8 @@ type feed struct {
 	closed, busy  atomic.Bool
 	revocations   atomic.Uint64
 	buffer, ahead []byte // guarded by busy
+	at            int    // in ahead, of the first record that was not given
+	resumed       []byte // the bookmark at which it was opened, or nil
 }
 
 func (s *stream) open(ctx context.Context, options ReadOptions, wanted C.struct_leat_feed_options, limit C.unsigned) (*feed, error) {
@@ -68,14 +74,30 @@ func (s *stream) open(ctx context.Context, options ReadOptions, wanted C.struct_
 		wanted.topic = C.CString(s.name)
 		defer C.free(unsafe.Pointer(wanted.topic))
 	}
+	var resumed []byte
+	if options.Start.resumes {
+		if wanted.group != nil || options.Replicated {
+			return nil, invalid(durableOnly)
+		}
+		var err error
+		if resumed, err = s.parseBookmark(options.Start.bookmark); err != nil {
+			return nil, err
+		}
+		wanted.bookmarks = (*C.struct_leat_bookmark)(C.CBytes(resumed))
+		wanted.bookmark_count = C.size_t(len(resumed) / bookmarkBytes)
+		defer C.free(unsafe.Pointer(wanted.bookmarks))
+	}
 	got, err := s.client.call(ctx, looks, func(timeout C.uint64_t, call **C.struct_leat_call) C.int {
 		return C.leat_feed_open_start(s.client.raw, &wanted, timeout, call)
 	})
+	if resumed != nil && errors.Is(err, ErrInvalid) {
+		err = s.noBookmark()
+	}
 	if err != nil {
 		return nil, err
 	}
 	raw := (*C.struct_leat_feed)(got.handle)
-	return &feed{client: s.client, raw: raw, options: options, limit: limit, buffer: make([]byte, 48<<10)}, nil
+	return &feed{client: s.client, raw: raw, options: options, limit: limit, buffer: make([]byte, 48<<10), resumed: resumed}, nil
 }
 
 // NewReader opens a reader, which must be closed.
@@ -118,23 +140,18 @@ func (f *feed) each(ctx context.Context, yield func(Record, error) bool) {
 		yield(Record{}, invalid("the reader is in use by another goroutine or loop"))
 		return
 	}
-	at := 0
-	defer func() {
-		f.ahead = f.ahead[at:]
-		f.busy.Store(false)
-	}()
+	defer f.busy.Store(false)
 	for {
-		if at == len(f.ahead) || f.closed.Load() || f.client.closed.Load() {
+		if f.at == len(f.ahead) || f.closed.Load() || f.client.closed.Load() {
 			if err := f.fill(ctx); err != nil {
 				if err != io.EOF {
 					yield(Record{}, err)
 				}
 				return
 			}
-			at = 0
 		}
-		data := f.ahead[at:]
-		at += int(flatAt(data).bytes)
+		data := f.ahead[f.at:]
+		f.at += int(flatAt(data).bytes)
 		if !yield(Record{data}, nil) {
 			return
 		}
@@ -157,17 +174,20 @@ func (f *feed) fill(ctx context.Context) error {
 		switch {
 		case count == C.LEAT_EEND:
 			return false, io.EOF
+		case count == C.LEAT_EROLLBACK && f.resumed != nil:
+			c.disarm()
+			return false, f.rollback()
 		case count <= 0:
 			if !waited {
 				c.disarm()
 			}
 			waited = true
 		case c.out.overflow != nil:
-			f.ahead = C.GoBytes(c.out.overflow, C.int(c.out.bytes))
+			f.ahead, f.at = C.GoBytes(c.out.overflow, C.int(c.out.bytes)), 0
 		case f.options.ReuseMemory:
-			f.ahead = f.buffer[:c.out.bytes]
+			f.ahead, f.at = f.buffer[:c.out.bytes], 0
 		default:
-			f.ahead = bytes.Clone(f.buffer[:c.out.bytes])
+			f.ahead, f.at = bytes.Clone(f.buffer[:c.out.bytes]), 0
 		}
 		return count > 0, f.counted(errorOf(count))
 	})

@@ -10,9 +10,9 @@ from setuptools import Extension, setup  # type: ignore
 
 def flags(kind: str) -> list[str]:
     try:
-        return shlex.split(subprocess.check_output(["pkg-config", kind, "leat-service", "leat > 0.4.99"], text=True))
+        return shlex.split(subprocess.check_output(["pkg-config", kind, "leat-service", "leat > 0.5.99"], text=True))
     except (OSError, subprocess.CalledProcessError):
-        sys.exit("leat needs pkg-config, and libleat 0.5 or later. Install Leat's Debian package libleat-dev, or run "
+        sys.exit("leat needs pkg-config, and libleat 0.6 or later. Install Leat's Debian package libleat-dev, or run "
                  "`sudo meson install -C build` in Leat's source. For another prefix, set PKG_CONFIG_PATH.")
 
 

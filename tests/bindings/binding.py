@@ -38,11 +38,11 @@ def service_folder(root):
 def library_environment():
     """As if the build's libleat were installed in a prefix of its own."""
     libraries, include = Path(BUILD).resolve() / "client", SOURCE / "include"
-    text = (f"includedir={include}\nlibdir={libraries}\nName: leat\nDescription: libleat\nVersion: 0.5.0\n"
+    text = (f"includedir={include}\nlibdir={libraries}\nName: leat\nDescription: libleat\nVersion: 0.6.0\n"
             "Cflags: -I${includedir}\nLibs: -L${libdir} -lleat\n")
     service, headers = service_folder(libraries.parent), service_folder(SOURCE) / "include"
     files = {"leat.pc": text, "leat-service.pc": (
-        f"includedir={headers}\nlibdir={service}\nName: leat-service\nDescription: libleat-service\nVersion: 0.5.0\n"
+        f"includedir={headers}\nlibdir={service}\nName: leat-service\nDescription: libleat-service\nVersion: 0.6.0\n"
         "Requires: leat\nCflags: -I${includedir}\nLibs: -L${libdir} -lleat-service\n")}
     folder = cached("pkgconfig", list(files.values()),
                     lambda out: [(out / name).write_text(files[name], encoding="utf-8") for name in files])

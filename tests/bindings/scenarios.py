@@ -10,6 +10,7 @@ import threading
 import time
 from pathlib import Path
 
+import bookmarks
 import delivery
 from binding import (BRIEF, PATIENCE, ROOT, RUNTIMES, SAMPLES, SMALL, Driver, Record, built, cached, check, contents,
                      dev, interface, library, library_environment, run, same, texts, wait_for)
@@ -461,6 +462,7 @@ SHORT = [its_linters_pass, its_released_interface_is_kept,
          logs_are_created_listed_and_deleted, records_of_every_shape_come_back_equal,
          a_pipeline_longer_than_the_window_keeps_its_order, conditions_and_fences_refuse_with_details,
          readers_start_anywhere_and_end_or_follow, old_records_are_read_from_files_and_a_trim_is_told,
+         bookmarks.a_log_is_resumed_at_bookmarks, bookmarks.a_topic_is_resumed_at_bookmarks,
          topics_route_by_key_and_grow, transactions_append_all_or_nothing,
          a_group_resumes_at_its_commits_and_shares_partitions, a_member_that_lost_its_lease_cannot_commit,
          a_transaction_that_spans_a_revocation_cannot_commit,
@@ -468,10 +470,12 @@ SHORT = [its_linters_pass, its_released_interface_is_kept,
          *delivery.SHORT, a_silent_node_gives_timeouts_and_unknown_outcomes]
 SLOW = [audited_load_survives_a_kill_of_the_leader, audited_load_survives_a_restart_of_its_own_node,
         ten_million_records_leak_nothing, the_example_runs_from_a_built_package, the_example_runs_from_a_git_url,
-        nodes_that_poll_wake_it_too, a_wrong_socket_is_named, *delivery.SLOW]
+        nodes_that_poll_wake_it_too, a_wrong_socket_is_named, bookmarks.a_restore_takes_bookmarks_back_to_the_fork,
+        *delivery.SLOW]
 SETTINGS = {nodes_that_poll_wake_it_too: {"idle": "yield", **SMALL}, **CROSSINGS, **dict.fromkeys(
     (a_wrong_socket_is_named, ten_million_records_leak_nothing, the_example_runs_from_a_built_package,
-     the_example_runs_from_a_git_url, a_build_without_libleat_says_how_to_install_it), {"count": 1})}
+     the_example_runs_from_a_git_url, a_build_without_libleat_says_how_to_install_it), {"count": 1}),
+    bookmarks.a_restore_takes_bookmarks_back_to_the_fork: {"count": 1, "feature_level": 7}}
 OF_SOURCE = [its_linters_pass, its_released_interface_is_kept]  # one compiler is enough for these
 # The runtimes of Java leave these to "java".
 ONCE = [*OF_SOURCE, the_example_runs_from_a_git_url]

@@ -45,6 +45,7 @@ static void *pointer_of(jlong address)
     VOID(leat_detach, PTR(0))                                                                      \
     VALUE(leat_error_name, INT(0))                                                                 \
     VALUE(leat_error_text, INT(0))                                                                 \
+    VALUE(leat_feed_bookmarks, PTR(0), PTR(1), ULONG(2))                                           \
     VOID(leat_feed_close, PTR(0))                                                                  \
     VALUE(leat_feed_commit_start, PTR(0), ULONG(1), PTR(2))                                        \
     VALUE(leat_feed_open_start, PTR(0), PTR(1), ULONG(2), PTR(3))                                  \

@@ -73,7 +73,7 @@ class Member(Reader, MemberBase[ThreadConnection]):
 
 class EventReader(EventReaderBase[ThreadConnection]):
     """An iterator of a service's events, for one thread. It can go on after an error, such as RolledBack for void
-    output. To resume later, start at `next_offset`."""
+    output. To resume later, start at its bookmark()."""
 
     def __init__(self, reader: Reader, next_offset: int) -> None:
         super().__init__(reader, next_offset)
@@ -97,8 +97,9 @@ class EventReader(EventReaderBase[ThreadConnection]):
         """Waits for the next event. None is the end. A follower has no default timeout."""
         timeouts = self._timeouts(timeout)
         while not (event := self._take()):
-            if not (batch := self._reader.batch(timeout=next(timeouts))):
-                return None
+            with self._going_back():
+                if not (batch := self._reader.batch(timeout=next(timeouts))):
+                    return None
             self._records.extend(batch)
         return event
 
@@ -133,7 +134,7 @@ class _Stream(StreamBase[ThreadConnection], Generic[R]):
 
     def read(self, start: Start = "first", *, follow: bool = False, level: Level = "durable",
              timeout: float | None = None) -> Reader:
-        """Opens a reader. It ends at the present tail, unless it follows."""
+        """Opens a reader. It ends at the present tail, unless it follows. `start` may be a Reader.bookmark()."""
         return Reader(self._connection, self._connection.run(self._open(start, follow, level, timeout)), follow)
 
 
@@ -165,8 +166,8 @@ class Topic(_Stream[Position]):
     def join(self, group: str, *, start: Start = "first", lease: float = 10,
              timeout: float | None = None) -> Member:
         """Joins a group. Only a new group uses `start`."""
-        feed = self._connection.run(self._open(start, True, "durable", timeout, group, lease))
-        return Member(self._connection, feed, True)
+        opened = self._connection.run(self._open(start, True, "durable", timeout, group, lease))
+        return Member(self._connection, opened, True)
 
 
 class Transaction(TransactionBase[ThreadConnection]):

@@ -11,11 +11,11 @@ from . import _native
 from ._connection import Connection, time_left_ns
 from ._handles import ReaderBase
 from ._native import Record
-from ._types import unsigned
+from ._types import Bytes, unsigned
 from .errors import NotFound, RolledBack
 
 C = TypeVar("C", bound=Connection)
-EventStart: TypeAlias = Union[int, Literal["first", "end"]]
+EventStart: TypeAlias = Union[int, Literal["first", "end"], Bytes]
 
 
 class EventRecord(NamedTuple):
@@ -52,8 +52,9 @@ def output_log(name: str) -> Iterator[str]:
 
 
 def first_offset(start: EventStart) -> int:
-    if start != "first" and not isinstance(start, int):
-        raise ValueError(f"start is {start!r}, expected an offset, 'first' or 'end'")
+    """0 for a bookmark, whose offset only the opened reader knows."""
+    if not isinstance(start, (int, bytes, bytearray, memoryview)) and start != "first":
+        raise ValueError(f"start is {start!r}, expected an offset, a bookmark, 'first' or 'end'")
     return unsigned("start", start) if isinstance(start, int) else 0
 
 
@@ -61,7 +62,21 @@ class EventReaderBase(Generic[C]):
     def __init__(self, reader: ReaderBase[C], next_offset: int) -> None:
         self._source = reader
         self._records: deque[Record] = deque()
-        self.next_offset = next_offset  # a reader that starts there goes on where this one is
+        self.next_offset = reader._resumed[0] if reader._resumed else next_offset  # to resume, store bookmark()
+
+    def bookmark(self) -> bytes:
+        """The place behind all events and errors that the reader has given. A reader that starts there misses no
+        event, or raises RolledBack."""
+        return self._source._bookmark(self._records)
+
+    @contextlib.contextmanager
+    def _going_back(self) -> Iterator[None]:
+        """Around a read of records."""
+        try:
+            yield
+        except RolledBack as error:
+            self.next_offset = error.detail
+            raise
 
     def _take(self) -> EventRecord | None:
         self._source._connection.check()

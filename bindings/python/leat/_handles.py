@@ -2,18 +2,19 @@
 """The parts of logs, topics, readers and transactions that are the same for threads and for asyncio."""
 from __future__ import annotations
 
+import itertools
 import math
 from collections import deque
 from collections.abc import Iterable
 from functools import partial
-from typing import Generic, TypeVar
+from typing import Generic, NamedTuple, TypeVar
 
-from . import _native
+from . import _bookmarks, _native
 from ._appends import Flight
 from ._connection import Connection, Operation, time_left_ns
 from ._native import Record
 from ._types import Batch, Bytes, Item, Level, Message, Start, level_number, nanoseconds, start_numbers, unsigned
-from .errors import Closed, Error, Revoked
+from .errors import Closed, Error, Revoked, RolledBack
 
 C = TypeVar("C", bound=Connection)
 T = TypeVar("T")
@@ -25,6 +26,11 @@ def keyed(item: Item | None, key: Bytes | None) -> Item:
     if isinstance(item, tuple):
         return item if key is None else Message(item[0], key, item[2], item[3])
     return item if key is None and item is not None else Message(item, key)
+
+
+class Opened(NamedTuple):
+    feed: _native._Handle
+    resumed: list[int]  # the offsets of the bookmark at which it was opened, if any
 
 
 class StreamBase(Generic[C]):
@@ -80,20 +86,37 @@ class StreamBase(Generic[C]):
         return self._connection.call(partial(_native.topic_refresh, self._topic), "number", timeout)
 
     def _open(self, start: Start, follow: bool, level: Level, timeout: float | None, group: str | None = None,
-              lease: float = 0) -> Operation[_native._Handle]:
+              lease: float = 0) -> Operation[Opened]:
+        subject, bookmark = f"{'topic' if self._topic else 'log'} {self.name}", b""
+        if isinstance(start, (bytes, bytearray, memoryview)):
+            if group is not None or level_number(level) != _native.ACK_DURABLE:
+                raise Error(_native.EINVAL, 0, _bookmarks.DURABLE_ONLY)
+            bookmark, start = _bookmarks.parse(start, subject), 0
         begin = partial(_native.feed_open, self._connection.handle, self._log, self.name if self._topic else None,
-                        start_numbers(start), follow, level_number(level), group, nanoseconds("lease", lease))
-        return self._connection.call(begin, "feed", timeout)
+                        start_numbers(start), bookmark, follow, level_number(level), group, nanoseconds("lease", lease))
+        try:
+            return Opened((yield from self._connection.call(begin, "feed", timeout)), _bookmarks.offsets_of(bookmark))
+        except Error as error:
+            if bookmark and error.code == _native.EINVAL:
+                raise _bookmarks.refusal(subject) from None
+            raise
 
 
 class ReaderBase(Generic[C]):
     _read_ahead = READ_LIMIT
 
-    def __init__(self, connection: C, feed: _native._Handle, follows: bool) -> None:
-        self._connection, self._feed = connection, feed
+    def __init__(self, connection: C, opened: Opened, follows: bool) -> None:
+        self._connection = connection
+        self._feed, self._resumed = opened
         self._timeout = math.inf if follows else None
         self._last = b"", 0
         self._ahead: deque[Record] = deque()  # the last records of `_last`, which the iteration has not given yet
+
+    def _read(self, limit: int) -> tuple[bytes, int] | None:
+        try:
+            return _native.feed_read(self._feed, limit)
+        except RolledBack as error:
+            raise (_bookmarks.explain(error, self._feed, self._resumed) if self._resumed else error) from None
 
     def _batch(self, limit: int, timeout: float | None) -> Operation[Batch]:
         if limit < 1:
@@ -102,7 +125,7 @@ class ReaderBase(Generic[C]):
         deadline = self._connection.deadline(self._timeout if timeout is None else timeout)
         has_waited = False
         while not self._ahead:
-            if read := _native.feed_read(self._feed, min(limit, READ_LIMIT)):
+            if read := self._read(min(limit, READ_LIMIT)):
                 self._last = read
                 return Batch(read[0], 0, read[1])
             if has_waited:  # so that a timeout of 0 drives the client too
@@ -124,6 +147,16 @@ class ReaderBase(Generic[C]):
     def _next(self) -> Operation[Record | None]:
         self._ahead.extend((yield from self._batch(self._read_ahead, None)))
         return self._take()
+
+    def _bookmark(self, ungiven: Iterable[Record]) -> bytes:
+        with self._connection.lock:
+            self._connection.check()
+            return _bookmarks.take(self._feed, itertools.chain(ungiven, self._ahead))
+
+    def bookmark(self) -> bytes:
+        """The place behind all records, batches and errors that the reader has given: 48 bytes for each partition.
+        A reader that starts there misses nothing, or raises RolledBack. It needs a durable reader without a group."""
+        return self._bookmark(())
 
     def close(self) -> None:
         """Closes the reader, as the garbage collector also does. A member leaves its group without committing."""

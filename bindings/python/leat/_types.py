@@ -12,8 +12,8 @@ from ._native import Record
 Bytes: TypeAlias = Union[bytes, bytearray, memoryview]
 # An append is acknowledged, and readers get it, when a majority has it on disk, or else in memory.
 Level: TypeAlias = Literal["durable", "replicated"]
-# Where a reader begins: at an offset, at a log time, at the oldest record, or with the next one that is appended.
-Start: TypeAlias = Union[int, datetime, Literal["first", "end"], None]
+# Where a reader begins: at an offset, a log time, a bookmark's bytes, the oldest record, or the next appended one.
+Start: TypeAlias = Union[int, datetime, Literal["first", "end"], Bytes, None]
 
 
 class Message(NamedTuple):
@@ -110,10 +110,10 @@ def level_number(level: Level) -> int:
     return _native.ACK_DURABLE if level == "durable" else _native.ACK_REPLICATED
 
 
-def start_numbers(start: Start) -> tuple[int, int]:
+def start_numbers(start: int | datetime | str | None) -> tuple[int, int]:
     if start is None or isinstance(start, str):
         if start not in (None, "first", "end"):
-            raise ValueError(f"start is {start!r}, expected an offset, a datetime, 'first' or 'end'")
+            raise ValueError(f"start is {start!r}, expected an offset, a datetime, a bookmark, 'first' or 'end'")
         return _native.FROM_END if start == "end" else _native.FROM_START, 0
     if isinstance(start, datetime):
         since = start.astimezone(timezone.utc) - datetime.fromtimestamp(0, timezone.utc)

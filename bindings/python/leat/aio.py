@@ -91,8 +91,9 @@ class EventReader(EventReaderBase[LoopConnection]):
     async def take(self, *, timeout: float | None = None) -> EventRecord | None:
         timeouts = self._timeouts(timeout)
         while not (event := self._take()):
-            if not (batch := await self._reader.batch(timeout=next(timeouts))):
-                return None
+            with self._going_back():
+                if not (batch := await self._reader.batch(timeout=next(timeouts))):
+                    return None
             self._records.extend(batch)
         return event
 
@@ -139,8 +140,8 @@ class Topic(_Stream[Position]):
 
     async def join(self, group: str, *, start: Start = "first", lease: float = 10,
                    timeout: float | None = None) -> Member:
-        feed = await self._connection.run(self._open(start, True, "durable", timeout, group, lease))
-        return Member(self._connection, feed, True)
+        opened = await self._connection.run(self._open(start, True, "durable", timeout, group, lease))
+        return Member(self._connection, opened, True)
 
 
 class Transaction(TransactionBase[LoopConnection]):

@@ -87,8 +87,10 @@ class Trimmed(Error):
 
 
 class RolledBack(Error):
-    """Records that were read at the replicated level are lost. The reader goes on before them. Or a service's output
-    is void from the offset `detail` on, and the reader goes on behind it."""
+    """Records that were read are lost, and the reader goes on. If it was opened at a bookmark, undo the records of
+    `partition` from the offset `detail` on. The same holds for a service's void output. A reader at the replicated
+    level gets no offset, and goes on before the lost records."""
+    partition: int = 0
 
 
 class Revoked(Error):

@@ -190,14 +190,18 @@ NATIVE(feed_open)
     struct connection *connection;
     struct leat_call *call;
     PyObject *owner;
+    const char *bookmarks;
+    Py_ssize_t bytes;
     int follows;
     uint64_t timeout_ns;
-    if (!PyArg_ParseTuple(arguments, "OIz(IK)pIzKK", &owner, &options.log, &options.topic,
-                          &options.from, &options.value, &follows, &options.level, &options.group,
-                          &options.lease_ns, &timeout_ns) ||
+    if (!PyArg_ParseTuple(arguments, "OIz(IK)y#pIzKK", &owner, &options.log, &options.topic,
+                          &options.from, &options.value, &bookmarks, &bytes, &follows,
+                          &options.level, &options.group, &options.lease_ns, &timeout_ns) ||
         !(connection = connection_of(owner)))
         return NULL;
     options.flags = follows ? LEAT_FEED_FOLLOW : 0;
+    options.bookmark_count = (size_t)bytes / sizeof(*options.bookmarks);
+    options.bookmarks = bytes > 0 ? (const void *)bookmarks : NULL;
     return started(owner, leat_feed_open_start(connection->client, &options, timeout_ns, &call),
                    &call);
 }
@@ -219,6 +223,26 @@ NATIVE(feed_read)
         return native_fail(count);
     return Py_BuildValue("Ni", PyBytes_FromStringAndSize(records, (Py_ssize_t)bytes),
                          count < 0 ? 0 : count);
+}
+
+NATIVE(feed_bookmarks)
+{
+    struct child *feed;
+    PyObject *capsule;
+    if (!PyArg_ParseTuple(arguments, "O", &capsule) || !(feed = child_of(capsule, KIND_FEED)))
+        return NULL;
+    int count = leat_feed_bookmarks(feed->pointer, NULL, 0);
+    if (count < 0)
+        return native_fail(count);
+    PyObject *all =
+        PyBytes_FromStringAndSize(NULL, count * (Py_ssize_t)sizeof(struct leat_bookmark));
+    if (!all)
+        return NULL;
+    count = leat_feed_bookmarks(feed->pointer, (void *)PyBytes_AsString(all), (size_t)count);
+    if (count >= 0)
+        return all;
+    Py_DECREF(all);
+    return native_fail(count);
 }
 
 NATIVE(feed_renew)
@@ -268,6 +292,7 @@ PyMethodDef call_functions[] = {
     {"topic_route", topic_route, METH_VARARGS, NULL},
     {"feed_open", feed_open, METH_VARARGS, NULL},
     {"feed_read", feed_read, METH_VARARGS, NULL},
+    {"feed_bookmarks", feed_bookmarks, METH_VARARGS, NULL},
     {"feed_renew", feed_renew, METH_VARARGS, NULL},
     {"feed_rewind", feed_rewind, METH_VARARGS, NULL},
     {"feed_partitions", feed_partitions, METH_VARARGS, NULL},

@@ -150,7 +150,18 @@ class Driver:
 
     def open(self, feed: str, kind: str, name: str, word: str, mode: str) -> None:
         start = datetime.fromtimestamp(int(word[1:]) / 1e9) if word[0] == "@" else int(word) if word.isdigit() else word
-        self.feeds[feed] = getattr(self, kind)(name).read(start, follow=mode == "follow", timeout=self.seconds)
+        self.feeds[feed] = getattr(self, kind)(name).read(bytes.fromhex(word[1:]) if word[0] == "#" else start,
+                                                          follow=mode == "follow", timeout=self.seconds)
+
+    def bookmark(self, feed: str) -> Words:
+        return [self.feeds[feed].bookmark().hex()]
+
+    def step(self, feed: str) -> Words:
+        try:
+            word = next((f"{record.partition}/{record.offset}" for record in self.feeds[feed]), "end")
+        except leat.RolledBack as error:
+            word = f"undo/{error.partition}/{error.detail}"
+        return [word, *self.bookmark(feed)]
 
     def join(self, feed: str, topic: str, group: str, lease_ms: str) -> None:
         self.feeds[feed] = self.topic(topic).join(group, lease=int(lease_ms) / 1000, timeout=self.seconds)

@@ -207,8 +207,12 @@ class Driver:
     def events(self, socket: str, name: str, start: str, how: str) -> Words:
         self.place = socket, name
         self.reader = leat.attach(socket).events(name, "first" if start == "first" else "end" if start == "end" else
-                                                 int(start), follow=how == "follow")
+                                                 bytes.fromhex(start[1:]) if start[0] == "#" else int(start),
+                                                 follow=how == "follow")
         return [self.reader.next_offset]
+
+    def bookmark(self) -> Words:
+        return [self.reader.bookmark().hex()]
 
     def take(self, count: str) -> Words:
         """Each event is also read under asyncio."""

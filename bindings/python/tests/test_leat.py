@@ -258,6 +258,20 @@ class Tasks(unittest.IsolatedAsyncioTestCase):
         for name in "Client", "Log", "Topic", "Reader", "Member", "Pending", "Transaction":
             self.assertEqual(methods(getattr(leat, name)), methods(getattr(leat.aio, name)))
 
+    async def test_a_bookmark_is_behind_what_was_given(self) -> None:
+        first = await self.log.end()
+        await self.log.append_batch([b"a", b"b", b"c", b"d"])
+        async with await self.log.read(first) as reader:
+            await anext(reader)
+            after_record = reader.bookmark()
+            await reader.batch(2)
+            after_batch = reader.bookmark()
+        for saved, rest in (after_record, [b"b", b"c", b"d"]), (after_batch, [b"d"]):
+            self.assertEqual([record.value async for record in await self.log.read(memoryview(saved))], rest)
+        with self.assertRaisesRegex(leat.Error, "only a durable reader"):
+            await self.log.read(after_record, level="replicated")
+        self.assertRaisesRegex(leat.Error, "only a durable reader", (await self.log.read(level="replicated")).bookmark)
+
     async def test_more_tasks_than_the_window_append_while_one_follows(self) -> None:
         first = asyncio.create_task((await self.log.read("end", follow=True)).batch(1))
         values = [b"%d" % i for i in range(100)]

@@ -38,7 +38,8 @@ impl Code {
     pub const CONFLICT: Code = Code(sys::ECONFLICT);
     /// The next records were trimmed. The reader goes on at the oldest one.
     pub const TRIMMED: Code = Code(sys::ETRIMMED);
-    /// Records that were read at the replicated level are lost. The reader goes on before them. See also
+    /// Records that were read are lost, and the reader goes on before them. If it was opened at a bookmark, the
+    /// detail is the offset from which to undo the records of [`crate::Reader::rolled_back_partition`]. See also
     /// [`crate::service::EventRecord::of`].
     pub const ROLLED_BACK: Code = Code(sys::EROLLBACK);
     /// The member's lease ran out. Its next read joins the group again.
@@ -79,7 +80,7 @@ pub enum Error {
     Failed {
         /// The reason.
         code: Code,
-        /// See [`Code::CONDITION`] and [`Code::FENCED_OUT`].
+        /// See [`Code::CONDITION`], [`Code::FENCED_OUT`] and [`Code::ROLLED_BACK`].
         detail: u64,
         /// Empty if the code says it all.
         explanation: Box<str>,

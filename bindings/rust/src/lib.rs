@@ -6,6 +6,7 @@
 #![warn(missing_docs)]
 
 mod append;
+mod bookmark;
 mod call;
 mod client;
 mod connection;

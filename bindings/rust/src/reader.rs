@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //! Readers and the members of groups. Records lie in the reader's own buffer, so they survive a closed client.
-use crate::call::{self, Effect, c_name, call};
+use crate::bookmark::{self, Resumed};
+use crate::call::{self, Effect, c_name};
 use crate::connection::{Child, State};
-use crate::error::{Result, check};
+use crate::error::{Code, Error, Result, check};
 use crate::op::{Op, Step, nanoseconds};
 use crate::transaction::Revocation;
-use crate::{Batch, Record, Stream, Transaction, sys};
+use crate::{Batch, Level, Record, Stream, Transaction, sys};
 use std::ptr::null;
-use std::task::Poll;
+use std::task::{Poll, ready};
 use std::time::{Duration, SystemTime};
 
 const BUFFER_WORDS: usize = 6 << 10;
@@ -26,9 +27,11 @@ pub enum Start {
 }
 
 impl Stream {
+    /// A `saved` bookmark replaces `start`.
     pub(crate) fn open<T>(
         &self,
         start: Start,
+        saved: Option<&[u8]>,
         follows: bool,
         group: Option<(&str, Duration)>,
         wrap: fn(Reader) -> T,
@@ -39,27 +42,44 @@ impl Stream {
             Start::Offset(offset) => (sys::FROM_OFFSET, offset),
             Start::Time(time) => (sys::FROM_TIME, time.duration_since(SystemTime::UNIX_EPOCH).map_or(0, nanoseconds)),
         };
-        let start = move |client, ns, call: &mut _| {
-            let (topic_name, group_name) = (c_name(self.name())?, c_name(group.unwrap_or_default().0)?);
-            let options = sys::leat_feed_options {
-                size: size_of::<sys::leat_feed_options>() as u32,
-                flags: if follows { sys::FEED_FOLLOW } else { 0 },
-                topic: if self.topic.is_some() { topic_name.as_ptr().cast() } else { null() },
-                group: if group.is_some() { group_name.as_ptr().cast() } else { null() },
-                log: self.log,
-                from,
-                value,
-                level: if group.is_some() { sys::ACK_DURABLE } else { self.level as u32 },
-                lease_ns: nanoseconds(group.unwrap_or_default().1),
-                ..Default::default()
-            };
-            // SAFETY: call() has locked the open client, and the names outlive this start.
-            Ok(unsafe { sys::leat_feed_open_start(client, &options, ns, call) })
+        let subject = format!("{} {}", if self.topic.is_some() { "topic" } else { "log" }, self.name());
+        let bookmarks = match saved {
+            Some(_) if self.level != Level::Durable => Err(Error::invalid(bookmark::DURABLE_ONLY)),
+            Some(saved) => bookmark::parse(saved, &subject),
+            None => Ok(Vec::new()),
         };
-        call(&self.owner, Effect::Looks, start, move |answer| {
-            let feed = Child { owner: self.owner.clone(), handle: answer.handle, close: sys::leat_feed_close };
-            let timeout = if follows { Duration::MAX } else { self.owner.0.timeout };
-            wrap(Reader { feed, revocation: Revocation::default(), buffer: vec![0; BUFFER_WORDS], timeout })
+        Op::new(&self.owner, move |state, progress| {
+            let bookmarks = bookmarks.as_deref().map_err(Error::clone)?;
+            let start = |client, ns, call: &mut _| {
+                let (topic_name, group_name) = (c_name(self.name())?, c_name(group.unwrap_or_default().0)?);
+                let options = sys::leat_feed_options {
+                    size: size_of::<sys::leat_feed_options>() as u32,
+                    flags: if follows { sys::FEED_FOLLOW } else { 0 },
+                    topic: if self.topic.is_some() { topic_name.as_ptr().cast() } else { null() },
+                    group: if group.is_some() { group_name.as_ptr().cast() } else { null() },
+                    log: self.log,
+                    from,
+                    value,
+                    level: if group.is_some() { sys::ACK_DURABLE } else { self.level as u32 },
+                    lease_ns: nanoseconds(group.unwrap_or_default().1),
+                    bookmarks: if bookmarks.is_empty() { null() } else { bookmarks.as_ptr() },
+                    bookmark_count: bookmarks.len(),
+                    ..Default::default()
+                };
+                // SAFETY: the client is open and locked, and the names and bookmarks outlive this start.
+                Ok(unsafe { sys::leat_feed_open_start(client, &options, ns, call) })
+            };
+            let answer = match ready!(call::step(state, progress, Effect::Looks, &start)) {
+                Err(error) if error.is(Code::INVALID) && !bookmarks.is_empty() => Err(bookmark::refusal(&subject)),
+                other => other,
+            }?;
+            Poll::Ready(Ok(wrap(Reader {
+                feed: Child { owner: self.owner.clone(), handle: answer.handle, close: sys::leat_feed_close },
+                revocation: Revocation::default(),
+                resumed: Resumed { offsets: bookmarks.iter().map(|own| own.offset).collect(), rollback: None },
+                buffer: vec![0; BUFFER_WORDS],
+                timeout: if follows { Duration::MAX } else { self.owner.0.timeout },
+            })))
         })
     }
 }
@@ -69,6 +89,7 @@ impl Stream {
 pub struct Reader {
     pub(crate) feed: Child,
     pub(crate) revocation: Revocation,
+    pub(crate) resumed: Resumed,
     buffer: Vec<u64>,
     timeout: Duration,
 }
@@ -111,16 +132,36 @@ impl Reader {
         self.read(1, |mut batch| batch.next())
     }
 
+    /// The place behind all batches, records and errors that the reader has given: 48 bytes for each partition.
+    /// It needs a durable reader without a group. See [`Stream::read_at`].
+    pub fn bookmark(&self) -> Result<Vec<u8>> {
+        self.place().map(|all| bookmark::to_bytes(&all))
+    }
+
+    /// The partition of the last [`Code::ROLLED_BACK`], if the reader was opened at a bookmark.
+    pub fn rolled_back_partition(&self) -> Option<u32> {
+        self.resumed.rollback.map(|(partition, _)| partition)
+    }
+
+    pub(crate) fn place(&self) -> Result<Vec<sys::leat_bookmark>> {
+        let state = self.feed.owner.0.lock()?;
+        bookmark::take(&state, &self.feed)
+    }
+
     pub(crate) fn read<'a, T>(
         &'a mut self,
         limit: u32,
         mut give: impl FnMut(Batch<'a>) -> Option<T> + Send + Unpin + 'a,
     ) -> Op<'a, impl Step<Option<T>>> {
         let (feed, revocation, mut held) = (&self.feed, &self.revocation, Some(&mut self.buffer));
+        let resumed = &mut self.resumed;
         let op = Op::new(&feed.owner, move |state, progress| {
             let buffer = held.take().expect("an operation ends once");
             match fill(state, feed, buffer, limit)? {
                 (sys::EEND, _) => Poll::Ready(Ok(None)),
+                (sys::EROLLBACK, _) if !resumed.offsets.is_empty() => {
+                    Poll::Ready(Err(resumed.explain(&bookmark::take(state, feed)?)))
+                }
                 (0, _) => {
                     if progress.misses > 0 {
                         progress.left_ns()?; // not at first, so that a timeout of zero drives the client too

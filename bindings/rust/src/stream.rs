@@ -55,12 +55,23 @@ impl Stream {
 
     /// Opens a reader that ends at the present tail.
     pub fn read(&self, start: Start) -> Op<'_, impl Step<Reader>> {
-        self.open(start, false, None, |reader| reader)
+        self.open(start, None, false, None, |reader| reader)
     }
 
     /// Opens a reader that waits at the tail.
     pub fn follow(&self, start: Start) -> Op<'_, impl Step<Reader>> {
-        self.open(start, true, None, |reader| reader)
+        self.open(start, None, true, None, |reader| reader)
+    }
+
+    /// As [`Stream::read`], at a [`Reader::bookmark`] or at the contents of a file of `leat tail --bookmark`.
+    /// The reader misses no record, or gives [`crate::Code::ROLLED_BACK`].
+    pub fn read_at(&self, bookmark: &[u8]) -> Op<'_, impl Step<Reader>> {
+        self.open(Start::First, Some(bookmark), false, None, |reader| reader)
+    }
+
+    /// As [`Stream::read_at`], but the reader waits at the tail.
+    pub fn follow_at(&self, bookmark: &[u8]) -> Op<'_, impl Step<Reader>> {
+        self.open(Start::First, Some(bookmark), true, None, |reader| reader)
     }
 }
 
@@ -146,6 +157,6 @@ impl Topic {
 
     /// Joins a group. Only a new group uses `start`. A lease is 100 ms to an hour.
     pub fn join(&self, group: &str, start: Start, lease: Duration) -> Op<'_, impl Step<Member>> {
-        self.open(start, true, Some((group, lease)), Member)
+        self.open(start, None, true, Some((group, lease)), Member)
     }
 }

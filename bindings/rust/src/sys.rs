@@ -113,9 +113,14 @@ declare! {
         size: u32, bytes: u32, flags: u32, log: u32, partition: u32, value_length: u32, key_length: u32,
         header_count: u32, offset: u64, user: u64, time_ns: u64, create_time_ns: i64
     }
+    struct leat_bookmark {
+        offset: u64, history: u64, witness_end: u64, witness_time_ns: u64, image_time_ns: u64, witness_crc: u32,
+        flags: u32
+    }
     struct leat_feed_options {
         size: u32, flags: u32, topic: *const c_char, group: *const c_char, member: *const c_char, log: u32, from: u32,
-        value: u64, level: u32, reserved_word: u32, lease_ns: u64, bookmarks: *const u8, bookmark_count: usize
+        value: u64, level: u32, reserved_word: u32, lease_ns: u64, bookmarks: *const leat_bookmark,
+        bookmark_count: usize
     }
     struct leat_resource {
         size: u32, flags: u32, name: [u8; 256], log: u32, partitions: u32, replicas: u32, entry_bytes_max: u32,
@@ -209,6 +214,7 @@ unsafe extern "C" {
         overflow: &mut *const u64,
         bytes: &mut usize,
     ) -> i32;
+    pub fn leat_feed_bookmarks(feed: Handle, bookmarks: *mut leat_bookmark, max: usize) -> i32;
     pub fn leat_feed_renew_start(feed: Handle, ns: u64, call: &mut Handle) -> i32;
     pub fn leat_feed_commit_start(feed: Handle, ns: u64, call: &mut Handle) -> i32;
     pub fn leat_feed_rewind(feed: Handle) -> i32;

@@ -74,6 +74,24 @@ func read(w []string) {
 	}
 }
 
+func bookmark(w []string) { say(fmt.Sprintf("%x", must(readers[w[0]].Bookmark()))) }
+
+// step takes the bookmark within the loop.
+func step(w []string) {
+	for record, err := range readers[w[0]].All(ctx) {
+		if failure := (*leat.Error)(nil); errors.As(err, &failure) && failure.Code == leat.ErrRolledBack {
+			say(fmt.Sprintf("undo/%d/%d", failure.Partition, failure.Detail))
+		} else {
+			check(err)
+			say(fmt.Sprintf("%d/%d", record.Partition(), record.Offset()))
+		}
+		bookmark(w)
+		return
+	}
+	say("end")
+	bookmark(w)
+}
+
 func sayUp(isUp bool) { say(map[bool]string{true: "up", false: "down"}[isUp]) }
 
 func why(w []string) {
@@ -135,7 +153,7 @@ var commands = map[string]func(w []string){
 	"close-feed":   func(w []string) { check(readers[w[0]].Close()) },
 
 	"commit": commit, "read": read, "pipeline": pipeline, "chain": chain, "threads": threads, "why": why,
-	"bench-append": benchAppend, "bench-read": benchRead, "bench-latency": benchLatency,
+	"bookmark": bookmark, "step": step, "bench-append": benchAppend, "bench-read": benchRead, "bench-latency": benchLatency,
 }
 
 func run(words []string) {

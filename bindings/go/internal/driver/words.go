@@ -85,6 +85,8 @@ func start(word string) leat.Start {
 		return leat.Start{}
 	case word == "end":
 		return leat.FromEnd()
+	case word[0] == '#':
+		return leat.FromBookmark(unhex(word[1:]))
 	case word[0] == '@':
 		return leat.FromTime(time.Unix(0, int64(number(word[1:]))))
 	}

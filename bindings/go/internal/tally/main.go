@@ -7,6 +7,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -255,6 +256,8 @@ func events(w []string) {
 	options := leat.EventOptions{Follow: w[3] == "follow"}
 	if w[2] == "end" {
 		options.Start = leat.FromEnd()
+	} else if w[2][0] == '#' {
+		options.Start = leat.FromBookmark(must(hex.DecodeString(w[2][1:])))
 	} else if w[2] != "first" {
 		options.Start = leat.FromOffset(number(w[2]))
 	}
@@ -299,6 +302,7 @@ var commands = map[string]func([]string){
 	"serve": serve, "read": read, "open": open, "pipeline": pipeline, "together": together, "queries": queries,
 	"before": before, "events": events, "take": take, "take-in-group": takeInGroup, "test-close": testClose,
 	"role":         func([]string) { say(role.Load()); say(link.Load()) },
+	"bookmark":     func([]string) { say(hex.EncodeToString(must(reader.Bookmark()))) },
 	"ended":        func([]string) { check(<-ended) },
 	"stop":         func([]string) { stop(); check(<-ended) },
 	"call":         func(w []string) { say(string(must(caller.Call(ctx, joined(w))))) },

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //! The events of a service, without its replies.
 use super::sys::{self, leat_header, leat_output};
-use crate::{Batch, Client, Code, Error, Op, Reader, Record, Result, Start, Step};
+use crate::{Batch, Client, Code, Error, Op, Reader, Record, Result, Start, Step, bookmark};
 
 /// An event as the topic `NAME.out` holds it. It borrows its reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,21 +55,42 @@ impl<'a> EventRecord<'a> {
 #[derive(Debug)]
 pub struct EventReader {
     reader: Reader,
-    next_offset: u64,
+    start: u64,
+    given: Given,
+}
+
+/// How far the batches have been iterated.
+#[derive(Debug, Default)]
+struct Given {
+    /// Behind the last record. `None` before the first one.
+    end: Option<u64>,
+    /// The first record that the last batch has not reached.
+    rest: Option<u64>,
 }
 
 impl Client {
     /// Opens a reader of a replicated service's events that ends at the present tail. It blocks the thread.
     pub fn events(&self, name: &str, start: Start) -> Result<EventReader> {
-        self.open_events(name, start, false)
+        self.open_events(name, start, None, false)
     }
 
     /// As [`Client::events`], but the reader waits at the tail.
     pub fn follow_events(&self, name: &str, start: Start) -> Result<EventReader> {
-        self.open_events(name, start, true)
+        self.open_events(name, start, None, true)
     }
 
-    fn open_events(&self, name: &str, start: Start, follows: bool) -> Result<EventReader> {
+    /// As [`Client::events`], at an [`EventReader::bookmark`] or at the contents of a file of
+    /// `leat service events --bookmark`. The reader misses no event, or gives [`Code::ROLLED_BACK`].
+    pub fn events_at(&self, name: &str, bookmark: &[u8]) -> Result<EventReader> {
+        self.open_events(name, Start::First, Some(bookmark), false)
+    }
+
+    /// As [`Client::events_at`], but the reader waits at the tail.
+    pub fn follow_events_at(&self, name: &str, bookmark: &[u8]) -> Result<EventReader> {
+        self.open_events(name, Start::First, Some(bookmark), true)
+    }
+
+    fn open_events(&self, name: &str, start: Start, saved: Option<&[u8]>, follows: bool) -> Result<EventReader> {
         let log = self.log(&format!("{name}.out.0")).wait().map_err(|error| {
             let explanation = format!("no service is named '{name}': see 'leat service create'").into();
             if error.is(Code::NO_LOG) { Error::Failed { code: Code::NO_TOPIC, detail: 0, explanation } } else { error }
@@ -81,37 +102,56 @@ impl Client {
             Start::Time(_) => return Err(Error::invalid("events start at the first one, at an offset or at the end")),
         };
         let start = if start == Start::First { start } else { Start::Offset(next_offset) };
-        Ok(EventReader { reader: log.open(start, follows, None, |reader| reader).wait()?, next_offset })
+        let reader = log.open(start, saved, follows, None, |reader| reader).wait()?;
+        let start = reader.resumed.offsets.first().copied().unwrap_or(next_offset);
+        Ok(EventReader { reader, start, given: Given::default() })
     }
 }
 
 impl EventReader {
     /// Waits for 1 to `limit` records, and gives the events among them, which may be none. `None` is the end.
     pub fn batch(&mut self, limit: u32) -> Op<'_, impl Step<Option<EventBatch<'_>>>> {
-        let mut next_offset = Some(&mut self.next_offset);
-        self.reader.read(limit, move |records| Some(EventBatch { records, next_offset: next_offset.take()? }))
+        let mut given = Some(&mut self.given);
+        self.reader.read(limit, move |records| {
+            let given = given.take()?;
+            given.rest = first_offset(&records);
+            Some(EventBatch { records, given })
+        })
     }
 
-    /// A new reader that starts there goes on behind the last item that a batch has given.
-    pub fn next_offset(&self) -> u64 {
-        self.next_offset
+    /// The place behind the last item that a batch has given. See [`Client::events_at`].
+    pub fn bookmark(&self) -> Result<Vec<u8>> {
+        let mut place = self.reader.place()?;
+        place[0].offset = self.given.rest.unwrap_or(place[0].offset);
+        Ok(bookmark::to_bytes(&place))
     }
+
+    /// The offset behind that item. To resume, store the bookmark instead.
+    pub fn next_offset(&self) -> u64 {
+        self.given.end.or(self.reader.resumed.rollback.map(|(_, offset)| offset)).unwrap_or(self.start)
+    }
+}
+
+fn first_offset(records: &Batch) -> Option<u64> {
+    records.clone().next().map(|record| record.offset())
 }
 
 /// The events of one read, and the errors of [`EventRecord::of`]. The reader's next batch begins behind all of them.
 #[derive(Debug)]
 pub struct EventBatch<'a> {
     records: Batch<'a>,
-    next_offset: &'a mut u64,
+    given: &'a mut Given,
 }
 
 impl<'a> Iterator for EventBatch<'a> {
     type Item = Result<EventRecord<'a>>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        self.records.find_map(|record| {
-            *self.next_offset = record.offset() + 1;
+        let item = self.records.find_map(|record| {
+            self.given.end = Some(record.offset() + 1);
             EventRecord::of(record).transpose()
-        })
+        });
+        self.given.rest = first_offset(&self.records);
+        item
     }
 }

@@ -62,6 +62,18 @@ impl Driver {
         Ok(spaced(words))
     }
 
+    fn step(&mut self, name: &str) -> Result<String> {
+        let reader = self.readers.get_mut(name).unwrap();
+        let word = match reader.record().wait() {
+            Ok(record) => record.map_or("end".into(), |record| format!("{}/{}", record.partition(), record.offset())),
+            Err(Error::Failed { code: Code::ROLLED_BACK, detail, .. }) => {
+                format!("undo/{}/{detail}", reader.rolled_back_partition().unwrap())
+            }
+            Err(error) => return Err(error),
+        };
+        Ok(format!("{word} {}", hex(&reader.bookmark()?)))
+    }
+
     fn commit(&mut self, feed: &str, items: &[&str]) -> Result<()> {
         let client = self.client().clone();
         let mut transaction = client.transaction();
@@ -138,9 +150,11 @@ impl Driver {
             "threads" => threads(&self.log(w[0])?, number(w[1]), number(w[2])),
             "commit" => self.commit(w[0], &w[1..])?,
             "open" => {
-                let reader = match (self.stream(w[1], w[2])?, w[4]) {
-                    (stream, "follow") => stream.follow(start(w[3])).timeout(timeout).wait()?,
-                    (stream, _) => stream.read(start(w[3])).timeout(timeout).wait()?,
+                let reader = match (self.stream(w[1], w[2])?, w[4], w[3].strip_prefix('#').and_then(unhex)) {
+                    (stream, "follow", Some(saved)) => stream.follow_at(&saved).timeout(timeout).wait()?,
+                    (stream, _, Some(saved)) => stream.read_at(&saved).timeout(timeout).wait()?,
+                    (stream, "follow", None) => stream.follow(start(w[3])).timeout(timeout).wait()?,
+                    (stream, _, None) => stream.read(start(w[3])).timeout(timeout).wait()?,
                 };
                 self.readers.insert(w[0].into(), reader);
             }
@@ -184,6 +198,9 @@ impl Driver {
             }
             "end" => Ok(self.log(w[0])?.end().timeout(self.timeout).wait()?.to_string()),
             "read" => self.read(w[0], number(w[1])),
+            "step" => self.step(w[0]),
+            "bookmark" if self.readers.contains_key(w[0]) => Ok(hex(&self.readers[w[0]].bookmark()?)),
+            "bookmark" => Ok(hex(&self.member(w[0])?.bookmark()?)),
             "partitions" => self.member(w[0])?.partitions().map(spaced),
             "bench-append" => bench::append(&self.log(w[0])?, number(w[1]), number(w[2]), number(w[3])),
             "bench-read" => bench::read(&self.log(w[0])?, number(w[1]), number(w[2])),

@@ -273,8 +273,19 @@ fn describe(event: EventRecord) -> String {
 }
 
 fn events(client: &Client, name: &str, start: &str, follows: bool) -> Result<EventReader> {
+    if let Some(digits) = start.strip_prefix('#') {
+        let byte = |at| u8::from_str_radix(&digits[at..at + 2], 16).unwrap();
+        let saved: Vec<u8> = (0..digits.len()).step_by(2).map(byte).collect();
+        return if follows { client.follow_events_at(name, &saved) } else { client.events_at(name, &saved) };
+    }
     let start = start.parse().map_or(if start == "end" { Start::End } else { Start::First }, Start::Offset);
     if follows { client.follow_events(name, start) } else { client.events(name, start) }
+}
+
+/// Takes a batch first and leaves its items, which must not move the bookmark.
+fn bookmark(reader: &mut EventReader) -> Result<String> {
+    reader.batch(100).wait()?;
+    Ok(reader.bookmark()?.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat())
 }
 
 fn take(reader: &mut EventReader, count: usize) -> Result<String> {
@@ -355,6 +366,7 @@ impl Driver {
                 let reader = events(&client, words[2], words[3], words[4] == "follow")?;
                 return Ok(self.reading.insert((reader, client)).0.next_offset().to_string());
             }
+            ("bookmark", ..) => return bookmark(&mut self.reading.as_mut().unwrap().0),
             ("take", ..) => return take(&mut self.reading.as_mut().unwrap().0, number(1) as usize),
             ("take-in-group", ..) => return take_in_group(&attach()?, words[2], words[3], number(4) as usize),
             ("test", ..) => self.harness.insert(Harness::new(Tally::default)?).time_ns = number(1),

@@ -20,11 +20,11 @@ pub fn start(word: &str) -> Start {
     }
 }
 
-fn unhex(word: &str) -> Option<Vec<u8>> {
+pub fn unhex(word: &str) -> Option<Vec<u8>> {
     (0..word.len()).step_by(2).map(|at| u8::from_str_radix(word.get(at..at + 2)?, 16).ok()).collect()
 }
 
-fn hex(bytes: &[u8]) -> String {
+pub fn hex(bytes: &[u8]) -> String {
     bytes
         .iter()
         .flat_map(|byte| [byte >> 4, byte & 15])

@@ -17,6 +17,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HexFormat;
 import java.util.Locale;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -279,9 +280,16 @@ public final class Tally implements Service, QueryHandler {
         private void events(String[] w) {
             Client client = Client.attach(Path.of(w[1]));
             Start start = "first".equals(w[3]) ? Start.FIRST
+                : w[3].startsWith("#") ? Start.bookmark(HexFormat.of().parseHex(w[3].substring(1)))
                 : "end".equals(w[3]) ? Start.END : Start.offset(parseLong(w[3]));
             reader = "follow".equals(w[4]) ? client.followEvents(w[2], start) : client.events(w[2], start);
             say(reader.nextOffset());
+        }
+
+        /** The iterator looks ahead, which must not move the bookmark over an event. */
+        private void bookmark() {
+            reader.iterator().hasNext();
+            say(HexFormat.of().formatHex(reader.bookmark()));
         }
 
         /** By polls and by the iterator in turn. */
@@ -341,6 +349,7 @@ public final class Tally implements Service, QueryHandler {
                 case "close" -> caller.close();
                 case "before" -> before(w);
                 case "events" -> events(w);
+                case "bookmark" -> bookmark();
                 case "take" -> take(parseInt(w[1]));
                 case "take-in-group" -> takeInGroup(w);
                 case "test" -> {

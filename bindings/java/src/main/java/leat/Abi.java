@@ -114,6 +114,11 @@ final class Abi {
         int SIZEOF = 56;
     }
 
+    interface Bookmark {
+        int OFFSET = 0;
+        int SIZEOF = 48;
+    }
+
     interface FeedOptions {
         int SIZE = 0;
         int FLAGS = 4;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package leat;
 
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -53,15 +54,28 @@ public abstract sealed class Destination permits Log, Topic {
 
     /** Opens a reader that ends at the present tail. */
     public Reader read(Start start) {
-        return new Reader(connection, open(start, 0, null, 0), false);
+        return new Reader(connection, open(start, 0, null, 0), false, resumed(start));
     }
 
     /** Opens a reader that waits at the tail. */
     public Reader follow(Start start) {
-        return new Reader(connection, open(start, Abi.FEED_FOLLOW, null, 0), true);
+        return new Reader(connection, open(start, Abi.FEED_FOLLOW, null, 0), true, resumed(start));
+    }
+
+    private String subject() {
+        return (topic == null ? "log " : "topic ") + name;
+    }
+
+    /** Null unless the start is a bookmark. */
+    private Bookmarks resumed(Start start) {
+        return start.bookmark == null ? null : Bookmarks.parse(start.bookmark, subject());
     }
 
     long open(Start start, int flags, String group, long leaseNs) {
+        Bookmarks resumed = resumed(start);
+        if (resumed != null && (group != null || level.ack != Abi.ACK_DURABLE)) {
+            throw Bookmarks.durableOnly();
+        }
         try (Scope arena = new Scope()) {
             Memory options = arena.allocate(Abi.FeedOptions.SIZEOF);
             options.setInt(Abi.FeedOptions.SIZE, Abi.FeedOptions.SIZEOF);
@@ -73,8 +87,15 @@ public abstract sealed class Destination permits Log, Topic {
             options.setLong(Abi.FeedOptions.VALUE, start.value);
             options.setInt(Abi.FeedOptions.LEVEL, group == null ? level.ack : Abi.ACK_DURABLE);
             options.setLong(Abi.FeedOptions.LEASE_NS, leaseNs);
+            if (resumed != null) {
+                Memory all = arena.allocate(resumed.bytes.length).put(0, ByteBuffer.wrap(resumed.bytes));
+                options.setLong(Abi.FeedOptions.BOOKMARKS, all.address());
+                options.setLong(Abi.FeedOptions.BOOKMARK_COUNT, resumed.count());
+            }
             return Call.run(connection, Call.Effect.LOOKS,
                 (client, ns, call) -> Native.FEED_OPEN_START.call(client, options.address(), ns, call)).handle();
+        } catch (LeatException error) {
+            throw resumed != null && error.code == Abi.EINVAL ? Bookmarks.refusal(subject()) : error;
         }
     }
 

@@ -17,17 +17,21 @@ public final class EventReader implements Iterable<EventRecord>, AutoCloseable {
     private final Consumer<RecordView> take = this::take;
     /** Behind the last record that was read. */
     private long end;
+    private boolean hasRead;
     /** That record, if it is an event that was not given yet. */
     private EventRecord ahead;
 
     EventReader(Client client, String name, Start start, boolean follows) {
         if (start.from == Abi.FROM_TIME) {
-            throw new IllegalArgumentException("events start at the first one, at an offset or at the end");
+            throw new IllegalArgumentException("events start at the first one, an offset, a bookmark or the end");
         }
         Log log = outputOf(client, name);
         end = start.from == Abi.FROM_END ? log.end() : start.value;
-        Start place = start.from == Abi.FROM_START ? start : Start.offset(end);
+        Start place = start.from == Abi.FROM_END ? Start.offset(end) : start;
         reader = follows ? log.follow(place) : log.read(place);
+        if (reader.resumed != null) {
+            end = reader.resumed.offset(0);
+        }
     }
 
     private static Log outputOf(Client client, String name) {
@@ -39,7 +43,16 @@ public final class EventReader implements Iterable<EventRecord>, AutoCloseable {
         }
     }
 
-    /** A new reader that starts there goes on behind the last event that this one has given. */
+    /** The place behind all events and errors that the reader has given. See {@link Start#bookmark}. */
+    public byte[] bookmark() {
+        Bookmarks place = reader.place();
+        if (ahead != null) {
+            place.lower(0, ahead.offset());
+        }
+        return place.bytes;
+    }
+
+    /** The offset behind the last event that the reader has given. To resume, store {@link #bookmark} instead. */
     public long nextOffset() {
         return ahead != null ? ahead.offset() : end;
     }
@@ -58,7 +71,7 @@ public final class EventReader implements Iterable<EventRecord>, AutoCloseable {
         int count = 0;
         Duration wait = timeout;
         do {
-            int rc = ahead != null ? 1 : reader.poll(1, wait, take);
+            int rc = ahead != null ? 1 : pollRecord(wait);
             if (rc <= 0) {
                 return count > 0 ? count : rc;
             } else if (ahead != null) {
@@ -78,7 +91,7 @@ public final class EventReader implements Iterable<EventRecord>, AutoCloseable {
             public boolean hasNext() {
                 boolean goesOn = true;
                 while (ahead == null && goesOn) {
-                    goesOn = reader.await(1, take);
+                    goesOn = awaitRecord();
                 }
                 return goesOn;
             }
@@ -99,7 +112,32 @@ public final class EventReader implements Iterable<EventRecord>, AutoCloseable {
         reader.close();
     }
 
+    private int pollRecord(Duration timeout) {
+        try {
+            return reader.poll(1, timeout, take);
+        } catch (LeatException error) {
+            throw noted(error);
+        }
+    }
+
+    private boolean awaitRecord() {
+        try {
+            return reader.await(1, take);
+        } catch (LeatException error) {
+            throw noted(error);
+        }
+    }
+
+    /** A bookmark's rollback precedes the first record. Void output has the same code, but takes no reader back. */
+    private LeatException noted(LeatException error) {
+        if (error.code == Abi.EROLLBACK && !hasRead) {
+            end = error.detail();
+        }
+        return error;
+    }
+
     private void take(RecordView view) {
+        hasRead = true;
         end = view.offset() + 1;
         ahead = decoder.decode(view);
     }

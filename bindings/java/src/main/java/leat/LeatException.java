@@ -26,7 +26,10 @@ public sealed class LeatException extends RuntimeException permits OutcomeUnknow
         CONFLICT(Abi.ECONFLICT),
         /** The reader goes on at the oldest record. */
         TRIMMED(Abi.ETRIMMED),
-        /** The reader goes on before the lost records. See also {@link EventRecord#of}. */
+        /**
+         * The reader goes on before the lost records. If it was opened at a bookmark, the detail is the offset from
+         * which to undo the records of {@link LeatException#partition}. See also {@link EventRecord#of}.
+         */
         ROLLED_BACK(Abi.EROLLBACK),
         /** The member's next read joins the group again. */
         REVOKED(Abi.EREVOKED),
@@ -51,6 +54,7 @@ public sealed class LeatException extends RuntimeException permits OutcomeUnknow
     final int code;
     private final long detail;
     private boolean isNodeDown;
+    private int partition;
 
     LeatException(int code, long detail, String explanation) {
         super(explanation.isEmpty() ? Native.string(Native.ERROR_TEXT.pointer(code)) : explanation);
@@ -69,9 +73,14 @@ public sealed class LeatException extends RuntimeException permits OutcomeUnknow
         return Native.string(Native.ERROR_NAME.pointer(code));
     }
 
-    /** See {@link Reason#CONDITION} and {@link Reason#FENCED_OUT}. */
+    /** See {@link Reason#CONDITION}, {@link Reason#FENCED_OUT} and {@link Reason#ROLLED_BACK}. */
     public long detail() {
         return detail;
+    }
+
+    /** See {@link Reason#ROLLED_BACK}. It is 0 for a log, and for other errors. */
+    public int partition() {
+        return partition;
     }
 
     static int check(int rc) {
@@ -97,6 +106,13 @@ public sealed class LeatException extends RuntimeException permits OutcomeUnknow
     static LeatException nodeDown() {
         var error = new LeatException(Abi.EAGAIN, 0, "the time ran out, and the node is down");
         error.isNodeDown = true;
+        return error;
+    }
+
+    static LeatException rollback(int partition, long offset) {
+        var error = new LeatException(Abi.EROLLBACK, offset,
+            "partition " + partition + " no longer has what was read: undo its records from offset " + offset + " on");
+        error.partition = partition;
         return error;
     }
 

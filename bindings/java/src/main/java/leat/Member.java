@@ -10,7 +10,7 @@ public final class Member extends Reader {
     final AtomicLong revocations = new AtomicLong();
 
     Member(Connection connection, long feed) {
-        super(connection, feed, true);
+        super(connection, feed, true, null);
     }
 
     /** A commit covers all that libleat has returned. */

@@ -26,6 +26,7 @@ final class Native {
     static final Function DETACH = find(LIBRARY, "leat_detach");
     static final Function ERROR_NAME = find(LIBRARY, "leat_error_name");
     static final Function ERROR_TEXT = find(LIBRARY, "leat_error_text");
+    static final Function FEED_BOOKMARKS = find(LIBRARY, "leat_feed_bookmarks");
     static final Function FEED_CLOSE = find(LIBRARY, "leat_feed_close");
     static final Function FEED_COMMIT_START = find(LIBRARY, "leat_feed_commit_start");
     static final Function FEED_RENEW_START = find(LIBRARY, "leat_feed_renew_start");
@@ -97,7 +98,7 @@ final class Native {
     }
 
     static UnsatisfiedLinkError missing(String reason) {
-        return new UnsatisfiedLinkError("leat needs libleat 0.5 or later (" + reason + "). Install Leat's Debian "
+        return new UnsatisfiedLinkError("leat needs libleat 0.6 or later (" + reason + "). Install Leat's Debian "
             + "package libleat0, or run `sudo meson install -C build` in Leat's source. For another prefix, set "
             + "LD_LIBRARY_PATH.");
     }

@@ -23,6 +23,8 @@ public sealed class Reader implements Iterable<LogRecord>, AutoCloseable permits
 
     final Connection connection;
     final Child feed;
+    /** The bookmark at which it was opened, or null. The connection's lock guards its offsets. */
+    final Bookmarks resumed;
     private final boolean follows;
     /** Guards the fields below. */
     private final AtomicBoolean isBusy = new AtomicBoolean();
@@ -31,10 +33,11 @@ public sealed class Reader implements Iterable<LogRecord>, AutoCloseable permits
     private long next;
     private long end;
 
-    Reader(Connection connection, long feed, boolean follows) {
+    Reader(Connection connection, long feed, boolean follows, Bookmarks resumed) {
         this.connection = connection;
         this.feed = new Child(connection, "reader", feed);
         this.follows = follows;
+        this.resumed = resumed;
         Memory spare = connection.get(connection.spareBuffers::poll);
         view.use(spare != null ? spare : Memory.allocate(BUFFER_BYTES));
     }
@@ -102,6 +105,25 @@ public sealed class Reader implements Iterable<LogRecord>, AutoCloseable permits
     public Stream<LogRecord> stream() {
         return StreamSupport.stream(Spliterators.spliteratorUnknownSize(iterator(), Spliterator.ORDERED), false)
             .onClose(this::close);
+    }
+
+    /**
+     * The place behind all records and errors that the reader has given: 48 bytes for each partition. It needs a
+     * durable reader without a group. Call it on the thread that reads, within a handler or after it.
+     */
+    public byte[] bookmark() {
+        return place().bytes;
+    }
+
+    Bookmarks place() {
+        return connection.get(() -> {
+            Bookmarks place = Bookmarks.of(feed.handle());
+            Memory records = view.buffer;
+            for (long at = next; at < end; at += records.getInt(at + Abi.Flat.BYTES)) {
+                place.lower(records.getInt(at + Abi.Flat.PARTITION), records.getLong(at + Abi.Flat.OFFSET));
+            }
+            return place;
+        });
     }
 
     /** Closes the reader. A member leaves its group without committing. */
@@ -181,7 +203,9 @@ public sealed class Reader implements Iterable<LogRecord>, AutoCloseable permits
         Memory out = connection.out;
         int rc = Native.FEED_READ_INTO.fast(feed.handle(), readAhead(), view.buffer.address(), view.buffer.byteSize(),
             out.address(), out.address() + 8);
-        if (rc <= 0) {
+        if (rc == Abi.EROLLBACK && resumed != null) {
+            throw resumed.rollback(Bookmarks.of(feed.handle()));
+        } else if (rc <= 0) {
             return rc == Abi.EEND ? END : LeatException.check(counted(rc));
         }
         long overflow = out.getLong(0);

@@ -14,10 +14,25 @@ public final class Start {
 
     final int from;
     final long value;
+    /** Null unless it is one. */
+    final byte[] bookmark;
 
     private Start(int from, long value) {
+        this(from, value, null);
+    }
+
+    private Start(int from, long value, byte[] bookmark) {
         this.from = from;
         this.value = value;
+        this.bookmark = bookmark;
+    }
+
+    /**
+     * At what {@link Reader#bookmark} has returned, or at the contents of a file of {@code leat tail --bookmark}. The
+     * reader misses no record, or throws {@link LeatException.Reason#ROLLED_BACK}.
+     */
+    public static Start bookmark(byte[] bookmark) {
+        return new Start(Abi.FROM_OFFSET, 0, bookmark.clone());
     }
 
     /** At this offset, in each partition. */

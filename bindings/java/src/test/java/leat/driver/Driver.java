@@ -91,6 +91,22 @@ public final class Driver {
         }
     }
 
+    /** Takes the bookmark within the handler. */
+    private void step(Reader reader) {
+        try {
+            int count = reader.poll(1, timeout,
+                record -> say(record.partition() + "/" + record.offset() + " " + Words.hex(reader.bookmark())));
+            if (count == Reader.END) {
+                say("end " + Words.hex(reader.bookmark()));
+            }
+        } catch (LeatException error) {
+            if (!error.is(LeatException.Reason.ROLLED_BACK)) {
+                throw error;
+            }
+            say("undo/" + error.partition() + "/" + error.detail() + " " + Words.hex(reader.bookmark()));
+        }
+    }
+
     private void chain(Log log, long at, List<Message> all) {
         IntStream.range(0, all.size())
             .mapToObj(i -> i == 0 ? log.appendAtAsync(at, all.get(i)) : log.appendChainedAsync(at + i, all.get(i)))
@@ -179,6 +195,8 @@ public final class Driver {
                 : destination(w[2], w[3]).read(Words.start(w[4])));
             case "join" -> feeds.put(w[1], topic(w[2]).join(w[3], Start.FIRST, Duration.ofMillis(parseLong(w[4]))));
             case "read" -> read(feeds.get(w[1]), parseInt(w[2]));
+            case "step" -> step(feeds.get(w[1]));
+            case "bookmark" -> say(Words.hex(feeds.get(w[1]).bookmark()));
             case "partitions" -> member(w[1]).partitions().forEach(this::say);
             case "commit-group" -> member(w[1]).commit();
             case "renew" -> member(w[1]).renew();

@@ -27,7 +27,7 @@ final class Words {
         return "-".equals(word) ? null : HexFormat.of().parseHex(word);
     }
 
-    private static String hex(byte[] bytes) {
+    static String hex(byte[] bytes) {
         return bytes == null ? "-" : HexFormat.of().formatHex(bytes);
     }
 
@@ -64,6 +64,7 @@ final class Words {
         return switch (word.charAt(0)) {
             case 'f' -> Start.FIRST;
             case 'e' -> Start.END;
+            case '#' -> Start.bookmark(unhex(word.substring(1)));
             case '@' -> Start.time(Instant.EPOCH.plusNanos(parseLong(word.substring(1))));
             default -> Start.offset(parseLong(word));
         };
