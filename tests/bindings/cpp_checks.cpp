@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Checks leat/leat.hpp, for test_cpp.py. Usage: cpp_checks harness | logs LOG | calls SERVICE.
- * cpp_numbers.cpp checks the snapshots' numbers.
+ * Checks leat/leat.hpp, for test_cpp.py. Usage: cpp_checks harness | logs LOG | calls SERVICE |
+ * bookmarks LOG. cpp_numbers.cpp checks the snapshots' numbers.
  */
 #include <atomic>
 #include <iostream>
+#include <iterator>
 #include <leat/leat.hpp>
 #include <thread>
 
@@ -157,6 +158,40 @@ static void logs(const std::string &name)
     CHECK(reader.next(120s)->value == "last" && !reader.next(1ms));
 }
 
+/* The log is as logs() has left it. stdin has a file of `leat tail --bookmark` at offset 2, and
+ * stdout gets the bookmark at offset 3. */
+static void bookmarks(const std::string &name)
+{
+    const std::string file(std::istreambuf_iterator<char>(std::cin), {});
+    leat::Log log = leat::Client({}, 120s).log(name);
+    leat::Reader reader = log.read_at(file);
+    CHECK(reader.next(120s)->offset == 2);
+    const std::string saved = reader.bookmark();
+    CHECK(saved.size() == 48 && log.read_at(saved).next(120s)->offset == 3);
+
+    std::string other = saved, beyond(48, 0);
+    other[offsetof(leat_bookmark, witness_crc)] ^= 1;
+    beyond[2] = 1; /* the bare offset 65536 */
+    for (const std::string &lost : {other, beyond}) {
+        reader = log.read_at(lost);
+        CHECK(reader.bookmark() == lost);
+        try {
+            reader.next(120s);
+            CHECK(false);
+        } catch (const leat::RolledBack &error) {
+            CHECK(error.code() == LEAT_EROLLBACK && error.offset() == 0);
+        }
+        CHECK(reader.next(120s)->value == "first");
+    }
+    for (const std::string &wrong :
+         {std::string(), saved + saved, std::string(48, 'x'), file.substr(0, file.size() - 2),
+          file.substr(0, file.find('\n') + 1)})
+        THROWS(Error, LEAT_EINVAL, log.read_at(wrong));
+    THROWS(Error, LEAT_EINVAL, leat::Client().log("default").read_at(file));
+    THROWS(Error, LEAT_EINVAL, log.with_level(LEAT_ACK_REPLICATED).read_at(saved));
+    std::cout << saved;
+}
+
 static void call_and_query(const std::string &name)
 {
     leat::CallerOptions options;
@@ -214,6 +249,8 @@ int main(int argc, char **argv)
     try {
         if (argc == 2)
             harness();
+        else if (argc == 3 && argv[1] == std::string("bookmarks"))
+            bookmarks(argv[2]);
         else if (argc == 3)
             (argv[1] == std::string("logs") ? logs : calls)(argv[2]);
         return argc == 2 || argc == 3 ? 0 : 2;

@@ -48,6 +48,12 @@ def it_appends_reads_serves_and_calls(cluster):
     service = Service(cluster)
     run(service.node, "log", "create", "plain")
     passes(service.node.socket, "logs", "plain")
+    place = Path(cluster.dir, "place")
+    run(service.node, "tail", "plain", "--bookmark", place, "--count", 2)
+    place.write_bytes(subprocess.check_output([program("cpp_checks.cpp"), "bookmarks", "plain"], timeout=120 * PATIENCE,
+                                              input=place.read_bytes(), env=environment(service.node.socket)))
+    printed = run(service.node, "tail", "plain", "--bookmark", place, "--count", 1).stdout
+    check(printed == b"1", f"the next record is {printed!r}")
     passes(service.node.socket, "calls", service.name)
 
 

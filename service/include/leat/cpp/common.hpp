@@ -5,6 +5,7 @@
 #ifndef LEAT_CPP_COMMON_HPP
 #define LEAT_CPP_COMMON_HPP
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstdint>
@@ -19,6 +20,7 @@
 /* Some of the functions have the name of a struct. */
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wshadow"
+#include "leat/bookmark.h"
 #include "leat/caller.h"
 #include "leat/leat.h"
 #include "leat/server.h"
@@ -85,6 +87,24 @@ struct Rejected : Error {
     using Error::Error;
 };
 
+/** The log no longer has records that were read. The reader goes on before them. */
+class RolledBack : public Error
+{
+  public:
+    /** Its code is LEAT_EROLLBACK. */
+    explicit RolledBack(std::uint64_t offset) : Error(LEAT_EROLLBACK), offset_(offset)
+    {
+    }
+    /** Undo the records from this offset on. */
+    std::uint64_t offset() const noexcept
+    {
+        return offset_;
+    }
+
+  private:
+    std::uint64_t offset_;
+};
+
 namespace detail
 {
 
@@ -138,6 +158,23 @@ inline void check_reply(int error, bool was_sent, Bytes why)
         throw OutcomeUnknown(error, why);
     if (error != LEAT_OK)
         throw Error(error, why);
+}
+
+/* The bytes in a file of `leat tail --bookmark` for that log. Anything else stays as it is. */
+inline std::string bookmark_bytes(Bytes saved, const std::string &log)
+{
+    const Bytes digits = "0123456789abcdef";
+    std::string text(saved), found;
+    text.erase(std::remove(text.begin(), text.end(), '\r'), text.end());
+    const std::string title = "leat bookmarks of log " + log + "\n";
+    if (text.rfind(title, 0) != 0)
+        return std::string(saved);
+    text.erase(text.find_last_not_of('\n') + 1).erase(0, title.size());
+    if (text.size() % 2 != 0 || text.find_first_not_of(digits) != text.npos)
+        return {};
+    for (std::size_t at = 0; at < text.size(); at += 2)
+        found += static_cast<char>(digits.find(text[at]) * 16 + digits.find(text[at + 1]));
+    return found;
 }
 
 struct Connection {

@@ -5,6 +5,7 @@
 #ifndef LEAT_CPP_LOGS_HPP
 #define LEAT_CPP_LOGS_HPP
 
+#include <cstring>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -61,6 +62,8 @@ class Reader
                                      : leat_reader_next(get(), &record);
         if (rc == LEAT_EAGAIN || rc == LEAT_EDEADLINE)
             return std::nullopt;
+        if (rc == LEAT_EROLLBACK)
+            throw RolledBack(offset());
         detail::check(rc);
         detail::check(leat_reader_key(get(), &key, &key_length));
         return Record{detail::bytes(record.data, record.length), detail::key(key, key_length),
@@ -77,6 +80,17 @@ class Reader
     std::uint64_t offset() const
     {
         return leat_reader_offset(get());
+    }
+    /** The place behind all that next() has given, as 48 bytes for Log::read_at. The reader must be
+     * durable. */
+    std::string bookmark() const
+    {
+        leat_bookmark place{};
+        int rc = leat_reader_bookmark(get(), &place);
+        detail::check(rc, rc == LEAT_EINVAL   ? "only a durable reader has a bookmark"
+                          : rc == LEAT_EAGAIN ? "the reader has not found its start yet: read first"
+                                              : "");
+        return std::string(detail::bytes(&place, sizeof(place)));
     }
     /** The handle for the C functions. This object still owns it. */
     leat_reader *get() const
@@ -139,6 +153,27 @@ class Log
         detail::check(leat_reader_open(client(), id_, from, value, level_, &reader));
         return Reader(connection_, reader);
     }
+    /** Opens a reader at a Reader::bookmark, or at the contents of a file of `leat tail
+     * --bookmark`. It misses no record, or throws RolledBack. */
+    Reader read_at(Bytes bookmark) const
+    {
+        if (level_ != LEAT_ACK_DURABLE)
+            throw Error(LEAT_EINVAL, "only a durable reader has a bookmark");
+        const std::string saved = detail::bookmark_bytes(bookmark, name_);
+        leat_bookmark place{};
+        leat_reader *reader = nullptr;
+        int rc = LEAT_EINVAL;
+        if (saved.size() == sizeof(place)) {
+            std::memcpy(&place, saved.data(), sizeof(place));
+            rc = leat_reader_open_at(client(), id_, &place, &reader);
+        }
+        if (rc == LEAT_EINVAL)
+            throw Error(rc, "the bytes are not a bookmark of log " + name_ +
+                                ": give what a reader of it has returned, or the contents of its "
+                                "file of 'leat tail --bookmark'");
+        detail::check(rc);
+        return Reader(connection_, reader);
+    }
     /** The next offset. It is above every append that was acknowledged before, at any node. */
     std::uint64_t tail() const
     {
@@ -149,7 +184,7 @@ class Log
     /** The same log, for appends and reads at another level than LEAT_ACK_DURABLE. */
     Log with_level(leat_ack level) const
     {
-        return Log(connection_, id_, level);
+        return Log(connection_, name_, id_, level);
     }
     /** The log's id, for the C functions. */
     std::uint32_t id() const
@@ -159,8 +194,9 @@ class Log
 
   private:
     friend class Client;
-    Log(std::shared_ptr<detail::Connection> connection, std::uint32_t id, leat_ack level)
-        : connection_(std::move(connection)), id_(id), level_(level)
+    Log(std::shared_ptr<detail::Connection> connection, std::string name, std::uint32_t id,
+        leat_ack level)
+        : connection_(std::move(connection)), name_(std::move(name)), id_(id), level_(level)
     {
     }
     static leat_message message_of(Bytes value, const std::optional<Bytes> &key)
@@ -173,6 +209,7 @@ class Log
     }
 
     std::shared_ptr<detail::Connection> connection_;
+    std::string name_;
     std::uint32_t id_;
     leat_ack level_;
 };
@@ -202,7 +239,7 @@ class Client
         int rc = leat_log_find(detail::or_null(connection_->socket), name.c_str(), &entry);
         if (rc != LEAT_OK)
             throw Error(rc, name + ": " + leat_error_text(rc));
-        return Log(connection_, entry.log, LEAT_ACK_DURABLE);
+        return Log(connection_, name, entry.log, LEAT_ACK_DURABLE);
     }
     /** Gives the results of offered appends to `take`, and waits up to `timeout` for the first.
      * Returns how many there were. */
