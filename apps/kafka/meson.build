@@ -22,7 +22,7 @@ leat_kafka = executable('leat-kafka', 'main.c',
   'api/acls.c', 'group/access.c', 'group/groups.c', 'group/members.c', 'group/rebalance.c',
   'api/absent.c', 'api/replicas.c', 'api/txn_admin.c',
   'partition/assign.c', 'partition/markers.c', 'partition/owner.c', 'partition/reading.c', 'partition/tail.c',
-  'partition/awake.c', 'partition/start.c', 'partition/writer.c',
+  'partition/awake.c', 'partition/history.c', 'partition/start.c', 'partition/writer.c',
   'server/lease.c', 'server/refresh.c', 'server/replica.c', 'server/session.c', 'server/topics.c', 'server/waits.c',
   dependencies: [kafka_core_dep, gateway_dep, libcjson_dep], install: true)
 install_data('compare.py', rename: 'leat-kafka-compare', install_dir: get_option('bindir'), install_mode: 'rwxr-xr-x')

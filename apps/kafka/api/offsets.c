@@ -3,6 +3,7 @@
  * A group's offsets: OffsetCommit, TxnOffsetCommit, OffsetFetch and OffsetDelete.
  */
 #include "group/group.h"
+#include "partition/owner.h"
 
 #define METADATA_BYTES_MAX 4096u
 
@@ -52,6 +53,7 @@ static void commit(struct request *request, const struct offset_commit_request *
 {
     const struct listing listing = commit_list(request, asked, errors);
     const struct listed *item = listing.items;
+    const int64_t deadline_ms = kafka.now_ms + (int64_t)kafka.options.lease_ms;
     command.group = asked->group;
     command.generation = asked->generation;
     POOL_ROOM(&request->pool, command.offsets, listing.count);
@@ -60,9 +62,11 @@ static void commit(struct request *request, const struct offset_commit_request *
             const struct commit_partition *given = &asked->topics[i].partitions[k];
             if (item->partition && given->metadata.length > METADATA_BYTES_MAX)
                 *item->error = KAFKA_OFFSET_METADATA_TOO_LARGE;
+            else if (item->partition && !history_await(item->partition, deadline_ms))
+                *item->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
             else if (item->partition)
                 command.offsets[command.offsets_count++] = (struct stored_offset){
-                    item->partition->key, given->offset, given->metadata, given->leader_epoch};
+                    item->partition->key, given->offset, given->metadata, given->leader_epoch, 0};
         }
     }
     enum kafka_error error = committer_check(request, asked, command.transaction != NULL);
@@ -125,6 +129,9 @@ static enum kafka_error committed_find(struct request *request,
         request_partition(request, topic, found->index, MAY_DESCRIBE, &partition);
     if (error)
         return error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION ? KAFKA_OK : error;
+    if (offsets_find(table_find(&kafka.state, TABLE_OFFSETS, asked->group), partition->key) &&
+        !history_await(partition, kafka.now_ms + (int64_t)kafka.options.lease_ms))
+        return KAFKA_LEADER_NOT_AVAILABLE;
     if (asked->requires_stable &&
         state_offset_is_pending(&kafka.state, asked->group, partition->key))
         return KAFKA_UNSTABLE_OFFSET_COMMIT;

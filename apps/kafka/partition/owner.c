@@ -134,6 +134,8 @@ static void owner_tick(struct owner *owner)
 {
     readings_close(owner, kafka.now_ms - READING_IDLE_MS);
     (void)partition_knows_start(owner->partition);
+    if (owner->is_open && history_has_changed(owner))
+        owner_break(owner, LEAT_ENOLOG);
     owner_turn(owner);
     if (owner_of(owner->partition))
         checkpoint_if_due(owner); /* a limit may have been lowered */
@@ -172,15 +174,6 @@ static bool owner_reach_tail(struct owner *owner)
     return true;
 }
 
-static int history_find(void *context)
-{
-    struct owner *owner = context;
-    struct leat_log_label label = {.size = sizeof(label)};
-    int rc = leat_log_label(gateway_socket(), owner->partition->log, &label);
-    owner->history = (int64_t)label.history;
-    return rc;
-}
-
 static int reader_open(void *context)
 {
     struct owner *owner = context;
@@ -194,12 +187,7 @@ static int reader_open(void *context)
 static bool owner_open(struct owner *owner)
 {
     const char *key = owner->partition->key;
-    if (!owner_reach_tail(owner) || wait_for_call(history_find, owner) != LEAT_OK)
-        return false;
-    const struct partition_command command = {
-        .partition = key, .history = owner->history, .offset = owner->tail.offset};
-    if (state_partition(&kafka.state, key).history != owner->history &&
-        command_run(command_head(COMMAND_HISTORY), &command).error)
+    if (!owner_reach_tail(owner) || !history_adopt(owner))
         return false;
     owner->ledger = ledger_load(state_partition(&kafka.state, key).checkpoint);
     if (owner->ledger->end > owner->tail.offset) {

@@ -154,6 +154,14 @@ void owner_rouse(struct owner *owner);
 void owners_turn(bool is_tick);
 void owner_checkpoint(struct owner *owner);
 
+/* ---- history.c ---- */
+
+/* Tells the state of the log's history, if that is new. False: try again with a new owner. */
+bool history_adopt(struct owner *owner);
+bool history_has_changed(const struct owner *owner);
+/* True when the state's offsets of the partition are those of its log's present history. */
+bool history_await(struct partition *partition, int64_t deadline_ms);
+
 /* ---- start.c ---- */
 
 void start_turn(struct owner *owner);

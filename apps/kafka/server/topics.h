@@ -31,6 +31,8 @@ struct partition {
     int64_t abstain_until_ms;  /* this gateway cannot reach its leader */
     int64_t reached_ms;        /* when its leader last answered this gateway */
     uint64_t stale_connection; /* connections up to this id have seen a lost claim (KF15) */
+    int64_t history;           /* of its log, */
+    uint64_t history_version;  /* at this version of the catalogue */
     UT_hash_handle hh, by_log;
 };
 

@@ -102,8 +102,10 @@ bool offsets_merge(struct change *change, struct offsets_row *row,
 {
     size_t total = row->offsets_count;
     struct stored_offset *all = POOL_NEW(&change->pool, struct stored_offset, total + count);
-    if (total > 0)
-        memcpy(all, row->offsets, total * sizeof(*all));
+    for (size_t i = 0; i < total; i++) {
+        all[i] = row->offsets[i];
+        all[i].committed_ms = offset_committed_ms(&all[i], row->changed_ms);
+    }
     for (size_t i = 0; i < count; i++) {
         size_t low = 0;
         for (size_t high = total; low < high;) {
@@ -116,6 +118,7 @@ bool offsets_merge(struct change *change, struct offsets_row *row,
         if (low == total || key_compare(&all[low], &offsets[i]) != 0)
             memmove(&all[low + 1], &all[low], (total++ - low) * sizeof(*all));
         all[low] = offsets[i];
+        all[low].committed_ms = offset_committed_ms(&offsets[i], change->time_ms);
         if (total > ROW_PARTITIONS_MAX)
             return false;
     }
@@ -220,7 +223,8 @@ void offsets_rewind(struct change *change, const char *partition, int64_t end)
         if (stored && stored->offset > end)
             (void)offsets_store(
                 change, row->key,
-                &(struct stored_offset){partition, end, stored->metadata, stored->leader_epoch}, 1);
+                &(struct stored_offset){partition, end, stored->metadata, stored->leader_epoch, 0},
+                1);
     }
 }
 

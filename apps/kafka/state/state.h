@@ -101,6 +101,12 @@ static inline bool is_same(const char *left, const char *right)
     return left && right && strcmp(left, right) == 0;
 }
 
+/* The offset was committed no later. `row_ms` is the time at which its row last changed. */
+static inline int64_t offset_committed_ms(const struct stored_offset *offset, int64_t row_ms)
+{
+    return offset->committed_ms != 0 ? offset->committed_ms : row_ms;
+}
+
 /* ---- tables.c ---- */
 
 const void *table_find(const struct state *state, enum table table, const char *key);

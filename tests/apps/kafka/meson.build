@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 kafka_depends = [apps_depends, leat_kafka, owner]
-foreach name, suite : {'protocol': [], 'rules': [], 'format': [], 'cut': [],
+foreach name, suite : {'protocol': [], 'rules': [], 'format': [], 'cut': [], 'forks': [],
     'faults': ['slow'], 'operations': ['slow'], 'corners': ['slow'], 'clients': ['slow'], 'suites': ['slow']}
   program = files('test_' + name + '.py')
   test('apps kafka ' + name, python, args: program, depends: kafka_depends, env: apps_env, protocol: 'tap',
     timeout: 1800, priority: 5, suite: ['apps', 'unsanitized'] + suite)
-  if name not in ['rules', 'format', 'cut', 'faults', 'operations']
+  if name not in ['rules', 'format', 'cut', 'forks', 'faults', 'operations']
     test('apps kafka ' + name + ' on Kafka', python, args: [program, '--kafka'], env: apps_env, protocol: 'tap',
       timeout: 1800, suite: ['apps', 'unsanitized', 'slow'])
   endif
