@@ -16,7 +16,7 @@ service_runtime_sources = files(
   'machine/actions.c', 'machine/direct.c',
   'machine/fault.c', 'machine/image.c', 'machine/machine.c', 'machine/remote.c', 'machine/sessions.c',
   'machine/timers.c',
-  'proxy/deliver.c', 'proxy/proxy.c', 'proxy/send.c',
+  'proxy/deliver.c', 'proxy/history.c', 'proxy/proxy.c', 'proxy/send.c',
   'protocol/calls.c', 'protocol/control_record.c', 'protocol/members.c', 'protocol/publisher.c', 'protocol/snapshots.c',
   'protocol/ring.c', 'protocol/states.c',
   'query/asker.c', 'query/link.c', 'server/answers.c', 'server/queries.c',

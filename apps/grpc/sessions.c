@@ -204,6 +204,11 @@ static uint64_t target_step(struct target *target)
     uint64_t wait_ns = proxy_step(target->handle);
     replies_send();
     target->error = proxy_error(target->handle);
+    if (target->error == LEAT_EROLLBACK) { /* the next request opens a new proxy */
+        target->error = LEAT_EAGAIN;
+        (void)snprintf(target->why, sizeof(target->why),
+                       "the service's commands have a new history");
+    }
     return wait_ns;
 }
 

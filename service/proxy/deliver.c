@@ -19,6 +19,7 @@
 #define NOT_KNOWN UINT64_MAX
 
 static const char LOSS_ACCEPTED[] = "an operator has accepted a loss";
+static const char FORKED[] = "the service was restored or recovered, and may have lost commands";
 
 /* ---- which reader serves a session ---- */
 
@@ -238,14 +239,21 @@ static void take_resumed(struct proxy *proxy, const struct output *output, uint6
         session_finish(session, LEAT_ENOSESSION, "this user has no such session");
         return;
     }
+    if (!history_check(proxy)) {
+        proxy->error = LEAT_EROLLBACK; /* the next proxy asks the node */
+        return;
+    }
     session->epoch = (int16_t)resumed.epoch;
     session->timeout_ns = resumed.timeout_ns;
     session->sent = tag->number;
     session->answered = NOT_KNOWN;
     session_list(session);
-    if (session->position > offset) {
+    bool has_forked = history_has_forked(proxy, resumed.timeout_ns);
+    if (has_forked || session->position > offset) {
         session->state = PROXY_OPEN;
-        session_fail(session, "its position is wrong, or the service has lost commands");
+        session_fail(session, has_forked
+                                  ? FORKED
+                                  : "its position is wrong, or the service has lost commands");
     } else if (confirm(session, offset)) {
         find_reader(session);
     }

@@ -6,6 +6,8 @@
 #include <stdio.h>
 
 #include "leat/async.h"
+#include "leat/stream.h"
+#include "machine/stamp.h"
 #include "proxy/proxy_private.h"
 
 #define OPEN_NS            (5 * SECOND)
@@ -100,7 +102,7 @@ int proxy_attach(struct proxy *proxy, const struct proxy_request *request, void 
                                       .slot = proxy->free_slot,
                                       .id = is_new ? system_random_id() : request->session,
                                       .serial = ++proxy->serial,
-                                      .timeout_ns = timeout_ns,
+                                      .timeout_ns = timeout_with_stamp(timeout_ns, proxy->history),
                                       .position = is_new ? 0 : request->position};
     int rc = send_attachment(session, request);
     if (rc != LEAT_OK) {
@@ -119,6 +121,7 @@ int proxy_attach(struct proxy *proxy, const struct proxy_request *request, void 
 static int proxy_connect(struct proxy *proxy, const char *socket, const char *name)
 {
     const struct leat_options attach = {.socket = socket, .ring_bytes = LEAT_RING_ON_DEMAND};
+    struct leat_log_label label = {.size = sizeof(label)};
     struct store *store = &proxy->store;
     int rc = store_open(store, &attach, name, OPEN_NS);
     if (rc == LEAT_OK && (rc = leat_logs_sync(socket)) == LEAT_EACCESS)
@@ -130,6 +133,9 @@ static int proxy_connect(struct proxy *proxy, const char *socket, const char *na
                              name);
     leat_reader_close(store->control_reader);
     store->control_reader = NULL;
+    if (rc == LEAT_OK)
+        rc = leat_log_label(socket, store->logs[STORE_IN], &label);
+    proxy->history = label.history;
     if (rc == LEAT_OK)
         rc = store_end(store, STORE_OUT, &proxy->front.offset);
     proxy->client = store->client;
@@ -180,6 +186,8 @@ static void end_troubled_sessions(struct proxy *proxy, uint64_t now_ns)
         struct proxy_session *session = proxy->slots[slot];
         if (session && proxy->error == LEAT_ENOLOG)
             session_finish(session, error, "the service was removed");
+        else if (session && proxy->error == LEAT_EROLLBACK)
+            session_lose(session, LEAT_EAGAIN, "the service's commands have a new history");
         else if (session && error != LEAT_OK)
             session_lose(session, error, leat_error_text(error));
         else if (session && is_stalled(proxy, session->timeout_ns, now_ns))
@@ -196,6 +204,7 @@ static void end_troubled_sessions(struct proxy *proxy, uint64_t now_ns)
 uint64_t proxy_step(struct proxy *proxy)
 {
     uint64_t now_ns = system_now_ns();
+    (void)history_check(proxy);
     uint64_t due_ns = proxy->error == LEAT_OK ? send_step(proxy, now_ns) : UINT64_MAX;
     bool has_more = proxy->error == LEAT_OK && deliver_step(proxy, now_ns);
     end_troubled_sessions(proxy, now_ns);

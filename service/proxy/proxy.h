@@ -50,8 +50,8 @@ void proxy_close(struct proxy *proxy);
  * nanoseconds after which to call it again. Also call it when the descriptor is readable. */
 uint64_t proxy_step(struct proxy *proxy);
 int proxy_descriptor(const struct proxy *proxy);
-/* 0, or why the proxy must be closed, such as LEAT_ENOLOG after the service's removal. The step
- * that finds the error ends all sessions. */
+/* 0, or why the proxy must be closed, such as LEAT_ENOLOG after the service's removal, or
+ * LEAT_EROLLBACK after a forced recovery. The step that finds the error ends all sessions. */
 int proxy_error(const struct proxy *proxy);
 uint32_t proxy_command_log(const struct proxy *proxy); /* NAME.in, which holds the grants */
 

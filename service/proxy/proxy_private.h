@@ -59,6 +59,8 @@ struct proxy {
     int descriptor;
     int error;
     uint64_t id, serial;
+    uint64_t history;      /* of NAME.in, when the proxy was opened */
+    bool has_seen_history; /* its node has published that */
     uint64_t worked_ns;
     bool has_worked;
 
@@ -108,6 +110,13 @@ void session_list(struct proxy_session *session);
 /* These two run its last handler, and free it. The first leaves it resumable. */
 void session_lose(struct proxy_session *session, int error, const char *why);
 void session_finish(struct proxy_session *session, int error, const char *why);
+
+/* ---- history.c ---- */
+
+/* Sets proxy->error if NAME.in has a new history. True: the history is still the proxy's. */
+bool history_check(struct proxy *proxy);
+/* True if the session with this stored timeout was opened in another history of NAME.in (HI8). */
+bool history_has_forked(const struct proxy *proxy, uint64_t timeout_ns);
 
 /* ---- send.c ---- */
 

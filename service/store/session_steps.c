@@ -5,6 +5,7 @@
  */
 #include <inttypes.h>
 
+#include "machine/stamp.h"
 #include "store/step_common.h"
 
 #define LOOK_NS (100 * MILLISECOND)
@@ -87,7 +88,9 @@ int step_list_sessions(struct store *store,
            output.head.tag.kind != TAG_LIST_END) {
         if (output.head.tag.kind == TAG_LISTED &&
             output.value.length >= sizeof(struct listed_session)) {
-            const struct open_session session = session_of(&output);
+            struct open_session session = session_of(&output);
+            if (session.is_remote)
+                session.times.timeout_ns = timeout_without_stamp(session.times.timeout_ns);
             take(&session, context);
         }
     }

@@ -74,7 +74,8 @@ struct cluster {
     struct leat_client *clients;
     uint32_t leader; /* a node's index */
     uint64_t outage_until_ns;
-    bool is_full; /* it takes no appends until commands are trimmed */
+    uint64_t forks; /* each gives all logs a new history id */
+    bool is_full;   /* it takes no appends until commands are trimmed */
     int event;
     bool takes_runs; /* its feature level allows them */
     struct leat_channel last_channel;

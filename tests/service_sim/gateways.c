@@ -160,21 +160,32 @@ static void serve(struct proxy *proxy, struct stream *stream)
     }
 }
 
-static void *gateway_run(void *context)
+static struct proxy *proxy_await(const struct gateway *gateway)
 {
     static const struct proxy_handlers handlers = {on_opened, on_reply, on_event, on_ended};
-    struct gateway *gateway = context;
     const char socket[] = {(char)('0' + gateway->node), 0};
     struct proxy *proxy;
     char why[256];
     while (proxy_open(socket, "ledger", &handlers, &proxy, why, sizeof(why)) != LEAT_OK)
         world_sleep(SECOND / 4);
+    return proxy;
+}
+
+static void *gateway_run(void *context)
+{
+    struct gateway *gateway = context;
+    struct proxy *proxy = proxy_await(gateway);
     for (;;) {
         for (unsigned i = 0; i < gateway->stream_count; i++) {
             if (!gateway->streams[i]->is_over)
                 serve(proxy, gateway->streams[i]);
         }
         uint64_t wait_ns = proxy_step(proxy);
+        if (proxy_error(proxy) == LEAT_EROLLBACK) {
+            proxy_close(proxy);
+            proxy = proxy_await(gateway);
+            continue;
+        }
         REQUIRE(proxy_error(proxy) == LEAT_OK, "proxy", "it has failed");
         system_sleep(proxy_descriptor(proxy), gateway->wake, wait_ns);
     }

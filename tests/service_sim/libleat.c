@@ -417,6 +417,8 @@ int leat_log_info(struct leat_client *client, uint32_t id, struct leat_log_info 
     bool is_connected = node_is_connected(client->node);
     *ret_info = (struct leat_log_info){
         .log = id,
+        .history = node_is_up(client->node) ? cluster.forks + 1 : 0,
+        .fork_offset = cluster.forks > 0 ? log->end : UINT64_MAX,
         .accepts_replicated = id - 1 == STORE_OUT,
         .segment_bytes = SEGMENT_BYTES,
         .begin_position = log_position(log, log->begin),
@@ -442,6 +444,13 @@ int leat_topic_describe_within(const char *socket, const char *name, uint64_t ti
     if (max > 0)
         logs[0] = log + 1;
     return LEAT_OK;
+}
+
+int leat_log_label(const char *socket, uint32_t log, struct leat_log_label *label)
+{
+    (void)log;
+    label->history = cluster.forks + 1;
+    return node_is_up(node_of(socket)) ? LEAT_OK : LEAT_ENONODE;
 }
 
 int leat_logs_sync(const char *socket)

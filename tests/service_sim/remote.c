@@ -26,6 +26,7 @@ struct remote_caller {
     uint64_t former_sent;
     bool is_open, is_closing, may_end, is_greeted;
     uint64_t session, position;
+    uint64_t forks; /* of the cluster, when its session was opened */
     uint64_t sent, ended, event_id;
     uint64_t signed_ns, asked_ns, burst_ns; /* asked_ns is 0 while it awaits no answer */
     struct call *pending[WINDOW];
@@ -107,6 +108,9 @@ static void take_opened(struct remote_caller *remote, const struct message *mess
             "a resume names call %" PRIu64 ", after %" PRIu64 " replies to %" PRIu64 " calls",
             message->number, remote->ended, remote->sent);
     paths_reached[PATH_remote_resumed_behind] += message->number > remote->ended;
+    if (remote->session == 0)
+        remote->forks = cluster.forks;
+    REQUIRE(remote->forks == cluster.forks, "HI8", "a session is resumed after a fork");
     remote->session = message->session;
     remote->is_open = true;
     if (remote->former)
@@ -348,6 +352,30 @@ static bool all_are_served(void)
     return true;
 }
 
+static bool all_have_new_sessions(void)
+{
+    for (const struct remote_caller *remote = remotes; remote < remotes + REMOTES; remote++) {
+        if (remote->forks != cluster.forks)
+            return false;
+    }
+    return all_are_served();
+}
+
+/* This fork loses no record, so only the history's id shows it. Some gateways keep running. */
+static void require_fork_ends_sessions(void)
+{
+    cluster.forks++;
+    for (unsigned i = 0; i < REMOTES; i++)
+        remotes[i].may_end = true;
+    for (unsigned node = 0; node < NODES; node++) {
+        if (one_in(3)) {
+            world_kill(&gateways[node]->program);
+            gateway_start(node);
+        }
+    }
+    AWAIT(all_have_new_sessions(), 30, "HI8", "a session outlives a fork");
+}
+
 /* Two callers die. The first one stays, and may get one of their slots. */
 static void require_expiry(void)
 {
@@ -445,6 +473,10 @@ void scene_remote(void)
         cluster.nodes[remotes[0].node].cut_until_ns = world.now_ns + TIMEOUT_NS * 5 / 4;
     world_sleep(TIMEOUT_NS * 3 / 2);
     require_sessions(REMOTES, "while it is idle");
+    if (one_in(2)) {
+        require_fork_ends_sessions();
+        world_sleep(TIMEOUT_NS * 5 / 4); /* a session whose caller has missed its open expires */
+    }
     require_expiry();
     require_room_for_others();
     require_reference_output();

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 foreach name, stages : {'grpc': ['short'], 'grpc_limits': ['short', 'slow'], 'grpc_clients': ['slow'],
-    'remote_caller': ['short']}
+    'remote_caller': ['short'], 'grpc_forks': ['short']}
   foreach stage : stages
     test('apps ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
       depends: tally_depends + [leat_grpc], env: apps_env + (stages.length() > 1 ? {'LEAT_TEST_STAGE': stage} : {}),
