@@ -87,7 +87,7 @@ struct user_record {
 _Static_assert(sizeof(struct user_record) == 96, "no padding");
 
 /* USER_REMOVE with an empty name allows anonymous access, if no user is left. */
-enum user_change { USER_SET = 1, USER_REMOVE = 2, USER_ANNOUNCE = 3 };
+enum user_change { USER_SET = 1, USER_REMOVE = 2, USER_ANNOUNCE = 3, USER_ANNOUNCE_06 = 4 };
 #define USER_ITERATIONS 200000u
 
 struct user {

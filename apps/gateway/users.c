@@ -124,8 +124,9 @@ static int users_apply(void *context, const struct leat_command *command)
     if (command->length != sizeof(record))
         return LEAT_EVERSION;
     memcpy(&record, command->data, sizeof(record));
-    if (record.kind == USER_ANNOUNCE) {
-        peers = PEERS_ANNOUNCED;
+    if (record.kind == USER_ANNOUNCE || record.kind == USER_ANNOUNCE_06) {
+        if (peers != PEERS_ANNOUNCED_06)
+            peers = record.kind == USER_ANNOUNCE ? PEERS_ANNOUNCED : PEERS_ANNOUNCED_06;
         change_end(context, command->user, LEAT_OK);
         return LEAT_OK;
     }
@@ -184,9 +185,11 @@ enum gateway_peers gateway_peers(void)
     return peers;
 }
 
-int gateway_announce(void (*done)(void *user, int error), void *user)
+int gateway_announce(enum gateway_peers announced, void (*done)(void *user, int error), void *user)
 {
-    return change_begin(&(struct user_record){.kind = USER_ANNOUNCE}, (struct change){done, user});
+    const struct user_record record = {.kind = announced == PEERS_ANNOUNCED ? USER_ANNOUNCE
+                                                                            : USER_ANNOUNCE_06};
+    return change_begin(&record, (struct change){done, user});
 }
 
 bool gateway_may_announce(const struct gateway_connection *connection)

@@ -12,7 +12,8 @@ kv_core_dep = declare_dependency(include_directories: inc_kv, dependencies: kv_c
     'commands/sorted.c', 'commands/strings.c',
     'script/convert.c', 'script/eval.c', 'script/intern.c', 'script/json.c', 'script/library.c', 'script/meter.c',
     'script/patterns.c', 'script/sandbox.c',
-    'state/clock.c', 'state/evict.c', 'state/heap.c', 'state/history.c', 'state/snapshot.c', 'state/store.c',
+    'state/clock.c', 'state/evict.c', 'state/forks.c',
+    'state/heap.c', 'state/history.c', 'state/snapshot.c', 'state/store.c',
     'state/set.c', 'state/table.c',
     c_args: whole_objects, pic: false, dependencies: kv_core_deps))
 leat_kv = executable('leat-kv', 'main.c',

@@ -101,9 +101,13 @@ After the last user is removed, nobody can log in until *user add* or *user allo
 	Returns the present revision.
 
 *LEAT.UPGRADE* [_version_]
-	Raises the keyspace to version 2, the default, or to 3, and returns its version. Version 2 stops
+	Raises the keyspace to version 2, the default, 3 or 4, and returns its version. Version 2 stops
 	its gateways of release 0.2.0. Version 3 has sets, and stops every gateway of the cluster that
-	is older than 0.4, of any kind.
+	is older than 0.4, of any kind. Version 4 likewise stops those older than 0.6.
+
+*CONFIG SET leat-fork-guard* *yes*|*no*
+	With *yes*, tokens and revisions jump to the time in microseconds, at once and after each restore
+	or forced recovery, so that none is given twice. The default is *no*. It needs version 4.
 
 # EXIT STATUS
 

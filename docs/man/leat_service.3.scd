@@ -103,8 +103,9 @@ appends and reads keep their timeouts.
 
 *leat_service_snapshot* makes the service take a snapshot and trim the log soon, whatever its size.
 
-*leat_service_info* gives the next offset to apply, the size of the largest command, counters, and
-_is_ready_, which says whether the service has caught up since it was opened or restored.
+*leat_service_info* gives the next offset to apply, the size of the largest command, counters, the
+log's _history_ id as in *leat_log_info*, and _is_ready_, which says whether the service has
+caught up since it was opened or restored.
 
 # CALLBACKS
 

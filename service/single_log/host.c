@@ -178,7 +178,10 @@ void leat_service_mark(const struct leat_service *service, struct leat_service_m
 
 void leat_service_info(const struct leat_service *service, struct leat_service_info *ret_info)
 {
+    struct leat_log_info log;
     *ret_info = service->info;
+    if (leat_log_info(service->host->client, service->options.log, &log) == LEAT_OK)
+        ret_info->history = log.history;
     ret_info->offset = service->state.offset;
     ret_info->time_ns = service->state.time_ns;
     ret_info->snapshot_offset = service->state.snapshot_offset;

@@ -241,7 +241,7 @@ def forged_records(gateways):
     before = Client(gateways[0].port)("LEAT.REVISION")
     beat = struct.pack("<QIHH256s32s", 0, 3600000, 1, 1, b"127.0.0.1", b"")
     for kind, body in ((1, b"\xff" * 9), (1, struct.pack("<HHI", 1, 2, 1 << 30)), (1, b"\1"), (77, b""),
-                       (1, command(UPGRADE, b"4", bytes(16))), (4, b"\1" * 216), (1, command(ECHO, beat))):
+                       (1, command(UPGRADE, b"5", bytes(16))), (4, b"\1" * 216), (1, command(ECHO, beat))):
         append(gateways[0], "kv", kind, body)
     expect([(Client(gateway.port)("LEAT.REVISION"), gateway.metric("malformed_records_total")) for gateway in gateways],
            [(before, 4)] * 3)
@@ -251,7 +251,7 @@ def forged_records(gateways):
 def later_version(gateways):
     """As a later release will raise the version."""
     append(gateways[0], "gateway-users", 1, b"a record that this release does not know")
-    append(gateways[0], "kv", 1, command(UPGRADE, b"4", bytes(16)))
+    append(gateways[0], "kv", 1, command(UPGRADE, b"5", bytes(16)))
     for gateway in gateways:
         expect(gateway.process.wait(60 * PATIENCE), 1)
         gateway.process = None

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What make_keyspace.py and test_gateways.py read from a keyspace of version 2 or 3."""
+"""What make_keyspace.py and test_gateways.py read from a keyspace of version 2 or later."""
 import hashlib
 
 READERS = {"string": ["GET"], "hash": ["HGETALL"], "set": ["SMEMBERS"], "zset": ["ZRANGE", 0, -1, "WITHSCORES"]}

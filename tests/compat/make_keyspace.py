@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Records a keyspace of version 3 in tests/compat/keyspace3, with the build in $LEAT_BUILD.
+"""Records a keyspace of version 4 in tests/compat/keyspace4, with the build in $LEAT_BUILD.
 
 It has a snapshot, and later records whose replay shows any change of scripts or eviction.
 """
@@ -15,7 +15,7 @@ from gateways import Gateway
 from resp import Client, Error
 from test_kv_features import ERRATIC, RUNAWAYS
 
-FOLDER = HERE / "keyspace3"
+FOLDER = HERE / "keyspace4"
 
 
 def write(client: Client, phase: str) -> None:
@@ -34,11 +34,12 @@ def write(client: Client, phase: str) -> None:
 
 def main() -> None:
     FOLDER.mkdir(exist_ok=True)
-    with closing(Cluster(**SETTINGS)) as cluster:
+    with closing(Cluster(**SETTINGS | {"feature_level": 7})) as cluster:
         node = cluster.start()
         leat(node, "log", "create", "kv", "--segment", "1MiB")
         gateway = Gateway(node, "kv").start()
         client = Client(gateway.port)
+        check((client("LEAT.UPGRADE", 4), client("CONFIG", "SET", "leat-fork-guard", "yes")) == (4, "OK"), "no guard")
         client.pipeline([("CONFIG", "SET", "maxmemory", "1200kb", "maxmemory-policy", "volatile-lfu"),
                          ("SCRIPT", "LOAD", SCRIPT), ("LEAT.LOCK", "held", YEAR_2100_MS)])
         write(client, "before")

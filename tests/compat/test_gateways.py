@@ -64,6 +64,7 @@ def keyspace_opens(version, cluster):
     client = Client(Gateway(node, "kv").start().port)
     expect(keyspace_data.contents(client), manifest["contents"])
     expect([client("EVALSHA", keyspace_data.SCRIPT_NAME, 1, "hash", "n"), client.info("leat_restores")], [3, 1])
+    expect(client("CONFIG", "GET", "leat-fork-guard")[1], "yes" if version == 4 else "no")
 
 
 def format12_opens(cluster):
@@ -90,7 +91,7 @@ sys.exit(run_gateway_tests([("storage format 13 opens", format13_opens, gateway_
                             ("compressed batches open and restore", compressed_opens, gateway_data.SETTINGS),
                             ("storage format 12 opens", format12_opens, gateway_data.SETTINGS),
                             *((f"a keyspace of version {version} opens", partial(keyspace_opens, version),
-                               gateway_data.SETTINGS) for version in (2, 3)),
+                               gateway_data.SETTINGS) for version in (2, 3, 4)),
                             *((f"the service of {path.parent.name} opens", partial(service_opens, path.parent),
                                service_data.SETTINGS) for path in sorted(HERE.glob("*/services.json")))] + [
     test for release in RELEASES for test in (

@@ -55,6 +55,7 @@ static inline void stores_compare(const struct store *left, const struct store *
     LEAT_ASSERT(memcmp(&left->head, &right->head, sizeof(left->head)) == 0);
     LEAT_ASSERT(left->head.version < 2 ||
                 memcmp(&left->more, &right->more, sizeof(left->more)) == 0);
+    LEAT_ASSERT(memcmp(&left->forks, &right->forks, sizeof(left->forks)) == 0);
     for (; one && other; one = one->newer, other = other->newer, count++) {
         LEAT_ASSERT(one->revision == other->revision && one->expiry_ms == other->expiry_ms &&
                     one->use == other->use && one->flags == other->flags &&

@@ -9,8 +9,9 @@
 #include "kv_stores.h"
 
 #define BUDGET_BYTES 2048u
-#define HEAD_BYTES   (sizeof(struct store_head) + sizeof(struct store_more))
-#define SNAPSHOT_AT  12u
+#define HEAD_BYTES                                                                                 \
+    (sizeof(struct store_head) + sizeof(struct store_more) + sizeof(struct store_forks))
+#define SNAPSHOT_AT 12u
 
 static void step(struct store *store, struct text *rest, struct reply *reply, unsigned number)
 {

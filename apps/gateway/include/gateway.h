@@ -228,11 +228,12 @@ bool gateway_may(const struct gateway_connection *connection, uint32_t log, enum
 /* A barrier on the users' log, as leat_service_read. */
 int gateway_users_read(void (*done)(void *user, int error), void *user);
 /* Whether the cluster can have gateways older than 0.4. PEERS_NEW: its first gateway was none of
- * them. PEERS_ANNOUNCED: the users' log has a record at which they stop. */
-enum gateway_peers { PEERS_ANY, PEERS_NEW, PEERS_ANNOUNCED };
+ * them. PEERS_ANNOUNCED: the users' log has a record at which they stop. PEERS_ANNOUNCED_06: it has
+ * one at which all gateways older than 0.6 stop. */
+enum gateway_peers { PEERS_ANY, PEERS_NEW, PEERS_ANNOUNCED, PEERS_ANNOUNCED_06 };
 enum gateway_peers gateway_peers(void);
-/* Appends that record, and calls `done` unless it returns an error. */
-int gateway_announce(void (*done)(void *user, int error), void *user);
+/* Appends one of those two records, and calls `done` unless it returns an error. */
+int gateway_announce(enum gateway_peers announced, void (*done)(void *user, int error), void *user);
 bool gateway_may_announce(const struct gateway_connection *connection);
 /* Writes GATEWAY_SIGNATURE_BYTES that only the cluster's gateways can compute, once a user was
  * added. The key changes with every change of a user. */

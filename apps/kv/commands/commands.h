@@ -151,7 +151,9 @@ enum command_flag {
     X(ZSCAN, run_sscan, "zscan", 2, ANY, READS)                                                    \
     X(SUNIONSTORE, run_sstore, "sunionstore", 2, ANY, WRITES | GROWS)                              \
     X(SINTERSTORE, run_sstore, "sinterstore", 2, ANY, WRITES | GROWS)                              \
-    X(SDIFFSTORE, run_sstore, "sdiffstore", 2, ANY, WRITES | GROWS)
+    X(SDIFFSTORE, run_sstore, "sdiffstore", 2, ANY, WRITES | GROWS)                                \
+    /* The rest needs version 4. */                                                                \
+    X(GUARD, run_guard, "guard", 1, 1, WRITES | HIDDEN | ALONE) /* yes or no */
 
 /* CODE_ is pasted at once, because system headers define some of the names. */
 enum code {
@@ -164,7 +166,7 @@ enum code {
 /* The first version of a keyspace that has the command. */
 static inline unsigned code_version(unsigned code)
 {
-    return code >= CODE_SADD ? 3 : code > CODE_UPGRADE ? 2 : 1;
+    return code >= CODE_GUARD ? 4 : code >= CODE_SADD ? 3 : code > CODE_UPGRADE ? 2 : 1;
 }
 
 /* What commands do to the gateway that runs them. The state must not depend on it. */

@@ -49,6 +49,12 @@ void run_configure(struct call *call)
     }
 }
 
+void run_guard(struct call *call)
+{
+    store_guard(call->store, text_is(call->arguments[0], "yes"));
+    reply_status(call->reply, "OK");
+}
+
 void run_upgrade(struct call *call)
 {
     uint64_t secret[2];

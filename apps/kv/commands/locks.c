@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Locks with leases and fencing tokens. A token is its record's offset plus one, or the next free
- * number if a record grants several locks. So tokens rise over all locks of a log.
+ * number if a record grants several locks. So tokens rise over all locks of a log. state/forks.c
+ * can raise them further.
  */
 #include <string.h>
 
@@ -38,7 +39,7 @@ void run_lock(struct call *call)
         reply_null(call->reply);
         return;
     }
-    uint64_t token = (call->offset > head->token ? call->offset : head->token) + 1;
+    uint64_t token = store_next_token(call->store, call->offset);
     if (!lock_put(call, token, expiry_ms))
         return;
     head->token = token;

@@ -20,6 +20,11 @@ void record_begin(struct record *record, struct store *store, struct text bytes,
     if (has_note)
         record->rest = bytes;
     store_advance(store, log_ns, has_note ? &note : NULL);
+    if (store->head.version >= 4) {
+        uint64_t history;
+        bool has_history = has_note && bytes_take(&arguments[0], &history, sizeof(history));
+        store_note_history(store, has_history ? history : 0);
+    }
 }
 
 /* Replaces a JOIN by the command in its parts, unless one is missing. */

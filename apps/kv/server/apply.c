@@ -10,6 +10,7 @@ static struct {
     struct gateway_buffer bytes; /* a copy, because the job may outlast the service's callback */
     struct batch *batch;
     uint64_t offset, log_ns;
+    uint64_t history; /* of the log, if the batch has noted one */
 } present;
 
 /* Only a restore of an older keyspace makes a gateway's own record malformed. */
@@ -47,6 +48,13 @@ static void later_version_check(void)
     on_users_read(NULL, LEAT_EDEADLINE);
 }
 
+/* HI5. A record that was written before a fork can be appended after it, and raises no token. */
+static bool token_may_repeat(void)
+{
+    uint64_t noted = present.batch->history;
+    return kv.store->forks.is_guarded && noted != 0 && noted != present.history;
+}
+
 static void record_apply(void)
 {
     struct store *store = kv.store;
@@ -65,12 +73,16 @@ static void record_apply(void)
                             .reply = session_reply(session),
                             .offset = present.offset,
                             .is_own = session != NULL};
+        uint64_t token = store->head.token;
         if (!record_run(&record, &call)) {
             kv.malformed_records += store->error == LEAT_OK;
             break;
         }
         if (call.code == CODE_ECHO)
             roster_observe(call.arguments[0]);
+        if (session && store->head.token != token && token_may_repeat())
+            reply_error(session_reply(session), "UNKNOWN the command ran while the node restarted, "
+                                                "so its lock's token is withheld");
         if (session)
             waiter_conclude(session, &call);
         if (done < count)
@@ -94,6 +106,7 @@ int apply_record(const struct leat_command *command, struct batch *batch)
     if (present.bytes.has_failed || kv.store->error != LEAT_OK)
         return present.bytes.has_failed ? LEAT_ENOMEM : kv.store->error;
     present.batch = batch;
+    present.history = batch && batch->history != 0 ? batch_history() : 0;
     present.offset = command->offset;
     present.log_ns = command->time_ns;
     executor_run(record_apply);

@@ -14,19 +14,37 @@
 
 #define BATCH_BYTES   (256u << 10) /* a single command may be larger */
 #define PARTS_FLYING  4u
-#define FRAMING_BYTES 64u /* of a PART or a USED, at most */
+#define FRAMING_BYTES 64u /* of a PART or a USED, with the note's history, at most */
 
 static struct batch *first, *last; /* appended, or still open */
 static struct batch *open_batch;
 static struct gateway_buffer record; /* of the open batch */
-static bool has_note;                /* it begins with room for one */
+static size_t note_bytes;            /* for which it begins with room; 0: it has no note */
 static struct gateway_buffer used;   /* the argument of the next USED */
 
 /* ---- appending ---- */
 
+/* What a record's note holds. The history is there from version 4 on. */
+struct note {
+    struct clock_note clock;
+    uint64_t history;
+};
+
+static size_t history_bytes(void)
+{
+    return kv.store->head.version >= 4 ? sizeof(uint64_t) : 0;
+}
+
+uint64_t batch_history(void)
+{
+    struct leat_service_info info;
+    leat_service_info(kv.service, &info);
+    return info.history;
+}
+
 bool batch_is_large(size_t bytes)
 {
-    return bytes + KV_NOTE_BYTES > kv.command_bytes;
+    return bytes + KV_NOTE_BYTES + history_bytes() > kv.command_bytes;
 }
 
 static size_t piece_bytes(void)
@@ -37,25 +55,26 @@ static size_t piece_bytes(void)
 
 static bool batch_open(void)
 {
-    static const struct clock_note blank;
+    static const struct note blank;
     open_batch = calloc(1, sizeof(*open_batch));
     if (!open_batch)
         return false;
     *(last ? &last->next : &first) = open_batch;
     last = open_batch;
-    has_note = kv.store->head.version >= 2;
-    if (has_note)
-        command_encode(&record,
-                       &(struct order){CODE_CLOCK, 0,
-                                       &(struct text){(const uint8_t *)&blank, sizeof(blank)}, 1});
+    note_bytes = kv.store->head.version >= 2 ? sizeof(blank.clock) + history_bytes() : 0;
+    if (note_bytes > 0)
+        command_encode(
+            &record,
+            &(struct order){CODE_CLOCK, 0, &(struct text){(const uint8_t *)&blank, note_bytes}, 1});
     return true;
 }
 
 static void batch_append(void)
 {
-    if (has_note && !record.has_failed) {
-        struct clock_note note = clock_note();
-        memcpy(record.bytes + KV_NOTE_BYTES - sizeof(note), &note, sizeof(note));
+    if (note_bytes > 0 && !record.has_failed) {
+        const struct note note = {clock_note(), note_bytes == sizeof(note) ? batch_history() : 0};
+        memcpy(record.bytes + KV_NOTE_BYTES - sizeof(note.clock), &note, note_bytes);
+        open_batch->history = note.history;
     }
     open_batch->sent_ms = clock_now_ms();
     open_batch->error = record.has_failed ? LEAT_ENOMEM
@@ -94,10 +113,10 @@ void batch_add_silent(const struct order *order)
     (void)member_add(NULL, MEMBER_SILENT, order);
 }
 
-void batch_upgrade(struct session *session, enum member_kind kind, bool has_sets)
+void batch_upgrade(struct session *session, enum member_kind kind, const char *version)
 {
     uint8_t secret[sizeof(kv.store->more.secret)];
-    const struct text arguments[] = {text_of(has_sets ? "3" : "2"), {secret, sizeof(secret)}};
+    const struct text arguments[] = {text_of(version), {secret, sizeof(secret)}};
     if (getrandom(secret, sizeof(secret), 0) == sizeof(secret))
         (void)member_add(session, kind, &(struct order){CODE_UPGRADE, 0, arguments, 2});
     else

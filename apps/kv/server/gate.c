@@ -7,8 +7,8 @@
  * connection ends, so once they are known to exist, it closes its connections instead.
  *
  * A request that the keyspace's version lacks is refused only after a barrier, because another
- * gateway may have just raised it. Version 3 must be announced before it is written, because
- * gateways of 0.3 would otherwise ignore it.
+ * gateway may have just raised it. Versions 3 and 4 must be announced before they are written,
+ * because older gateways would otherwise ignore them.
  */
 #include "server/kv.h"
 
@@ -48,6 +48,8 @@ static enum gate health_await(struct session *session)
 
 static unsigned version_needed(unsigned needs)
 {
+    if ((needs & NEEDS_GUARD) && !(needs & NEEDS_ANNOUNCEMENT))
+        return 4;
     return needs & NEEDS_SETS ? 3 : needs & NEEDS_VERSION ? 2 : 1;
 }
 
@@ -55,21 +57,26 @@ static unsigned version_needed(unsigned needs)
 static enum gate version_await(struct session *session, unsigned needs)
 {
     bool upgrades = (needs & (NEEDS_WRITE | NEEDS_VERSION)) && is_unwritten();
-    bool announces = gateway_peers() != PEERS_ANNOUNCED &&
+    enum gateway_peers wanted = (needs & NEEDS_ANNOUNCEMENT) && (needs & NEEDS_GUARD)
+                                    ? PEERS_ANNOUNCED_06
+                                    : PEERS_ANNOUNCED;
+    bool announces = gateway_peers() < wanted &&
                      ((needs & NEEDS_ANNOUNCEMENT) || (upgrades && gateway_peers() == PEERS_NEW));
     if (announces && !upgrades && !gateway_may_announce(session->connection)) {
         reply_error(session_reply(session),
-                    "NOPERM the first keyspace of version 3 stops all older "
-                    "gateways of the cluster, so it needs an operator's login");
+                    "NOPERM the first keyspace of version %d stops all older "
+                    "gateways of the cluster, so it needs an operator's login",
+                    wanted == PEERS_ANNOUNCED ? 3 : 4);
         return GATE_REFUSED;
     }
     if (announces && session->sync == SYNC_PASSED)
-        session->sync = gateway_announce(on_synced, session) == LEAT_OK ? SYNC_ASKED : SYNC_FAILED;
+        session->sync =
+            gateway_announce(wanted, on_synced, session) == LEAT_OK ? SYNC_ASKED : SYNC_FAILED;
     if (session->sync == SYNC_ASKED)
         return GATE_WAIT;
     if (upgrades && session->sync == SYNC_PASSED) {
         session->sync = SYNC_UPGRADED;
-        batch_upgrade(session, MEMBER_SILENT, gateway_peers() == PEERS_ANNOUNCED);
+        batch_upgrade(session, MEMBER_SILENT, gateway_peers() >= PEERS_ANNOUNCED ? "3" : "2");
         return GATE_WAIT;
     }
     if (upgrades || session->sync == SYNC_FAILED)
@@ -77,6 +84,10 @@ static enum gate version_await(struct session *session, unsigned needs)
                     "TRYAGAIN the command had no effect: the cluster did not answer");
     else if (kv.store->head.version >= version_needed(needs))
         return GATE_OPEN;
+    else if (needs & NEEDS_GUARD)
+        reply_error(session_reply(session),
+                    "ERR this needs a keyspace of version 4: upgrade every gateway of the cluster, "
+                    "of any kind, and then send LEAT.UPGRADE 4");
     else if (needs & NEEDS_SETS)
         reply_error(session_reply(session),
                     "ERR this needs a keyspace of version 3: upgrade every leat-kv, leat-sql and "

@@ -159,6 +159,7 @@ static void config_get(const struct local_call *call)
     const char *settings[][2] = {
         {"maxmemory", budget},
         {"maxmemory-policy", policy_names[kv.store->more.policy]},
+        {"leat-fork-guard", kv.store->forks.is_guarded ? "yes" : "no"},
         {"appendonly", "yes"},
         {"appendfsync", "always"},
         {"save", ""},
@@ -194,11 +195,22 @@ static bool size_parse(struct text text, int64_t *ret_bytes)
     return false;
 }
 
+static bool sets_guard(const struct text *arguments, unsigned count)
+{
+    return count == 3 && text_is(arguments[0], "set") && text_is(arguments[1], "leat-fork-guard") &&
+           (text_is(arguments[2], "yes") || text_is(arguments[2], "no"));
+}
+
 static void config_set(const struct local_call *call)
 {
     char digits[24] = "";
     struct text policy = {0};
     int64_t bytes;
+    if (sets_guard(call->arguments, call->count)) {
+        if (session_may(call->session, ADMIN))
+            batch_add(call->session, &(struct order){CODE_GUARD, 0, &call->arguments[2], 1});
+        return;
+    }
     for (unsigned i = 1; i < call->count; i += 2) {
         const struct text *pair = &call->arguments[i];
         if (i + 1 < call->count && text_is(pair[0], "maxmemory-policy") &&
@@ -210,7 +222,8 @@ static void config_set(const struct local_call *call)
         } else {
             reply_error(
                 call->reply,
-                "ERR CONFIG SET takes maxmemory with a size, and maxmemory-policy with a policy");
+                "ERR CONFIG SET takes maxmemory with a size, and maxmemory-policy with a policy, "
+                "or only leat-fork-guard with yes or no");
             return;
         }
     }
@@ -225,7 +238,7 @@ unsigned config_needs(const struct text *arguments, unsigned count)
     unsigned needs = count > 0 && text_is(arguments[0], "set") ? NEEDS_CLUSTER : 0;
     for (unsigned i = 1; needs != 0 && i < count; i += 2)
         needs |= text_is(arguments[i], "maxmemory-policy") ? NEEDS_VERSION : 0;
-    return needs;
+    return needs | (sets_guard(arguments, count) ? NEEDS_GUARD : 0);
 }
 
 void serve_config(const struct local_call *call)

@@ -154,7 +154,8 @@ struct batch {
     struct batch *next;
     struct gateway_buffer members;
     uint64_t sent_ms;
-    int error; /* it has failed */
+    uint64_t history; /* that its note names */
+    int error;        /* it has failed */
     bool is_answered;
 };
 
@@ -162,7 +163,8 @@ bool batch_is_large(size_t command_bytes); /* it may need parts, and must be the
 /* A large EXEC takes the session's `multi` with it. */
 void batch_add(struct session *session, const struct order *order);
 void batch_add_silent(const struct order *order); /* of the gateway itself */
-void batch_upgrade(struct session *session, enum member_kind kind, bool has_sets);
+void batch_upgrade(struct session *session, enum member_kind kind, const char *version);
+uint64_t batch_history(void); /* the log's id now; 0: not known */
 void batch_note_read(const struct entry *entry);
 void batch_tick(bool needs_record); /* unless a record is on its way */
 void batch_flush(void);
@@ -232,6 +234,7 @@ enum need {
     NEEDS_ROSTER = 16,
     NEEDS_SETS = 32,         /* version 3 */
     NEEDS_ANNOUNCEMENT = 64, /* of that version */
+    NEEDS_GUARD = 128,       /* version 4; with NEEDS_ANNOUNCEMENT, only the announcement of that */
 };
 enum gate { GATE_OPEN, GATE_WAIT, GATE_REFUSED /* it wrote the error */ };
 enum gate gate_check(struct session *session, unsigned needs);

@@ -172,6 +172,8 @@ static void serve_snapshot(const struct local_call *call)
 
 static unsigned upgrade_needs(const struct text *arguments, unsigned count)
 {
+    if (count > 0 && text_is(arguments[0], "4"))
+        return NEEDS_ANNOUNCEMENT | NEEDS_GUARD | NEEDS_BARRIER;
     return count > 0 && text_is(arguments[0], "3") ? NEEDS_ANNOUNCEMENT | NEEDS_BARRIER
                                                    : NEEDS_CLUSTER;
 }
@@ -179,10 +181,14 @@ static unsigned upgrade_needs(const struct text *arguments, unsigned count)
 static void serve_upgrade(const struct local_call *call)
 {
     struct text version = call->count > 0 ? call->arguments[0] : text_of("2");
-    if (text_is(version, "2") || text_is(version, "3"))
-        batch_upgrade(call->session, MEMBER_REPLY, text_is(version, "3"));
-    else
-        reply_error(call->reply, "ERR the version must be 2 or 3");
+    static const char *const versions[] = {"2", "3", "4"};
+    for (size_t i = 0; i < sizeof(versions) / sizeof(versions[0]); i++) {
+        if (text_is(version, versions[i])) {
+            batch_upgrade(call->session, MEMBER_REPLY, versions[i]);
+            return;
+        }
+    }
+    reply_error(call->reply, "ERR the version must be 2, 3 or 4");
 }
 
 /* The other subcommands are in the table of commands. */

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A store as a stream of bytes: its head, from version 2 on struct store_more, then each entry in
- * the order of revisions. A set's members precede its entry. While a snapshot is read, store.c
- * keeps the removed entries that it has not reached. This file frees them.
+ * A store as a stream of bytes: its head, from version 2 on struct store_more, from version 4 on
+ * struct store_forks, then each entry in the order of revisions. A set's members precede its entry.
+ * While a snapshot is read, store.c keeps the removed entries that it has not reached. This file
+ * frees them.
  */
 #include <math.h>
 #include <string.h>
@@ -21,6 +22,8 @@ int store_snapshot_begin(struct store *store)
     gateway_buffer_add(&store->staged, &store->head, sizeof(store->head));
     if (store->head.version >= 2)
         gateway_buffer_add(&store->staged, &store->more, sizeof(store->more));
+    if (store->head.version >= 4)
+        gateway_buffer_add(&store->staged, &store->forks, sizeof(store->forks));
     store->snapshot_version = store->head.version;
     store->snapshot_revision = store->head.revision;
     store->unread = store->oldest;
@@ -175,13 +178,15 @@ static long head_load(struct store *store, const uint8_t *bytes, size_t length)
     if (version < 1 || version > STORE_VERSION)
         return LEAT_EVERSION;
     size_t more_bytes = version >= 2 ? sizeof(store->more) : 0;
-    if (length < sizeof(store->head) + more_bytes)
+    size_t forks_bytes = version >= 4 ? sizeof(store->forks) : 0;
+    size_t total = sizeof(store->head) + more_bytes + forks_bytes;
+    if (length < total)
         return 0;
     memcpy(&store->head, bytes, sizeof(store->head));
     memcpy(&store->more, bytes + sizeof(store->head), more_bytes);
+    memcpy(&store->forks, bytes + sizeof(store->head) + more_bytes, forks_bytes);
     store->has_head = true;
-    return store->more.policy < POLICY_COUNT ? (long)(sizeof(store->head) + more_bytes)
-                                             : LEAT_ECORRUPT;
+    return store->more.policy < POLICY_COUNT ? (long)total : LEAT_ECORRUPT;
 }
 
 int store_load(struct store *store, const void *data, size_t length)

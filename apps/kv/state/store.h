@@ -7,6 +7,7 @@
  *   table.c     the hash table; heap.c: the heaps; set.c: the members of a set
  *   evict.c     the memory budget
  *   clock.c     the keyspace's clocks, and expiry
+ *   forks.c     raises tokens and revisions after a restore or a forced recovery
  *   snapshot.c  the state as a stream of bytes
  *   history.c   the newest changes, which are not replicated
  *
@@ -25,7 +26,7 @@
 #include "state/set.h"
 
 /* These constants affect how a log is applied. Changing one needs a new version. */
-#define STORE_VERSION      3u
+#define STORE_VERSION      4u
 #define STORE_KEY_BYTES    (16u << 10)
 #define STORE_VALUE_BYTES  (1u << 20)
 #define STORE_ENTRY_BYTES  96u /* counted for each entry beside its key and value */
@@ -123,6 +124,12 @@ struct store_more {
 };
 _Static_assert(sizeof(struct store_more) == 88, "no padding");
 
+/* It follows struct store_more in a snapshot of version 4. */
+struct store_forks {
+    uint64_t is_guarded; /* the setting leat-fork-guard */
+    uint64_t history;    /* the log's history id, as the last record that knew it has noted */
+};
+
 /* What the writer of a record knew of the time. */
 struct clock_note {
     uint64_t log_ms;     /* the log time that it expected */
@@ -152,6 +159,8 @@ struct undo {
 struct store {
     struct store_head head;
     struct store_more more;
+    struct store_forks forks;
+    bool lacks_history;     /* the present record's writer knew no history id */
     struct entry **buckets; /* by the hash's highest bits; a chain is sorted */
     unsigned bucket_bits;
     struct entry *oldest, *newest;
@@ -329,6 +338,13 @@ bool entry_is_due(const struct entry *entry, const struct store_time *time);
 bool store_has_due(const struct store *store, const struct store_time *time);
 /* The time from which a new lease or time to live counts. */
 uint64_t time_start_ms(const struct store_time *time, enum heap_kind kind);
+
+/* forks.c. These two need version 4, and follow store_advance. */
+void store_guard(struct store *store, bool is_guarded);
+/* The record's writer has seen this history id. 0: it knew none. */
+void store_note_history(struct store *store, uint64_t history);
+/* For a lock in the record at this offset. */
+uint64_t store_next_token(const struct store *store, uint64_t offset);
 
 /* snapshot.c; the functions have the contracts of struct leat_machine. */
 int store_snapshot_begin(struct store *store);

@@ -86,7 +86,8 @@ struct leat_service_info {
     uint64_t tails;   /* leat_tail calls, each shared by the reads that waited for it */
     uint64_t skipped; /* records that this library did not write */
     bool is_ready;    /* has caught up with the log since it was opened or restored */
-    uint64_t reserved[4];
+    uint64_t history; /* of the log, as in struct leat_log_info */
+    uint64_t reserved[3];
 };
 
 /* `socket` and the errors are those of leat_attach. The host survives restarts of the node. */
