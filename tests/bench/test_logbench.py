@@ -382,7 +382,7 @@ def refused(folder):
                           (["append", "--size", "2MiB"], "--size is '2MiB', expected a size from 0 to 1MiB"),
                           (["append", "--seconds", "2d"], "expected a duration from 0.1s to 86400s"),
                           (["sustain", "--retain", "1500K"], "in steps of 1MiB"), (["apend"], "did you mean 'append'"),
-                          (["limits", "--d", ".", "--f", "kill", "--id", "spin", "--p", "rack", "--pa", "1ms"], "--profile is not for"),
+                          (["limits", "--f", "kill", "--id", "spin", "--p", "rack", "--pa", "1ms"], "--profile is not for"),
                           (["append", "--secnds", "1"], "did you mean '--seconds'"), (["append", "--json=1"], "takes no value"),
                           (["append", "--size", "1", "KiB"], "argument KiB"), (["append", "-x1"], "unknown option -x1")):
         done = run(folder, *words, code=(2,))
