@@ -191,9 +191,7 @@ def few_descriptors(cluster: Cluster) -> None:
 if __name__ == "__main__":
     sys.exit(run_tests([("sd5 grants and seals", grants_and_seals, nodes(1, more=USERS)),
                         ("many callers, full listeners and no descriptors", many_callers, nodes(1)),
-                        ("callers start together", callers_start_together, nodes(1) | {"feature_level": 7}),
-                        ("a slow node has the whole timeout", a_slow_node_has_the_whole_timeout,
-                         nodes(1) | {"feature_level": 7}),
-                        ("a full node has the whole timeout", a_full_node_has_the_whole_timeout,
-                         nodes(1) | {"feature_level": 7}),
+                        ("callers start together", callers_start_together, nodes(1)),
+                        ("a slow node has the whole timeout", a_slow_node_has_the_whole_timeout, nodes(1)),
+                        ("a full node has the whole timeout", a_full_node_has_the_whole_timeout, nodes(1)),
                         ("a node with few descriptors", few_descriptors, nodes(1))]))

@@ -17,7 +17,6 @@ from members import MIB, ask, placement, refused, run, spawn, until
 from objects import Keeper
 
 ADDER = os.path.join(BUILD, "tests", "apps", "service_adder")
-NEWEST = {"feature_level": 7}
 ALERTS = os.path.join(os.path.dirname(__file__), "..", "..", "deploy", "monitoring", "service-alerts.yml")
 
 
@@ -210,7 +209,7 @@ def users_have_rights_and_quotas(cluster: Cluster) -> None:
 
 if __name__ == "__main__":
     SETTINGS = nodes(1, more=USERS + "quotas: {disk: 100MiB}\n")
-    sys.exit(run_tests([*((test.__name__.replace("_", " "), test, NEWEST | SETTINGS)
+    sys.exit(run_tests([*((test.__name__.replace("_", " "), test, SETTINGS)
                           for test in (a_service_lives, interrupted_changes_complete, faults_are_shown_and_mended,
                                        a_stuck_process_and_a_loss, tiered_commands_replay)),
                         ("users have rights and quotas", users_have_rights_and_quotas, SETTINGS)]))

@@ -162,7 +162,6 @@ def backups_keep_runs(cluster: Cluster) -> None:
 
 
 if __name__ == "__main__":
-    level = {"feature_level": 7}
-    sys.exit(run_tests([("sr4 the leader stamps and refuses", leader_stamps_and_refuses, nodes(3, more=USERS) | level),
-                        ("sr1 readers get the records", readers_get_the_records, nodes(1) | level),
-                        ("backups keep runs, and end within one", backups_keep_runs, nodes(1, more=USERS) | level)]))
+    sys.exit(run_tests([("sr4 the leader stamps and refuses", leader_stamps_and_refuses, nodes(3, more=USERS)),
+                        ("sr1 readers get the records", readers_get_the_records, nodes(1)),
+                        ("backups keep runs, and end within one", backups_keep_runs, nodes(1, more=USERS))]))

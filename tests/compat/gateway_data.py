@@ -20,7 +20,7 @@ from clients import connect, equal, error_of, new_database, rows  # noqa: E402
 from gateways import PATIENCE, Gateway, check, program, wait_for  # noqa: E402
 from resp import Client, code_of  # noqa: E402
 
-SETTINGS = members.settings(1)
+SETTINGS = members.settings(1) | {"feature_level": 1}
 KINDS = "kv", "sql"
 USER, PASSWORD = "ann", "an old password"
 YEAR_2100_MS = 4102444800000

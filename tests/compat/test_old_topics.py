@@ -10,7 +10,7 @@ from release_build import release_build, start_old
 import members
 import test_owners as owners
 import test_sparse as sparse
-from cluster import LEATD, Cluster, check, run_tests
+from cluster import LEATD, LEVEL_1, Cluster, check, run_tests
 from test_topics import numbers_of, produce, records
 
 
@@ -164,10 +164,11 @@ def folded_logs_make_room(cluster):
     sparse.feed(node, logs[:6], sparse.lines(5000))
 
 
-sys.exit(run_tests([("folded logs make room", folded_logs_make_room, sparse.idle_after("1h", budget="24MiB")),
-                    ("the releases read a sparse log", sparse_logs_are_read, sparse.idle_after("100ms")),
-                    ("the topics of 0.2.0 are converted, and it still uses them", topics_are_converted,
-                     members.settings(1)),
-                    ("the releases never give a provisional record", stamps_are_read_or_refused, members.settings(1)),
-                    ("0.3 continues and restores a newer backup", backups_keep_the_way_back, members.settings(1)),
-                    ("0.1.0 uses a topic's partition", partitions_are_logs, members.settings(1))]))
+TESTS = [("folded logs make room", folded_logs_make_room, sparse.idle_after("1h", budget="24MiB")),
+         ("the releases read a sparse log", sparse_logs_are_read, sparse.idle_after("100ms")),
+         ("the topics of 0.2.0 are converted, and it still uses them", topics_are_converted,
+          members.settings(1)),
+         ("the releases never give a provisional record", stamps_are_read_or_refused, members.settings(1)),
+         ("0.3 continues and restores a newer backup", backups_keep_the_way_back, members.settings(1)),
+         ("0.1.0 uses a topic's partition", partitions_are_logs, members.settings(1))]
+sys.exit(run_tests([(name, test, LEVEL_1 | settings) for name, test, settings in TESTS]))

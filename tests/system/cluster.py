@@ -68,6 +68,8 @@ def wait_for(condition, what, seconds=20.0, every=0.01):
 
 # For tests in which nobody may campaign: the machine stands still for longer than the usual timeouts now and then.
 CALM = {"election": "[1s, 2s]"}
+# For tests of levels and upgrades: each feature raises the level when it is first used, as in a cluster of 0.1.0.
+LEVEL_1 = {"feature_level": 1}
 
 
 def pressure(what):
@@ -124,8 +126,9 @@ class Node:
         self.process, self.enter, self.program = None, [], LEATD  # enter: what leatd is started through
 
     def format(self):
-        """At level 1 unless a test asks, so that each feature also raises the level as in an upgraded cluster."""
-        environment = {**os.environ, "LEAT_FEATURE_LEVEL": str(self.cluster.settings.get("feature_level", 1))}
+        """For the newest feature level, as users get it, unless the test asks for another."""
+        level = self.cluster.settings.get("feature_level")
+        environment = {**os.environ, **({"LEAT_FEATURE_LEVEL": str(level)} if level else {})}
         done = subprocess.run([LEAT, "format", "--config", self.config], capture_output=True, text=True, env=environment)
         check(done.returncode == 0, f"format: {done.stdout}{done.stderr}")
 

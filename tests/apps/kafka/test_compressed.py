@@ -11,7 +11,7 @@ from typing import Any
 
 from wire import CODEC, CONTROL, Record, batch, gzipped, unbatch
 from brokers import EARLIEST, Partition, Producer, check, equal, leat, nodes
-from cluster import CALM, LEAT, LEATD, Cluster, Node, as_user, must_run, skip_unless_root
+from cluster import CALM, LEAT, LEATD, LEVEL_1, Cluster, Node, as_user, must_run, skip_unless_root
 from fake_store import FakeStore
 from gateways import run_gateway_tests
 from members import ask, lead, run, until
@@ -252,5 +252,5 @@ if __name__ == "__main__":
         ("kf6 several frames of a codec become one", several_frames_become_one, nodes(1)),
         ("tiered batches are read", tiered_batches_are_read, nodes(1)),
         ("cb6 a restored topic is no larger", backups_keep_the_size, nodes(1)),
-        ("cb1 a start raises the feature level to 6, and no further", a_start_raises_to_level_6, nodes(1)),
-        ("cb1 the gateway waits for feature level 6", below_level_6, nodes(1))]))
+        ("cb1 a start raises the feature level to 6, and no further", a_start_raises_to_level_6, LEVEL_1 | nodes(1)),
+        ("cb1 the gateway waits for feature level 6", below_level_6, LEVEL_1 | nodes(1))]))

@@ -28,7 +28,7 @@ NAMES = (f"tally{number}" for number in itertools.count())
 
 
 def nodes(count=3, **more):
-    return {"feature_level": 7} | settings(count, **more) | {"window": "4MiB", "arena": "16MiB", "scrub": 0}
+    return settings(count, **more) | {"window": "4MiB", "arena": "16MiB", "scrub": 0}
 
 
 def program(language):

@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import LEAT, PATIENCE, check, run_tests, skip_unless_root
+from cluster import LEAT, LEVEL_1, PATIENCE, check, run_tests, skip_unless_root
 from members import (Load, add, address, ask, conclude, create, fill, forget, healthy, join, lead, next_address,
                      placement, prepare, refused, remove, replace, replicas, run, settings, spawn, states, until, view,
                      wipe)
@@ -41,7 +41,6 @@ def wiped_node_is_replaced(cluster):
     orders = create(one, "orders")
     fill(one, orders, 3)  # more than its arena
     load = Load([one, two], [1, orders])
-    check(view(one)["feature_level"] == 1, "a new cluster is at level 1")
     wipe(three)
     until(lambda: ask(one, "health", code=None)["down"] == [3], "node 3 to count as down")
     report = ask(one, "health", code=1)
@@ -344,16 +343,16 @@ TESTS = [
     ("all three founders are replaced in turn", all_founders_are_replaced, settings()),
     ("the only node is replaced", single_node_is_replaced, settings(1)),
     ("the leader removes itself", removes_itself, settings()),
-    ("a node changes its address", changes_its_address, settings()),
+    ("a node changes its address", changes_its_address, LEVEL_1 | settings()),
     ("a node was away for every change", was_away_for_every_change, settings()),
     ("interrupted changes resume", interrupted_changes_resume, settings(rebuild_rate=SLOWLY)),
     ("changes are cancelled", changes_are_cancelled, settings(rebuild_rate=SLOWLY)),
     ("refusals give reasons", refusals_give_reasons, settings()),
     ("the last node cannot be removed", last_node_stays, settings(1)),
     ("a token serves one disk", token_serves_one_disk, settings()),
-    ("only operators change nodes", only_operators_change_nodes, settings(more="clients: {uids: [65531]}\n")),
+    ("only operators change nodes", only_operators_change_nodes, LEVEL_1 | settings(more="clients: {uids: [65531]}\n")),
     ("nodes with different worker counts join and leave", worker_counts_differ, settings(workers=2)),
-    ("a rolling restart under load", rolling_restart, settings()),
+    ("a rolling restart under load", rolling_restart, LEVEL_1 | settings()),
 ]
 
 if __name__ == "__main__":

@@ -6,7 +6,7 @@ import sys
 from itertools import groupby
 
 import folders  # noqa: F401
-from cluster import run_tests
+from cluster import LEVEL_1, run_tests
 from members import create, refused, run, settings
 from test_owners import ABORT, COMMIT, FIRST, TXN, put, record, same, values
 from test_topics import records, topic
@@ -57,5 +57,5 @@ def verdicts_divide_frames(cluster):
 
 
 if __name__ == "__main__":
-    sys.exit(run_tests([("transactions are packed after the upgrade", transactions_are_packed, settings(1)),
+    sys.exit(run_tests([("transactions are packed after the upgrade", transactions_are_packed, LEVEL_1 | settings(1)),
                         ("verdicts divide a batch's frames", verdicts_divide_frames, settings(1))]))

@@ -7,7 +7,7 @@ from contextlib import closing
 
 import folders  # noqa: F401
 import members
-from cluster import Cluster, Node, check, run_tests
+from cluster import LEVEL_1, Cluster, Node, check, run_tests
 from test_access import CLIENTS, GROUP, READER, STRANGER, WRITER, denied, run, start
 
 OTHERS = [f"user:{4000000001 + number}:read" for number in range(30)]
@@ -62,4 +62,4 @@ if __name__ == "__main__":
     if os.geteuid() != 0:
         print("1..0 # SKIP needs root")
         sys.exit(0)
-    sys.exit(run_tests([("a topic takes 32 grants", a_topic_takes_32_grants, members.settings(1) | CLIENTS)]))
+    sys.exit(run_tests([("a topic takes 32 grants", a_topic_takes_32_grants, LEVEL_1 | members.settings(1) | CLIENTS)]))

@@ -433,24 +433,20 @@ def forks_at_random_points(cluster):
     check(len({name for name, _ in site.rollbacks}) > 1, "hardly any reader has lost records")
 
 
-def at_level_7(count=1):
-    return settings(count) | {"feature_level": 7}
-
-
 TESTS = [
-    ("a restore takes readers back to the fork", a_restore_takes_readers_back_to_the_fork, at_level_7()),
-    ("leat tail keeps bookmarks", leat_tail_keeps_bookmarks, at_level_7()),
-    ("a reader that has read nothing has a witness", a_reader_that_has_read_nothing_has_a_witness, at_level_7()),
-    ("a lost verdict makes a reader start over", a_lost_verdict_makes_a_reader_start_over, at_level_7()),
-    ("a changed verdict is noticed behind a witness", a_changed_verdict_is_noticed_behind_a_witness, at_level_7()),
-    ("readers of a compacted topic", compacted_topics, at_level_7()),
-    ("an image relies on later records", an_image_relies_on_later_records, at_level_7()),
-    ("a missed deletion is reported", a_missed_deletion_is_reported, at_level_7()),
-    ("partitions come and go", partitions_come_and_go, at_level_7()),
-    ("a trim is reported once", a_trim_is_reported_once, at_level_7()),
-    ("a rollback of the directory is noticed", a_rollback_of_the_directory_is_noticed, at_level_7()),
-    ("a recovery forks at the commit", a_recovery_forks_at_the_commit, at_level_7(5)),
-    ("restores and recoveries at random points", forks_at_random_points, at_level_7(3)),
+    ("a restore takes readers back to the fork", a_restore_takes_readers_back_to_the_fork, settings(1)),
+    ("leat tail keeps bookmarks", leat_tail_keeps_bookmarks, settings(1)),
+    ("a reader that has read nothing has a witness", a_reader_that_has_read_nothing_has_a_witness, settings(1)),
+    ("a lost verdict makes a reader start over", a_lost_verdict_makes_a_reader_start_over, settings(1)),
+    ("a changed verdict is noticed behind a witness", a_changed_verdict_is_noticed_behind_a_witness, settings(1)),
+    ("readers of a compacted topic", compacted_topics, settings(1)),
+    ("an image relies on later records", an_image_relies_on_later_records, settings(1)),
+    ("a missed deletion is reported", a_missed_deletion_is_reported, settings(1)),
+    ("partitions come and go", partitions_come_and_go, settings(1)),
+    ("a trim is reported once", a_trim_is_reported_once, settings(1)),
+    ("a rollback of the directory is noticed", a_rollback_of_the_directory_is_noticed, settings(1)),
+    ("a recovery forks at the commit", a_recovery_forks_at_the_commit, settings(5)),
+    ("restores and recoveries at random points", forks_at_random_points, settings(3)),
 ]
 
 if __name__ == "__main__":

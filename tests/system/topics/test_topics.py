@@ -404,7 +404,6 @@ def one_node_dies(cluster):
     found = records(one, "--topic", "orders")
     check(numbers_of(found) == list(range(100 * len(sent))), f"{len(found)} of {100 * len(sent)} records")
     check_key_order(found)
-    check(view(one)["feature_level"] == 4, "the feature level")
 
 
 def backup_and_restore(cluster):

@@ -8,7 +8,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import folders  # noqa: F401
-from cluster import PATIENCE, check, library, run_tests, skip_unless_root
+from cluster import LEVEL_1, PATIENCE, check, library, run_tests, skip_unless_root
 from members import MIB, ask, create, healthy, lead, move, placement, refused, run, settings, spawn, until, view
 from transactions import PROGRAMS, Client, forgotten, texts, undecided, whole_streams
 
@@ -455,7 +455,7 @@ TESTS = [
     ("64 logs", many_logs, settings(workers=2)),
     ("notes reach a log that has moved", moved_log, settings(mirror_idle="100ms")),
     ("the largest parts through a follower", large_parts, settings()),
-    ("refused transactions append nothing", refusals, settings(1, more=f"clients: {{uids: [{USER}]}}\n")),
+    ("refused transactions append nothing", refusals, LEVEL_1 | settings(1, more=f"clients: {{uids: [{USER}]}}\n")),
     ("tails and fences wait for an undecided transaction", waiting, settings()),
     ("a departed client's undecided part delays no other client", departed_client, settings()),
     ("a commit outlives its client's node", node_restarts, settings()),
