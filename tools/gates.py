@@ -20,9 +20,7 @@ import subprocess
 import sys
 import threading
 import time
-from pathlib import Path
 
-import changes
 from failed_seeds import FailedSeeds
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
@@ -333,9 +331,6 @@ def arguments():
                         help="of the build's tests/sim: leat-sim, leat-sim-small-ring, leat-sim-few-sessions")
     parser.add_argument("--profile", metavar="NAME", help="the simulator's (default: its own default)")
     parser.add_argument("--minutes", type=float, default=1, help="of load, all rows of chaos together")
-    parser.add_argument("--part", action="store_true",
-                        help="hunt only the planted bugs in changed files, and a fifth of the others")
-    parser.add_argument("--since", metavar="COMMIT", help="for --part (default: the last release)")
     parser.add_argument("--all-rows", action="store_true")
     parser.add_argument("--seconds", type=int, default=10, help="for each fuzz target")
     parser.add_argument("--jobs", type=int, default=2)
@@ -345,11 +340,6 @@ def arguments():
     return given
 
 
-def planted_options(given):
-    part = ["--since", given.since or changes.last_release(Path(ROOT))] if given.part else []
-    return ["--no-rebuild", *part]
-
-
 def main():
     given = arguments()
     name, build = given.name or given.gate, os.path.abspath(given.build)
@@ -357,7 +347,7 @@ def main():
     signal.signal(signal.SIGTERM, on_signal)
     run = {"sim": lambda: sim(name, build, given.count, given.seed, given.jobs,
                               ["--profile", given.profile] if given.profile else [], given.simulator, given.rounds),
-           "planted": lambda: planted(name, build, planted_options(given), given.jobs),
+           "planted": lambda: planted(name, build, ["--no-rebuild"], given.jobs),
            "chaos": lambda: chaos(name, build, given.minutes, given.seed, given.all_rows),
            "fuzz": lambda: fuzz(name, build, given.seconds, given.jobs, seed=given.seed)}
     record = run[given.gate]()

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Usage: tools/test.sh [--changed | --all] [--since COMMIT]
-#        tools/test.sh [--release [engine | suites] | --no-gates | --quick | --stage STAGE...]
+# Usage: tools/test.sh --changed [--since COMMIT]
+#        tools/test.sh [--all | --release [engine | suites] | --no-gates | --quick | --stage STAGE...]
 #
 # Installs missing packages, builds in build-test/ (or $LEAT_BUILD_ROOT) and runs the stage "first".
 #   --changed   only the linters, and the short tests of what changed since COMMIT [HEAD]
-#   --all       the stages and slow tests whose inputs changed since COMMIT [the last release]
-#   --release   every stage, with seeds that derive from the commit, and without the jobs that have passed
-#               with the same inputs. "suites" runs only that stage, and "engine" all the others.
+#   --all       every stage but "endurance", without the jobs that have passed with the same inputs
+#   --release   the same with "endurance", and with full-sized logs over DPDK in the short tests.
+#               "suites" runs only that stage, and "engine" all the others.
 #   --no-gates  the stages first, short, slow, suites and sanitized
 #   --quick     the same as no option
 #   --stage     only the named stages, for example after a failure
@@ -15,11 +15,12 @@
 # Stages:
 #   first       unit tests, the simulator, real nodes over DPDK and UDP, a service and each gateway
 #   short       the other tests of .ci/run: every feature on real nodes, bindings, compatibility, linters
+#   endurance   five nodes under every load and fault, for at least 30 minutes
 #   slow        long system tests, the model checkers, upgrades and measurements
 #   suites      the slow tests with other people's software: clients, servers, runtimes, Ansible, QEMU
 #   sanitized   tests under ASan and UBSan, and clang's warnings for every source
 #   sim         700 fresh simulator seeds, and at least 200 on its other builds and profiles
-#   planted     every planted bug; with --all, those in changed files and a fifth of the others
+#   planted     every planted bug
 #   chaos       every row of tests/chaos, with a fresh seed
 #   fuzz        at least ten seconds for each fuzz target
 #
@@ -32,7 +33,7 @@ cd "$(dirname "$0")/.."
 # shellcheck source=/dev/null
 . tools/build_steps.sh
 
-engine_stages=(first short slow sanitized sim planted chaos fuzz)
+engine_stages=(first short endurance slow sanitized sim planted chaos fuzz)
 all_stages=("${engine_stages[@]}" suites)
 
 usage_error() {
@@ -43,15 +44,18 @@ usage_error() {
 mode=${1:-} since=()
 case $mode in
   '' | --quick) stages=(first) ;;
-  --changed) stages=(first short) since=(--since HEAD) ;;
+  --changed) stages=(first short) ;;
   --no-gates) stages=(first short slow suites sanitized) ;;
-  --all | --release) stages=("${all_stages[@]}") ;;
+  --all) stages=(first short slow sanitized sim planted chaos fuzz suites) ;;
+  --release) stages=("${all_stages[@]}") ;;
   --stage) stages=("${@:2}") ;;
   -h | --help) sed -n '3,/^set /s/^# \?//p' "$0"; exit 0 ;;
   *) usage_error "unknown option $1" ;;
 esac
 if [[ $mode =~ ^--(changed|all)$ && ${2:-} = --since ]]; then
   [ $# -eq 3 ] || usage_error "--since needs one commit"
+  git rev-parse --quiet --verify "$3^{commit}" >/dev/null || usage_error "'$3' is no commit"
+  [ "$mode" = --changed ] || echo "--since has no effect with --all, which skips only what has passed"
   since=(--since "$3")
 elif [[ $mode = --release && $# -eq 2 ]]; then
   case $2 in
@@ -61,11 +65,6 @@ elif [[ $mode = --release && $# -eq 2 ]]; then
   esac
 else
   [ $# -le 1 ] || [ "$mode" = --stage ] || usage_error "one option at most"
-fi
-if [ "$mode" = --all ]; then
-  selected=$(tools/test_select.py "${since[@]}")
-  mapfile -t stages <<<"$selected"
-  echo "stages: ${stages[*]}"
 fi
 [ ${#stages[@]} -gt 0 ] || usage_error "--stage needs one or more of: ${all_stages[*]}"
 for stage in "${stages[@]}"; do

@@ -62,6 +62,7 @@ class Job:
     is_tap: bool = False
     is_gate: bool = False
     programs: list[Path] = field(default_factory=list)  # what meson builds for it
+    hidden: list[Path] = field(default_factory=list)  # files that it cannot open
     seed: int | None = None  # used by the jobs that want a fresh one
     is_replay: bool = False  # of a seed that has failed
 
@@ -84,6 +85,8 @@ def matches(name: str, patterns: Iterable[str]) -> bool:
 
 def stage_of(test: dict[str, Any]) -> str:
     """In the plain build. Only the soak runs "long"."""
+    if "endurance" in suites_of(test):
+        return "endurance"
     if "slow" in suites_of(test):
         return "suites" if matches(test["name"], SUITES) else "slow"
     if "long" in suites_of(test):
@@ -127,7 +130,7 @@ def gate_programs(stage: str, build: Path) -> list[Path]:
 
 def jobs_of(stage: str, builds: Path, is_release: bool = False) -> list[Job]:
     """For a release, the short tests too run over DPDK and with full-sized logs."""
-    if stage in (*SHORT_STAGES, "slow", "suites", "sanitized"):
+    if stage in (*SHORT_STAGES, "endurance", "slow", "suites", "sanitized"):
         return meson_jobs(stage, builds, stage in SHORT_STAGES and not is_release)
     kind = {"chaos": Kind.ALONE, "fuzz": Kind.QUIET}.get(stage, Kind.BACKGROUND)
     return [Job(stage, name, kind, builds / folder, [str(ROOT / "tools/gates.py"), stage, "--build",

@@ -2,7 +2,7 @@
 """Records the result of each job that passed, by a hash of its inputs, in $XDG_CACHE_HOME/leat/results.
 
 The inputs are the job's command, settings and seed, the programs that meson built for it, the build's options, the
-system and its packages, and every file of the source that the job could read.
+system and its packages, and every file of the source that the job could read (test_hiding.py).
 Clones share the records. The folder may be deleted at any time.
 """
 import contextlib
@@ -18,6 +18,7 @@ from typing import Any
 from changes import GitError, git
 from failed_seeds import FailedSeeds
 from lint_cache import cache_folder
+from test_hiding import hidden_from, hideable
 from test_jobs import Job, read
 
 Result = dict[str, Any]
@@ -58,13 +59,21 @@ class Results:
         except GitError:
             listed = []
         self.files = {path: hashed((root / path).read_bytes()) for path in sorted(listed) if (root / path).is_file()}
+        self.hideable = hideable(self.files)
         self.modules = {path: Path(path).stem for path in self.files if re.fullmatch(r"tests/.*\.py", path)}
 
     def inputs_of(self, job: Job) -> list[str]:
-        """Every file counts unless the job's command shows that it cannot matter."""
+        """Every file counts unless it is hidden, or the job's command shows that it cannot matter."""
+        hidden = set(hidden_from(job.name, self.hideable))
+        return [path for path in self.files_of_command(job) if path not in hidden]
+
+    def files_of_command(self, job: Job) -> list[str]:
         named = {os.path.normpath(job.build / word).removeprefix(f"{self.root}/") for word in job.command}
         if Path(job.command[0]) in job.programs:  # a compiled test: source code reaches it only through its programs
             return [path for path in self.files if path in named or not path.endswith((".c", ".h", ".py"))]
+        if job.name.endswith(" on Kafka"):  # checks the tests against the real broker, and runs nothing of Leat
+            return [path for path in self.files if path.startswith(("tests/", "tools/", "docs/"))
+                    and not path.endswith((".c", ".h"))]
         used: set[str] = set()
         found = named & set(self.modules) if job.programs else set()  # a script without programs checks the source
         while found:
@@ -82,6 +91,10 @@ class Results:
                                      options_of(job.build), os.geteuid(), platform.platform(),
                                      [content_of(path) for path in (PACKAGES, *job.programs)],
                                      [(path, self.files[path]) for path in inputs]])
+
+    def seed_of(self, job: Job) -> int:
+        """Changes exactly when the job would have to run again anyway."""
+        return int(self.entry_of(job, self.inputs_of(job)).name[:8], 16)
 
     def find(self, job: Job) -> Result | None:
         if FailedSeeds(job.build, job.name).exist_in_any_variant():

@@ -6,21 +6,22 @@ import argparse
 import contextlib
 import json
 import os
+import random
 import select
 import signal
 import subprocess
 import sys
 import time
-import zlib
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
-import test_select
-from changes import GitError, changed_files, git, last_release
+import test_changed
+from changes import changed_files
 from failed_seeds import FailedSeeds
-from test_jobs import CORES, ROOT, SHORT_STAGES, Job, Kind, jobs_of, matches, tests_of
-from test_results import Result, Results
+from test_hiding import hidden_from, hide
+from test_jobs import CORES, ROOT, SHORT_STAGES, Job, Kind, jobs_of, matches, read, tests_of
+from test_results import Result, Results, content_of
 from test_summary import Sum, report
 
 ON_DISK = "deploy", "system storage, slow", "operations, every action"  # like the jobs that run alone
@@ -62,7 +63,8 @@ class Process:
             environment["LEAT_FRESH_SEED"] = str(job.seed)
         with self.paths["stdout"].open("wb") as out, self.paths["stderr"].open("wb") as errors:
             self.child = subprocess.Popen(command, env=environment, cwd=job.folder or job.build,
-                                          stdin=subprocess.DEVNULL, stdout=out, stderr=errors, process_group=0)
+                                          stdin=subprocess.DEVNULL, stdout=out, stderr=errors, process_group=0,
+                                          preexec_fn=(lambda: hide(job.hidden, folder)) if job.hidden else None)
         self.exited = os.pidfd_open(self.child.pid)
 
     def fileno(self) -> int:
@@ -129,35 +131,22 @@ def run(waiting: list[Job], take: Callable[[Job, Result], None]) -> None:
 def chosen(jobs: list[Job], given: argparse.Namespace) -> list[Job]:
     if given.only:
         return [job for job in jobs if matches(job.name, given.only)]
-    if given.mode not in ("--changed", "--all"):
+    if given.mode != "--changed":
         return jobs
-    since = given.since or last_release(ROOT)
-    changed, tests = changed_files(since, ROOT), test_select.read_tests(given.builds / "plain")
-    if given.mode == "--changed":
-        affected = test_select.affected_tests(changed, tests)
-        return [job for job in jobs if job.name in affected]
-    for job in jobs:
-        if job.stage == "planted":
-            job.name, job.command = "planted-part", [*job.command, "--part", "--since", since]
-    left_out = test_select.left_out(changed, tests)
-    return [job for job in jobs if job.stage in SHORT_STAGES or job.name not in left_out]
+    tests = test_changed.read_tests(given.builds / "plain")
+    affected = test_changed.affected_tests(changed_files(given.since, ROOT), tests)
+    return [job for job in jobs if job.name in affected]
 
 
 def failed_seeds(job: Job) -> FailedSeeds:
     return FailedSeeds(job.build, job.name, job.environment.get("LEAT_TEST_LIGHT", ""))
 
 
-def seeded(jobs: list[Job], is_release: bool) -> list[Job]:
+def seeded(jobs: list[Job], seed_of: Callable[[Job], int]) -> list[Job]:
     """Gives each job its seed, and adds a job for each seed that has failed. The simulator's gates replay their own."""
-    source = os.urandom(8).hex()
-    if is_release:
-        try:
-            source = git("rev-parse", "HEAD", root=ROOT)
-        except GitError:  # an archive of the source
-            source = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
     replays = []
     for job in jobs:
-        job.seed = zlib.crc32(f"{source} {job.stage} {job.name}".encode())
+        job.seed = seed_of(job)
         replays += [replace(job, seed=seed, is_replay=True) for seed in failed_seeds(job).stored() if seed != job.seed]
     return replays + jobs
 
@@ -171,23 +160,38 @@ def not_run(build: Path) -> str:
             "see tools/test.sh --help")
 
 
+def tested(build: Path, results: list[Result]) -> str:
+    """What ran on which programs."""
+    programs = [Path(target["filename"][0]) for target in read(build, "targets")
+                if target["installed"] and target["type"] in ("executable", "shared library")]
+    lines = [f"program: {path.name}, SHA-256 {content_of(path)}" for path in sorted(programs) if path.exists()]
+    for stage in dict.fromkeys(result["stage"] for result in results):
+        is_recorded = ["recorded" in result for result in results if result["stage"] == stage]
+        lines.append(f"stage {stage}: {is_recorded.count(False)} jobs ran now, and {sum(is_recorded)} had passed "
+                     "before with the same programs and files")
+    return "\n".join(lines)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("builds", type=lambda path: Path(path).resolve(), metavar="BUILDS")
     parser.add_argument("stages", nargs="+", metavar="STAGE")
     parser.add_argument("--mode", help="the option of tools/test.sh")
-    parser.add_argument("--since", metavar="COMMIT")
+    parser.add_argument("--since", default="HEAD", metavar="COMMIT")
     parser.add_argument("--only", nargs="+", metavar="PATTERN", help="of the jobs' names")
     parser.add_argument("--built", type=float, default=0, metavar="TIME", help="when the build began")
     given = parser.parse_args()
     for number in signal.SIGINT, signal.SIGTERM:
         signal.signal(number, lambda received, _: sys.exit(128 + received))
-    is_release = given.mode == "--release"
+    is_release, resumes = given.mode == "--release", given.mode in ("--all", "--release")
     every = [job for stage in given.stages for job in jobs_of(stage, given.builds, is_release)]
     jobs, results, total = chosen(every, given), Results(ROOT, given.built), Sum()
     partial = {job.stage for job in every if job not in jobs}  # a floor is for a whole stage
     must = [job.name if job.is_gate else job.stage for job in jobs if job.is_gate or job.stage not in partial]
-    left_out, jobs = len(every) - len(jobs), seeded(jobs, is_release)
+    for job in jobs:
+        job.hidden = [ROOT / path for path in hidden_from(job.name, results.hideable)]
+    left_out = len(every) - len(jobs)
+    jobs = seeded(jobs, results.seed_of if resumes else lambda _: random.getrandbits(32))
 
     def take(job: Job, result: Result) -> None:
         verdict = total.take(result)
@@ -199,14 +203,16 @@ def main() -> int:
 
     waiting = []
     for job in jobs:
-        if is_release and (result := results.find(job)):
+        if resumes and (result := results.find(job)):
             total.take(result)
         else:
             waiting.append(job)
     print(f"{len(waiting)} jobs to run, {len(total.results)} recorded, {left_out} left out", flush=True)
     run(sorted(waiting, key=lambda job: (not failed_seeds(job).stored(), job.stage not in SHORT_STAGES,
-                                         job.kind, not job.is_replay, -results.last_duration(job))), take)
-    note = not_run(given.builds / "plain") if given.stages == ["first"] else ""
+                                         job.stage != "endurance", job.kind, not job.is_replay,
+                                         -results.last_duration(job))), take)
+    build = given.builds / "plain"
+    note = tested(build, total.results) if resumes else not_run(build) if given.stages == ["first"] else ""
     return int(report(total, ROOT / "tests/expected-skips.txt", ROOT / "tests/expected-counts.txt", must, note))
 
 

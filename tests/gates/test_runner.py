@@ -13,6 +13,7 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "tools"), str(ROOT / "tests")]
 import changes  # noqa: E402
 import tap  # noqa: E402
+import test_hiding  # noqa: E402
 import test_run  # noqa: E402
 from test_jobs import Job, Kind, jobs_of  # noqa: E402
 from test_results import Results  # noqa: E402
@@ -53,14 +54,15 @@ def a_record_follows_its_inputs(folder):
     results, result = write("tests/system/test_a.py", "import test_b"), {"duration": 1}
     for path, is_input in (("node/node.c", True), ("tests/system/test_b.py", True), ("tests/system/cluster.py", True),
                            ("tools/meson.build", True), ("tools/deps.sh", True), ("../plain/program", True),
-                           ("tests/system/test_c.py", False), ("new/main.c", True), ("README.md", True)):
+                           ("tests/system/test_c.py", False), ("new/main.c", True),
+                           ("README.md", not test_hiding.can_hide())):
         results.store(job, result, True)
         results = write(path, "new")
         assert (results.find(job) is None) == is_input, path
     assert "tools/deps.sh" in results.inputs_of(Job("sim", "", Kind.BACKGROUND, job.build, ["gate"], is_gate=True))
     assert "tests/system/test_c.py" in results.inputs_of(replace(job, programs=[])), "a linter reads every file"
     compiled = set(results.inputs_of(replace(job, command=[str(job.programs[0]), "../source/new/main.c"])))
-    assert {"README.md", "new/main.c"} <= compiled and "node/node.c" not in compiled, compiled
+    assert {"tools/deps.sh", "new/main.c"} <= compiled and "node/node.c" not in compiled, compiled
     write("../plain/tests/sim/leat-sim", "")
     (simulator := job.build / "tests/sim/leat-sim").chmod(0o755)
     assert jobs_of("sim", Path(folder))[0].programs == [simulator]
@@ -76,6 +78,20 @@ def a_record_follows_its_inputs(folder):
     assert not results.find(job), "a file was newer than the build"
 
 
+def a_document_is_an_input_of_those_who_can_read_it(folder):
+    if not test_hiding.can_hide():
+        raise tap.Skip("needs root")
+    os.environ["XDG_CACHE_HOME"] = folder
+    results, verdicts, page = Results(ROOT, 0), {}, "docs/internals/format.md"
+    jobs = [Job("short", name, Kind.BESIDE, Path(folder, "plain"), ["cat", str(ROOT / page)], folder=folder,
+                hidden=[ROOT / path for path in test_hiding.hidden_from(name, results.hideable)])
+            for name in ("format tables", "system tail")]
+    assert [page in results.inputs_of(job) for job in jobs] == [True, False]
+    test_run.run(jobs, lambda job, result: verdicts.update({job.name: result["result"]}))
+    assert verdicts == {"format tables": "OK", "system tail": "FAIL"}, verdicts
+    assert (ROOT / page).is_file(), "it is hidden from everyone"
+
+
 def runner_of(folder):
     """For a job that notes its seed, and fails if a file has that name. A run returns its exit code and its seeds."""
     script = ("import os, tap; seed = tap.fresh_seed(); print(seed, file=open('seeds', 'a'));"
@@ -83,7 +99,8 @@ def runner_of(folder):
     row = {"cmd": [sys.executable, "-c", script], "workdir": folder, "env": {"PYTHONPATH": str(ROOT / "tests")},
            "timeout": 60, "suite": ["slow"], "priority": 0, "is_parallel": False, "protocol": "exitcode", "depends": []}
     (info := Path(folder, "plain/meson-info")).mkdir(parents=True)
-    (info / "intro-buildoptions.json").write_text("[]")
+    for name in "buildoptions", "targets":
+        (info / f"intro-{name}.json").write_text("[]")
     (info / "intro-tests.json").write_text(json.dumps([row | {"name": name} for name in ("random", "other")]))
 
     def run(*options):
@@ -104,9 +121,10 @@ def a_failed_seed_is_tried_first_until_it_passes(folder):
     Path(folder, bad).unlink()
     code, (first, derived) = run("--mode=--release")
     assert code == 0 and first == bad
-    assert run("--mode=--release") == (0, [derived]), "a release has the same seed each time"
+    assert run("--mode=--all") == (0, [derived]), "the same inputs give the same seed"
 
 
 if __name__ == "__main__":
     sys.exit(tap.run_tests([kinds_exclude_each_other, every_bad_end_fails, a_record_follows_its_inputs,
+                            a_document_is_an_input_of_those_who_can_read_it,
                             a_failed_seed_is_tried_first_until_it_passes]))

@@ -11,3 +11,6 @@ endforeach
 test('operations, mixed load', find_program('test_endurance.py'),
   depends: [apps_depends, leat_kafka, leat_keeper, leat_kv, leat_sql, leat_grpc, ledger, tally],
   env: apps_env, protocol: 'tap', timeout: 1200, priority: 6, suite: ['system', 'unsanitized', 'slow'])
+test('operations, endurance', find_program('test_endurance.py'), args: ['--minutes', '30'], is_parallel: false,
+  depends: [apps_depends, leat_kafka, leat_keeper, leat_kv, leat_sql, leat_grpc, ledger, tally],
+  env: apps_env, protocol: 'tap', timeout: 3600, suite: ['system', 'unsanitized', 'slow', 'endurance'])

@@ -153,6 +153,8 @@ def version(prefix):
     with open(os.path.join(SOURCE, "CHANGELOG.md"), encoding="utf-8") as changelog:
         newest, *older = re.findall(r"^## (\S+)", changelog.read(), re.M)
     check(ours.endswith("~dev") if newest == "Unreleased" else ours == newest, f"{ours} under the heading {newest}")
+    with open(os.path.join(SOURCE, "debian", "changelog"), encoding="utf-8") as changelog:
+        check(changelog.readline().startswith(f"leat ({ours}) "), f"debian/changelog is not at {ours}")
     for release in older:
         run("pkg-config", "--exists", f"leat > {release}", env=environment(prefix))
 

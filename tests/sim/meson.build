@@ -9,7 +9,9 @@ endforeach
 
 sim_c_args = ['-fno-stack-protector', '-fno-plt'] # of the simulator's own sources, for its speed
 
-sim_commit = vcs_tag(command: ['git', 'describe', '--always', '--dirty', '--abbrev=12', '--exclude=*'], fallback: 'unknown',
+# The newest commit of its sources, so that a commit of other files leaves the program as it is.
+sim_commit = vcs_tag(command: ['sh', '-c', 'c=$(git log -1 --abbrev=12 --format=%h -- "$@") && test -n "$c" && ' +
+  '{ git diff --quiet HEAD -- "$@" && echo $c || echo $c-dirty; }', 'sh', ':/*.c', ':/*.h'], fallback: 'unknown',
   input: 'commit.h.in', output: 'commit.h')
 
 sim_sources = files(
