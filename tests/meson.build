@@ -6,8 +6,8 @@ seal_rig_sources = files('node/seal_rig.c', '../node/peer/gate.c', '../node/peer
 seal_rig_deps = [node_front_dep, crypto_dep, replication_dep, storage_dep.partial_dependency(includes: true)]
 
 foreach folder : ['style', 'explorer', 'format', 'unit', 'dataplane', 'storage', 'node', 'replication', 'client',
-    'system', 'pci', 'bindings', 'chaos', 'apps', 'operations', 'compat', 'package', 'deploy', 'guide', 'fuzz', 'sim',
-    'service_sim', 'gates', 'bench', 'tools']
+    'system', 'pci', 'bindings', 'chaos', 'apps', 'operations', 'rack', 'compat', 'package', 'deploy', 'guide', 'fuzz',
+    'sim', 'service_sim', 'gates', 'bench', 'tools']
   if import('fs').is_file(folder / 'meson.build')
     subdir(folder)
   endif

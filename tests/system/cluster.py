@@ -33,6 +33,7 @@ LEDGER = os.path.join(BUILD, "tests", "system", "ledger")
 PATIENCE = float(os.environ.get("LEAT_TEST_PATIENCE", "1"))
 # nodes that sleep when idle: several tests run side by side
 IDLE = os.environ.get("LEAT_TEST_IDLE", "block")
+IS_RACK = bool(os.environ.get("LEAT_TEST_RACK"))  # one pinned node that spins: tests/rack
 
 CLUSTERS = itertools.count()
 LIBC = ctypes.CDLL(None)
@@ -375,6 +376,11 @@ class Cluster:
         self.uuid = str(uuid.uuid4())
         self.nodes = [Node(self, i + 1) for i in range(count)]
         light = os.environ.get("LEAT_TEST_LIGHT", "")  # defaults that halve the cost of a start
+        if IS_RACK:
+            check(count == 1, "a machine with two cores holds one node that spins")
+            light = light.replace("udp", "")
+            settings |= {"idle": "spin", "lcores": f"[{max(os.sched_getaffinity(0))}]", "election": "[5ms, 10ms]",
+                         "more": "profile: rack\n" + settings.get("more", "")}
         if "udp" in light and not {"net", "addresses"} & set(settings):
             subnet = f"127.{os.getpid() >> 8 & 255 or 1}.{os.getpid() & 255}"
             port = 10000 + 16 * next(CLUSTERS)
@@ -387,7 +393,7 @@ class Cluster:
 
     def write_config(self, node, **changes):
         settings = {**self.settings, **changes}
-        memif = f"{{kind: memif, memif_dir: {os.path.join(self.dir, 'memif')}}}"
+        memif = f"{{kind: memif, memif_dir: {os.path.join(self.dir, 'memif')}{', huge_pages: false' * IS_RACK}}}"
         with open(node.config, "w", encoding="utf-8") as out:
             out.write(f"cluster: {settings.get('cluster', self.uuid)}\nnode: {settings.get('node', node.id)}\n"
                       "nodes:\n")
@@ -571,6 +577,7 @@ def run_tests(tests, lacking=None):
     """tests: (name, function(cluster), keyword arguments of Cluster). Prints TAP; exit code."""
     tests = of_stage(tests, os.environ.get("LEAT_TEST_STAGE"))
     chosen = [t for t in tests if not sys.argv[1:] or any(word in t[0] for word in sys.argv[1:])]
+    chosen = [t for t in chosen if not IS_RACK or t[2].get("count") == 1]
     signal.signal(signal.SIGINT, signal.default_int_handler)  # else children of a background job ignore it
     if signal.getsignal(signal.SIGHUP) == signal.SIG_IGN:  # under nohup; children inherit that, but not a handler
         signal.signal(signal.SIGHUP, lambda *_: None)
