@@ -10,7 +10,8 @@ import time
 import folders  # noqa: F401
 import links
 import test_encryption
-from cluster import LEAT, PATIENCE, Cluster, Failure, Node, as_user, check, library, run_tests, skip_unless_root
+from cluster import (LEAT, LEVEL_1, PATIENCE, Cluster, Failure, Node, as_user, check, library,
+                     run_tests, skip_unless_root)
 from members import (Load, add, add_client, ask, audit, by_id, conclude, create, healthy, next_address, refused,
                      remove, replace, run, settings, spawn, until, view)
 from test_caches import append, check_partition_reader, check_seeks, create_topic
@@ -284,7 +285,8 @@ def serves_containers(cluster: Cluster) -> None:
 
 
 TESTS = [
-    ("a client node serves, holds nothing and is not missed", serves_without_replicas, settings(1, mirrors="full")),
+    ("a client node serves, holds nothing and is not missed", serves_without_replicas,
+     LEVEL_1 | settings(1, mirrors="full")),
     ("every call works after a cut, a stop and a kill", outlasts_cuts_and_restarts, settings(workers=2)),
     ("no path gives a client node a replica", no_path_gives_a_replica, settings(balance_after="1s")),
     ("the clocks of client nodes have no say", clocks_have_no_say, settings(1)),

@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import LEAT, check, must_run, run_tests
+from cluster import LEAT, LEVEL_1, check, must_run, run_tests
 from members import ask, healthy, lead, refused, run, settings, until, view
 
 ATTACH, LOG, READY = 1, 2, 8
@@ -134,5 +134,5 @@ if __name__ == "__main__":
         ("an old client delays the founding", an_old_client_delays_the_founding, settings()),
         ("the lowest level of the founders counts", the_lowest_wish_counts, settings()),
         ("old clients prevent an upgrade", old_clients_prevent_an_upgrade,
-         settings(workers=2) | {"window": "4MiB", "arena": "16MiB"}),
-        ("only real upgrades are audited", only_upgrades_are_audited, settings(1))]))
+         LEVEL_1 | settings(workers=2) | {"window": "4MiB", "arena": "16MiB"}),
+        ("only real upgrades are audited", only_upgrades_are_audited, LEVEL_1 | settings(1))]))

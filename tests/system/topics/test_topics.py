@@ -11,7 +11,7 @@ import sys
 import threading
 
 import folders  # noqa: F401
-from cluster import BUILD, CALM, LEAT, PATIENCE, check, run_tests, skip_unless_root, write_file
+from cluster import BUILD, CALM, LEAT, LEVEL_1, PATIENCE, check, run_tests, skip_unless_root, write_file
 from members import ask, by_id, create, refused, run, settings, spawn, until, view
 
 HERE = os.path.join(BUILD, "tests", "system")
@@ -426,7 +426,7 @@ TESTS = [
     ("topics are created, changed and deleted", administration, {**settings(1), "budget": "64MiB"}),
     ("concurrent and interrupted creates end in one topic", concurrent_creates, settings()),
     ("consumers resume", consumers, settings(1)),
-    ("other users cannot take a topic or a consumer", other_users, settings(1, more=USERS)),
+    ("other users cannot take a topic or a consumer", other_users, LEVEL_1 | settings(1, more=USERS)),
     ("leat txn commits all or nothing", txn_command, settings(1)),
     ("leat txn ls shows what a transaction waits for", undecided_transactions, settings()),
     ("the examples", examples, settings()),
