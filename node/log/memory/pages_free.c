@@ -72,9 +72,11 @@ bool pages_open_recovered(struct node_log *log, struct leat_recovered *recovered
 {
     uint64_t horizon_pos = node_arena_low(&log->arena);
     uint64_t placed_pos = leat_storage_placed_pos(log->env->storage, log->index);
+    /* LG3: a truncation at the commit takes that block out of its place again. */
+    uint64_t stored_pos = min_u64(placed_pos, block_of(recovered->commit_d));
     if (log->pages.is_sparse && recovered->kind == LEAT_RECOVERED_DISK)
         horizon_pos = recovered->horizon_pos =
-            next_horizon(log, recovered->horizon_pos, placed_pos, recovered->durable_pos);
+            next_horizon(log, recovered->horizon_pos, stored_pos, recovered->durable_pos);
     if (log->pages.is_sparse)
         leat_storage_free_below(log->env->storage, log->index, horizon_pos);
     return pages_open(log, horizon_pos, recovered->chain.position);

@@ -128,6 +128,10 @@ static void trim_look(unsigned node, const struct node_log *log)
     if (log->pages.is_sparse && log->chain.position > core->base_pos &&
         node_arena_low(&log->arena) >= log->chain.position)
         world_fail("LG3", "node %u has freed the last frame of log %u", node + 1, log->id);
+    if (log->pages.is_sparse && !log_is_cache(log) &&
+        node_arena_low(&log->arena) > block_of(log->chain.position))
+        world_fail("LG3", "node %u has freed frames of log %u in a block that is not in place",
+                   node + 1, log->id);
     if (core->base_pos > core->durable_pos)
         world_fail("T1", "node %u let go of log %u below %lu, and its disk has it to %lu", node + 1,
                    log->id, (unsigned long)core->base_pos, (unsigned long)core->durable_pos);
