@@ -82,6 +82,8 @@ int cli_fail_if_elsewhere(const struct cli_common *common, uint32_t log);
 int cli_view(const struct cli_common *common, cJSON **ret_view);
 /* Waits until the node has applied every change that log 0 has committed. */
 int cli_view_refresh(const struct cli_common *common);
+/* The same before a change of the catalogue. Without a majority it exits as the change would. */
+int cli_view_refresh_to_change(const struct cli_common *common);
 /* The log's object in the node's status, which the caller deletes. NULL: the node has no copy. */
 int cli_copy_state(const struct cli_common *common, uint32_t log, cJSON **ret_state);
 /* The log's durable end, confirmed by a quorum. A node without a copy creates a mirror. */

@@ -139,6 +139,16 @@ int cli_view_refresh(const struct cli_common *common)
     return rc == LEAT_OK || rc == LEAT_EACCESS ? exit_code : cli_fail_error(common, rc);
 }
 
+int cli_view_refresh_to_change(const struct cli_common *common)
+{
+    int rc = LEAT_OK;
+    int exit_code = tail_ask(common, 0, NULL, &rc);
+    if (rc == LEAT_OK || rc == LEAT_EACCESS)
+        return exit_code;
+    exit_code = cli_fail_error(common, rc);
+    return rc == LEAT_ENOLEADER || rc == LEAT_EDEADLINE ? CLI_UNKNOWN : exit_code;
+}
+
 int cli_copy_state(const struct cli_common *common, uint32_t log, cJSON **ret_state)
 {
     char *text;

@@ -461,7 +461,7 @@ int cli_log_configure(int count, char **arguments)
         return cli_usage(&common, "--local-bytes, --retention-bytes or --retention-age is missing");
     exit_code = cli_only_log(&common, option, false, &log);
     if (exit_code == CLI_OK) /* the limit that is not given is written back */
-        exit_code = cli_view_refresh(&common);
+        exit_code = cli_view_refresh_to_change(&common);
     if (exit_code == CLI_OK)
         exit_code = log_entry(&common, log, &entry);
     if (exit_code == CLI_OK && !force)

@@ -264,7 +264,7 @@ static int current_topic(const struct cli_common *common, struct leat_topic_info
     *ret_topic = (struct leat_topic_info){0};
     int exit_code = cli_name_operand(common);
     if (exit_code == CLI_OK)
-        exit_code = cli_view_refresh(common);
+        exit_code = cli_view_refresh_to_change(common);
     return exit_code == CLI_OK ? cli_topic_operand(common, ret_topic) : exit_code;
 }
 
