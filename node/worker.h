@@ -105,6 +105,13 @@ static inline void worker_join_parts(struct node_worker *worker)
     worker->cuts.logs = &worker->logs;
 }
 
+/* HI4. For worker 0, after the committed catalogue has changed. */
+static inline void worker_note_recovery(struct node_worker *worker)
+{
+    atomic_store(&worker->peers.own_standing.is_recovered,
+                 recovery_is_applied(worker->env.recovery, worker->catalogue.committed));
+}
+
 /* logs_rest_ns(), or 0 while appends wait for a client's next step. */
 static inline uint64_t worker_rest_ns(const struct node_worker *worker)
 {
@@ -161,8 +168,6 @@ void expulsion_store(const struct leat_config *config, struct node_logger *out,
 void expulsion_follow(struct node_worker *worker);
 
 /* mirrors.c */
-/* Worker 0, after the committed catalogue has changed. */
-void mirrors_note_recovery(struct node_worker *worker);
 /* HI4: no log serves a client until the catalogue has its new history id. */
 bool mirrors_await_history(const struct node_worker *worker, const struct node_command *command);
 /* That, or CN3: the catalogue here may be of another history, or lack a log that the client has

@@ -93,7 +93,7 @@ static bool log_apply_cluster(struct node_worker *worker, const struct node_log 
                     payload->result, LEAT_FEATURE_LEVEL_MAX);
     if (log->id != 0 || catalogue_apply_noting_fork(&worker->catalogue, payload) != LEAT_OK)
         return false;
-    mirrors_note_recovery(worker);
+    worker_note_recovery(worker);
     if (payload->effect == LEAT_EFFECT_PLACE)
         worker->catalogue.version++; /* no grant and no node has changed */
     else

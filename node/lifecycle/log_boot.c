@@ -285,7 +285,7 @@ static int boot_recover(struct node_worker *worker, struct node_log *log,
             /* a second look may find more, where a disk reads by fits and starts */
             state->recovered.commit_d = log->applied.position;
             if (log->id == 0) /* a BASE frame may stand for the frames of a forced recovery */
-                mirrors_note_recovery(worker);
+                worker_note_recovery(worker);
             return LEAT_OK;
         }
     }

@@ -54,12 +54,6 @@ static bool reads_catalogue(const struct node_command *command)
     return command->kind == NODE_COMMAND_CATALOGUE || command->kind == NODE_COMMAND_PARTITIONS;
 }
 
-void mirrors_note_recovery(struct node_worker *worker)
-{
-    atomic_store(&worker->peers.own_standing.is_recovered,
-                 recovery_is_applied(worker->env.recovery, worker->catalogue.committed));
-}
-
 bool mirrors_await_history(const struct node_worker *worker, const struct node_command *command)
 {
     return worker->env.recovery && command->user && command->log_id != 0 &&
