@@ -62,7 +62,7 @@ type feed struct {
 }
 
 func (s *stream) open(ctx context.Context, options ReadOptions, wanted C.struct_leat_feed_options, limit C.unsigned) (*feed, error) {
-	wanted.size, wanted.log, wanted.from = C.sizeof_struct_leat_feed_options, s.log, C.LEAT_FROM_START
+	wanted.size, wanted.log, wanted.from = C.sizeof_struct_leat_feed_resume, s.log, C.LEAT_FROM_START
 	wanted.level = C.uint32_t(levelOf(options.Replicated))
 	if options.Start.given {
 		wanted.from, wanted.value = options.Start.from, C.uint64_t(options.Start.value)
@@ -74,6 +74,7 @@ func (s *stream) open(ctx context.Context, options ReadOptions, wanted C.struct_
 		wanted.topic = C.CString(s.name)
 		defer C.free(unsafe.Pointer(wanted.topic))
 	}
+	resume := C.struct_leat_feed_resume{options: wanted}
 	var resumed []byte
 	if options.Start.resumes {
 		if wanted.group != nil || options.Replicated {
@@ -83,12 +84,12 @@ func (s *stream) open(ctx context.Context, options ReadOptions, wanted C.struct_
 		if resumed, err = s.parseBookmark(options.Start.bookmark); err != nil {
 			return nil, err
 		}
-		wanted.bookmarks = (*C.struct_leat_bookmark)(C.CBytes(resumed))
-		wanted.bookmark_count = C.size_t(len(resumed) / bookmarkBytes)
-		defer C.free(unsafe.Pointer(wanted.bookmarks))
+		resume.bookmarks = (*C.struct_leat_bookmark)(C.CBytes(resumed))
+		resume.bookmark_count = C.size_t(len(resumed) / bookmarkBytes)
+		defer C.free(unsafe.Pointer(resume.bookmarks))
 	}
 	got, err := s.client.call(ctx, looks, func(timeout C.uint64_t, call **C.struct_leat_call) C.int {
-		return C.leat_feed_open_start(s.client.raw, &wanted, timeout, call)
+		return C.leat_feed_open_start(s.client.raw, &resume.options, timeout, call)
 	})
 	if resumed != nil && errors.Is(err, ErrInvalid) {
 		err = s.noBookmark()

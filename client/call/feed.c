@@ -80,7 +80,7 @@ unsigned leat_feed_partitions(const struct leat_feed *feed, uint32_t *partitions
 /* ---- opening ---- */
 
 struct open_arguments {
-    struct leat_feed_options options;
+    struct leat_feed_resume resume;
     char topic[LEAT_LONG_NAME_BYTES], group[LEAT_LONG_NAME_BYTES], member[LEAT_LONG_NAME_BYTES];
     struct leat_bookmark bookmarks[];
 };
@@ -117,8 +117,9 @@ static int open_ends(struct leat_call *call, struct leat_feed *feed,
 }
 
 static int open_source(struct leat_call *call, struct leat_feed *feed,
-                       const struct leat_feed_options *options)
+                       const struct leat_feed_resume *resume)
 {
+    const struct leat_feed_options *options = &resume->options;
     const struct leat_group_options member = {.size = sizeof(member),
                                               .from = options->from,
                                               .value = options->value,
@@ -130,11 +131,11 @@ static int open_source(struct leat_call *call, struct leat_feed *feed,
         return leat_group_join(feed->topic, options->group, &member,
                                topic_time_left(call->deadline_ns), &feed->group, call->explanation,
                                sizeof(call->explanation));
-    if (options->bookmarks && feed->topic)
-        return leat_topic_reader_open_at(feed->topic, options->bookmarks, options->bookmark_count,
+    if (resume->bookmarks && feed->topic)
+        return leat_topic_reader_open_at(feed->topic, resume->bookmarks, resume->bookmark_count,
                                          &feed->lanes);
-    if (options->bookmarks)
-        return leat_reader_open_at(feed->client, options->log, options->bookmarks, &feed->reader);
+    if (resume->bookmarks)
+        return leat_reader_open_at(feed->client, options->log, resume->bookmarks, &feed->reader);
     if (feed->topic)
         return leat_topic_reader_open(feed->topic, from, options->value, level, &feed->lanes);
     return leat_reader_open(feed->client, options->log, from, options->value, level, &feed->reader);
@@ -148,7 +149,8 @@ static void feed_close(struct client_child *child)
 static int open_run(void *argument)
 {
     struct leat_call *call = argument;
-    const struct leat_feed_options *options = call_arguments(call);
+    const struct leat_feed_resume *resume = call_arguments(call);
+    const struct leat_feed_options *options = &resume->options;
     struct leat_feed *feed = calloc(1, sizeof(*feed));
     if (!feed)
         return LEAT_ENOMEM;
@@ -156,14 +158,14 @@ static int open_run(void *argument)
     feed->refresh_ns = client_now_ns() + REFRESH_NS;
     int rc = options->topic ? open_topic(call, feed, options->topic) : LEAT_OK;
     bool has_ends = !options->group && !(options->flags & LEAT_FEED_FOLLOW);
-    if (rc == LEAT_OK && has_ends && !options->bookmarks)
+    if (rc == LEAT_OK && has_ends && !resume->bookmarks)
         rc = open_ends(call, feed, options);
     if (rc == LEAT_OK) {
         do
-            rc = open_source(call, feed, options);
+            rc = open_source(call, feed, resume);
         while (call_retries(call, rc));
     }
-    if (rc == LEAT_OK && has_ends && options->bookmarks) /* they can add partitions */
+    if (rc == LEAT_OK && has_ends && resume->bookmarks) /* they can add partitions */
         rc = open_ends(call, feed, options);
     if (rc < 0) {
         leat_feed_close(feed);
@@ -180,31 +182,32 @@ static int open_run(void *argument)
     return LEAT_OK;
 }
 
-static bool options_are_legal(const struct leat_feed_options *options)
+static bool options_are_legal(const struct leat_feed_resume *resume)
 {
+    const struct leat_feed_options *options = &resume->options;
     if ((options->flags & ~(uint32_t)LEAT_FEED_FOLLOW) || options->reserved_word != 0 ||
         (options->group && (!options->topic || options->level > LEAT_ACK_DURABLE)))
         return false;
-    if (!options->bookmarks)
-        return options->bookmark_count == 0;
+    if (!resume->bookmarks)
+        return resume->bookmark_count == 0;
     return !options->group && options->level <= LEAT_ACK_DURABLE &&
-           (options->topic ? options->bookmark_count <= LEAT_TOPIC_PARTITIONS_MAX
-                           : options->bookmark_count == 1);
+           (options->topic ? resume->bookmark_count <= LEAT_TOPIC_PARTITIONS_MAX
+                           : resume->bookmark_count == 1);
 }
 
 int leat_feed_open_start(struct leat_client *client, const struct leat_feed_options *given,
                          uint64_t timeout_ns, struct leat_call **ret_call)
 {
-    const size_t old_bytes = offsetof(struct leat_feed_options, bookmarks);
-    struct leat_feed_options whole = {0};
-    const struct leat_feed_options *options = &whole;
+    struct leat_feed_resume whole = {0};
+    const struct leat_feed_resume *resume = &whole;
+    const struct leat_feed_options *options = &whole.options;
     struct leat_call *call;
-    if (given->size < old_bytes)
+    if (given->size < sizeof(*given))
         return LEAT_EINVAL;
-    memcpy(&whole, given, given->size < sizeof(whole) ? old_bytes : sizeof(whole));
-    if (!options_are_legal(options))
+    memcpy(&whole, given, given->size < sizeof(whole) ? sizeof(*given) : sizeof(whole));
+    if (!options_are_legal(resume))
         return LEAT_EINVAL;
-    size_t bookmarks_bytes = options->bookmark_count * sizeof(*options->bookmarks);
+    size_t bookmarks_bytes = resume->bookmark_count * sizeof(*resume->bookmarks);
     int rc = call_new(client, CALL_LOOKS, sizeof(struct open_arguments) + bookmarks_bytes, &call);
     if (rc != LEAT_OK)
         return rc;
@@ -215,15 +218,15 @@ int leat_feed_open_start(struct leat_client *client, const struct leat_feed_opti
         leat_call_close(call);
         return LEAT_EINVAL;
     }
-    copy->options = *options;
-    copy->options.topic = options->topic ? copy->topic : NULL;
-    copy->options.group = options->group ? copy->group : NULL;
-    copy->options.member = copy->member;
-    if (options->bookmarks) {
-        copy->options.bookmarks = memcpy(copy->bookmarks, options->bookmarks, bookmarks_bytes);
-        copy->options.from = LEAT_FROM_OFFSET;
+    copy->resume = whole;
+    copy->resume.options.topic = options->topic ? copy->topic : NULL;
+    copy->resume.options.group = options->group ? copy->group : NULL;
+    copy->resume.options.member = copy->member;
+    if (resume->bookmarks) {
+        copy->resume.bookmarks = memcpy(copy->bookmarks, resume->bookmarks, bookmarks_bytes);
+        copy->resume.options.from = LEAT_FROM_OFFSET;
     }
-    copy->options.level = options->level != 0 ? options->level : LEAT_ACK_DURABLE;
+    copy->resume.options.level = options->level != 0 ? options->level : LEAT_ACK_DURABLE;
     return call_begin(call, open_run, timeout_ns, ret_call);
 }
 

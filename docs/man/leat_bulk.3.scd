@@ -70,8 +70,8 @@ is none now, also during an election or a restart of the node.
 does not fit, all are at _ret_overflow_ instead. Otherwise that is NULL.
 
 *leat_feed_bookmarks* writes a bookmark for each partition, behind every record that the feed has
-returned. A feed that is opened with them in _bookmarks_ and _bookmark_count_ goes on there, as
-*leat_bookmark*(3) describes. After LEAT_EROLLBACK, its bookmarks show how far each partition has
+returned. To go on there, as *leat_bookmark*(3) describes, put them into a _struct leat_feed_resume_, and
+open the feed with its _options_, whose _size_ is that of the whole struct. After LEAT_EROLLBACK, its bookmarks show how far each partition has
 gone back. A group's feed has none.
 
 *leat_feed_commit_start* stores a member's offsets behind every record that the feed has returned.

@@ -104,9 +104,13 @@ struct leat_feed_options {
     uint32_t level; /* enum leat_ack; 0: durable, which a group always is */
     uint32_t reserved_word;
     uint64_t lease_ns; /* it and `member` are as in leat_group_options */
-    /* Not NULL: the feed goes on at these, one for each partition, instead of at `from`. See
-     * leat_topic_reader_open_at. It must be durable and have no group. A log takes exactly one. */
-    const struct leat_bookmark *bookmarks;
+};
+
+/* Options for a feed that goes on at bookmarks instead of at `from`. Set `options.size` to the size
+ * of this struct. The feed must be durable and have no group. See leat_topic_reader_open_at. */
+struct leat_feed_resume {
+    struct leat_feed_options options;
+    const struct leat_bookmark *bookmarks; /* one for each partition; NULL: it begins at `from` */
     size_t bookmark_count;
 };
 

@@ -186,7 +186,7 @@ NATIVE(topic_route)
 
 NATIVE(feed_open)
 {
-    struct leat_feed_options options = {.size = sizeof(options)};
+    struct leat_feed_options options = {.size = sizeof(struct leat_feed_resume)};
     struct connection *connection;
     struct leat_call *call;
     PyObject *owner;
@@ -200,10 +200,10 @@ NATIVE(feed_open)
         !(connection = connection_of(owner)))
         return NULL;
     options.flags = follows ? LEAT_FEED_FOLLOW : 0;
-    options.bookmark_count = (size_t)bytes / sizeof(*options.bookmarks);
-    options.bookmarks = bytes > 0 ? (const void *)bookmarks : NULL;
-    return started(owner, leat_feed_open_start(connection->client, &options, timeout_ns, &call),
-                   &call);
+    const struct leat_feed_resume resume = {options, bytes > 0 ? (const void *)bookmarks : NULL,
+                                            (size_t)bytes / sizeof(struct leat_bookmark)};
+    int rc = leat_feed_open_start(connection->client, &resume.options, timeout_ns, &call);
+    return started(owner, rc, &call);
 }
 
 NATIVE(feed_read)

@@ -53,7 +53,7 @@ impl Stream {
             let start = |client, ns, call: &mut _| {
                 let (topic_name, group_name) = (c_name(self.name())?, c_name(group.unwrap_or_default().0)?);
                 let options = sys::leat_feed_options {
-                    size: size_of::<sys::leat_feed_options>() as u32,
+                    size: size_of::<sys::leat_feed_resume>() as u32,
                     flags: if follows { sys::FEED_FOLLOW } else { 0 },
                     topic: if self.topic.is_some() { topic_name.as_ptr().cast() } else { null() },
                     group: if group.is_some() { group_name.as_ptr().cast() } else { null() },
@@ -62,12 +62,15 @@ impl Stream {
                     value,
                     level: if group.is_some() { sys::ACK_DURABLE } else { self.level as u32 },
                     lease_ns: nanoseconds(group.unwrap_or_default().1),
-                    bookmarks: if bookmarks.is_empty() { null() } else { bookmarks.as_ptr() },
-                    bookmark_count: bookmarks.len(),
                     ..Default::default()
                 };
+                let resume = sys::leat_feed_resume {
+                    options,
+                    bookmarks: if bookmarks.is_empty() { null() } else { bookmarks.as_ptr() },
+                    bookmark_count: bookmarks.len(),
+                };
                 // SAFETY: the client is open and locked, and the names and bookmarks outlive this start.
-                Ok(unsafe { sys::leat_feed_open_start(client, &options, ns, call) })
+                Ok(unsafe { sys::leat_feed_open_start(client, &resume, ns, call) })
             };
             let answer = match ready!(call::step(state, progress, Effect::Looks, &start)) {
                 Err(error) if error.is(Code::INVALID) && !bookmarks.is_empty() => Err(bookmark::refusal(&subject)),

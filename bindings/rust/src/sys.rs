@@ -119,8 +119,10 @@ declare! {
     }
     struct leat_feed_options {
         size: u32, flags: u32, topic: *const c_char, group: *const c_char, member: *const c_char, log: u32, from: u32,
-        value: u64, level: u32, reserved_word: u32, lease_ns: u64, bookmarks: *const leat_bookmark,
-        bookmark_count: usize
+        value: u64, level: u32, reserved_word: u32, lease_ns: u64
+    }
+    struct leat_feed_resume {
+        options: leat_feed_options, bookmarks: *const leat_bookmark, bookmark_count: usize
     }
     struct leat_resource {
         size: u32, flags: u32, name: [u8; 256], log: u32, partitions: u32, replicas: u32, entry_bytes_max: u32,
@@ -204,7 +206,7 @@ unsafe extern "C" {
     pub fn leat_topic_open_start(client: Handle, name: &[u8; 256], ns: u64, call: &mut Handle) -> i32;
     pub fn leat_topic_refresh_start(topic: Handle, ns: u64, call: &mut Handle) -> i32;
     pub fn leat_topic_close(topic: Handle);
-    pub fn leat_feed_open_start(client: Handle, options: &leat_feed_options, ns: u64, call: &mut Handle) -> i32;
+    pub fn leat_feed_open_start(client: Handle, options: &leat_feed_resume, ns: u64, call: &mut Handle) -> i32;
     pub fn leat_feed_close(feed: Handle);
     pub fn leat_feed_read_into(
         feed: Handle,

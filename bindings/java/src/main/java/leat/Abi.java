@@ -129,6 +129,9 @@ final class Abi {
         int VALUE = 40;
         int LEVEL = 48;
         int LEASE_NS = 56;
+    }
+
+    interface FeedResume {
         int BOOKMARKS = 64;
         int BOOKMARK_COUNT = 72;
         int SIZEOF = 80;

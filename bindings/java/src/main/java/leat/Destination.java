@@ -77,8 +77,8 @@ public abstract sealed class Destination permits Log, Topic {
             throw Bookmarks.durableOnly();
         }
         try (Scope arena = new Scope()) {
-            Memory options = arena.allocate(Abi.FeedOptions.SIZEOF);
-            options.setInt(Abi.FeedOptions.SIZE, Abi.FeedOptions.SIZEOF);
+            Memory options = arena.allocate(Abi.FeedResume.SIZEOF);
+            options.setInt(Abi.FeedOptions.SIZE, Abi.FeedResume.SIZEOF);
             options.setInt(Abi.FeedOptions.FLAGS, flags);
             options.setLong(Abi.FeedOptions.TOPIC, topic == null ? 0 : arena.name(name).address());
             options.setLong(Abi.FeedOptions.GROUP, group == null ? 0 : arena.name(group).address());
@@ -89,8 +89,8 @@ public abstract sealed class Destination permits Log, Topic {
             options.setLong(Abi.FeedOptions.LEASE_NS, leaseNs);
             if (resumed != null) {
                 Memory all = arena.allocate(resumed.bytes.length).put(0, ByteBuffer.wrap(resumed.bytes));
-                options.setLong(Abi.FeedOptions.BOOKMARKS, all.address());
-                options.setLong(Abi.FeedOptions.BOOKMARK_COUNT, resumed.count());
+                options.setLong(Abi.FeedResume.BOOKMARKS, all.address());
+                options.setLong(Abi.FeedResume.BOOKMARK_COUNT, resumed.count());
             }
             return Call.run(connection, Call.Effect.LOOKS,
                 (client, ns, call) -> Native.FEED_OPEN_START.call(client, options.address(), ns, call)).handle();
