@@ -4,7 +4,7 @@ import os
 import sys
 
 from gateways import PATIENCE, Gateway, check, run_gateway_tests
-from cluster import Cluster, library, skip_unless_root
+from cluster import LEVEL_1, Cluster, library, skip_unless_root
 from members import MIB, ask, refused, run, settings, until
 from resp import Client, Error, expect
 from test_service import counter
@@ -86,7 +86,7 @@ def within_a_quota(cluster: Cluster) -> None:
 
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([
-        ("a retention destroys no state, whenever it is set", retention_destroys_nothing, settings(1) | SIZES),
+        ("a retention destroys no state, whenever it is set", retention_destroys_nothing, LEVEL_1 | settings(1) | SIZES),
         ("the gateways' logs are protected, and no other log", gateways_are_protected, settings(1) | SIZES),
         ("an ordinary user runs a service within quotas.disk", within_a_quota,
          settings(1, more=f"clients: {{uids: [{USER}]}}\nquotas: {{disk: 64MiB}}\n") | SIZES)]))

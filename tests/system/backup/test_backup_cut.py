@@ -7,7 +7,7 @@ import os
 import sys
 
 import folders  # noqa: F401
-from cluster import check, read_file, run_tests, skip_unless_root
+from cluster import LEVEL_1, check, read_file, run_tests, skip_unless_root
 from disks import Disks
 from members import MIB, ask, create, move, refused, run, settings, until
 from control_relay import Relay
@@ -211,7 +211,7 @@ TESTS = [
     ("bk2 a broken hold gives all logs a new cut", broken_hold, settings(1)),
     ("bk2 a full disk breaks the hold, and is backed up", full_disk, settings(1)),
     ("bk3 logs are created and deleted during a run", catalogue_changes, settings(1)),
-    ("bk6 a transaction is undecided at the cut", completions, settings()),
+    ("bk6 a transaction is undecided at the cut", completions, LEVEL_1 | settings()),
     ("a restore names a run, with or without a cut", runs, settings(1)),
 ]
 

@@ -152,6 +152,7 @@ def damaged(cluster):
     compared = run("verify", "--digest", node.data, before, code=5)
     check(b"log 1, default: equal in 2 directories" in compared and b"log 2, orders: equal" not in compared, str(compared))
     names = [json.loads(line) for line in run("inspect", node.data, "--logs", "--json").splitlines()]
+    names = [row for row in names if "replicas" not in row]  # the placements have rows of their own
     check([(log["log"], log["name"]) for log in names] == [(0, "catalogue"), (1, "default"), (2, "orders")], str(names))
     path = sorted(glob.glob(os.path.join(node.data, "w0", "log-2.*", "*.segment")))[0]
     with open(path, "r+b") as file:

@@ -136,7 +136,7 @@ def line_endings(cluster):
     frames = [json.loads(line) for line in leat(node, f"inspect {node.data} --frames --json").splitlines()]
     batches = [frame["sequence"] for frame in frames
                if frame["type"] == "record" and frame["log"] == 1 and frame["offset"] < 8]
-    check(batches == [1, 1, 2, 2] * 2, f"each input is two batches of two: {batches}")
+    check(batches == [1, 2] * 2, f"each input is two batches, in a frame each: {batches}")
 
 
 def saved_lines(cluster):
