@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "read/reader_private.h"
+#include "read/void_marker.h"
 
 /* ---- one frame ---- */
 
@@ -570,6 +571,7 @@ static int reader_next(struct leat_reader *reader, struct leat_record *ret_recor
         if (!ret_record && reader->value < frame.offset)
             reader->value = frame.offset; /* for leat_reader_offset */
         reader->is_keyed = frame.type_flags & LEAT_FRAME_FLAG_KEYED;
+        reader_note_void(reader, &frame);
         if (frame.type_flags & LEAT_FRAME_FLAG_COMPRESSED)
             rc = reader_enter_compressed(reader, &frame);
     }

@@ -207,13 +207,14 @@ class Service:
         self.do("snapshot")
         return self.control()["snapshots"][-1]
 
-    def void_output(self):
+    def void_output(self, before=lambda: None):
         """Has an operator void the output of two commands. No process may run. Returns its first and last offset."""
         process, offset = self.serve(), self.append(b"clock")
         last = self.append(b"tell void")
         until(lambda: any(output.command == last for output in self.outputs()), "the output")
         first = next(output.offset for output in self.outputs() if output.command == offset)
         process("stop")
+        before()
         self.start().becomes("halted")("stop")
         self.do("resume", "--accept-loss")
         return first, self.outputs()[-1].offset

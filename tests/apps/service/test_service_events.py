@@ -65,5 +65,17 @@ def it_reports_void_output(cluster):
     same(printed(service, "--from", marker + 1), [], "the events behind it")
 
 
+def hi1_a_lost_void_marker_makes_a_reader_start_over(cluster):
+    service, dest, place = Service(cluster), f"{cluster.dir}/backup", ("--bookmark", f"{cluster.dir}/place")
+    first, marker = service.void_output(before=lambda: run(service.node, "backup", dest, "--service", service.name))
+    same(json.loads(printed(service, *place, "--json", code=1)[-2])["void_offset"], first, "the marker")
+    same(printed(service, *place), [], "the events behind it")
+    service.do("rm", "--yes", "--force")
+    run(service.node, "restore", dest, "--service", service.name)
+    said = run(service.node, "service", "events", service.name, *place, code=1).stderr.decode()
+    check(first < marker and "from offset 0" in said, f"the events from {first} on count again: {said}")
+
+
 if __name__ == "__main__":
-    main((it_prints_events_and_resumes, nodes(1)), (it_reports_void_output, nodes(1)))
+    main((it_prints_events_and_resumes, nodes(1)), (it_reports_void_output, nodes(1)),
+         (hi1_a_lost_void_marker_makes_a_reader_start_over, nodes(1)))
