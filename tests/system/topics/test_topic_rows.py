@@ -87,6 +87,8 @@ def envelopes(cluster):
     got = [(row.get("key"), row["data"], row.get("create_time_ns")) for row in records(node)]
     check(got == [("a", None, 17 * 10 ** 17), ("b", "\n", 17 * 10 ** 17), (None, "plain\n", None)], f"{got}")
     check(run(node, "tail", "--key-separator", ":", "--null", "-").stdout == b"a:-\nb:\nplain\n", "the null mark")
+    run(node, "append", "--key", "c", "--null", "-", data=b"\xef\xbb\xbf-\r\n")
+    check(records(node)[-1]["data"] is None, "the null mark behind a byte order mark")
 
 
 def a_recovery_draws_history_ids(cluster):

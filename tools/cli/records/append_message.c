@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text/line.h"
 #include "dataplane/clock.h"
 #include "records/leat_append.h"
 
@@ -52,11 +53,15 @@ int append_message_check(struct append_run *run, const struct cli_common *common
     return cli_key_separator(common, &run->key_separator);
 }
 
-/* A line's ending does not count. */
+/* A line's ending and a byte order mark before it do not count. */
 static bool is_null_mark(const struct append_run *run, const char *value, size_t length)
 {
     if (run->input.cut == CLI_LINES && length > 0 && value[length - 1] == '\n')
         length -= length > 1 && value[length - 2] == '\r' ? 2 : 1;
+    if (run->input.cut == CLI_LINES && value == run->input.record && leat_has_bom(value, length)) {
+        value += LEAT_BOM_BYTES;
+        length -= LEAT_BOM_BYTES;
+    }
     return run->null_mark && length == strlen(run->null_mark) &&
            memcmp(value, run->null_mark, length) == 0;
 }
