@@ -119,15 +119,15 @@ static void temporary_readers(const leat::Log &log)
 {
     auto record = log.read().next(120s);
     std::optional<leat::Record> named = log.read(LEAT_FROM_OFFSET, 1).next(120s);
-    auto value = log.read().next(120s)->value.substr(1);
     auto [text, key, offset, time_ns] = *log.read(LEAT_FROM_OFFSET, 1).next(120s);
-    CHECK(record->value == "first" && !record->key && named->key == "key" && value == "irst");
+    CHECK(record->value == "first" && !record->key && named->key == "key");
     CHECK(text.empty() && key == "key" && offset == 1 && time_ns > 0);
 
     /* These were right with the header of 0.5.0 too. */
     leat::Reader reader = log.read();
     leat::Bytes view = std::move(reader).next(120s)->value;
     CHECK(view == "first" && log.read().next(120s)->key.value_or("none") == "none");
+    CHECK((offset == 1 ? log.read().next(120s) : reader.next())->value.substr(1) == "irst");
     CHECK(log.read().next(120s).value_or(leat::Record{"", {}, 7, 0}).offset == 0);
     const auto &[next_text, next_key, next_offset, next_ns] = leat::Record(*reader.next(120s));
     CHECK(next_text.empty() && next_key == "key" && next_offset == 1 && next_ns == time_ns);

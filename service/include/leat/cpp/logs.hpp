@@ -34,20 +34,6 @@ struct Record {
     }
 };
 
-/** What a temporary reader gives. Its bytes last as long as any copy of it, also as a Record. */
-struct OwnedRecord : Record {
-    /** Copies the bytes. */
-    OwnedRecord(const Record &record = {}) : Record(record), value(record.value), key(record.key)
-    {
-        Record::value = value;
-        Record::key = key;
-        owner = std::make_shared<std::pair<OwnedBytes, std::optional<OwnedBytes>>>(value, key);
-    }
-
-    OwnedBytes value;
-    std::optional<OwnedBytes> key;
-};
-
 /** Follows one log, in order and without gaps. */
 class Reader
 {
@@ -70,11 +56,15 @@ class Reader
                       record.offset, record.time_ns};
     }
     /** A temporary reader gives a copy of the record. */
-    std::optional<OwnedRecord> next(Duration timeout = {}) &&
+    std::optional<Record> next(Duration timeout = {}) &&
     {
-        std::optional<OwnedRecord> record(next(timeout));
-        copy_ = record ? record->owner : nullptr;
-        return record;
+        const std::optional<Record> view = next(timeout);
+        if (!view)
+            return view;
+        const auto bytes = std::make_shared<std::pair<std::string, std::optional<std::string>>>(
+            view->value, view->key);
+        copy_ = bytes;
+        return Record{bytes->first, bytes->second, view->offset, view->time_ns, bytes};
     }
     /** The offset of the record that next() would give. */
     std::uint64_t offset() const
@@ -290,16 +280,9 @@ class Client
 
 template <> struct std::tuple_size<leat::Record> : std::integral_constant<std::size_t, 4> {
 };
-template <> struct std::tuple_size<leat::OwnedRecord> : std::tuple_size<leat::Record> {
-};
 template <std::size_t index> struct std::tuple_element<index, leat::Record> {
     using type =
         tuple_element_t<index, tuple<leat::Bytes, optional<leat::Bytes>, uint64_t, uint64_t>>;
-};
-template <std::size_t index> struct std::tuple_element<index, leat::OwnedRecord> {
-    using type =
-        tuple_element_t<index,
-                        tuple<leat::OwnedBytes, optional<leat::OwnedBytes>, uint64_t, uint64_t>>;
 };
 
 #endif
