@@ -47,7 +47,29 @@ def hi5_tokens_and_revisions_rise_across_a_restore(cluster: Cluster) -> None:
     expect(client("LEAT.UNLOCK", "first", first), 1)
 
 
+def hi5_a_read_sees_the_jump_before_any_write(cluster: Cluster) -> None:
+    """The keyspace has no lease and no time to live, because those make a gateway append at its start."""
+    node, path = cluster.start(), f"{cluster.dir}/backup"
+    create(node, "kv")
+    gateway = Gateway(node, "kv").start()
+    client = Client(gateway.port)
+    expect([client("LEAT.UPGRADE", 4), client(*GUARD, "yes"), client("SET", "key", "kept")], [4, "OK", "OK"])
+    run(node, "backup", path)
+    client("SET", "key", "lost")
+    watched = client("LEAT.REVISION")
+    for begins_with_watch in True, False:
+        gateway.stop()
+        run(node, "log", "rm", "kv", "--yes")
+        run(node, "restore", path, "--log", "kv")
+        client = Client(gateway.start().port)
+        if begins_with_watch:
+            expect(client("LEAT.WATCH", "", watched, "WAIT", 60000).split()[0], "TRIMMED")
+        check((revision := client("LEAT.REVISION")) > watched, f"the revision {revision} follows {watched}")
+        expect([client("GET", "key"), client("LEAT.REVISION")], ["kept", revision])
+        watched = revision
+
+
 if __name__ == "__main__":
-    sys.exit(run_gateway_tests([("hi5 tokens and revisions rise across a restore",
-                                 hi5_tokens_and_revisions_rise_across_a_restore,
-                                 settings(1) | {"feature_level": 7})]))
+    sys.exit(run_gateway_tests([(test.__name__.replace("_", " "), test, settings(1) | {"feature_level": 7})
+                                for test in (hi5_tokens_and_revisions_rise_across_a_restore,
+                                             hi5_a_read_sees_the_jump_before_any_write)]))

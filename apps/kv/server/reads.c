@@ -29,6 +29,13 @@ void reads_resume(void *state)
     queued_end = &session->next_queued;
 }
 
+/* HI5. Only a record can raise the revisions, so reads are logged until one has. */
+static bool jump_is_due(void)
+{
+    uint64_t history = kv.store->forks.is_guarded ? batch_history() : 0;
+    return history != 0 && history != kv.store->forks.history;
+}
+
 static void session_serve(struct session *session, const struct call *blank)
 {
     static struct text arguments[ANY];
@@ -42,13 +49,14 @@ static void session_serve(struct session *session, const struct call *blank)
             return;
         }
         const struct order order = {call.code, call.db, call.arguments, call.count};
-        if (session->logged == 0)
+        bool is_logged = session->logged > 0 || jump_is_due();
+        if (!is_logged)
             command_run(&call);
         if (kv.store->error != LEAT_OK) {
             gateway_fail("cannot run a script: %s", leat_error_text(kv.store->error));
             return;
         }
-        if (session->logged > 0 || call.met_due)
+        if (is_logged || call.met_due)
             batch_add(session, &order);
         else
             waiter_conclude(session, &call);
