@@ -3,6 +3,7 @@
  * InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn and EndTxn. Each is one command.
  */
 #include "api/request.h"
+#include "partition/owner.h"
 
 #define MARKERS_MS 1000 /* that a request waits for a transaction's markers */
 
@@ -93,8 +94,15 @@ void handle_add_partitions_to_txn(struct request *request,
         return;
     }
     POOL_ARRAY(&request->pool, command.partitions, listing.count);
-    for (size_t i = 0; i < listing.count; i++)
+    const int64_t deadline_ms = kafka.now_ms + (int64_t)kafka.options.lease_ms;
+    for (size_t i = 0; i < listing.count; i++) {
+        /* A partition's new history aborts the transactions that have it already (HI7). */
+        if (!history_await(listing.items[i].partition, deadline_ms)) {
+            listing_end(&listing, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+            return;
+        }
         command.partitions[i] = listing.items[i].partition->key;
+    }
     listing_end(&listing, txn_run(request, COMMAND_TXN_ADD, &command, 2).error);
 }
 

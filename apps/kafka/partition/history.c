@@ -2,8 +2,8 @@
  *
  * A partition's log can get a new history, in which offsets name other records (CT4). Its owner
  * then finds how much of the former history is left, and lowers the groups' offsets to that. Until
- * it has, no coordinator gives or takes an offset of the partition (HI7 in
- * docs/internals/bookmarks.md). Tests: tests/apps/kafka/test_forks.py.
+ * it has, no coordinator gives or takes an offset of the partition, or adds it to a transaction
+ * (HI7 in docs/internals/bookmarks.md). Tests: tests/apps/kafka/test_forks.py.
  */
 #include "partition/owner.h"
 

@@ -64,7 +64,13 @@ def hi7_groups_go_back_to_the_fork(cluster: Cluster) -> None:
     equal(scene.offsets(plain, "ahead", "behind") + scene.offsets(twice, "ahead"), [28, 20, 0])
     equal(only(scene.brokers("offset_commit", group="own", topics=one(pending, offset=80))).error,
           "COORDINATOR_LOAD_IN_PROGRESS")
+    fresh = Producer(scene.brokers)  # the new history must not abort a transaction that begins in it
+    topics = [{"name": pending, "partitions": [0]}]
+    equal(only(fresh.connection("add_partitions_to_txn", **fresh.who, topics=topics)).error,
+          "COORDINATOR_LOAD_IN_PROGRESS")
     equal((producer.end(True), scene.offsets(pending, "late")), ("OK", [28]))
+    fresh.write(scene.brokers.leader(pending), b"new")
+    equal(fresh.end(True), "OK")
 
 
 def hi7_without_a_fork_the_times_tell(cluster: Cluster) -> None:
