@@ -41,7 +41,7 @@ man_pages = {
     'log_end_start', 'topic_open_start', 'topic_refresh_start'],
   'leat_admin.3': ['default_socket', 'logs_grants',
     'logs_version',
-    'version', 'free', 'placements', 'admin_start'],
+    'version', 'free', 'placements', 'admin_start', 'topic_describe_within'],
   'leat_bulk.3': ['bulk_append', 'bulk_route', 'bulk_commit_start', 'feed_open_start', 'feed_close', 'feed_read',
     'feed_read_into', 'feed_renew_start',
     'feed_commit_start', 'feed_rewind', 'feed_partitions', 'feed_bookmarks'],

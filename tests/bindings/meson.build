@@ -30,8 +30,11 @@ foreach compiler : ['go1.23', 'go1.26', 'rust1.85', 'rust1.95']
   test('bindings ' + compiler, python, args: [files('test_binding.py'), compiler, 'short'], depends: binding_depends,
     env: system_env, protocol: 'tap', timeout: 900, suite: ['system', 'unsanitized', 'slow'])
 endforeach
-test('bindings c++', python, args: files('test_cpp.py'), depends: binding_depends, env: system_env, protocol: 'tap',
-  timeout: 400, priority: 6, suite: ['system', 'unsanitized'])
+foreach stage : ['short', 'slow']
+  test('bindings c++' + (stage == 'slow' ? ', slow' : ''), python, args: files('test_cpp.py'), depends: binding_depends,
+    env: {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0', 'LEAT_TEST_STAGE': stage}, protocol: 'tap',
+    timeout: 400, priority: 6, suite: ['system', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
+endforeach
 test('bindings together', python, args: files('test_together.py'), depends: binding_depends,
   env: system_env, protocol: 'tap', timeout: 400, suite: ['system', 'unsanitized'])
 test('bindings python, versions', python, args: files('test_python_versions.py'), depends: binding_depends,
