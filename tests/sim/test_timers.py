@@ -112,7 +112,7 @@ CASES = [
     feature("transactions one at a time", "txn_published", 1.2, **TRANSACTIONS, appends=400, in_flight=1, clients=8),
     feature("transactions with conditions", "txn_published txn_aborted", txn_ppm=1000000, txn_condition_ppm=300000,
             logs=4, clients=3, appends=3000, in_flight=16),
-    feature("topics, groups and compaction", "compactions feed_records", 1.5, stream_ms=100000, safety_ms=1000),
+    feature("topics, groups and compaction", "compactions feed_records", 1.5, stream_ms=100000, safety_ms=3000),
     feature("trims", "trimmed followed", trim_ms=10, payload_bytes=4000, safety_ms=300, readers=2),
     feature("tail caches", "caches followed", 1.3, joiners=2, readers=4, clients=5, payload_bytes=4000),
     feature("client nodes", "caches followed", 1.25, client_nodes=2, clients=2, readers=2, appends=10000,
