@@ -12,7 +12,7 @@ from pathlib import Path
 from test_jobs import matches
 
 BENCHMARKS = "bench/compare/*", "bench/*.py", "bench/*.sh"
-FOR_THE_BUILD = "bench/logbench/*", "*meson.build"
+FOR_THE_BUILD = "bench/logbench/*", "*meson.build", "*.[ch]"
 HIDDEN = "*.md", "*.scd", "*.svg", "*.png", *BENCHMARKS
 # The files that a job asks for, by the patterns of its name.
 READS = {

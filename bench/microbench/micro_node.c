@@ -196,8 +196,11 @@ static void create(unsigned index, uint32_t log_id)
     struct leat_uuid boot_id;
     struct node_worker *worker = node.workers[index];
     static const struct log_placement on_founders;
-    struct node_command command = {
-        .kind = NODE_COMMAND_LOG_CREATE, .log_id = log_id, .placement = &on_founders};
+    static const struct leat_history none;
+    struct node_command command = {.kind = NODE_COMMAND_LOG_CREATE,
+                                   .log_id = log_id,
+                                   .placement = &on_founders,
+                                   .history = &none};
     command.change.row = (struct leat_catalogue_row){.log_id = log_id,
                                                      .generation = 1,
                                                      .flags = LEAT_BASE_ACCEPTS_REPLICATED,

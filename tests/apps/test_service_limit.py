@@ -86,7 +86,8 @@ def within_a_quota(cluster: Cluster) -> None:
 
 if __name__ == "__main__":
     sys.exit(run_gateway_tests([
-        ("a retention destroys no state, whenever it is set", retention_destroys_nothing, LEVEL_1 | settings(1) | SIZES),
+        ("a retention destroys no state, whenever it is set", retention_destroys_nothing,
+         LEVEL_1 | settings(1) | SIZES),
         ("the gateways' logs are protected, and no other log", gateways_are_protected, settings(1) | SIZES),
         ("an ordinary user runs a service within quotas.disk", within_a_quota,
          settings(1, more=f"clients: {{uids: [{USER}]}}\nquotas: {{disk: 64MiB}}\n") | SIZES)]))

@@ -125,10 +125,11 @@ static void temporary_readers(const leat::Log &log)
 
     /* These were right with the header of 0.5.0 too. */
     leat::Reader reader = log.read();
+    CHECK((offset == 1 ? log.read().next(120s) : reader.next())->value.substr(1) == "irst");
     leat::Bytes view = std::move(reader).next(120s)->value;
     CHECK(view == "first" && log.read().next(120s)->key.value_or("none") == "none");
-    CHECK((offset == 1 ? log.read().next(120s) : reader.next())->value.substr(1) == "irst");
     CHECK(log.read().next(120s).value_or(leat::Record{"", {}, 7, 0}).offset == 0);
+    /* NOLINTNEXTLINE(bugprone-use-after-move): nothing was moved */
     const auto &[next_text, next_key, next_offset, next_ns] = leat::Record(*reader.next(120s));
     CHECK(next_text.empty() && next_key == "key" && next_offset == 1 && next_ns == time_ns);
 }
@@ -220,6 +221,7 @@ static void call_and_query(const std::string &name)
     auto answer = leat::Caller(name, options).query("").substr(1);
     CHECK(reply == "10003" && answer == "0003");
     caller = leat::Caller(name, options);
+    /* NOLINTNEXTLINE(bugprone-dangling-handle): the caller keeps the bytes too */
     leat::Bytes view = std::move(caller).call("d");
     CHECK(view == "10004");
 }

@@ -12,7 +12,7 @@ import threading
 
 import folders  # noqa: F401
 from cluster import BUILD, CALM, LEAT, LEVEL_1, PATIENCE, check, run_tests, skip_unless_root, write_file
-from members import ask, by_id, create, refused, run, settings, spawn, until, view
+from members import ask, by_id, create, refused, run, settings, spawn, until
 
 HERE = os.path.join(BUILD, "tests", "system")
 SMALL = "--segment", "1MiB", "--arena", "2MiB"
