@@ -4,6 +4,7 @@
  */
 #include "bookmarks.h"
 
+#include "base/compare.h"
 #include "bookmark/bookmark_private.h"
 #include "check.h"
 #include "cluster.h"
@@ -132,8 +133,11 @@ void bookmarks_audit(unsigned node, uint32_t log)
         if (kept[log][i].offset > 0)
             bookmark_audit(client, log, &kept[log][i]);
     }
+    /* A quorum that survives keeps uncommitted records too. The ledger has none at their offsets.
+     */
+    uint64_t committed = ledger.logs[log].record_count;
     if (client && leat_log_info(client, log, &info) == LEAT_OK && info.previous_history != 0 &&
-        prefix_of(client, log, info.fork_offset) == PREFIX_LOST)
+        prefix_of(client, log, least(info.fork_offset, committed)) == PREFIX_LOST)
         world_fail("HI3", "log %u forks at offset %lu, and has other records below that", log,
                    (unsigned long)info.fork_offset);
     leat_detach(client);
