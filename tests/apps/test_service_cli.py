@@ -10,7 +10,8 @@ from typing import Any
 
 from test_service_guard import ADMIN, CALLER, USERS, create
 from brokers import equal, nodes
-from cluster import BUILD, PATIENCE, Cluster, Node, as_user, check, must_run, read_file, run_tests, skip_unless_root
+from cluster import (BUILD, LEVEL_1, PATIENCE, Cluster, Node, as_user, check, must_run, read_file,
+                     run_tests, skip_unless_root)
 from fake_store import FakeStore
 from gateways import free_port
 from members import MIB, ask, placement, refused, run, spawn, until
@@ -212,4 +213,4 @@ if __name__ == "__main__":
     sys.exit(run_tests([*((test.__name__.replace("_", " "), test, SETTINGS)
                           for test in (a_service_lives, interrupted_changes_complete, faults_are_shown_and_mended,
                                        a_stuck_process_and_a_loss, tiered_commands_replay)),
-                        ("users have rights and quotas", users_have_rights_and_quotas, SETTINGS)]))
+                        ("users have rights and quotas", users_have_rights_and_quotas, LEVEL_1 | SETTINGS)]))
