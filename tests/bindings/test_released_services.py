@@ -56,12 +56,13 @@ def released_scenarios(release):
 
 
 def an_operator_closes_its_session(cluster, program):
-    """A binding reports every close that is not the caller's as an expiry. The C program tests for one code."""
+    """A binding of 0.4.0 reports every close but the caller's as an expiry. Its C program tests for one code."""
+    key = "operator" if sys.argv[2] != "03b9be44" else "closed" if sys.argv[1] == "c" else "expired"
     service = Service(cluster, language=program)
     both = service.caller(within=service.serve())
     service.do("close", both.session)
     same(both.hears(), "ended", "the news")
-    same(service.events("closed" if sys.argv[1] == "c" else "expired", 1), [str(both.session)], "the closed sessions")
+    same(service.events(key, 1), [str(both.session)], "the closed sessions")
 
 
 def main():
