@@ -30,7 +30,9 @@ JOBS = {
 }
 # Its assertions of a refusal or a wrong result that was corrected since. Only these are replaced, so the rest of their
 # subtests runs. Each row has the reason, the file, the old text and the new one.
-CORRECTED: list[tuple[str, str, str, str]] = []
+CORRECTED: list[tuple[str, str, str, str]] = [
+    ("version 4 of the keyspace exists now", "test_kv_features.py", f'UPGRADE, b"4", bytes(16))){rest}',
+     f'UPGRADE, b"5", bytes(16))){rest}') for rest in (",", "\n")]
 
 
 def unpack(folder: Path) -> None:
