@@ -1,14 +1,14 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Runs one of the gates beside meson's tests, and writes what came of it as one JSON object: what was
-counted, what failed, and how to see that again. tools/test.sh and tools/soak.py call it.
+counted, what failed, and how to see that again. tools/test_run.py calls it.
 
   gates.py sim --build DIR --count 1000      so many seeds of the simulator; a fresh first one, printed
   gates.py planted --build DIR               hunts every planted bug; the build must be up to date
   gates.py chaos --build DIR --minutes 1     a quarter of the rows; which one, the seed says (--all-rows: all)
   gates.py fuzz --build DIR --seconds 10     every fuzz target; DIR is the build for fuzzing
 
-Exit status: 0 all passed, 1 something failed, 2 usage; 130, 143: a signal ended it.
+Exit status: 0 all passed, 1 something failed, 2 usage; 130, 143: a signal ended it, and nothing had failed.
 """
 import argparse
 import collections
@@ -50,12 +50,9 @@ END_SECONDS = 120  # for a child that was told to end, to undo what it began
 
 
 class Child:
-    """A command whose output is taken line by line. When a signal asks for the end, or its time is over, it is
+    """A command whose output is taken line by line. When a signal asks for the end, it is
     told, and gets the time to undo what it began; what is then left of its process group is killed."""
-    current = None
     stopped_by = 0  # the signal
-    deadline = None  # of all that runs, by the monotonic clock
-    late = False  # one was told to end since its time was over
 
     def __init__(self, command, take=None, env=None):
         self.out, self.words, self.take = [], collections.deque(maxlen=WORDS_KEPT), take
@@ -78,29 +75,17 @@ class Child:
             self.words.append(line.rstrip("\n"))
             print(line, end="", file=sys.stderr, flush=True)
 
-    @classmethod
-    def allow(cls, seconds):
-        """What runs from now on may take so long together."""
-        cls.deadline, cls.late = time.monotonic() + seconds, False
-
-    @classmethod
-    def must_end(cls):
-        cls.late |= cls.deadline is not None and time.monotonic() > cls.deadline
-        return bool(cls.stopped_by or cls.late)
-
     def finish(self):
         """Returns the exit status, all lines taken."""
-        Child.current = self
         told = 0
         while self.process.poll() is None and not (told and time.monotonic() - told > END_SECONDS):
-            if not told and Child.must_end():
+            if not told and Child.stopped_by:
                 told = time.monotonic()
                 self.process.terminate()
             try:
                 self.process.wait(0.5)
             except subprocess.TimeoutExpired:
                 pass
-        Child.current = None
         try:
             os.killpg(self.process.pid, signal.SIGKILL)
         except ProcessLookupError:
@@ -122,9 +107,7 @@ class Record:
 
     def __init__(self, name, command, unit):
         self.name, self.command, self.unit = name, shlex.join(command), unit
-        self.began, self.passed = time.time(), 0
-        self.failed, self.skipped, self.rows, self.counts, self.figures = [], [], [], {unit: 0}, {}
-        self.cut_short = ""  # why less was run than there is
+        self.passed, self.failed, self.skipped, self.rows, self.counts = 0, [], [], [], {unit: 0}
 
     def count(self, passed):
         self.counts[self.unit] += 1
@@ -135,14 +118,10 @@ class Record:
 
     def close(self, child, code):
         """A command that failed without saying at what has failed all the same; one that was stopped has not."""
-        if Child.late:
-            self.cut_short = "its time was over"
-        if code != 0 and not self.failed and not Child.stopped_by and not Child.late:
+        if code != 0 and not self.failed and not Child.stopped_by:
             self.failure(f"exit status {code}", child.words or child.out)
-        return {"gate": self.name, "command": self.command, "unit": self.unit, "passed": self.passed,
-                "failed": self.failed, "skipped": self.skipped, "counts": self.counts, "figures": self.figures,
-                "rows": self.rows, "stopped": bool(Child.stopped_by), "cut_short": self.cut_short,
-                "seconds": round(time.time() - self.began, 1)}
+        return {"gate": self.name, "command": self.command, "passed": self.passed, "failed": self.failed,
+                "skipped": self.skipped, "counts": self.counts}
 
 
 def fresh_seed():
@@ -176,7 +155,7 @@ def sim(name, build, count, first=None, jobs=2, options=(), program="leat-sim", 
     command = [*program, "--seed", str(first), "--seeds", str(count), "--jobs", str(jobs), "--max",
                str(SIM_FAILURES_MAX)]
     record = Record(name, command, "seeds")
-    sums = dict.fromkeys(("events", "appends", "acked", "virtual_s", "halted"), 0)
+    sums = dict.fromkeys(("events", "appends", "acked", "virtual_s"), 0)
     injected = collections.Counter()  # by row of the fault catalogue
     met = collections.Counter()  # each fault by its name, and what the runs reached
 
@@ -207,9 +186,8 @@ def sim(name, build, count, first=None, jobs=2, options=(), program="leat-sim", 
     for row in record.rows:
         sim_failure(record, [*program, "--seed", str(row["seed"])], row, build)
     del injected["-"]
-    if missed:
+    if missed and not Child.stopped_by:
         record.failure(f"never met: {', '.join(missed)}")
-    record.figures.update(sums, first_seed=first, injected=injected)
     print(f"{name}: injected {', '.join(f'{row} {times}' for row, times in injected.items())}")
     print(f"{name}: {record.counts['seeds']} seeds, {len(record.failed)} failed, {sums['appends']} appends "
           f"({sums['acked']} acknowledged), {sums['events']} events, {sums['virtual_s'] / 3600:.2f} simulated hours",
@@ -241,9 +219,8 @@ def planted(name, build, options, jobs=2):
 
     def take(line):
         row = json.loads(line)
-        if row["broken"] and (Child.stopped_by or Child.late):
+        if row["broken"] and Child.stopped_by:
             return  # so it was, by who ended it
-        record.rows.append(row)
         record.count(row["caught"])
         if not row["caught"]:
             record.failure(f"{row['bug']}: {row['broken'] or 'not caught'}",
@@ -251,7 +228,6 @@ def planted(name, build, options, jobs=2):
 
     child = Child([*command, "--json"], take)
     code = child.finish()
-    record.figures.update(caught=record.passed)
     print(f"{name}: {record.passed} of {record.counts['bugs']} planted bugs caught", flush=True)
     return record.close(child, code)
 
@@ -269,7 +245,6 @@ def chaos(name, build, minutes, seed=None, all_rows=False):
     rows = chaos_rows(seed, all_rows)
     command = [*CHAOS, "--seed", str(seed), "--minutes", f"{minutes:g}", "--row", *rows]
     record = Record(name, [f"LEAT_BUILD={build}", *command], "rows")
-    record.figures["seed"] = seed
     if os.geteuid() != 0:
         record.skipped.append([name, "needs root"])
         print(f"{name}: skipped, needs root", flush=True)
@@ -292,7 +267,7 @@ def chaos(name, build, minutes, seed=None, all_rows=False):
     record.counts["rows"] = len({row["row"] for row in record.rows})  # one that is played on both file systems is one
     record.passed = record.counts["rows"] - len({row["row"] for row in record.rows if row["result"] != "ok"})
     print(f"{name}: {record.passed} of {record.counts['rows']} rows passed", flush=True)
-    if record.counts["rows"] < len(rows) and not Child.stopped_by and not Child.late:
+    if record.counts["rows"] < len(rows) and not Child.stopped_by:
         record.failure(f"{record.counts['rows']} rows ran of {len(rows)} at least", child.words)
     return record.close(child, code)
 
@@ -306,7 +281,7 @@ def fuzz(name, build, seconds, jobs=2, keep=None, seed=None):
     try:
         record.rows = json.loads("\n".join(child.out))["targets"]
     except ValueError:
-        if not Child.stopped_by and not Child.late:
+        if not Child.stopped_by:
             record.failure("no table was printed", child.words)
     for row in record.rows:
         record.count(row["passed"])
@@ -314,7 +289,6 @@ def fuzz(name, build, seconds, jobs=2, keep=None, seed=None):
         if not row["passed"]:
             again = f"{os.path.join(build, 'tests', 'fuzz', 'fuzz_' + row['target'])} {row['input'] or ''}".strip()
             record.failure(f"{row['target']}: {row['result']}", child.words, again)
-    record.figures.update(executions=sum(row["executions"] for row in record.rows))
     return record.close(child, code)
 
 
@@ -326,13 +300,14 @@ def arguments():
     parser.add_argument("--name", help="in the sums (default: the gate's)")
     parser.add_argument("--count", type=int, default=1000, metavar="N", help="seeds of the simulator")
     parser.add_argument("--rounds", type=int, default=1, help="of --count seeds at most, until they have met all they must")
-    parser.add_argument("--seed", type=int, help="the first one of the simulator, the one of chaos or fuzz (default: fresh)")
+    parser.add_argument("--seed", type=int, help="the first one of sim or planted, the one of chaos or fuzz (default: fresh; 1 for planted)")
     parser.add_argument("--simulator", default="leat-sim", metavar="NAME",
                         help="of the build's tests/sim: leat-sim, leat-sim-small-ring, leat-sim-few-sessions")
     parser.add_argument("--profile", metavar="NAME", help="the simulator's (default: its own default)")
     parser.add_argument("--minutes", type=float, default=1, help="of load, all rows of chaos together")
     parser.add_argument("--all-rows", action="store_true")
     parser.add_argument("--seconds", type=int, default=10, help="for each fuzz target")
+    parser.add_argument("--keep", metavar="DIR", help="for the inputs that fail a fuzz target")
     parser.add_argument("--jobs", type=int, default=2)
     given = parser.parse_args()
     if min(given.count, given.rounds, given.seconds, given.jobs) < 1 or not given.minutes > 0:
@@ -347,16 +322,14 @@ def main():
     signal.signal(signal.SIGTERM, on_signal)
     run = {"sim": lambda: sim(name, build, given.count, given.seed, given.jobs,
                               ["--profile", given.profile] if given.profile else [], given.simulator, given.rounds),
-           "planted": lambda: planted(name, build, ["--no-rebuild"], given.jobs),
+           "planted": lambda: planted(name, build, ["--no-rebuild", "--first", str(given.seed or 1)], given.jobs),
            "chaos": lambda: chaos(name, build, given.minutes, given.seed, given.all_rows),
-           "fuzz": lambda: fuzz(name, build, given.seconds, given.jobs, seed=given.seed)}
+           "fuzz": lambda: fuzz(name, build, given.seconds, given.jobs, given.keep, given.seed)}
     record = run[given.gate]()
     if given.out:
         with open(given.out, "w", encoding="utf-8") as file:
             json.dump(record, file, indent=1)
-    if Child.stopped_by:
-        return 128 + Child.stopped_by
-    return 1 if record["failed"] else 0
+    return 1 if record["failed"] else 128 + Child.stopped_by if Child.stopped_by else 0
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Usage: tools/test.sh --changed [--since COMMIT]
 #        tools/test.sh [--all | --release [engine | suites] | --no-gates | --quick | --stage STAGE...]
+#        tools/test.sh --build STAGE...
 #
 # Installs missing packages, builds in build-test/ (or $LEAT_BUILD_ROOT) and runs the stage "first".
 #   --changed   only the linters, and the short tests of what changed since COMMIT [HEAD]
@@ -11,6 +12,7 @@
 #   --no-gates  the stages first, short, slow, suites and sanitized
 #   --quick     the same as no option
 #   --stage     only the named stages, for example after a failure
+#   --build     only builds what the named stages need
 #
 # Stages:
 #   first       unit tests, the simulator, real nodes over DPDK and UDP, a service and each gateway
@@ -48,7 +50,7 @@ case $mode in
   --no-gates) stages=(first short slow suites sanitized) ;;
   --all) stages=(first short slow sanitized sim planted chaos fuzz suites) ;;
   --release) stages=("${all_stages[@]}") ;;
-  --stage) stages=("${@:2}") ;;
+  --stage | --build) stages=("${@:2}") ;;
   -h | --help) sed -n '3,/^set /s/^# \?//p' "$0"; exit 0 ;;
   *) usage_error "unknown option $1" ;;
 esac
@@ -64,9 +66,9 @@ elif [[ $mode = --release && $# -eq 2 ]]; then
     *) usage_error "--release takes engine or suites, not '$2'" ;;
   esac
 else
-  [ $# -le 1 ] || [ "$mode" = --stage ] || usage_error "one option at most"
+  [ $# -le 1 ] || [[ $mode =~ ^--(stage|build)$ ]] || usage_error "one option at most"
 fi
-[ ${#stages[@]} -gt 0 ] || usage_error "--stage needs one or more of: ${all_stages[*]}"
+[ ${#stages[@]} -gt 0 ] || usage_error "$mode needs one or more of: ${all_stages[*]}"
 for stage in "${stages[@]}"; do
   printf '%s\n' "${all_stages[@]}" | grep -xF -- "$stage" >/dev/null ||
     usage_error "unknown stage '$stage'; the stages are: ${all_stages[*]}"
@@ -142,10 +144,12 @@ else
   packages=--all-tests toolchains=(go java java17 rust mysql java21 java25 go1.23 go1.26 rust1.85 rust1.95)
 fi
 tools/deps.sh $packages
+[ "$mode" != --build ] || toolchains=()
 for language in "${toolchains[@]}"; do tools/toolchain.sh "$language" >/dev/null || [ $? -eq 77 ]; done
 mkdir -p "$build_root"
 trap 'jobs -p | xargs -r kill' EXIT
 TIMEFORMAT='CPU: %0U s and %0S s in the kernel, building'
 time build_all
+[ "$mode" != --build ] || exit 0
 say "testing: ${stages[*]}"
 exec tools/test_ramdisk.sh tools/test_run.py "$build_root" "${stages[@]}" --mode="$mode" --built="$began" "${since[@]}"

@@ -45,7 +45,7 @@ class Process:
     def __init__(self, job: Job) -> None:
         if job.kind == Kind.QUIET:
             shrink_ramdisk()
-        self.job, self.began, self.was_ended = job, time.monotonic(), False
+        self.job, self.began, self.was_ended, self.was_stopped = job, time.monotonic(), False, False
         patience = float(os.environ.get("LEAT_TEST_PATIENCE", "1"))
         self.deadline = self.began + job.timeout * patience if job.timeout > 0 else float("inf")
         folder = job.build.parent / "results" / job.stage
@@ -81,6 +81,7 @@ class Process:
         self.child.returncode = code = os.waitstatus_to_exitcode(status)
         result: Result = {"stage": self.job.stage, "name": self.job.title, "duration": time.monotonic() - self.began,
                           "cpu": usage.ru_utime + usage.ru_stime, "is_tap": self.job.is_tap,
+                          "was_stopped": self.was_stopped,
                           "result": "TIMEOUT" if self.was_ended else {0: "OK", 77: "SKIP"}.get(code, "FAIL")}
         output = {kind: self.paths[kind].read_text("utf-8", "replace") for kind in ("stdout", "stderr")}
         if takes_seed_option(self.job) or f"LEAT_FRESH_SEED={self.job.seed}" in output["stderr"]:
@@ -107,18 +108,21 @@ def next_job(waiting: list[Job], running: list[Kind]) -> Job | None:
     return None if running else first.get(Kind.QUIET)
 
 
-def run(waiting: list[Job], take: Callable[[Job, Result], None]) -> None:
+def run(waiting: list[Job], take: Callable[[Job, Result], None], is_over: Callable[[], bool] = lambda: False) -> None:
+    """Once `is_over` holds, no job starts, and those that run are stopped."""
     running: list[Process] = []
     try:
-        while waiting or running:
-            while job := next_job(waiting, [process.job.kind for process in running]):
+        while running or (waiting and not is_over()):
+            while not is_over() and (job := next_job(waiting, [process.job.kind for process in running])):
                 waiting.remove(job)
                 running.append(Process(job))
             for process in select.select(running, [], [], 1)[0]:
                 running.remove(process)
                 take(process.job, process.finish())
             for process in running:
-                if time.monotonic() > process.deadline:
+                is_late = time.monotonic() > process.deadline
+                if is_late or (is_over() and not process.was_ended):
+                    process.was_stopped = not is_late  # a job that ignores the stop has failed
                     process.end()
     finally:
         for process in running:
@@ -149,6 +153,39 @@ def seeded(jobs: list[Job], seed_of: Callable[[Job], int]) -> list[Job]:
         job.seed = seed_of(job)
         replays += [replace(job, seed=seed, is_replay=True) for seed in failed_seeds(job).stored() if seed != job.seed]
     return replays + jobs
+
+
+def run_all(jobs: list[Job], results: Results, resumes: bool = False,
+            is_over: Callable[[], bool] = lambda: False) -> Sum:
+    total = Sum()
+
+    def take(job: Job, result: Result) -> None:
+        if result["was_stopped"] and not result.get("failed"):  # only a gate can tell its failures from the stop
+            return
+        verdict = total.take(result)
+        print(f"{len(total.results)}/{len(jobs)} {verdict} {job.stage}: {job.title}: {result['duration']:.0f} s, "
+              f"{result['cpu']:.1f} s of CPU", flush=True)
+        results.store(job, result, verdict == "ok")
+        if "seed" in result and job.stage != "sim" and verdict != "skipped":
+            failed_seeds(job).update(result["seed"], verdict == "ok")
+
+    waiting = []
+    for job in jobs:
+        if resumes and (result := results.find(job)):
+            total.take(result)
+        else:
+            waiting.append(job)
+    print(f"{len(waiting)} jobs to run, {len(total.results)} recorded", flush=True)
+    run(sorted(waiting, key=lambda job: (not failed_seeds(job).stored(), job.stage not in SHORT_STAGES,
+                                         job.stage != "endurance", job.kind, not job.is_replay,
+                                         -results.last_duration(job))), take, is_over)
+    return total
+
+
+def summarize(total: Sum, counted: list[Job], note: str = "") -> int:
+    """Prints the summary, and returns the exit status. The floors of the `counted` jobs' stages and gates apply."""
+    must = [job.name if job.is_gate else job.stage for job in counted]
+    return int(report(total, ROOT / "tests/expected-skips.txt", ROOT / "tests/expected-counts.txt", must, note))
 
 
 def not_run(build: Path) -> str:
@@ -185,35 +222,17 @@ def main() -> int:
         signal.signal(number, lambda received, _: sys.exit(128 + received))
     is_release, resumes = given.mode == "--release", given.mode in ("--all", "--release")
     every = [job for stage in given.stages for job in jobs_of(stage, given.builds, is_release)]
-    jobs, results, total = chosen(every, given), Results(ROOT, given.built), Sum()
+    jobs, results = chosen(every, given), Results(ROOT, given.built)
     partial = {job.stage for job in every if job not in jobs}  # a floor is for a whole stage
-    must = [job.name if job.is_gate else job.stage for job in jobs if job.is_gate or job.stage not in partial]
+    counted = [job for job in jobs if job.is_gate or job.stage not in partial]
     for job in jobs:
         job.hidden = [ROOT / path for path in hidden_from(job.name, results.hideable)]
-    left_out = len(every) - len(jobs)
-    jobs = seeded(jobs, results.seed_of if resumes else lambda _: random.getrandbits(32))
-
-    def take(job: Job, result: Result) -> None:
-        verdict = total.take(result)
-        print(f"{len(total.results)}/{len(jobs)} {verdict} {job.stage}: {job.title}: {result['duration']:.0f} s, "
-              f"{result['cpu']:.1f} s of CPU", flush=True)
-        results.store(job, result, verdict == "ok")
-        if "seed" in result and job.stage != "sim" and verdict != "skipped":
-            failed_seeds(job).update(result["seed"], verdict == "ok")
-
-    waiting = []
-    for job in jobs:
-        if resumes and (result := results.find(job)):
-            total.take(result)
-        else:
-            waiting.append(job)
-    print(f"{len(waiting)} jobs to run, {len(total.results)} recorded, {left_out} left out", flush=True)
-    run(sorted(waiting, key=lambda job: (not failed_seeds(job).stored(), job.stage not in SHORT_STAGES,
-                                         job.stage != "endurance", job.kind, not job.is_replay,
-                                         -results.last_duration(job))), take)
+    if partial:
+        print(f"{len(every) - len(jobs)} jobs are left out")
+    total = run_all(seeded(jobs, results.seed_of if resumes else lambda _: random.getrandbits(32)), results, resumes)
     build = given.builds / "plain"
     note = tested(build, total.results) if resumes else not_run(build) if given.stages == ["first"] else ""
-    return int(report(total, ROOT / "tests/expected-skips.txt", ROOT / "tests/expected-counts.txt", must, note))
+    return summarize(total, counted, note)
 
 
 if __name__ == "__main__":

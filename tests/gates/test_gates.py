@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The gates of tools/test.sh and the soak: what failed, and what did not run, must be seen. The programs that
+"""The gates of tools/test.sh: what failed, and what did not run, must be seen. The programs that
 they run are made up here."""
 import contextlib
-import html.parser
 import io
 import json
 import os
@@ -20,8 +19,6 @@ sys.path.insert(0, os.path.join(ROOT, "bench"))
 sys.path.insert(0, os.path.join(ROOT, "tests"))
 import ab  # noqa: E402
 import gates  # noqa: E402
-import soak  # noqa: E402
-import soak_report  # noqa: E402
 import tap  # noqa: E402
 import test_summary  # noqa: E402
 
@@ -75,9 +72,8 @@ def meson_test(name, stdout, result="OK", stderr=""):
 
 
 def record(gate="sim-release", passed=5, failed=(), counts=None):
-    return {"gate": gate, "command": "leat-sim", "unit": "seeds", "passed": passed, "failed": list(failed),
-            "skipped": [], "counts": counts or {"seeds": 5}, "figures": {}, "rows": [], "stopped": False,
-            "cut_short": "", "seconds": 1.0}
+    return {"gate": gate, "command": "leat-sim", "passed": passed, "failed": list(failed), "skipped": [],
+            "counts": counts or {"seeds": 5}}
 
 
 TWO_GOOD = meson_test("two", "1..2\nok 1 - a\nok 2 - b\n")
@@ -189,8 +185,6 @@ def sim_counts(folder):
     simulator(folder, [(1, ""), (2, ""), (3, "")], 0)
     done = quietly(gates.sim, "sim", folder, 3, 1)
     check(done["passed"] == 3 and not done["failed"] and done["counts"] == {"seeds": 3}, str(done))
-    check(done["figures"] == {"events": 300, "appends": 60, "acked": 30, "virtual_s": 108.0, "halted": 0, "first_seed": 1,
-                              "injected": {"P1": 6, "P2": 0}}, str(done["figures"]))
 
 
 def sim_misses_a_row(folder):
@@ -304,7 +298,7 @@ esac
     finally:
         os.geteuid = before
     check("--row R1 R5" in done["command"], f"other rows than the seed says: {done['command']}")
-    check(done["passed"] == 1 and done["counts"] == {"rows": 2} and done["figures"]["seed"] == 5, str(done))
+    check(done["passed"] == 1 and done["counts"] == {"rows": 2}, str(done))
     check(done["failed"][0]["again"].endswith("chaos --seed 5 --minutes 0.5"), str(done["failed"]))
     check([row["name"] for row in short["failed"]] == ["1 rows ran of 2 at least"], str(short["failed"]))
 
@@ -318,144 +312,6 @@ def fuzz_counts(folder):
     check(done["failed"][0]["again"].endswith("fuzz_wire found/wire-1"), str(done["failed"]))
     done = with_command("FUZZ", program(folder, "fuzz", "exit 0\n"), gates.fuzz, "fuzz", folder, 1)
     check(len(done["failed"]) == 1, "no table, and it passed")
-
-
-# ---- the soak ----
-
-class Tags(html.parser.HTMLParser):
-    """Every tag that is opened is closed, in order; `text` is what a reader sees."""
-
-    def __init__(self):
-        super().__init__()
-        self.open, self.text = [], []
-
-    def handle_starttag(self, tag, attrs):
-        check(not {"src", "href"} & {name for name, _ in attrs}, f"<{tag}> names another file")
-        if tag not in ("meta", "br"):
-            self.open.append(tag)
-
-    def handle_endtag(self, tag):
-        check(self.open.pop() == tag, f"</{tag}> closes another tag")
-
-    def handle_data(self, data):
-        self.text.append(data)
-
-
-def reported(folder, todo, hours=1e-9):
-    """Runs a soak of made-up parts; returns its exit status as main() makes it, JSON and the page's text."""
-    given = type("Given", (), {"hours": hours, "out": folder, "only": ["all"]})
-    report = soak_report.Report({"commit": "c0ffee", "host": "here", "kernel": "6", "hours_asked": hours})
-    quietly(soak.soak, given, report, todo)
-    code = quietly(soak.end, given, report)
-    with open(os.path.join(folder, "report.json"), encoding="utf-8") as file:
-        fields = json.load(file)
-    tags = Tags()
-    with open(os.path.join(folder, "report.html"), encoding="utf-8") as file:
-        tags.feed(file.read())
-    check(not tags.open, f"left open: {tags.open}")
-    return code, fields, " ".join(tags.text)
-
-
-CHAOS_ROW = {"row": "P1", "injected": 3, "offered": 100, "acknowledged": 90, "due": 8, "lost": 0, "duplicated": 0,
-             "reordered": 0, "longest_gap_ms": 12.5, "result": "ok"}
-FUZZ_ROW = {"target": "wire", "executions": 4321, "edges": 3, "features": 4, "inputs": 5, "new": 1, "passed": True,
-            "result": "passed", "input": None}
-
-
-def all_parts():
-    chaos = {**record("chaos-all", 1, counts={"rows": 1}), "unit": "rows", "rows": [CHAOS_ROW]}
-    fuzz = {**record("fuzz", 1, counts={"targets": 1}), "unit": "targets", "rows": [FUZZ_ROW],
-            "figures": {"executions": 4321}}
-    planted = {**record("planted", 3, counts={"bugs": 3}), "unit": "bugs", "rows": [{"bug": "a<b>", "caught": True, "invariant": "C2", "seeds": 7, "seed": 7}]}
-    sim = {**record(), "figures": {"events": 1234, "virtual_s": 7200.0, "first_seed": 99}}
-    return [soak.Part(done["gate"], lambda _, done=done: json.loads(json.dumps(done)), due)
-            for done, due in ((sim, {"seeds": 5}), (planted, {"bugs": 3}), (chaos, {"rows": 1}),
-                              (fuzz, {"targets": 1}))]
-
-
-def a_soak_reports_every_part(folder):
-    code, fields, text = reported(folder, all_parts())
-    check(code == 0 and fields["passed"] and fields["complete"], str(fields))
-    check(list(fields["parts"]) == ["sim-release", "planted", "chaos-all", "fuzz"], str(list(fields["parts"])))
-    for word in (*fields["parts"], "c0ffee", "1,234", "2.0", "a<b>", "C2", "P1", "12.50", "4,321", "99"):
-        check(word in " ".join(text.split()), f"{word} is not in the page: {text}")
-    check(fields["parts"]["chaos-all"]["rows"]["P1"]["passed"] == 1, str(fields["parts"]["chaos-all"]))
-
-
-def a_soak_adds_up_turns(folder):
-    report, one = soak_report.Report({"hours_asked": 1}), all_parts()
-    for _ in range(3):
-        for part in one:
-            report.add(part.run(1))
-    parts = report.fields["parts"]
-    check(parts["sim-release"]["runs"] == 3 and parts["sim-release"]["counts"] == {"seeds": 15} and
-          parts["sim-release"]["figures"] == {"events": 3702, "virtual_s": 21600.0}, str(parts["sim-release"]))
-    check(parts["chaos-all"]["rows"]["P1"] ==
-          {"runs": 3, "passed": 3, "injected": 9, "offered": 300, "acknowledged": 270, "due": 24, "lost": 0, "duplicated": 0,
-           "reordered": 0, "longest_gap_ms": 12.5}, str(parts["chaos-all"]["rows"]))
-
-
-def a_soak_shows_a_failure(folder):
-    bad = {"name": "seed 7: R3", "words": ["a vote <came> back"], "again": "leat-sim --seed 7 --trace"}
-    todo = [*all_parts(), soak.Part("sim", lambda _: record("sim-dassert", 4, [bad]), {})]
-    code, fields, text = reported(folder, todo)
-    check(code == 1 and not fields["passed"] and fields["failures"] == 1, str(fields))
-    for word in ("FAILED: 1 failures", "seed 7: R3", "a vote <came> back", "leat-sim --seed 7 --trace"):
-        check(word in text, f"{word} is not in the page: {text}")
-
-
-def a_soak_fails_when_too_little_ran(folder):
-    code, fields, _ = reported(folder, [soak.Part("sim", lambda _: record(), {"seeds": 6})])
-    check(code == 1 and "at least 6 are due" in fields["parts"]["sim-release"]["failed"][0]["name"], str(fields))
-
-
-def a_soak_goes_on_after_a_part_that_cannot_run(folder):
-    def broken(_):
-        raise OSError("no such program")
-    code, fields, text = reported(folder, [soak.Part("chaos", broken, {"rows": 1}), *all_parts()])
-    check(code == 1 and len(fields["parts"]) == 5 and "no such program" in text, text)
-
-
-def turns_that_were_cut_short_make_no_whole_one(_folder):
-    report = soak_report.Report({})
-    for _ in range(2):
-        turn = gates.Record("debian", ["clean_debian.sh", "--quick"], "commands")
-        turn.count(True)
-        report.add(turn.close(None, 0))
-    report.must("debian", {"commands": 2})
-    check(report.missing() == ["debian: 1 of 2 commands"], str(report.missing()))
-
-
-def a_soak_ends_what_has_no_time_left(folder):
-    """It says so, and that too little ran is no failure then, nor a whole soak; each run's command and first seed are kept."""
-    simulator(folder, [(1, "")], 0)
-    slow = program(folder, "slow", "echo '{}'\nsleep 30\n".format('{"bug":"a","caught":true,"broken":null}'))
-    before, gates.PLANTED = gates.PLANTED, [slow]
-    try:
-        code, fields, text = reported(folder, [
-            soak.Part("sim", lambda _: gates.sim("sim", folder, 1, 77), {"seeds": 1}),
-            soak.Part("planted", lambda _: gates.planted("planted", folder, []), {"bugs": 5})], hours=2 / 3600)
-    finally:
-        gates.PLANTED, gates.Child.deadline, gates.Child.late = before, None, False
-    planted, seeds = fields["parts"]["planted"], fields["parts"]["sim"]["each"]
-    check(code == soak.INCOMPLETE and fields["hours"] < 10 / 3600 and not fields["complete"], str(fields))
-    check(fields["missing"] == ["planted: 1 of 5 bugs"], str(fields))
-    check(planted["cut_short"] == 1 and planted["counts"] == {"bugs": 1} and "cut short: planted" in text, str(planted))
-    check(seeds[0]["first_seed"] == 77 and "--seed 77" in seeds[0]["command"] and not seeds[0]["cut_short"], str(seeds))
-
-
-def a_clean_debian_counts_each_command(folder):
-    program(folder, "tools/clean_debian.sh", """echo 'clean Debian: tools/demo.sh: passed, 1 s'
-echo 'clean Debian: tools/test.sh: FAILED, exit status 1, 2 s'
-exit 1
-""")
-    root, soak.ROOT = soak.ROOT, folder
-    try:
-        done = quietly(soak.debian, 600)
-    finally:
-        soak.ROOT = root
-    check(done["counts"] == {"commands": 2} and done["passed"] == 1, str(done))
-    check([failure["name"] for failure in done["failed"]] == ["tools/test.sh"], str(done))
 
 
 # ---- the comparison of speeds ----
@@ -511,15 +367,11 @@ def main():
     tests = [summary_adds_all, summary_names_the_slowest_tests, summary_sees_fewer_subtests, summary_sees_fewer_seeds,
              summary_sees_a_gate_that_left_nothing, summary_sees_a_gate_without_a_number, summary_excuses_what_needs_root,
              summary_excuses_what_needs_debian_12, summary_excuses_a_toolchain_outside_ci, summary_says_why_at_the_end,
-             turns_that_were_cut_short_make_no_whole_one,
              sim_counts, sim_misses_a_row, sim_misses_encryption, sim_misses_tiering,
              sim_sees_a_failed_seed,
          sim_tries_a_failed_seed_first, sim_sees_a_crash, sim_keeps_what_became_smaller,
              nothing_to_run_is_refused, planted_counts, chaos_counts, fuzz_counts,
-             a_soak_reports_every_part, a_soak_adds_up_turns, a_soak_shows_a_failure,
-             a_soak_fails_when_too_little_ran, a_soak_goes_on_after_a_part_that_cannot_run,
-             a_soak_ends_what_has_no_time_left, a_clean_debian_counts_each_command, ab_judges,
-             ab_measures_in_turns, the_fault_model_is_what_is_played]
+             ab_judges, ab_measures_in_turns, the_fault_model_is_what_is_played]
     return tap.run_tests(tests)
 
 
