@@ -86,7 +86,9 @@ class Results:
 
     def entry_of(self, job: Job, inputs: list[str]) -> Path:
         settings = {name: os.environ[name] for name in sorted(filter(SETTINGS.match, os.environ))}
-        call = json.dumps([job.stage, job.name, job.command, settings | job.environment])
+        settings |= job.environment
+        libraries = sorted(settings.pop("LD_LIBRARY_PATH", "").split(":"))  # each run of meson shuffles them
+        call = json.dumps([job.stage, job.name, job.command, settings, libraries])
         return self.folder / hashed([call.replace(str(job.build.parent), "").replace(str(self.root), ""),
                                      options_of(job.build), os.geteuid(), platform.platform(),
                                      [content_of(path) for path in (PACKAGES, *job.programs)],

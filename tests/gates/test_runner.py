@@ -68,6 +68,8 @@ def a_record_follows_its_inputs(folder):
     assert jobs_of("sim", Path(folder))[0].programs == [simulator]
     results.store(job, result | {"seed": 7}, True)
     assert results.find(replace(job, seed=7)) and not results.find(replace(job, seed=8)), "another seed counts"
+    results.store(replace(job, environment={"LD_LIBRARY_PATH": "a:b"}), result, True)
+    assert [bool(results.find(replace(job, environment={"LD_LIBRARY_PATH": path}))) for path in ("b:a", "a")] == [1, 0]
     results.store(job, result, True)
     os.environ["LEAT_SEEDS"] = "1"
     assert not results.find(job), "a run with other settings counts"
