@@ -155,7 +155,7 @@ static void loop_run(void)
     }
     uv_update_time(loop);
     (void)uv_timer_start(&tick_timer, on_tick, GATEWAY_TICK_MS, GATEWAY_TICK_MS);
-    if (is_started && metrics_start()) {
+    if (is_started) {
         (void)uv_prepare_start(&turn, on_turn);
     } else {
         gateway_ending.exit_code = GATEWAY_EXIT_FAILED;
@@ -219,7 +219,8 @@ static int gateway_run(void)
                     gateway_program->name);
         return GATEWAY_EXIT_USAGE;
     }
-    is_started = connections_bind() && gateway_program->start() == 0;
+    /* The program's start may announce that it is ready, so every port must be open before. */
+    is_started = connections_bind() && metrics_start() && gateway_program->start() == 0;
     loop_run();
     return gateway_ending.exit_code;
 }

@@ -57,6 +57,10 @@ def test_options(cluster):
         del os.environ["NOTIFY_SOCKET"]
         expect(manager.recv(100), b"READY=1")
     refused(1, "cannot listen", *node, "--listen", f"127.0.0.1:{gateway.ready().port}")
+    for kind in "grpc", "sql":  # these are ready as soon as they have started
+        late = Gateway(cluster.nodes[0], kind, "--metrics", f"127.0.0.1:{gateway.port}").spawn()
+        code, late.process = late.process.wait(60 * PATIENCE), None
+        check(code == 1 and "give --metrics" in late.said() and "ready at" not in late.said(), late.said())
     library().delete(cluster.nodes[0], Client(gateway.port).info("leat_log"))
     expect(gateway.process.wait(60 * PATIENCE), 1)
     check("cannot follow the log kv" in gateway.said(), gateway.said())
