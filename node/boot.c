@@ -8,9 +8,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 
 #include "base/assert.h"
+#include "base/system/pages.h"
 #include "directories.h"
 #include "port_config.h"
 #include "seal.h"
@@ -98,60 +98,46 @@ static int boot_logs(struct node_worker *worker, char *error, unsigned error_byt
     return rc;
 }
 
-/* Zeroed, and costing nothing until it is touched, whatever the allocator does to what it gives. */
-static void *boot_map(size_t bytes)
-{
-    void *map = mmap(NULL, bytes, PROT_READ | PROT_WRITE,
-                     MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    return map == MAP_FAILED ? NULL : map;
-}
-
-static void boot_unmap(void *map, size_t bytes)
-{
-    if (map)
-        munmap(map, bytes);
-}
-
 struct node_worker *worker_new(void)
 {
-    return boot_map(sizeof(struct node_worker));
+    return leat_pages_map(sizeof(struct node_worker));
 }
 
 static int boot_memory(struct node_worker *worker)
 {
     worker->logs.base_scratch = aligned_alloc(64, (LEAT_BASE_PAYLOAD_BYTES_MAX + 63) & ~63ul);
-    worker->logs.catchup = aligned_alloc(LEAT_BLOCK_BYTES, NODE_CATCHUPS_MAX * NODE_CATCHUP_BYTES);
+    worker->logs.catchup = leat_pages_map(NODE_CATCHUPS_MAX * NODE_CATCHUP_BYTES);
     worker->logs.retention.block = aligned_alloc(LEAT_BLOCK_BYTES, NODE_BASE_BLOCKS_BYTES);
-    worker->clients.all = boot_map(NODE_CLIENTS_MAX * sizeof(worker->clients.all[0]));
-    worker->peers.sets = boot_map(LEAT_PORT_PEERS_MAX * sizeof(worker->peers.sets[0]));
-    worker->txns.fetch.buffer = boot_map(TXN_FETCH_BYTES);
+    worker->clients.all = leat_pages_map(NODE_CLIENTS_MAX * sizeof(worker->clients.all[0]));
+    worker->peers.sets = leat_pages_map(LEAT_PORT_PEERS_MAX * sizeof(worker->peers.sets[0]));
+    worker->txns.fetch.buffer = leat_pages_map(TXN_FETCH_BYTES);
     if (!worker->peers.sets || !worker->txns.fetch.buffer || !worker->logs.base_scratch ||
         !worker->logs.catchup || !worker->logs.retention.block || !worker->clients.all)
         return LEAT_ENOMEM;
-    struct transport_memory *links = boot_map(sizeof(*links));
+    struct transport_memory *links = leat_pages_map(sizeof(*links));
     if (!links)
         return LEAT_ENOMEM;
     transport_open(&worker->peers, links);
     for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++) {
-        worker->clients.reassembly.all[i].memory = boot_map(sizeof(struct reassembly_memory));
+        worker->clients.reassembly.all[i].memory = leat_pages_map(sizeof(struct reassembly_memory));
         if (!worker->clients.reassembly.all[i].memory)
             return LEAT_ENOMEM;
     }
     if (worker->env.keyring) {
-        worker->peers.sealer = boot_map(sizeof(struct sealer));
+        worker->peers.sealer = leat_pages_map(sizeof(struct sealer));
         if (!worker->peers.sealer)
             return LEAT_ENOMEM;
         worker->peers.sealer->keyring = worker->env.keyring;
     }
     if (worker->env.number != 0)
         return LEAT_OK;
-    worker->catalogue.committed = calloc(1, sizeof(*worker->catalogue.committed));
-    worker->catalogue.tail = calloc(1, sizeof(*worker->catalogue.tail));
+    worker->catalogue.committed = leat_pages_map(sizeof(*worker->catalogue.committed));
+    worker->catalogue.tail = leat_pages_map(sizeof(*worker->catalogue.tail));
     worker->catalogue.forks = calloc(1, sizeof(*worker->catalogue.forks));
-    worker->catalogue.tiered = calloc(LEAT_LOGS_MAX, sizeof(*worker->catalogue.tiered));
-    worker->requests.admin = calloc(1, sizeof(*worker->requests.admin));
-    worker->catalogue.access = calloc(1, sizeof(*worker->catalogue.access));
-    worker->logs.usage = calloc(1, sizeof(*worker->logs.usage));
+    worker->catalogue.tiered = leat_pages_map(LEAT_LOGS_MAX * sizeof(*worker->catalogue.tiered));
+    worker->requests.admin = leat_pages_map(sizeof(*worker->requests.admin));
+    worker->catalogue.access = leat_pages_map(sizeof(*worker->catalogue.access));
+    worker->logs.usage = leat_pages_map(sizeof(*worker->logs.usage));
     worker->env.lineage = calloc(1, sizeof(*worker->env.lineage));
     return worker->catalogue.committed && worker->catalogue.tail && worker->requests.admin &&
                    worker->catalogue.tiered && worker->catalogue.access && worker->logs.usage &&
@@ -286,25 +272,26 @@ void worker_shut(struct node_worker *worker)
         log_free(worker->logs.all[l]);
     pool_close(&worker->logs.pool);
     for (unsigned i = 0; i < NODE_REASSEMBLY_MAX; i++)
-        boot_unmap(worker->clients.reassembly.all[i].memory, sizeof(struct reassembly_memory));
-    boot_unmap(worker->txns.fetch.buffer, TXN_FETCH_BYTES);
-    boot_unmap(worker->peers.sealer, sizeof(struct sealer));
-    boot_unmap(worker->peers.sets, LEAT_PORT_PEERS_MAX * sizeof(worker->peers.sets[0]));
-    boot_unmap(worker->peers.transport.memory, sizeof(struct transport_memory));
+        leat_pages_unmap(worker->clients.reassembly.all[i].memory,
+                         sizeof(struct reassembly_memory));
+    leat_pages_unmap(worker->txns.fetch.buffer, TXN_FETCH_BYTES);
+    leat_pages_unmap(worker->peers.sealer, sizeof(struct sealer));
+    leat_pages_unmap(worker->peers.sets, LEAT_PORT_PEERS_MAX * sizeof(worker->peers.sets[0]));
+    leat_pages_unmap(worker->peers.transport.memory, sizeof(struct transport_memory));
     trace_close(worker);
     free(worker->logs.base_scratch);
-    free(worker->logs.catchup);
+    leat_pages_unmap(worker->logs.catchup, NODE_CATCHUPS_MAX * NODE_CATCHUP_BYTES);
     free(worker->logs.retention.block);
-    boot_unmap(worker->clients.all, NODE_CLIENTS_MAX * sizeof(worker->clients.all[0]));
+    leat_pages_unmap(worker->clients.all, NODE_CLIENTS_MAX * sizeof(worker->clients.all[0]));
     if (worker->env.number == 0) {
-        free(worker->catalogue.access);
-        free(worker->logs.usage);
+        leat_pages_unmap(worker->catalogue.access, sizeof(*worker->catalogue.access));
+        leat_pages_unmap(worker->logs.usage, sizeof(*worker->logs.usage));
         free(worker->env.lineage);
     }
-    free(worker->catalogue.committed);
-    free(worker->catalogue.tail);
+    leat_pages_unmap(worker->catalogue.committed, sizeof(*worker->catalogue.committed));
+    leat_pages_unmap(worker->catalogue.tail, sizeof(*worker->catalogue.tail));
     free(worker->catalogue.forks);
-    free(worker->catalogue.tiered);
-    free(worker->requests.admin);
-    boot_unmap(worker, sizeof(*worker));
+    leat_pages_unmap(worker->catalogue.tiered, LEAT_LOGS_MAX * sizeof(*worker->catalogue.tiered));
+    leat_pages_unmap(worker->requests.admin, sizeof(*worker->requests.admin));
+    leat_pages_unmap(worker, sizeof(*worker));
 }

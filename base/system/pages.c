@@ -11,6 +11,19 @@
 
 #define SMALL_PAGE_BYTES 4096u
 
+void *leat_pages_map(size_t bytes)
+{
+    void *map = mmap(NULL, bytes, PROT_READ | PROT_WRITE,
+                     MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    return map == MAP_FAILED ? NULL : map;
+}
+
+void leat_pages_unmap(void *map, size_t bytes)
+{
+    if (map)
+        munmap(map, bytes);
+}
+
 void *leat_pages_hint(size_t bytes)
 {
     if (bytes < LEAT_HUGE_PAGE_BYTES)

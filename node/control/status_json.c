@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 
+#include "base/system/pages.h"
 #include "base/text/json.h"
 #include "base/local/control.h"
 #include "commands.h"
@@ -18,13 +18,10 @@
 
 /* ---- gathering: control thread ---- */
 
-/* A mapping costs only the pages that the answer uses. calloc() would clear the tables for all logs
- * whenever the heap has room for them, as it has after a long answer. */
 struct node_status *node_status_new(uint64_t scope, uint32_t log_id)
 {
-    struct node_status *status =
-        mmap(NULL, sizeof(*status), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    if (status == MAP_FAILED)
+    struct node_status *status = leat_pages_map(sizeof(*status));
+    if (!status)
         return NULL;
     status->one = scope == LEAT_CONTROL_STATUS_ONE;
     status->cluster = scope == LEAT_CONTROL_STATUS_CLUSTER;
@@ -35,8 +32,7 @@ struct node_status *node_status_new(uint64_t scope, uint32_t log_id)
 
 void node_status_free(struct node_status *status)
 {
-    if (status)
-        munmap(status, sizeof(*status));
+    leat_pages_unmap(status, sizeof(*status));
 }
 
 static void touch_rows(void *table, size_t row_bytes, size_t first, size_t count)

@@ -21,6 +21,7 @@
 
 #include "base/assert.h"
 #include "base/system/descriptors.h"
+#include "base/system/pages.h"
 #include "held.h"
 #include "open_files.h"
 #include "pause.h"
@@ -553,9 +554,9 @@ int lifecycle_start(const struct leat_config *config, struct node_logger *out,
                     struct node_worker *const *workers, struct node_pause *pause,
                     struct node_lifecycle **ret_lifecycle)
 {
-    struct node_lifecycle *life = calloc(1, sizeof(*life));
+    struct node_lifecycle *life = leat_pages_map(sizeof(*life));
     if (!life || node_boot_id(&life->boot) != LEAT_OK) {
-        free(life);
+        leat_pages_unmap(life, sizeof(*life));
         return LEAT_ESYSTEM;
     }
     life->config = config;
@@ -563,7 +564,7 @@ int lifecycle_start(const struct leat_config *config, struct node_logger *out,
     life->pause = pause;
     life->removed = removed_new(config, life_warn, life);
     if (!life->removed) {
-        free(life);
+        leat_pages_unmap(life, sizeof(*life));
         return LEAT_ENOMEM;
     }
     memcpy(life->workers, workers, config->worker_count * sizeof(*workers));
@@ -598,5 +599,5 @@ void lifecycle_free(struct node_lifecycle *lifecycle)
     /* a creation or deletion that was under way is finished at the next start */
     if (lifecycle)
         removed_free(lifecycle->removed);
-    free(lifecycle);
+    leat_pages_unmap(lifecycle, sizeof(*lifecycle));
 }

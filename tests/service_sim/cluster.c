@@ -6,6 +6,8 @@
 
 #include <stdlib.h>
 
+#include "base/system/pages.h"
+
 #define FRAME_BYTES  32u
 #define CONTROL_KEPT 24u /* records */
 #define ENTRIES_MAX  (1u << 20)
@@ -230,7 +232,7 @@ void cluster_start(void)
 {
     static struct program program;
     for (enum store_log log = 0; log < STORE_LOGS; log++)
-        cluster.logs[log].entries = calloc(ENTRIES_MAX, sizeof(struct entry));
+        cluster.logs[log].entries = leat_pages_map(ENTRIES_MAX * sizeof(struct entry));
     cluster.event = world_event();
     cluster.leader = (uint32_t)random_below(NODES);
     world_spawn(&program, cluster_run, NULL);

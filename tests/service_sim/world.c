@@ -12,6 +12,7 @@
 #include <ucontext.h>
 #include <unistd.h>
 
+#include "base/system/pages.h"
 #include "server/guard.h"
 
 #define THREADS_MAX   4096u
@@ -107,7 +108,8 @@ void world_spawn(struct program *program, void *(*run)(void *), void *context)
     if (program->pid == 0)
         program->pid = (int)thread_count;
     getcontext(&thread->context);
-    thread->context.uc_stack = (stack_t){.ss_sp = malloc(STACK_BYTES), .ss_size = STACK_BYTES};
+    thread->context.uc_stack =
+        (stack_t){.ss_sp = leat_pages_map(STACK_BYTES), .ss_size = STACK_BYTES};
     thread->context.uc_link = &scheduler;
     makecontext(&thread->context, thread_main, 0);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Huge pages where the kernel has some, small ones where not: nothing here can fail. A write from a
- * huge page is one piece for the disk instead of one for each 4 KiB (ADR 0094). Any thread; these
+ * Huge pages where the kernel has some, small ones where not: only a mapping can fail. A write from
+ * a huge page is one piece for the disk instead of one for each 4 KiB (ADR 0094). Any thread; these
  * make system calls, and may wait for the kernel to compact its memory.
  */
 #ifndef LEAT_BASE_PAGES_H
@@ -10,6 +10,13 @@
 #include <stddef.h>
 
 #define LEAT_HUGE_PAGE_BYTES ((size_t)2 << 20)
+
+/* Memory for a large table. It is zeroed, and costs only the pages that are touched. calloc() may
+ * clear all of it. Returns NULL if there is no address space. */
+void *leat_pages_map(size_t bytes);
+
+/* `map` may be NULL. */
+void leat_pages_unmap(void *map, size_t bytes);
 
 /* A hint for mmap(): where a huge page begins and `bytes` were free a moment ago. NULL for less
  * than a huge page, or if no such place was found. */
