@@ -104,7 +104,15 @@ static void promise_more(struct leat_message *message)
         message->flags |= LEAT_MESSAGE_GRANTED;
 }
 
-static void disown(struct leat_wire_header *header)
+/* MB12 believes a stranger's HELLO, so a forged one would spoil an id whose disk the receiver does
+ * not know. That is the next node's, or for a client node that has formatted itself again (CN4),
+ * the id of any node that was added later. */
+static bool may_be_unknown(uint32_t node_id, unsigned receiver)
+{
+    return node_id > (cluster.nodes[receiver].is_client ? receiver + 1 : cluster.count);
+}
+
+static void disown(struct leat_wire_header *header, unsigned receiver)
 {
     bool of_log = header->kind != LEAT_WIRE_HELLO && header->kind != LEAT_WIRE_HEARTBEAT;
     switch (world_draw(STREAM_NETWORK, of_log ? 4 : 3)) {
@@ -115,8 +123,7 @@ static void disown(struct leat_wire_header *header)
         header->to_node++;
         break;
     case 2:
-        /* MB12 believes a stranger's HELLO, so a forged one would spoil the next node's id. */
-        if (++header->from_node > cluster.count && draw_reshapes())
+        if (may_be_unknown(++header->from_node, receiver) && draw_reshapes())
             header->from_node = SIM_CLONE + 1;
         break;
     default:
@@ -131,7 +138,7 @@ static struct datagram *foreign(const struct datagram *beside)
     uint8_t *body = datagram->bytes + sizeof(*header);
     datagram->length_bytes =
         (uint32_t)sizeof(*header) + header->body_bytes + header->payload_bytes; /* the first one */
-    disown(header);
+    disown(header, beside->to);
     if (header->kind == LEAT_WIRE_LOG)
         promise_more((void *)body);
     leat_wire_seal(header, body, body + header->body_bytes);
