@@ -20,9 +20,10 @@ leat_kafka = executable('leat-kafka', 'main.c',
   'api/membership.c', 'api/metadata.c', 'api/offsets.c', 'api/produce.c', 'api/request.c', 'api/sasl.c',
   'api/settings.c', 'api/topic_admin.c', 'api/transactions.c',
   'api/acls.c', 'group/access.c', 'group/groups.c', 'group/members.c', 'group/rebalance.c',
-  'api/absent.c', 'api/replicas.c', 'api/txn_admin.c',
+  'api/absent.c', 'api/epoch_ends.c', 'api/replicas.c', 'api/txn_admin.c',
   'partition/assign.c', 'partition/markers.c', 'partition/owner.c', 'partition/reading.c', 'partition/tail.c',
-  'partition/awake.c', 'partition/history.c', 'partition/start.c', 'partition/writer.c',
+  'partition/awake.c', 'partition/epochs.c', 'partition/history.c', 'partition/start.c', 'partition/writer.c',
   'server/lease.c', 'server/refresh.c', 'server/replica.c', 'server/session.c', 'server/topics.c', 'server/waits.c',
+  'server/deleted.c',
   dependencies: [kafka_core_dep, gateway_dep, libcjson_dep], install: true)
 install_data('compare.py', rename: 'leat-kafka-compare', install_dir: get_option('bindir'), install_mode: 'rwxr-xr-x')

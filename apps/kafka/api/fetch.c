@@ -5,6 +5,8 @@
 #include "api/fetch_session.h"
 #include "api/request.h"
 #include "api/settings.h"
+#include "partition/epochs.h"
+#include "protocol/numbers.h"
 
 #define FIRST_VERSION   4
 #define ZSTD_VERSION    10 /* earlier clients cannot read that codec */
@@ -19,7 +21,8 @@ struct part {
     const struct fetch_partition *asked;
     struct fetched_partition *answer;
     struct batch_writer writer;
-    int codec; /* the topic's: enum codec, or CODEC_OF_PRODUCER */
+    int codec;            /* the topic's: enum codec, or CODEC_OF_PRODUCER */
+    int32_t leader_epoch; /* of the owner with which it began */
     int64_t offset;
     struct scan_mode mode;
     uint64_t ticket; /* of a tail, if the offset is beyond the end */
@@ -72,7 +75,7 @@ static void part_collect(struct part *part)
 {
     struct fetch *fetch = part->fetch;
     struct owner *owner = owner_of(part->partition);
-    if (!owner) {
+    if (!owner || owner->leader_epoch != part->leader_epoch) {
         part_fail(part, KAFKA_NOT_LEADER_OR_FOLLOWER);
         return;
     }
@@ -118,6 +121,18 @@ static bool fetch_is_complete(void *argument)
     return !fetch->is_loading;
 }
 
+/* Answers with the tagged field DivergingEpoch instead of records (KF21). */
+static void part_diverge(struct request *request, struct part *part, int64_t end_offset)
+{
+    /* One field, with the tag 0 and 13 bytes: the epoch, the offset, and no tags of its own. */
+    uint8_t tags[3 + 13] = {1, 0, 13};
+    number_write(number_write(tags + 3, MIN(part->asked->last_epoch, part->leader_epoch), 4),
+                 end_offset, 8);
+    part->answer->tags = (struct blob){pool_copy(&request->pool, tags, sizeof(tags)), sizeof(tags)};
+    part->end = SCAN_REFUSED;
+    part->fetch->is_urgent = true;
+}
+
 static void part_open(struct request *request, const char *topic, struct part *part)
 {
     *part->answer = (struct fetched_partition){part->asked->index, .high_watermark = NO_OFFSET,
@@ -127,15 +142,20 @@ static void part_open(struct request *request, const char *topic, struct part *p
         request->head.version < FIRST_VERSION
             ? KAFKA_UNSUPPORTED_VERSION
             : request_owned(request, topic, part->asked->index, LEAT_MAY_READ, &part->partition);
-    if (error) {
+    if (error || (error = epoch_check(part->partition->owner, part->asked->leader_epoch))) {
         part_fail(part, error);
         return;
     }
+    part->leader_epoch = part->partition->owner->leader_epoch;
+    part->writer.leader_epoch = epoch_shown(part->leader_epoch);
     part->codec = settings_codec(&part->partition->topic->info);
     part->mode.is_committed = part->fetch->asked->is_committed;
     for (enum codec codec = CODEC_GZIP; codec <= CODEC_ZSTD; codec++)
         part->mode.keeps |= (uint32_t)(part_codec(part, codec) == codec) << codec;
-    if (part->offset < owner_start(part->partition->owner))
+    int64_t end_offset = epoch_end(part->partition->owner, part->asked->last_epoch);
+    if (part->offset > end_offset)
+        part_diverge(request, part, end_offset);
+    else if (part->offset < owner_start(part->partition->owner))
         part_fail(part, KAFKA_OFFSET_OUT_OF_RANGE);
     else if (part->offset > part->partition->owner->ledger->end)
         part->ticket = tail_ask(part->partition->owner);
@@ -145,8 +165,10 @@ static void part_open(struct request *request, const char *topic, struct part *p
 static void part_check_end(struct request *request, struct part *part)
 {
     const struct owner *owner = request_tail(request, part->partition, part->ticket);
-    if (!owner || part->offset > owner->ledger->end)
-        part_fail(part, owner ? KAFKA_OFFSET_OUT_OF_RANGE : KAFKA_NOT_LEADER_OR_FOLLOWER);
+    if (!owner || owner->leader_epoch != part->leader_epoch)
+        part_fail(part, KAFKA_NOT_LEADER_OR_FOLLOWER);
+    else if (part->offset > owner->ledger->end)
+        part_fail(part, KAFKA_OFFSET_OUT_OF_RANGE);
 }
 
 /* KF6. Every client drops a record that lies below the offset for which it has asked. */

@@ -144,7 +144,7 @@ static bool entry_tell(struct entry *entry, const struct fetched_partition *answ
 {
     assert(entry && entry->key.index == answer->index);
     bool is_known = entry->is_told && !answer->error && answer->records.length == 0 &&
-                    entry->high_watermark == answer->high_watermark &&
+                    answer->tags.length == 0 && entry->high_watermark == answer->high_watermark &&
                     entry->stable == answer->stable && entry->start == answer->start;
     entry->is_told = !answer->error;
     entry->high_watermark = answer->high_watermark;

@@ -4,6 +4,7 @@
  * (KF8).
  */
 #include "api/request.h"
+#include "partition/epochs.h"
 
 #define TIME_LATEST     (-1)
 #define TIME_EARLIEST   (-2)
@@ -14,6 +15,7 @@
 struct search {
     struct partition *partition;
     uint64_t ticket;
+    int32_t leader_epoch; /* as the client knows it */
     bool is_committed, has_ended;
     bool wants_highest; /* each record that it finds raises `time_ms` */
     int64_t time_ms, offset;
@@ -83,6 +85,10 @@ static bool search_run(struct request *request, struct search *search)
     const struct owner *owner = request_tail(request, search->partition, search->ticket);
     if (!owner)
         return false;
+    answer->error = epoch_check(owner, search->leader_epoch);
+    if (answer->error)
+        return true;
+    answer->leader_epoch = epoch_shown(owner->leader_epoch);
     if (search->time_ms == TIME_EARLIEST)
         answer->offset = owner_start(owner);
     else if (search->time_ms == TIME_LATEST)
@@ -114,6 +120,7 @@ void handle_list_offsets(struct request *request, const struct list_offsets_requ
         for (size_t k = 0; k < topic->partitions_count; k++, search++) {
             const struct seek_partition *given = &asked->topics[i].partitions[k];
             *search = (struct search){.is_committed = asked->is_committed,
+                                      .leader_epoch = given->leader_epoch,
                                       .time_ms = given->time_ms,
                                       .answer = &topic->partitions[k]};
             *search->answer =
@@ -127,5 +134,7 @@ void handle_list_offsets(struct request *request, const struct list_offsets_requ
     for (size_t i = 0; i < count; i++) {
         if (all[i].partition && !search_run(request, &all[i]))
             all[i].answer->error = KAFKA_NOT_LEADER_OR_FOLLOWER;
+        if (all[i].answer->offset == NO_OFFSET)
+            all[i].answer->leader_epoch = NO_EPOCH;
     }
 }

@@ -4,6 +4,7 @@
  * leader is its owner.
  */
 #include "api/topic_admin.h"
+#include "partition/epochs.h"
 
 #define KEY_TYPES 2 /* groups and transactions */
 
@@ -12,9 +13,11 @@ static void partition_describe(struct pool *pool, const struct partition *partit
 {
     const struct placement *placement = &partition->placement;
     const struct gateway_row *gateway =
-        placement->is_restoring ? NULL : partition_gateway(partition);
+        placement->is_restoring ? NULL : partition_leader(partition);
     described->error = gateway ? KAFKA_OK : KAFKA_LEADER_NOT_AVAILABLE;
     described->leader = gateway ? gateway->node : -1;
+    /* librdkafka checks no position if it first sees a new epoch without a leader. */
+    described->leader_epoch = gateway ? epoch_shown(epoch_stored(partition).number) : NO_EPOCH;
     POOL_ARRAY(pool, described->replicas, placement->replica_count);
     POOL_ROOM(pool, described->in_sync, placement->replica_count);
     POOL_ROOM(pool, described->offline, placement->replica_count);
@@ -34,8 +37,8 @@ static void topic_describe(struct pool *pool, const struct topic *topic,
     described->name = pool_string(pool, topic->info.name);
     POOL_ARRAY(pool, described->partitions, topic->info.partitions);
     for (uint32_t i = 0; i < topic->info.partitions; i++) {
-        described->partitions[i] =
-            (struct partition_metadata){KAFKA_LEADER_NOT_AVAILABLE, (int32_t)i, .leader = -1};
+        described->partitions[i] = (struct partition_metadata){
+            KAFKA_LEADER_NOT_AVAILABLE, (int32_t)i, .leader = -1, .leader_epoch = NO_EPOCH};
         if (i < topic->count)
             partition_describe(pool, topic->partitions[i], &described->partitions[i]);
     }

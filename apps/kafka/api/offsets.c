@@ -3,7 +3,7 @@
  * A group's offsets: OffsetCommit, TxnOffsetCommit, OffsetFetch and OffsetDelete.
  */
 #include "group/group.h"
-#include "partition/owner.h"
+#include "partition/epochs.h"
 
 #define METADATA_BYTES_MAX 4096u
 
@@ -139,7 +139,7 @@ static enum kafka_error committed_find(struct request *request,
         offsets_find(table_find(&kafka.state, TABLE_OFFSETS, asked->group), partition->key);
     if (stored && request_has_room(request)) {
         found->offset = stored->offset;
-        found->leader_epoch = stored->leader_epoch;
+        found->leader_epoch = epoch_of_commit(partition, stored->leader_epoch);
         found->metadata = (struct blob){
             pool_copy(&request->pool, stored->metadata.bytes, stored->metadata.length),
             stored->metadata.length};

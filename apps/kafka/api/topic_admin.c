@@ -3,6 +3,7 @@
  * CreateTopics, DeleteTopics and CreatePartitions.
  */
 #include "api/topic_admin.h"
+#include "partition/epochs.h"
 
 #include <inttypes.h>
 

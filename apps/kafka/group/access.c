@@ -17,12 +17,14 @@ static bool is_granted(const struct request *request, const char *name,
 static bool reads_a_topic_of(const struct request *request, const char *name)
 {
     const struct offsets_row *row = table_find(&kafka.state, TABLE_OFFSETS, name);
+    size_t live = 0;
     for (size_t i = 0; row && i < row->offsets_count; i++) {
         const struct partition *partition = partition_find(row->offsets[i].partition);
         if (partition && request_may(request, partition->log, LEAT_MAY_READ))
             return true;
+        live += !partition_is_deleted(row->offsets[i].partition);
     }
-    return !row || row->offsets_count == 0;
+    return live == 0;
 }
 
 bool group_allows(const struct request *request, const char *name, int64_t owner,

@@ -3,9 +3,10 @@
  * A partition's log can get a new history, in which offsets name other records (CT4). Its owner
  * then finds how much of the former history is left, and lowers the groups' offsets to that. Until
  * it has, no coordinator gives or takes an offset of the partition, or adds it to a transaction
- * (HI7 in docs/internals/bookmarks.md). Tests: tests/apps/kafka/test_forks.py.
+ * (HI7 in docs/internals/bookmarks.md). A new leader epoch tells the same to consumers (KF21).
+ * Tests: tests/apps/kafka/test_forks.py.
  */
-#include "partition/owner.h"
+#include "partition/epochs.h"
 
 /* ---- the log's history ---- */
 
@@ -158,6 +159,25 @@ static bool kept_find(const struct owner *owner, int64_t former, const struct co
     return true;
 }
 
+/* `kept` is what is left of the state's history, `former`. The last epoch has another history if a
+ * gateway without epochs has served a fork. */
+static bool epoch_adopt(struct owner *owner, int64_t former, int64_t kept)
+{
+    const struct epoch last = epoch_stored(owner->partition);
+    if (last.number == NO_EPOCH || last.history != owner->history) {
+        if (last.history != 0 && last.history != former) {
+            const struct commits commits = commits_of(owner->partition->key);
+            if (!kept_find(owner, last.history, &commits, &kept))
+                return false;
+        }
+        if (epoch_stored(owner->partition).number != last.number || !epoch_begin(owner, kept))
+            return false;
+    }
+    const struct epoch epoch = epoch_stored(owner->partition);
+    owner->leader_epoch = epoch.number;
+    return epoch.number != NO_EPOCH && epoch.history == owner->history;
+}
+
 bool history_adopt(struct owner *owner)
 {
     const char *key = owner->partition->key;
@@ -168,7 +188,7 @@ bool history_adopt(struct owner *owner)
         .partition = key, .history = owner->history, .offset = owner->tail.offset};
     int64_t former = state_partition(&kafka.state, key).history;
     if (former == owner->history)
-        return true;
+        return epoch_adopt(owner, former, command.offset);
     const struct commits commits = commits_of(key);
     if (former != 0 && !kept_find(owner, former, &commits, &command.offset))
         return false;
@@ -177,5 +197,6 @@ bool history_adopt(struct owner *owner)
         wait_ms(TICK_MS, &owner->is_ending);
         return false;
     }
-    return !owner->is_ending && !command_run(command_head(COMMAND_HISTORY), &command).error;
+    return epoch_adopt(owner, former, command.offset) && !owner->is_ending &&
+           !command_run(command_head(COMMAND_HISTORY), &command).error;
 }

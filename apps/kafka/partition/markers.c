@@ -24,10 +24,11 @@ static void marker_ensure(struct owner *owner, struct leat_stamp stamp)
 static bool partition_finish(const struct txn_row *txn, const char *key)
 {
     const struct partition *partition = partition_find(key);
-    struct owner *owner = partition ? owner_of(partition) : NULL;
+    if (!partition)
+        return kafka_coordinates("") && partition_is_deleted(key);
+    struct owner *owner = owner_of(partition);
     if (!owner)
-        return partition && partition->topic->info.missing > 0 &&
-               partition->placement.replica_count == 0;
+        return partition->topic->info.missing > 0 && partition->placement.replica_count == 0;
     const struct producer *producer = ledger_producer(owner->ledger, txn->producer);
     if (producer && producer->row.decision >= txn->decision)
         return true;

@@ -39,7 +39,8 @@ struct owner {
     struct owner *prev, *next;
     struct partition *partition;
     int64_t incarnation, history;
-    bool is_open; /* the ledger has reached the log's end once */
+    int32_t leader_epoch; /* Kafka's, of that history */
+    bool is_open;         /* the ledger has reached the log's end once */
     bool is_ending;
     struct queue idle; /* its fiber, while that has no work */
     struct owner *awake_prev, *awake_next;
@@ -156,7 +157,8 @@ void owner_checkpoint(struct owner *owner);
 
 /* ---- history.c ---- */
 
-/* Tells the state of the log's history, if that is new. False: try again with a new owner. */
+/* Tells the state of the log's history and gives it an epoch, if it is new. False: try again with
+ * a new owner. */
 bool history_adopt(struct owner *owner);
 bool history_has_changed(const struct owner *owner);
 /* True when the state's offsets of the partition are those of its log's present history. */

@@ -72,9 +72,10 @@ bool compress_tail(enum codec codec, struct gateway_buffer *buffer, size_t from)
 /* All zeros is an empty one. Batches begin and end as the records require. */
 struct batch_writer {
     struct gateway_buffer out;
-    size_t plain_bytes; /* of `out`, before this writer's compression */
-    size_t begin;       /* of the open batch */
-    int32_t count;      /* of its records; 0: none is open */
+    size_t plain_bytes;   /* of `out`, before this writer's compression */
+    size_t begin;         /* of the open batch */
+    int32_t count;        /* of its records; 0: none is open */
+    int32_t leader_epoch; /* of every batch */
     int16_t attributes;
     int64_t base_offset, base_ms, highest_ms;
     int64_t end_offset; /* behind the last record */

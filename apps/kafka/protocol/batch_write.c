@@ -16,7 +16,7 @@ static void head_write(struct batch_writer *writer, int16_t attributes)
     size_t length = writer->out.length - writer->begin;
     uint8_t *to = number_write(head, writer->base_offset, 8);
     to = number_write(to, (int64_t)(length - LENGTH_END), 4);
-    to = number_write(to, -1, 4); /* the leader epoch */
+    to = number_write(to, writer->leader_epoch, 4);
     uint8_t *checksum = number_write(to, BATCH_MAGIC, 1);
     to = number_write(checksum + 4, attributes, 2);
     to = number_write(to, writer->end_offset - 1 - writer->base_offset, 4);

@@ -196,6 +196,16 @@ static void item_write(const struct field *field, struct dialect dialect, const 
     }
 }
 
+static void tags_write(const struct field *last, const uint8_t *value, struct gateway_buffer *out)
+{
+    const struct blob tags =
+        last->is_tags ? member_load(value + last->at, sizeof(tags)).blob : (struct blob){0};
+    if (tags.length > 0)
+        buffer_put(out, tags.bytes, tags.length);
+    else
+        codec_put_number(out, 0, 1);
+}
+
 void codec_write(const struct layout *layout, struct dialect dialect, const void *value,
                  struct gateway_buffer *out)
 {
@@ -224,7 +234,7 @@ void codec_write_sparse(const struct layout *layout, struct dialect dialect, con
             item_write(field, dialect, array.items + k * item_bytes(field), out, holes);
     }
     if (dialect.is_flexible)
-        codec_put_number(out, 0, 1);
+        tags_write(&layout->fields[layout->field_count - 1], value, out);
 }
 
 /* ---- copying: each pointer is replaced by one to a copy ---- */

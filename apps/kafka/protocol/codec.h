@@ -28,6 +28,7 @@ enum field_type {
 struct field {
     enum field_type type;
     bool is_array, is_nullable; /* an array is a pointer, followed by a size_t */
+    bool is_tags;               /* the encoded tagged fields of its struct */
     int16_t first, last;        /* versions */
     uint16_t at;                /* in the struct */
     int64_t otherwise;

@@ -11,6 +11,7 @@ Usage: generate.py HEADER SOURCE TABLE...
 A TYPE is bool, int8 to int64, string, text (a string that may hold zeros), bytes, or []TYPE. A `?`
 allows null. Fields below an array define its struct. Layouts with the same members may share a struct.
 A field whose name begins with `-` has no member: it is skipped when read, and written as N or empty.
+A last field `NAME bytes 99+ tags` holds a struct's tagged fields, encoded with their count. They are only written.
 """
 import sys
 from dataclasses import dataclass, field
@@ -53,6 +54,8 @@ class Output:
         for option in options:
             if option.startswith("="):
                 row["otherwise"] = option[1:]
+            elif option == "tags":
+                row["is_tags"] = "1"
             elif option.endswith("+"):
                 row["first"] = option[:-1]
             else:

@@ -132,7 +132,7 @@ void lease_start(void)
     lease = (struct lease_command){.host = advertised.host,
                                    .port = advertised.port,
                                    .lease_ms = (int32_t)kafka.options.lease_ms};
-    lease.process = (int64_t)(PROCESS_TAG + STATE_FORMAT) << 32 | arc4random();
+    lease.process = (int64_t)(PROCESS_TAG + STATE_FORMAT_EPOCHS) << 32 | arc4random();
     fiber_spawn(lease_main, NULL);
 }
 

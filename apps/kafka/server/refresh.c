@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The fiber that copies the catalogue and the cluster view from the node. It also removes deleted
- * topics from the state.
+ * The fiber that copies the catalogue and the cluster view from the node. It also tells the state
+ * of deleted topics.
  */
 #include <cjson/cJSON.h>
 
 #include "leat/admin.h"
-#include "server/topics.h"
+#include "partition/epochs.h"
 
 #define PAUSE_MS          250
 #define PAUSE_MS_MAX      2000
@@ -210,32 +210,6 @@ static bool refresh(void)
     return is_done;
 }
 
-/* ---- deleted topics ---- */
-
-static bool uuid_is_listed(const char *uuid)
-{
-    HASH_EACH (cluster.topics, topic) {
-        if (is_same(topic->info.uuid, uuid))
-            return true;
-    }
-    return false;
-}
-
-/* Finds a topic that the state has and the copy lacks. */
-static bool stranger_find(char uuid[LEAT_UUID_BYTES])
-{
-    if (!kafka_coordinates(""))
-        return false;
-    TABLE_EACH (&kafka.state, TABLE_PARTITIONS, partition_row, row) {
-        if (partition_find(row->key))
-            continue;
-        (void)snprintf(uuid, LEAT_UUID_BYTES, "%.*s", (int)strcspn(row->key, "/"), row->key);
-        if (!uuid_is_listed(uuid))
-            return true;
-    }
-    return false;
-}
-
 /* ---- the fiber ---- */
 
 bool topics_are_current(void)
@@ -263,20 +237,19 @@ static void refresh_main(void *argument)
 {
     (void)argument;
     while (!kafka.is_stopping) {
-        char stranger[LEAT_UUID_BYTES];
+        struct deletion deletion;
         uint64_t wanted = syncs_wanted;
         int64_t version = state_cluster(&kafka.state).topics_version;
-        bool has_stranger = stranger_find(stranger);
-        bool is_synced = !(has_stranger || sync_is_wanted(NULL)) || node_sync();
+        bool has_deletion = deletion_find(&deletion);
+        bool is_synced = !(has_deletion || sync_is_wanted(NULL)) || node_sync();
         if (!refresh() || !is_synced) {
             wait_ms(TICK_MS, NULL);
             continue;
         }
         syncs_done = wanted;
         topics_version = version;
-        if (has_stranger && !uuid_is_listed(stranger))
-            command_start(command_head(COMMAND_FORGET_TOPIC), &(struct name_command){stranger},
-                          NULL);
+        if (has_deletion)
+            deletion_store(&deletion);
         (void)wait_for(sync_is_wanted, NULL, kafka.now_ms + pause_ms(), NULL);
     }
     HASH_EACH (cluster.topics, topic)

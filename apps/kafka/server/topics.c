@@ -51,6 +51,8 @@ void topic_extend(struct topic *topic)
         struct partition *partition = memory_take(sizeof(*partition));
         (void)snprintf(partition->key, sizeof(partition->key), "%s/%u", topic->info.uuid,
                        topic->count);
+        (void)snprintf(partition->epochs_key, sizeof(partition->epochs_key), "%s/%u" EPOCHS_SUFFIX,
+                       topic->info.uuid, topic->count);
         partition->topic = topic;
         partition->index = topic->count;
         partition->log = leat_topic_log(topic->handle, topic->count);
@@ -95,13 +97,4 @@ bool topic_name_is_legal(const char *name)
 const struct gateway_row *partition_gateway(const struct partition *partition)
 {
     return state_gateway(&kafka.state, state_partition(&kafka.state, partition->key).owner);
-}
-
-bool topic_is_served(void *argument)
-{
-    const struct topic *topic = argument;
-    uint32_t served = 0;
-    while (served < topic->count && partition_gateway(topic->partitions[served]))
-        served++;
-    return topic->is_gone || served >= topic->info.partitions;
 }

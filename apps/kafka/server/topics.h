@@ -23,6 +23,7 @@ struct placement {
 
 struct partition {
     char key[PARTITION_KEY_BYTES]; /* in the state */
+    char epochs_key[PARTITION_KEY_BYTES + sizeof(EPOCHS_SUFFIX)];
     struct topic *topic;
     uint32_t index, log;
     struct placement placement;
@@ -70,8 +71,19 @@ void topic_release(struct topic *topic);
 bool topic_name_is_legal(const char *name);
 /* The gateway that owns the partition, or NULL if that has no lease. */
 const struct gateway_row *partition_gateway(const struct partition *partition);
-/* A condition: the topic is gone, or each of its partitions has a gateway. */
-bool topic_is_served(void *topic);
+
+/* ---- deleted.c ---- */
+
+/* A topic that the state has and the copy lacks. */
+struct deletion {
+    char uuid[LEAT_UUID_BYTES];
+    bool forgets; /* it is the oldest of too many. Otherwise the state takes it for a live one */
+};
+
+bool deletion_find(struct deletion *ret_deletion);
+/* The copy must have been synchronized since the deletion was found. */
+void deletion_store(const struct deletion *deletion);
+bool partition_is_deleted(const char *key);
 
 /* ---- refresh.c ---- */
 

@@ -32,7 +32,6 @@ bool change_is_leased(const struct change *change);
 /* Whether that gateway is the coordinator of `key` when the command is applied (KF7). */
 bool change_coordinates(const struct change *change, const char *key);
 bool change_may_use(const struct change *change, int64_t uid);
-bool key_is_of(const char *partition, const char *topic);
 int key_compare(const void *left, const void *right); /* of structs that begin with a key */
 
 /* groups.c */

@@ -15,6 +15,7 @@
 #define STATE_FORMAT_FIRST  1
 #define STATE_FORMAT_GRANTS 2
 #define STATE_FORMAT        2
+#define STATE_FORMAT_EPOCHS 3 /* only leases announce it: no command or snapshot has it */
 #define STATE_DIALECT       ((struct dialect){.version = STATE_FORMAT})
 #define STATE_BYTES_MAX     (256u << 20) /* beyond it, clients can add nothing */
 #define GROUPS_MAX          20000u
@@ -25,8 +26,9 @@
 #define ROW_PARTITIONS_MAX  16384u               /* of a transaction, and of a group's offsets */
 #define IDLE_ROW_MS         (7 * 86400 * 1000ll) /* an unused group or transactional id stays this long */
 
-#define ANY_NAME "*"
-#define NO_OWNER (-1) /* a group's uid */
+#define ANY_NAME      "*"
+#define EPOCHS_SUFFIX "/epochs" /* of the key of the row with a partition's leader epochs */
+#define NO_OWNER      (-1)      /* a group's uid */
 /* The high half of a lease's `process` is this plus the newest format that its gateway reads. */
 #define PROCESS_TAG 0x4c4b6600
 
@@ -136,7 +138,12 @@ const struct stored_offset *offsets_find(const struct offsets_row *row,
 /* An open transaction has an offset for the group and partition (KF11). */
 bool state_offset_is_pending(const struct state *state, const char *group, const char *key);
 
-/* The newest format that every gateway with a lease reads. */
+bool key_is_of(const char *partition, const char *topic);
+bool key_is_of_epochs(const char *key);
+
+/* The newest format that every gateway with a lease announces. */
+int state_announced_format(const struct state *state);
+/* The newest format in which a command may be written. */
 int state_common_format(const struct state *state);
 bool state_refuses(const struct state *state, const char *topic); /* to auto-create it (KF19) */
 

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""HI7: no Kafka group skips records after its partition gets a new history."""
+"""HI7, KF21 and KF22: no Kafka consumer skips records after its partition gets a new history."""
+import struct
 import sys
 from collections.abc import Callable
 from pathlib import Path
 
-from brokers import EARLIEST, PATIENCE, Producer, equal, leat, nodes, one, only
+from brokers import EARLIEST, PATIENCE, Brokers, Partition, Producer, check, equal, leat, nodes, one, only
 from cluster import Cluster
 from gateways import run_gateway_tests
 from members import run, until
@@ -13,8 +14,19 @@ from members import run, until
 LEASE_MS = int(1000 * PATIENCE)
 
 
+def epoch_of(brokers: Brokers, topic: str) -> int:
+    brokers.leader(topic)
+    return int(only(brokers("metadata", topics=[topic], may_create=False)).leader_epoch)
+
+
+def end_of(partition: Partition, epoch: int) -> int:
+    reply = only(partition.connection("offset_for_leader_epoch", topics=one(partition.topic, epoch=epoch)))
+    equal(reply.error, "OK")
+    return int(reply.offset)
+
+
 class Scene:
-    """A gateway beside one node, which is stopped while the tests fork."""
+    """A gateway beside one node, and the commands that fork."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster, self.brokers = cluster, leat(cluster, lease_ms=LEASE_MS)
@@ -39,6 +51,13 @@ class Scene:
         run(self.node, "backup", path := Path(self.cluster.dir, name))
         return path
 
+    def delete(self, topic: str) -> None:
+        """Returns when the gateways have noted it: a transaction then needs no marker there."""
+        equal((producer := Producer(self.brokers)).add(self.brokers.leader(topic)), "OK")
+        run(self.node, "topic", "rm", topic, "--yes")
+        equal(producer.end(True), "OK")
+        Producer(self.brokers, producer.name)
+
     def restore(self, path: Path, topic: str) -> None:
         run(self.node, "topic", "rm", topic, "--yes")
         run(self.node, "restore", path, "--topic", topic)
@@ -54,6 +73,7 @@ def hi7_groups_go_back_to_the_fork(cluster: Cluster) -> None:
     scene.commit(plain, ahead=80, behind=20)
     scene.commit(twice, ahead=80)
     (producer := Producer(scene.brokers)).offsets("late", pending, 80)
+    epochs = [epoch_of(scene.brokers, topic) for topic in (plain, twice)]
     scene.gateway.stop()
     for topic in plain, twice, pending:
         scene.restore(first, topic)
@@ -71,6 +91,41 @@ def hi7_groups_go_back_to_the_fork(cluster: Cluster) -> None:
     equal((producer.end(True), scene.offsets(pending, "late")), ("OK", [28]))
     fresh.write(scene.brokers.leader(pending), b"new")
     equal(fresh.end(True), "OK")
+    equal([end_of(scene.brokers.leader(topic), epoch) for topic, epoch in zip((plain, twice), epochs)], [28, 0])
+    kf21_kf22_a_topic_is_restored_while_the_gateway_runs(scene, plain, first)
+
+
+def kf21_kf22_a_topic_is_restored_while_the_gateway_runs(scene: Scene, topic: str, backup: Path) -> None:
+    """The topic has 100 records. `backup` is of an older history, so its fork says nothing of later epochs."""
+    brokers, oldest = scene.brokers, epoch_of(scene.brokers, topic)
+    newer_backup = scene.backup("third")
+    scene.append(topic, 20)
+    for group, epoch in ("ours", oldest), ("foreign", 7), ("higher", 2**31 - 1):
+        equal(only(brokers("offset_commit", group=group, topics=one(topic, offset=110, leader_epoch=epoch))).error,
+              "OK")
+    scene.delete(topic)
+    run(scene.node, "restore", newer_backup, "--topic", topic)
+    scene.append(topic, 30)
+    partition, epoch = brokers.leader(topic), epoch_of(brokers, topic)
+    equal([(each.offset, each.leader_epoch) for group in ("ours", "foreign", "higher")
+           for each in [brokers.committed(group, topic)]], [(100, oldest), (100, 7), (100, -1)])
+    equal([end_of(partition, each) for each in (oldest, epoch, 7, oldest - 1000)], [100, 130, 130, 0])
+
+    for known, error in (oldest, "FENCED_LEADER_EPOCH"), (epoch + 1, "UNKNOWN_LEADER_EPOCH"), (0, "OK"), (epoch, "OK"):
+        fetched, sought, ended = (only(partition.connection(api, topics=one(
+            topic, leader_epoch=known, offset=110, max_bytes=1000), max_bytes=1000))
+            for api in ("fetch", "list_offsets", "offset_for_leader_epoch"))
+        equal([fetched.error, sought.error, ended.error], [error] * 3)
+    equal((fetched.records[12:16], sought.leader_epoch), (struct.pack(">i", epoch), epoch))
+    diverged = only(partition.connection("fetch", topics=one(topic, offset=110, last_epoch=oldest)))
+    equal((diverged.records, diverged.tags), (b"", {0: struct.pack(">iqb", oldest, 100, 0)}))
+
+    scene.restore(backup, topic)
+    equal([end_of(brokers.leader(topic), each) for each in (oldest, epoch)], [0, 0])
+    last = epoch_of(brokers, topic)
+    scene.delete(topic)
+    equal(brokers.create(topic).error, "OK")
+    check(oldest < epoch < last <= epoch_of(brokers, topic), "an epoch has gone back")
 
 
 def hi7_without_a_fork_the_times_tell(cluster: Cluster) -> None:

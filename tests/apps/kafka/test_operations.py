@@ -69,10 +69,14 @@ def a_topic_is_restored_alone_or_with_the_state(cluster):
     def found():
         return (brokers.leader(topic).seek(EARLIEST).offset, brokers.committed("g", topic).offset,
                 setting(brokers, topic, "max.message.bytes").value)
-    state_bytes = brokers.gateways[0].metric("state_bytes")
     brokers("delete_topics", topics=[topic])
-    until(lambda: brokers.gateways[0].metric("state_bytes") < state_bytes, "the state to forget the topic")
     run(node, "restore", path, "--topic", topic)
+    equal(found(), (1, 2, "5000"))
+    brokers("delete_topics", topics=[topic])
+    brokers.gateways[0].stop()
+    run(node, "log", "rm", "kafka-state", "--yes")
+    run(node, "restore", path, "--topic", topic)
+    brokers.gateways[0].start()
     equal(found(), (0, -1, "1048588"))
     brokers("delete_topics", topics=[topic])
     brokers.gateways[0].stop()

@@ -63,6 +63,18 @@ def misnumbered_records_are_renumbered_if_compressed(brokers):
 
 
 @case
+def a_leader_epoch_ends_with_its_log(brokers):
+    (partition := brokers.topic()).append(b"a", b"b")
+    epoch = only(brokers("metadata", topics=[partition.topic])).leader_epoch
+    equal((partition.fetch(0).records[12:16], partition.seek().leader_epoch), (epoch.to_bytes(4, "big"), epoch))
+    for version in 2, 3, 4:
+        ended = [only(partition.connection("offset_for_leader_epoch", version, topics=one(
+            partition.topic, leader_epoch=known, epoch=epoch))) for known in (epoch, epoch + 1)]
+        equal([(each.error, each.epoch, each.offset) for each in ended],
+              [("OK", epoch, 2), ("UNKNOWN_LEADER_EPOCH", -1, -1)])
+
+
+@case
 def the_highest_timestamp_is_found(brokers):
     partition = brokers.topic()
     equal(partition.seek(-3).offset, -1)

@@ -93,10 +93,8 @@ class Input:
         length = self.zigzag()
         return None if length < 0 else self.take(length)
 
-    def skip_tags(self):
-        for _ in range(self.varint()):
-            self.varint()
-            self.take(self.varint())
+    def tags(self):
+        return {self.varint(): self.take(self.varint()) for _ in range(self.varint())}
 
 
 class Dialect:
@@ -135,8 +133,8 @@ class Dialect:
         if kind[0] != "[" and item not in ("string", "text", "bytes"):
             value = {name: self.read(field.words[1], field, data)
                      for name, field, _ in self.fields(line if line.children else STRUCTS[item])}
-            if self.is_flexible:
-                data.skip_tags()
+            if self.is_flexible and (tags := data.tags()):
+                value["tags"] = tags
             return SimpleNamespace(**value)
         length = data.varint() - 1 if self.is_flexible else data.number(">i" if kind[0] in "[b" else ">h")
         if length < 0:
@@ -177,7 +175,7 @@ class Connection:
         data = Input(self.take(int.from_bytes(self.take(4), "big")))
         dialect = self.sent[data.number(">i")]
         if dialect.is_flexible and dialect.api is not APIS["api_versions"]:
-            data.skip_tags()
+            data.tags()
         reply = dialect.read("response", dialect.api.children[1], data)
         check(data.left() == 0, f"{data.left()} bytes follow {reply}")
         return reply
