@@ -4,7 +4,7 @@ import os
 import sys
 
 from brokers import EARLIEST, PATIENCE, equal, leat, nodes, only
-from cluster import Skip, read_file
+from cluster import CALM, Skip, read_file
 from disks import MIB, Disks
 from gateways import Gateway, run_gateway_tests
 from links import cut, enter_namespace, mend
@@ -139,11 +139,13 @@ def freed_buffers_go_back_to_the_system(cluster):
     until(lambda: private_kib() < before + 2048, "the memory to go back", 30)
 
 
-LARGE = {freed_buffers_go_back_to_the_system: {"window": "32MiB", "arena": "128MiB"}}
+# In the chain, any other leader of log 0 is within every node's reach. So no stall may cause an election.
+SETTINGS = {freed_buffers_go_back_to_the_system: {"window": "32MiB", "arena": "128MiB"},
+            kf18_a_gateway_without_the_catalogue_makes_way: CALM}
 
 if __name__ == "__main__":
     enter_namespace()
-    sys.exit(run_gateway_tests([(test.__name__.replace("_", " "), test, nodes(count) | LARGE.get(test, {}))
+    sys.exit(run_gateway_tests([(test.__name__.replace("_", " "), test, nodes(count) | SETTINGS.get(test, {}))
                                 for test, count in (
         (kf17_a_member_cannot_commit_the_offset_of_a_lost_record, 3),
         (kf18_a_gateway_without_the_catalogue_makes_way, 5), (a_topic_is_restored_alone_or_with_the_state, 1),
