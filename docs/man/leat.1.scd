@@ -378,8 +378,9 @@ service-operations.md has the procedures.
 	command. It exits with 1 after a rejection, and with 4 if a command may have been applied.
 	*--json* prints offset, and reply or reply_base64.
 
-	A line is sent without its LF or CRLF, and without a byte order mark. UTF-16 is refused. A pipe
-	or a file gets each reply's exact bytes. A terminal gets control characters escaped, as in *tail*.
+	A line is sent without its LF or CRLF, and without a byte order mark. UTF-16 gets a warning.
+	A pipe or a file gets each reply's exact bytes. A terminal gets control characters escaped, as in
+	*tail*.
 
 	With *--gateways* _HOST_:_PORT_,..., it goes through *leat-grpc*, and needs no node on this host.
 	*--user* _NAME_ logs in, with the password in the first line of *--password-file* _FILE_, or else

@@ -124,8 +124,7 @@ static int input_call(const struct calling *calling)
         if (ferror(stdin))
             return cli_fail(CLI_FAILED, LEAT_EIO, "%s: cannot read stdin", calling->common.name);
         if (!is_raw && is_first && leat_is_utf16(command, length))
-            return cli_fail(CLI_FAILED, LEAT_EINVAL, "%s: stdin " LEAT_UTF16_ADVICE,
-                            calling->common.name);
+            cli_warn(&calling->common, "stdin " LEAT_UTF16_ADVICE); /* a service may want it */
         const char *text = is_raw ? command : leat_line_text(command, &length);
         if (is_raw || length > 0 || byte != EOF)
             exit_code = call(calling, (struct span){text, length});
