@@ -16,6 +16,7 @@ from rig import HOUR_MS, REPLY, WAIT_MS, Service, Tally, python_binding, until, 
 LIBRARY = Path(BUILD, "service/libleat-service.so.0")
 EAGAIN, ENOSESSION, EREJECTED = -2, -8, -59
 IN_FLIGHT, CROSSINGS_PER_CALL = 4096, .02
+CROSSINGS_PER_LONE_CALL = 2  # the command and its reply: a process that keeps up may get the calls one by one
 ADDS = ["add 1"] * 100  # more than a caller sends one by one
 
 
@@ -153,9 +154,12 @@ def a_process_calls_the_library_once_for_many_commands(cluster: Cluster, languag
             with process.paused():  # or it would outrun this caller, and few calls would be in flight
                 burst.send(commands)
             same(set(burst.take(IN_FLIGHT)), {"x" * 59}, "the replies")
-        each = (process.crossings() - before) / (rounds * IN_FLIGHT)
-    print(f"# {each:.4f} crossings for each call")
+        each, before = (process.crossings() - before) / (rounds * IN_FLIGHT), process.crossings()
+        same(set(burst(*commands * rounds)), {"x" * 59}, "the replies")
+        each_unpaused = (process.crossings() - before) / (rounds * IN_FLIGHT)
+    print(f"# {each:.4f} crossings for each call, and {each_unpaused:.4f} when the process keeps up")
     check(0 < each <= CROSSINGS_PER_CALL, f"the budget is {CROSSINGS_PER_CALL}")
+    check(0 < each_unpaused <= CROSSINGS_PER_LONE_CALL, f"the budget without a pause is {CROSSINGS_PER_LONE_CALL}")
     process("stop")
     process.finish()
 

@@ -101,6 +101,7 @@ static const struct sim_bounds table[] = {
     {"sickness", 0, SICK_DEAD, SIM_ANY},
     {"sick_mbit", 0, 100000, SIM_ANY},
     {"sick_record_bytes", 0, 60000, SIM_ANY},
+    {"sick_sliding", 0, 1, SIM_ANY},
     {"sick_all", 0, 1, SIM_ANY},
     {"sick_follower", 0, 1, SIM_ANY},
     {"sick_then", 0, 3, SIM_ANY},

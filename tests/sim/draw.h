@@ -215,6 +215,7 @@
     X(sick_mbit, "rate of a sick port")                                                            \
     X(sick_loss_ppm, "of a lossy link")                                                            \
     X(sick_record_bytes, "profile sick: the size of the client's records; 0: small")               \
+    X(sick_sliding, "profile sick: the client keeps its window full; 0: whole batches")            \
     X(sick_ms, "profile sick: how long the fault lasts")                                           \
     X(sick_all, "profile sick: 1 if every node has it")                                            \
     X(sick_then, "profile sick: 1 the fault comes back, 2 the leader dies, 3 the relay dies")      \

@@ -135,6 +135,8 @@ CASES = [
     (leader, {"fault": "lossy_port", "nodes": 5, "workers": 2}),
     (leader, {"fault": "slow_sending", "rack_timers": 0, "sick_ms": 15000}),
     (leader, {"fault": "slow_sending", "sick_ms": 40000}),
+    *((leader, {"fault": fault, "sick_sliding": 1}) for fault in OF_THE_LEADER),
+    *((link, {"fault": fault, "sick_sliding": 1}) for fault in OF_A_LINK),
     (before_the_balancer, {}),
     *((link, {"fault": fault}) for fault in OF_A_LINK),
     (link, {"fault": "cut_link", "encrypt": 1}),

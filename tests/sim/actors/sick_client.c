@@ -46,8 +46,8 @@ void *sick_client_main(void *context)
                 world_fail("C1", "append %" PRIu64 " ends with error %d at offset %" PRIu64,
                            sick_load.ended, result.error, result.offset);
         }
-        /* Whole batches. A sliding window splits into rounds by chance, and its rate varies. */
-        if (started != sick_load.ended)
+        /* A sliding window splits into rounds by chance, so whole batches give a steadier rate. */
+        if (!draw.sick_sliding && started != sick_load.ended)
             continue;
         for (; started - sick_load.ended < sick_load.in_flight &&
                leat_append_start(client, SICK_LOG, record, length, LEAT_ACK_DURABLE, SICK_WAIT_NS,
