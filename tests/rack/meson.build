@@ -22,7 +22,7 @@ foreach name, row : {
   foreach word : row
     words += words.length() == 0 ? files('..' / word) : word
   endforeach
-  test('rack: ' + name, python, args: words, env: apps_env + {'LEAT_TEST_RACK': '1'}, is_parallel: false,
+  test('rack, ' + name, python, args: words, env: apps_env + {'LEAT_TEST_RACK': '1'}, is_parallel: false,
     depends: [system_depends, kafka_depends, tally_depends, leat_grpc, leat_kv, leat_sql], protocol: 'tap', timeout: 300,
     suite: ['system', 'unsanitized'] + (name == 'gRPC' ? [] : ['slow']))
 endforeach

@@ -14,7 +14,7 @@ import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import LEAT, PATIENCE, check, run_tests
+from cluster import IS_RACK, LEAT, PATIENCE, check, run_tests
 from fake_store import FakeStore
 from members import MIB, add, ask, by_id, healthy, lead, placement, refused, replace, run, settings, spawn, until
 from objects import CREDENTIALS, HOST, KEEPER, KEY_ID, SECRET, Keeper, Store, exchange, flipped
@@ -23,7 +23,7 @@ from test_caches import LINE, append, check_partition_reader, check_seeks, creat
 from test_recover import lose, records, recover_all
 from test_space import disks
 
-SPARE_FILES = 4
+SPARE_FILES = 2 * (4 if IS_RACK else 2)  # storage.segments_ahead prepared files, and as many trimmed ones
 SOON = "--delete-after-s", 1
 
 
