@@ -16,7 +16,7 @@ foreach release : ['5ebc2217', 'ac792840', '2d2b54e3', 'c865fc31', '46ba8c5c']
     link_with: [libservice, libleat.get_shared_lib()])
 endforeach
 compat_boot_id = shared_module('boot_id', 'boot_id.c')
-foreach pair : [['abi', 'short'], ['data', 'short'], ['data', 'slow'], ['interfaces', 'short']]
+foreach pair : [['abi', 'short'], ['data', 'short'], ['data', 'slow'], ['interfaces', 'short'], ['interfaces', 'slow']]
   name = pair[0]
   stage = pair[1]
   test('compat ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),

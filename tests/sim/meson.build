@@ -119,7 +119,7 @@ foreach set : ['nodes=1', 'logs=4', 'stop_ms=100', 'retention_ms=1', 'appends=10
     'safety_ms=8000', 'segment_kib=4096', 'arena_kib=16384', 'window_kib=258', 'entry_kib=4']
   stop_args += ['--set', set]
 endforeach
-test('sim, retention during a stop', leat_sim, args: stop_args, suite: ['sim', 'unsanitized'], timeout: 300)
+test('sim, retention during a stop', leat_sim, args: stop_args, suite: ['sim', 'unsanitized', 'slow'], timeout: 300)
 # An idle mirror's deletion waits for the stuck disk when the log needs the vote of that disk's replica.
 stuck_args = sim_args + ['--seed', '4', '--seeds', '3', '--profile', 'bare']
 foreach set : ['upgrade_ms=1', 'sick_disk=1', 'sick_end=5', 'nodes=5', 'workers=1', 'logs=4', 'voters_least=3',
