@@ -28,7 +28,8 @@
   any_errors_fatal: true
   tasks:
     # A new gateway converts each database, and those of release 0.2.0 cannot serve it after that.
-    - name: Stop leat-sql of release 0.2.0, whose programs print the version 0.1.0
+    # With pipefail, a grep that ends early could hide its match.
+    - name: Stop leat-sql of release 0.2.0, whose programs print the version 0.1.0 # noqa: risky-shell-pipe
       ansible.builtin.shell: |
         pid=$(systemctl show leat-sql --property MainPID --value)
         if [ "$pid" != 0 ] && "/proc/$pid/exe" --version | grep -qw '0\.1\.0' &&

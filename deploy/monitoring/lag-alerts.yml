@@ -16,7 +16,9 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} records of {{ $labels.topic }}{{ $labels.log }} were trimmed before {{ $labels.name }} read them."
+          summary: >-
+            {{ $value }} records of {{ $labels.topic }}{{ $labels.log }} were trimmed before {{ $labels.name }}
+            read them.
           action: "Check that its members run, or raise the retention. Delete it if it is no longer used."
 
       - alert: LeatConsumerLagUnknown

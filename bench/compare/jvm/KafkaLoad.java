@@ -79,7 +79,7 @@ public final class KafkaLoad {
                      settings, new ByteArraySerializer(), new ByteArraySerializer())) {
                 producer.send(new ProducerRecord<>(TOPIC, 0, null, new byte[1])).get();
                 for (String request : Load.requests()) {
-                    if (request.equals("count")) {
+                    if ("count".equals(request)) {
                         count(admin);
                     } else if (request.startsWith("retain:")) {
                         retain(admin, Long.parseLong(request.split(":")[1]));

@@ -28,7 +28,8 @@ public final class KafkaTools {
     private static long produced;
 
     /** EndToEndLatency rounds its percentiles to milliseconds, so this times its records again. */
-    public static final class Clock implements ProducerInterceptor<byte[], byte[]>, ConsumerInterceptor<byte[], byte[]> {
+    public static final class Clock
+            implements ProducerInterceptor<byte[], byte[]>, ConsumerInterceptor<byte[], byte[]> {
         static final List<Long> TIMES = new ArrayList<>();
         static FutureTask<Double> load;
         static long sent;
@@ -61,7 +62,8 @@ public final class KafkaTools {
     private static double produce(int size, double records, int rate) throws Exception {
         long began = System.nanoTime();
         new ProducerPerformance().start(("--bootstrap-server " + brokers + " --topic load --record-size " + size
-            + " --num-records " + (long) records + " --throughput " + rate + " --command-property acks=all").split(" "));
+            + " --num-records " + (long) records + " --throughput " + rate
+            + " --command-property acks=all").split(" "));
         produced += (long) records;
         return records * 1e9 / (System.nanoTime() - began);
     }
@@ -102,7 +104,8 @@ public final class KafkaTools {
             }
             for (int i = 0; i < PARTITIONS; i++) {
                 var partition = new TopicPartition("load", i);
-                produced -= admin.listOffsets(Map.of(partition, OffsetSpec.latest())).all().get().get(partition).offset();
+                produced -= admin.listOffsets(Map.of(partition, OffsetSpec.latest()))
+                    .all().get().get(partition).offset();
             }
         }
         if (produced != 0) {

@@ -153,7 +153,8 @@ public final class LeatEcho extends Echo {
             options = Boolean.getBoolean("direct") ? options.directReplies() : options;
             Caller caller = gateway != null ? Caller.connect("echo", options.gateways(gateway))
                 : Client.attach(socket).service("echo", options);
-            new LeatEcho(caller, new ProcessBuilder(arguments[1], "service", "snapshot", "echo", "--socket", arguments[0]))
+            new LeatEcho(caller,
+                new ProcessBuilder(arguments[1], "service", "snapshot", "echo", "--socket", arguments[0]))
                 .serve(arguments[2]);
         }
     }

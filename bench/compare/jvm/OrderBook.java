@@ -7,8 +7,8 @@ import java.nio.ByteOrder;
  * The limit order book that both systems run. It matches by price and then by time, and allocates nothing.
  *
  * <p>Messages are big-endian. An order is a stamp, its id and its terms. Its reply is the stamp, the id and the
- * quantity that rests or was cancelled. A trade gives each owner a fill: the own order's id, the price and the quantity.
- * An order expires when a later one takes its slot, which bounds the state.
+ * quantity that rests or was cancelled. A trade gives each owner a fill: the own order's id, the price and the
+ * quantity. An order expires when a later one takes its slot, which bounds the state.
  */
 final class OrderBook {
     static final int ORDER_BYTES = 24;

@@ -4,8 +4,8 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /**
- * A fixed sequence of orders for {@link OrderBook}, and a digest of their replies and fills. A quarter cancel one of the
- * last 64 orders. The others are limit orders near one price, with quantities of 1 to 100.
+ * A fixed sequence of orders for {@link OrderBook}, and a digest of their replies and fills. A quarter cancel one of
+ * the last 64 orders. The others are limit orders near one price, with quantities of 1 to 100.
  */
 final class Orders {
     private long sent;

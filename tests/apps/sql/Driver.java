@@ -1,7 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Connector/J against leat-sql. Usage: java -cp JAR Driver.java URL...
 import java.math.BigDecimal;
-import java.sql.*;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.PreparedStatement;
+import java.sql.ResultSet;
+import java.sql.SQLIntegrityConstraintViolationException;
+import java.sql.Savepoint;
+import java.sql.Statement;
 import java.time.LocalDateTime;
 import java.util.Arrays;
 

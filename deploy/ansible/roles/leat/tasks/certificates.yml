@@ -17,7 +17,8 @@
         that: >-
           leat_ca.stat.exists or groups.leat | map('extract', hostvars) |
           selectattr('leat_has_certificate', 'defined') | selectattr('leat_has_certificate') | list | length == 0
-        fail_msg: "{{ leat_certificates }}/ca.crt is missing: set leat_certificates to the directory of the cluster's CA"
+        fail_msg: >-
+          {{ leat_certificates }}/ca.crt is missing: set leat_certificates to the directory of the cluster's CA
         quiet: true
 
     - name: Create the CA

@@ -20,7 +20,8 @@
     mode: "0644"
   register: leat_keeper_file
 
-- name: Restart a running keeper with them
+# The systemd module has no try-restart.
+- name: Restart a running keeper with them # noqa: command-instead-of-module no-handler
   ansible.builtin.command: systemctl try-restart leat-keeper
   when: leat_keeper_file is changed
   changed_when: true

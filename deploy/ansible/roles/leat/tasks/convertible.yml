@@ -30,7 +30,8 @@
   vars:
     leat_listed: "{{ groups.leat }}"
     view: >-
-      {{ (groups.leat | map('extract', hostvars, 'leat_asked') | selectattr('rc', 'eq', 0) | first).stdout | from_json }}
+      {{ (groups.leat | map('extract', hostvars, 'leat_asked') | selectattr('rc', 'eq', 0) | first).stdout |
+      from_json }}
 
 - name: Look for the CA
   ansible.builtin.stat: {path: "{{ leat_certificates }}/{{ item }}"}
@@ -54,7 +55,8 @@
     problems: |
       {% set id, old = leat_id | int, leat_replaces | int %}
       {% set ids = groups.leat | map('extract', hostvars, 'leat_id') | map('int') | list %}
-      {% set olds = groups.leat | map('extract', hostvars) | map(attribute='leat_replaces', default=0) | map('int') | list %}
+      {% set olds = groups.leat | map('extract', hostvars) | map(attribute='leat_replaces', default=0) |
+        map('int') | list %}
       {% set active = leat_view.nodes | selectattr('state', 'eq', 'active') | list %}
       {% set pending = ids | reject('in', active | map(attribute='id') | list) | list %}
       {% set strangers = leat_states | reject('in', ids + olds) | list %}
@@ -84,7 +86,8 @@
       {% elif groups.leat | map('extract', hostvars, 'leat_ip') | select('eq', leat_ip) | list | length > 1 or
         active | rejectattr('id', 'eq', old) | selectattr('address', 'eq', leat_ip) | list %}
       leat_ip {{ leat_ip }} belongs to another host's node
-      {% elif leat_encrypt | bool and not (ca[0].exists and ca[1].exists and ca[0].checksum == leat_host_ca.stat.checksum | default('')) %}
+      {% elif leat_encrypt | bool and
+        not (ca[0].exists and ca[1].exists and ca[0].checksum == leat_host_ca.stat.checksum | default('')) %}
       {{ leat_certificates }} lacks the cluster's ca.crt or ca.key: set leat_certificates to their directory
       {% endif %}
 

@@ -12,7 +12,8 @@
       ansible.builtin.import_tasks: configure.yml
       vars:
         leat_listed: >-
-          {{ groups.leat | map('extract', hostvars) | selectattr('leat_founder') | map(attribute='inventory_hostname') }}
+          {{ groups.leat | map('extract', hostvars) | selectattr('leat_founder') |
+          map(attribute='inventory_hostname') }}
     - name: Format
       ansible.builtin.import_tasks: format.yml
     - name: Note that the cluster is new

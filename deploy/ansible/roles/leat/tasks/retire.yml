@@ -21,7 +21,8 @@
 
 # The arenas would keep their memory until the next boot. After a clean stop, the disk has their records.
 # A gateway that waits for its restart is stopped too, because its start would start the node again.
-- name: Stop the gateways and the node, and move the data directory aside
+# The pipe needs no pipefail, because Python fails without the JSON.
+- name: Stop the gateways and the node, and move the data directory aside # noqa: risky-shell-pipe
   ansible.builtin.shell: |
     set -e
     data={{ leat_data_dir | regex_replace('/+$', '') | quote }}

@@ -86,7 +86,7 @@
           GRUB_CMDLINE_LINUX="$GRUB_CMDLINE_LINUX isolcpus={{ cores }} nohz_full={{ cores }} rcu_nocbs={{ cores }}"
       register: leat_grub
 
-- name: Update the boot loader; reboot this host afterwards
+- name: Update the boot loader; reboot this host afterwards # noqa: no-handler
   ansible.builtin.command: update-grub
   when: leat_iommu is changed or leat_grub is changed
   changed_when: true
@@ -111,7 +111,8 @@
           {% endfor %}
       register: leat_rules
     - name: Apply the rules to cards that are bound already
-      ansible.builtin.shell: udevadm control --reload && udevadm trigger --action=add --subsystem-match=vfio --subsystem-match=uio
+      ansible.builtin.shell: >-
+        udevadm control --reload && udevadm trigger --action=add --subsystem-match=vfio --subsystem-match=uio
       when: leat_rules is changed and leat_container.rc != 0
       changed_when: true
     - name: Bind each card to vfio-pci, unless it is an mlx5
@@ -131,4 +132,5 @@
     - name: Report the cards that wait for the IOMMU
       ansible.builtin.debug:
         msg: "The IOMMU is off, so a card is not bound. Reboot this host, and run the playbook again."
-      when: leat_bind.results | selectattr('stdout', 'defined') | selectattr('stdout', 'eq', 'waits') | list | length > 0
+      when: >-
+        leat_bind.results | selectattr('stdout', 'defined') | selectattr('stdout', 'eq', 'waits') | list | length > 0
