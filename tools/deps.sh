@@ -19,6 +19,7 @@ test_packages=("${first_test_packages[@]}" ccache git clang-format clang-tidy fl
   e2fsprogs xfsprogs nftables valgrind prometheus openssl python3-redis
   libhiredis-dev mariadb-server-core python3-pymysql python3-cryptography
   python3-confluent-kafka python3-grpcio python3-protobuf python3-h2 protobuf-compiler systemd mkdocs eslint)
+test_packages+=(ansible-lint yamllint checkstyle cppcheck php-codesniffer libxml2-utils tidy sassc) # for lint.py
 test_packages+=(cmake python3-dev python3-venv maven) # for the bindings; toolchain.sh installs their compilers
 all_test_packages=(clang libclang-rt-dev libfuse3-dev fuse3 qemu-system-x86 busybox-static cpio chromium
   sysbench default-jdk-headless maven python3-pip golang-go ansible-core mmdebstrap debian-archive-keyring

@@ -1,14 +1,14 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Lints the files that are not exempt: clang-tidy for C and C++, flake8 for Python, mypy for Python outside
-tests/, shellcheck for shell, and eslint for JavaScript outside tests/. Prints TAP.
+"""Lints the files that are not exempt, and fails on one that no linter claims (lint_rules.py). Prints TAP.
 
 tests/style/lint-exempt.txt exempts the files of release b7d519a. It follows them when they move
 (--follow-moves) and cannot grow. clang-tidy takes its compiler flags from a configured build.
-The clean results of clang-tidy and flake8 are cached (lint_cache.py).
+Clean results are cached (lint_cache.py).
 """
 import argparse
 import concurrent.futures
+import contextlib
 import hashlib
 import json
 import os
@@ -19,18 +19,18 @@ import subprocess
 import sys
 import sysconfig
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 
 from changes import GitError, git, last_release
-from lint_cache import WITHOUT_ANALYZER, TidyCache, flake8_findings
+from lint_cache import WITHOUT_ANALYZER, TidyCache, cached_findings
+from lint_rules import CHECKED_ELSEWHERE, LINTERS, NOT_SOURCE, claims, matches, typed_name
 
 ROOT = Path(__file__).resolve().parents[1]
 EXEMPT_LIST = Path("tests/style/lint-exempt.txt")
 # Of the list's first column. Never change it: a new file is linted, not exempted.
 RELEASE_FILES_SHA256 = "326a2fbe07e4fb3a3b6038ae746891383bd087b36e2db31cdccbd0b70923bf25"
 NOT_EXEMPT = "-"
-SUFFIXES = {".c": "c", ".h": "c", ".cpp": "c", ".hpp": "c", ".py": "python", ".sh": "shell", ".bash": "shell",
-            ".js": "javascript"}
 # A seventh of the static analyzer's default budget for each function keeps the short test run short.
 ANALYZER_BUDGET = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=30000"]
 
@@ -39,21 +39,17 @@ class LintError(Exception):
     """The linters cannot run."""
 
 
-def language_of(path: Path) -> str | None:
-    if path.suffix or not os.access(path, os.X_OK):
-        return SUFFIXES.get(path.suffix)
-    with path.open("rb") as file:
-        interpreter = re.match(rb"#!.*\b(python3|bash|sh)\b", file.readline(200))
-    return None if not interpreter else "python" if interpreter[1] == b"python3" else "shell"
-
-
-def source_files() -> Iterator[Path]:
-    """Relative to the root, without build folders and tool caches."""
+def project_files() -> Iterator[Path]:
+    """Relative to the root. Without git, all but build folders and tool caches."""
+    with contextlib.suppress(GitError):
+        listed = git("--git-dir=.git", "ls-files", "-z", "--cached", "--others", "--exclude-standard").split("\0")
+        yield from (path for path in map(Path, sorted(set(listed))) if path.is_file())
+        return
     for folder, subfolders, names in os.walk("."):
-        subfolders[:] = sorted(name for name in subfolders if (name == ".ci" or not name.startswith(".")) and
-                               not (folder == "." and name.startswith("build")) and
-                               not Path(folder, name, "meson-private").exists())
-        yield from (path for name in sorted(names) if language_of(path := Path(folder, name)))
+        subfolders[:] = sorted(name for name in subfolders if name in (".ci", ".github") or not (
+            matches(name, (".*", "__pycache__", "target", "*.egg-info")) or folder == "." and name.startswith("build")
+            or Path(folder, name, "meson-private").exists()))
+        yield from (Path(folder, name) for name in sorted(names))
 
 
 def read_exemptions() -> dict[str, str]:
@@ -91,11 +87,10 @@ def follow_moves() -> None:
     EXEMPT_LIST.write_text("\n".join(lines) + "\n", encoding="utf-8")
 
 
-def unchanged_since_release() -> set[Path]:
+def unchanged_since_release(files: list[Path]) -> set[Path]:
     """Files with the content that they had in the newest release. Empty without git's history."""
     try:
         released = {line.split()[2] for line in git("ls-tree", "-r", last_release()).splitlines()}
-        files = [file for file in source_files() if language_of(file) == "c"]
         present = git("hash-object", "--", *map(str, files)).split()
     except GitError:
         return set()
@@ -149,47 +144,42 @@ def is_test(path: Path) -> bool:
     return path.parts[0] == "tests"
 
 
-def commands_for(files: list[Path], build: Path, unanalyzed: set[Path]) -> dict[str, list[list[str]]]:
-    def together(command: list[str], paths: list[Path]) -> list[list[str]]:
-        return [[*command, *map(str, paths)]] if paths else []
-
-    c, python, shell = ([file for file in files if language_of(file) == name] for name in ("c", "python", "shell"))
-    cache = build / "mypy-cache" if build.is_dir() else os.devnull
-    scripts = [file for file in files if language_of(file) == "javascript" and not is_test(file)]
-    return {"mypy": together(["mypy", f"--cache-dir={cache}"], [file for file in python if not is_test(file)]),
-            "flake8": together(["flake8", "--jobs=1"], python),
-            "shellcheck": together(["shellcheck", "--external-sources", "--format=gcc"], shell),
-            # A node that is not Debian's does not find Debian's modules by itself.
-            "eslint": together(["env", "NODE_PATH=/usr/share/nodejs", "eslint", "--format=unix"], scripts),
-            "clang-tidy": clang_tidy_commands(c, build, unanalyzed)}
-
-
 def findings_of(command: list[str]) -> str:
     if not shutil.which(command[0]):
         return f"{command[0]} is not installed; run tools/deps.sh --tests\n"
-    done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          text=True, check=False)
     return "" if done.returncode == 0 else done.stdout or f"{command[0]} exited with {done.returncode}\n"
 
 
 def lint(named: list[Path], build: Path, jobs: int, quick: bool) -> int:
-    exempt = read_exemptions()
-    for file in named:
-        if not file.is_file() or not language_of(file):
-            raise LintError(f"{file} is not a C, Python, JavaScript or shell file")
-    files = named or [file for file in source_files() if str(file) not in exempt.values()]
-    commands = commands_for(files, build, unchanged_since_release() if quick else set())
-    cache = TidyCache(ROOT, build) if shutil.which("clang-tidy") else None
+    exempt, everything = read_exemptions(), {file: typed_name(file) for file in project_files()}
+    if missing := [str(file) for file in named if not file.is_file()]:
+        raise LintError(f"no such file: {' '.join(missing)}")
+    files = {file: typed_name(file) for file in named or sorted(everything.keys() - map(Path, exempt.values()))}
+    claimed = {name: [file for file in files if claims(linter, files[file])] for name, linter in LINTERS.items()}
+    tidy = TidyCache(ROOT, build) if shutil.which("clang-tidy") else None
 
-    def run(command: list[str]) -> str:
-        if cache and command[0] == "clang-tidy":
-            return cache.findings(Path(command[1]), command, findings_of)
-        if command[0] == "flake8" and shutil.which("flake8"):
-            return flake8_findings(command, findings_of)
-        return findings_of(command)
+    def runs_of(name: str, paths: list[Path]) -> Iterator[partial[str]]:
+        command = LINTERS[name].command.split()
+        if name == "clang-tidy":
+            for each in clang_tidy_commands(paths, build, unchanged_since_release(paths) if quick else set()):
+                yield partial(tidy.findings, Path(each[1]), each, findings_of) if tidy else partial(findings_of, each)
+        elif name == "mypy":
+            cache = build / "mypy-cache" if build.is_dir() else os.devnull
+            yield partial(findings_of, [*command, f"--cache-dir={cache}", *map(str, paths)])
+        else:
+            inputs = [file for file in everything if matches(everything[file], LINTERS[name].inputs)]
+            yield partial(cached_findings, command, paths, inputs, findings_of)
 
-    with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
-        running = {linter: pool.map(run, each) for linter, each in commands.items()}
-        findings = {linter: "".join(texts) for linter, texts in running.items()}
+    with concurrent.futures.ThreadPoolExecutor(jobs) as pool:  # the short runs of clang-tidy come last
+        running = {name: [pool.submit(run) for run in runs_of(name, paths)] if paths else []
+                   for name, paths in reversed(claimed.items())}
+        findings = {name: "".join(run.result() for run in runs) for name, runs in running.items()}
+    findings["every source file has a linter"] = "".join(
+        f"{file}: no linter claims it; add a row to tools/lint_rules.py\n"
+        for file in sorted(set(files).difference(*claimed.values()))
+        if not matches(files[file], CHECKED_ELSEWHERE + NOT_SOURCE))
     findings["the list of exempt files"] = check_exemptions(exempt)
     print(f"1..{len(findings)}\n# {len(files)} files", flush=True)
     for number, (name, text) in enumerate(findings.items(), 1):
@@ -213,6 +203,7 @@ def main() -> int:
     build = given.build.resolve()
     named = [Path(os.path.relpath(file.resolve(), ROOT)) for file in given.files]
     os.chdir(ROOT)
+    os.environ["NODE_PATH"] = "/usr/share/nodejs"  # a node that is not Debian's does not find Debian's modules
     os.nice(5)  # tests with real nodes run at the same time
     try:
         if given.follow_moves:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Remembers which files had no findings of clang-tidy or flake8, in $XDG_CACHE_HOME/leat/lint.
+"""Remembers which files had no findings, in $XDG_CACHE_HOME/leat/lint.
 
 An entry is named by a hash of the tool's version, its configuration, the command and the source. One of
 clang-tidy holds the hash of every header that the source included. Paths are stored without the source
@@ -11,6 +11,7 @@ import hashlib
 import json
 import os
 import re
+import shutil
 import subprocess
 import tempfile
 import time
@@ -38,18 +39,21 @@ def version_of(tool: str) -> str:
     return subprocess.run([tool, "--version"], capture_output=True, text=True, check=False).stdout
 
 
-def flake8_findings(command: list[str], run: Callable[[list[str]], str]) -> str:
-    """Runs the command without the files that were clean with their present content."""
-    began, settings = time.time(), [version_of("flake8"), digest(".flake8")]
-    options = [word for word in command[1:] if word.startswith("-")]
-    entries = {path: cache_folder() / hashlib.sha256(json.dumps([settings, options, path, digest(path)]).encode())
-               .hexdigest() for path in command[1:] if path not in options}
+def cached_findings(command: list[str], files: list[Path], inputs: list[Path], run: Callable[[list[str]], str]) -> str:
+    """Runs the command on the files that are not known to be clean with their present content and `inputs`.
+
+    Some linters take seconds to tell their version. A package's program has the time of its build instead."""
+    began, program = time.time(), shutil.which(command[0])
+    version = os.path.getmtime(program) if program and os.path.isabs(program) else None
+    settings = json.dumps([version, command, [(str(path), digest(str(path))) for path in inputs]])
+    entries = {path: cache_folder() / hashlib.sha256(f"{settings} {path} {digest(str(path))}".encode()).hexdigest()
+               for path in files}
     unknown = [path for path, entry in entries.items() if not entry.exists()]
-    text = run([command[0], *options, *unknown]) if unknown else ""
+    text = run([*command, *map(str, unknown)]) if unknown else ""
     with contextlib.suppress(OSError):
-        for path in unknown:
-            if not text and os.path.getmtime(path) < began:
-                entries[path].parent.mkdir(parents=True, exist_ok=True)
+        if unknown and not text and all(os.path.getmtime(path) < began for path in unknown + inputs):
+            cache_folder().mkdir(parents=True, exist_ok=True)
+            for path in unknown:
                 entries[path].touch()
     return text
 

@@ -10,7 +10,7 @@ test('lint', find_program('../../tools/lint.py'), args: ['--quick', '--build', m
   protocol: 'tap', timeout: 600, priority: 9, suite: 'unsanitized')
 test('lint, every file analyzed', find_program('../../tools/lint.py'), args: ['--build', meson.project_build_root()],
   protocol: 'tap', timeout: 600, priority: 9, suite: ['unsanitized', 'slow'])
-test('lint itself', find_program('test_lint.py'), protocol: 'tap', timeout: 120, suite: ['unsanitized', 'slow'])
+test('lint itself', find_program('test_lint.py'), protocol: 'tap', timeout: 600, suite: ['unsanitized', 'slow'])
 test('layers', find_program('layers.py'), args: [meson.project_build_root()], protocol: 'tap',
   depends: [node_libs, storage_lib, storage_disk_lib, libleat.get_static_lib(), leat, leatd, leat_keeper, leat_grpc, leat_kafka, leat_kv, leat_sql],
   suite: 'unsanitized')

@@ -11,8 +11,9 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests"))
+sys.path[:0] = [str(ROOT / "tests"), str(ROOT / "tools")]
 import tap  # noqa: E402
+from lint_cache import cache_folder  # noqa: E402
 
 LIST = "tests/style/lint-exempt.txt"
 BAD_SHELL = "#!/bin/sh\nrm $1\n"
@@ -27,10 +28,11 @@ def make_project(folder):
     """A project whose release had one file, old.sh. The copy of lint.py is outside what it lints."""
     script = (ROOT / "tools/lint.py").read_text(encoding="utf-8")
     write(folder, ".tools/lint.py", re.sub("[0-9a-f]{64}", hashlib.sha256(b"old.sh").hexdigest(), script))
-    for name in ("changes.py", "lint_cache.py"):
+    for name in ("changes.py", "lint_cache.py", "lint_rules.py"):
         shutil.copy(ROOT / "tools" / name, Path(folder, ".tools"))
     for name in (".clang-tidy", ".flake8", "mypy.ini"):
         shutil.copy(ROOT / name, folder)
+    write(folder, ".gitignore", "/.cache/\n/.tools/\n/build/\n")
     write(folder, "old.sh", BAD_SHELL)
     write(folder, LIST, "# comment\nold.sh\n")
     write(folder, "build/compile_commands.json", json.dumps([]))
@@ -68,6 +70,36 @@ def each_linter_reports_a_new_file(folder):
     Path(folder, "tests/no-suffix").chmod(0o755)
     assert lint(folder) == {"mypy", "flake8", "clang-tidy", "shellcheck"}
     assert lint(folder, "old.sh") == {"shellcheck"}
+
+
+def other_languages_are_linted_and_an_unknown_one_fails(folder):
+    make_project(folder)
+    shutil.copytree(ROOT / "tools/lint", Path(folder, "tools/lint"))
+    for name in ".yamllint", "tests/.eslintrc.json", "tools/toolchain.sh":
+        shutil.copy(ROOT / name, Path(folder, name))
+    Path(folder, ".cache/leat").mkdir(parents=True)
+    for built in (path for name in ("revive-*", "toolchain-go") for path in cache_folder().parent.glob(name)):
+        Path(folder, ".cache/leat", built.name).symlink_to(built)
+    faults = {
+        "eslint": ("tests/a.js", "missing();\n"),
+        "cppcheck": ("a.cc", "int f() { int a[1] = {0}; return a[1]; }\n"),
+        "revive": ("tests/a.go", "package main\n\nfunc main() {\n\treturn\n\tmain()\n}\n"),
+        "checkstyle": ("tests/A.java", "import java.util.List;\nclass A {}\n"),
+        "phpcs": ("tests/a.php", "<?php\nif (true) {\n}\n"),
+        "protoc": ("a.proto", 'syntax = "proto3";\nmessage A { Missing a = 1; }\n'),
+        "ansible-lint": ("deploy/ansible/a.yml", "- hosts: all\n  tasks:\n    - shell: ls\n"),
+        "yamllint": ("a.yaml", "a: 1\na: 2\n"),
+        "tidy": ("a.html", "<p></b>\n"),
+        "sassc": ("a.css", "p {\n"),
+        "xmllint": ("a.xml", "<a>\n"),
+        "every source file has a linter": ("tests/a.lua", "return 1\n")}
+    for name, text in faults.values():
+        write(folder, name, text)
+    assert lint(folder) == set(faults)
+    write(folder, "bindings/rust/src/a.rs", "")
+    write(folder, "tests/a.rs", "")
+    assert lint(folder, "bindings/rust/src/a.rs") == set()
+    assert lint(folder, "tests/a.rs") == {"every source file has a linter"}
 
 
 def the_list_cannot_grow(folder):
@@ -130,7 +162,8 @@ def quick_analyzes_what_changed_since_the_release(folder):
 
 
 if __name__ == "__main__":
-    sys.exit(tap.run_tests([each_linter_reports_a_new_file, the_list_cannot_grow, the_list_follows_a_move,
+    sys.exit(tap.run_tests([each_linter_reports_a_new_file, other_languages_are_linted_and_an_unknown_one_fails,
+                            the_list_cannot_grow, the_list_follows_a_move,
                             the_cache_notices_a_header_and_the_configuration,
                             the_cache_notices_a_python_file_and_its_configuration,
                             quick_analyzes_what_changed_since_the_release]))
