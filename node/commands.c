@@ -6,7 +6,6 @@
 
 #include <fcntl.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "arena_history.h"
 #include "base/assert.h"
@@ -77,13 +76,12 @@ static int command_index_fd(struct node_worker *worker, struct node_command *com
 static int command_amnesia(struct node_worker *worker, struct node_command *command,
                            struct node_log *log)
 {
-    if (!log->core.amnesiac) {
-        snprintf(command->text, command->text_bytes,
-                 "log %u is not amnesiac on this node: use a node whose 'leat status' shows it as "
-                 "amnesiac",
-                 log->id);
-        return LEAT_EINVAL;
-    }
+    if (!log->core.amnesiac)
+        return command_explain(
+            command, LEAT_EINVAL,
+            "log %u is not amnesiac on this node: use a node whose 'leat status' shows it as "
+            "amnesiac",
+            log->id);
     struct leat_core_input input = {.kind = LEAT_INPUT_AMNESIA_ACCEPT,
                                     .now_ns = worker->env.now_ns};
     leat_core_step(&log->core, &input);
@@ -91,43 +89,40 @@ static int command_amnesia(struct node_worker *worker, struct node_command *comm
                 "log %u: the operator accepted amnesia: replicated appends may be lost since "
                 "position %lu",
                 log->id, (unsigned long)log->core.commit_d);
-    snprintf(command->text, command->text_bytes,
-             "accepted: replicated appends may be lost since position %lu",
-             (unsigned long)log->core.commit_d);
-    return LEAT_OK;
+    return command_explain(command, LEAT_OK,
+                           "accepted: replicated appends may be lost since position %lu",
+                           (unsigned long)log->core.commit_d);
 }
 
 static int command_damage(struct node_worker *worker, struct node_command *command,
                           struct node_log *log)
 {
     const struct leat_core *core = &log->core;
-    if (!core->damaged) {
-        snprintf(command->text, command->text_bytes,
-                 "log %u is not damaged on this node: use a node whose 'leat status' shows it as "
-                 "damaged",
-                 log->id);
-        return LEAT_EINVAL;
-    }
+    if (!core->damaged)
+        return command_explain(
+            command, LEAT_EINVAL,
+            "log %u is not damaged on this node: use a node whose 'leat status' shows it as "
+            "damaged",
+            log->id);
     /* It may have lost CONFIG frames, and would then elect with voters that have long left. */
     const struct log_placement *placement = &log->group.placement;
     if (worker->peers.directory.feature_level != 0 &&
-        log->group.config.version < placement->version) {
-        snprintf(command->text, command->text_bytes,
-                 "this replica of log %u lacks the log's newest membership: use another replica, "
-                 "or 'leat recover'",
-                 log->id);
-        return LEAT_EINVAL;
-    }
+        log->group.config.version < placement->version)
+        return command_explain(
+            command, LEAT_EINVAL,
+            "this replica of log %u lacks the log's newest membership: use another replica, "
+            "or 'leat recover'",
+            log->id);
     struct leat_core_input input = {.kind = LEAT_INPUT_DAMAGE_ACCEPT, .now_ns = worker->env.now_ns};
     leat_core_step(&log->core, &input);
     logger_line(worker->env.out, LEAT_LOG_WARNING,
                 "log %u: the operator accepted damage: what this node had acknowledged from "
                 "position %lu on may be lost",
                 log->id, (unsigned long)core->durable_pos);
-    snprintf(command->text, command->text_bytes,
-             "accepted: what this node had acknowledged from position %lu on may be lost",
-             (unsigned long)core->durable_pos);
-    return LEAT_OK;
+    return command_explain(
+        command, LEAT_OK,
+        "accepted: what this node had acknowledged from position %lu on may be lost",
+        (unsigned long)core->durable_pos);
 }
 
 /* For the lifecycle thread: which logs shall exist. */
@@ -203,7 +198,7 @@ static int command_of_log(struct node_worker *worker, struct node_log *log,
     }
 }
 
-static int command_run(struct node_worker *worker, struct node_command *command)
+int command_run(struct node_worker *worker, struct node_command *command)
 {
     struct node_log *log = worker_log(&worker->logs, command->log_id);
     if (peers_expulsion(&worker->peers) != LEAT_CONFLICT_NONE)
@@ -251,14 +246,6 @@ static int command_run(struct node_worker *worker, struct node_command *command)
     return command_of_log(worker, log, command);
 }
 
-static void command_end(struct node_command *command, int rc)
-{
-    if (rc == NODE_COMMAND_LATER)
-        return;
-    command->error = rc;
-    atomic_store_explicit(&command->done, true, memory_order_release);
-}
-
 static unsigned commands_run_one(struct node_worker *worker, struct node_commands *commands)
 {
     struct node_command *command = node_commands_pop(commands);
@@ -270,18 +257,9 @@ static unsigned commands_run_one(struct node_worker *worker, struct node_command
     return 1;
 }
 
-static unsigned commands_run_parked(struct node_worker *worker)
-{
-    int rc = LEAT_OK;
-    struct node_command *command = mirrors_release(worker, &rc);
-    if (command)
-        command_end(command, rc == LEAT_OK ? command_run(worker, command) : rc);
-    return command != NULL;
-}
-
 unsigned commands_run(struct node_worker *worker)
 {
-    unsigned work = worker->parking.count > 0 ? commands_run_parked(worker) : 0;
+    unsigned work = worker->env.waits[WAIT_COPY].first ? waits_tick(&worker->env, WAIT_COPY) : 0;
     for (unsigned i = 0; i < NODE_COMMAND_QUEUES; i++)
         work += commands_run_one(worker, &worker->commands[i]);
     return work;

@@ -5,7 +5,7 @@
 node_folders = {
   'config': ['config.c', 'config_addresses.c', 'config_check.c', 'config_error.c', 'config_file.c', 'config_listen.c',
              'config_net.c', 'config_values.c', 'config_yaml.c', 'directories.c', 'open_files.c'],
-  'common': ['conflicts.c', 'held.c', 'logger.c', 'pause.c', 'shared.c'],
+  'common': ['conflicts.c', 'held.c', 'logger.c', 'pause.c', 'shared.c', 'waiting.c'],
   'catalogue': ['access.c', 'catalogue.c', 'catalogue_state.c', 'changes.c', 'directory.c', 'placement.c', 'planner.c',
                 'forced.c', 'forced_plan.c', 'forks.c', 'guards.c', 'labels.c', 'racks.c', 'rebalance.c', 'tally.c',
                 'topic_apply.c', 'topic_judge.c'],

@@ -407,10 +407,10 @@ static void pass_timers(struct node_worker *worker)
 {
     peers_tick(&worker->logs);
     admin_tick(&worker->requests);
-    tail_tick(&worker->requests);
-    operate_tick(&worker->requests);
-    if (worker->leaders_asking)
-        status_leaders_tick(worker);
+    for (enum wait_kind kind = WAIT_TAIL; kind <= WAIT_FIGURES; kind++) {
+        if (worker->env.waits[kind].first)
+            waits_tick(&worker->env, kind);
+    }
     if (worker->deletion || worker->cache_deletion)
         life_tick(worker);
     repair_tick(&worker->logs);
@@ -425,7 +425,7 @@ static void pass_timers(struct node_worker *worker)
 
 __attribute__((noinline)) static unsigned pass_fetch(struct node_worker *worker)
 {
-    fetch_ask_tick(&worker->logs);
+    waits_tick(&worker->env, WAIT_FETCH);
     return fetch_serve_tick(&worker->logs);
 }
 
@@ -479,7 +479,7 @@ unsigned node_pass(struct node_worker *worker)
     work += clients_poll(&worker->clients);
     trace_point(worker, LEAT_TRACE_SEALED);
     pass_timers(worker);
-    if (worker->logs.fetch.count > 0)
+    if (worker->logs.fetch.count > 0 || worker->env.waits[WAIT_FETCH].first)
         work += pass_fetch(worker);
     if (worker->cuts.is_busy)
         work += cuts_tick(&worker->cuts);

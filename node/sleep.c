@@ -83,12 +83,13 @@ static void sleep_wake_workers(struct node_sleep *sleep)
 /* These have retry timers of many milliseconds. A tick serves them all. */
 static bool sleep_has_requests(const struct node_worker *worker)
 {
-    const struct request_table *requests = &worker->requests;
-    return (requests->admin && requests->admin->waiting > 0) || requests->operation_count > 0 ||
-           worker->env.tail_count > 0 || worker->logs.repair.count > 0 ||
-           worker->logs.fetch.count > 0 || worker->deletion || worker->cache_deletion ||
-           worker->parking.count > 0 || worker->cuts.is_busy || worker->leaders_asking ||
-           worker->env.draining;
+    for (unsigned kind = 0; kind < WAIT_KINDS; kind++) {
+        if (worker->env.waits[kind].first)
+            return true;
+    }
+    return (worker->requests.admin && worker->requests.admin->has_waited) ||
+           worker->logs.repair.count > 0 || worker->logs.fetch.count > 0 || worker->deletion ||
+           worker->cache_deletion || worker->cuts.is_busy || worker->env.draining;
 }
 
 /* A source that cannot wake the worker is polled, less often the longer nothing has happened. */

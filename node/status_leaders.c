@@ -13,9 +13,7 @@
 #include "status.h"
 #include "worker.h"
 
-#define LEADERS_RETRY_NS    30000000u
-#define LEADERS_SILENCE_NS  300000000u  /* after which the status goes on without that node */
-#define LEADERS_DEADLINE_NS 1500000000u /* for all workers together */
+#define LEADERS_SILENCE_NS 300000000u /* after which the status goes on without that node */
 
 static void figures_send(struct peer_table *peers, unsigned index, unsigned other,
                          const struct leat_wire_figures *body,
@@ -91,10 +89,10 @@ static bool link_can_answer(const struct peer_table *peers, unsigned index, unsi
            link_is_needed(peers, peer, other) && peer->links[other].known;
 }
 
-static void question_send(struct node_worker *worker, const struct status_asking *asking,
-                          struct status_question *question)
+static void question_send(const struct node_wait *wait, struct status_question *question)
 {
-    const struct leat_wire_figures body = {.request = asking->request, .first = question->first};
+    struct node_worker *worker = wait->owner;
+    const struct leat_wire_figures body = {.request = wait->request, .first = question->first};
     question->asked_ns = worker->env.now_ns;
     figures_send(&worker->peers, question->peer, question->worker, &body, NULL, 0);
 }
@@ -103,33 +101,6 @@ static void question_end(struct status_asking *asking, struct status_question *q
 {
     LEAT_ASSERT(asking->count > 0);
     *question = asking->questions[--asking->count];
-}
-
-int status_leaders_begin(struct node_worker *worker, struct node_command *command)
-{
-    struct status_asking *asking = &command->status->asking;
-    const struct peer_table *peers = &worker->peers;
-    if (asking->deadline_ns == 0)
-        asking->deadline_ns = worker->env.now_ns + LEADERS_DEADLINE_NS;
-    if (worker->leaders_request == 0) /* a reply to a former life answers nothing of this one */
-        worker->leaders_request = worker_first_request(&worker->env);
-    asking->request = ++worker->leaders_request;
-    asking->count = 0;
-    for (unsigned i = 0; i < peers->count; i++) {
-        for (unsigned other = 0; other < peers->all[i].worker_count; other++) {
-            if ((asking->silent & leat_member_bit(i)) || !link_can_answer(peers, i, other))
-                continue;
-            struct status_question *question = &asking->questions[asking->count++];
-            *question = (struct status_question){
-                .peer = (uint8_t)i, .worker = (uint8_t)other, .heard_ns = worker->env.now_ns};
-            question_send(worker, asking, question);
-        }
-    }
-    if (asking->count == 0)
-        return LEAT_OK;
-    asking->next = worker->leaders_asking;
-    worker->leaders_asking = command;
-    return NODE_COMMAND_LATER;
 }
 
 /* A deposed leader may not know it yet, so the highest term wins. */
@@ -152,22 +123,22 @@ static void figures_take_reply(struct node_worker *worker, unsigned index,
                                const struct leat_wire_view *view)
 {
     const struct leat_wire_figures *reply = view->body;
-    struct node_command *command = worker->leaders_asking;
-    while (command && command->status->asking.request != reply->request)
-        command = command->status->asking.next;
-    struct status_asking *asking = command ? &command->status->asking : NULL;
+    const struct node_wait *wait = worker->env.waits[WAIT_FIGURES].first;
+    while (wait && wait->request != reply->request)
+        wait = wait->next;
+    struct status_asking *asking = wait ? &wait->command->status->asking : NULL;
     for (uint32_t i = 0; asking && i < asking->count; i++) {
         struct status_question *question = &asking->questions[i];
         if (question->peer != index || question->worker != view->header->worker ||
             question->first != reply->first)
             continue;
-        figures_keep(worker, command->status, view);
+        figures_keep(worker, wait->command->status, view);
         question->first = reply->next;
         question->heard_ns = worker->env.now_ns;
         if (reply->next == LEAT_FIGURES_END)
             question_end(asking, question);
         else
-            question_send(worker, asking, question);
+            question_send(wait, question);
         return;
     }
 }
@@ -179,35 +150,64 @@ void status_leaders_take(struct node_worker *worker, unsigned index,
     (body->next == 0 ? figures_answer : figures_take_reply)(worker, index, view);
 }
 
-static void questions_repeat(struct node_worker *worker, struct status_asking *asking)
+static int questions_repeat(struct node_wait *wait)
 {
+    const struct node_worker *worker = wait->owner;
+    struct status_asking *asking = &wait->command->status->asking;
     uint64_t now_ns = worker->env.now_ns;
     for (uint32_t i = asking->count; i-- > 0;) {
         struct status_question *question = &asking->questions[i];
-        if (now_ns - question->asked_ns < LEADERS_RETRY_NS)
+        if (now_ns - question->asked_ns < wait->row->retry_ns)
             continue;
         if (now_ns - question->heard_ns < LEADERS_SILENCE_NS &&
             link_can_answer(&worker->peers, question->peer, question->worker)) {
-            question_send(worker, asking, question);
+            question_send(wait, question);
         } else {
             asking->silent |= leat_member_bit(question->peer);
             question_end(asking, question);
         }
     }
+    return asking->count > 0 ? NODE_COMMAND_LATER : LEAT_OK;
 }
 
-void status_leaders_tick(struct node_worker *worker)
+static int questions_give_up(struct node_wait *wait, int reason)
 {
-    for (struct node_command **place = &worker->leaders_asking; *place;) {
-        struct node_command *command = *place;
-        struct status_asking *asking = &command->status->asking;
-        questions_repeat(worker, asking);
-        if (asking->count > 0 && worker->env.now_ns < asking->deadline_ns && !worker->env.closing) {
-            place = &asking->next;
-            continue;
+    (void)reason;
+    (void)questions_repeat(wait);
+    return LEAT_OK;
+}
+
+static const struct wait_row figures_row = {
+    .kind = WAIT_FIGURES,
+    .places = UINT32_MAX,
+    .retry_ns = 30000000,
+    .deadline_ns = 1500000000 - 1,
+    .takes = WAIT_IN_FRONT,
+    .ask = questions_repeat,
+    .give_up = questions_give_up,
+};
+
+int status_leaders_begin(struct node_worker *worker, struct node_command *command)
+{
+    struct status_asking *asking = &command->status->asking;
+    const struct peer_table *peers = &worker->peers;
+    struct node_wait *wait = &command->wait;
+    if (wait_begin(wait, &figures_row, &worker->env, worker, command) == LEAT_EAGAIN)
+        return LEAT_OK;
+    wait->deadline_ns = asking->deadline_ns =
+        asking->deadline_ns != 0 ? asking->deadline_ns : wait->deadline_ns;
+    asking->count = 0;
+    for (unsigned i = 0; i < peers->count; i++) {
+        for (unsigned other = 0; other < peers->all[i].worker_count; other++) {
+            if ((asking->silent & leat_member_bit(i)) || !link_can_answer(peers, i, other))
+                continue;
+            struct status_question *question = &asking->questions[asking->count++];
+            *question = (struct status_question){
+                .peer = (uint8_t)i, .worker = (uint8_t)other, .heard_ns = worker->env.now_ns};
+            question_send(wait, question);
         }
-        *place = asking->next;
-        command->error = LEAT_OK;
-        atomic_store_explicit(&command->done, true, memory_order_release);
     }
+    if (asking->count == 0)
+        wait_end(wait, LEAT_OK);
+    return NODE_COMMAND_LATER;
 }

@@ -34,19 +34,12 @@ struct node_trace {
 #define NODE_LIFE_COMMANDS LEAT_TABLE_SIZE(32u, 2u) /* of the lifecycle thread, at one worker */
 #define NODE_PARKED_MAX    LEAT_TABLE_SIZE(64u, 2u)
 
-/* A command that waits for a copy of its log (mirrors.c). */
+/* A command that waits for a copy of its log, by its place (mirrors.c). */
 struct node_parked {
-    struct node_command *command; /* NULL: free */
     bool awaits_catalogue;        /* first (CN3) */
-    uint64_t since_ns;
     _Atomic uint32_t wanted_log;  /* for the lifecycle thread; 0: none */
     _Atomic uint32_t led_log;     /* the same, once its leader is known to serve a stand-in */
     _Atomic uint32_t refused_log; /* from it: there is no room for that one */
-};
-
-struct node_parking {
-    uint32_t count;
-    struct node_parked places[NODE_PARKED_MAX];
 };
 
 struct node_worker {
@@ -67,14 +60,12 @@ struct node_worker {
     struct node_command *creations[NODE_LIFE_COMMANDS]; /* logs that storage makes; NULL: free */
     struct node_command *deletion;                      /* a log on disk that ends */
     struct node_command *cache_deletion; /* a tail cache that ends; it never waits for the disk */
-    struct node_command *leaders_asking; /* the first status that waits for leaders' figures */
-    uint64_t leaders_request;
     uint64_t cache_request; /* the highest request number of a deleted tail cache (TC6) */
     struct node_trace trace;
     struct leat_core_effects effects; /* of the log that is being gone over */
     struct node_commands commands[NODE_COMMAND_QUEUES];
 
-    struct node_parking parking;
+    struct node_parked parked[NODE_PARKED_MAX];
     struct client_table clients;
     struct request_table requests;
     struct txn_table txns;
@@ -143,7 +134,6 @@ void node_view_fill(const struct node_worker *worker, struct node_status *status
 int status_leaders_begin(struct node_worker *worker, struct node_command *command);
 void status_leaders_take(struct node_worker *worker, unsigned peer,
                          const struct leat_wire_view *view);
-void status_leaders_tick(struct node_worker *worker);
 
 /* trace.c: unlinks what a former life left; makes a file if configured. */
 int trace_open(struct node_worker *worker, char *error, unsigned error_bytes);
@@ -157,6 +147,8 @@ static inline void trace_point(struct node_worker *worker, enum leat_trace_point
 
 /* commands.c */
 unsigned commands_run(struct node_worker *worker);
+/* Returns the result, or NODE_COMMAND_LATER. */
+int command_run(struct node_worker *worker, struct node_command *command);
 
 /* expulsion.c */
 /* Worker 0, at its start: obeys the file that a former start has stored. */
@@ -175,8 +167,6 @@ bool mirrors_await_history(const struct node_worker *worker, const struct node_c
 bool mirrors_await_catalogue(const struct node_worker *worker, const struct node_command *command);
 /* For a command whose log has no copy here. Returns its result, or NODE_COMMAND_LATER. */
 int mirrors_park(struct node_worker *worker, struct node_command *command);
-/* A parked command that can run now (*ret_error 0) or has failed; NULL: none. */
-struct node_command *mirrors_release(struct node_worker *worker, int *ret_error);
 /* Before a client's command: tells readers whether this copy's end is far from the log's. */
 void mirrors_mark_copying(struct node_log *log);
 

@@ -229,7 +229,7 @@ static void log_complete(struct node_worker *worker, struct node_log *log, uint6
 static bool log_memory_is_awaited(const struct node_log *log)
 {
     return log->completed.position < log->core.commit_r &&
-           (log->env->await_memory > 0 || log->env->tail_count > 0);
+           (log->env->await_memory > 0 || log->env->waits[WAIT_TAIL].count > 0);
 }
 
 static void log_complete_memory(struct node_worker *worker, struct node_log *log)

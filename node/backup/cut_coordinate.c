@@ -9,7 +9,6 @@
 #include "cuts.h"
 #include "storage/blocks.h"
 
-#define RETRY_NS  1000000u
 #define SILENT_NS 1000000000u /* then a source's rows are given up */
 
 static void cut_send(struct peer_table *peers, unsigned peer, unsigned worker,
@@ -36,7 +35,7 @@ static void source_hear(struct cut_table *cuts, struct cut_source *source,
                         const struct leat_wire_cut *body, const struct leat_cut_row *rows,
                         uint32_t row_count)
 {
-    struct cut_job *job = cuts->command->cut;
+    struct cut_job *job = cuts->wait.command->cut;
     if (!source->is_awaited || body->run != job->request.run ||
         body->attempt != job->request.attempt)
         return;
@@ -59,7 +58,7 @@ static void source_hear(struct cut_table *cuts, struct cut_source *source,
 static void source_ask(struct cut_table *cuts, struct cut_source *source)
 {
     const struct node_env *env = cuts->logs->env;
-    const struct leat_cut_request *request = &cuts->command->cut->request;
+    const struct leat_cut_request *request = &cuts->wait.command->cut->request;
     const struct leat_wire_cut body = {.run = request->run,
                                        .serial = source->serial,
                                        .attempt = request->attempt,
@@ -85,7 +84,8 @@ static bool sources_ask(struct cut_table *cuts)
     bool is_done = true;
     for (uint32_t i = 0; i < cuts->source_count; i++) {
         struct cut_source *source = &cuts->sources[i];
-        if (source->is_awaited && (source->asked_ns == 0 || now_ns - source->asked_ns >= RETRY_NS))
+        if (source->is_awaited &&
+            (source->asked_ns == 0 || now_ns - source->asked_ns >= cuts->wait.row->retry_ns))
             source_ask(cuts, source);
         if (cuts->phase == CUT_COLLECTING && now_ns - source->heard_ns > SILENT_NS)
             source->is_awaited = false;
@@ -108,32 +108,47 @@ static void collect_begin(struct cut_table *cuts)
     }
 }
 
-/* Nothing wakes a worker when the others are ready, so it polls while commits wait. */
-static unsigned attempt_step(struct cut_table *cuts)
+static int attempt_step(struct node_wait *wait)
 {
-    const struct node_env *env = cuts->logs->env;
-    struct node_command *command = cuts->command;
-    struct cut_job *job = command->cut;
-    uint64_t age_ns = env->now_ns - cuts->began_ns;
+    struct cut_table *cuts = wait->owner;
+    struct cut_job *job = wait->command->cut;
     if (cuts->phase == CUT_PAUSING &&
-        (env->draining || sources_ask(cuts) || age_ns >= job->request.pause_ns / 2)) {
+        (sources_ask(cuts) || wait->env->now_ns - cuts->began_ns >= job->request.pause_ns / 2)) {
         cuts->phase = CUT_MEETING;
         cut_job_paused(job);
     }
     if (cuts->phase == CUT_MEETING && job->pausing_count == 0)
         collect_begin(cuts);
-    if (!env->draining && (cuts->phase != CUT_COLLECTING || !sources_ask(cuts)))
-        return cuts->phase == CUT_MEETING && age_ns < job->request.pause_ns;
-    cuts->command = NULL;
-    cut_job_leave(command, env->draining ? LEAT_ECLOSED : LEAT_OK);
-    return 1;
+    return cuts->phase == CUT_COLLECTING && sources_ask(cuts) ? LEAT_OK : NODE_COMMAND_LATER;
 }
 
+static void attempt_end(struct node_wait *wait, int result)
+{
+    const struct cut_table *cuts = wait->owner;
+    if (cuts->phase == CUT_PAUSING)
+        cut_job_paused(wait->command->cut);
+    cut_job_leave(wait->command, result);
+    wait->command = NULL;
+}
+
+static const struct wait_row attempt_row = {
+    .kind = WAIT_CUT,
+    .places = 1,
+    .retry_ns = 1000000,
+    .ends_when_draining = true,
+    .ask = attempt_step,
+    .end = attempt_end,
+};
+
+/* Nothing wakes a worker when the others are ready, so it polls while commits wait. */
 __attribute__((noinline)) unsigned cuts_tick(struct cut_table *cuts)
 {
-    unsigned work = cuts->command ? attempt_step(cuts) : 0;
-    cuts->is_busy = cut_notes_tick(cuts) || cuts->command;
-    return work;
+    struct node_env *env = cuts->logs->env;
+    unsigned work = waits_tick(env, WAIT_CUT);
+    const struct node_command *command = cuts->wait.command;
+    cuts->is_busy = cut_notes_tick(cuts) || command;
+    return work || (command && cuts->phase == CUT_MEETING &&
+                    env->now_ns - cuts->began_ns < command->cut->request.pause_ns);
 }
 
 /* ---- commands and messages ---- */
@@ -141,8 +156,8 @@ __attribute__((noinline)) unsigned cuts_tick(struct cut_table *cuts)
 static int attempt_begin(struct cut_table *cuts, struct node_command *command)
 {
     const struct peer_table *peers = cuts->logs->peers;
-    if (cuts->command || peers->env->is_expelled)
-        return cuts->command ? LEAT_EAGAIN : LEAT_EREMOVED;
+    if (cuts->wait.command || peers->env->is_expelled)
+        return cuts->wait.command ? LEAT_EAGAIN : LEAT_EREMOVED;
     cuts->source_count = 0;
     for (unsigned i = 0; i < peers->count; i++) {
         const struct node_peer *peer = &peers->all[i];
@@ -158,11 +173,10 @@ static int attempt_begin(struct cut_table *cuts, struct node_command *command)
     }
     cuts->sources[cuts->source_count++] =
         (struct cut_source){peers->env->config->node_id, .is_awaited = true};
-    cuts->command = command;
     cuts->phase = CUT_PAUSING;
     cuts->began_ns = peers->env->now_ns;
     cuts->is_busy = true;
-    return NODE_COMMAND_LATER;
+    return wait_begin(&cuts->wait, &attempt_row, cuts->logs->env, cuts, command);
 }
 
 /* The next renewal makes up for a lost message. */
@@ -217,7 +231,7 @@ __attribute__((noinline)) void cuts_take(struct cut_table *cuts, unsigned peer,
         peer_answer(cuts, peer, view);
         return;
     }
-    for (uint32_t i = 0; cuts->command && i < cuts->source_count; i++) {
+    for (uint32_t i = 0; cuts->wait.command && i < cuts->source_count; i++) {
         struct cut_source *source = &cuts->sources[i];
         if (source->node_id == view->header->from_node && source->worker == view->header->worker)
             source_hear(cuts, source, body, payload,

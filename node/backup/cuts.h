@@ -54,8 +54,8 @@ enum cut_phase { CUT_PAUSING, CUT_MEETING, CUT_COLLECTING };
 
 struct cut_table {
     struct log_table *logs;
-    bool is_busy;                 /* cuts_tick() may have work */
-    struct node_command *command; /* that this worker coordinates; NULL: none */
+    bool is_busy;          /* cuts_tick() may have work */
+    struct node_wait wait; /* of the command that this worker coordinates, if it has one */
     enum cut_phase phase;
     uint64_t began_ns;
     uint32_t source_count;

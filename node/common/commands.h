@@ -17,6 +17,7 @@
 #include "base/local/ring.h"
 #include "dataplane/doorbell.h"
 #include "remote.h"
+#include "waiting.h"
 
 #define NODE_COMMANDS_MAX 64u /* power of two; of a queue */
 /* A worker's queues, by who fills them. */
@@ -179,7 +180,28 @@ struct node_command {
     uint64_t ret_position;
     uint64_t ret_offset;
     atomic_bool done; /* release by the worker */
+
+    /* The worker's own, while the command waits. */
+    struct node_wait wait;
+    bool is_answered;    /* TAIL: target_pos is what this replica must reach, */
+    uint64_t target_pos; /* and the parts prepared below durable_pos must be decided */
+    uint64_t durable_pos;
+    uint32_t first_term;  /* TRANSFER: when it was asked for first, */
+    uint8_t first_leader; /* and who led then */
 };
+
+/* Worker. Gives the command back to its thread, unless `result` is NODE_COMMAND_LATER. */
+static inline void command_end(struct node_command *command, int result)
+{
+    if (result == NODE_COMMAND_LATER)
+        return;
+    command->error = result;
+    atomic_store_explicit(&command->done, true, memory_order_release);
+}
+
+/* Writes the command's text, and returns `result`. */
+int command_explain(struct node_command *command, int result, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 
 /* The node's state while it is gathered (status_json.c; a test of the control socket brings its
  * own). */

@@ -18,6 +18,7 @@
 #include "logger.h"
 #include "node/config.h"
 #include "storage/storage.h"
+#include "waiting.h"
 
 #define NODE_LOGS_MAX    LEAT_LOGS_MAX
 #define NODE_CLIENTS_MAX 256u     /* as many as control connections; of any home */
@@ -55,11 +56,11 @@ struct node_env {
     bool closing;            /* no packets taken any more */
 
     uint32_t await_memory; /* unended appends here of clients that wait for memory's commit */
-    uint32_t tail_count;   /* questions where a log ends, which wait for it too */
     uint64_t memory_ns;    /* when an append that waits for memory only last came or went */
     uint64_t expect_ns;    /* what is waited for may come any moment, until then; 0: not */
     uint64_t moved_logs;   /* leat_ring_log_bit() of logs whose readers have news */
     struct leat_waitset *waitset; /* NULL: the worker does not block */
+    struct wait_queue waits[WAIT_KINDS];
 
     struct node_pager *pager;
     struct leat_uuid instance;
@@ -90,7 +91,7 @@ static inline void worker_expects(struct node_env *env)
 /* Does anybody wait for what takes microseconds, or did until a moment ago? */
 static inline bool worker_awaits_memory(const struct node_env *env)
 {
-    return env->await_memory > 0 || env->tail_count > 0 ||
+    return env->await_memory > 0 || env->waits[WAIT_TAIL].count > 0 ||
            env->now_ns - env->memory_ns < NODE_MEMORY_NS;
 }
 

@@ -119,9 +119,8 @@ struct status_question {
 
 /* The present worker's questions to the leaders (status_leaders.c). */
 struct status_asking {
-    struct node_command *next; /* of that worker's commands that wait for leaders */
-    uint64_t request, deadline_ns;
-    uint64_t silent; /* peers that later workers do not wait for again */
+    uint64_t deadline_ns; /* the first worker's counts for all */
+    uint64_t silent;      /* peers that later workers do not wait for again */
     uint32_t count;
     struct status_question questions[LEAT_PORT_PEERS_MAX * LEAT_WORKERS_MAX];
 };

@@ -7,14 +7,12 @@
  */
 #include "worker.h"
 
-static bool log_has_requests(const struct request_table *requests, uint32_t log_id)
+static bool log_is_awaited(const struct node_log *log, enum wait_kind kind)
 {
-    bool has_any = false;
-    for (unsigned i = 0; i < NODE_TAILS_MAX; i++)
-        has_any |= requests->tails[i].command && requests->tails[i].log_id == log_id;
-    for (unsigned i = 0; i < NODE_OPERATIONS_MAX; i++)
-        has_any |= requests->operations[i].command && requests->operations[i].log_id == log_id;
-    return has_any;
+    bool is_awaited = false;
+    WAITS_EACH (wait, log->env, kind)
+        is_awaited |= wait->command->log_id == log->id;
+    return is_awaited;
 }
 
 bool caches_vacate(struct node_worker *worker, struct node_log *log)
@@ -34,5 +32,5 @@ bool caches_vacate(struct node_worker *worker, struct node_log *log)
         any |= log->group.users[i];
         atomic_fetch_or(&worker->commands[NODE_QUEUE_CONTROL].dismissed[i], log->group.users[i]);
     }
-    return any == 0 && !log_has_requests(&worker->requests, log->id);
+    return any == 0 && !log_is_awaited(log, WAIT_TAIL) && !log_is_awaited(log, WAIT_OPERATION);
 }

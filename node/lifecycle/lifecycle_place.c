@@ -101,10 +101,9 @@ bool life_wants(struct node_lifecycle *life, uint32_t index)
     if (placement_name(&placement, life->config->node_id) != LEAT_NAME_MIRROR)
         return true;
     uint32_t worker = row->log_id % life->config->worker_count;
-    struct node_parking *parking = &life->workers[worker]->parking;
+    struct node_parked *parked = life->workers[worker]->parked;
     for (unsigned i = 0; i < NODE_PARKED_MAX && life->has_waiters; i++) {
-        if (atomic_load_explicit(&parking->places[i].wanted_log, memory_order_relaxed) !=
-            row->log_id)
+        if (atomic_load_explicit(&parked[i].wanted_log, memory_order_relaxed) != row->log_id)
             continue;
         uint64_t unused_ns;
         bool gets_place = life_has_place(life, worker) || life_makes_place(life, worker);
@@ -113,8 +112,7 @@ bool life_wants(struct node_lifecycle *life, uint32_t index)
             return true;
         life->wanted_bytes = leat_row_memory_bytes(row);
         if (!gets_place || !life_spare_mirror(life, UINT32_MAX, &unused_ns))
-            atomic_store_explicit(&parking->places[i].refused_log, row->log_id,
-                                  memory_order_relaxed);
+            atomic_store_explicit(&parked[i].refused_log, row->log_id, memory_order_relaxed);
     }
     return false;
 }
@@ -123,7 +121,7 @@ bool life_has_waiters(const struct node_lifecycle *life)
 {
     for (uint32_t w = 0; w < life->config->worker_count; w++) {
         for (unsigned i = 0; i < NODE_PARKED_MAX; i++) {
-            if (atomic_load_explicit(&life->workers[w]->parking.places[i].wanted_log,
+            if (atomic_load_explicit(&life->workers[w]->parked[i].wanted_log,
                                      memory_order_relaxed) != 0)
                 return true;
         }

@@ -148,7 +148,7 @@ static bool life_makes_way(struct node_lifecycle *life, const struct leat_catalo
 static void life_serve_waiters(struct node_lifecycle *life, uint32_t worker)
 {
     for (unsigned i = 0; i < NODE_PARKED_MAX; i++) {
-        const struct node_parked *parked = &life->workers[worker]->parking.places[i];
+        const struct node_parked *parked = &life->workers[worker]->parked[i];
         uint32_t log_id = atomic_load_explicit(&parked->led_log, memory_order_relaxed);
         const struct leat_catalogue_row *row = log_id != 0 ? row_of_replica(life, log_id) : NULL;
         if (!row || !slot_free(life, worker) || !life_has_place(life, worker) ||

@@ -179,10 +179,8 @@ static bool life_still_uses(struct node_worker *worker, struct node_log *log)
 
 static void life_end_deletion(struct node_command **deletion)
 {
-    struct node_command *command = *deletion;
+    command_end(*deletion, LEAT_OK);
     *deletion = NULL;
-    command->error = LEAT_OK;
-    atomic_store_explicit(&command->done, true, memory_order_release);
 }
 
 /* TC7: a cache makes way for its replica even while another log's deletion waits for the disk. */

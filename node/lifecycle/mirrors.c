@@ -4,11 +4,7 @@
  * lifecycle thread creates a tail cache or a mirror, or the replica that was about to be created
  * anyway. Worker's thread. Tests: tests/system/changes/test_placement.py, tests/sim/.
  */
-#include <stdio.h>
-
 #include "worker.h"
-
-#define PARKED_NS 1500000000u /* libleat waits for two seconds */
 
 /* A log that some peer leads, by its heartbeats. The peer's release supports this feature level. */
 static bool mirrors_hear_leader(struct node_worker *worker, uint32_t log_id, uint32_t level)
@@ -43,10 +39,9 @@ static int mirrors_judge(struct node_worker *worker, struct node_command *comman
     if (user->operates ||
         leat_grant_set_verbs(&access, user->uid, user->groups, user->group_count) != 0)
         return LEAT_OK;
-    snprintf(command->text, command->text_bytes,
-             "user %u may not use log %u, which belongs to user %u", user->uid, command->log_id,
-             access.parts[0].owner_uid);
-    return LEAT_EACCESS;
+    return command_explain(command, LEAT_EACCESS,
+                           "user %u may not use log %u, which belongs to user %u", user->uid,
+                           command->log_id, access.parts[0].owner_uid);
 }
 
 static bool reads_catalogue(const struct node_command *command)
@@ -67,38 +62,6 @@ bool mirrors_await_catalogue(const struct node_worker *worker, const struct node
     return mirrors_await_history(worker, command) ||
            (!atomic_load(&worker->peers.standing->is_current) &&
             peers_may_be_client(&worker->peers));
-}
-
-int mirrors_park(struct node_worker *worker, struct node_command *command)
-{
-    struct node_parked *room = NULL;
-    uint32_t own = 0;
-    bool awaits = mirrors_await_catalogue(worker, command) || reads_catalogue(command);
-    int rc = awaits ? LEAT_OK : mirrors_judge(worker, command);
-    if (rc != LEAT_OK)
-        return rc;
-    if (command->kind == NODE_COMMAND_TAIL && command->position == LEAT_CONTROL_TAIL_ANY)
-        return mirrors_hear_leader(worker, command->log_id, 0) ? LEAT_OK : LEAT_ENOLEADER;
-    if (command->kind == NODE_COMMAND_AMNESIA_ACCEPT ||
-        command->kind == NODE_COMMAND_DAMAGE_ACCEPT) {
-        snprintf(command->text, command->text_bytes, "this node has no replica of log %u",
-                 command->log_id);
-        return LEAT_EINVAL;
-    }
-    for (unsigned i = 0; i < NODE_PARKED_MAX; i++) {
-        struct node_parked *parked = &worker->parking.places[i];
-        own += parked->command && parked->command->uid == command->uid;
-        room = parked->command ? room : parked;
-    }
-    if (!node_may_take_place(command->uid, own, NODE_PARKED_MAX - worker->parking.count))
-        return LEAT_EAGAIN;
-    room->command = command;
-    room->awaits_catalogue = awaits;
-    room->since_ns = worker->env.now_ns;
-    atomic_store_explicit(&room->refused_log, 0, memory_order_relaxed);
-    atomic_store_explicit(&room->wanted_log, awaits ? 0 : command->log_id, memory_order_relaxed);
-    worker->parking.count++;
-    return NODE_COMMAND_LATER;
 }
 
 /* A client that began at once would see an empty log. One that has waited long enough sees a
@@ -123,18 +86,18 @@ void mirrors_mark_copying(struct node_log *log)
 }
 
 /* Once the catalogue is current, a log's command goes on to wait for the copy. */
-static int catalogue_verdict(struct node_worker *worker, struct node_parked *parked, bool is_late)
+static int catalogue_verdict(struct node_worker *worker, struct node_command *command, bool is_late)
 {
-    struct node_command *command = parked->command;
+    struct node_parked *parked = &worker->parked[command->wait.place];
     if (mirrors_await_catalogue(worker, command)) {
         if (!is_late)
             return NODE_COMMAND_LATER;
-        snprintf(command->text, command->text_bytes,
-                 mirrors_await_history(worker, command)
-                     ? "node %u has not completed its forced recovery: start all survivors"
-                     : "node %u has not reached the leader of log 0 since its start: try again",
-                 worker->env.config->node_id);
-        return reads_catalogue(command) ? LEAT_ENOLEADER : LEAT_EAGAIN;
+        return command_explain(
+            command, reads_catalogue(command) ? LEAT_ENOLEADER : LEAT_EAGAIN,
+            mirrors_await_history(worker, command)
+                ? "node %u has not completed its forced recovery: start all survivors"
+                : "node %u has not reached the leader of log 0 since its start: try again",
+            worker->env.config->node_id);
     }
     if (reads_catalogue(command))
         return LEAT_OK;
@@ -147,15 +110,17 @@ static int catalogue_verdict(struct node_worker *worker, struct node_parked *par
 }
 
 /* NODE_COMMAND_LATER: it stays parked. */
-static int parked_verdict(struct node_worker *worker, struct node_parked *parked)
+static int parked_verdict(struct node_wait *wait, int reason)
 {
-    struct node_command *command = parked->command;
+    struct node_worker *worker = wait->owner;
+    struct node_command *command = wait->command;
+    struct node_parked *parked = &worker->parked[wait->place];
     const struct node_log *log = worker_log(&worker->logs, command->log_id);
-    bool is_late = worker->env.now_ns - parked->since_ns > PARKED_NS || worker->env.draining;
-    if (worker->env.is_expelled)
-        return LEAT_EREMOVED;
+    bool is_late = reason != LEAT_OK;
+    if (reason == LEAT_EREMOVED)
+        return reason;
     if (parked->awaits_catalogue)
-        return catalogue_verdict(worker, parked, is_late);
+        return catalogue_verdict(worker, command, is_late);
     if (log && log->group.leaves && command->rings &&
         (log->group.users[command->rings->connection / 64] >> command->rings->connection % 64 & 1))
         return LEAT_EAGAIN; /* its connection ends only after this answer */
@@ -164,45 +129,74 @@ static int parked_verdict(struct node_worker *worker, struct node_parked *parked
         return is_late ? LEAT_EAGAIN : NODE_COMMAND_LATER;
     if (log && !log->group.leaves)
         return is_late || mirror_is_ready(log) ? LEAT_OK : NODE_COMMAND_LATER;
-    if (atomic_load_explicit(&parked->refused_log, memory_order_relaxed) == command->log_id) {
-        snprintf(
-            command->text, command->text_bytes,
+    if (atomic_load_explicit(&parked->refused_log, memory_order_relaxed) == command->log_id)
+        return command_explain(
+            command, LEAT_EBUDGET,
             "node %u has no replica of log %u, and no room in memory.budget or among a worker's "
             "logs for a mirror: use a node that has a replica",
             worker->env.config->node_id, command->log_id);
-        return LEAT_EBUDGET;
-    }
     if (mirrors_judge(worker, command) == LEAT_ENOLOG)
         return LEAT_ENOLOG;
     if (!log && atomic_load_explicit(&parked->led_log, memory_order_relaxed) == 0 &&
         mirrors_hear_leader(worker, command->log_id, LEAT_FEATURE_LEVEL_STAND_INS))
         atomic_store_explicit(&parked->led_log, command->log_id, memory_order_relaxed);
     if (is_late && worker->logs.disk_full && !worker->peers.is_client &&
-        worker->env.config->placement.mirrors == LEAT_MIRRORS_FULL) {
-        snprintf(command->text, command->text_bytes,
-                 "node %u has no replica of log %u, and its disk is too full for a mirror: use a "
-                 "node that has a replica",
-                 worker->env.config->node_id, command->log_id);
-        return LEAT_ENOSPACE;
-    }
-    if (is_late)
-        snprintf(command->text, command->text_bytes,
-                 "this node is still creating its copy of log %u: try again", command->log_id);
-    return is_late ? LEAT_EAGAIN : NODE_COMMAND_LATER;
+        worker->env.config->placement.mirrors == LEAT_MIRRORS_FULL)
+        return command_explain(
+            command, LEAT_ENOSPACE,
+            "node %u has no replica of log %u, and its disk is too full for a mirror: use a "
+            "node that has a replica",
+            worker->env.config->node_id, command->log_id);
+    if (!is_late)
+        return NODE_COMMAND_LATER;
+    return command_explain(command, LEAT_EAGAIN,
+                           "this node is still creating its copy of log %u: try again",
+                           command->log_id);
 }
 
-struct node_command *mirrors_release(struct node_worker *worker, int *ret_error)
+static int parked_step(struct node_wait *wait)
 {
-    for (unsigned i = 0; i < NODE_PARKED_MAX; i++) {
-        struct node_parked *parked = &worker->parking.places[i];
-        struct node_command *command = parked->command;
-        if (!command || (*ret_error = parked_verdict(worker, parked)) == NODE_COMMAND_LATER)
-            continue;
-        parked->command = NULL;
-        atomic_store_explicit(&parked->wanted_log, 0, memory_order_relaxed);
-        atomic_store_explicit(&parked->led_log, 0, memory_order_relaxed);
-        worker->parking.count--;
-        return command;
-    }
-    return NULL;
+    return parked_verdict(wait, LEAT_OK);
+}
+
+/* After LEAT_OK the command begins anew. */
+static void parked_end(struct node_wait *wait, int result)
+{
+    struct node_worker *worker = wait->owner;
+    struct node_command *command = wait->command;
+    atomic_store_explicit(&worker->parked[wait->place].wanted_log, 0, memory_order_relaxed);
+    atomic_store_explicit(&worker->parked[wait->place].led_log, 0, memory_order_relaxed);
+    command_end(command, result == LEAT_OK ? command_run(worker, command) : result);
+}
+
+static const struct wait_row parked_row = {
+    .kind = WAIT_COPY,
+    .places = NODE_PARKED_MAX,
+    .deadline_ns = 1500000000, /* libleat waits for two seconds */
+    .has_shares = true,
+    .ends_when_draining = true,
+    .ends_when_expelled = true,
+    .ask = parked_step,
+    .give_up = parked_verdict,
+    .end = parked_end,
+};
+
+int mirrors_park(struct node_worker *worker, struct node_command *command)
+{
+    bool awaits = mirrors_await_catalogue(worker, command) || reads_catalogue(command);
+    int rc = awaits ? LEAT_OK : mirrors_judge(worker, command);
+    if (rc != LEAT_OK)
+        return rc;
+    if (command->kind == NODE_COMMAND_TAIL && command->position == LEAT_CONTROL_TAIL_ANY)
+        return mirrors_hear_leader(worker, command->log_id, 0) ? LEAT_OK : LEAT_ENOLEADER;
+    if (command->kind == NODE_COMMAND_AMNESIA_ACCEPT || command->kind == NODE_COMMAND_DAMAGE_ACCEPT)
+        return command_explain(command, LEAT_EINVAL, "this node has no replica of log %u",
+                               command->log_id);
+    if (wait_begin(&command->wait, &parked_row, &worker->env, worker, command) == LEAT_EAGAIN)
+        return LEAT_EAGAIN;
+    struct node_parked *room = &worker->parked[command->wait.place];
+    room->awaits_catalogue = awaits;
+    atomic_store_explicit(&room->refused_log, 0, memory_order_relaxed);
+    atomic_store_explicit(&room->wanted_log, awaits ? 0 : command->log_id, memory_order_relaxed);
+    return NODE_COMMAND_LATER;
 }

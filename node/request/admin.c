@@ -18,11 +18,9 @@
 #include "open_files.h"
 #include "requests.h"
 
-#define ADMIN_RETRY_NS    50000000u
-#define ADMIN_TOPIC_NS    5000000u /* between two judgements: each copies the catalogue */
-#define ADMIN_DEADLINE_NS 10000000000u
-#define ADMIN_BURST       64u
-#define ADMIN_PACE_NS     10000000000u
+#define ADMIN_TOPIC_NS 5000000u /* between two judgements: each copies the catalogue */
+#define ADMIN_BURST    64u
+#define ADMIN_PACE_NS  10000000000u
 
 /* On the wire; a plain change is sent without the second part. */
 struct admin_payload {
@@ -52,17 +50,6 @@ static struct node_log *admin_log(struct request_table *requests)
     struct node_log *log = worker_log(requests->logs, 0);
     LEAT_ASSERT(log && requests->admin);
     return log;
-}
-
-static void admin_finish(struct node_admin_request *request, int error, const char *why,
-                         uint32_t log_id)
-{
-    struct node_command *command = request->command;
-    request->command = NULL;
-    command->error = error;
-    command->ret_position = log_id;
-    snprintf(command->text, command->text_bytes, "%s", why);
-    atomic_store_explicit(&command->done, true, memory_order_release);
 }
 
 /* A log's arena is memory of every node: the smallest budget counts, of those that were here since
@@ -241,75 +228,47 @@ static int admin_write(struct request_table *requests, const struct admin_asked 
 
 /* ---- who asks here ---- */
 
-static bool admin_is_upgraded(const struct request_table *requests,
-                              const struct node_command *command)
+/* If so, the command's result is the present level. */
+static bool admin_is_upgraded(const struct request_table *requests, struct node_command *command)
 {
-    return command->cluster.operation == LEAT_CLUSTER_UPGRADE &&
-           requests->logs->catalogue->committed->feature_level >=
-               leat_upgrade_level(&command->cluster);
+    uint32_t level = requests->logs->catalogue->committed->feature_level;
+    if (command->cluster.operation != LEAT_CLUSTER_UPGRADE ||
+        level < leat_upgrade_level(&command->cluster))
+        return false;
+    command->ret_position = level;
+    return true;
 }
 
-int admin_begin(struct request_table *requests, struct node_command *command)
+static int admin_send_topic(struct node_log *log, unsigned leader, struct node_command *command,
+                            const struct leat_wire_admin *body)
 {
-    if (!requests->admin)
-        return LEAT_EWORKER;
-    if (admin_is_upgraded(requests, command)) { /* every client asks: it takes no place */
-        command->ret_position = requests->logs->catalogue->committed->feature_level;
-        return LEAT_OK;
-    }
-    if (!admin_has_descriptors(requests, requests->logs->catalogue->committed, &command->change,
-                               command->text, command->text_bytes))
-        return LEAT_EBUDGET;
-    struct node_admin_request *room = NULL;
-    uint32_t own = 0, left = 0;
-    for (uint32_t i = 0; i < NODE_ADMIN_REQUESTS; i++) {
-        struct node_admin_request *request = &requests->admin->requests[i];
-        own += request->command && request->command->uid == command->uid;
-        left += !request->command;
-        if (!request->command)
-            room = request;
-    }
-    if (node_may_take_place(command->uid, own, left)) {
-        *room = (struct node_admin_request){.command = command, .began_ns = requests->env->now_ns};
-        requests->admin->waiting++;
-        return NODE_COMMAND_LATER;
-    }
-    snprintf(command->text, command->text_bytes, "other changes are in progress: try again");
-    return LEAT_EAGAIN;
-}
-
-static void admin_send_topic(struct node_log *log, unsigned leader,
-                             struct node_admin_request *request, const struct leat_wire_admin *body)
-{
-    const struct admin_topic_payload payload = {request->command->change, request->command->topic};
+    const struct admin_topic_payload payload = {command->change, command->topic};
     size_t bytes = offsetof(struct admin_topic_payload, topic.title.name) +
                    strnlen(payload.topic.title.name, LEAT_TITLE_BYTES);
     if (bytes < LEAT_WIRE_ADMIN_TOPIC_BYTES_MIN)
         bytes = LEAT_WIRE_ADMIN_TOPIC_BYTES_MIN;
     if (sizeof(struct leat_wire_header) + sizeof(*body) + bytes >
         path_datagram_bytes(log->peers, leader))
-        admin_finish(request, LEAT_ETOOBIG,
-                     "the name is too long for the MTU of the path to the leader of log 0: ask "
-                     "that node",
-                     0);
-    else
-        peers_send(log, leader, LEAT_WIRE_ADMIN, body, sizeof(*body), &payload, (uint32_t)bytes);
+        return command_explain(
+            command, LEAT_ETOOBIG,
+            "the name is too long for the MTU of the path to the leader of log 0: ask "
+            "that node");
+    peers_send(log, leader, LEAT_WIRE_ADMIN, body, sizeof(*body), &payload, (uint32_t)bytes);
+    return NODE_COMMAND_LATER;
 }
 
-static void admin_ask_leader(struct request_table *requests, struct node_admin_request *request)
+static int admin_ask_leader(struct node_log *log, struct node_command *command)
 {
-    struct node_log *log = admin_log(requests);
-    const struct node_command *command = request->command;
     struct leat_wire_header header;
     if (log->core.role != LEAT_FOLLOWER || log->core.leader == LEAT_CORE_NOBODY)
-        return;
+        return NODE_COMMAND_LATER;
     unsigned index = log->peers->of_member[log->core.leader];
     const struct node_peer *leader = &log->peers->all[index];
     const struct admin_payload payload = {command->change, command->cluster};
     struct leat_wire_admin body = {.request = command->change.request, .uid = command->uid};
-    if (command->topic.operation != 0) {
-        admin_send_topic(log, index, request, &body);
-    } else if (command->cluster.operation == 0) {
+    if (command->topic.operation != 0)
+        return admin_send_topic(log, index, command, &body);
+    if (command->cluster.operation == 0) {
         peers_send(log, index, LEAT_WIRE_ADMIN, &body, sizeof(body), &payload,
                    sizeof(payload.change));
     } else if (leader->wire_version >= LEAT_WIRE_VERSION_NAMES) {
@@ -319,65 +278,84 @@ static void admin_ask_leader(struct request_table *requests, struct node_admin_r
         peers_send_link(log->peers, index, 0, &header, &body, sizeof(body), &payload,
                         sizeof(payload));
     } else if (peers_ignores_probes(leader)) {
-        admin_finish(request, LEAT_EINVAL,
-                     "the leader of log 0 runs a release without membership changes: upgrade all "
-                     "nodes first",
-                     0);
+        return command_explain(
+            command, LEAT_EINVAL,
+            "the leader of log 0 runs a release without membership changes: upgrade all "
+            "nodes first");
     }
+    return NODE_COMMAND_LATER;
 }
 
-/* Not inlined: its stack frame would be set up in every pass. */
-__attribute__((noinline)) static void admin_step(struct request_table *requests,
-                                                 struct node_admin_request *request)
+static int admin_give_up(struct node_wait *wait, int reason)
 {
+    struct node_command *command = wait->command;
+    const struct node_log *log = admin_log(wait->owner);
+    if (admin_is_upgraded(wait->owner, command))
+        return LEAT_OK;
+    return command_explain(
+        command, LEAT_EDEADLINE,
+        reason == LEAT_ECLOSED
+            ? "this node is stopping; the change may still take effect: ask another node"
+        : log->core.leader == LEAT_CORE_NOBODY
+            ? "log 0 has no leader: is a majority of the nodes up?"
+        : command->cluster.operation != 0
+            ? "timed out; the change may still take effect: check 'leat node ls' and "
+              "'leat log ls'"
+        : command->topic.operation == LEAT_TOPIC_DELETE
+            ? "timed out; the topic may still be deleted: check 'leat topic ls'. Each "
+              "of its logs needs a leader, disk space and no undecided transaction; "
+              "'leat log rm --force' deletes one that lacks them"
+        : command->change.operation == LEAT_CATALOGUE_DELETE &&
+                log_has_level(log, LEAT_FEATURE_LEVEL_TRANSACTIONS)
+            ? "timed out; the log may still be deleted: check 'leat log ls'. It needs "
+              "a leader, disk space and no undecided transaction; 'leat log rm "
+              "--force' does not wait"
+            : "timed out; the change may still take effect: check 'leat log ls'");
+}
+
+static int admin_step(struct node_wait *wait)
+{
+    struct request_table *requests = wait->owner;
+    struct node_command *command = wait->command;
     struct node_log *log = admin_log(requests);
     char why[LEAT_WIRE_TEXT_BYTES_MAX] = "";
-    if (admin_is_upgraded(requests, request->command)) {
-        admin_finish(request, LEAT_OK, "", requests->logs->catalogue->committed->feature_level);
-        return;
-    }
-    if (requests->env->closing) {
-        admin_finish(request, LEAT_EDEADLINE,
-                     "this node is stopping; the change may still take effect: ask another node",
-                     0);
-        return;
-    }
-    if (requests->env->now_ns - request->began_ns > ADMIN_DEADLINE_NS) {
-        admin_finish(request, LEAT_EDEADLINE,
-                     log->core.leader == LEAT_CORE_NOBODY
-                         ? "log 0 has no leader: is a majority of the nodes up?"
-                     : request->command->cluster.operation != 0
-                         ? "timed out; the change may still take effect: check 'leat node ls' and "
-                           "'leat log ls'"
-                     : request->command->topic.operation == LEAT_TOPIC_DELETE
-                         ? "timed out; the topic may still be deleted: check 'leat topic ls'. Each "
-                           "of its logs needs a leader, disk space and no undecided transaction; "
-                           "'leat log rm --force' deletes one that lacks them"
-                     : request->command->change.operation == LEAT_CATALOGUE_DELETE &&
-                             log_has_level(log, LEAT_FEATURE_LEVEL_TRANSACTIONS)
-                         ? "timed out; the log may still be deleted: check 'leat log ls'. It needs "
-                           "a leader, disk space and no undecided transaction; 'leat log rm "
-                           "--force' does not wait"
-                         : "timed out; the change may still take effect: check 'leat log ls'",
-                     0);
-        return;
-    }
-    if (log->core.role != LEAT_LEADER) {
-        if (requests->env->now_ns - request->asked_ns < ADMIN_RETRY_NS)
-            return;
-        request->asked_ns = requests->env->now_ns;
-        admin_ask_leader(requests, request);
-        return;
-    }
-    const struct node_command *command = request->command;
-    if (command->topic.operation != 0 && requests->env->now_ns - request->asked_ns < ADMIN_TOPIC_NS)
-        return;
-    request->asked_ns = requests->env->now_ns;
+    if (admin_is_upgraded(requests, command))
+        return LEAT_OK;
+    if (log->core.role != LEAT_LEADER)
+        return wait_is_due(wait) ? admin_ask_leader(log, command) : NODE_COMMAND_LATER;
+    if (command->topic.operation != 0 && requests->env->now_ns - wait->asked_ns < ADMIN_TOPIC_NS)
+        return NODE_COMMAND_LATER;
+    wait->asked_ns = requests->env->now_ns;
     const struct admin_asked asked = {&command->change, &command->cluster, &command->topic,
                                       command->uid};
     int rc = admin_write(requests, &asked, why, sizeof(why));
-    if (rc != LEAT_OK && rc != LEAT_EAGAIN)
-        admin_finish(request, rc, why, 0);
+    return rc == LEAT_OK || rc == LEAT_EAGAIN ? NODE_COMMAND_LATER
+                                              : command_explain(command, rc, "%s", why);
+}
+
+static const struct wait_row admin_row = {
+    .kind = WAIT_CHANGE,
+    .places = NODE_ADMIN_REQUESTS,
+    .retry_ns = 50000000,
+    .deadline_ns = 10000000000,
+    .has_shares = true,
+    .ask = admin_step,
+    .give_up = admin_give_up,
+};
+
+int admin_begin(struct request_table *requests, struct node_command *command)
+{
+    if (!requests->admin)
+        return LEAT_EWORKER;
+    if (admin_is_upgraded(requests, command)) /* every client asks: it takes no place */
+        return LEAT_OK;
+    if (!admin_has_descriptors(requests, requests->logs->catalogue->committed, &command->change,
+                               command->text, command->text_bytes))
+        return LEAT_EBUDGET;
+    if (wait_begin(&command->wait, &admin_row, requests->env, requests, command) == LEAT_EAGAIN)
+        return command_explain(command, LEAT_EAGAIN, "other changes are in progress: try again");
+    requests->admin->has_waited = true;
+    return NODE_COMMAND_LATER;
 }
 
 void admin_tick(struct request_table *requests)
@@ -387,26 +365,18 @@ void admin_tick(struct request_table *requests)
         return;
     if (requests->env->now_ns >= admin->plan_due_ns)
         cluster_plan(requests);
-    if (admin->waiting == 0)
-        return;
-    admin->waiting = 0;
-    for (uint32_t i = 0; i < NODE_ADMIN_REQUESTS; i++) {
-        if (!admin->requests[i].command)
-            continue;
-        admin_step(requests, &admin->requests[i]);
-        admin->waiting += admin->requests[i].command != NULL;
-    }
+    waits_tick(requests->env, WAIT_CHANGE);
+    admin->has_waited = requests->env->waits[WAIT_CHANGE].count > 0;
 }
 
 void admin_applied(struct request_table *requests, const struct leat_uuid *request, uint32_t result)
 {
-    struct node_admin *admin = requests->admin;
-    for (uint32_t i = 0; i < NODE_ADMIN_REQUESTS; i++) {
-        struct node_command *command = admin->requests[i].command;
-        if (!command || !leat_uuid_equal(&command->change.request, request))
+    WAITS_EACH (wait, requests->env, WAIT_CHANGE) {
+        if (!leat_uuid_equal(&wait->command->change.request, request))
             continue;
-        command->was_written = true;
-        admin_finish(&admin->requests[i], LEAT_OK, "", result);
+        wait->command->was_written = true;
+        wait->command->ret_position = result;
+        wait_end(wait, LEAT_OK);
     }
 }
 
@@ -447,14 +417,9 @@ void admin_take_reply(struct request_table *requests, struct node_log *log, unsi
     if (log->id != 0 || core->role != LEAT_FOLLOWER || core->leader == LEAT_CORE_NOBODY ||
         requests->logs->peers->of_member[core->leader] != peer)
         return; /* only the present leader's word counts */
-    for (uint32_t i = 0; i < NODE_ADMIN_REQUESTS; i++) {
-        struct node_admin_request *request = &requests->admin->requests[i];
-        char why[LEAT_WIRE_TEXT_BYTES_MAX + 1];
-        if (!request->command ||
-            !leat_uuid_equal(&request->command->change.request, &reply->request))
-            continue;
-        memcpy(why, view->payload, view->payload_bytes);
-        why[view->payload_bytes] = 0;
-        admin_finish(request, reply->error, why, 0);
+    WAITS_EACH (wait, requests->env, WAIT_CHANGE) {
+        if (leat_uuid_equal(&wait->command->change.request, &reply->request))
+            wait_end(wait, command_explain(wait->command, reply->error, "%.*s",
+                                           (int)view->payload_bytes, (const char *)view->payload));
     }
 }

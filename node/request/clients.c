@@ -251,6 +251,5 @@ void clients_detached(struct client_table *clients, struct node_client *client)
     if (--client->detach_waits > 0)
         return;
     clients_forget(clients, command->rings);
-    command->error = LEAT_OK;
-    atomic_store_explicit(&command->done, true, memory_order_release);
+    command_end(command, LEAT_OK);
 }

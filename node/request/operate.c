@@ -18,17 +18,15 @@
 #include "clients.h"
 #include "requests.h"
 
-#define OPERATE_RETRY_NS    50000000u
-#define OPERATE_TRANSFERS   3u
-#define OPERATE_DEADLINE_NS 3000000000u  /* libleat waits for 5 s */
-#define TRIM_OWN            (1ull << 63) /* LEAT_TRIM_OWN of leat/leat.h */
+#define OPERATE_TRANSFERS 3u
+#define TRIM_OWN          (1ull << 63) /* LEAT_TRIM_OWN of leat/leat.h */
 
 /* ---- at the leader ---- */
 
 /* Begins it, some times at most for a request, which is made again until leadership is gone: while
  * one is on its way the log takes no appends. */
-static int operate_transfer(struct node_log *log, uint64_t request, uint32_t to_node, char *text,
-                            size_t text_bytes)
+static int operate_transfer(struct node_log *log, uint64_t request, uint32_t to_node,
+                            struct node_command *command)
 {
     struct leat_core *core = &log->core;
     if (core->transfer_to != LEAT_CORE_NOBODY)
@@ -36,29 +34,22 @@ static int operate_transfer(struct node_log *log, uint64_t request, uint32_t to_
     if (log->leading.transfer_request != request)
         log->leading.transfer_tries = 0;
     log->leading.transfer_request = request;
-    if (log->leading.transfer_tries == OPERATE_TRANSFERS) {
-        snprintf(text, text_bytes, "node %u still leads log %u: no follower took over",
-                 log->env->config->node_id, log->id);
-        return LEAT_ENOTLEADER;
-    }
+    if (log->leading.transfer_tries == OPERATE_TRANSFERS)
+        return command_explain(command, LEAT_ENOTLEADER,
+                               "node %u still leads log %u: no follower took over",
+                               log->env->config->node_id, log->id);
     int to = to_node ? peers_member_of(log->peers, to_node) : log_best_follower(log);
-    if (to == core->config.self) {
-        snprintf(text, text_bytes, "node %u leads log %u", to_node, log->id);
-        return LEAT_OK;
-    }
-    if (to_node != 0 && (to < 0 || !(core->voters.mask >> to & 1))) {
-        snprintf(text, text_bytes, "node %u has no voting replica of log %u: see 'leat log info'",
-                 to_node, log->id);
-        return LEAT_EINVAL;
-    }
-    if (core->voters.count == 1) {
-        snprintf(text, text_bytes, "log %u has no other replica", log->id);
-        return LEAT_EINVAL;
-    }
-    if (to < 0 || !leat_core_peer_counts(&core->peers[to])) {
-        snprintf(text, text_bytes, "the target is not a follower that has caught up");
-        return LEAT_EINVAL;
-    }
+    if (to == core->config.self)
+        return command_explain(command, LEAT_OK, "node %u leads log %u", to_node, log->id);
+    if (to_node != 0 && (to < 0 || !(core->voters.mask >> to & 1)))
+        return command_explain(command, LEAT_EINVAL,
+                               "node %u has no voting replica of log %u: see 'leat log info'",
+                               to_node, log->id);
+    if (core->voters.count == 1)
+        return command_explain(command, LEAT_EINVAL, "log %u has no other replica", log->id);
+    if (to < 0 || !leat_core_peer_counts(&core->peers[to]))
+        return command_explain(command, LEAT_EINVAL,
+                               "the target is not a follower that has caught up");
     log->leading.transfer_tries++;
     log_transfer(log, to);
     return LEAT_EAGAIN;
@@ -80,7 +71,7 @@ static int operate_close_segment(struct node_log *log, uint64_t position)
 }
 
 static int operate_trim(struct node_log *log, const struct leat_wire_operate *asked,
-                        uint64_t *ret_position, char *text, size_t text_bytes)
+                        struct node_command *command)
 {
     uint64_t position = asked->position;
     struct leat_trim_payload trim = {.trim_pos = leat_segment_base(&log->shape, position)};
@@ -91,14 +82,15 @@ static int operate_trim(struct node_log *log, const struct leat_wire_operate *as
     if (position > log->core.commit_d) {
         if (!log_rules(log))
             return LEAT_EAGAIN; /* a new leader does not know yet how far the log is committed */
-        snprintf(text, text_bytes, "position %lu is not committed yet: log %u ends at %lu",
-                 (unsigned long)position, log->id, (unsigned long)log->core.commit_d);
-        return LEAT_EINVAL;
+        return command_explain(command, LEAT_EINVAL,
+                               "position %lu is not committed yet: log %u ends at %lu",
+                               (unsigned long)position, log->id, (unsigned long)log->core.commit_d);
     }
     if (trim.trim_pos > log->tail.trim_pos && trim.trim_pos > log_trim_limit(log))
         return LEAT_EAGAIN;
-    *ret_position = trim.trim_pos;
-    snprintf(text, text_bytes, "trims to position %lu", (unsigned long)trim.trim_pos);
+    command->ret_position = trim.trim_pos;
+    snprintf(command->text, command->text_bytes, "trims to position %lu",
+             (unsigned long)trim.trim_pos);
     if (trim.trim_pos > log->tail.trim_pos) {
         int rc = log_append(log, LEAT_FRAME_TRIM, 0, 0, &trim, sizeof(trim));
         if (rc != LEAT_OK)
@@ -112,7 +104,7 @@ static int operate_trim(struct node_log *log, const struct leat_wire_operate *as
 
 /* Done when the committed log has no session of the client, so a repeated request is harmless. */
 static int operate_close(struct node_log *log, uint32_t uid, const struct leat_uuid *client,
-                         char *text, size_t text_bytes)
+                         struct node_command *command)
 {
     char name[LEAT_UUID_TEXT_BYTES], user[LOG_USER_NAME_BYTES];
     if (!log_rules(log))
@@ -124,32 +116,33 @@ static int operate_close(struct node_log *log, uint32_t uid, const struct leat_u
                     log->id, session, name, log_user_name(uid, user));
     if (session != 0 || leat_sessions_find(log->committed.sessions, client) != 0)
         return LEAT_EAGAIN;
-    snprintf(text, text_bytes, "closed: client %s has no session in log %u", name, log->id);
-    return LEAT_OK;
+    return command_explain(command, LEAT_OK, "closed: client %s has no session in log %u", name,
+                           log->id);
 }
 
+/* Of `command`, it uses only the text and ret_position. */
 static int operate_here(struct node_log *log, const struct leat_wire_operate *asked,
-                        const struct leat_uuid *client, uint64_t *ret_position, char *text,
-                        size_t text_bytes)
+                        const struct leat_uuid *client, struct node_command *command)
 {
     LEAT_ASSERT(log->core.role == LEAT_LEADER);
     worker_wake(log);
     if (asked->operation == LEAT_OPERATE_SESSION_CLOSE)
-        return operate_close(log, asked->uid, client, text, text_bytes);
+        return operate_close(log, asked->uid, client, command);
     return asked->operation == LEAT_OPERATE_TRIM
-               ? operate_trim(log, asked, ret_position, text, text_bytes)
-               : operate_transfer(log, asked->request, asked->to_node, text, text_bytes);
+               ? operate_trim(log, asked, command)
+               : operate_transfer(log, asked->request, asked->to_node, command);
 }
 
 void operate_take(struct node_log *log, unsigned peer, const struct leat_wire_view *view)
 {
     const struct leat_wire_operate *asked = view->body;
-    struct leat_wire_operated reply = {.request = asked->request};
     char text[LEAT_WIRE_TEXT_BYTES_MAX] = "";
+    struct node_command command = {.text = text, .text_bytes = sizeof(text)};
     if (log->core.role != LEAT_LEADER || log->core.term != asked->term)
         return; /* it asks again */
-    reply.error =
-        operate_here(log, asked, (const void *)view->payload, &reply.position, text, sizeof(text));
+    struct leat_wire_operated reply = {.request = asked->request};
+    reply.error = operate_here(log, asked, (const void *)view->payload, &command);
+    reply.position = command.ret_position;
     if (reply.error != LEAT_EAGAIN)
         peers_send(log, peer, LEAT_WIRE_OPERATED, &reply, sizeof(reply), text,
                    (uint32_t)strlen(text));
@@ -157,28 +150,19 @@ void operate_take(struct node_log *log, unsigned peer, const struct leat_wire_vi
 
 /* ---- who asks here ---- */
 
-static void operate_finish(struct request_table *requests, struct node_operation *operation,
-                           int error)
-{
-    struct node_command *command = operation->command;
-    operation->command = NULL;
-    requests->operation_count--;
-    command->error = error;
-    atomic_store_explicit(&command->done, true, memory_order_release);
-}
-
 /* A user may close its own sessions; others' take the right to administer the log. */
 static int operate_may_close(struct node_log *log, struct node_command *command)
 {
     if (node_client_uid(&command->client) == command->uid)
         return LEAT_OK;
     int rc = log_judge_access(log, command->user, LEAT_ACCESS_ADMIN);
-    if (rc == LEAT_EACCESS)
-        snprintf(command->text, command->text_bytes,
-                 "user %u may close only its own sessions in log %u; ask the log's owner (user %u) "
-                 "or an operator",
-                 command->uid, log->id, log->access.rights.parts[0].owner_uid);
-    return rc;
+    if (rc != LEAT_EACCESS)
+        return rc;
+    return command_explain(
+        command, rc,
+        "user %u may close only its own sessions in log %u; ask the log's owner (user %u) "
+        "or an operator",
+        command->uid, log->id, log->access.rights.parts[0].owner_uid);
 }
 
 /* SV12 */
@@ -193,162 +177,122 @@ static int operate_may_trim(struct node_log *log, struct node_command *command)
     return log_judge_access(log, command->user, LEAT_ACCESS_ADMIN);
 }
 
-int operate_begin(struct request_table *requests, struct node_log *log,
-                  struct node_command *command)
-{
-    bool transfers = command->kind == NODE_COMMAND_TRANSFER;
-    bool closes = command->kind == NODE_COMMAND_SESSION_CLOSE;
-    int rc = closes ? operate_may_close(log, command) : LEAT_OK;
-    if (command->kind == NODE_COMMAND_TRIM)
-        rc = operate_may_trim(log, command);
-    if (rc != LEAT_OK)
-        return rc;
-    if (requests->operation_request == 0) /* answers to a former life are none to this one */
-        requests->operation_request = worker_first_request(requests->env);
-    if (transfers && command->node_id != 0 && peers_member_of(log->peers, command->node_id) < 0) {
-        snprintf(command->text, command->text_bytes, "there is no node %u", command->node_id);
-        return LEAT_EINVAL;
-    }
-    for (unsigned i = 0; i < NODE_OPERATIONS_MAX; i++) {
-        struct node_operation *operation = &requests->operations[i];
-        if (operation->command)
-            continue;
-        *operation = (struct node_operation){
-            .command = command,
-            .log_id = log->id,
-            .began_ns = requests->env->now_ns,
-            .asked = {.request = ++requests->operation_request,
-                      .operation = closes      ? LEAT_OPERATE_SESSION_CLOSE
-                                   : transfers ? LEAT_OPERATE_TRANSFER
-                                               : LEAT_OPERATE_TRIM,
-                      .position = closes ? 0 : command->position & ~TRIM_OWN,
-                      .to_node = transfers ? command->node_id : 0,
-                      .uid = command->uid},
-            .client = command->client,
-        };
-        requests->operation_count++;
-        return NODE_COMMAND_LATER;
-    }
-    snprintf(command->text, command->text_bytes, "other operations are in progress: try again");
-    return LEAT_EAGAIN;
-}
-
-static void operate_give_up(struct request_table *requests, struct node_operation *operation,
-                            const struct node_log *log)
-{
-    uint8_t leader = log->core.leader;
-    bool commits = operation->asked.operation != LEAT_OPERATE_TRANSFER;
-    bool known = leader != LEAT_CORE_NOBODY && (commits || leader != log->core.config.self);
-    if (log->core.role == LEAT_LEADER && !commits)
-        snprintf(operation->command->text, operation->command->text_bytes,
-                 "this node still leads log %u; the transfer is in progress", log->id);
-    else if (known && operation->asked.operation == LEAT_OPERATE_TRIM &&
-             log->committed.parts->count > 0 &&
-             leat_parts_position(log->committed.parts, log->committed.parts->oldest) <
-                 leat_segment_base(&log->shape, operation->asked.position))
-        snprintf(operation->command->text, operation->command->text_bytes,
-                 "log %u holds an unfinished transaction below that position: see 'leat txn ls'",
-                 log->id);
-    else if (known && commits)
-        snprintf(operation->command->text, operation->command->text_bytes,
-                 "node %u leads log %u and has not committed the operation, which may still take "
-                 "effect; is a majority of the nodes up, with free disk space?",
-                 peers_node_id(log->peers, leader), log->id);
-    else if (known)
-        snprintf(operation->command->text, operation->command->text_bytes,
-                 "node %u leads log %u and did not answer: the operation may have taken effect",
-                 peers_node_id(log->peers, leader), log->id);
-    else
-        snprintf(operation->command->text, operation->command->text_bytes,
-                 "log %u has no leader now: is a majority of the nodes up?", log->id);
-    known = known || (log->core.role == LEAT_LEADER && !commits);
-    operate_finish(requests, operation, known ? LEAT_EDEADLINE : LEAT_ENOTLEADER);
-}
-
 /* Leadership moved since it was asked for: to where it should, or anywhere when that is as good. */
-static bool operate_has_moved(struct node_operation *operation, const struct node_log *log)
+static bool operate_has_moved(struct node_command *command, const struct node_log *log)
 {
     const struct leat_core *core = &log->core;
     uint8_t leader = core->role == LEAT_LEADER ? core->config.self : core->leader;
-    if (operation->asked.operation != LEAT_OPERATE_TRANSFER || operation->asked_ns == 0 ||
-        core->term == operation->first_term || leader == LEAT_CORE_NOBODY)
+    if (command->kind != NODE_COMMAND_TRANSFER || command->wait.asked_ns == 0 ||
+        core->term == command->first_term || leader == LEAT_CORE_NOBODY)
         return false;
     uint32_t node_id = peers_node_id(log->peers, leader);
-    if (operation->asked.to_node != 0 ? operation->asked.to_node != node_id
-                                      : leader == operation->first_leader)
+    if (command->node_id != 0 ? command->node_id != node_id : leader == command->first_leader)
         return false;
-    snprintf(operation->command->text, operation->command->text_bytes, "node %u leads log %u",
-             node_id, log->id);
-    return true;
+    return command_explain(command, true, "node %u leads log %u", node_id, log->id);
 }
 
-static void operate_step(struct request_table *requests, struct node_operation *operation)
+static int operate_give_up(struct node_wait *wait, int reason)
 {
-    struct node_command *command = operation->command;
-    struct node_log *log = worker_log(requests->logs, operation->log_id);
-    if (!log) {
-        operate_finish(requests, operation, LEAT_ENOLOG);
-        return;
-    }
-    if (operate_has_moved(operation, log)) {
-        operate_finish(requests, operation, LEAT_OK);
-        return;
-    }
-    if (requests->env->closing) {
-        snprintf(command->text, command->text_bytes,
-                 "this node is stopping: the operation may have taken effect");
-        operate_finish(requests, operation, LEAT_EDEADLINE);
-        return;
-    }
-    if (requests->env->now_ns - operation->began_ns > OPERATE_DEADLINE_NS) {
-        operate_give_up(requests, operation, log);
-        return;
-    }
-    operation->asked.term = log->core.term;
-    if (operation->asked_ns == 0) {
-        operation->first_term = log->core.term;
-        operation->first_leader =
+    struct node_command *command = wait->command;
+    const struct node_log *log = worker_log(wait->owner, command->log_id);
+    if (!log || operate_has_moved(command, log))
+        return log ? LEAT_OK : LEAT_ENOLOG;
+    if (reason == LEAT_ECLOSED)
+        return command_explain(command, LEAT_EDEADLINE,
+                               "this node is stopping: the operation may have taken effect");
+    uint8_t leader = log->core.leader;
+    bool commits = command->kind != NODE_COMMAND_TRANSFER;
+    const struct leat_parts *parts = log->committed.parts;
+    if (log->core.role == LEAT_LEADER && !commits)
+        return command_explain(
+            command, reason, "this node still leads log %u; the transfer is in progress", log->id);
+    if (leader == LEAT_CORE_NOBODY || (!commits && leader == log->core.config.self))
+        return command_explain(command, LEAT_ENOTLEADER,
+                               "log %u has no leader now: is a majority of the nodes up?", log->id);
+    if (command->kind == NODE_COMMAND_TRIM && parts->count > 0 &&
+        leat_parts_position(parts, parts->oldest) <
+            leat_segment_base(&log->shape, command->position & ~TRIM_OWN))
+        return command_explain(
+            command, reason,
+            "log %u holds an unfinished transaction below that position: see 'leat txn ls'",
+            log->id);
+    return command_explain(
+        command, reason,
+        commits ? "node %u leads log %u and has not committed the operation, which may still take "
+                  "effect; is a majority of the nodes up, with free disk space?"
+                : "node %u leads log %u and did not answer: the operation may have taken effect",
+        peers_node_id(log->peers, leader), log->id);
+}
+
+static int operate_step(struct node_wait *wait)
+{
+    struct node_command *command = wait->command;
+    struct node_log *log = worker_log(wait->owner, command->log_id);
+    if (!log || operate_has_moved(command, log))
+        return log ? LEAT_OK : LEAT_ENOLOG;
+    bool transfers = command->kind == NODE_COMMAND_TRANSFER;
+    bool closes = command->kind == NODE_COMMAND_SESSION_CLOSE;
+    const struct leat_wire_operate asked = {.request = wait->request,
+                                            .term = log->core.term,
+                                            .operation = closes      ? LEAT_OPERATE_SESSION_CLOSE
+                                                         : transfers ? LEAT_OPERATE_TRANSFER
+                                                                     : LEAT_OPERATE_TRIM,
+                                            .position = closes ? 0 : command->position & ~TRIM_OWN,
+                                            .to_node = transfers ? command->node_id : 0,
+                                            .uid = command->uid};
+    if (wait->asked_ns == 0) {
+        command->first_term = log->core.term;
+        command->first_leader =
             log->core.role == LEAT_LEADER ? log->core.config.self : log->core.leader;
     }
     if (log->core.role == LEAT_LEADER) {
-        operation->asked_ns = requests->env->now_ns;
-        int rc = operate_here(log, &operation->asked, &operation->client, &command->ret_position,
-                              command->text, command->text_bytes);
-        if (rc != LEAT_EAGAIN)
-            operate_finish(requests, operation, rc);
-        return;
+        wait->asked_ns = log->env->now_ns;
+        int rc = operate_here(log, &asked, &command->client, command);
+        return rc == LEAT_EAGAIN ? NODE_COMMAND_LATER : rc;
     }
-    if (log->core.role != LEAT_FOLLOWER || log->core.leader == LEAT_CORE_NOBODY ||
-        (operation->asked_ns != 0 &&
-         requests->env->now_ns - operation->asked_ns < OPERATE_RETRY_NS))
-        return;
-    operation->asked_ns = requests->env->now_ns;
-    bool closes = operation->asked.operation == LEAT_OPERATE_SESSION_CLOSE;
-    peers_send(log, requests->logs->peers->of_member[log->core.leader], LEAT_WIRE_OPERATE,
-               &operation->asked, sizeof(operation->asked), &operation->client,
-               closes ? sizeof(operation->client) : 0);
+    if (log->core.role == LEAT_FOLLOWER && log->core.leader != LEAT_CORE_NOBODY &&
+        wait_is_due(wait))
+        peers_send(log, log->peers->of_member[log->core.leader], LEAT_WIRE_OPERATE, &asked,
+                   sizeof(asked), &command->client, closes ? sizeof(command->client) : 0);
+    return NODE_COMMAND_LATER;
 }
 
-void operate_tick(struct request_table *requests)
+static const struct wait_row operate_row = {
+    .kind = WAIT_OPERATION,
+    .places = NODE_OPERATIONS_MAX,
+    .retry_ns = 50000000,
+    .deadline_ns = 3000000000, /* libleat waits for 5 s */
+    .takes = WAIT_LOWEST,
+    .ask = operate_step,
+    .give_up = operate_give_up,
+};
+
+int operate_begin(struct request_table *requests, struct node_log *log,
+                  struct node_command *command)
 {
-    for (unsigned i = 0; i < NODE_OPERATIONS_MAX && requests->operation_count > 0; i++) {
-        if (requests->operations[i].command)
-            operate_step(requests, &requests->operations[i]);
-    }
+    int rc = command->kind == NODE_COMMAND_SESSION_CLOSE ? operate_may_close(log, command)
+             : command->kind == NODE_COMMAND_TRIM        ? operate_may_trim(log, command)
+                                                         : LEAT_OK;
+    if (rc != LEAT_OK)
+        return rc;
+    if (command->kind == NODE_COMMAND_TRANSFER && command->node_id != 0 &&
+        peers_member_of(log->peers, command->node_id) < 0)
+        return command_explain(command, LEAT_EINVAL, "there is no node %u", command->node_id);
+    if (wait_begin(&command->wait, &operate_row, requests->env, requests->logs, command) ==
+        LEAT_EAGAIN)
+        return command_explain(command, LEAT_EAGAIN, "other operations are in progress: try again");
+    return NODE_COMMAND_LATER;
 }
 
 void operate_take_reply(struct request_table *requests, struct node_log *log,
                         const struct leat_wire_view *view)
 {
     const struct leat_wire_operated *reply = view->body;
-    for (unsigned i = 0; i < NODE_OPERATIONS_MAX && requests->operation_count > 0; i++) {
-        struct node_operation *operation = &requests->operations[i];
-        if (!operation->command || operation->log_id != log->id ||
-            operation->asked.request != reply->request)
+    WAITS_EACH (wait, requests->env, WAIT_OPERATION) {
+        if (wait->command->log_id != log->id || wait->request != reply->request)
             continue;
-        snprintf(operation->command->text, operation->command->text_bytes, "%.*s",
-                 (int)view->payload_bytes, (const char *)view->payload);
-        operation->command->ret_position = reply->position;
-        operate_finish(requests, operation, reply->error);
+        wait->command->ret_position = reply->position;
+        wait_end(wait, command_explain(wait->command, reply->error, "%.*s",
+                                       (int)view->payload_bytes, (const char *)view->payload));
     }
 }

@@ -8,9 +8,6 @@
  *   cluster.c  those that concern nodes and placements, at the leader
  *   libraries.c  whether the attached clients can read a higher feature level
  *   topics.c   those that concern topics and labels, at the leader
- *
- * A node that closes takes no packets, and stops only when every command has its answer. So each
- * of them ends as soon as env->closing is set.
  */
 #ifndef LEAT_NODE_REQUESTS_H
 #define LEAT_NODE_REQUESTS_H
@@ -19,44 +16,12 @@
 #include "topics.h"
 #include "txn.h"
 
-/* Questions of this node's clients where a log ends (tail.c). */
-#define NODE_TAILS_MAX LEAT_TABLE_SIZE(64u, 2u)
-
-struct node_tail_question {
-    struct node_command *command; /* NULL: free */
-    uint32_t log_id;
-    bool replicated;
-    bool answered; /* target_pos is what this replica must reach */
-    uint64_t request;
-    uint64_t target_pos;
-    uint64_t durable_pos; /* and the parts prepared below this one must be decided */
-    uint64_t began_ns;
-    uint64_t asked_ns;
-};
-
-/* Trims and transfers that wait for a leader's word (operate.c). */
+/* Places in the table of waiting commands. */
+#define NODE_TAILS_MAX      LEAT_TABLE_SIZE(64u, 2u)
 #define NODE_OPERATIONS_MAX LEAT_TABLE_SIZE(16u, 2u)
-
-struct node_operation {
-    struct node_command *command; /* NULL: free */
-    uint32_t log_id;
-    uint64_t began_ns;
-    uint64_t asked_ns;    /* 0: not yet */
-    uint32_t first_term;  /* when it was asked for first, */
-    uint8_t first_leader; /* and who led then */
-    struct leat_wire_operate asked;
-    struct leat_uuid client; /* SESSION_CLOSE */
-};
-
-/* Changes of the catalogue that wait (admin.c). */
 #define NODE_ADMIN_REQUESTS LEAT_TABLE_SIZE(32u, 4u)
-#define NODE_ADMIN_PACES    32u
 
-struct node_admin_request {
-    struct node_command *command; /* NULL: free */
-    uint64_t began_ns;
-    uint64_t asked_ns;
-};
+#define NODE_ADMIN_PACES 32u
 
 /* When a user would have made its last changes at the pace that it may keep for ever. */
 struct node_admin_pace {
@@ -74,8 +39,7 @@ struct node_topic_drain {
 
 struct node_admin {
     struct node_admin_pace paces[NODE_ADMIN_PACES];
-    uint32_t waiting;
-    struct node_admin_request requests[NODE_ADMIN_REQUESTS];
+    bool has_waited; /* a change has, since the last tick */
     uint64_t plan_due_ns;
     uint64_t led_since_ns; /* log 0, in this term */
     uint32_t led_term;
@@ -97,17 +61,11 @@ struct request_table {
     struct txn_table *txns;
     const struct client_table *clients;
     struct node_admin *admin; /* worker 0 only */
-    uint32_t operation_count;
-    uint64_t operation_request;
-    uint64_t tail_request;
-    struct node_operation operations[NODE_OPERATIONS_MAX];
-    struct node_tail_question tails[NODE_TAILS_MAX]; /* node_env.tail_count are in use */
 };
 
 /* operate.c */
 int operate_begin(struct request_table *requests, struct node_log *log,
                   struct node_command *command);
-void operate_tick(struct request_table *requests);
 void operate_take(struct node_log *log, unsigned peer, const struct leat_wire_view *view);
 void operate_take_reply(struct request_table *requests, struct node_log *log,
                         const struct leat_wire_view *view);
@@ -152,7 +110,6 @@ int topics_append(struct request_table *requests, uint32_t uid);
 
 /* tail.c */
 int tail_begin(struct request_table *requests, struct node_log *log, struct node_command *command);
-void tail_tick(struct request_table *requests);
 void tail_lead(struct request_table *requests, struct node_log *log);
 void tail_clear(struct node_log *log);
 bool tail_is_busy(const struct node_log *log);

@@ -15,9 +15,6 @@
 #include "base/assert.h"
 #include "requests.h"
 
-#define TAIL_RETRY_NS    20000000u
-#define TAIL_DEADLINE_NS 5000000000u
-
 /* ---- at the leader ---- */
 
 static void tail_ask(struct node_log *log, unsigned member, uint64_t request)
@@ -34,14 +31,13 @@ static void tail_ask(struct node_log *log, unsigned member, uint64_t request)
 static void tail_answered(struct request_table *requests, struct node_log *log, uint64_t request,
                           uint64_t commit_d, uint64_t commit_r)
 {
-    for (unsigned i = 0; i < NODE_TAILS_MAX; i++) {
-        struct node_tail_question *question = &requests->tails[i];
-        if (!question->command || question->log_id != log->id || question->answered ||
-            question->request > request)
+    WAITS_EACH (wait, requests->env, WAIT_TAIL) {
+        struct node_command *command = wait->command;
+        if (command->log_id != log->id || command->is_answered || wait->request > request)
             continue;
-        question->answered = true;
-        question->target_pos = question->replicated ? commit_r : commit_d;
-        question->durable_pos = commit_d;
+        command->is_answered = true;
+        command->target_pos = command->node_id == LEAT_LEVEL_REPLICATED ? commit_r : commit_d;
+        command->durable_pos = commit_d;
     }
 }
 
@@ -107,47 +103,12 @@ void tail_take_reply(struct request_table *requests, struct node_log *log,
                      const struct leat_wire_view *view)
 {
     const struct leat_wire_tail_reply *reply = view->body;
-    if (log->core.role == LEAT_FOLLOWER && reply->request <= requests->tail_request)
+    if (log->core.role == LEAT_FOLLOWER &&
+        reply->request <= requests->env->waits[WAIT_TAIL].request)
         tail_answered(requests, log, reply->request, reply->commit_d, reply->commit_r);
 }
 
 /* ---- who asks here ---- */
-
-int tail_begin(struct request_table *requests, struct node_log *log, struct node_command *command)
-{
-    if (requests->tail_request == 0) /* an answer to a former life answers nothing of this one */
-        requests->tail_request = worker_first_request(requests->env);
-    struct node_tail_question *room = NULL;
-    uint32_t own = 0;
-    for (unsigned i = 0; i < NODE_TAILS_MAX; i++) {
-        struct node_tail_question *question = &requests->tails[i];
-        own += question->command && question->command->uid == command->uid;
-        if (!question->command)
-            room = question;
-    }
-    if (!node_may_take_place(command->uid, own, NODE_TAILS_MAX - requests->env->tail_count))
-        return LEAT_EAGAIN;
-    *room = (struct node_tail_question){
-        .command = command,
-        .log_id = log->id,
-        .replicated = command->node_id == LEAT_LEVEL_REPLICATED,
-        .request = ++requests->tail_request,
-        .began_ns = requests->env->now_ns,
-    };
-    requests->env->tail_count++;
-    log->counters.tail_questions++;
-    return NODE_COMMAND_LATER;
-}
-
-static void tail_finish(struct request_table *requests, struct node_tail_question *question,
-                        int error)
-{
-    struct node_command *command = question->command;
-    question->command = NULL;
-    requests->env->tail_count--;
-    command->error = error;
-    atomic_store_explicit(&command->done, true, memory_order_release);
-}
 
 /* TX9: an acknowledged transaction is prepared below commitD, and its records come later. */
 static bool tail_awaits_parts(const struct node_log *log, uint64_t durable_pos)
@@ -157,56 +118,64 @@ static bool tail_awaits_parts(const struct node_log *log, uint64_t durable_pos)
            leat_parts_position(parts, parts->oldest_undecided) < durable_pos;
 }
 
-static void tail_step(struct request_table *requests, struct node_tail_question *question)
+static int tail_give_up(struct node_wait *wait, int reason)
 {
-    struct node_log *log = worker_log(requests->logs, question->log_id);
-    if (requests->env->is_expelled) {
-        tail_finish(requests, question, LEAT_EREMOVED);
-        return;
-    }
+    const struct node_log *log = worker_log(wait->owner, wait->command->log_id);
+    if (reason == LEAT_EREMOVED)
+        return reason;
     /* Its client is dismissed only after an answer. */
-    if (requests->env->closing || (log && log->group.leaves)) {
-        tail_finish(requests, question, LEAT_EAGAIN);
-        return;
-    }
-    if (!log || requests->env->now_ns - question->began_ns > TAIL_DEADLINE_NS) {
-        tail_finish(requests, question,
-                    !log                                                         ? LEAT_ENOLOG
-                    : leat_core_reachable_leader(&log->core) == LEAT_CORE_NOBODY ? LEAT_ENOLEADER
-                                                                                 : LEAT_EDEADLINE);
-        return;
-    }
-    const struct leat_chain *reached = question->replicated ? &log->completed : &log->applied;
-    if (question->answered) {
-        /* A replica that is being installed has a position, but no offset yet. */
-        if (log->installing || reached->position < question->target_pos ||
-            tail_awaits_parts(log, question->durable_pos)) {
-            worker_wake(log); /* what is committed in memory is gone over for whoever asks */
-            return;
-        }
-        question->command->ret_position = reached->position;
-        question->command->ret_offset = reached->next_offset;
-        tail_finish(requests, question, LEAT_OK);
-        return;
-    }
-    if (question->asked_ns != 0 && requests->env->now_ns - question->asked_ns < TAIL_RETRY_NS)
-        return;
-    question->asked_ns = requests->env->now_ns;
-    if (log->core.role == LEAT_LEADER) {
-        tail_ask(log, requests->env->self, question->request);
-    } else if (log->core.role == LEAT_FOLLOWER && log->core.leader != LEAT_CORE_NOBODY) {
-        struct leat_wire_tail body = {.request = question->request};
-        peers_send(log, requests->logs->peers->of_member[log->core.leader], LEAT_WIRE_TAIL, &body,
-                   sizeof(body), NULL, 0);
-    }
+    if (reason == LEAT_ECLOSED || (log && log->group.leaves))
+        return LEAT_EAGAIN;
+    if (!log)
+        return LEAT_ENOLOG;
+    return leat_core_reachable_leader(&log->core) == LEAT_CORE_NOBODY ? LEAT_ENOLEADER : reason;
 }
 
-void tail_tick(struct request_table *requests)
+static int tail_step(struct node_wait *wait)
 {
-    for (unsigned i = 0, left = requests->env->tail_count; i < NODE_TAILS_MAX && left > 0; i++) {
-        if (!requests->tails[i].command)
-            continue;
-        left--;
-        tail_step(requests, &requests->tails[i]);
+    struct node_command *command = wait->command;
+    struct node_log *log = worker_log(wait->owner, command->log_id);
+    if (!log || log->group.leaves)
+        return tail_give_up(wait, LEAT_EDEADLINE);
+    if (command->is_answered) {
+        const struct leat_chain *reached =
+            command->node_id == LEAT_LEVEL_REPLICATED ? &log->completed : &log->applied;
+        /* A replica that is being installed has a position, but no offset yet. */
+        if (log->installing || reached->position < command->target_pos ||
+            tail_awaits_parts(log, command->durable_pos)) {
+            worker_wake(log); /* what is committed in memory is gone over for whoever asks */
+            return NODE_COMMAND_LATER;
+        }
+        command->ret_position = reached->position;
+        command->ret_offset = reached->next_offset;
+        return LEAT_OK;
     }
+    if (!wait_is_due(wait))
+        return NODE_COMMAND_LATER;
+    const struct leat_wire_tail body = {.request = wait->request};
+    if (log->core.role == LEAT_LEADER)
+        tail_ask(log, log->env->self, wait->request);
+    else if (log->core.role == LEAT_FOLLOWER && log->core.leader != LEAT_CORE_NOBODY)
+        peers_send(log, log->peers->of_member[log->core.leader], LEAT_WIRE_TAIL, &body,
+                   sizeof(body), NULL, 0);
+    return NODE_COMMAND_LATER;
+}
+
+static const struct wait_row tail_row = {
+    .kind = WAIT_TAIL,
+    .places = NODE_TAILS_MAX,
+    .retry_ns = 20000000,
+    .deadline_ns = 5000000000,
+    .has_shares = true,
+    .ends_when_expelled = true,
+    .ask = tail_step,
+    .give_up = tail_give_up,
+};
+
+int tail_begin(struct request_table *requests, struct node_log *log, struct node_command *command)
+{
+    int rc = wait_begin(&command->wait, &tail_row, requests->env, requests->logs, command);
+    command->is_answered = false;
+    log->counters.tail_questions += rc == NODE_COMMAND_LATER;
+    return rc;
 }

@@ -139,9 +139,9 @@ static unsigned ask(void)
             deliver();
             for (unsigned i = 0; i < WORKERS; i++)
                 askers[i]->peers.all[0].links[0].heard_ns = askers[i]->env.now_ns += MS;
-            status_leaders_tick(askers[w]);
+            waits_tick(&askers[w]->env, WAIT_FIGURES);
         }
-        assert_null(askers[w]->leaders_asking);
+        assert_null(askers[w]->env.waits[WAIT_FIGURES].first);
     }
     return ms;
 }

@@ -36,12 +36,12 @@ static void quorum_answers(void)
     tail_lead(&worker.requests, &the_log);
 }
 
-static const struct node_tail_question *ask_for_the_tail(uint64_t request)
+static const struct node_command *ask_for_the_tail(uint64_t request)
 {
-    static struct node_command command;
-    const struct leat_wire_tail asked = {.request = request};
-    struct node_tail_question *question = &worker.requests.tails[request];
-    *question = (struct node_tail_question){.command = &command, .request = request};
+    static struct node_command commands[4];
+    struct node_command *question = &commands[request];
+    assert_int_equal(tail_begin(&worker.requests, &the_log, question), NODE_COMMAND_LATER);
+    const struct leat_wire_tail asked = {.request = question->wait.request};
     tail_take(&the_log, 0, &(struct leat_wire_view){.body = &asked});
     tail_lead(&worker.requests, &the_log);
     return question;
@@ -51,23 +51,23 @@ static const struct node_tail_question *ask_for_the_tail(uint64_t request)
 static void a_tail_query_waits_for_a_later_round(void **state)
 {
     (void)state;
-    const struct node_tail_question *first = ask_for_the_tail(1);
-    const struct node_tail_question *second = ask_for_the_tail(2);
-    assert_false(first->answered);
+    const struct node_command *first = ask_for_the_tail(1);
+    const struct node_command *second = ask_for_the_tail(2);
+    assert_false(first->is_answered);
     quorum_answers();
-    assert_true(first->answered);
-    assert_false(second->answered);
+    assert_true(first->is_answered);
+    assert_false(second->is_answered);
     quorum_answers();
-    assert_true(second->answered);
+    assert_true(second->is_answered);
 }
 
 static void a_tail_query_waits_for_the_own_term(void **state)
 {
     (void)state;
     the_log.core.term_end += 80;
-    const struct node_tail_question *question = ask_for_the_tail(3);
+    const struct node_command *question = ask_for_the_tail(3);
     quorum_answers();
-    assert_false(question->answered);
+    assert_false(question->is_answered);
     the_log.core.commit_d = the_log.core.term_end;
     tail_lead(&worker.requests, &the_log);
     quorum_answers();

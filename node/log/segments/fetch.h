@@ -13,11 +13,12 @@
 #define FETCH_ASKS_MAX     2u
 #define FETCH_SERVES_MAX   LEAT_TABLE_SIZE(8u, 1u)
 
+/* By the place of its command. */
 struct fetch_ask {
-    struct node_command *command; /* NULL: free */
-    uint64_t tried;               /* members */
-    uint64_t lacking;             /* those that have answered so */
-    uint64_t position;            /* all below it has come */
+    struct node_command *command;
+    uint64_t tried;    /* members */
+    uint64_t lacking;  /* those that have answered so */
+    uint64_t position; /* all below it has come */
     uint64_t asked_end;
     uint64_t due_ns, progress_ns;
     struct node_assembler pieces; /* above `position` */
@@ -34,7 +35,7 @@ struct fetch_serve {
 };
 
 struct fetch_table {
-    uint32_t count;  /* of asks and serves */
+    uint32_t count;  /* of serves */
     uint64_t silent; /* members that did not answer when they were last asked */
     struct fetch_ask asks[FETCH_ASKS_MAX];
     struct fetch_serve serves[FETCH_SERVES_MAX];
@@ -45,7 +46,6 @@ struct fetch_table {
 /* Returns NODE_COMMAND_LATER or LEAT_EAGAIN. */
 int fetch_begin(struct log_table *logs, struct node_command *command);
 void fetch_take_data(struct node_log *log, unsigned peer, const struct leat_wire_view *view);
-void fetch_ask_tick(struct log_table *logs);
 
 /* ---- fetch_serve.c ---- */
 

@@ -9,26 +9,17 @@
 #include "storage/blocks.h"
 
 #define OLD_WINDOW_BYTES (64u << 10) /* of a REPAIR, which is all that release 0.2.0 answers */
-#define RETRY_NS         20000000u
 #define GAP_NS           500000u    /* after a window's last datagram, for those that it overtook */
 #define SILENT_NS        500000000u /* and an election timeout */
 
-static void ask_end(struct log_table *logs, struct fetch_ask *ask, int error)
-{
-    struct node_command *command = ask->command;
-    ask->command = NULL;
-    logs->fetch.count--;
-    command->error = error;
-    atomic_store_explicit(&command->done, true, memory_order_release);
-}
-
 /* A link takes up to three round trips for a repair. */
-static uint64_t ask_due_ns(const struct node_log *log, const struct node_fetch *fetch)
+static uint64_t ask_due_ns(const struct node_log *log, const struct node_command *command)
 {
-    return log->env->now_ns + RETRY_NS + 3 * transport_rtt_ns(log_link(log, fetch->source));
+    return log->env->now_ns + command->wait.row->retry_ns +
+           3 * transport_rtt_ns(log_link(log, command->fetch.source));
 }
 
-static void ask_send(struct node_log *log, struct fetch_ask *ask)
+static int ask_send(struct node_log *log, struct fetch_ask *ask)
 {
     const struct node_fetch *fetch = &ask->command->fetch;
     unsigned peer = log->peers->of_member[fetch->source];
@@ -39,9 +30,10 @@ static void ask_send(struct node_log *log, struct fetch_ask *ask)
         ask->position,
         min_u64(gap_end, ask->position + (is_old ? OLD_WINDOW_BYTES : FETCH_WINDOW_BYTES))};
     ask->asked_end = body.end_pos;
-    ask->due_ns = ask_due_ns(log, fetch);
+    ask->due_ns = ask_due_ns(log, ask->command);
     peers_send(log, peer, is_old ? LEAT_WIRE_REPAIR : LEAT_WIRE_FETCH, &body, sizeof(body), NULL,
                0);
+    return NODE_COMMAND_LATER;
 }
 
 static bool member_is_live(const struct node_log *log, uint8_t member)
@@ -52,7 +44,7 @@ static bool member_is_live(const struct node_log *log, uint8_t member)
 }
 
 /* Consecutive segments come from different replicas. */
-static void ask_next_replica(struct node_log *log, struct fetch_ask *ask)
+static int ask_next_replica(struct node_log *log, struct fetch_ask *ask)
 {
     const struct leat_core *core = &log->core;
     struct node_fetch *fetch = &ask->command->fetch;
@@ -64,14 +56,11 @@ static void ask_next_replica(struct node_log *log, struct fetch_ask *ask)
         uint8_t member = leat_member_take(&left);
         usable |= member_is_live(log, member) ? leat_member_bit(member) : 0;
     }
-    if (usable == 0) {
-        ask_end(log->table, ask,
-                fetch->base_pos < log_first_pos(log)             ? LEAT_ETRIMMED
-                : replicas != 0 && (replicas & ~fetch->bad) == 0 ? LEAT_ECORRUPT
-                : (replicas & ~fetch->bad & ~ask->lacking) == 0  ? LEAT_ENOTFOUND
-                                                                 : LEAT_EDEADLINE);
-        return;
-    }
+    if (usable == 0)
+        return fetch->base_pos < log_first_pos(log)             ? LEAT_ETRIMMED
+               : replicas != 0 && (replicas & ~fetch->bad) == 0 ? LEAT_ECORRUPT
+               : (replicas & ~fetch->bad & ~ask->lacking) == 0  ? LEAT_ENOTFOUND
+                                                                : LEAT_EDEADLINE;
     if (usable & ~log->table->fetch.silent)
         usable &= ~log->table->fetch.silent;
     else
@@ -85,98 +74,102 @@ static void ask_next_replica(struct node_log *log, struct fetch_ask *ask)
     ask->position = fetch->base_pos;
     ask->pieces.count = 0;
     ask->progress_ns = log->env->now_ns;
-    ask_send(log, ask);
-}
-
-int fetch_begin(struct log_table *logs, struct node_command *command)
-{
-    for (unsigned i = 0; i < FETCH_ASKS_MAX; i++) {
-        if (logs->fetch.asks[i].command)
-            continue;
-        logs->fetch.asks[i] = (struct fetch_ask){.command = command};
-        logs->fetch.count++;
-        return NODE_COMMAND_LATER;
-    }
-    return LEAT_EAGAIN;
+    return ask_send(log, ask);
 }
 
 /* TC3: only a replica's word, which rests on a TRIM frame, makes a segment trimmed. */
-static void ask_take_refusal(struct node_log *log, struct fetch_ask *ask, int error)
+static int ask_take_refusal(struct node_log *log, struct fetch_ask *ask, int error)
 {
     struct node_fetch *fetch = &ask->command->fetch;
-    if (error == LEAT_ETRIMMED) {
-        log_raise_first(log, fetch->base_pos + log->shape.segment_bytes);
-        ask_next_replica(log, ask); /* which may hold it for a backup */
-    } else if (error == LEAT_EVERIFYING) {
+    if (error == LEAT_EVERIFYING) {
         ask->progress_ns = log->env->now_ns;
-    } else {
-        fetch->bad |= error == LEAT_EDAMAGED ? leat_member_bit(fetch->source) : 0;
-        ask->lacking |= error == LEAT_ENOTFOUND ? leat_member_bit(fetch->source) : 0;
-        ask_next_replica(log, ask);
+        return NODE_COMMAND_LATER;
     }
+    if (error == LEAT_ETRIMMED) /* the next replica may hold it for a backup */
+        log_raise_first(log, fetch->base_pos + log->shape.segment_bytes);
+    fetch->bad |= error == LEAT_EDAMAGED ? leat_member_bit(fetch->source) : 0;
+    ask->lacking |= error == LEAT_ENOTFOUND ? leat_member_bit(fetch->source) : 0;
+    return ask_next_replica(log, ask);
 }
 
-static void ask_take_bytes(struct node_log *log, struct fetch_ask *ask, uint64_t begin,
-                           const struct leat_wire_view *view)
+static int ask_take_bytes(struct node_log *log, struct fetch_ask *ask, uint64_t begin,
+                          const struct leat_wire_view *view)
 {
     const struct node_fetch *fetch = &ask->command->fetch;
     uint64_t end = min_u64(begin + view->payload_bytes, fetch->end_pos);
     if (end <= ask->position || !assembler_add(&ask->pieces, begin, end))
-        return;
+        return NODE_COMMAND_LATER;
     memcpy(fetch->bytes + (begin - fetch->base_pos), view->payload, end - begin);
     if (ask->pieces.intervals[0].begin <= ask->position) {
         ask->position = ask->pieces.intervals[0].end;
         ask->progress_ns = log->env->now_ns;
-        ask->due_ns = ask_due_ns(log, fetch);
+        ask->due_ns = ask_due_ns(log, ask->command);
         assembler_drop_below(&ask->pieces, ask->position);
     }
     if (ask->position == fetch->end_pos)
-        ask_end(log->table, ask, LEAT_OK);
-    else if (ask->position >= ask->asked_end)
-        ask_send(log, ask);
-    else if (end == ask->asked_end)
+        return LEAT_OK;
+    if (ask->position >= ask->asked_end)
+        return ask_send(log, ask);
+    if (end == ask->asked_end)
         ask->due_ns = log->env->now_ns + GAP_NS;
+    return NODE_COMMAND_LATER;
 }
 
 void fetch_take_data(struct node_log *log, unsigned peer, const struct leat_wire_view *view)
 {
     const struct leat_wire_repair_data *data = view->body;
-    for (unsigned i = 0; i < FETCH_ASKS_MAX; i++) {
-        struct fetch_ask *ask = &log->table->fetch.asks[i];
-        const struct node_fetch *fetch = ask->command ? &ask->command->fetch : NULL;
-        if (!fetch || ask->command->log_id != log->id || ask->tried == 0 ||
+    WAITS_EACH (wait, log->env, WAIT_FETCH) {
+        struct fetch_ask *ask = &log->table->fetch.asks[wait->place];
+        const struct node_fetch *fetch = &wait->command->fetch;
+        if (wait->command->log_id != log->id || ask->tried == 0 ||
             fetch->source != log->peers->all[peer].member || data->begin_pos < fetch->base_pos ||
             data->begin_pos >= fetch->end_pos)
             continue;
-        if (data->error == LEAT_OK)
-            ask_take_bytes(log, ask, data->begin_pos, view);
-        else
-            ask_take_refusal(log, ask, data->error);
+        wait_end(wait, data->error == LEAT_OK ? ask_take_bytes(log, ask, data->begin_pos, view)
+                                              : ask_take_refusal(log, ask, data->error));
     }
 }
 
-static void ask_tick(struct log_table *logs, struct fetch_ask *ask)
+static int ask_step(struct node_wait *wait)
 {
-    const struct node_fetch *fetch = &ask->command->fetch;
-    struct node_log *log = worker_log(logs, ask->command->log_id);
+    struct log_table *logs = wait->owner;
+    struct fetch_ask *ask = &logs->fetch.asks[wait->place];
+    const struct node_fetch *fetch = &wait->command->fetch;
     const struct node_env *env = logs->env;
-    if (!log || env->closing || !leat_uuid_equal(&log->arena.header->arena, &fetch->copy)) {
-        ask_end(logs, ask, LEAT_ENOLOG);
-    } else if (ask->tried == 0 || !member_is_live(log, fetch->source)) {
-        ask_next_replica(log, ask);
-    } else if (env->now_ns - ask->progress_ns > SILENT_NS + env->config->election_max_ns) {
-        logs->fetch.silent |= leat_member_bit(fetch->source);
-        ask_next_replica(log, ask);
-    } else {
-        ask_send(log, ask);
-    }
+    if (env->now_ns < ask->due_ns)
+        return NODE_COMMAND_LATER;
+    struct node_log *log = worker_log(logs, wait->command->log_id);
+    if (!log || !leat_uuid_equal(&log->arena.header->arena, &fetch->copy))
+        return LEAT_ENOLOG;
+    if (ask->tried == 0 || !member_is_live(log, fetch->source))
+        return ask_next_replica(log, ask);
+    if (env->now_ns - ask->progress_ns <= SILENT_NS + env->config->election_max_ns)
+        return ask_send(log, ask);
+    logs->fetch.silent |= leat_member_bit(fetch->source);
+    return ask_next_replica(log, ask);
 }
 
-void fetch_ask_tick(struct log_table *logs)
+static int ask_give_up(struct node_wait *wait, int reason)
 {
-    for (unsigned i = 0; i < FETCH_ASKS_MAX; i++) {
-        struct fetch_ask *ask = &logs->fetch.asks[i];
-        if (ask->command && logs->env->now_ns >= ask->due_ns)
-            ask_tick(logs, ask);
-    }
+    const struct log_table *logs = wait->owner;
+    (void)reason;
+    return logs->env->now_ns < logs->fetch.asks[wait->place].due_ns ? NODE_COMMAND_LATER
+                                                                    : LEAT_ENOLOG;
+}
+
+static const struct wait_row fetch_row = {
+    .kind = WAIT_FETCH,
+    .places = FETCH_ASKS_MAX,
+    .retry_ns = 20000000,
+    .takes = WAIT_LOWEST,
+    .ask = ask_step,
+    .give_up = ask_give_up,
+};
+
+int fetch_begin(struct log_table *logs, struct node_command *command)
+{
+    int rc = wait_begin(&command->wait, &fetch_row, logs->env, logs, command);
+    if (rc == NODE_COMMAND_LATER)
+        logs->fetch.asks[command->wait.place] = (struct fetch_ask){.command = command};
+    return rc;
 }

@@ -81,6 +81,13 @@
     X(link_repairs)                                                                                \
     X(relayed)                                                                                     \
     X(link_holds)                                                                                  \
+    X(waiting_changes)                                                                             \
+    X(waiting_tails)                                                                               \
+    X(waiting_operations)                                                                          \
+    X(waiting_figures)                                                                             \
+    X(waiting_fetches)                                                                             \
+    X(waiting_cuts)                                                                                \
+    X(waiting_for_copies)                                                                          \
     X(full_link)                                                                                   \
     X(full_link_pool)                                                                              \
     X(full_bars)                                                                                   \

@@ -41,6 +41,14 @@ void check_overflows(struct node_worker *worker)
     const struct txn_counters txn = worker->txns.counters;
     worker->txns.counters = (struct txn_counters){0};
     reached.txn_relayed += txn.notes_relayed;
+    const struct wait_queue *waits = worker->env.waits;
+    reached.waiting_changes += waits[WAIT_CHANGE].count;
+    reached.waiting_tails += waits[WAIT_TAIL].count;
+    reached.waiting_operations += waits[WAIT_OPERATION].count;
+    reached.waiting_figures += waits[WAIT_FIGURES].count;
+    reached.waiting_fetches += waits[WAIT_FETCH].count;
+    reached.waiting_cuts += waits[WAIT_CUT].count;
+    reached.waiting_for_copies += waits[WAIT_COPY].count;
     retained_look(worker);
     check_transport(worker->env.config->node_id - 1, worker);
     if (LEAT_TABLE_SIZE(true, false))
@@ -49,13 +57,12 @@ void check_overflows(struct node_worker *worker)
     reached.full_note_queue += txn.notes_dropped;
     reached.full_questions += txn.questions_dropped;
     reached.full_drains += txn.drains_delayed;
-    reached.full_tails += worker->env.tail_count == NODE_TAILS_MAX;
-    reached.full_operations += worker->requests.operation_count == NODE_OPERATIONS_MAX;
-    reached.full_parking += worker->parking.count == NODE_PARKED_MAX;
+    reached.full_tails += waits[WAIT_TAIL].count == NODE_TAILS_MAX;
+    reached.full_operations += waits[WAIT_OPERATION].count == NODE_OPERATIONS_MAX;
+    reached.full_parking += waits[WAIT_COPY].count == NODE_PARKED_MAX;
     reached.full_catchups += __builtin_popcount(worker->logs.catchup_used) == NODE_CATCHUPS_MAX;
     reached.full_reassembly += reassembly_is_full(&worker->clients);
-    reached.full_admin +=
-        worker->requests.admin && worker->requests.admin->waiting == NODE_ADMIN_REQUESTS;
+    reached.full_admin += waits[WAIT_CHANGE].count == NODE_ADMIN_REQUESTS;
     for (uint32_t i = 0; i < worker->env.config->worker_count; i++)
         reached.full_handover += worker->clients.handed[i] == HANDOVER_RECORDS_MAX;
     for (uint32_t i = 0; i < worker->logs.active_count; i++)
