@@ -406,8 +406,9 @@ static unsigned pass_measure_room(struct node_worker *worker)
 static void pass_timers(struct node_worker *worker)
 {
     peers_tick(&worker->logs);
-    admin_tick(&worker->requests);
-    for (enum wait_kind kind = WAIT_TAIL; kind <= WAIT_FIGURES; kind++) {
+    if (worker->requests.admin && worker->env.now_ns >= worker->requests.admin->plan_due_ns)
+        cluster_plan(&worker->requests);
+    for (enum wait_kind kind = 0; kind < WAIT_CUT; kind++) { /* cuts and copies come later */
         if (worker->env.waits[kind].first)
             waits_tick(&worker->env, kind);
     }
@@ -421,12 +422,6 @@ static void pass_timers(struct node_worker *worker)
     if (worker->env.now_ns >= worker->clients.reassembly.due_ns)
         reassembly_expire(&worker->clients.reassembly, &worker->env);
     worker_wake_due(&worker->logs);
-}
-
-__attribute__((noinline)) static unsigned pass_fetch(struct node_worker *worker)
-{
-    waits_tick(&worker->env, WAIT_FETCH);
-    return fetch_serve_tick(&worker->logs);
 }
 
 static void pass_logs(struct node_worker *worker, unsigned *work)
@@ -479,8 +474,8 @@ unsigned node_pass(struct node_worker *worker)
     work += clients_poll(&worker->clients);
     trace_point(worker, LEAT_TRACE_SEALED);
     pass_timers(worker);
-    if (worker->logs.fetch.count > 0 || worker->env.waits[WAIT_FETCH].first)
-        work += pass_fetch(worker);
+    if (worker->logs.fetch.count > 0)
+        work += fetch_serve_tick(&worker->logs);
     if (worker->cuts.is_busy)
         work += cuts_tick(&worker->cuts);
     if (worker->logs.active_count > 0)

@@ -87,8 +87,7 @@ static bool sleep_has_requests(const struct node_worker *worker)
         if (worker->env.waits[kind].first)
             return true;
     }
-    return (worker->requests.admin && worker->requests.admin->has_waited) ||
-           worker->logs.repair.count > 0 || worker->logs.fetch.count > 0 || worker->deletion ||
+    return worker->logs.repair.count > 0 || worker->logs.fetch.count > 0 || worker->deletion ||
            worker->cache_deletion || worker->cuts.is_busy || worker->env.draining;
 }
 

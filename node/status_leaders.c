@@ -170,21 +170,13 @@ static int questions_repeat(struct node_wait *wait)
     return asking->count > 0 ? NODE_COMMAND_LATER : LEAT_OK;
 }
 
-static int questions_give_up(struct node_wait *wait, int reason)
-{
-    (void)reason;
-    (void)questions_repeat(wait);
-    return LEAT_OK;
-}
-
+/* The status goes on with the figures that it has, whatever the result. */
 static const struct wait_row figures_row = {
     .kind = WAIT_FIGURES,
-    .places = UINT32_MAX,
+    .places = NODE_CLIENTS_MAX,
     .retry_ns = 30000000,
-    .deadline_ns = 1500000000 - 1,
-    .takes = WAIT_IN_FRONT,
+    .deadline_ns = 1500000000,
     .ask = questions_repeat,
-    .give_up = questions_give_up,
 };
 
 int status_leaders_begin(struct node_worker *worker, struct node_command *command)

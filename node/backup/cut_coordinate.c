@@ -135,7 +135,6 @@ static const struct wait_row attempt_row = {
     .kind = WAIT_CUT,
     .places = 1,
     .retry_ns = 1000000,
-    .ends_when_draining = true,
     .ask = attempt_step,
     .end = attempt_end,
 };

@@ -18,32 +18,19 @@ int command_explain(struct node_command *command, int result, const char *format
     return result;
 }
 
-static bool place_is_taken(const struct node_env *env, enum wait_kind kind, uint32_t place)
-{
-    WAITS_EACH (wait, env, kind) {
-        if (wait->place == place)
-            return true;
-    }
-    return false;
-}
-
 int wait_begin(struct node_wait *wait, const struct wait_row *row, struct node_env *env,
                void *owner, struct node_command *command)
 {
     struct wait_queue *queue = &env->waits[row->kind];
-    uint32_t own = 0, place = row->takes == WAIT_LOWEST ? 0 : row->places - 1;
+    uint32_t own = 0, place = 0, uid = command->user ? command->uid : NODE_ADMIN_OPERATOR;
     WAITS_EACH (other, env, row->kind)
-        own += other->command->uid == command->uid;
-    if (!node_may_take_place(row->has_shares ? command->uid : NODE_ADMIN_OPERATOR, own,
-                             row->places - queue->count))
+        own += other->command->uid == uid;
+    if (!node_may_take_place(uid, own, row->places - queue->count))
         return LEAT_EAGAIN;
-    if (row->takes == WAIT_IN_FRONT && queue->first)
-        place = queue->first->place - 1;
-    while (place_is_taken(env, row->kind, place))
-        place = row->takes == WAIT_LOWEST ? place + 1 : place - 1;
     struct node_wait **link = &queue->first;
-    while (*link && (*link)->place < place)
+    for (; *link && (*link)->place == place; place++)
         link = &(*link)->next;
+    LEAT_ASSERT(place < row->places && *link != wait);
     if (queue->request == 0)
         queue->request = worker_first_request(env);
     *wait = (struct node_wait){*link, row, env, owner, command, place, .request = ++queue->request};
@@ -78,17 +65,18 @@ bool wait_is_due(struct node_wait *wait)
     return true;
 }
 
-unsigned waits_tick(struct node_env *env, enum wait_kind kind)
+__attribute__((noinline)) unsigned waits_tick(struct node_env *env, enum wait_kind kind)
 {
     WAITS_EACH (wait, env, kind) {
         const struct wait_row *row = wait->row;
-        int reason = env->is_expelled && row->ends_when_expelled                  ? LEAT_EREMOVED
-                     : env->closing || (env->draining && row->ends_when_draining) ? LEAT_ECLOSED
-                     : env->now_ns > wait->deadline_ns                            ? LEAT_EDEADLINE
-                                                                                  : LEAT_OK;
+        int reason = env->is_expelled                  ? LEAT_EREMOVED
+                     : env->closing                    ? LEAT_ECLOSED
+                     : env->now_ns > wait->deadline_ns ? LEAT_EDEADLINE
+                                                       : LEAT_OK;
         int result = reason == LEAT_OK ? row->ask(wait)
                      : row->give_up    ? row->give_up(wait, reason)
                                        : reason;
+        LEAT_ASSERT(reason == LEAT_OK || result != NODE_COMMAND_LATER);
         wait_end(wait, result);
         if (result != NODE_COMMAND_LATER && row->end)
             return 1;

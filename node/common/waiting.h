@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The table of commands that wait, for another node or for a copy of a log. Each kind has a row:
- * its places, its times, how it asks and how it gives up. The table does the rest for all of them.
- * Worker's thread. Tests: tests/sim/.
+ * its places, its times, how it asks and how it gives up. The table shares the places among the
+ * users. It gives up every command when the node is expelled, and when it closes: it then takes no
+ * packets, and stops only when every command has its answer. A node that only drains still asks.
+ * Worker's thread. Tests: tests/node/test_waiting.c, tests/sim/.
  */
 #ifndef LEAT_NODE_WAITING_H
 #define LEAT_NODE_WAITING_H
@@ -42,9 +44,7 @@ struct wait_row {
     enum wait_kind kind;
     uint32_t places;
     uint64_t retry_ns;
-    uint64_t deadline_ns;                                    /* 0: none */
-    enum { WAIT_HIGHEST, WAIT_LOWEST, WAIT_IN_FRONT } takes; /* which free place */
-    bool has_shares, ends_when_draining, ends_when_expelled;
+    uint64_t deadline_ns;               /* 0: none */
     int (*ask)(struct node_wait *wait); /* in every pass; see wait_is_due() */
     /* `reason` is LEAT_EREMOVED, LEAT_ECLOSED or LEAT_EDEADLINE. NULL: it is the result. */
     int (*give_up)(struct node_wait *wait, int reason);

@@ -119,8 +119,9 @@ static int parked_verdict(struct node_wait *wait, int reason)
     bool is_late = reason != LEAT_OK;
     if (reason == LEAT_EREMOVED)
         return reason;
-    if (parked->awaits_catalogue)
-        return catalogue_verdict(worker, command, is_late);
+    int rc = parked->awaits_catalogue ? catalogue_verdict(worker, command, is_late) : LEAT_OK;
+    if (parked->awaits_catalogue) /* still */
+        return rc;
     if (log && log->group.leaves && command->rings &&
         (log->group.users[command->rings->connection / 64] >> command->rings->connection % 64 & 1))
         return LEAT_EAGAIN; /* its connection ends only after this answer */
@@ -173,9 +174,6 @@ static const struct wait_row parked_row = {
     .kind = WAIT_COPY,
     .places = NODE_PARKED_MAX,
     .deadline_ns = 1500000000, /* libleat waits for two seconds */
-    .has_shares = true,
-    .ends_when_draining = true,
-    .ends_when_expelled = true,
     .ask = parked_step,
     .give_up = parked_verdict,
     .end = parked_end,

@@ -294,7 +294,9 @@ static int admin_give_up(struct node_wait *wait, int reason)
         return LEAT_OK;
     return command_explain(
         command, LEAT_EDEADLINE,
-        reason == LEAT_ECLOSED
+        reason == LEAT_EREMOVED ? "this node was removed from the cluster; the change may still "
+                                  "take effect: ask another node"
+        : reason == LEAT_ECLOSED
             ? "this node is stopping; the change may still take effect: ask another node"
         : log->core.leader == LEAT_CORE_NOBODY
             ? "log 0 has no leader: is a majority of the nodes up?"
@@ -338,7 +340,6 @@ static const struct wait_row admin_row = {
     .places = NODE_ADMIN_REQUESTS,
     .retry_ns = 50000000,
     .deadline_ns = 10000000000,
-    .has_shares = true,
     .ask = admin_step,
     .give_up = admin_give_up,
 };
@@ -354,19 +355,7 @@ int admin_begin(struct request_table *requests, struct node_command *command)
         return LEAT_EBUDGET;
     if (wait_begin(&command->wait, &admin_row, requests->env, requests, command) == LEAT_EAGAIN)
         return command_explain(command, LEAT_EAGAIN, "other changes are in progress: try again");
-    requests->admin->has_waited = true;
     return NODE_COMMAND_LATER;
-}
-
-void admin_tick(struct request_table *requests)
-{
-    struct node_admin *admin = requests->admin;
-    if (!admin)
-        return;
-    if (requests->env->now_ns >= admin->plan_due_ns)
-        cluster_plan(requests);
-    waits_tick(requests->env, WAIT_CHANGE);
-    admin->has_waited = requests->env->waits[WAIT_CHANGE].count > 0;
 }
 
 void admin_applied(struct request_table *requests, const struct leat_uuid *request, uint32_t result)

@@ -197,9 +197,10 @@ static int operate_give_up(struct node_wait *wait, int reason)
     const struct node_log *log = worker_log(wait->owner, command->log_id);
     if (!log || operate_has_moved(command, log))
         return log ? LEAT_OK : LEAT_ENOLOG;
-    if (reason == LEAT_ECLOSED)
-        return command_explain(command, LEAT_EDEADLINE,
-                               "this node is stopping: the operation may have taken effect");
+    if (reason != LEAT_EDEADLINE)
+        return command_explain(
+            command, LEAT_EDEADLINE, "this node %s: the operation may have taken effect",
+            reason == LEAT_ECLOSED ? "is stopping" : "was removed from the cluster");
     uint8_t leader = log->core.leader;
     bool commits = command->kind != NODE_COMMAND_TRANSFER;
     const struct leat_parts *parts = log->committed.parts;
@@ -262,7 +263,6 @@ static const struct wait_row operate_row = {
     .places = NODE_OPERATIONS_MAX,
     .retry_ns = 50000000,
     .deadline_ns = 3000000000, /* libleat waits for 5 s */
-    .takes = WAIT_LOWEST,
     .ask = operate_step,
     .give_up = operate_give_up,
 };

@@ -18,7 +18,7 @@
 
 /* Places in the table of waiting commands. */
 #define NODE_TAILS_MAX      LEAT_TABLE_SIZE(64u, 2u)
-#define NODE_OPERATIONS_MAX LEAT_TABLE_SIZE(16u, 2u)
+#define NODE_OPERATIONS_MAX LEAT_TABLE_SIZE(32u, 2u) /* one user gets half of them */
 #define NODE_ADMIN_REQUESTS LEAT_TABLE_SIZE(32u, 4u)
 
 #define NODE_ADMIN_PACES 32u
@@ -39,7 +39,6 @@ struct node_topic_drain {
 
 struct node_admin {
     struct node_admin_pace paces[NODE_ADMIN_PACES];
-    bool has_waited; /* a change has, since the last tick */
     uint64_t plan_due_ns;
     uint64_t led_since_ns; /* log 0, in this term */
     uint32_t led_term;
@@ -72,7 +71,6 @@ void operate_take_reply(struct request_table *requests, struct node_log *log,
 
 /* admin.c */
 int admin_begin(struct request_table *requests, struct node_command *command);
-void admin_tick(struct request_table *requests);
 /* The frame of a request was applied here. */
 void admin_applied(struct request_table *requests, const struct leat_uuid *request,
                    uint32_t result);

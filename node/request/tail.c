@@ -166,8 +166,6 @@ static const struct wait_row tail_row = {
     .places = NODE_TAILS_MAX,
     .retry_ns = 20000000,
     .deadline_ns = 5000000000,
-    .has_shares = true,
-    .ends_when_expelled = true,
     .ask = tail_step,
     .give_up = tail_give_up,
 };

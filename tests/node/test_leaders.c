@@ -179,6 +179,14 @@ static void a_silent_node_is_waited_for_once(void **state)
     assert_in_range(ask(), 300, 330);
 }
 
+static void an_expelled_node_waits_for_nobody(void **state)
+{
+    (void)state;
+    lose_every = 1;
+    askers[0]->env.is_expelled = askers[1]->env.is_expelled = true;
+    assert_int_equal(ask(), WORKERS);
+}
+
 static void a_bad_link_does_not_outlast_the_deadline(void **state)
 {
     (void)state;
@@ -218,6 +226,7 @@ int main(void)
         TEST(all_logs_arrive_in_full_datagrams_and_none_wakes),
         TEST(lost_and_repeated_datagrams_leave_no_log_out),
         TEST(a_silent_node_is_waited_for_once),
+        TEST(an_expelled_node_waits_for_nobody),
         TEST(a_bad_link_does_not_outlast_the_deadline),
         TEST(a_node_that_is_down_or_old_is_not_asked),
         TEST(a_leader_says_only_what_it_knows),

@@ -149,21 +149,11 @@ static int ask_step(struct node_wait *wait)
     return ask_next_replica(log, ask);
 }
 
-static int ask_give_up(struct node_wait *wait, int reason)
-{
-    const struct log_table *logs = wait->owner;
-    (void)reason;
-    return logs->env->now_ns < logs->fetch.asks[wait->place].due_ns ? NODE_COMMAND_LATER
-                                                                    : LEAT_ENOLOG;
-}
-
 static const struct wait_row fetch_row = {
     .kind = WAIT_FETCH,
     .places = FETCH_ASKS_MAX,
     .retry_ns = 20000000,
-    .takes = WAIT_LOWEST,
     .ask = ask_step,
-    .give_up = ask_give_up,
 };
 
 int fetch_begin(struct log_table *logs, struct node_command *command)

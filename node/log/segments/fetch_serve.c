@@ -168,7 +168,7 @@ static unsigned serve_send(struct node_log *log, struct fetch_serve *serve)
     return sent;
 }
 
-unsigned fetch_serve_tick(struct log_table *logs)
+__attribute__((noinline)) unsigned fetch_serve_tick(struct log_table *logs)
 {
     unsigned work = 0;
     for (unsigned i = 0; i < FETCH_SERVES_MAX; i++) {

@@ -119,6 +119,10 @@ unsigned __wrap_node_pass(struct node_worker *worker)
 {
     unsigned node = sim_current->process->host->number;
     check_workers[node][worker->env.number] = worker;
+    bool gives_up = worker->env.closing || worker->env.is_expelled;
+    struct wait_queue waits[WAIT_KINDS];
+    if (gives_up)
+        memcpy(waits, worker->env.waits, sizeof(waits));
     unsigned work = __real_node_pass(worker);
     check_flush_told(node, worker);
     sleep_check_pass(worker, work);
@@ -135,6 +139,7 @@ unsigned __wrap_node_pass(struct node_worker *worker)
     disaster_check(node, worker);
     notes_check();
     check_overflows(worker);
+    check_waiting(worker, gives_up ? waits : NULL);
     expulsion_check(node, worker);
     return work;
 }

@@ -164,5 +164,8 @@ void check_log_reached(const struct node_log *log);
 
 /* overflows.c: after a pass. */
 void check_overflows(struct node_worker *worker);
+/* `before`: the queues before the pass, if the node was closing or expelled then; otherwise NULL.
+ */
+void check_waiting(const struct node_worker *worker, const struct wait_queue *before);
 
 #endif

@@ -36,6 +36,35 @@ static void log_look(const struct node_log *log)
     reached.full_intervals += log->assembler.count == NODE_INTERVALS_MAX;
 }
 
+static void share_look(const struct node_env *env, const struct node_wait *wait)
+{
+    const struct node_command *command = wait->command;
+    uint32_t own = 0;
+    if (!command->user || command->user->operates)
+        return;
+    for (const struct node_wait *other = wait; other; other = other->next)
+        own += other->command->user && other->command->uid == command->uid;
+    if (2 * own > wait->row->places)
+        world_fail("WAITING", "user %u holds %u of node %u's %u places of kind %u", command->uid,
+                   own, env->config->node_id, wait->row->places, wait->row->kind);
+}
+
+void check_waiting(const struct node_worker *worker, const struct wait_queue *before)
+{
+    const struct node_env *env = &worker->env;
+    for (enum wait_kind kind = 0; kind < WAIT_KINDS; kind++) {
+        uint32_t kept = 0;
+        WAITS_EACH (wait, env, kind) {
+            share_look(env, wait);
+            kept += before && wait->request <= before[kind].request;
+        }
+        /* A pass ends one of the commands that wait for a copy. */
+        if (kept > 0 && (kind != WAIT_COPY || kept == before[kind].count))
+            world_fail("WAITING", "node %u %s, and a command of kind %u still waits",
+                       env->config->node_id, env->closing ? "closes" : "is expelled", kind);
+    }
+}
+
 void check_overflows(struct node_worker *worker)
 {
     const struct txn_counters txn = worker->txns.counters;
