@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "base/assert.h"
 #include "client_private.h"
 
 #define RUN_BYTES_MAX (32u << 10) /* but for one longer message; the node gains no more beyond */
@@ -22,6 +23,7 @@ static void run_close(struct leat_client *client, struct linger_run *run)
         client->rings.tail = run->next_pos;
     else
         skip_write(client, run->next_pos, run->left_bytes);
+    LEAT_DASSERT(run->left_bytes <= run->reserved_bytes);
     run->reserved_bytes -= run->left_bytes;
     run->left_bytes = 0;
 }
@@ -63,6 +65,8 @@ int client_linger_reserve(struct leat_client *client, uint32_t place, uint32_t e
         linger->first_log = place + 1;
     }
     skip_write(client, rings->tail, position - rings->tail);
+    LEAT_DASSERT(extent <= bytes &&
+                 (position & (client->ring_bytes - 1)) + bytes <= client->ring_bytes);
     run->next_pos = position;
     run->left_bytes = bytes;
     run->reserved_bytes += bytes;
@@ -77,9 +81,11 @@ void client_linger_end(struct leat_client *client)
     struct client_linger *linger = &client->linger;
     if (linger->count == 0 || client_is_forked(client))
         return;
+    LEAT_DASSERT(linger->first_log != 0);
     for (uint32_t next = linger->first_log; next != 0;) {
         struct linger_run *run = &client->logs[next - 1].run;
         run_close(client, run);
+        LEAT_DASSERT(run->reserved_bytes > 0);
         run->expected_bytes = run->reserved_bytes > run->expected_bytes
                                   ? run->reserved_bytes
                                   : (run->reserved_bytes + run->expected_bytes) / 2;

@@ -40,6 +40,7 @@ void client_barrier_remove(struct client_barrier *barrier)
 {
     if (!barrier->link)
         return;
+    LEAT_ASSERT(*barrier->link == barrier);
     *barrier->link = barrier->next;
     if (barrier->next)
         barrier->next->link = barrier->link;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "call/call_private.h"
 
 static void call_close(struct client_child *child)
@@ -36,6 +37,7 @@ int call_new(struct leat_client *client, enum call_effect effect, size_t argumen
 int call_begin(struct leat_call *call, int (*run)(void *call), uint64_t timeout_ns,
                struct leat_call **ret_call)
 {
+    LEAT_ASSERT(!call->task);
     call->deadline_ns = client_deadline(client_now_ns(), timeout_ns);
     const struct client_task task = {.client = call->client,
                                      .run = run,
@@ -144,6 +146,7 @@ void leat_call_close(struct leat_call *call)
     if (call->close_handle)
         call->close_handle(call->answer.handle);
     client_child_remove(&call->child);
+    LEAT_ASSERT(call->client->tasks.call_count > 0);
     call->client->tasks.call_count--;
     free(call->items);
     free(call);

@@ -177,6 +177,7 @@ static int open_run(void *argument)
         feed->lanes->lanes[i].is_paused = feed->ends[i] == 0 && !feed_reader(feed, i)->resume;
     if (feed->reader)
         reader_heed_verdicts(feed->reader, 0);
+    LEAT_ASSERT(!!feed->reader + !!feed->lanes + !!feed->group == 1);
     call->answer.handle = feed;
     call->close_handle = feed_close;
     return LEAT_OK;
@@ -275,6 +276,7 @@ static bool sink_is_full(const struct sink *sink)
 static bool sink_grow(struct leat_feed *feed, struct sink *sink, size_t bytes)
 {
     bool is_own = sink->bytes == feed->buffer;
+    LEAT_ASSERT(sink->used <= sink->capacity && sink->capacity < bytes);
     if (bytes > feed->buffer_bytes) {
         uint8_t *buffer = realloc(feed->buffer, bytes + READ_BYTES);
         if (!buffer)
@@ -312,6 +314,7 @@ static inline int record_put(struct leat_feed *feed, const struct leat_reader *r
     memcpy(head + 1, record->data, record->length);
     if (reader->is_keyed)
         meta_put(reader, head, meta);
+    LEAT_DASSERT(sink->count < sink->max && sink->used + bytes <= sink->capacity);
     sink->used += bytes;
     sink->count++;
     return LEAT_OK;
@@ -350,6 +353,7 @@ static void frame_put(struct leat_reader *reader, const struct leat_flat *model,
     reader->next.offset += count;
     sink->count += (unsigned)count;
     sink->used = (size_t)(to - sink->bytes);
+    LEAT_DASSERT(records->given < records->count && sink->count < sink->max);
 }
 
 static int log_fill(struct leat_feed *feed, struct sink *sink)
@@ -535,6 +539,7 @@ static int renew_run(void *argument)
 {
     struct leat_call *call = argument;
     struct leat_feed *feed = call->subject;
+    LEAT_ASSERT(!feed->is_renewing);
     feed->is_renewing = true;
     int rc = leat_group_renew(feed->group, topic_time_left(call->deadline_ns));
     feed->is_renewing = false;

@@ -82,6 +82,7 @@ int image_writer_begin(struct image_writer *writer, const struct image_view *vie
     int rc = leat_log_info(writer->client, writer->log, &info);
     if (rc != LEAT_OK)
         return rc;
+    LEAT_ASSERT(!writer->record && writer->chunk_bytes == 0);
     writer->next_offset = view->end_offset;
     writer->manifest = (struct image_manifest){
         .head = {IMAGE_MAGIC, IMAGE_BEGIN, .previous_manifest = view->manifest_offset},
@@ -165,6 +166,7 @@ int image_writer_add(struct image_writer *writer, const struct image_entry *entr
         to = number_put(to, entry->held_since_ns);
     memcpy(to, entry->bytes, entry->length);
     writer->chunk_bytes = (size_t)(to - writer->chunk) + entry->length;
+    LEAT_DASSERT(writer->chunk_bytes <= writer->chunk_room);
     writer->last_offset = entry->offset;
     writer->last_time_ns = entry->time_ns;
     writer->manifest.record_count++;

@@ -7,6 +7,7 @@
 #include <sched.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "client_private.h"
 
 #define SLEEP_MAX_NS    (100 * CLIENT_MS)
@@ -44,6 +45,7 @@ void client_ring_doorbell(struct client_rings *rings, bool durable)
 
 static inline void burst_continue(struct client_rings *rings, uint64_t tail)
 {
+    LEAT_DASSERT(tail >= rings->tail);
     rings->tail = tail;
     __atomic_store_n(&rings->shared->tail.value, tail, __ATOMIC_RELEASE); /* the records first */
     doorbell_ring(rings, LEAT_RING_TICKET_WRITING | LEAT_RING_TICKET_HOLDS);

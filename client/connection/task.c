@@ -51,6 +51,7 @@ static void task_unlink(struct client_task *task)
     struct client_tasks *tasks = &task->client->tasks;
     if (!task->link)
         return;
+    LEAT_ASSERT(*task->link == task && (task->next || tasks->end == &task->next));
     if (tasks->cursor == task)
         tasks->cursor = task->next;
     *task->link = task->next;
@@ -114,6 +115,7 @@ void client_task_wait(struct client_wait wait)
     task->wait = wait;
     client_remind(client, wait.until_ns);
     leat_stack_suspend(task->stack);
+    LEAT_ASSERT(client_task_current() == task && !task->has_ended);
     if (is_added)
         (void)epoll_ctl(client->wake, EPOLL_CTL_DEL, wait.descriptor, NULL);
 }
@@ -127,6 +129,7 @@ static uint64_t task_due_ns(const struct client_task *task)
 
 static void task_free(struct client_task *task)
 {
+    LEAT_ASSERT(task->has_ended);
     task_unlink(task);
     free(task);
 }
@@ -151,6 +154,7 @@ int client_task_start(const struct client_task *from, struct client_task **ret_t
     task->stack = stack;
     task->call_deadline_ns = UINT64_MAX;
     task->wait = (struct client_wait){.descriptor = -1};
+    LEAT_ASSERT(!task->next && !*client->tasks.end);
     task->link = client->tasks.end;
     *task->link = task;
     client->tasks.end = &task->next;
@@ -316,6 +320,7 @@ void client_child_remove(struct client_child *child)
 {
     if (!child->link)
         return;
+    LEAT_ASSERT(*child->link == child);
     *child->link = child->next;
     if (child->next)
         child->next->link = child->link;

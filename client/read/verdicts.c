@@ -35,6 +35,7 @@ void verdicts_add(struct verdicts *verdicts, struct verdict_subject subject, uin
         return;
     }
     struct verdict *first = &verdicts->ring[*link - 1];
+    LEAT_DASSERT(first->last != 0 && verdicts->ring[first->last - 1].next == 0);
     verdicts->ring[first->last - 1].next = index + 1;
     first->last = index + 1;
 }

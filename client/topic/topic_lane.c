@@ -95,6 +95,7 @@ static int lane_open_image(void *argument)
     struct leat_reader *reader = lane->reader;
     struct image_view view;
     uint64_t deadline_ns = client_now_ns() + READER_PATIENCE_NS, end = 0;
+    LEAT_ASSERT(!lane->image);
     int rc = image_view_load(reader->client, lane->image_log, lane->partition, deadline_ns, &view);
     if (rc != LEAT_OK)
         return rc;

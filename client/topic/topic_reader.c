@@ -7,6 +7,7 @@
  */
 #include <stdlib.h>
 
+#include "base/assert.h"
 #include "include/client/stamp.h"
 #include "read/reader_private.h"
 #include "topic/consumer_private.h"
@@ -206,6 +207,7 @@ static int lanes_take_turns(struct leat_topic_reader *reader, uint64_t store_unt
     for (uint32_t i = 0; i < reader->count; i++) {
         uint32_t turn = reader->turn;
         int rc = lane_take_turn(reader, &reader->lanes[turn], store_until_ns, ret_record);
+        LEAT_DASSERT(turn < reader->count && reader->turn_given < TURN_RECORDS);
         if (rc != LEAT_OK || ++reader->turn_given == TURN_RECORDS) {
             reader->turn = (turn + 1) % reader->count;
             reader->turn_given = 0;

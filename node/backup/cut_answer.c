@@ -3,6 +3,7 @@
  * A worker's part in a cut. See cuts.h. The pause only helps an attempt to succeed: what makes a
  * note true is BK4 and BK5.
  */
+#include "base/assert.h"
 #include "cuts.h"
 #include "storage/blocks.h"
 
@@ -108,6 +109,7 @@ static bool note_settle(const struct cut_table *cuts, struct cut_note *note)
 static void rounds_begin(struct cut_table *cuts)
 {
     struct cut_notes *notes = &cuts->notes;
+    LEAT_ASSERT(notes->state == NOTES_CONFIRMING && notes->begun_count < notes->count);
     for (unsigned i = 0; i < ROUNDS_AT_ONCE && notes->begun_count < notes->count; i++) {
         struct cut_note *note = &notes->all[notes->begun_count++];
         struct node_log *log = note_log(cuts, note);
@@ -125,6 +127,7 @@ static void notes_confirm(struct cut_table *cuts)
     struct cut_notes *notes = &cuts->notes;
     bool is_due = cuts->logs->env->now_ns >= notes->due_ns;
     bool have_begun = notes->begun_count == notes->count;
+    LEAT_ASSERT(notes->settled_count <= notes->begun_count && notes->begun_count <= notes->count);
     for (; notes->settled_count < notes->begun_count; notes->settled_count++) {
         struct cut_note *note = &notes->all[notes->settled_count];
         if (note_settle(cuts, note))

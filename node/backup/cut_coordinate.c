@@ -6,6 +6,7 @@
  *   PAUSING -> MEETING     all sources have answered, or half of the pause is over
  *   MEETING -> COLLECTING  no worker of this node is PAUSING
  */
+#include "base/assert.h"
 #include "cuts.h"
 #include "storage/blocks.h"
 
@@ -99,6 +100,7 @@ static bool sources_ask(struct cut_table *cuts)
 /* BK3: a source that has not answered by now gives no rows. */
 static void collect_begin(struct cut_table *cuts)
 {
+    LEAT_ASSERT(cuts->phase == CUT_MEETING);
     cuts->phase = CUT_COLLECTING;
     for (uint32_t i = 0; i < cuts->source_count; i++) {
         struct cut_source *source = &cuts->sources[i];
@@ -125,6 +127,7 @@ static int attempt_step(struct node_wait *wait)
 static void attempt_end(struct node_wait *wait, int result)
 {
     const struct cut_table *cuts = wait->owner;
+    LEAT_ASSERT(result != LEAT_OK || cuts->phase == CUT_COLLECTING);
     if (cuts->phase == CUT_PAUSING)
         cut_job_paused(wait->command->cut);
     cut_job_leave(wait->command, result);

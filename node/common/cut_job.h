@@ -6,6 +6,7 @@
 #ifndef LEAT_NODE_CUT_JOB_H
 #define LEAT_NODE_CUT_JOB_H
 
+#include "base/assert.h"
 #include "commands.h"
 #include "leat/error.h"
 
@@ -22,13 +23,15 @@ struct cut_job {
 
 static inline void cut_job_paused(struct cut_job *job)
 {
-    job->pausing_count--;
+    uint32_t before = job->pausing_count--;
+    LEAT_ASSERT(before > 0);
 }
 
 /* The job may be freed as soon as this returns. */
 static inline void cut_job_leave(struct node_command *command, int error)
 {
     struct cut_job *job = command->cut;
+    LEAT_ASSERT(job->working_count > 0);
     if (error != LEAT_OK)
         job->error = error;
     if (--job->working_count == 0) /* release: pairs with connection_look() */

@@ -63,6 +63,7 @@ static int listener_add(struct node_control *control, const struct control_conne
         return LEAT_EQUOTA;
     (void)shutdown(pair[0], SHUT_RD);
     (void)setsockopt(pair[0], SOL_SOCKET, SO_SNDBUF, &backlog_bytes, sizeof(backlog_bytes));
+    LEAT_ASSERT(control->listener_count < CONTROL_LISTENERS_MAX);
     control->listeners[control->listener_count++] =
         (struct channel_listener){.descriptor = pair[0],
                                   .log_id = connection->request.head.log_id,
@@ -169,6 +170,7 @@ static int rights_ask(struct node_control *control, struct control_connection *c
                       const struct node_user *user)
 {
     uint32_t log_id = connection->request.head.log_id;
+    LEAT_ASSERT(!connection->queued);
     connection->command =
         (struct node_command){.kind = NODE_COMMAND_LOG,
                               .log_id = log_id,

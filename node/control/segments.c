@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <sys/mman.h>
 
+#include "base/assert.h"
 #include "control_private.h"
 #include "storage/blocks.h"
 
@@ -150,6 +151,7 @@ static void check_slice(struct node_control *control, struct cached_segment *ent
     struct segment_cache *cache = &control->segments;
     uint64_t until_pos =
         max_u64(check->chain.position, check->base_pos) + (entry->is_head ? 1 : SLICE_BYTES);
+    LEAT_ASSERT(entry->state == CACHED_CHECKING && check->bytes);
     if (!leat_segment_check_to(check, until_pos)) {
         cache->rejected_count++;
         entry->bad |= entry->is_from_store ? 0 : UINT64_C(1) << entry->source;
@@ -224,6 +226,7 @@ void segments_supplied(struct node_control *control, struct control_connection *
     connection->supplies = NULL;
     if (!entry)
         return;
+    LEAT_ASSERT(entry->state == CACHED_SUPPLYING);
     if (result == LEAT_OK ||
         result == LEAT_ECORRUPT) /* an object that is too short fails the check */
         entry->state = CACHED_CHECKING;
@@ -240,6 +243,7 @@ static void fetch_prepare(struct node_control *control, struct segment_fetch *fe
     uint8_t *bytes = (uint8_t *)entry->check.bytes;
     uint64_t slice_bytes = min_u64(SLICE_BYTES, cached_bytes(entry) - entry->prepared_bytes);
     (void)madvise(bytes + entry->prepared_bytes, slice_bytes, MADV_POPULATE_WRITE);
+    LEAT_ASSERT(entry->state == CACHED_PREPARING && entry->prepared_bytes <= cached_bytes(entry));
     entry->prepared_bytes += slice_bytes;
     if (entry->prepared_bytes < cached_bytes(entry))
         return;

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "open_files.h"
 #include "segments.h"
 
@@ -33,6 +34,7 @@ int cached_give(struct cached_segment *entry)
     char path[64];
     (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", entry->descriptor);
     int descriptor = open(path, O_RDONLY | O_CLOEXEC);
+    LEAT_ASSERT(entry->state == CACHED_READY);
     entry->is_given = true;
     entry->is_untracked |= descriptor >= 0 && flock(descriptor, LOCK_SH | LOCK_NB) != 0;
     return descriptor;
@@ -42,6 +44,7 @@ void cached_deallocate(struct segment_cache *cache, struct cached_segment *entry
 {
     if (!entry->check.bytes)
         return;
+    LEAT_ASSERT(cache->bytes >= cached_bytes(entry));
     munmap((void *)entry->check.bytes, cached_bytes(entry));
     (void)!ftruncate(entry->descriptor, 0);
     close(entry->descriptor);
@@ -52,6 +55,7 @@ void cached_deallocate(struct segment_cache *cache, struct cached_segment *entry
 
 void cached_drop(struct segment_cache *cache, struct cached_segment *entry)
 {
+    LEAT_ASSERT(entry->state != CACHED_FETCHING && entry->state != CACHED_SUPPLYING);
     cached_deallocate(cache, entry);
     entry->state = CACHED_FREE;
 }
@@ -134,6 +138,7 @@ static bool cached_recycle(struct segment_cache *cache, struct cached_segment *e
 
 bool cached_allocate(struct segment_cache *cache, struct cached_segment *entry, uint64_t now_ns)
 {
+    LEAT_ASSERT(entry->state == CACHED_WANTED && !entry->check.bytes);
     if (cached_recycle(cache, entry))
         return true;
     while (cache->bytes > 0 && cache->bytes + cached_bytes(entry) > cache->bytes_max) {

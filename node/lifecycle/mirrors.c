@@ -4,6 +4,7 @@
  * lifecycle thread creates a tail cache or a mirror, or the replica that was about to be created
  * anyway. Worker's thread. Tests: tests/system/changes/test_placement.py, tests/sim/.
  */
+#include "base/assert.h"
 #include "worker.h"
 
 /* A log that some peer leads, by its heartbeats. The peer's release supports this feature level. */
@@ -193,6 +194,7 @@ int mirrors_park(struct node_worker *worker, struct node_command *command)
     if (wait_begin(&command->wait, &parked_row, &worker->env, worker, command) == LEAT_EAGAIN)
         return LEAT_EAGAIN;
     struct node_parked *room = &worker->parked[command->wait.place];
+    LEAT_ASSERT(atomic_load(&room->wanted_log) == 0 && atomic_load(&room->led_log) == 0);
     room->awaits_catalogue = awaits;
     atomic_store_explicit(&room->refused_log, 0, memory_order_relaxed);
     atomic_store_explicit(&room->wanted_log, awaits ? 0 : command->log_id, memory_order_relaxed);

@@ -12,6 +12,7 @@
  *
  * The client's word is hostile. A wrong value delays that client's records, or lets it go.
  */
+#include "base/assert.h"
 #include "clients.h"
 #include "shared.h"
 
@@ -48,6 +49,7 @@ static bool burst_is_held(const struct client_table *clients, struct node_client
     } else if (tail - burst->seen_pos < BURST_GROWTH_BYTES || ++burst->looks == BURST_LOOKS_MAX) {
         return false;
     }
+    LEAT_DASSERT(burst->word == word && burst->looks < BURST_LOOKS_MAX);
     burst->seen_pos = tail;
     burst->look_ns = now_ns + BURST_LOOK_NS;
     return true;

@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "base/assert.h"
 #include "clients.h"
 #include "log_service.h"
 
@@ -51,6 +52,7 @@ static void client_release(struct client_table *clients, struct node_client *cli
         first < client->slot_next ? client_slot_at(client, first)->ring_pos : client->taken;
     if (released == client->released)
         return;
+    LEAT_DASSERT(client->released < released && released <= client->taken);
     client->released = released;
     __atomic_store_n(&client->rings->answers->head.value, released, __ATOMIC_RELEASE);
 }
@@ -83,6 +85,7 @@ void client_end_slot(struct client_table *clients, struct node_client *client, u
     LEAT_ASSERT(!slot->ended && of_log->unended > 0);
     slot->ended = true;
     of_log->unended--;
+    LEAT_DASSERT(slot->level != LEAT_LEVEL_REPLICATED || clients->env->await_memory > 0);
     clients->env->await_memory -= slot->level == LEAT_LEVEL_REPLICATED;
     of_log->forwarded_ns = clients->env->now_ns; /* progress: the timer begins anew */
     of_log->forwards = 0;
@@ -94,6 +97,7 @@ void client_end_slot(struct client_table *clients, struct node_client *client, u
         of_log->first = client_slot_at(client, of_log->first)->next_of_log;
     }
     if (of_log->unended == 0) {
+        LEAT_DASSERT(client->busy_count > 0 && of_log->first == CLIENT_NO_SLOT);
         client->busy[slot->log / 64] &= ~(1ull << slot->log % 64);
         client->busy_count--;
     }
@@ -229,12 +233,14 @@ static uint32_t client_complete_run(struct client_table *clients, struct node_cl
     }
     if (count == 0)
         return 0;
+    LEAT_DASSERT(count < of_log->unended);
     of_log->first = number;
     of_log->unended -= count;
     of_log->submitted -= count < of_log->submitted ? count : of_log->submitted;
     of_log->forwarded_ns = clients->env->now_ns;
     of_log->forwards = 0;
     client->completion_tail += count;
+    LEAT_DASSERT(asked != LEAT_LEVEL_REPLICATED || clients->env->await_memory >= count);
     clients->env->await_memory -= asked == LEAT_LEVEL_REPLICATED ? count : 0;
     return count;
 }

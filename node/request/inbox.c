@@ -3,6 +3,7 @@
  * Messages from the node's other workers (handover.h). Worker's thread.
  * Tests: tests/system/clients/test_logs.py, with two workers.
  */
+#include "base/assert.h"
 #include "clients.h"
 
 #define HANDOVER_BURST 256u /* messages of one worker a pass */
@@ -13,6 +14,7 @@ static void handover_take_ended(struct client_table *clients, uint32_t other,
     struct node_client *client = &clients->all[message->rings->slot];
     LEAT_ASSERT(clients->handed[other] > 0 && client->rings == message->rings);
     clients->handed[other]--;
+    LEAT_DASSERT(client->handed[other] > 0);
     client->handed[other]--;
     clients_foreign_ended(clients, client, message->slot, &message->completion);
 }

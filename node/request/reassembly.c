@@ -6,6 +6,8 @@
 
 #include <string.h>
 
+#include "base/assert.h"
+
 #define REASSEMBLY_IDLE_NS 1000000000u
 #define REASSEMBLY_BEGINS  8u /* in vain; then another client may take the place */
 
@@ -99,6 +101,7 @@ static void reassembly_append(struct node_reassembly *record, struct leat_port *
         scatter->pieces[scatter->count++].bytes = bytes;
     record->filled_bytes += piece_bytes;
     scatter->pieces[scatter->count - 1].end_byte = record->filled_bytes;
+    LEAT_DASSERT(record->retained <= scatter->count && scatter->count <= NODE_PIECES_MAX);
     record->ends_copied = copies;
 }
 

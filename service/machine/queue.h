@@ -5,6 +5,7 @@
 #ifndef LEAT_SERVICE_QUEUE_H
 #define LEAT_SERVICE_QUEUE_H
 
+#include <assert.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -38,6 +39,7 @@ static inline void *queue_at(const struct queue *queue, uint64_t pos)
 __attribute__((noinline, unused)) static bool queue_make_room(struct queue *queue, size_t extent)
 {
     size_t used = queue_bytes(queue);
+    assert(queue->head_pos <= queue->tail_pos && used <= queue->capacity);
     if (used > 0)
         memmove(queue->bytes, queue_at(queue, queue->head_pos), used);
     queue->base_pos = queue->head_pos;

@@ -44,6 +44,7 @@ void sessions_remove(struct sessions *sessions, struct session *session)
 {
     size_t place = (size_t)(session - sessions->items);
     assert(place < sessions->count && !session->kept.bytes);
+    assert(session->reads_runs || sessions->old_count > 0);
     sessions->old_count -= !session->reads_runs;
     memmove(session, session + 1, (--sessions->count - place) * sizeof(*session));
     sessions->shortest_ns = UINT64_MAX;

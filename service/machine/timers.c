@@ -77,6 +77,7 @@ static bool timers_grow(struct timers *timers)
 {
     if (timers->capacity == TIMERS_MAX)
         return false;
+    assert(timers->count == timers->capacity);
     uint32_t capacity = timers->capacity > 0 ? 2 * timers->capacity : 8;
     struct timers grown = {calloc(capacity, sizeof(struct timer)),
                            calloc(capacity, sizeof(uint32_t)),
@@ -109,6 +110,7 @@ bool timers_cancel(struct timers *timers, uint64_t id)
     uint32_t slot = slot_find(timers, id), known = timers->slots[slot];
     if (known == 0)
         return false;
+    assert(known <= timers->count && timers->slot_of[known - 1] == slot);
     slot_free(timers, slot);
     uint32_t last = --timers->count;
     if (known - 1 != last)

@@ -38,6 +38,7 @@ bool publisher_may_send(const struct publisher *publisher, const struct queue *o
 void publisher_note_sent(struct publisher *publisher, uint64_t end_pos, uint64_t end_offset)
 {
     assert(publisher->state != PUBLISHER_OFF && end_pos > publisher->send_pos);
+    assert(publisher->in_flight < BATCHES_MAX);
     publisher->send_pos = end_pos;
     publisher->sent_offset = end_offset;
     publisher->in_flight++;
@@ -52,6 +53,7 @@ static void publisher_try(struct publisher *publisher, const struct queue *outbo
     while (publisher->send_pos < outbox->tail_pos &&
            (entry = queue_at(outbox, publisher->send_pos))->offset < offset)
         publisher->send_pos += produced_extent(entry);
+    assert(publisher->send_pos <= outbox->tail_pos);
 }
 
 void publisher_take_result(struct publisher *publisher, const struct queue *outbox,

@@ -93,6 +93,7 @@ int send_attachment(struct proxy_session *session, const struct proxy_request *r
         struct attachment head;
         uint8_t label[SESSION_LABEL_BYTES];
     } value = {.head = {session->proxy->id, session->serial, session->slot, request->user}};
+    assert(is_new || session->state == PROXY_RESUMING);
     span_put(value.label, label);
     return add_record(session->proxy, tag, (struct span){&value, sizeof(value.head) + label.length},
                       0);
@@ -188,6 +189,7 @@ void proxy_heard(struct proxy_session *session)
     uint8_t *byte = &proxy->heard[session->slot / 8], bit = (uint8_t)(1u << session->slot % 8);
     if (session->state == PROXY_ENDED || (*byte & bit))
         return;
+    assert(session->slot < proxy->slot_end && proxy->slots[session->slot] == session);
     *byte |= bit;
     proxy->report_ns =
         lesser(proxy->report_ns, system_now_ns() + session->timeout_ns / REPORT_SHARE);

@@ -5,6 +5,8 @@
  */
 #include "query/link.h"
 
+#include <assert.h>
+
 #define KEPT_BYTES (2u << 20) /* an empty queue that is larger gives its memory back */
 
 bool link_init(struct link *link, void *memory, size_t memory_bytes, bool is_process)
@@ -36,6 +38,8 @@ int link_write(struct link *link)
         return LEAT_EPROTO;
     if (link->sending.head_pos == link->out.position)
         return 0;
+    assert(link->sending.head_pos < link->out.position &&
+           link->out.position <= link->sending.tail_pos);
     link->sending.head_pos = link->out.position;
     give_back(&link->sending);
     return ring_must_wake(&link->out);
@@ -49,6 +53,7 @@ static bool takes_more(const struct link *link)
 static bool find_whole_messages(struct link *link)
 {
     const struct queue *received = &link->received;
+    assert(received->head_pos <= link->whole_pos && link->whole_pos <= received->tail_pos);
     while (link->whole_pos < received->tail_pos) {
         const struct link_message *message = queue_at(received, link->whole_pos);
         if (message->length > LEAT_OUTPUT_BYTES)

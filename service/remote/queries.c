@@ -4,6 +4,8 @@
  */
 #include "remote/queries.h"
 
+#include <assert.h>
+
 #include "leat.pb-c.h"
 #include "leat/server.h"
 
@@ -46,12 +48,15 @@ int remote_queries_add(struct remote_queries *queries, struct span value, uint64
 static void forget_first(struct remote_queries *queries)
 {
     struct remote_query *query = queries->first;
+    assert(queries->bytes >= query->length &&
+           (queries->unstarted == query) == (queries->started == 0));
     queries->first = query->next;
     if (queries->unstarted == query)
         queries->unstarted = query->next;
     else
         queries->started--;
     queries->bytes -= query->length;
+    assert(queries->first || (queries->bytes == 0 && !queries->unstarted));
     queries->link.is_wanted = queries->first != NULL;
     uplink_stream_release(&query->stream);
     free(query);

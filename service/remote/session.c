@@ -60,6 +60,7 @@ static void forget_applied(struct remote_session *session, uint64_t number)
     assert(number <= session->offered);
     for (; session->applied < number; session->applied++)
         calls->head_pos += call_extent(queue_at(calls, calls->head_pos));
+    assert((session->applied == session->offered) == (queue_bytes(calls) == 0));
 }
 
 static void take_opened(struct remote_session *session, const Leat__V1__Opened *opened)
@@ -225,6 +226,7 @@ static void send_open(struct remote_session *session, uint64_t now_ns)
 {
     Leat__V1__SessionRequest request = LEAT__V1__SESSION_REQUEST__INIT;
     Leat__V1__Open open = LEAT__V1__OPEN__INIT;
+    assert(!session->is_open && !session->has_sent_close);
     open.service = session->service;
     open.label = session->label;
     open.timeout_ns = session->timeout_ns;
@@ -242,6 +244,7 @@ static void send_calls(struct remote_session *session, uint64_t now_ns)
     Leat__V1__SessionRequest request = LEAT__V1__SESSION_REQUEST__INIT;
     ProtobufCBinaryData values[BATCH_CALLS];
     uint64_t end_pos = lesser(session->calls.tail_pos, session->unsent_pos + REMOTE_BATCH_BYTES);
+    assert(session->answered <= session->applied && session->applied <= session->sent);
     request.first_number = session->sent + 1;
     request.calls = values;
     while (session->unsent_pos < end_pos && request.n_calls < BATCH_CALLS) {
@@ -253,6 +256,7 @@ static void send_calls(struct remote_session *session, uint64_t now_ns)
         session->unsent_pos += call_extent(call);
     }
     session->sent += request.n_calls;
+    assert((session->sent == session->offered) == (session->unsent_pos == session->calls.tail_pos));
     send_request(session, &request, now_ns);
 }
 

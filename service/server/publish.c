@@ -4,6 +4,7 @@
  * decides when to publish. Tests: tests/service_sim, tests/apps/service/test_service_failover.py,
  * test_service_faults.py.
  */
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -194,6 +195,7 @@ static bool confirm_run(struct live *live)
     cursor->run.at += bytes;
     cursor->run.context = own.context;
     cursor->offset += own.count;
+    assert(end_pos <= outbox->tail_pos && cursor->offset <= cursor->end_offset);
     outbox->head_pos = end_pos;
     return true;
 }

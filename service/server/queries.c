@@ -124,6 +124,7 @@ void queries_accept(struct live *live, struct leat_channel *channel)
     }
     *asker = (struct served_asker){
         .channel = *channel, .link = link, .accepted_ns = live->now_ns, .run_limit = 1};
+    assert(queries->count < ASKERS_MAX);
     queries->items[queries->count++] = asker;
     system_channel_wake(channel->descriptor);
 }
@@ -219,10 +220,12 @@ void queries_tail_began(struct live *live)
     uint64_t count = 0;
     for (uint32_t i = 0; i < queries->count; i++) {
         struct served_asker *asker = queries->items[i];
+        assert(asker->ready_pos <= asker->asked_pos && asker->asked_pos <= asker->link.whole_pos);
         count += asker->link.whole_count - asker->asked_count;
         asker->asked_count = asker->link.whole_count;
         asker->asked_pos = asker->link.whole_pos;
     }
+    assert(queries->tail == TAIL_UNASKED);
     queries->tail = TAIL_ASKING;
     if (count >= PACED_QUERIES && live->now_ns - live->worked_ns < 2 * PACE_NS)
         queries->paced_ns = live->now_ns + PACE_NS;
@@ -301,6 +304,7 @@ int queries_continue_turn(struct live *live, struct leat_input *input)
     struct served_asker *asker = queries->current;
     uint64_t now_ns = system_now_ns(), took_ns = now_ns - queries->run_ns;
     uint64_t count = live->server.answers.index;
+    assert(asker && asker->link.received.head_pos <= asker->ready_pos);
     queries->current = NULL;
     asker->run_limit =
         (uint32_t)(took_ns > TURN_NS ? greater(count * TURN_NS / took_ns, 1)

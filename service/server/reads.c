@@ -4,6 +4,8 @@
  * with the askers' queries (queries.c).
  * Tests: tests/apps/service/test_service_failover.py.
  */
+#include <assert.h>
+
 #include "server/live.h"
 
 #define QUERY_RETRY_NS (10 * MILLISECOND)
@@ -14,6 +16,7 @@ int reads_enqueue(struct leat_server *server, uint64_t id, uint64_t timeout_ns)
     pthread_mutex_lock(&reads->adding);
     bool has_room = reads->end - reads->first < READS_MAX;
     if (has_room) {
+        assert(reads->end < READS_MAX || reads->items[reads->end % READS_MAX].is_done);
         reads->items[reads->end % READS_MAX] = (struct waiting_read){
             .id = id, .deadline_ns = time_after(system_now_ns(), timeout_ns), .offset = UINT64_MAX};
         reads->end++;
@@ -30,6 +33,7 @@ void reads_query(struct live *live)
     if (reads->is_asking) {
         if ((rc = leat_tail_poll(live->client, live->command_log, NULL, &offset)) == 0)
             return;
+        assert(reads->answered <= reads->asked && reads->asked <= end);
         for (uint64_t i = greater(reads->answered, reads->first); rc == 1 && i < reads->asked; i++)
             reads->items[i % READS_MAX].offset = offset;
         reads->asked = reads->answered = rc == 1 ? reads->asked : reads->answered;

@@ -4,6 +4,7 @@
  * here changes the machine (SD1). Whatever goes wrong, the process closes the ring, and its caller
  * asks for the log. Tests: tests/service_sim, tests/apps/service/test_service_direct.py.
  */
+#include <assert.h>
 #include <unistd.h>
 
 #include "server/live.h"
@@ -15,6 +16,7 @@
 
 static void ring_remove(struct rings *rings, struct served_ring *served, enum ring_state state)
 {
+    assert(served >= rings->items && served < rings->items + rings->count);
     atomic_store(&served->ring.header->checked_number, served->checked.number);
     atomic_store(&served->ring.header->state, state);
     system_channel_wake(served->channel.descriptor); /* a forked child would prevent the hang-up */

@@ -6,6 +6,7 @@
  *
  * pendings.first <= first_unsent <= pendings.next. Commands below first_unsent are in libleat.
  */
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,6 +22,8 @@ static struct pending *pending_at(const struct leat_service *service, uint64_t s
 
 static void pending_drop_copy(struct leat_service *service, struct pending *pending)
 {
+    assert(!pending->copy ||
+           service->info.queued_bytes >= pending->length + sizeof(struct record_head));
     if (pending->copy)
         service->info.queued_bytes -= pending->length + sizeof(struct record_head);
     free(pending->copy);
@@ -36,6 +39,7 @@ bool append_end(struct leat_service *service, uint64_t sequence, void **ret_user
     if (pending->has_ended)
         return false;
     pending->has_ended = true;
+    assert(service->pending_bytes >= pending->length + sizeof(struct record_head));
     service->pending_bytes -= pending->length + sizeof(struct record_head);
     pending_drop_copy(service, pending);
     *ret_user = pending->user;
@@ -173,6 +177,7 @@ void append_step(struct leat_service *service)
                     pendings->first < service->first_unsent ? LEAT_EDEADLINE
                     : limit_is_reached(service)             ? LEAT_EQUOTA
                                                             : LEAT_ENOLEADER);
+    assert(pendings->first <= service->first_unsent && service->first_unsent <= pendings->next);
     if (pendings->first == service->first_unsent && !service->seal_is_sent)
         service->needs_seal = false; /* nothing is left to settle */
     if (service->needs_seal && !service->seal_is_sent && host->now_ns >= service->seal_retry_ns)

@@ -5,6 +5,8 @@
  *
  * barriers.first, barriers_answered <= barriers_asked <= barriers.next
  */
+#include <assert.h>
+
 #include "service_private.h"
 
 #define TAIL_RETRY_MS 10
@@ -32,6 +34,7 @@ int leat_service_read(struct leat_service *service, void (*done)(void *user, int
 
 static void barrier_end_first(struct leat_service *service, int error)
 {
+    assert(service->barriers.first < service->barriers.next);
     struct barrier barrier = *barrier_at(service, service->barriers.first++);
     if (service->barriers_answered < service->barriers.first)
         service->barriers_answered = service->barriers.first;
@@ -63,6 +66,8 @@ static void tail_take(struct leat_service *service)
         tail_failed(service, rc);
         return;
     }
+    assert(service->barriers.first <= service->barriers_answered &&
+           service->barriers_asked <= service->barriers.next);
     for (; service->barriers_answered < service->barriers_asked; service->barriers_answered++)
         barrier_at(service, service->barriers_answered)->offset = offset;
     if (service->ready_offset == UINT64_MAX)

@@ -3,6 +3,7 @@
  * Reads the log at the durable level and applies it. If the state cannot be continued, this file
  * finds the newest complete snapshot and loads it. service_private.h has the phases.
  */
+#include <assert.h>
 #include <string.h>
 
 #include "service_private.h"
@@ -145,6 +146,7 @@ static void verify(struct leat_service *service, const struct leat_record *recor
 
 static int restore_finish(struct leat_service *service, const struct replay_state *state)
 {
+    assert(service->phase == REPLAY_SEEK || service->phase == REPLAY_LOAD);
     service->state = *state;
     service->info.restores++;
     service->rejected_error = LEAT_OK;
@@ -216,6 +218,7 @@ static int seek_at_end(struct leat_service *service)
         service->load_hash = EVP_MD_CTX_new();
     if (!service->load_hash || !EVP_DigestInit_ex(service->load_hash, EVP_sha256(), NULL))
         return LEAT_ENOMEM;
+    assert(service->phase == REPLAY_SEEK);
     service->loaded_chunks = 0;
     phase_enter(service, REPLAY_LOAD);
     return service->options.machine->restore_begin(service->options.context);

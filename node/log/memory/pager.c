@@ -9,6 +9,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/system/pages.h"
 
 #define PAGER_SLEEP_S 60
@@ -67,6 +68,7 @@ static bool pager_step(struct pager_queue *queue)
     /* acquire: pairs with pages_ask() */
     if (done == atomic_load_explicit(&queue->asked, memory_order_acquire))
         return pager_step_pool(queue);
+    LEAT_ASSERT(atomic_load(&queue->asked) - done <= PAGER_JOBS);
     struct pager_job *job = &queue->jobs[done % PAGER_JOBS];
     if (job->frees)
         pager_free_outside(&job->log->arena, job->begin_pos, job->end_pos);

@@ -3,6 +3,7 @@
  * A sparse arena's range of pages, its growth, and the account against memory.budget (pages.h).
  * Tests: tests/system/clients/test_sparse.py, tests/sim/.
  */
+#include "base/assert.h"
 #include "base/system/pages.h"
 #include "logs.h"
 #include "pager.h"
@@ -24,6 +25,8 @@ static void pages_charge(struct node_log *log, uint64_t bytes)
     if (!pager) /* a benchmark's worker has no node */
         return;
     bytes = min_u64(bytes, log->arena.arena_bytes);
+    LEAT_ASSERT(atomic_load(pages->is_sparse ? &pager->sparse_bytes : &pager->whole_bytes) >=
+                pages->charged_bytes);
     atomic_fetch_add(pages->is_sparse ? &pager->sparse_bytes : &pager->whole_bytes,
                      bytes - pages->charged_bytes);
     if (pages->is_sparse)
@@ -205,6 +208,7 @@ const struct pager_job *pages_take_done(struct log_table *logs)
         return NULL;
     const struct pager_job *job = &queue->jobs[queue->taken++ % PAGER_JOBS];
     struct node_log *log = job->log;
+    LEAT_ASSERT(log->pages.has_job);
     log->pages.has_job = false;
     if (job->reserves && !job->failed)
         atomic_fetch_add(&logs->env->pager->allocated_bytes, job->end_pos - job->begin_pos);

@@ -3,6 +3,7 @@
  * The sweep that takes pages back from sparse arenas (pages.h, rule LG3).
  * Tests: tests/system/clients/test_sparse.py, tests/sim/.
  */
+#include "base/assert.h"
 #include "logs.h"
 #include "pager.h"
 #include "storage/blocks.h"
@@ -256,6 +257,7 @@ static void sweep(struct log_table *logs)
         if (log && log->pages.is_sparse && !sweep_log(log, is_short))
             continue;
         table->watched[index / 64] &= ~(UINT64_C(1) << index % 64);
+        LEAT_ASSERT(table->watched_count > 0);
         table->watched_count--;
     }
 }

@@ -5,6 +5,7 @@
  * Otherwise as many as fit are folded, and the others share the rest.
  * Tests: tests/system/clients/test_sparse.py.
  */
+#include "base/assert.h"
 #include "logs.h"
 #include "pager.h"
 #include "storage/blocks.h"
@@ -33,6 +34,7 @@ void pages_set_busy(struct node_log *log, bool is_busy)
     log->pages.is_busy = is_busy;
     if (change == 0)
         return;
+    LEAT_ASSERT(is_busy || atomic_load(&log->env->pager->busy_bytes) >= log->arena.arena_bytes);
     atomic_fetch_add(&log->env->pager->busy_count, change);
     atomic_fetch_add(&log->env->pager->busy_bytes, change * log->arena.arena_bytes);
 }
@@ -48,9 +50,13 @@ void pages_set_pinned(struct node_log *log, bool is_pinned)
 void pages_set_fold(struct node_log *log, enum fold_state state)
 {
     uint64_t change = (uint64_t)(state != FOLD_FLAT) - (log->pages.fold != FOLD_FLAT);
+    LEAT_ASSERT(state != FOLD_ENTERING || log->pages.fold == FOLD_FLAT);
+    LEAT_ASSERT(state != FOLD_LEAVING || log->pages.fold == FOLD_FOLDED);
+    LEAT_ASSERT(state != FOLD_LEFT || log->pages.fold == FOLD_LEAVING);
     log->pages.fold = (uint8_t)state;
     if (change == 0)
         return;
+    LEAT_ASSERT(state != FOLD_FLAT || atomic_load(&log->env->pager->folded_count) > 0);
     atomic_fetch_add(&log->env->pager->folded_count, change);
     atomic_fetch_add(&log->env->pager->folded_bytes, change * log->shape.segment_bytes);
 }

@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "base/assert.h"
 #include "commands.h"
 #include "logs.h"
 #include "storage/blocks.h"
@@ -29,6 +30,7 @@ static int ask_send(struct node_log *log, struct fetch_ask *ask)
     const struct leat_wire_repair body = {
         ask->position,
         min_u64(gap_end, ask->position + (is_old ? OLD_WINDOW_BYTES : FETCH_WINDOW_BYTES))};
+    LEAT_ASSERT((ask->tried & leat_member_bit(fetch->source)) && ask->position < fetch->end_pos);
     ask->asked_end = body.end_pos;
     ask->due_ns = ask_due_ns(log, ask->command);
     peers_send(log, peer, is_old ? LEAT_WIRE_REPAIR : LEAT_WIRE_FETCH, &body, sizeof(body), NULL,
@@ -70,6 +72,7 @@ static int ask_next_replica(struct node_log *log, struct fetch_ask *ask)
     do
         fetch->source = leat_member_take(&usable);
     while (turn-- > 0);
+    LEAT_ASSERT(!((ask->tried | fetch->bad) & leat_member_bit(fetch->source)));
     ask->tried |= leat_member_bit(fetch->source);
     ask->position = fetch->base_pos;
     ask->pieces.count = 0;
@@ -106,6 +109,7 @@ static int ask_take_bytes(struct node_log *log, struct fetch_ask *ask, uint64_t 
         ask->due_ns = ask_due_ns(log, ask->command);
         assembler_drop_below(&ask->pieces, ask->position);
     }
+    LEAT_DASSERT(fetch->base_pos <= ask->position && ask->position <= fetch->end_pos);
     if (ask->position == fetch->end_pos)
         return LEAT_OK;
     if (ask->position >= ask->asked_end)

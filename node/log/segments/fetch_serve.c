@@ -2,6 +2,7 @@
  *
  * See fetch.h. A request that finds no free place is dropped, and comes again.
  */
+#include "base/assert.h"
 #include "logs.h"
 #include "storage/blocks.h"
 
@@ -16,6 +17,7 @@ static void serve_refuse(struct node_log *log, unsigned peer, uint64_t position,
 
 static void serve_end(struct log_table *logs, struct fetch_serve *serve)
 {
+    LEAT_ASSERT(!serve->is_reading && logs->fetch.count > 0);
     if (serve->buffer)
         worker_catchup_give(logs, serve->buffer);
     *serve = (struct fetch_serve){0};
@@ -62,6 +64,7 @@ static struct fetch_serve *serve_begin(struct node_log *log, unsigned peer,
     struct fetch_serve *serve = serve_place(log, view->header->from_node, asked->begin_pos);
     if (!serve)
         return NULL;
+    LEAT_ASSERT(!serve->buffer && log->table->fetch.count < FETCH_SERVES_MAX);
     *serve = (struct fetch_serve){.log_id = log->id,
                                   .node_id = view->header->from_node,
                                   .peer = peer,
@@ -75,6 +78,7 @@ static struct fetch_serve *serve_begin(struct node_log *log, unsigned peer,
 
 static int serve_read(struct node_log *log, struct fetch_serve *serve)
 {
+    LEAT_ASSERT(!serve->buffer && !serve->is_reading);
     serve->buffer = worker_catchup_take(log->table);
     if (!serve->buffer)
         return LEAT_EAGAIN;
@@ -129,6 +133,7 @@ bool fetch_read_done(struct log_table *logs, const struct leat_storage_event *ev
         if (event->cookie != serve)
             continue;
         struct node_log *log = serve_log(logs, serve);
+        LEAT_ASSERT(serve->is_reading && serve->buffer);
         serve->is_reading = false;
         serve->asked_ns = logs->env->now_ns;
         bool is_held =
