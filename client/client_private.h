@@ -146,7 +146,7 @@ struct client_log {
     uint32_t ready_next;  /* place + 1 of the log behind it there; 0: it is the last */
     uint32_t places_mask; /* of as many places as it ever needed: see log_hold() */
     uint64_t *places;     /* sequence & places_mask -> count of the append; table_count of them */
-    struct linger_run run;
+    struct linger_reservation reservation;
     struct client_tail tail;
     struct client_chain chain;
 };

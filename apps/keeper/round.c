@@ -37,10 +37,10 @@ static bool is_led_here(const struct round *round, uint32_t log)
     return strcmp(leat_json_string(row, "role"), "leader") == 0;
 }
 
-static int is_stopped(const struct leat_compaction *run, void *context)
+static int is_stopped(const struct leat_compaction *job, void *context)
 {
     const struct keeper *keeper = context;
-    (void)run;
+    (void)job;
     return *keeper->stops;
 }
 
@@ -67,24 +67,24 @@ static void note_failure(struct round *round, const char *topic, uint32_t partit
 static int partition_keep(struct keeper *keeper, struct leat_topic *topic, const char *name,
                           uint32_t partition)
 {
-    struct leat_compaction run = {.size = sizeof(run),
+    struct leat_compaction job = {.size = sizeof(job),
                                   .flags = LEAT_COMPACT_IF_DUE | LEAT_COMPACT_GENTLY,
                                   .memory_bytes = keeper->memory_bytes,
                                   .bytes_per_s = keeper->bytes_per_s,
                                   .progress = is_stopped,
                                   .context = keeper};
     uint64_t began_ns = leat_now_ns(CLOCK_MONOTONIC);
-    int rc = leat_topic_compact(topic, partition, &run, PATIENCE_NS);
-    keeper->counters.read_bytes += run.read_bytes;
+    int rc = leat_topic_compact(topic, partition, &job, PATIENCE_NS);
+    keeper->counters.read_bytes += job.read_bytes;
     if (rc != 1)
         return rc;
     keeper->counters.compactions++;
-    keeper->counters.kept_bytes += run.kept_bytes;
-    keeper->counters.dropped_records += run.dropped_records;
+    keeper->counters.kept_bytes += job.kept_bytes;
+    keeper->counters.dropped_records += job.dropped_records;
     keeper_say("topic %s, partition %" PRIu32 ": compacted below offset %" PRIu64 " in %" PRIu64
                " ms: kept %" PRIu64 " records, dropped %" PRIu64,
-               name, partition, run.cut, (leat_now_ns(CLOCK_MONOTONIC) - began_ns) / 1000000,
-               run.kept_records, run.dropped_records);
+               name, partition, job.cut, (leat_now_ns(CLOCK_MONOTONIC) - began_ns) / 1000000,
+               job.kept_records, job.dropped_records);
     return LEAT_OK;
 }
 

@@ -380,14 +380,14 @@ int client_hold(struct leat_client *client, uint32_t log_id, size_t length,
     int rc = length > log->entry_bytes_max ? LEAT_ETOOBIG
              : window_is_closed(client)    ? LEAT_EAGAIN
                                            : check_wish(client, log, wish);
-    if (rc == LEAT_OK && extent > log->run.left_bytes)
+    if (rc == LEAT_OK && extent > log->reservation.left_bytes)
         rc = client_linger_reserve(client, log->place, extent);
     if (rc != LEAT_OK)
         return rc;
-    uint64_t position = log->run.next_pos;
-    log->run.next_pos += extent;
-    log->run.left_bytes -= extent;
-    /* The processor does not follow hundreds of runs by itself. */
+    uint64_t position = log->reservation.next_pos;
+    log->reservation.next_pos += extent;
+    log->reservation.left_bytes -= extent;
+    /* The processor does not follow hundreds of reservations by itself. */
     __builtin_prefetch(ring_at(client, &client->rings, position + extent + 32), 1);
     __builtin_prefetch(ring_at(client, &client->rings, position + extent + 96), 1);
     hold_count(client, wish, now_ns);

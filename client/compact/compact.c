@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * One compaction of a partition (compact_private.h): fence the image log, choose a cut, append the
- * next image and its manifest, and trim both logs. The local clock only says whether a run is due.
- * The log time of the run's BEGIN decides what is compacted and dropped.
+ * next image and its manifest, and trim both logs. The local clock only says whether a compaction
+ * is due. The log time of the compaction's BEGIN decides what is compacted and dropped.
  */
 #include <endian.h>
 #include <stdlib.h>
@@ -15,14 +15,17 @@
 #include "leat/admin.h"
 #include "leat/owner.h"
 
-#define SECOND_NS      (1000 * CLIENT_MS)
-#define MEMORY_BYTES   (384 * TOPIC_MIB)
-#define OPEN_RUN_NS    (30 * SECOND_NS) /* without a record; then another may take over */
-#define DROP_SHARE     4u  /* of the time that records stay, between two runs that only drop some */
-#define LATE_SHARE     16u /* of the longest lag, between two runs that it makes due */
-#define EXCESS_SHARE   4u  /* of an image, beyond its size limit, makes a run due */
+#define SECOND_NS     (1000 * CLIENT_MS)
+#define MEMORY_BYTES  (384 * TOPIC_MIB)
+#define UNFINISHED_NS (30 * SECOND_NS) /* without a record; then another may take over */
+#define DROP_SHARE                                                                                 \
+    4u /* of the time that records stay, between two compactions that only drop some */
+#define LATE_SHARE     16u /* of the longest lag, between two compactions that it makes due */
+#define EXCESS_SHARE   4u  /* of an image, beyond its size limit, makes a compaction due */
 #define FENCE_ATTEMPTS 4u
-#define RECORDS_MOST   (UINT64_C(1) << 28) /* in one run, because each takes a bit of memory */
+#define RECORDS_MOST                                                                               \
+    (UINT64_C(1) << 28) /* in one compaction, because each takes a bit of memory                   \
+                         */
 
 /* A record's place, or the log's end. */
 struct place {
@@ -132,17 +135,17 @@ static int survey(struct compaction *compaction, struct place *ret_first, struct
         rc = place_find(compaction, LEAT_FROM_OFFSET, view->manifest.cut, ret_end, ret_first);
     if (rc != LEAT_OK)
         return rc;
-    compaction->first = compaction->run->cut = ret_first->offset;
-    compaction->run->young_records = ret_end->offset - ret_first->offset;
+    compaction->first = compaction->job->cut = ret_first->offset;
+    compaction->job->young_records = ret_end->offset - ret_first->offset;
     if (ret_end->offset < view->manifest.cut)
         return LEAT_ECORRUPT;
     return ret_first->offset > view->manifest.cut &&
-                   !(compaction->run->flags & LEAT_COMPACT_ACCEPT_LOSS)
+                   !(compaction->job->flags & LEAT_COMPACT_ACCEPT_LOSS)
                ? LEAT_ETRIMMED
                : LEAT_OK;
 }
 
-/* Then a run could only write the same image again. Any error comes again in the run. */
+/* Then a compaction could only write the same image again, and it would meet any error too. */
 static bool lacks_verdict(const struct compaction *compaction, uint64_t offset)
 {
     struct leat_reader *reader;
@@ -196,7 +199,8 @@ static uint64_t excess_bytes(const struct compaction *compaction)
     return log->retention_bytes != 0 && image_bytes > limit ? image_bytes - limit : 0;
 }
 
-/* A run up to `cut` would free the segment of a record that is older than compact_within_s. */
+/* A compaction up to `cut` would free the segment of a record that is older than compact_within_s.
+ */
 static bool is_late(const struct compaction *compaction, const struct place *cut, uint64_t now_ns)
 {
     uint64_t pause_ns = compaction->settings.compact_within_s * SECOND_NS / LATE_SHARE;
@@ -225,7 +229,7 @@ static int is_due(const struct compaction *compaction, const struct place *first
     const struct leat_log_entry *log = &compaction->settings.settings;
     uint64_t now_ns = leat_now_ns(CLOCK_REALTIME), stay_ns = compaction->settings.tombstone_ns;
     struct place cut;
-    if (view->has_open_run && now_ns < client_deadline(view->last_time_ns, OPEN_RUN_NS))
+    if (view->is_unfinished && now_ns < client_deadline(view->last_time_ns, UNFINISHED_NS))
         return 0;
     int rc = cut_find(compaction, now_ns, first, end, &cut);
     if (rc != LEAT_OK)
@@ -246,7 +250,7 @@ static int is_due(const struct compaction *compaction, const struct place *first
 
 /* ---- the steps ---- */
 
-/* CP1: no earlier run appends from here on. */
+/* CP1: no earlier compaction appends from here on. */
 static int fence(const struct compaction *compaction)
 {
     struct leat_result result = {.detail = 0};
@@ -268,7 +272,7 @@ static int trim_ask(const struct compaction *compaction, uint32_t log, uint64_t 
     return rc == LEAT_ENOTLEADER ? LEAT_ENOLEADER : rc;
 }
 
-/* An older leader cannot, and a full disk must not keep a run from making room. */
+/* An older leader cannot, and a full disk must not keep a compaction from making room. */
 static int segment_close(const struct compaction *compaction, uint32_t log, uint64_t position)
 {
     int rc = trim_ask(compaction, log, position | LEAT_TRIM_CLOSES);
@@ -346,20 +350,20 @@ static int whole_time_find(const struct compaction *compaction, uint64_t *whole_
 static int image_make(struct compaction *compaction, const struct place *first,
                       const struct place *cut)
 {
-    struct leat_compaction *run = compaction->run;
+    struct leat_compaction *job = compaction->job;
     struct image_manifest *manifest = &compaction->writer.manifest;
     compaction->cut =
         cut->offset - first->offset < RECORDS_MOST ? cut->offset : first->offset + RECORDS_MOST;
     compaction->excess_bytes = excess_bytes(compaction);
     compaction->spared_bytes = 0;
-    run->total_bytes = compaction->view.manifest.chunk_bytes +
+    job->total_bytes = compaction->view.manifest.chunk_bytes +
                        16 * compaction->view.manifest.record_count +
                        2 * (cut->position - first->position);
     bool checks_expiry =
         compaction->keeps_tombstones &&
         (compaction->excess_bytes > 0 || compaction->settings.settings.retention_ns != 0);
     uint64_t table_bytes =
-        (run->memory_bytes != 0 ? run->memory_bytes : MEMORY_BYTES) / (checks_expiry ? 2 : 1);
+        (job->memory_bytes != 0 ? job->memory_bytes : MEMORY_BYTES) / (checks_expiry ? 2 : 1);
     int rc = key_table_open(&compaction->keys, cut->offset - first->offset, table_bytes);
     if (rc == LEAT_OK)
         rc = merge_survey(compaction);
@@ -383,11 +387,11 @@ static int image_make(struct compaction *compaction, const struct place *first,
         return rc;
     /* Only a durable manifest permits a trim (CP1). */
     LEAT_ASSERT(manifest->head.kind == IMAGE_MANIFEST);
-    run->cut = compaction->cut;
-    run->due_records = compaction->is_held ? 0 : cut->offset - compaction->cut;
-    run->young_records -= compaction->cut + run->due_records - first->offset;
-    run->dropped_records = compaction->view.manifest.record_count +
-                           (compaction->cut - first->offset) - run->kept_records;
+    job->cut = compaction->cut;
+    job->due_records = compaction->is_held ? 0 : cut->offset - compaction->cut;
+    job->young_records -= compaction->cut + job->due_records - first->offset;
+    job->dropped_records = compaction->view.manifest.record_count +
+                           (compaction->cut - first->offset) - job->kept_records;
     return trim(compaction, manifest);
 }
 
@@ -411,14 +415,14 @@ static int compact_fenced(struct compaction *compaction)
             topic_keeps_tombstones(compaction->client->path, compaction->settings.name) != 0;
     if (!has_work(compaction, cut.offset, now_ns))
         return trim(compaction, &compaction->view.manifest);
-    if (compaction->run->flags & LEAT_COMPACT_GENTLY)
+    if (compaction->job->flags & LEAT_COMPACT_GENTLY)
         compaction->hurry_position =
             first.position + 2 * due_bytes(compaction) + (end.position - cut.position);
     rc = image_make(compaction, &first, &cut);
     return rc == LEAT_OK ? 1 : rc;
 }
 
-/* Another run's trim looks like a loss, but it moves the image log. */
+/* Another compaction's trim looks like a loss, but it moves the image log. */
 static bool was_overtaken(struct compaction *compaction)
 {
     uint64_t own_end = compaction->view.end_offset, end = 0;
@@ -436,10 +440,10 @@ static int compact(struct compaction *compaction)
     if (rc == LEAT_OK)
         rc = oldest_retire(compaction, &first, &end);
     if (rc == LEAT_OK)
-        rc = compaction->run->flags & LEAT_COMPACT_IF_DUE
+        rc = compaction->job->flags & LEAT_COMPACT_IF_DUE
                  ? is_due(compaction, &first, &end)
                  : has_work(compaction, end.offset, UINT64_MAX - 1);
-    if (rc == 0) /* a run may have died before its trims */
+    if (rc == 0) /* a compaction may have died before its trims */
         return trim(compaction, &compaction->view.manifest);
     if (rc == 1)
         rc = fence(compaction);
@@ -484,20 +488,20 @@ static int prepare(struct compaction *compaction, struct leat_topic *topic, uint
     return rc == LEAT_ECONDITION ? LEAT_EFENCEDOUT : rc;
 }
 
-int leat_topic_compact(struct leat_topic *topic, uint32_t partition, struct leat_compaction *run,
+int leat_topic_compact(struct leat_topic *topic, uint32_t partition, struct leat_compaction *job,
                        uint64_t patience_ns)
 {
     struct leat_result ended[32];
     if (client_check_wait(topic->client) != LEAT_OK)
         return client_check_wait(topic->client);
-    if (run->size < sizeof(*run) || partition >= topic->count || topic->images[partition] == 0 ||
-        (run->flags &
+    if (job->size < sizeof(*job) || partition >= topic->count || topic->images[partition] == 0 ||
+        (job->flags &
          ~(uint32_t)(LEAT_COMPACT_IF_DUE | LEAT_COMPACT_ACCEPT_LOSS | LEAT_COMPACT_GENTLY)) ||
         leat_in_flight(topic->client) > 0)
         return LEAT_EINVAL;
-    memset(&run->read_bytes, 0, sizeof(*run) - offsetof(struct leat_compaction, read_bytes));
+    memset(&job->read_bytes, 0, sizeof(*job) - offsetof(struct leat_compaction, read_bytes));
     struct compaction compaction = {.client = topic->client,
-                                    .run = run,
+                                    .job = job,
                                     .log = topic->logs[partition],
                                     .partition = &topic->uuids[partition],
                                     .patience_ns = patience_ns,

@@ -2,11 +2,11 @@
  *
  * Compacts a partition into its image (docs/internals/topics.md). The client's thread.
  *
- *   compact.c      when a run is due, and its steps
+ *   compact.c      when a compaction is due, and its steps
  *   merge.c        the previous image and the new records become the next image
  *   key_table.c    the newest offset of each new key
  *   image_write.c  appends an image
- *   overdue.c      notices that no run happens
+ *   overdue.c      notices that no compaction happens
  *   refill.c       a partition that ends below its image's cut
  *
  * Tests: tests/system/topics/test_compaction.py, tests/sim/.
@@ -18,7 +18,8 @@
 
 #define DUE_SEGMENTS 4u
 
-/* The new bytes that make a run due. They must exceed the image, so that work stays linear. */
+/* The new bytes that make a compaction due. They must exceed the image, so that work stays linear.
+ */
 static inline uint64_t compaction_due_bytes(uint64_t segment_bytes, uint64_t image_bytes)
 {
     uint64_t least = DUE_SEGMENTS * segment_bytes;
@@ -87,7 +88,7 @@ void image_writer_close(struct image_writer *writer);
 
 struct compaction {
     struct leat_client *client;
-    struct leat_compaction *run;
+    struct leat_compaction *job;
     uint32_t log;
     const struct leat_uuid *partition;
     uint64_t patience_ns;
@@ -112,7 +113,7 @@ struct compaction {
     struct image_writer writer;
     uint64_t began_ns, told_ns, looked_bytes; /* for the pace and the progress */
     uint64_t rested_ns;
-    uint64_t hurry_position; /* the run rests until the partition ends there; 0: never */
+    uint64_t hurry_position; /* the compaction rests until the partition ends there; 0: never */
 };
 
 static inline uint64_t compaction_tombstone_ns(const struct compaction *compaction)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * An open-addressing table of 128-bit hashes, at most three quarters full (compact_private.h). Keys
- * with one hash count as one key. Each run draws its own seed.
+ * with one hash count as one key. Each compaction draws its own seed.
  */
 #include <sys/mman.h>
 

@@ -20,8 +20,9 @@
 #define REST_NS_MAX  (200 * CLIENT_MS)
 #define HIDES_OLDER  1u /* in the place of an expiring value's time */
 
-/* Leaves most of the disk and the processor to appends, unless the partition outgrows the run. The
- * time of its work includes that of the nodes, so it first waits for its own appends. */
+/* Leaves most of the disk and the processor to appends, unless the partition outgrows the
+ * compaction. The time of its work includes that of the nodes, so it first waits for its own
+ * appends. */
 static int rest(struct compaction *compaction)
 {
     struct leat_log_info info;
@@ -40,23 +41,23 @@ static int rest(struct compaction *compaction)
 /* Keeps the pace, and tells the progress. */
 static int count_read(struct compaction *compaction, size_t bytes)
 {
-    struct leat_compaction *run = compaction->run;
-    run->read_bytes += bytes + RECORD_BYTES;
-    if (run->read_bytes - compaction->looked_bytes < LOOK_BYTES)
+    struct leat_compaction *job = compaction->job;
+    job->read_bytes += bytes + RECORD_BYTES;
+    if (job->read_bytes - compaction->looked_bytes < LOOK_BYTES)
         return LEAT_OK;
-    compaction->looked_bytes = run->read_bytes;
+    compaction->looked_bytes = job->read_bytes;
     int rc = rest(compaction);
     if (rc != LEAT_OK)
         return rc;
     for (;;) {
         uint64_t now_ns = client_now_ns();
-        if (run->progress && now_ns - compaction->told_ns >= TELL_NS) {
+        if (job->progress && now_ns - compaction->told_ns >= TELL_NS) {
             compaction->told_ns = now_ns;
-            if (run->progress(run, run->context) != 0)
+            if (job->progress(job, job->context) != 0)
                 return LEAT_ECLOSED;
         }
-        if (run->bytes_per_s == 0 || (double)(now_ns - compaction->began_ns) >=
-                                         1e9 * (double)run->read_bytes / (double)run->bytes_per_s)
+        if (job->bytes_per_s == 0 || (double)(now_ns - compaction->began_ns) >=
+                                         1e9 * (double)job->read_bytes / (double)job->bytes_per_s)
             return LEAT_OK;
         client_sleep(CLIENT_MS);
     }
@@ -254,13 +255,13 @@ static int keep_newest(struct compaction *compaction, struct image_entry *entry)
         manifest->purged_ns = entry->time_ns;
     }
     if ((prefix.flags & LEAT_KEYED_FILLER) || is_due || !is_newest) {
-        compaction->run->dropped_records++;
+        compaction->job->dropped_records++;
         return LEAT_OK;
     }
     if (drop_ns < manifest->first_drop_ns)
         manifest->first_drop_ns = drop_ns;
-    compaction->run->kept_records++;
-    compaction->run->kept_bytes += entry->length;
+    compaction->job->kept_records++;
+    compaction->job->kept_bytes += entry->length;
     return must_stay ? excess_spare(compaction, entry)
                      : image_writer_add(&compaction->writer, entry);
 }
@@ -294,7 +295,7 @@ static int previous_visit(struct compaction *compaction, entry_visit *visit)
 /* `old_bytes` of the kept records come from the previous image. */
 static uint32_t expansion_percent(const struct compaction *compaction, uint64_t old_bytes)
 {
-    double kept = (double)compaction->run->kept_bytes, fresh = kept - (double)old_bytes;
+    double kept = (double)compaction->job->kept_bytes, fresh = kept - (double)old_bytes;
     if (compaction->new_frame_bytes > 0 && compaction->new_frame_bytes < compaction->new_bytes)
         fresh *= (double)compaction->new_frame_bytes / (double)compaction->new_bytes;
     double packed =
@@ -306,7 +307,7 @@ int merge_write(struct compaction *compaction)
 {
     LEAT_ASSERT(compaction->newest && compaction->keys.put_count == compaction->keys.stored_count);
     int rc = previous_visit(compaction, keep_newest);
-    uint64_t old_bytes = compaction->run->kept_bytes;
+    uint64_t old_bytes = compaction->job->kept_bytes;
     if (rc == LEAT_OK)
         rc = records_visit(compaction, keep_newest);
     compaction->writer.manifest.expansion_percent = expansion_percent(compaction, old_bytes);
@@ -385,7 +386,7 @@ int merge_find_expiring(struct compaction *compaction, uint64_t bytes_max)
 {
     struct leat_topic *topic = NULL; /* the caller's handle may lack added partitions */
     uint64_t keys = compaction->view.manifest.record_count + compaction->cut - compaction->first;
-    uint64_t read_bytes = compaction->run->read_bytes;
+    uint64_t read_bytes = compaction->job->read_bytes;
     LEAT_ASSERT(compaction->newest && compaction->keeps_tombstones);
     int rc = key_table_open(&compaction->expiring.keys, keys, bytes_max);
     if (rc == LEAT_OK)
@@ -398,6 +399,6 @@ int merge_find_expiring(struct compaction *compaction, uint64_t bytes_max)
     for (uint32_t i = 0; rc == LEAT_OK && topic && i < topic->count; i++)
         rc = topic->logs[i] != compaction->log ? older_find(compaction, topic, i) : LEAT_OK;
     leat_topic_close(topic);
-    compaction->run->total_bytes += compaction->run->read_bytes - read_bytes;
+    compaction->job->total_bytes += compaction->job->read_bytes - read_bytes;
     return rc;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See client/overdue.h. The limits lie beyond those at which compact.c makes a run due, by more
- * than a keeper that keeps up ever needs. It writes nothing.
+ * See client/overdue.h. The limits lie beyond those at which compact.c makes a compaction due, by
+ * more than a keeper that keeps up ever needs. It writes nothing.
  */
 #include "include/client/overdue.h"
 
@@ -12,10 +12,11 @@
 #include "leat/owner.h"
 
 #define SECOND_NS (1000 * CLIENT_MS)
-/* A run is due at one times its size, hurries from twice, and ends in time below three times. */
+/* A compaction is due at one times its size, hurries from twice, and ends in time below three
+ * times. */
 #define SIZE_TIMES      3u
 #define SIZE_GRACE_NS   (300 * SECOND_NS) /* for a burst */
-#define WITHIN_SHARE    4u                /* of compact_within_s, for the run */
+#define WITHIN_SHARE    4u                /* of compact_within_s, for the compaction */
 #define WITHIN_GRACE_NS (20 * SECOND_NS)  /* four of the keeper's rounds; it needs two */
 #define PARTITION_NS    (2 * SECOND_NS)
 #define SEARCH_NS       (10 * SECOND_NS)
@@ -77,7 +78,7 @@ static bool is_too_old(const struct leat_topic_info *topic, uint64_t age_ns)
                                     topic->compact_lag_ns);
 }
 
-static void partition_judge(const struct search *search, struct overdue_log *part, uint32_t image,
+static void partition_check(const struct search *search, struct overdue_log *part, uint32_t image,
                             const struct leat_uuid *uuid)
 {
     struct image_view view;
@@ -106,7 +107,7 @@ static void partition_judge(const struct search *search, struct overdue_log *par
 }
 
 /* False: the search ends. */
-static bool topic_judge(struct search *search, const struct topic_catalogue *catalogue)
+static bool topic_search(struct search *search, const struct topic_catalogue *catalogue)
 {
     const struct leat_options options = {
         .socket = search->socket, .ring_bytes = 64u << 10, .attach_timeout_ns = PARTITION_NS};
@@ -121,7 +122,7 @@ static bool topic_judge(struct search *search, const struct topic_catalogue *cat
             (!search->client && leat_attach(&options, &search->client) != LEAT_OK))
             return false;
         search->deadline_ns = client_deadline(client_now_ns(), PARTITION_NS);
-        partition_judge(search, part, image->log,
+        partition_check(search, part, image->log,
                         &topic_label_of(catalogue, catalogue->parts[i])->uuid);
     }
     return true;
@@ -140,7 +141,7 @@ void overdue_find(const char *socket, struct overdue_log *logs, size_t count)
     for (uint32_t row = 0; goes_on && row < catalogue->all.count; row++) {
         if ((catalogue->all.labels[row].flags & LEAT_LABEL_COMPACTED) &&
             topic_select_row(catalogue, row))
-            goes_on = topic_judge(&search, catalogue);
+            goes_on = topic_search(&search, catalogue);
     }
     leat_detach(search.client);
     free(catalogue);

@@ -90,9 +90,9 @@ int cut_take(struct client_cut *cut, uint32_t pause_ns)
         rc = catalogue_read(cut, &catalogue_pos);
     if (rc != LEAT_OK)
         return rc;
-    if (cut->run == 0)
-        memcpy(&cut->run, random.bytes, sizeof(cut->run));
-    const struct leat_cut_request request = {cut->run, ++cut->attempt, .pause_ns = pause_ns};
+    if (cut->backup_id == 0)
+        memcpy(&cut->backup_id, random.bytes, sizeof(cut->backup_id));
+    const struct leat_cut_request request = {cut->backup_id, ++cut->attempt, .pause_ns = pause_ns};
     rc = cut_ask(cut, &request, &reply);
     if (rc != LEAT_OK)
         return rc;
@@ -105,15 +105,16 @@ int cut_take(struct client_cut *cut, uint32_t pause_ns)
 void cut_hold(const struct client_cut *cut, const struct leat_hold *hold)
 {
     struct client_reply reply;
-    if (cut->run != 0 &&
-        cut_ask(cut, &(struct leat_cut_request){.run = cut->run, .hold = *hold}, &reply) == LEAT_OK)
+    if (cut->backup_id != 0 &&
+        cut_ask(cut, &(struct leat_cut_request){.backup_id = cut->backup_id, .hold = *hold},
+                &reply) == LEAT_OK)
         client_reply_close(&reply);
 }
 
 void cut_release(struct client_cut *cut)
 {
     cut_hold(cut, &(struct leat_hold){0});
-    cut->run = 0;
+    cut->backup_id = 0;
     logs_free(cut);
 }
 

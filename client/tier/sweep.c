@@ -121,7 +121,7 @@ struct walk {
     uint64_t begin_pos, end_pos;
     uint64_t segment_bytes; /* 0: the objects in the range are deleted, else counted */
     uint64_t count;
-    uint64_t run_begin_pos, run_end_pos; /* of the last objects without a gap */
+    uint64_t gapless_begin_pos, gapless_end_pos; /* of the last objects without a gap */
     size_t prefix_length;
 };
 
@@ -138,9 +138,9 @@ static int object_visit(void *target, const char *name, uint64_t bytes)
         if (bytes != walk->segment_bytes || base_pos % bytes != 0)
             return LEAT_OK;
         walk->count++;
-        if (base_pos != walk->run_end_pos)
-            walk->run_begin_pos = base_pos;
-        walk->run_end_pos = base_pos + bytes;
+        if (base_pos != walk->gapless_end_pos)
+            walk->gapless_begin_pos = base_pos;
+        walk->gapless_end_pos = base_pos + bytes;
         return LEAT_OK;
     }
     int rc = walk->tier->store.remove(walk->tier->store.context, name);
@@ -256,7 +256,7 @@ static int log_count_lost(const struct tier_log *log, uint64_t *ret_lost, uint64
         if (walk.begin_pos + walk.count * walk.segment_bytes >= walk.end_pos)
             continue;
         lost += (walk.end_pos - walk.begin_pos) / walk.segment_bytes - walk.count;
-        lost_end_pos = walk.run_end_pos == walk.end_pos ? walk.run_begin_pos : walk.end_pos;
+        lost_end_pos = walk.gapless_end_pos == walk.end_pos ? walk.gapless_begin_pos : walk.end_pos;
     }
     *ret_lost = lost;
     *ret_end_pos = lost_end_pos;

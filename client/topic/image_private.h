@@ -14,7 +14,7 @@
 struct image_view {
     uint64_t end_offset;
     uint64_t last_time_ns;          /* of its last record */
-    bool has_open_run;              /* that record is no MANIFEST */
+    bool is_unfinished;             /* that record is no MANIFEST */
     uint64_t manifest_offset;       /* IMAGE_NO_MANIFEST: the partition has no image */
     struct image_manifest manifest; /* all zeros without one */
 };

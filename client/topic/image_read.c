@@ -93,8 +93,8 @@ static int view_read(struct leat_client *client, uint32_t log, uint64_t deadline
     int rc = head_at(client, log, view->end_offset - 1, deadline_ns, &last, &view->last_time_ns);
     if (rc != LEAT_OK)
         return rc;
-    view->has_open_run = last.kind != IMAGE_MANIFEST;
-    uint64_t offset = view->has_open_run ? last.previous_manifest : view->end_offset - 1;
+    view->is_unfinished = last.kind != IMAGE_MANIFEST;
+    uint64_t offset = view->is_unfinished ? last.previous_manifest : view->end_offset - 1;
     if (offset == IMAGE_NO_MANIFEST)
         return LEAT_OK;
     rc = image_record_at(client, log, offset, deadline_ns, &reader, &record);

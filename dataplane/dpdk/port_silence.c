@@ -35,7 +35,7 @@ static void silence_end(struct port_host *host, struct port_device *device)
     silence->looks = 0;
 }
 
-static void silence_judge(struct port_host *host, unsigned active)
+static void silence_check(struct port_host *host, unsigned active)
 {
     struct port_silence *silence = &host->silence;
     struct port_device *device = &host->devices[active];
@@ -64,5 +64,5 @@ void port_silence_look(struct leat_port *port)
     for (unsigned i = 0; i < port->device_count; i++)
         port->lanes[i].has_heard = false;
     if (port->worker == 0)
-        silence_judge(port->host, port->active);
+        silence_check(port->host, port->active);
 }

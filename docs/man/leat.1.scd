@@ -616,17 +616,17 @@ resumes the wait.
 
 *backup* _DEST_ [_SELECTION_]... [*--key-file* _FILE_] [*--max-pause* _TIME_]
 	Copies the durable records and the settings of all logs, or of the named ones, to the directory
-	_DEST_. A later run copies only new records, and continues an interrupted one. If a log cannot
+	_DEST_. A later backup copies only new records, and continues an interrupted one. If a log cannot
 	be copied, the command copies the others and fails. _DEST_ records that failure until the log is
-	copied or deleted. A run holds its logs as they all were at one instant. Commits wait for about a
+	copied or deleted. A backup holds its logs as they all were at one instant. Commits wait for about a
 	round trip while it fixes that instant, and for *--max-pause* at most (1ms to 2s, by default
-	250ms). A run continues behind records that were trimmed before they
+	250ms). A backup continues behind records that were trimmed before they
 	were copied. It changes nothing and fails if the cluster has lost something that _DEST_ holds.
 
 *backup* *--verify* _DEST_ [_SELECTION_]... [*--key-file* _FILE_]
 	Checks every checksum in _DEST_, and that each service's log has a complete snapshot. It lists the
-	runs, and needs no cluster. It exits with 5 if a check fails, if the backup has never finished, or if the last copy
-	of a checked log failed.
+	backups in _DEST_, and needs no cluster. It exits with 5 if a check fails, if the backup has never
+	finished, or if the last copy of a checked log failed.
 
 *restore* _DEST_ [_SELECTION_]... [*--run* _N_] [*--until* _TIME_] [*--replicas* _N_] [*--arena* _SIZE_] [*--no-retention*] [*--key-file* _FILE_]
 	Verifies the backup and restores it into a running cluster, as the node's user or root. A log
@@ -634,7 +634,7 @@ resumes the wait.
 	retention and grants. Otherwise it must have the backup's owner, and it gets the backup's retention and
 	grants, with a warning if they differ. A log that was deleted before the last backup is restored
 	only if it is named, or if it existed at _TIME_. *--until* restores the logs and records of that
-	time. *--run* restores the directory as it was after that run.
+	time. *--run* restores the directory as it was after backup number _N_.
 	*--arena* limits the arenas of new logs, as far as their largest entries allow, and shrinks
 	their segments to fit. In a cluster with small arenas, its default is the default log's arena.
 	*--replicas* overrides the replication factors. *--no-retention* gives the restored logs no
@@ -652,7 +652,7 @@ have no access to _FILE_. The key still fits if an editor adds or drops a byte o
 
 With *--json* these commands print _path_, _cluster_, _finished_ns_, _copied_bytes_, _run_, _logs_,
 _skipped_logs_ and _failed_logs_. Each of _logs_ has log, name, first_offset, next_offset,
-copied_records, missed_records (trimmed since the last run and never copied), backup_ns, deleted and
+copied_records, missed_records (trimmed since the last backup and never copied), backup_ns, deleted and
 settings_kept. The others have log and name, and a skipped log has a reason. *--verify* without a
 selection adds _runs_, each with run, backup_ns and the numbers copied_logs and failed_logs.
 If a failed log makes the command fail, the object also has _error_ and _text_.

@@ -96,7 +96,7 @@ LEAT_ESTALE
 	if a later deletion is gone. A program without earlier keys can then read on.
 
 LEAT_EFENCEDOUT
-	From compacting: another run took over.
+	From compacting: another compaction took over.
 
 # SEE ALSO
 

@@ -36,8 +36,8 @@
  * and attach again. LEAT_EDIVERGED: the node's replica of one log contradicts the cluster's. Use
  * that log through another node. For an append, both mean that the outcome is unknown.
  *
- * A node that has left the cluster answers every call with LEAT_EREMOVED, also one that waits. Its
- * appends in flight end with LEAT_ESTRANDED, and their outcome is unknown.
+ * A node that has left the cluster answers every call with LEAT_EREMOVED. Its appends in flight end
+ * with LEAT_ESTRANDED and its waiting changes with LEAT_EDEADLINE, since their outcome is unknown.
  */
 #ifndef LEAT_LEAT_H
 #define LEAT_LEAT_H

@@ -194,12 +194,11 @@ struct leat_compaction {
     uint32_t flags;        /* enum leat_compaction_flag */
     uint64_t memory_bytes; /* for the table of new keys, 32 bytes each; 0: 384 MiB */
     uint64_t bytes_per_s;  /* that it reads at most; 0: no limit */
-    /* May be NULL. Called about ten times a second. A result other than 0 ends the run (ECLOSED).
-     */
+    /* May be NULL. Called about ten times a second. A result other than 0 stops it (ECLOSED). */
     int (*progress)(const struct leat_compaction *run, void *context);
     void *context;
 
-    /* Outputs, also during a run: */
+    /* Outputs, also during a compaction: */
     uint64_t read_bytes, total_bytes; /* the total is an estimate */
     uint64_t cut;                     /* the records below this offset are compacted */
     uint64_t young_records;           /* above the cut, for the lag */
@@ -210,9 +209,9 @@ struct leat_compaction {
 
 /* Compacts one partition, and trims it and its image. It needs the right to administer the topic.
  * Use a client with no appends in flight. Returns 1, or 0 if there was nothing to do. A failed or
- * interrupted run loses nothing. Errors: EINVAL (the topic is not compacted), ETRIMMED (see
- * LEAT_COMPACT_ACCEPT_LOSS), EFENCEDOUT (another run took over), EAGAIN (it is being restored),
- * EDEADLINE (no progress for `patience_ns`), and those of readers and appends. */
+ * interrupted compaction loses nothing. Errors: EINVAL (the topic is not compacted), ETRIMMED (see
+ * LEAT_COMPACT_ACCEPT_LOSS), EFENCEDOUT (another compaction took over), EAGAIN (it is being
+ * restored), EDEADLINE (no progress for `patience_ns`), and those of readers and appends. */
 LEAT_API int leat_topic_compact(struct leat_topic *topic, uint32_t partition,
                                 struct leat_compaction *run, uint64_t patience_ns);
 

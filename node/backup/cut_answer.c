@@ -69,11 +69,11 @@ static void notes_take(struct cut_table *cuts, const struct leat_wire_cut *asked
     struct cut_notes *notes = &cuts->notes;
     struct leat_hold everything = {0};
     memset(everything.logs, 0xff, sizeof(everything.logs));
-    holds_set(logs, asked->run, &everything);
+    holds_set(logs, asked->backup_id, &everything);
     if (notes->state == NOTES_PAUSED)
         notes_resume(cuts, NOTES_RESUMED);
     notes->state = NOTES_PAUSED;
-    notes->run = asked->run;
+    notes->backup_id = asked->backup_id;
     notes->attempt = asked->attempt;
     notes->serial = max_u64(notes->serial, worker_first_request(logs->env)) + 1;
     notes->due_ns = logs->env->now_ns + asked->pause_ns;
@@ -174,7 +174,7 @@ void cut_answer(struct cut_table *cuts, const struct leat_wire_cut *asked, uint3
     reply->body = *asked;
     reply->row_count = 0;
     if (asked->step == LEAT_CUT_PAUSE) {
-        if (asked->run != notes->run || asked->attempt > notes->attempt)
+        if (asked->backup_id != notes->backup_id || asked->attempt > notes->attempt)
             notes_take(cuts, asked);
         reply->body.step = LEAT_CUT_PAUSED;
         reply->body.attempt = notes->attempt;

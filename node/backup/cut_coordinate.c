@@ -37,7 +37,7 @@ static void source_hear(struct cut_table *cuts, struct cut_source *source,
                         uint32_t row_count)
 {
     struct cut_job *job = cuts->wait.command->cut;
-    if (!source->is_awaited || body->run != job->request.run ||
+    if (!source->is_awaited || body->backup_id != job->request.backup_id ||
         body->attempt != job->request.attempt)
         return;
     if (body->step == LEAT_CUT_PAUSED && cuts->phase == CUT_PAUSING) {
@@ -60,7 +60,7 @@ static void source_ask(struct cut_table *cuts, struct cut_source *source)
 {
     const struct node_env *env = cuts->logs->env;
     const struct leat_cut_request *request = &cuts->wait.command->cut->request;
-    const struct leat_wire_cut body = {.run = request->run,
+    const struct leat_wire_cut body = {.backup_id = request->backup_id,
                                        .serial = source->serial,
                                        .attempt = request->attempt,
                                        .step = cuts->phase == CUT_PAUSING ? LEAT_CUT_PAUSE
@@ -184,8 +184,8 @@ static int attempt_begin(struct cut_table *cuts, struct node_command *command)
 /* The next renewal makes up for a lost message. */
 static int hold_spread(struct log_table *logs, const struct leat_cut_request *request)
 {
-    const struct leat_wire_cut body = {.run = request->run, .step = LEAT_CUT_HOLD};
-    holds_set(logs, request->run, &request->hold);
+    const struct leat_wire_cut body = {.backup_id = request->backup_id, .step = LEAT_CUT_HOLD};
+    holds_set(logs, request->backup_id, &request->hold);
     for (unsigned i = 0; i < logs->peers->count; i++) {
         const struct node_peer *peer = &logs->peers->all[i];
         for (unsigned worker = 0; worker < peer->worker_count; worker++) {
@@ -226,7 +226,7 @@ __attribute__((noinline)) void cuts_take(struct cut_table *cuts, unsigned peer,
     const struct leat_wire_cut *body = view->body;
     const void *payload = view->payload;
     if (body->step == LEAT_CUT_HOLD) {
-        holds_set(cuts->logs, body->run, payload);
+        holds_set(cuts->logs, body->backup_id, payload);
         return;
     }
     if (body->step == LEAT_CUT_PAUSE || body->step == LEAT_CUT_COLLECT) {

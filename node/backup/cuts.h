@@ -33,7 +33,7 @@ struct cut_note {
 struct cut_notes {
     enum notes_state state;
     uint32_t attempt;
-    uint64_t run;
+    uint64_t backup_id;
     uint64_t serial; /* never the same twice */
     uint64_t due_ns; /* the end of the pause, or of the wait for the newest rounds */
     uint32_t settled_count, begun_count, count;

@@ -459,8 +459,8 @@ static int judge_service_topic(const struct node_catalogue *catalogue,
     return LEAT_EINVAL;
 }
 
-int catalogue_judge_access(const struct node_catalogue *catalogue, const struct leat_access *access,
-                           char *why, unsigned why_bytes)
+int catalogue_validate_access(const struct node_catalogue *catalogue,
+                              const struct leat_access *access, char *why, unsigned why_bytes)
 {
     if (leat_access_has_invoke(access) && catalogue->feature_level < LEAT_FEATURE_LEVEL_INVOKE) {
         (void)snprintf(why, why_bytes,
@@ -491,7 +491,7 @@ static int judge_create(const struct node_catalogue *catalogue,
         snprintf(why, why_bytes, "there is a log of that name");
         return LEAT_EEXISTS;
     }
-    int rc = catalogue_judge_access(catalogue, &row->access, why, why_bytes);
+    int rc = catalogue_validate_access(catalogue, &row->access, why, why_bytes);
     if (rc == LEAT_OK)
         rc = judge_sizes(row, limits, why, why_bytes);
     if (rc == LEAT_OK)
@@ -556,7 +556,7 @@ int catalogue_judge(const struct node_catalogue *catalogue,
     }
     int rc = judge_retention(&row, why, why_bytes);
     if (rc == LEAT_OK)
-        rc = catalogue_judge_access(catalogue, &row.access, why, why_bytes);
+        rc = catalogue_validate_access(catalogue, &row.access, why, why_bytes);
     if (rc == LEAT_OK && payload->operation == LEAT_CATALOGUE_CONFIGURE)
         rc = judge_compacted(catalogue, known, &row, why, why_bytes);
     if (rc == LEAT_OK && payload->operation == LEAT_CATALOGUE_CONFIGURE)

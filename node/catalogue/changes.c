@@ -125,7 +125,7 @@ static const char *racks_text(const struct node_catalogue *catalogue, char *text
     return used > 0 ? text : "none: set 'rack' in each node's own entry of its configuration";
 }
 
-static int judge_prefer(const struct change *change)
+static int validate_prefer(const struct change *change)
 {
     const struct node_catalogue *catalogue = change->catalogue;
     const struct leat_node_row *asked = &change->request->node;
@@ -461,7 +461,7 @@ int changes_judge(const struct node_catalogue *catalogue, const struct node_heal
     case LEAT_CLUSTER_DRAIN:
         return judge_drain(&change);
     case LEAT_CLUSTER_PREFER:
-        return judge_prefer(&change);
+        return validate_prefer(&change);
     case LEAT_CLUSTER_REVOKE:
         return judge_revoke(&change);
     case LEAT_CLUSTER_MOVE:

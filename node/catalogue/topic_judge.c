@@ -439,8 +439,8 @@ static int judge_grant(const struct trial *trial)
     if (rc == LEAT_OK && !leat_grant_set_is_legal(&set))
         return refuse(trial, LEAT_EINVAL, "a grant is not valid");
     for (uint32_t i = 1; i < set.count && rc == LEAT_OK; i++)
-        rc = catalogue_judge_access(trial->catalogue, &set.parts[i], trial->given->why,
-                                    trial->given->why_bytes);
+        rc = catalogue_validate_access(trial->catalogue, &set.parts[i], trial->given->why,
+                                       trial->given->why_bytes);
     return rc;
 }
 

@@ -11,7 +11,7 @@ int control_cut_begin(struct node_control *control, struct control_connection *c
 {
     const struct leat_cut_request *request = &connection->request.of_cut.cut;
     struct node_command *command = &connection->command;
-    if (request->run == 0 || request->pause_ns > LEAT_CUT_PAUSE_NS_MAX)
+    if (request->backup_id == 0 || request->pause_ns > LEAT_CUT_PAUSE_NS_MAX)
         return LEAT_EINVAL;
     size_t row_room = request->attempt != 0 ? CUT_ROWS_MAX : 0;
     struct cut_job *job = malloc(sizeof(*job) + row_room * sizeof(job->rows[0]));

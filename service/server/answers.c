@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Gives the program a run of one asker's queries, and collects their answers. Nothing here reaches
- * the machine, so a query can neither act nor stop the process (SQ2).
- * Tests: tests/service_sim, tests/bindings/test_services.py.
+ * Gives the program a slice of one asker's queries, and collects their answers. Nothing here
+ * reaches the machine, so a query can neither act nor stop the process (SQ2). Tests:
+ * tests/service_sim, tests/bindings/test_services.py.
  */
 #include <assert.h>
 
@@ -25,7 +25,7 @@ static void show_first(const struct leat_server *server, struct leat_input *inpu
     input->user = user_of(&server->answers, query);
 }
 
-static void show_run(struct answers *answers, struct leat_server_run *run)
+static void show_slice(struct answers *answers, struct leat_server_run *run)
 {
     const struct queue *received = &answers->link->received;
     uint32_t count = 0, user = user_of(answers, link_first(answers->link));
@@ -51,7 +51,7 @@ void answers_begin(struct leat_server *server, struct answers answers, struct le
     server->answers.began_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE);
     atomic_fetch_add(&server->query_edges, 1);
     if (server->runs.shared)
-        show_run(&server->answers, server->runs.shared);
+        show_slice(&server->answers, server->runs.shared);
     show_first(server, input);
 }
 

@@ -67,7 +67,7 @@ struct served_asker {
     struct link link;
     uint64_t asked_pos, ready_pos; /* see queries.c */
     uint64_t asked_count, accepted_ns;
-    uint32_t run_limit;     /* it falls when the queries are slow */
+    uint32_t slice_limit;   /* it falls when the queries are slow */
     enum link_state ending; /* the next step closes it for this reason */
     bool is_armed;
 };
@@ -80,7 +80,7 @@ struct queries {
     enum query_tail tail;
     uint64_t tail_offset;
     uint64_t wanted_ns;                    /* since then, queries wait for a tail; 0: none do */
-    uint64_t turn_ns, run_ns;              /* when each began */
+    uint64_t turn_ns, slice_ns;            /* when each began */
     uint64_t look_ns, paced_ns, rested_ns; /* when the next look, tail query and turn are due */
     struct served_asker *current;          /* the program has its queries, or has just ended them */
     uint32_t count, place;
@@ -139,7 +139,7 @@ bool queries_want_tail(struct live *live);
 void queries_tail_began(struct live *live);
 void queries_tail_ended(struct live *live, uint64_t offset);
 void queries_tail_failed(struct live *live);
-/* Both return 1 with a run of queries, or 0. The second follows each run. */
+/* Both return 1 with a slice of queries, or 0. The second follows each slice. */
 int queries_begin_turn(struct live *live, struct leat_input *input);
 int queries_continue_turn(struct live *live, struct leat_input *input);
 /* Asks for wake-ups through the watch. False: there is work. */

@@ -15,10 +15,10 @@
 
 #include "server/live.h"
 
-#define RUN_QUERIES  SERVICE_LIMIT(256u, 4u)
-#define TURN_NS      MILLISECOND /* after which the commands go on */
-#define LOOK_NS      (10 * MILLISECOND)
-#define NO_LEADER_NS (5 * SECOND)
+#define SLICE_QUERIES SERVICE_LIMIT(256u, 4u)
+#define TURN_NS       MILLISECOND /* after which the commands go on */
+#define LOOK_NS       (10 * MILLISECOND)
+#define NO_LEADER_NS  (5 * SECOND)
 /* A tail query takes the nodes' time from the commands. So while there are commands, one that was
  * shared by PACED_QUERIES is followed by a pause. */
 #define PACED_QUERIES 4u
@@ -59,7 +59,7 @@ void queries_hold(struct live *live)
 void queries_close(struct live *live)
 {
     struct queries *queries = &live->queries;
-    /* The last run may have caused the stop. Without its answers, it would be sent on (SQ4). */
+    /* The last slice may have caused the stop. Without its answers, it would be sent on (SQ4). */
     if (queries->current && live->server.answers.error == LEAT_OK)
         (void)link_write(&queries->current->link);
     queries->current = NULL;
@@ -123,7 +123,7 @@ void queries_accept(struct live *live, struct leat_channel *channel)
         return;
     }
     *asker = (struct served_asker){
-        .channel = *channel, .link = link, .accepted_ns = live->now_ns, .run_limit = 1};
+        .channel = *channel, .link = link, .accepted_ns = live->now_ns, .slice_limit = 1};
     assert(queries->count < ASKERS_MAX);
     queries->items[queries->count++] = asker;
     system_channel_wake(channel->descriptor);
@@ -265,7 +265,7 @@ static bool asker_is_ready(const struct served_asker *asker)
            queue_bytes(&asker->link.sending) < LINK_BACKLOG_BYTES;
 }
 
-static int give_run(struct live *live, uint64_t now_ns, struct leat_input *input)
+static int give_slice(struct live *live, uint64_t now_ns, struct leat_input *input)
 {
     struct queries *queries = &live->queries;
     for (uint32_t i = 0; i < queries->count; i++) {
@@ -275,12 +275,12 @@ static int give_run(struct live *live, uint64_t now_ns, struct leat_input *input
             continue;
         assert(live->status.state == PROCESS_SERVING);
         queries->current = asker;
-        queries->run_ns = now_ns;
+        queries->slice_ns = now_ns;
         answers_begin(&live->server,
                       (struct answers){.link = &asker->link,
                                        .end_pos = asker->ready_pos,
                                        .user = asker->channel.user,
-                                       .count = asker->run_limit},
+                                       .count = asker->slice_limit},
                       input);
         return 1;
     }
@@ -295,24 +295,25 @@ int queries_begin_turn(struct live *live, struct leat_input *input)
         return 0;
     }
     queries->turn_ns = live->now_ns;
-    return give_run(live, live->now_ns, input);
+    return give_slice(live, live->now_ns, input);
 }
 
 int queries_continue_turn(struct live *live, struct leat_input *input)
 {
     struct queries *queries = &live->queries;
     struct served_asker *asker = queries->current;
-    uint64_t now_ns = system_now_ns(), took_ns = now_ns - queries->run_ns;
+    uint64_t now_ns = system_now_ns(), took_ns = now_ns - queries->slice_ns;
     uint64_t count = live->server.answers.index;
     assert(asker && asker->link.received.head_pos <= asker->ready_pos);
     queries->current = NULL;
-    asker->run_limit =
-        (uint32_t)(took_ns > TURN_NS ? greater(count * TURN_NS / took_ns, 1)
-                                     : lesser(greater(asker->run_limit, 2 * count), RUN_QUERIES));
+    asker->slice_limit =
+        (uint32_t)(took_ns > TURN_NS
+                       ? greater(count * TURN_NS / took_ns, 1)
+                       : lesser(greater(asker->slice_limit, 2 * count), SLICE_QUERIES));
     asker_moved(asker, live->server.answers.error);
     if (asker->ending == LINK_OPEN)
         asker_moved(asker, link_write(&asker->link));
-    if (now_ns - queries->turn_ns < TURN_NS && give_run(live, now_ns, input))
+    if (now_ns - queries->turn_ns < TURN_NS && give_slice(live, now_ns, input))
         return 1;
     queries->rested_ns = now_ns + (now_ns - queries->turn_ns);
     return 0;

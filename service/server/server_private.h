@@ -41,13 +41,13 @@ struct runs {
     uint64_t began_ns;
 };
 
-/* A run of queries, from the first message of `link` on. */
+/* A slice of queries, from the first message of `link` on. */
 struct answers {
     struct link *link;
     uint64_t end_pos;
     uint32_t user;  /* of the channel */
     uint32_t count; /* at most; 0: the current input is no query */
-    /* For answers.c, and for the driver after the run: */
+    /* For answers.c, and for the driver after the slice: */
     uint32_t index; /* how many have ended */
     int error;      /* the link's answers are incomplete */
     uint64_t answer_pos, began_ns;

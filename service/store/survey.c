@@ -76,7 +76,7 @@ static void note_fault(struct survey *survey, enum survey_problem problem,
 }
 
 /* When every process is dead, nobody has recorded the last death. */
-static void faults_judge(struct survey *survey)
+static void faults_note(struct survey *survey)
 {
     struct control *control = &survey->store.control;
     control_note_deaths(control, survey->now_ns);
@@ -135,7 +135,7 @@ static void control_judge(struct survey *survey)
                  member->pid, member->host, member->offset, member->lag_ns / SECOND);
         survey->lag_ns = greater(survey->lag_ns, member->lag_ns);
     }
-    faults_judge(survey);
+    faults_note(survey);
 }
 
 /* A process that crashes reports nothing, but its output shows how far it has come. */
@@ -173,7 +173,7 @@ static bool timer_is_overdue(struct survey *survey)
     return is_overdue;
 }
 
-static void timer_judge(struct survey *survey)
+static void timer_check(struct survey *survey)
 {
     bool is_served = survey->processes > survey->loading;
     if (survey->store.control.halt.kind == FAULT_NONE && timer_is_overdue(survey))
@@ -239,7 +239,7 @@ int survey_take(struct survey *survey, const char *socket, const struct listed_s
         rc = control_load(&survey->store);
     if (rc == LEAT_OK) {
         control_judge(survey);
-        timer_judge(survey);
+        timer_check(survey);
         limit_judge(survey, STORE_IN, service->logs[STORE_IN].retention_bytes);
         limit_judge(survey, STORE_SNAP, service->logs[STORE_SNAP].retention_bytes);
     }

@@ -254,7 +254,7 @@ static void put_kind(unsigned kind)
         PUT(leat_wire_figures, &figure, sizeof(figure), .request = 1, .next = LEAT_FIGURES_END);
         break;
     case LEAT_WIRE_CUT:
-        PUT(leat_wire_cut, NULL, 0, .run = 1, .attempt = 1, .step = LEAT_CUT_PAUSE);
+        PUT(leat_wire_cut, NULL, 0, .backup_id = 1, .attempt = 1, .step = LEAT_CUT_PAUSE);
         break;
     case LEAT_WIRE_CONFLICT:
         PUT(leat_wire_conflict, NULL, 0, .finding = LEAT_CONFLICT_BANNED, .to_incarnation = 1);

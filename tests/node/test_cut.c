@@ -51,7 +51,8 @@ static int release(void **state)
                                   .memory_pos = END_POS,
                                   .commit_r = END_POS,
                                   .commit_d = END_POS};
-    asked = (struct leat_wire_cut){.run = asked.run + 1, .attempt = 1, .step = LEAT_CUT_PAUSE};
+    asked = (struct leat_wire_cut){
+        .backup_id = asked.backup_id + 1, .attempt = 1, .step = LEAT_CUT_PAUSE};
     cut_answer(&cuts, &asked, 0, 1, &reply);
     asked.step = LEAT_CUT_COLLECT;
     asked.serial = reply.body.serial;

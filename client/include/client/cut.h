@@ -23,7 +23,7 @@ struct client_cut {
     const char *socket;
     struct client_catalogue *catalogue; /* as of the cut */
     uint64_t patience_ns;               /* of a read that makes no progress */
-    uint64_t run;
+    uint64_t backup_id;
     uint32_t attempt;
     uint32_t count;
     struct cut_log *logs; /* by the catalogue's rows */

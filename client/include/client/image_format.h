@@ -2,7 +2,7 @@
  *
  * The records of an image log (docs/internals/format.md). A compaction appends a BEGIN, the chunks
  * with each key's newest record in order of offset, and a MANIFEST. Only the newest MANIFEST
- * counts. Every record names the one before its run, so the log's last record leads to it.
+ * counts. Every record names the one before its compaction, so the log's last record leads to it.
  */
 #ifndef LEAT_CLIENT_IMAGE_FORMAT_H
 #define LEAT_CLIENT_IMAGE_FORMAT_H
@@ -34,7 +34,7 @@ struct image_manifest {
     struct image_head head;
     /* Keeps a topic from showing the records of another (CP5). */
     struct leat_uuid partition;
-    uint64_t begin; /* the offset of this run's BEGIN */
+    uint64_t begin; /* the offset of this compaction's BEGIN */
     uint64_t cut;   /* the image stands for the partition's records below this offset */
     uint64_t record_count;
     uint64_t chunk_bytes;
@@ -44,9 +44,10 @@ struct image_manifest {
     uint32_t crc;               /* of the chunks' entries */
     uint32_t expansion_percent; /* by which its records exceed the batches that they came in */
     /* CR2. Release 0.3.0 writes a manifest without these, and they count as zero. */
-    uint64_t whole_ns;   /* the log time of the cut: all records from there on are later */
-    uint64_t purged_end; /* after the newest tombstone that any run has dropped for its age */
-    uint64_t purged_ns;  /* the log time of that tombstone */
+    uint64_t whole_ns; /* the log time of the cut: all records from there on are later */
+    uint64_t
+        purged_end;     /* after the newest tombstone that any compaction has dropped for its age */
+    uint64_t purged_ns; /* the log time of that tombstone */
 };
 _Static_assert(sizeof(struct image_manifest) == 152, "no padding");
 

@@ -19,7 +19,7 @@ enum leat_cut_step {
 #define LEAT_CUT_END UINT32_MAX
 
 struct leat_wire_cut {
-    uint64_t run;
+    uint64_t backup_id;
     uint64_t serial; /* of the answering worker's notes; from PAUSED on */
     uint32_t attempt;
     uint32_t step; /* enum leat_cut_step */

@@ -181,7 +181,7 @@ static struct leat_refused_payload restore_judge(const struct node_log *log,
     /* The commands of a batch would get the restorer's user. */
     if (log->service_flag != 0 && append->kind == LEAT_RING_RESTORED_BATCH)
         return (struct leat_refused_payload){.error = LEAT_EPERM};
-    int rc = is_run(log, append) ? log_service_judge_run(log, append) : LEAT_OK;
+    int rc = is_run(log, append) ? log_service_validate_run(log, append) : LEAT_OK;
     if (rc != LEAT_OK)
         return (struct leat_refused_payload){.error = rc};
     if (log->tail.fence_epoch != 0 && !log_is_being_restored(log))

@@ -82,7 +82,7 @@ void log_service_stamp(const struct node_log *log, uint32_t session, uint8_t *pa
 
 /* ---- runs, which need feature level 7 and get their user from the leader (SR4) ---- */
 
-int log_service_judge_run(const struct node_log *log, const struct node_append *append)
+int log_service_validate_run(const struct node_log *log, const struct node_append *append)
 {
     if (log_service_refuses_run(log, append))
         return LEAT_EPERM;
@@ -200,7 +200,8 @@ int log_service_admit(struct node_log *log, uint32_t session, const struct node_
     if (uid != NODE_ADMIN_OPERATOR &&
         log_user_verbs(log, &(struct node_user){.uid = uid}, &verbs) != LEAT_OK)
         return LEAT_EAGAIN;
-    int rc = append->traits & LEAT_RING_COMPRESSED ? log_service_judge_run(log, append) : LEAT_OK;
+    int rc =
+        append->traits & LEAT_RING_COMPRESSED ? log_service_validate_run(log, append) : LEAT_OK;
     if (rc == LEAT_EAGAIN)
         return rc;
     uint64_t foreign = rc == LEAT_OK ? foreign_of(log, uid, append) : UINT64_MAX;

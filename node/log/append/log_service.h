@@ -55,7 +55,7 @@ static inline uint32_t log_run_count(const struct node_append *append)
 
 /* For a COMPRESSED append to a service's log: 0, LEAT_EPERM, or LEAT_EAGAIN below the feature
  * level. */
-int log_service_judge_run(const struct node_log *log, const struct node_append *append);
+int log_service_validate_run(const struct node_log *log, const struct node_append *append);
 
 static inline bool log_service_refuses_run(const struct node_log *log,
                                            const struct node_append *append)

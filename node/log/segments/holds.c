@@ -8,19 +8,19 @@
 /* Holds leave a tenth of the disk free, up to this. The free space is known a second late. */
 #define RESERVE_BYTES_MAX (UINT64_C(8) << 30)
 
-void holds_set(struct log_table *logs, uint64_t run, const struct leat_hold *hold)
+void holds_set(struct log_table *logs, uint64_t backup_id, const struct leat_hold *hold)
 {
     struct hold_lease *leases = logs->holds.leases, *lease = leases;
     uint64_t any = 0;
-    for (unsigned i = 1; i < HOLDS_MAX && lease->run != run; i++) {
-        if (leases[i].run == run || leases[i].until_ns < lease->until_ns)
+    for (unsigned i = 1; i < HOLDS_MAX && lease->backup_id != backup_id; i++) {
+        if (leases[i].backup_id == backup_id || leases[i].until_ns < lease->until_ns)
             lease = &leases[i];
     }
     for (unsigned i = 0; i < LEAT_HOLD_WORDS; i++)
         any |= hold->logs[i];
     if (any != 0)
-        *lease = (struct hold_lease){run, logs->env->now_ns + LEAT_HOLD_NS, *hold};
-    else if (lease->run == run)
+        *lease = (struct hold_lease){backup_id, logs->env->now_ns + LEAT_HOLD_NS, *hold};
+    else if (lease->backup_id == backup_id)
         lease->until_ns = 0;
 }
 

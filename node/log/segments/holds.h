@@ -14,15 +14,15 @@
 
 struct hold_table {
     struct hold_lease {
-        uint64_t run;
+        uint64_t backup_id;
         uint64_t until_ns; /* then the place is free */
         struct leat_hold hold;
     } leases[HOLDS_MAX];
     uint64_t keeping[(NODE_LOGS_MAX + 63) / 64]; /* by index: logs that keep trimmed files */
 };
 
-/* Sets, renews or, if it is empty, ends a run's hold. A full table drops its stalest one. */
-void holds_set(struct log_table *logs, uint64_t run, const struct leat_hold *hold);
+/* Sets, renews or, if it is empty, ends a backup's hold. A full table drops its stalest one. */
+void holds_set(struct log_table *logs, uint64_t backup_id, const struct leat_hold *hold);
 /* The replica would drop its files below `position`. Returns below where it may. */
 uint64_t holds_limit(struct node_log *log, uint64_t position);
 /* In the survey (walks.h): a log that keeps files looks again. */

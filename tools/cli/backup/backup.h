@@ -12,7 +12,7 @@
  *   backup_report.c    verifying and listing a backup's logs; progress
  *   backup_usable.c    whether a service or a consumer could use a range of records
  *   backup_marks.c     ends of logs that divide no transaction
- *   backup_runs.c      the manifests of earlier runs
+ *   backup_earlier.c   the manifests of earlier backups
  *   backup_pending.c   what a log had pending at the cut
  *   backup_choose.c    leat backup: the cluster's logs
  *   backup_cut.c       leat backup: their ends at one instant, and the hold
@@ -45,13 +45,13 @@
 #include "client/topic_names.h"
 #include "common/leat_cli.h"
 
-#define BACKUP_MANIFEST    "manifest.json" /* the last backup that finished */
-#define BACKUP_PARTIAL     "partial.json"  /* a backup that is running or was interrupted */
-#define BACKUP_RUN_PREFIX  "run-"
-#define BACKUP_RUN_FORMAT  BACKUP_RUN_PREFIX "%" PRIu64 ".json"
-#define BACKUP_CHUNK_BYTES (64u << 20) /* a chunk ends with the record that reaches this size */
-#define BACKUP_NAME_BYTES  64u
-#define BACKUP_PATIENCE_NS (30 * CLI_SECOND_NS) /* without progress */
+#define BACKUP_MANIFEST      "manifest.json" /* the last backup that finished */
+#define BACKUP_PARTIAL       "partial.json"  /* a backup that is running or was interrupted */
+#define BACKUP_NUMBER_PREFIX "run-"
+#define BACKUP_NUMBER_FORMAT BACKUP_NUMBER_PREFIX "%" PRIu64 ".json"
+#define BACKUP_CHUNK_BYTES   (64u << 20) /* a chunk ends with the record that reaches this size */
+#define BACKUP_NAME_BYTES    64u
+#define BACKUP_PATIENCE_NS   (30 * CLI_SECOND_NS) /* without progress */
 
 #define BACKUP_AGAIN (-1) /* beside the exit codes: see backup_copy() */
 
@@ -76,8 +76,8 @@ struct backup_chunk {
     uint64_t count;
     uint64_t bytes;
     uint32_t crc;
-    uint32_t run;    /* whose completions it holds; 0: it holds the log's own records */
-    bool is_shifted; /* the log had other records before or between those completions */
+    uint32_t backup_number; /* whose completions it holds; 0: it holds the log's own records */
+    bool is_shifted;        /* the log had other records before or between those completions */
 };
 
 static inline bool backup_chunk_is_sane(const struct backup_chunk *chunk)
@@ -151,7 +151,7 @@ struct backup_log {
     uint64_t history;       /* its id when end_offset was set; 0: not known */
     bool is_rewritten;      /* as in struct leat_fork */
     bool deleted;           /* the cluster no longer has it */
-    uint64_t deleted_ns;    /* when a run first found it deleted; 0: not known */
+    uint64_t deleted_ns;    /* when a backup first found it deleted; 0: not known */
     uint64_t copied_ns;     /* when end_offset was the log's end; 0: it was never copied whole */
     uint64_t first_offset;  /* of the span that ends at end_offset */
     uint64_t oldest_offset; /* the oldest that the cluster held at copied_ns */
@@ -166,12 +166,12 @@ struct backup_log {
     bool has_verdicts;           /* some chunk has a provisional record or a marker */
     bool was_packed;             /* the log had a PACKED frame */
     bool has_compressed;         /* some chunk has a compressed batch, or a service's run */
-    uint64_t settled_offset;     /* its end before the run fixed the end of any log */
+    uint64_t settled_offset;     /* its end before the backup fixed the end of any log */
     struct backup_chunk *chunks; /* in order of offset */
     size_t chunk_count;
     struct backup_span *earlier; /* in order of offset */
     size_t earlier_count;
-    uint32_t run;                   /* that set end_offset; 0: one of an older release */
+    uint32_t backup_number;         /* that set end_offset; 0: one of an older release */
     struct backup_chunk completion; /* BK6: records to follow end_offset; count 0: none */
     struct backup_decisions decisions;
 
@@ -183,7 +183,7 @@ struct backup_log {
     bool is_added_later;     /* to its topic, after --until */
     const char *lack;        /* what the last pass's copy lacked; NULL: nothing */
     bool is_urgent;          /* it is copied first in this pass */
-    uint64_t missed_records; /* that were trimmed since the last run, and never copied */
+    uint64_t missed_records; /* that were trimmed since the last backup, and never copied */
     const char
         *skipped; /* why a restore leaves it out; NULL: it does not, or nobody asked for it */
     bool keeps_settings; /* the cluster has it, and a restore leaves it as it is */
@@ -222,8 +222,8 @@ struct backup {
     int directory;
     char cluster[LEAT_UUID_TEXT_BYTES];
     uint64_t finished_ns;
-    uint32_t run;                    /* the number of the last that finished */
-    cJSON *runs;                     /* for the report of --verify; else NULL */
+    uint32_t number;                 /* the number of the last that finished */
+    cJSON *earlier;                  /* for the report of --verify; else NULL */
     struct backup_failure *failures; /* at most one for each id */
     size_t failure_count;
     struct backup_log *logs; /* in order of id */
@@ -288,7 +288,8 @@ int backup_reader_next(struct leat_reader *reader, struct leat_record *ret_recor
 int backup_open(struct backup *backup, bool writes);
 void backup_close(struct backup *backup);
 void backup_free_logs(struct backup *backup);
-/* Reads the manifest `name`. That of a run takes its chunks from `newest`, which is else NULL. */
+/* Reads the manifest `name`. That of a backup takes its chunks from `newest`, which is else NULL.
+ */
 int backup_load(struct backup *backup, const char *name, const struct backup *newest);
 /* Replaces the file `name` atomically and durably. */
 int backup_save(const struct backup *backup, const char *name);
@@ -318,14 +319,14 @@ void backup_pending_put(cJSON *object, const struct backup_log *log);
 /* False: it is malformed. */
 bool backup_pending_take(struct backup_log *log, const cJSON *object);
 
-/* ---- backup_runs.c ---- */
+/* ---- backup_earlier.c ---- */
 
-/* Numbers the run that is finishing, and writes its file. */
-int backup_run_add(struct backup *backup);
-/* Goes back to the directory as it was after that run. */
-int backup_run_choose(struct backup *backup, uint64_t run);
-/* Checks the files of all runs, and sets `runs`. */
-int backup_runs_verify(struct backup *backup);
+/* Numbers the backup that is finishing, and writes its file. */
+int backup_number_add(struct backup *backup);
+/* Goes back to the directory as it was after that backup. */
+int backup_earlier_choose(struct backup *backup, uint64_t number);
+/* Checks the files of all backups, and sets `earlier`. */
+int backup_earlier_verify(struct backup *backup);
 /* For a restore: each log's completions become its last records. */
 void backup_complete_logs(struct backup *backup);
 
@@ -335,7 +336,7 @@ struct chunk_writer {
     const struct backup *backup;
     uint32_t log;
     int descriptor;            /* -1: no chunk is open */
-    struct backup_chunk chunk; /* the caller sets `run` */
+    struct backup_chunk chunk; /* the caller sets `backup_number` */
     void *cipher;              /* of the open chunk; NULL: it is not encrypted */
     uint8_t *buffer;
     size_t filled_bytes;

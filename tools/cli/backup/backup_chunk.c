@@ -43,9 +43,10 @@ static uint32_t offsets_of(const struct record_head *head, const void *data)
 
 const char *chunk_name(uint32_t log, const struct backup_chunk *chunk, char name[BACKUP_NAME_BYTES])
 {
-    if (chunk->run != 0)
+    if (chunk->backup_number != 0)
         (void)snprintf(name, BACKUP_NAME_BYTES,
-                       BACKUP_RUN_PREFIX "%" PRIu32 "-log-%" PRIu32 ".chunk", chunk->run, log);
+                       BACKUP_NUMBER_PREFIX "%" PRIu32 "-log-%" PRIu32 ".chunk",
+                       chunk->backup_number, log);
     else
         (void)snprintf(name, BACKUP_NAME_BYTES, "log-%" PRIu32 "-%020" PRIu64 ".chunk", log,
                        chunk->first_offset);
@@ -97,7 +98,8 @@ static int writer_open(struct chunk_writer *writer, uint64_t first_offset)
     struct cipher_head head;
     if (!writer->buffer)
         writer->buffer = backup_grow(NULL, BUFFER_BYTES);
-    writer->chunk = (struct backup_chunk){.first_offset = first_offset, .run = writer->chunk.run};
+    writer->chunk = (struct backup_chunk){.first_offset = first_offset,
+                                          .backup_number = writer->chunk.backup_number};
     writer->written_bytes = writer->filled_bytes = 0;
     writer->descriptor =
         backup_create_file(writer->backup, chunk_name(writer->log, &writer->chunk, name));

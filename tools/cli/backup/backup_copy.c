@@ -304,7 +304,7 @@ static int copy_accept(struct copy *copy, uint64_t began_ns, uint64_t end_offset
     log->end_offset = end_offset;
     log->settled_offset = log->plan.began_ns != 0 ? log->plan.settled_offset : end_offset;
     log->has_open_end = log->plan.has_open_end;
-    log->run = copy->backup->run + 1;
+    log->backup_number = copy->backup->number + 1;
     log->completion = log->plan.completion;
     free(log->decisions.commits);
     log->decisions = log->plan.decisions;
@@ -361,9 +361,11 @@ static int completion_write(void *context, struct leat_reader *reader, struct le
 /* Stores the records of transactions that were undecided at the cut and belong to it (BK6). */
 static int completion_copy(struct backup *backup, struct backup_log *log)
 {
-    struct completion completion = {
-        {.backup = backup, .log = log},
-        {.backup = backup, .log = log->entry.log, .descriptor = -1, .chunk.run = backup->run + 1}};
+    struct completion completion = {{.backup = backup, .log = log},
+                                    {.backup = backup,
+                                     .log = log->entry.log,
+                                     .descriptor = -1,
+                                     .chunk.backup_number = backup->number + 1}};
     int rc =
         cut_complete(&backup->cut, backup->client, log->plan.cut, completion_write, &completion);
     if (rc == LEAT_OK && completion.writer.descriptor >= 0)

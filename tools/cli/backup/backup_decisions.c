@@ -73,7 +73,7 @@ int backup_read_decisions(struct backup *backup, bool is_last_pass)
     if (rc != LEAT_OK && rc != LEAT_ENOTFOUND)
         cli_warn(backup->common,
                  "cannot read the log '" LEAT_DECISIONS_LOG
-                 "' (%s): a restore of this run may abort "
+                 "' (%s): a restore of this backup may abort "
                  "each Kafka producer's last transaction",
                  leat_error_text(rc));
     return CLI_OK;

@@ -20,7 +20,7 @@
 
 #define MANIFEST_FORMAT     7u /* see backup_needs_level_7() */
 #define FORMAT_WITH_BATCHES 6u
-#define FORMAT_WITH_RUNS    5u
+#define FORMAT_WITH_NUMBERS 5u
 #define FORMAT_WITH_LABELS  4u
 #define FORMAT_WITH_GAPS    3u
 #define FORMAT_WITHOUT_GAPS 2u /* which release 0.2.0 reads */
@@ -42,7 +42,7 @@
     X("replication_factor", replication_factor)                                                    \
     X("fence_epoch", fence_epoch)                                                                  \
     X("deleted_ns", deleted_ns)                                                                    \
-    X("run", run)                                                                                  \
+    X("run", backup_number)                                                                        \
     X("copied_ns", copied_ns)                                                                      \
     X("first_offset", first_offset)                                                                \
     X("oldest_offset", oldest_offset)                                                              \
@@ -123,13 +123,13 @@ static bool log_has_gaps(const struct backup_log *log)
            backup_log_reach(log, log->first_offset) != last->first_offset + last->count;
 }
 
-/* An older release would ignore a run's completions and decisions. It still keeps transactions
+/* An older release would ignore a backup's completions and decisions. It still keeps transactions
  * whole, by an open end and by KF16. */
-static bool log_needs_runs(const struct backup *backup, const struct backup_log *log)
+static bool log_needs_numbers(const struct backup *backup, const struct backup_log *log)
 {
     if (backup->may_downgrade)
         return log->completion.count > 0 && !log->has_open_end;
-    return log->run != 0 && (log->has_parts || log->decisions.are_known);
+    return log->backup_number != 0 && (log->has_parts || log->decisions.are_known);
 }
 
 void backup_set_failed(struct backup *backup, const struct leat_log_entry *entry, bool has_failed)
@@ -175,7 +175,7 @@ static cJSON *array_add_object(cJSON *array)
     return object;
 }
 
-static void log_put(cJSON *object, const struct backup_log *log, bool is_of_run)
+static void log_put(cJSON *object, const struct backup_log *log, bool is_numbered)
 {
     cli_add_number(object, "log", log->entry.log);
     cJSON_AddStringToObject(object, "name", log->entry.name);
@@ -213,7 +213,7 @@ static void log_put(cJSON *object, const struct backup_log *log, bool is_of_run)
         cli_add_number(one, "end_offset", log->earlier[i].end_offset);
         cli_add_number(one, "copied_ns", log->earlier[i].copied_ns);
     }
-    if (is_of_run) {
+    if (is_numbered) {
         cli_add_number(object, "chunk_count", log->chunk_count);
         return;
     }
@@ -281,26 +281,26 @@ bool backup_needs_level_7(const struct backup_log *log)
 int backup_save(const struct backup *backup, const char *name)
 {
     cJSON *root = cJSON_CreateObject();
-    bool has_gaps = false, needs_labels = false, needs_runs = false, needs_batches = false;
+    bool has_gaps = false, needs_labels = false, needs_numbers = false, needs_batches = false;
     bool needs_newest = false;
     for (size_t i = 0; i < backup->log_count; i++) {
         has_gaps |= log_has_gaps(&backup->logs[i]);
         needs_newest |= backup_needs_level_7(&backup->logs[i]);
         needs_batches |=
             backup_service_flag(&backup->logs[i]) != 0 || backup->logs[i].has_compressed;
-        needs_runs |= log_needs_runs(backup, &backup->logs[i]);
+        needs_numbers |= log_needs_numbers(backup, &backup->logs[i]);
         needs_labels |= backup_needs_labels(&backup->logs[i]);
     }
     cli_add_number(root, "format",
                    needs_newest    ? MANIFEST_FORMAT
                    : needs_batches ? FORMAT_WITH_BATCHES
-                   : needs_runs    ? FORMAT_WITH_RUNS
+                   : needs_numbers ? FORMAT_WITH_NUMBERS
                    : needs_labels  ? FORMAT_WITH_LABELS
                    : has_gaps      ? FORMAT_WITH_GAPS
                                    : FORMAT_WITHOUT_GAPS);
     cJSON_AddStringToObject(root, "cluster", backup->cluster);
     cli_add_number(root, "finished_ns", backup->finished_ns);
-    cli_add_number(root, "run", backup->run);
+    cli_add_number(root, "run", backup->number);
     cJSON *failures = cJSON_AddArrayToObject(root, "failed_logs");
     for (size_t i = 0; i < backup->failure_count; i++) {
         cJSON *one = array_add_object(failures);
@@ -310,7 +310,8 @@ int backup_save(const struct backup *backup, const char *name)
     }
     cJSON *logs = cJSON_AddArrayToObject(root, "logs");
     for (size_t i = 0; i < backup->log_count; i++)
-        log_put(array_add_object(logs), &backup->logs[i], strstr(name, BACKUP_RUN_PREFIX) == name);
+        log_put(array_add_object(logs), &backup->logs[i],
+                strstr(name, BACKUP_NUMBER_PREFIX) == name);
     char *text = leat_json_print(root);
     int exit_code = text && manifest_write(backup, text + 1, name)
                         ? CLI_OK
@@ -415,7 +416,7 @@ static int manifest_take(struct backup *backup, const char *name, const char *te
     (void)snprintf(backup->cluster, sizeof(backup->cluster), "%s",
                    cli_json_string(root, "cluster"));
     backup->finished_ns = cli_json_number(root, "finished_ns");
-    backup->run = (uint32_t)cli_json_number(root, "run");
+    backup->number = (uint32_t)cli_json_number(root, "run");
     cJSON_ArrayForEach(item, cJSON_GetObjectItemCaseSensitive(root, "failed_logs"))
     {
         struct leat_log_entry entry = {.log = (uint32_t)cli_json_number(item, "log"),
@@ -494,14 +495,14 @@ static bool has_file(const struct backup *backup, const char *name)
     return faccessat(backup->directory, name, F_OK, 0) == 0;
 }
 
-/* A run of an older release drops the number of the last run from the manifest. */
+/* An older release drops the number of the last backup from the manifest. */
 static int newest_load(struct backup *backup, const char *name)
 {
     char next[BACKUP_NAME_BYTES];
     int exit_code = backup_load(backup, name, NULL);
-    for (bool counts = backup->run == 0 && backup->finished_ns != 0; counts;
-         backup->run += counts) {
-        (void)snprintf(next, sizeof(next), BACKUP_RUN_FORMAT, (uint64_t)backup->run + 1);
+    for (bool counts = backup->number == 0 && backup->finished_ns != 0; counts;
+         backup->number += counts) {
+        (void)snprintf(next, sizeof(next), BACKUP_NUMBER_FORMAT, (uint64_t)backup->number + 1);
         counts = has_file(backup, next);
     }
     return exit_code;
@@ -598,7 +599,7 @@ void backup_free_logs(struct backup *backup)
 void backup_close(struct backup *backup)
 {
     backup_free_logs(backup);
-    cJSON_Delete(backup->runs);
+    cJSON_Delete(backup->earlier);
     leat_detach(backup->client);
     explicit_bzero(backup->secret, sizeof(backup->secret));
     if (backup->directory >= 0)

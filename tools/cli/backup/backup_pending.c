@@ -50,7 +50,7 @@ bool backup_pending_take(struct backup_log *log, const cJSON *object)
                               .count = cli_json_number(completion, "records"),
                               .bytes = cli_json_number(completion, "bytes"),
                               .crc = (uint32_t)cli_json_number(completion, "crc32c"),
-                              .run = log->run,
+                              .backup_number = log->backup_number,
                               .is_shifted = cli_json_number(completion, "shifted") != 0};
-    return !completion || (log->run != 0 && backup_chunk_is_sane(&log->completion));
+    return !completion || (log->backup_number != 0 && backup_chunk_is_sane(&log->completion));
 }

@@ -72,9 +72,9 @@ static void report_json(const struct backup *backup, const char *failure)
     cJSON_AddStringToObject(root, "cluster", backup->cluster);
     cli_add_number(root, "finished_ns", backup->finished_ns);
     cli_add_number(root, "copied_bytes", backup->moved_bytes);
-    cli_add_number(root, "run", backup->run);
-    if (backup->runs)
-        cJSON_AddItemReferenceToObject(root, "runs", backup->runs);
+    cli_add_number(root, "run", backup->number);
+    if (backup->earlier)
+        cJSON_AddItemReferenceToObject(root, "runs", backup->earlier);
     cJSON *logs = cJSON_AddArrayToObject(root, "logs");
     cJSON *skipped = cJSON_AddArrayToObject(root, "skipped_logs");
     cJSON *failed = cJSON_AddArrayToObject(root, "failed_logs");
@@ -105,13 +105,14 @@ static void report_json(const struct backup *backup, const char *failure)
 static void report_table(const struct backup *backup)
 {
     char date[32];
-    const cJSON *run;
-    cJSON_ArrayForEach(run, backup->runs)
+    const cJSON *earlier;
+    cJSON_ArrayForEach(earlier, backup->earlier)
     {
-        uint64_t count = cli_json_number(run, "copied_logs");
-        printf("run %" PRIu64 ": %" PRIu64 " log%s as of %s%s\n", cli_json_number(run, "run"),
-               count, count == 1 ? "" : "s", cli_date_text(cli_json_number(run, "backup_ns"), date),
-               cli_json_number(run, "failed_logs") > 0 ? " (incomplete)" : "");
+        uint64_t count = cli_json_number(earlier, "copied_logs");
+        printf("run %" PRIu64 ": %" PRIu64 " log%s as of %s%s\n", cli_json_number(earlier, "run"),
+               count, count == 1 ? "" : "s",
+               cli_date_text(cli_json_number(earlier, "backup_ns"), date),
+               cli_json_number(earlier, "failed_logs") > 0 ? " (incomplete)" : "");
     }
     printf("%-5s %-20s %12s %12s %12s  %s\n", "log", "name", "first offset", "next offset",
            "copied", "backed up");

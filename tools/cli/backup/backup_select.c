@@ -103,7 +103,7 @@ static void imply(struct backup_log *log)
     log->selected = true;
 }
 
-/* When a run first missed the log; UINT64_MAX: it exists. */
+/* When a backup first missed the log; UINT64_MAX: it exists. */
 static uint64_t gone_ns(const struct backup_log *log)
 {
     return log->deleted ? log->deleted_ns : UINT64_MAX;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * leat backup: chooses the logs, copies them and finishes the manifest. If a trim or a deletion
- * takes records away first, the run makes another pass, with later ends for all logs (BK2).
+ * takes records away first, the backup makes another pass, with later ends for all logs (BK2).
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -22,11 +22,12 @@ static const char help[] =
     "                   [--service NAME]... [--key-file FILE] [--max-pause TIME]\n"
     "\n"
     "Copies the durable records and the settings of logs from a running cluster to the directory\n"
-    "DEST. A later run with the same DEST copies only the new records. leat restore reads DEST.\n"
-    "A run holds its logs as they all were at one instant.\n"
+    "DEST. A later backup with the same DEST copies only the new records. leat restore reads "
+    "DEST.\n"
+    "A backup holds its logs as they all were at one instant.\n"
     "\n" BACKUP_NAMES_HELP
     "  --verify         copy nothing: check every checksum of DEST, and that each service's log\n"
-    "                   has a complete snapshot; lists the runs; needs no cluster\n"
+    "                   has a complete snapshot; lists the backups; needs no cluster\n"
     "  --key-file FILE  encrypt DEST with the secret in FILE, made by 'openssl rand -hex 32'\n"
     "  --max-pause TIME the longest that commits may wait while that instant is fixed [250ms]\n"
     "\n"
@@ -139,7 +140,7 @@ static int backup_finish(struct backup *backup)
                                 "choose logs with --log");
     backup_drop_unchosen(backup);
     backup->finished_ns = backup_now_ns();
-    int exit_code = backup_run_add(backup);
+    int exit_code = backup_number_add(backup);
     if (exit_code == CLI_OK)
         exit_code = backup_save(backup, BACKUP_PARTIAL);
     if (exit_code == CLI_OK &&
@@ -190,7 +191,7 @@ static int logs_plan(struct backup *backup, const struct backup_names *names)
     }
 }
 
-/* A run adds to the files of earlier runs, and is of no use without them. */
+/* A backup adds to the files of earlier backups, and is of no use without them. */
 static int files_look(struct backup *backup, const struct backup_names *names)
 {
     int exit_code = CLI_OK;
@@ -225,7 +226,7 @@ static int passes_make(struct backup *backup, const struct backup_names *names)
         count += backup->logs[i].selected;
     if (exit_code == CLI_OK && backup->lacks_cut && count > 1)
         cli_warn(backup->common,
-                 "this run does not hold its logs as of one instant, because %s: it may have an "
+                 "this backup does not hold its logs as of one instant, because %s: it may have an "
                  "output without its input",
                  backup->lacks_cut);
     return exit_code;
@@ -240,7 +241,7 @@ static int backup_make(struct backup *backup, const struct backup_names *names)
         exit_code = backup_open(backup, true);
     if (exit_code == CLI_OK)
         exit_code = passes_make(backup, names);
-    /* Nothing of the other history stays. The chunks that this run wrote are listed nowhere. */
+    /* Nothing of the other history stays. The chunks that this backup wrote are listed nowhere. */
     if (backup->has_other_history && backup->finished_ns != 0)
         (void)unlinkat(backup->directory, BACKUP_PARTIAL, 0);
     if (exit_code == CLI_OK)
@@ -264,7 +265,7 @@ static int backup_check(struct backup *backup, const struct backup_names *names)
     if (exit_code == CLI_OK)
         exit_code = backup_verify(backup);
     if (exit_code == CLI_OK && !backup_has_names(names))
-        exit_code = backup_runs_verify(backup);
+        exit_code = backup_earlier_verify(backup);
     if (exit_code == CLI_OK)
         exit_code = backup_require_usable(backup);
     if (exit_code != CLI_OK)

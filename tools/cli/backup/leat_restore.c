@@ -29,8 +29,8 @@ static const char help[] =
     "Restores a backup of leat backup into a running cluster that does not have its records.\n"
     "Offsets, timestamps, settings, owners, grants and fences are kept. Run the command again to\n"
     "continue an interrupted restore. A log that has all its records already is not changed.\n"
-    "\n" BACKUP_NAMES_HELP
-    "  --run N          the state of that run; leat backup --verify lists them [the last]\n"
+    "\n" BACKUP_NAMES_HELP "  --run N          the state after the Nth backup; leat backup "
+    "--verify lists them [the last]\n"
     "  --until TIME     only the records stamped at or before TIME, such as '2026-11-24 15:50'\n"
     "  --replicas N     replicas of each log that is created: 1, 3, 5 or 7 [as in the backup]\n"
     "  --arena SIZE     the largest arena of a log that is created; its segments shrink to fit\n"
@@ -49,8 +49,8 @@ struct restore {
     uint64_t until_ns;
     uint64_t replicas;
     uint64_t arena_bytes; /* 0: not given */
-    uint64_t run;
-    bool has_until, has_run;
+    uint64_t backup_number;
+    bool has_until, has_backup_number;
     bool no_retention;
     struct restore_target target;
     unsigned node_count;
@@ -127,8 +127,8 @@ static int restore_prepare(struct restore *restore)
     if (!may_restore(backup->common))
         return cli_fail(CLI_FAILED, LEAT_EPERM, RESTORE_DENIED);
     int exit_code = backup_open(backup, false);
-    if (exit_code == CLI_OK && restore->has_run)
-        exit_code = backup_run_choose(backup, restore->run);
+    if (exit_code == CLI_OK && restore->has_backup_number)
+        exit_code = backup_earlier_choose(backup, restore->backup_number);
     if (exit_code == CLI_OK)
         backup_complete_logs(backup);
     if (exit_code == CLI_OK)
@@ -529,7 +529,7 @@ int cli_restore(int count, char **arguments)
         {"database", CLI_LIST, &restore.names.databases, NULL},
         {"service", CLI_LIST, &restore.names.services, NULL},
         {"until", CLI_TEXT, &until, &restore.has_until},
-        {"run", CLI_NUMBER, &restore.run, &restore.has_run},
+        {"run", CLI_NUMBER, &restore.backup_number, &restore.has_backup_number},
         {"replicas", CLI_NUMBER, &restore.replicas, &has_replicas},
         {"arena", CLI_SIZE, &restore.arena_bytes, &has_arena},
         {"no-retention", CLI_FLAG, &restore.no_retention, NULL},

@@ -85,7 +85,8 @@ static void warn_of_shifts(const struct backup *backup)
     }
 }
 
-/* A run that copied only some of the logs has transactions whose other parts were never copied. */
+/* A backup that copied only some of the logs has transactions whose other parts were never copied.
+ */
 static void warn_of_older_logs(const struct backup *backup, const uint64_t *until_ns)
 {
     const struct backup_log *newest = NULL;

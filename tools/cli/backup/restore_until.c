@@ -281,7 +281,7 @@ int restore_cut(struct backup *backup, struct backup_log *log, uint64_t until_ns
             log->end_offset = record.offset;
     }
     chunk_reader_end(&reader);
-    /* A copy may hold records of after copied_ns, which is when its run began. */
+    /* A copy may hold records of after copied_ns, which is when its backup began. */
     if (log->copied_ns < until_ns && log->end_offset == copied_end)
         cli_warn(backup->common, "the backup of log '%s' ends at %s, before --until",
                  log->entry.name, cli_date_text(log->copied_ns, date));

@@ -12,14 +12,15 @@
 
 #define PROGRESS_RECORDS 1024u
 
-/* What a producer has in one log, or with `log` NULL in all logs of one run. */
+/* What a producer has in one log, or with `log` NULL in all logs of one backup. */
 struct producer {
     int64_t id;
     uint64_t copied_ns;
     const struct backup_log *log;
-    uint64_t decided; /* 1 + the decision of its last marker; of a run: of its last settled one */
-    uint64_t time_ns; /* of its open transaction's last record, or 0; of a run: of that marker */
-    bool is_doubtful; /* of a run: that transaction may lack its marker in some log */
+    uint64_t
+        decided; /* 1 + the decision of its last marker; of a backup: of its last settled one */
+    uint64_t time_ns; /* of its open transaction's last record, or 0; of a backup: of that marker */
+    bool is_doubtful; /* of a backup: that transaction may lack its marker in some log */
     struct producer *next;
 };
 
@@ -113,7 +114,7 @@ static int ends_lower(struct settlement *settlement, uint64_t until_ns)
     return exit_code;
 }
 
-/* For decisions that end before a partition's run did. */
+/* For decisions that end before a partition's backup did. */
 static int settle_by_decisions(struct settlement *settlement)
 {
     const struct backup_log *log = settlement->decisions;
@@ -139,9 +140,9 @@ static int by_key(const void *left, const void *right)
 }
 
 static struct producer *producer_of(struct settlement *settlement, int64_t id,
-                                    const struct backup_log *log, bool of_run)
+                                    const struct backup_log *log, bool of_backup)
 {
-    const struct producer key = {id, log->copied_ns, of_run ? NULL : log,
+    const struct producer key = {id, log->copied_ns, of_backup ? NULL : log,
                                  .next = settlement->producers};
     struct producer **found = tsearch(&key, &settlement->tree, by_key);
     if (!found)

@@ -18,7 +18,7 @@ static const char help[] =
     "others.\n"
     "Records that are younger than the topic's --compact-lag stay as they are. leat-keeper does "
     "the\n"
-    "same by itself. An interrupted run loses nothing.\n"
+    "same by itself. An interrupted compaction loses nothing.\n"
     "\n"
     "  --accept-loss   go on although records were trimmed before they were compacted\n"
     "  --memory SIZE   for new keys, 32 bytes each; more keys take further passes [384MiB]\n"
@@ -35,7 +35,7 @@ static const char help[] =
 struct compact {
     struct cli_common common;
     struct leat_topic *topic;
-    struct leat_compaction run;
+    struct leat_compaction job;
     uint64_t timeout_ns, shown_ns;
     bool quiet;
     uint32_t partition;
@@ -43,7 +43,7 @@ struct compact {
     uint64_t kept_records, kept_bytes, dropped_records, young_records;
 };
 
-static int show_progress(const struct leat_compaction *run, void *context)
+static int show_progress(const struct leat_compaction *job, void *context)
 {
     struct compact *compact = context;
     char read[32], total[32];
@@ -53,8 +53,8 @@ static int show_progress(const struct leat_compaction *run, void *context)
         cli_say(
             CLI_OK, "topic compact: partition %" PRIu32 " of %" PRIu32 ": read %s of about %s",
             compact->partition, leat_topic_partitions(compact->topic),
-            cli_about_bytes(run->read_bytes, read),
-            cli_about_bytes(run->total_bytes > run->read_bytes ? run->total_bytes : run->read_bytes,
+            cli_about_bytes(job->read_bytes, read),
+            cli_about_bytes(job->total_bytes > job->read_bytes ? job->total_bytes : job->read_bytes,
                             total));
     }
     return cli_interrupted;
@@ -81,25 +81,25 @@ static int fail_partition(const struct compact *compact, int error)
 /* A table that is full takes further passes, but only for the records that were due at first. */
 static int partition_compact(struct compact *compact)
 {
-    struct leat_compaction *run = &compact->run;
+    struct leat_compaction *job = &compact->job;
     uint64_t wanted = 0;
     bool has_image = false;
     for (unsigned takeovers = 0;;) {
-        int rc = leat_topic_compact(compact->topic, compact->partition, run, compact->timeout_ns);
+        int rc = leat_topic_compact(compact->topic, compact->partition, job, compact->timeout_ns);
         if (rc == LEAT_EFENCEDOUT && ++takeovers < TAKEOVERS_MOST && !cli_interrupted)
             continue;
         if (rc < 0 || cli_interrupted)
             return fail_partition(compact, rc);
-        wanted = has_image ? wanted : run->cut + run->due_records;
+        wanted = has_image ? wanted : job->cut + job->due_records;
         has_image |= rc == 1;
-        compact->dropped_records += run->dropped_records;
-        if (rc == 0 || run->cut >= wanted)
+        compact->dropped_records += job->dropped_records;
+        if (rc == 0 || job->cut >= wanted)
             break;
     }
     compact->compacted += has_image;
-    compact->kept_records += run->kept_records;
-    compact->kept_bytes += run->kept_bytes;
-    compact->young_records += run->young_records + run->due_records;
+    compact->kept_records += job->kept_records;
+    compact->kept_bytes += job->kept_bytes;
+    compact->young_records += job->young_records + job->due_records;
     return CLI_OK;
 }
 
@@ -156,30 +156,30 @@ static int compact_all(struct compact *compact, const char *name)
 int cli_topic_compact(int count, char **arguments)
 {
     struct compact compact = {.common = {.name = "topic compact", .help = help},
-                              .run = {.size = sizeof(compact.run), .progress = show_progress},
+                              .job = {.size = sizeof(compact.job), .progress = show_progress},
                               .timeout_ns = 30 * CLI_SECOND_NS};
     struct leat_topic_info info;
     bool accepts_loss = false, has_memory = false;
     const struct cli_option options[] = {
         {"accept-loss", CLI_FLAG, &accepts_loss, NULL},
-        {"memory", CLI_SIZE, &compact.run.memory_bytes, &has_memory},
-        {"rate", CLI_SIZE, &compact.run.bytes_per_s, NULL},
+        {"memory", CLI_SIZE, &compact.job.memory_bytes, &has_memory},
+        {"rate", CLI_SIZE, &compact.job.bytes_per_s, NULL},
         {"timeout", CLI_SECONDS, &compact.timeout_ns, NULL},
         {"quiet", CLI_FLAG, &compact.quiet, NULL},
     };
     int exit_code = cli_read(&compact.common, options, 5, count, arguments);
     if (compact.common.done)
         return exit_code;
-    if (has_memory && compact.run.memory_bytes < 1024)
+    if (has_memory && compact.job.memory_bytes < 1024)
         return cli_usage(&compact.common, "--memory is %" PRIu64 ", expected at least 1KiB",
-                         compact.run.memory_bytes);
+                         compact.job.memory_bytes);
     exit_code = cli_topic_operand(&compact.common, &info);
     if (exit_code != CLI_OK)
         return exit_code;
     if (!(info.flags & LEAT_TOPIC_COMPACTED))
         return cli_fail(CLI_FAILED, LEAT_EINVAL,
                         "topic compact: the topic '%s' was created without --compact", info.name);
-    compact.run.flags = accepts_loss ? LEAT_COMPACT_ACCEPT_LOSS : 0;
-    compact.run.context = &compact;
+    compact.job.flags = accepts_loss ? LEAT_COMPACT_ACCEPT_LOSS : 0;
+    compact.job.context = &compact;
     return compact_all(&compact, info.name);
 }

@@ -45,9 +45,9 @@ static inline bool leat_hold_has(const struct leat_hold *hold, uint32_t log_id)
 }
 
 struct leat_cut_request {
-    uint64_t run;      /* random; names the backup's hold */
-    uint32_t attempt;  /* from 1 on; it holds all logs. 0: only replace the hold by `hold` */
-    uint32_t pause_ns; /* the longest that commits may wait */
+    uint64_t backup_id; /* random; names the backup's hold */
+    uint32_t attempt;   /* from 1 on; it holds all logs. 0: only replace the hold by `hold` */
+    uint32_t pause_ns;  /* the longest that commits may wait */
     struct leat_hold hold;
 };
 _Static_assert(sizeof(struct leat_cut_request) == 288, "no padding");

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The runs of a backup directory. Each keeps a copy of its manifest, without the lists of chunks.
+ * The numbered backups in a directory. Each keeps a copy of its manifest, without the lists of
+ * chunks.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -8,49 +9,49 @@
 
 #include "backup/backup.h"
 
-static const char *run_name(uint64_t run, char name[BACKUP_NAME_BYTES])
+static const char *earlier_name(uint64_t number, char name[BACKUP_NAME_BYTES])
 {
-    (void)snprintf(name, BACKUP_NAME_BYTES, BACKUP_RUN_FORMAT, run);
+    (void)snprintf(name, BACKUP_NAME_BYTES, BACKUP_NUMBER_FORMAT, number);
     return name;
 }
 
-/* ---- the runs' files ---- */
+/* ---- the backups' files ---- */
 
-int backup_run_add(struct backup *backup)
+int backup_number_add(struct backup *backup)
 {
     char name[BACKUP_NAME_BYTES];
-    backup->run++;
-    return backup_save(backup, run_name(backup->run, name));
+    backup->number++;
+    return backup_save(backup, earlier_name(backup->number, name));
 }
 
 /* Call backup_free_logs() in either case. */
-static int run_load(const struct backup *backup, uint32_t run, struct backup *ret_earlier)
+static int earlier_load(const struct backup *backup, uint32_t number, struct backup *ret_earlier)
 {
     char name[BACKUP_NAME_BYTES];
     *ret_earlier = *backup;
     ret_earlier->logs = NULL;
     ret_earlier->failures = NULL;
     ret_earlier->log_count = ret_earlier->failure_count = 0;
-    int exit_code = backup_load(ret_earlier, run_name(run, name), backup);
+    int exit_code = backup_load(ret_earlier, earlier_name(number, name), backup);
     if (exit_code == CLI_OK &&
-        (ret_earlier->run != run || strcmp(ret_earlier->cluster, backup->cluster) != 0))
+        (ret_earlier->number != number || strcmp(ret_earlier->cluster, backup->cluster) != 0))
         return cli_fail(CLI_DAMAGE, LEAT_ECORRUPT, "%s: %s/%s belongs to another run",
                         backup->common->name, backup->path, name);
     return exit_code;
 }
 
-int backup_run_choose(struct backup *backup, uint64_t run)
+int backup_earlier_choose(struct backup *backup, uint64_t number)
 {
     struct backup earlier;
-    if (backup->run == 0)
+    if (backup->number == 0)
         return cli_fail(CLI_FAILED, LEAT_ENOTFOUND,
                         "%s: --run: an older release wrote %s, and kept only its last run",
                         backup->common->name, backup->path);
-    if (run == 0 || run > backup->run)
+    if (number == 0 || number > backup->number)
         return cli_fail(CLI_FAILED, LEAT_ENOTFOUND,
                         "%s: --run is %" PRIu64 ", and %s has the runs 1 to %" PRIu32,
-                        backup->common->name, run, backup->path, backup->run);
-    int exit_code = run_load(backup, (uint32_t)run, &earlier);
+                        backup->common->name, number, backup->path, backup->number);
+    int exit_code = earlier_load(backup, (uint32_t)number, &earlier);
     backup_free_logs(backup);
     *backup = earlier;
     return exit_code;
@@ -73,33 +74,33 @@ void backup_complete_logs(struct backup *backup)
     }
 }
 
-static int run_verify(struct backup *earlier, cJSON *runs)
+static int earlier_verify(struct backup *earlier, cJSON *list)
 {
     cJSON *one = cJSON_CreateObject();
     uint64_t time_ns = earlier->finished_ns, count = 0;
     for (struct backup_log *log = earlier->logs; log < earlier->logs + earlier->log_count; log++) {
-        log->selected = log->run == earlier->run;
-        log->chunk_count = 0; /* the newest run has those too */
+        log->selected = log->backup_number == earlier->number;
+        log->chunk_count = 0; /* the newest backup has those too */
         count += log->selected;
         time_ns = log->selected ? log->copied_ns : time_ns;
     }
-    cli_add_number(one, "run", earlier->run);
+    cli_add_number(one, "run", earlier->number);
     cli_add_number(one, "backup_ns", time_ns);
     cli_add_number(one, "copied_logs", count);
     cli_add_number(one, "failed_logs", earlier->failure_count);
-    cJSON_AddItemToArray(runs, one);
+    cJSON_AddItemToArray(list, one);
     return backup_verify(earlier);
 }
 
-int backup_runs_verify(struct backup *backup)
+int backup_earlier_verify(struct backup *backup)
 {
     int exit_code = CLI_OK;
-    backup->runs = cJSON_CreateArray();
-    for (uint32_t run = 1; run <= backup->run && exit_code == CLI_OK; run++) {
+    backup->earlier = cJSON_CreateArray();
+    for (uint32_t number = 1; number <= backup->number && exit_code == CLI_OK; number++) {
         struct backup earlier;
-        exit_code = run_load(backup, run, &earlier);
+        exit_code = earlier_load(backup, number, &earlier);
         if (exit_code == CLI_OK)
-            exit_code = run_verify(&earlier, backup->runs);
+            exit_code = earlier_verify(&earlier, backup->earlier);
         backup_free_logs(&earlier);
     }
     return exit_code;
