@@ -22,7 +22,8 @@ bool ring_write(struct ring *ring, const struct queue *stream)
 {
     uint8_t *bytes = (uint8_t *)(ring->header + 1);
     uint64_t head_pos = atomic_load(&ring->header->head_pos);
-    if (!ring_holds(ring, head_pos, ring->position) || stream->head_pos > ring->position)
+    if (!ring_holds(ring, head_pos, ring->position) || stream->head_pos > ring->position ||
+        stream->tail_pos < ring->position)
         return false;
     atomic_store_explicit(&ring->header->end_pos, stream->tail_pos, memory_order_relaxed);
     size_t length =
