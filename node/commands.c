@@ -198,7 +198,7 @@ static int command_of_log(struct node_worker *worker, struct node_log *log,
     }
 }
 
-int command_run(struct node_worker *worker, struct node_command *command)
+static int command_run(struct node_worker *worker, struct node_command *command)
 {
     struct node_log *log = worker_log(&worker->logs, command->log_id);
     if (peers_expulsion(&worker->peers) != LEAT_CONFLICT_NONE)
@@ -260,6 +260,10 @@ static unsigned commands_run_one(struct node_worker *worker, struct node_command
 unsigned commands_run(struct node_worker *worker)
 {
     unsigned work = worker->env.waits[WAIT_COPY].first ? waits_tick(&worker->env, WAIT_COPY) : 0;
+    if (work > 0 && worker->unparked) {
+        command_end(worker->unparked, command_run(worker, worker->unparked));
+        worker->unparked = NULL;
+    }
     for (unsigned i = 0; i < NODE_COMMAND_QUEUES; i++)
         work += commands_run_one(worker, &worker->commands[i]);
     return work;

@@ -66,6 +66,7 @@ struct node_worker {
     struct node_commands commands[NODE_COMMAND_QUEUES];
 
     struct node_parked parked[NODE_PARKED_MAX];
+    struct node_command *unparked; /* it begins anew in this pass; NULL: none */
     struct client_table clients;
     struct request_table requests;
     struct txn_table txns;
@@ -147,8 +148,6 @@ static inline void trace_point(struct node_worker *worker, enum leat_trace_point
 
 /* commands.c */
 unsigned commands_run(struct node_worker *worker);
-/* Returns the result, or NODE_COMMAND_LATER. */
-int command_run(struct node_worker *worker, struct node_command *command);
 
 /* expulsion.c */
 /* Worker 0, at its start: obeys the file that a former start has stored. */

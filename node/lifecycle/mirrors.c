@@ -161,14 +161,15 @@ static int parked_step(struct node_wait *wait)
     return parked_verdict(wait, LEAT_OK);
 }
 
-/* After LEAT_OK the command begins anew. */
 static void parked_end(struct node_wait *wait, int result)
 {
     struct node_worker *worker = wait->owner;
-    struct node_command *command = wait->command;
     atomic_store_explicit(&worker->parked[wait->place].wanted_log, 0, memory_order_relaxed);
     atomic_store_explicit(&worker->parked[wait->place].led_log, 0, memory_order_relaxed);
-    command_end(command, result == LEAT_OK ? command_run(worker, command) : result);
+    if (result == LEAT_OK)
+        worker->unparked = wait->command;
+    else
+        command_end(wait->command, result);
 }
 
 static const struct wait_row parked_row = {
