@@ -55,6 +55,7 @@ class Scene:
         """Returns when the gateways have noted it: a transaction then needs no marker there."""
         equal((producer := Producer(self.brokers)).add(self.brokers.leader(topic)), "OK")
         run(self.node, "topic", "rm", topic, "--yes")
+        check(topic not in [each.name for each in self.brokers("metadata").topics], "the topic is still listed")
         equal(producer.end(True), "OK")
         Producer(self.brokers, producer.name)
 
