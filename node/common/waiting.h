@@ -59,7 +59,7 @@ struct wait_queue {
 
 /* The body may end `wait`. */
 #define WAITS_EACH(wait, env, kind)                                                                \
-    for (struct node_wait *wait = (env)->waits[kind].first, *following;                            \
+    for (struct node_wait * (wait) = (env)->waits[kind].first, *following;                         \
          (wait) && (following = (wait)->next, true); (wait) = following)
 
 /* Returns NODE_COMMAND_LATER, or LEAT_EAGAIN if the command gets no place. */

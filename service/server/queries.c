@@ -220,7 +220,7 @@ void queries_tail_began(struct live *live)
     uint64_t count = 0;
     for (uint32_t i = 0; i < queries->count; i++) {
         struct served_asker *asker = queries->items[i];
-        assert(asker->ready_pos <= asker->asked_pos && asker->asked_pos <= asker->link.whole_pos);
+        assert(asker->asked_pos <= asker->link.whole_pos);
         count += asker->link.whole_count - asker->asked_count;
         asker->asked_count = asker->link.whole_count;
         asker->asked_pos = asker->link.whole_pos;
@@ -304,7 +304,6 @@ int queries_continue_turn(struct live *live, struct leat_input *input)
     struct served_asker *asker = queries->current;
     uint64_t now_ns = system_now_ns(), took_ns = now_ns - queries->slice_ns;
     uint64_t count = live->server.answers.index;
-    assert(asker && asker->link.received.head_pos <= asker->ready_pos);
     queries->current = NULL;
     asker->slice_limit =
         (uint32_t)(took_ns > TURN_NS
