@@ -23,7 +23,7 @@ READS = {
     ("format tables",): ("docs/internals/format.md",),
     ("planted bugs match*", "sim program*"): ("tests/sim/*",),
     ("apps in a local cluster",): ("README.md",),
-    ("apps kafka clients*",): ("docs/gateways/kafka-migration.md",),
+    ("apps kafka clients*", "apps kafka migration"): ("docs/gateways/kafka-migration.md",),
     ("apps sql_alchemy", "apps sql_django"): ("docs/*/sql*",),
     ("apps * released",): ("README.md",),
     ("service failover*",): ("README.md", "docs/develop/services.md", "docs/start/order-book.md"),
