@@ -223,7 +223,7 @@ def planted(name, build, options, jobs=2):
             return  # so it was, by who ended it
         record.count(row["caught"])
         if not row["caught"]:
-            record.failure(f"{row['bug']}: {row['broken'] or 'not caught'}",
+            record.failure(f"{row['bug']}: {row['broken'] or 'not caught'}", [row.get("sentence") or ""],
                            again=shlex.join([*PLANTED, row["bug"], "--build", build, *options]))
 
     child = Child([*command, "--json"], take)

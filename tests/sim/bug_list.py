@@ -19,7 +19,12 @@ ROOT = Path(__file__).resolve().parents[2]
 LISTS = Path(__file__).resolve().parent / "bugs"
 EDIT_KEYS: dict[str, type] = {"function": str, "old": str, "new": str}
 BUG_KEYS = {"about": str, "sim": str, "program": str, "script": str, "core": bool, "equivalent": str,
-            "test": str, "also": list, **EDIT_KEYS}
+            "test": str, "caught_by": list, "also": list, **EDIT_KEYS}
+SIM_FAILURE = re.compile(r"^FAILED seed \d+ .*\n  (\S+): (.*)$", re.M)
+TAP_FAILURE = re.compile(r"^not ok \d+ - (.*)$", re.M)
+ASSERTION = re.compile(r"^leat: assertion failed: (.*)$", re.M)
+FRAME = re.compile(r'^  File ".*, in (\S+)\n    (.*)$', re.M)
+COMPARISONS = "check", "equal", "same", "expect", "at_most"
 TOKEN = re.compile(r"""
     (?P<comment>/\*.*?\*/|//[^\n]*)
     | ^[ \t]*\#(?:\\\n|[^\n])*                    # a preprocessor line is one token
@@ -50,10 +55,23 @@ class Bug:
     core: bool = False
     equivalent: str = ""
     test: str = ""
+    caught_by: tuple[str, ...] = ()
 
     @property
     def is_hunted(self) -> bool:
         return self.core or not self.equivalent
+
+    def is_caught_by(self, check: str, message: str) -> bool:
+        """An entry of `caught_by` is "CHECK", or "CHECK: PIECE" with a piece of the check's message."""
+        return any(entry == check or (entry.startswith(f"{check}: ") and entry.removeprefix(f"{check}: ") in message)
+                   for entry in self.caught_by)
+
+    def require_check(self) -> None:
+        if self.is_hunted and not self.caught_by:
+            raise BugError("'caught_by' must name the check that catches it; hunt the bug to see which checks fail")
+        for entry in self.caught_by:
+            if (self.script or entry.startswith("ASSERT")) and not entry.partition(": ")[2].strip():
+                raise BugError(f"'caught_by' needs a piece of the message: \"{entry}: PIECE\"")
 
 
 def check_keys(where: str, table: dict[str, Any], allowed: dict[str, type], required: list[str]) -> None:
@@ -73,9 +91,12 @@ def parse_bug(where: str, name: str, table: dict[str, Any]) -> Bug:
     check_keys(where, table, BUG_KEYS, ["about", *EDIT_KEYS])
     for further in table.get("also", []):
         check_keys(f"{where}.also", further, EDIT_KEYS, list(EDIT_KEYS))
+    caught_by = tuple(table.get("caught_by", []))
+    if not all(isinstance(entry, str) for entry in caught_by):
+        raise BugError(f"{where}: 'caught_by' must be a list of strings")
     edits = tuple(Edit(edit["function"], edit["old"], edit["new"]) for edit in [table, *table.get("also", [])])
     optional = {key: table[key] for key in ("program", "script", "core", "equivalent", "test") if key in table}
-    return Bug(name, table["about"], edits, tuple(shlex.split(table.get("sim", ""))), **optional)
+    return Bug(name, table["about"], edits, tuple(shlex.split(table.get("sim", ""))), caught_by=caught_by, **optional)
 
 
 def read_bugs(folder: Path = LISTS) -> dict[str, Bug]:
@@ -90,6 +111,23 @@ def read_bugs(folder: Path = LISTS) -> dict[str, Bug]:
                 raise BugError(f"{path.name}: another list already has a bug named {name}")
             bugs[name] = parse_bug(f"{path.name}: {name}", name, table)
     return dict(sorted(bugs.items()))
+
+
+def end_of_traceback(text: str) -> str:
+    """The exception, and the line that has raised it or has called a function such as check()."""
+    last = text.rpartition("Traceback (most recent call last):\n")[2]
+    frames = re.match(r"(?:  .*\n)*", last)
+    assert frames
+    lines = [line for function, line in FRAME.findall(frames[0]) if function not in COMPARISONS]
+    return "\n".join([*lines[-1:], last[frames.end():]]).strip()
+
+
+def failures_in(output: str) -> list[tuple[str, str]]:
+    """Each check that has failed, with its message."""
+    failures: list[tuple[str, str]] = SIM_FAILURE.findall(output)
+    failures += [(case, end_of_traceback("".join(re.findall(f"^# {re.escape(case)}: (.*\n)", output, re.M))))
+                 for case in TAP_FAILURE.findall(output)]
+    return failures + [("ASSERT", expression) for expression in ASSERTION.findall(output)]
 
 
 def tokenize(text: str) -> list[re.Match[str]]:
