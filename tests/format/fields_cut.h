@@ -6,7 +6,7 @@
 #include "field.h"
 
 static const struct field leat_wire_cut_fields[] = {
-    F(leat_wire_cut, run, "random; names the backup's hold"),
+    F(leat_wire_cut, backup_id, "random; names the backup's hold"),
     F(leat_wire_cut, serial, "of the answering worker's notes; from PAUSED on"),
     F(leat_wire_cut, attempt, "of the run, from 1 on"),
     F(leat_wire_cut, step, "1 HOLD, 2 PAUSE, 3 PAUSED, 4 COLLECT, 5 ROWS"),
