@@ -49,7 +49,8 @@ foreach gateway : ['grpc', 'kafka', 'kv', 'sql']
     env: apps_env, protocol: 'tap', timeout: 1800, suite: ['apps', 'unsanitized', 'slow'])
 endforeach
 test('apps planted bugs', python, args: [files('../sim/planted'), '--scripts', '--no-rebuild', '--jobs', '3'],
-  depends: [kafka_depends, service_adder, leat_sql, leat_grpc, tally_depends], env: apps_env, timeout: 900, suite: ['apps', 'unsanitized', 'slow'])
+  depends: [kafka_depends, service_adder, leat_sql, leat_grpc, leat_kv, tally_depends], env: apps_env, timeout: 900,
+  suite: ['apps', 'unsanitized', 'slow'])
 test('apps in a local cluster', python, args: files('test_local.py'), depends: [apps_depends, leat_grpc, leat_kv, leat_kafka, leat_sql],
   env: apps_env, protocol: 'tap', timeout: 300, priority: 5, suite: ['apps', 'unsanitized'])
 test('first run', python, args: files('test_first_run.py'), depends: [apps_depends, leat_kv, leat_kafka, leat_sql, service_adder],
