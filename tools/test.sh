@@ -20,7 +20,7 @@
 #   endurance   five nodes under every load and fault, for at least 30 minutes
 #   slow        long system tests, the model checkers, upgrades and measurements
 #   suites      the slow tests with other people's software: clients, servers, runtimes, Ansible, QEMU
-#   sanitized   tests under ASan and UBSan, and clang's warnings for every source
+#   sanitized   tests under ASan, LeakSanitizer and UBSan, and clang's warnings for every source
 #   sim         700 fresh simulator seeds, and at least 200 on its other builds and profiles
 #   planted     every planted bug
 #   chaos       every row of tests/chaos, with a fresh seed
@@ -75,7 +75,7 @@ for stage in "${stages[@]}"; do
 done
 
 export LEAT_TEST_PATIENCE=4 # multiplies every timeout, for slow machines
-export ASAN_OPTIONS=detect_leaks=0:detect_stack_use_after_return=0 UBSAN_OPTIONS=halt_on_error=1
+export ASAN_OPTIONS=detect_leaks=1:detect_stack_use_after_return=0 UBSAN_OPTIONS=halt_on_error=1
 build_root=$(realpath -m "${LEAT_BUILD_ROOT:-build-test}")
 export XDG_STATE_HOME=$build_root/state # tests must not find the developer's own `leat cluster`
 unset LEAT_SOCKET
