@@ -13,11 +13,12 @@ foreach language : ['go', 'java', 'python', 'rust']
   endforeach
 endforeach
 foreach language : ['c', 'go', 'java', 'java17', 'python', 'rust']
-  runs = [['03b9be44', 'kept'], ['7fbebc4c', 'kept']] + (language == 'java17' ? [] : [['7fbebc4c', 'upgraded']])
-  foreach run : runs
-    test('bindings ' + language + ', services of ' + ' '.join(run), python,
-      args: [files('test_released_services.py'), language, run], depends: binding_depends, env: system_env,
-      protocol: 'tap', timeout: 900, suite: ['system', 'unsanitized', 'slow'])
+  foreach release : ['03b9be44', '7fbebc4c']
+    foreach library : language == 'java17' ? ['kept'] : ['kept', 'upgraded']
+      test('bindings ' + language + ', services of ' + release + ' ' + library, python,
+        args: [files('test_released_services.py'), language, release, library], depends: binding_depends,
+        env: system_env, protocol: 'tap', timeout: 900, suite: ['system', 'unsanitized', 'slow'])
+    endforeach
   endforeach
 endforeach
 foreach runtime : ['java17', 'java21', 'java25']
