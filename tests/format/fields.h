@@ -18,7 +18,7 @@ static const struct field leat_frame_fields[] = {
 static const struct field leat_term_payload_fields[] = {
     F(leat_term_payload, term, "term"),
     F(leat_term_payload, previous_term, "previous term"),
-    F(leat_term_payload, previous_first_pos, "where the previous run begins"),
+    F(leat_term_payload, previous_first_pos, "where the previous span begins"),
     F(leat_term_payload, leader_node, "leader node"),
     F(leat_term_payload, config_epoch, "config epoch"),
     F(leat_term_payload, reserved, "zero"),
@@ -89,8 +89,8 @@ static const struct field leat_base_head_fields[] = {
     F(leat_base_head, config_epoch, "config epoch"),
     F(leat_base_head, next_offset, "next offset"),
     F(leat_base_head, last_time_ns, "last time in ns"),
-    F(leat_base_head, run_first_pos, "start of the run that contains B - 1"),
-    F(leat_base_head, run_term, "run term"),
+    F(leat_base_head, run_first_pos, "start of the term span that contains B - 1"),
+    F(leat_base_head, run_term, "its term"),
     F(leat_base_head, chain_crc, "of the frame before B"),
     F(leat_base_head, trim_pos, "as committed before B"),
     F(leat_base_head, member_count, "member count"),
@@ -425,7 +425,7 @@ static const struct field leat_message_fields[] = {
     F(leat_message, flags, "enum leat_message_flag"),
     F(leat_message, term, "term"),
     F(leat_message, last_term,
-      "VOTE_REQUEST: of the candidate's last run. RECONCILE_REPLY: 1 if the log was "
+      "VOTE_REQUEST: of the candidate's last term span. RECONCILE_REPLY: 1 if the log was "
       "ever reconfigured (MB8)"),
     F(leat_message, from_name, "of the sending replica (MB6)"),
     F(leat_message, from_incarnation, "of the sending node's process"),

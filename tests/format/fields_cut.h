@@ -8,7 +8,7 @@
 static const struct field leat_wire_cut_fields[] = {
     F(leat_wire_cut, backup_id, "random; names the backup's hold"),
     F(leat_wire_cut, serial, "of the answering worker's notes; from PAUSED on"),
-    F(leat_wire_cut, attempt, "of the run, from 1 on"),
+    F(leat_wire_cut, attempt, "of the backup, from 1 on"),
     F(leat_wire_cut, step, "1 HOLD, 2 PAUSE, 3 PAUSED, 4 COLLECT, 5 ROWS"),
     F(leat_wire_cut, pause_ns, "the longest that commits may wait"),
     F(leat_wire_cut, cursor, "COLLECT, ROWS: the first note that is asked for"),
