@@ -198,10 +198,10 @@ class Service:
                 "roles": {pid: role for member, pid, role in members if member},
                 "taker": next((pid for member, pid, _ in members if taker and member == taker), None)}
 
-    def beats(self, count):
+    def beats(self, count, unless=lambda: False):
         """Waits for more reports of the processes, each of which follows a round of their duties."""
         goal = self.records("ctl")[-1].offset + count
-        until(lambda: self.records("ctl")[-1].offset >= goal, "the processes to report")
+        until(lambda: self.records("ctl")[-1].offset >= goal or unless(), "the processes to report")
 
     def snapshot(self):
         self.do("snapshot")

@@ -13,9 +13,13 @@ from members import by_id, lead, placement
 def sv3_a_paused_publisher_repeats_nothing(cluster):
     service = Service(cluster)
     processes, caller = [service.serve(), service.serve()], service.caller()
-    for turn in range(4):
-        with publisher_of(processes, caller).paused():
-            same(caller("pipeline", 500, "add 1")[-1], str(500 * turn + 500), "the last reply")
+    try:
+        for turn in range(4):
+            with publisher_of(processes, caller).paused():
+                same(caller("pipeline", 500, "add 1")[-1], str(500 * turn + 500), "the last reply")
+    finally:  # repeated output halts the service, which a caller sees only as a timeout
+        totals = service.events("total")
+        check(len(totals) == len(set(totals)), "an event is repeated")
     same([process.total() for process in processes], [2000, 2000], "the totals")
     service.has_totals(range(1, 2001))
 

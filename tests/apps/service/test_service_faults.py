@@ -36,6 +36,7 @@ def sv10_a_version_holds_from_one_offset(cluster):
     service.refuses("upgrade", 2, saying=f"process {old.process.pid}")
     service.do("upgrade", 2, "--force")
     same(caller("call", "add 1"), ["3"], "the reply")
+    until(lambda: old.process.pid not in service.control()["roles"], "the old program to leave")
     old.refuses("EVERSION", "ended", saying="version 2 from offset 2")
     service.snapshot()
     service.start().refuses("EVERSION", "ended", saying="has version 2")
@@ -55,6 +56,7 @@ def sv11_a_failed_command_is_named_and_skipped(cluster):
     for process in processes:
         process.refuses("EREJECTED", "ended", saying=f"offset {good + 1} failed: on purpose")
     service.has_totals([1])
+    same(service.events("crash"), [], "the failed command's events")
     service.is_unhealthy(f"offset {good + 1}", "on purpose")
     service.refuses("skip", good, saying="cannot be skipped")
     service.refuses("skip", good + 2, saying="ends at")

@@ -51,8 +51,9 @@ def sv6_commands_outlive_snapshots_that_do_not_load(cluster):
     for _ in range(3):
         offset = service.snapshot()
         service.is_unhealthy(f"loading the snapshot at offset {offset}")
-    service.beats(4)
-    same((service.first_offset(), broken.total()), (0, 7), "the first offset and the total")
+    service.beats(4, unless=service.first_offset)
+    same(service.first_offset(), 0, "the first offset")
+    same(broken.total(), 7, "the total")
     broken("stop")
     service.serve()
     service.beats(3)
