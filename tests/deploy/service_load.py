@@ -46,6 +46,7 @@ class ServiceLoad(threading.Thread):
     def __init__(self, hosts, program):
         super().__init__(daemon=True)
         self.hosts, self.count, self.is_stopped, self.processes = hosts, 0, False, {}
+        self.unit = "tally"
         hosts[0].shell("leat service create tally --snapshot-bytes 256KiB")
         for host in hosts:
             shutil.copy(program, f"/proc/{host.pid}/root/opt")
@@ -103,6 +104,7 @@ class ServiceLoad(threading.Thread):
             host.shell("systemctl enable --now leat-service@tally")
             self.processes[host] = await_process(host, "leat-service@tally")
             self.advances()
+        self.unit = "leat-service@tally"
         first.shell("leat service upgrade tally --format 2")
         self.advances()
         first.shell("leat service snapshot tally")
@@ -117,7 +119,7 @@ class ServiceLoad(threading.Thread):
         self.caller.communicate(timeout=60 * PATIENCE)
         print(f"# the service answered {self.count} calls")
         for host in self.hosts:
-            check(pid_of(host, "leat-service@tally") == self.processes[host], f"the process on {host.name} has ended")
+            check(pid_of(host, self.unit) == self.processes[host], f"the process on {host.name} has ended")
             check(host.shell("leat service call tally 'add 0'").stdout.split() == [str(self.count)], "the total")
         events = [line.split("\t") for line in self.hosts[-1].shell("leat service events tally").stdout.splitlines()]
         totals = [int(value) for _, key, value in events if key == "total"]
