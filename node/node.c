@@ -13,7 +13,6 @@
 
 #include <errno.h>
 #include <pthread.h>
-#include <sched.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -24,71 +23,17 @@
 #include "base/assert.h"
 #include "control.h"
 #include "handshaker.h"
-#include "helper.h"
+#include "lane.h"
 #include "lifecycle.h"
 #include "open_files.h"
-#include "pager.h"
-#include "pause.h"
 #include "port_config.h"
 #include "recover.h"
 #include "rejoin.h"
 #include "report.h"
-#include "sleep.h"
-#include "worker.h"
+#include "stepped.h"
 
-#define NODE_DRAIN_NS      5000000000u
-#define NODE_TRANSFER_NS   50000000u
 #define NODE_SLEEP_NS      50000u
 #define NODE_SLEEP_LONGEST 4000000u /* or a quarter of the time between heartbeats */
-#define NODE_POLL_NS       5000u    /* without work, before it sleeps until its disk is done */
-
-enum node_phase { NODE_SERVING, NODE_DRAINING, NODE_CLOSING, NODE_STOPPED };
-
-struct node;
-
-/* A worker and its thread. */
-struct node_lane {
-    struct node *node;
-    struct node_worker *worker;
-    struct leat_idle idle;
-    struct node_sleep sleep;
-    uint64_t restless_ns; /* it could rest since then; 0: it could not */
-    pthread_t thread;
-    int phase; /* as this worker has taken it */
-    uint64_t deadline_ns;
-    uint64_t transfer_asked_ns;
-    atomic_int reached; /* the phase that it is done with */
-    atomic_bool durable;
-};
-
-struct node {
-    const struct leat_config *config;
-    uint32_t lane_count;
-    struct node_lane lanes[LEAT_WORKERS_MAX];
-    struct node_control *control;
-    struct node_lifecycle *lifecycle;
-    struct handshaker *handshaker; /* NULL: links are cleartext */
-    struct node_logger out;
-    struct leat_uuid instance;
-    struct recovery_order *recovery; /* NULL: none was ever forced */
-    bool recovery_is_new;
-    atomic_int phase;         /* raised by worker 0 */
-    atomic_int fatal;         /* a negative enum leat_error, of any worker: all stop at once (V4) */
-    atomic_bool stop_wanted;  /* by the supervisor: a signal came */
-    int stop_signal;          /* which one; SIGUSR1 is worker 0's, for a restart */
-    bool restarts;            /* by worker 0: it has sent that */
-    atomic_bool control_gone; /* by the supervisor: every client is detached */
-    pthread_t supervisor;
-    struct node_helper helper;
-    struct node_pause background[NODE_BACKGROUND_THREADS];
-    struct node_pager pager;
-};
-
-static void node_wake_workers(const struct node *node)
-{
-    for (uint32_t i = 0; i < node->lane_count; i++)
-        leat_doorbell_ring(&node->lanes[i].sleep.bell);
-}
 
 /* ---- the supervisor ---- */
 
@@ -122,181 +67,6 @@ static void *node_supervise(void *context)
     lifecycle_stop(node->lifecycle);
     node_control_stop(node->control);
     atomic_store(&node->control_gone, true);
-    return NULL;
-}
-
-/* ---- a worker's loop ---- */
-
-static bool lane_leads(const struct node_worker *worker)
-{
-    for (uint32_t i = 0; i < worker->logs.count; i++) {
-        const struct node_log *log = worker->logs.all[i];
-        if (log && log->core.role == LEAT_LEADER && (log->core.voters.mask & log->core.followers))
-            return true;
-    }
-    return false;
-}
-
-static bool lane_is_durable(const struct node_worker *worker)
-{
-    for (uint32_t i = 0; i < worker->logs.count; i++) {
-        const struct node_log *log = worker->logs.all[i];
-        if (log && log->core.durable_pos != log->core.memory_pos)
-            return false;
-    }
-    return true;
-}
-
-static void lane_hand_over(struct node_lane *lane)
-{
-    struct node_worker *worker = lane->worker;
-    if (worker->env.now_ns - lane->transfer_asked_ns < NODE_TRANSFER_NS)
-        return;
-    lane->transfer_asked_ns = worker->env.now_ns;
-    for (uint32_t l = 0; l < worker->logs.count; l++) {
-        struct node_log *log = worker->logs.all[l];
-        if (!log || log->core.role != LEAT_LEADER)
-            continue;
-        worker_wake(log);
-        int best = log_best_follower(log);
-        if (best >= 0)
-            log_transfer(log, best);
-    }
-}
-
-static void lane_enter_phase(struct node_lane *lane, int phase)
-{
-    struct node_worker *worker = lane->worker;
-    lane->phase = phase;
-    if (phase != NODE_STOPPED || atomic_load_explicit(&lane->durable, memory_order_relaxed))
-        lane->deadline_ns = worker->env.now_ns + NODE_DRAIN_NS;
-    worker->env.draining = true;
-    worker->env.closing = phase >= NODE_CLOSING;
-    for (uint32_t l = 0; l < worker->logs.count && worker->env.closing; l++) {
-        if (worker->logs.all[l])
-            leat_core_retire(&worker->logs.all[l]->core);
-    }
-}
-
-/* Takes the node's phase over and does what it asks of this worker. */
-static void lane_follow_phase(struct node_lane *lane)
-{
-    struct node_worker *worker = lane->worker;
-    int phase = atomic_load_explicit(&lane->node->phase, memory_order_relaxed);
-    if (phase == NODE_SERVING)
-        return;
-    if (phase != lane->phase)
-        lane_enter_phase(lane, phase);
-    bool late = worker->env.now_ns > lane->deadline_ns;
-    if (phase == NODE_DRAINING && !late && lane_leads(worker)) {
-        lane_hand_over(lane);
-        return;
-    }
-    /* A log can still grow after NODE_CLOSING was reached, as by its retention. */
-    bool durable = lane_is_durable(worker);
-    if (phase >= NODE_CLOSING && !durable && !late)
-        return;
-    atomic_store_explicit(&lane->durable, durable, memory_order_relaxed);
-    atomic_store_explicit(&lane->reached, phase, memory_order_release);
-}
-
-static bool node_all_reached(const struct node *node, int phase)
-{
-    for (uint32_t i = 0; i < node->lane_count; i++) {
-        if (atomic_load_explicit(&node->lanes[i].reached, memory_order_acquire) < phase)
-            return false;
-    }
-    return true;
-}
-
-static void node_advance_phase(struct node *node)
-{
-    int phase = atomic_load_explicit(&node->phase, memory_order_relaxed);
-    if (node->lanes[0].worker->peers.own_standing.restarts && !node->restarts && !node->stop_wanted)
-        node->restarts = pthread_kill(node->supervisor, SIGUSR1) == 0;
-    if (phase == NODE_SERVING && atomic_load_explicit(&node->stop_wanted, memory_order_relaxed)) {
-        logger_line(&node->out, LEAT_LOG_INFO,
-                    "stopping: transferring leadership and draining writes");
-        atomic_store(&node->phase, NODE_DRAINING);
-        node_wake_workers(node);
-    } else if (phase == NODE_DRAINING && node_all_reached(node, NODE_DRAINING)) {
-        atomic_store(&node->phase, NODE_CLOSING);
-    } else if (phase == NODE_CLOSING && node_all_reached(node, NODE_CLOSING) &&
-               atomic_load_explicit(&node->control_gone, memory_order_acquire)) {
-        atomic_store(&node->phase, NODE_STOPPED);
-    }
-}
-
-/* Who yields its core and has much on its way to disks sleeps until something is done there, and
- * does not poll (ADR 0084): packets and clients do not wake it, and wait for the same disks. */
-static bool lane_rests(struct node_lane *lane, unsigned work)
-{
-    struct node_worker *worker = lane->worker;
-    bool yields = work == 0 && lane->idle.strategy == LEAT_IDLE_YIELD;
-    uint64_t rest_ns = yields ? worker_rest_ns(worker) : 0;
-    if (rest_ns == 0) {
-        lane->restless_ns = 0;
-        return false;
-    }
-    if (lane->restless_ns == 0)
-        lane->restless_ns = worker->env.now_ns;
-    if (worker->env.now_ns - lane->restless_ns < NODE_POLL_NS)
-        return false;
-    worker->rests++;
-    if (!leat_storage_wait(worker->env.storage, rest_ns))
-        leat_idle_sleep(&lane->idle); /* for others' disks, or a segment */
-    return true;
-}
-
-static void lane_loop(struct node_lane *lane)
-{
-    struct node *node = lane->node;
-    struct node_worker *worker = lane->worker;
-    while (atomic_load_explicit(&lane->reached, memory_order_relaxed) != NODE_STOPPED) {
-        if (atomic_load_explicit(&node->fatal, memory_order_relaxed) != 0)
-            return;
-        unsigned work = node_pass(worker);
-        if (worker->fatal) {
-            atomic_store(&node->fatal, worker->fatal);
-            node_wake_workers(node);
-            return;
-        }
-        if (worker->env.number == 0)
-            node_advance_phase(node);
-        lane_follow_phase(lane);
-        if (worker->env.waitset)
-            sleep_after_pass(&lane->sleep, work);
-        else if (!lane_rests(lane, work))
-            leat_idle_step(&lane->idle, worker->env.now_ns, work, worker->env.expect_ns);
-        if (worker->clients.move && work > 0 && node->config->pace_ns == 0)
-            leat_idle_give_way(&lane->idle);
-    }
-}
-
-static void lane_pin(struct node_lane *lane)
-{
-    uint32_t number = lane->worker->env.number;
-    int lcore = report_lcore(lane->node->config, number);
-    cpu_set_t set;
-    if (lcore < 0)
-        return;
-    CPU_ZERO(&set);
-    CPU_SET((unsigned)lcore, &set);
-    if (sched_setaffinity(0, sizeof(set), &set) == 0)
-        return;
-    node_fatal(lane->worker, LEAT_ESYSTEM, "worker %u: lcore %d cannot be used: %s", number, lcore,
-               strerror(errno));
-    atomic_store(&lane->node->fatal, LEAT_ESYSTEM);
-}
-
-static void *lane_run(void *context)
-{
-    struct node_lane *lane = context;
-    lane_pin(lane);
-    leat_port_thread_begin(lane->worker->env.port);
-    lane_loop(lane);
-    if (atomic_load(&lane->node->fatal) == 0)
-        leat_port_thread_end(lane->worker->env.port);
     return NULL;
 }
 
@@ -379,15 +149,19 @@ static int node_stop_clean(struct node *node)
     return rc == LEAT_OK && node->restarts && node->stop_signal == SIGUSR1 ? LEAT_NODE_RESTART : rc;
 }
 
-static int node_serve(struct node *node)
+static int node_start(struct node *node)
 {
     for (unsigned i = 0; i < NODE_BACKGROUND_THREADS && node->config->idle == LEAT_IDLE_BLOCK; i++)
         (void)node_pause_open_doorbell(&node->background[i]); /* without one the thread polls */
     int rc = pager_start(&node->pager);
     if (rc == LEAT_OK)
         rc = node_start_front(node);
-    if (rc == LEAT_OK)
-        rc = node_start_threads(node);
+    return rc == LEAT_OK ? node_start_threads(node) : rc;
+}
+
+static int node_serve(struct node *node)
+{
+    int rc = node_start(node);
     if (rc != LEAT_OK)
         return rc;
     lane_run(&node->lanes[0]);
@@ -540,28 +314,66 @@ static int node_open(struct node *node, const struct leat_config *config)
         rc = leat_uuid_random(&node->instance);
     if (rc == LEAT_OK)
         rc = handshaker_open(config, &node->out, &node->handshaker);
-    if (rc == LEAT_OK)
-        rc = node_start_dataplane(node);
     return rc;
+}
+
+static struct node *node_new(void)
+{
+    struct node *node = aligned_alloc(_Alignof(struct node), sizeof(*node));
+    if (node)
+        memset(node, 0, sizeof(*node));
+    else
+        leat_stderr_say("leatd", "out of memory");
+    return node;
+}
+
+static int node_make_lanes(struct node *node)
+{
+    int rc = LEAT_OK;
+    for (uint32_t i = 0; i < node->config->worker_count && rc == LEAT_OK; i++)
+        rc = node_make_lane(node, i);
+    return rc == LEAT_OK && node->recovery_is_new ? node_consume_recovery(node) : rc;
+}
+
+int node_start_stepped(const struct leat_config *config, struct node **ret_node)
+{
+    struct node *node = node_new();
+    if (!node)
+        return LEAT_ENOMEM;
+    *ret_node = node;
+    int rc = node_open(node, config);
+    if (rc == LEAT_OK)
+        rc = node_make_lanes(node);
+    if (rc == LEAT_OK)
+        rc = node_start(node);
+    if (rc != LEAT_OK && node->out.spool)
+        (void)leat_spool_drain(node->out.spool);
+    return rc;
+}
+
+struct node_worker *node_first_worker(struct node *node)
+{
+    return node->lanes[0].worker;
+}
+
+unsigned node_step(struct node *node)
+{
+    return lane_step(&node->lanes[0]);
 }
 
 int leat_node_run(const struct leat_config *config)
 {
-    struct node *node = aligned_alloc(_Alignof(struct node), sizeof(*node));
-    if (!node) {
-        leat_stderr_say("leatd", "out of memory");
+    struct node *node = node_new();
+    if (!node)
         return LEAT_ENOMEM;
-    }
-    memset(node, 0, sizeof(*node));
     int rc = node_open(node, config);
+    if (rc == LEAT_OK)
+        rc = node_start_dataplane(node);
     if (rc != LEAT_OK) {
         logger_close(&node->out);
         return rc;
     }
-    for (uint32_t i = 0; i < config->worker_count && rc == LEAT_OK; i++)
-        rc = node_make_lane(node, i);
-    if (rc == LEAT_OK && node->recovery_is_new)
-        rc = node_consume_recovery(node);
+    rc = node_make_lanes(node);
     if (rc == LEAT_OK)
         rc = node_serve(node);
     (void)leat_spool_drain(node->out.spool); /* the reason, whatever happens next */
