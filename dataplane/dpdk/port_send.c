@@ -271,6 +271,7 @@ static void send_offload(const struct port_device *device, struct rte_mbuf *mbuf
     mbuf->l2_len = LEAT_NET_ETHERNET_BYTES + tag_bytes;
     mbuf->l3_len = LEAT_NET_IPV4_BYTES;
     mbuf->ol_flags |= RTE_MBUF_F_TX_IPV4 | RTE_MBUF_F_TX_IP_CKSUM;
+    mbuf->packet_type = RTE_PTYPE_L4_NONFRAG; /* ENA's descriptor must repeat the header's DF bit */
     ip->hdr_checksum = 0;
     if (!device->sums_udp)
         return;

@@ -67,6 +67,8 @@ enum {
     HOST = 28
 };
 enum { DESCRIPTOR_META = 1 << 23, DESCRIPTOR_LAST = 1 << 27 };
+enum { META_DONT_FRAGMENT = 1 << 4, META_SUM_IP = 1 << 13 };
+enum { OFFLOAD_SUM_IP = 1, OFFLOAD_SUM_UDP_PARTIAL = 2 };
 
 struct command {
     uint16_t id;
@@ -173,6 +175,8 @@ static void model_describe(const struct model *model, unsigned feature, uint32_t
         words[1] = words[3] = QUEUE_DEPTH;
         words[6] = 128;           /* bytes of headers */
         words[7] = 8u << 16 | 8u; /* descriptors of a frame, each way */
+    } else if (feature == OFFLOADS && model->card->offers_checksums) {
+        words[0] = OFFLOAD_SUM_IP | OFFLOAD_SUM_UDP_PARTIAL;
     } else if (feature == RSS_TABLE) {
         words[0] = 16u << 16; /* 2^0 to 2^16 entries */
     } else if (feature == EVENTS) {
@@ -258,6 +262,18 @@ static void model_report(struct model *model)
     (void)eventfd_write(model->interrupt, 1);
 }
 
+/* A descriptor that asks for a checksum must repeat the DF bit of the IP header. */
+static void model_check_offload(struct model *model, const struct descriptor *frame)
+{
+    if (!(frame->meta & META_SUM_IP))
+        return;
+    const uint8_t *bytes = memory_at(frame->address[0], (uint16_t)frame->address[1]);
+    const struct rte_ipv4_hdr *ip = (const void *)(bytes + ETHER_BYTES);
+    bool has_bit = (rte_be_to_cpu_16(ip->fragment_offset) & RTE_IPV4_HDR_DF_FLAG) != 0;
+    model->card->wrong_df_bits += has_bit != ((frame->meta & META_DONT_FRAGMENT) != 0);
+    model->card->offloaded++;
+}
+
 /* Without references to arenas, a frame has one buffer. */
 static void model_send(struct model *model, struct send_queue *queue, uint16_t doorbell)
 {
@@ -266,6 +282,7 @@ static void model_send(struct model *model, struct send_queue *queue, uint16_t d
         if (frame->length & DESCRIPTOR_META)
             continue;
         LEAT_ASSERT(frame->length & DESCRIPTOR_LAST);
+        model_check_offload(model, frame);
         model->card->frames += (uint16_t)frame->length <= model->state.mtu_bytes + ETHER_BYTES;
         struct completion *completion = &queue->completions[queue->completed % QUEUE_DEPTH];
         completion->id = (uint16_t)(frame->meta >> 22);

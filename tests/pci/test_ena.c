@@ -86,6 +86,16 @@ static void the_card_sends_jumbo_frames_and_is_watched(void **state)
     assert_int_equal(counters->device_resets, 0);
 }
 
+static void an_offloaded_frame_has_the_df_bit_in_its_descriptor(void **state)
+{
+    (void)state;
+    first->offers_checksums = true;
+    open_port(true, false);
+    first->offers_checksums = false;
+    UNTIL(first->offloaded > 0);
+    assert_int_equal(first->wrong_df_bits, 0);
+}
+
 static void a_card_that_stops_sending_is_reset(void **state)
 {
     (void)state;
@@ -136,6 +146,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(the_card_sends_jumbo_frames_and_is_watched, close_port),
+        cmocka_unit_test_teardown(an_offloaded_frame_has_the_df_bit_in_its_descriptor, close_port),
         cmocka_unit_test_teardown(a_card_that_stops_sending_is_reset, close_port),
         cmocka_unit_test_teardown(a_card_without_keep_alives_is_reset, close_port),
         cmocka_unit_test_teardown(the_backup_replaces_a_hung_card_and_not_a_late_one, close_port),
