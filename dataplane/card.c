@@ -11,6 +11,24 @@
 #define CARD_TEXT_BYTES      32
 #define CARD_DIRECTORY_BYTES 256u
 #define CARD_CLASS_NETWORK   0x02u
+#define CARD_ICE_DEFAULT     "rx_low_latency=1"
+
+/* A driver refuses a key that it does not know, so a row covers only the cards of one driver. For
+ * example, 0x1889 is the E810's virtual function, which iavf drives. See docs/reference/cards.md.
+ */
+static const struct {
+    unsigned vendor, first_device, last_device;
+    const char *argument;
+} card_defaults[] = {
+    {0x8086, 0x124c, 0x124f, CARD_ICE_DEFAULT},
+    {0x8086, 0x151d, 0x151d, CARD_ICE_DEFAULT},
+    {0x8086, 0x1591, 0x1593, CARD_ICE_DEFAULT},
+    {0x8086, 0x1599, 0x159b, CARD_ICE_DEFAULT},
+    {0x8086, 0x1888, 0x1888, CARD_ICE_DEFAULT},
+    {0x8086, 0x188a, 0x189a, CARD_ICE_DEFAULT},
+    {0x8086, 0x579c, 0x579f, CARD_ICE_DEFAULT},
+    {0x1924, 0x0000, 0xffff, "perf_profile=low-latency"}, /* Solarflare */
+};
 
 /* The first line of a file; empty if it cannot be read. */
 static const char *card_read(const char *directory, const char *name, char text[CARD_TEXT_BYTES])
@@ -84,6 +102,32 @@ void card_look(const char *address, struct card *ret_card)
                                : CARD_IOMMU;
     else
         ret_card->access = strstr(ret_card->driver, "uio") ? CARD_PHYSICAL : CARD_KERNEL;
+}
+
+static bool card_has_key(const char *arguments, const char *argument)
+{
+    size_t key_bytes = strcspn(argument, "=");
+    for (const char *at = arguments; *at != 0; at += strcspn(at, ","), at += *at == ',') {
+        if (strcspn(at, "=,") == key_bytes && strncmp(at, argument, key_bytes) == 0)
+            return true;
+    }
+    return false;
+}
+
+void card_add_default(const char *address, char *arguments, size_t bytes)
+{
+    struct card card;
+    size_t used = strlen(arguments);
+    const char *comma = used > 0 && arguments[used - 1] != ',' ? "," : "";
+    card_look(address, &card);
+    for (size_t i = 0; i < sizeof(card_defaults) / sizeof(card_defaults[0]); i++) {
+        const char *argument = card_defaults[i].argument;
+        if (card.vendor == card_defaults[i].vendor &&
+            card.device >= card_defaults[i].first_device &&
+            card.device <= card_defaults[i].last_device && !card_has_key(arguments, argument) &&
+            used + strlen(comma) + strlen(argument) < bytes)
+            (void)snprintf(arguments + used, bytes - used, "%s%s", comma, argument);
+    }
 }
 
 uint64_t card_free_huge_mib(int numa_node)

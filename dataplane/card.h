@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What sysfs says about a PCI card and about huge pages. Private to dataplane/.
- * Threads: the one that opens ports. Tests: tests/pci.
+ * What sysfs says about a PCI card and about huge pages, and the card's default arguments. Private
+ * to dataplane/. Threads: the one that opens ports. Tests: tests/pci, tests/dataplane/test_card.c.
  */
 #ifndef LEAT_DATAPLANE_CARD_H
 #define LEAT_DATAPLANE_CARD_H
 
 #include <glob.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #define CARD_ANY_NODE        (-1)
@@ -30,6 +31,10 @@ struct card {
 };
 
 void card_look(const char *address, struct card *ret_card);
+
+/* Appends the card's low-latency setting to its driver's `arguments`, a buffer of `bytes`. Does
+ * nothing if the card has none, if the arguments have its key, or if it does not fit. */
+void card_add_default(const char *address, char *arguments, size_t bytes);
 
 /* The paths in the card's directory that match `pattern`. The caller calls globfree(). */
 void card_list(const char *address, const char *pattern, glob_t *ret_paths);

@@ -27,6 +27,7 @@
 #include <rte_mempool.h>
 
 #include "base/assert.h"
+#include "card.h"
 #include "leat/error.h"
 
 #define DEVICE_ARGUMENT_BYTES 640u
@@ -525,6 +526,8 @@ static int device_device(struct port_host *host, const struct leat_port_config *
         rc = device_arguments(host, config, device, program_fd, arguments, error, error_bytes);
     if (rc == 0 && config->arguments != NULL)
         rc = device_add_arguments(config->arguments, arguments, error, error_bytes);
+    if (rc == 0 && host->kind == LEAT_PORT_PCI)
+        card_add_default(device->interface, arguments, sizeof(arguments));
     if (rc == 0)
         rc = device_set_up(host, device, arguments, error, error_bytes);
     if (program_fd >= 0)

@@ -69,7 +69,7 @@ tokens.
 *gateway* and *netmask*: peers outside the node's subnet are reached through the gateway. The netmask may be a prefix length.++
 *vlan*: the 802.1Q id of every frame, 1 to 4094.++
 *backup*: a second interface, which takes over when the link is down. Not with af_xdp.++
-*arguments*: device arguments for DPDK's driver, as KEY=VALUE,KEY=VALUE.++
+*arguments*: device arguments for DPDK's driver, as KEY=VALUE,KEY=VALUE. Unless they have that key, an E810 also gets rx_low_latency=1, and a Solarflare card perf_profile=low-latency.++
 *zero_copy*: the card sends cleartext from the arenas, without a copy. Only with pci. The default is true.
 
 *storage*

@@ -8,6 +8,11 @@ foreach name : ['wire', 'net', 'doorbell']
     protocol: 'tap', env: dataplane_test_env)
 endforeach
 
+test('dataplane-card',
+  executable('test_dataplane_card', 'test_card.c', link_with: dataplane_host_lib,
+    include_directories: inc_dataplane_private, dependencies: [dataplane_pure_dep, cmocka_dep]),
+  protocol: 'tap', env: dataplane_test_env)
+
 test('dataplane-steer',
   executable('test_dataplane_steer', 'test_steer.c', files('../../dataplane/dpdk/port_steer.c'),
     include_directories: inc_dataplane_private, dependencies: [dataplane_pure_dep, dpdk_compile_dep, cmocka_dep]),
