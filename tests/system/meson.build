@@ -37,7 +37,8 @@ foreach folder, names : {
     'network': ['bad_links', 'cards', 'copies', 'namespaces', 'network', 'packets', 'udp'],
     'security': ['access', 'audit', 'cert', 'encryption', 'grants', 'hostile'],
     'storage': ['caches', 'disk', 'divergence', 'failure', 'lost_files', 'repair', 'sick_host', 'space', 'storage', 'tiering'],
-    'tools': ['bad_input', 'cli', 'cluster', 'demo', 'environment', 'health', 'json', 'metrics', 'setup', 'top', 'typed_input'],
+    'tools': ['bad_input', 'cli', 'cluster', 'demo', 'environment', 'health', 'json', 'metrics', 'setup', 'top', 'tuning',
+      'typed_input'],
     'topics': ['bank', 'bookmarks', 'compaction', 'consumers', 'groups', 'topic_rows', 'topics', 'txn', 'txn_links'],
   }
   foreach name : names
@@ -46,7 +47,7 @@ foreach folder, names : {
 endforeach
 foreach name, bound : {'bookmarks': 900, 'caches': 400, 'client_nodes': 600, 'tiering': 900, 'sparse': 400,
     'disk': 600, 'namespaces': 300, 'repair': 400, 'failure': 600, 'storage': 300, 'packets': 300,
-    'readers': 400, 'sick_host': 400, 'levels': 240,
+    'readers': 400, 'sick_host': 400, 'levels': 240, 'tuning': 200,
     'topics': 400, 'backup_history': 400, 'consumers': 400, 'json': 120, 'histories': 400, 'owners': 400, 'packing': 120, 'backup_verdicts': 400,
     'bad_input': 240, 'typed_input': 240, 'tail': 240, 'append': 240, 'logs': 400, 'cli': 240, 'hostile': 300,
     'demo': 300, 'access': 240, 'grants': 240, 'audit': 240, 'sessions': 240, 'clock': 240, 'environment': 240, 'limits': 240,

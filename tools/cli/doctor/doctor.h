@@ -7,12 +7,15 @@
  *   doctor_system.c    reads the kernel's files and clocks
  *   doctor_card.c   card and driver, IOMMU, huge pages, NUMA
  *   doctor_host.c   cores, governor, limits, io_uring, clock
+ *   doctor_latency.c  sibling threads, idle states, NUMA balancing, clock source
+ *   doctor_interrupts.c  the cores that the data disk interrupts
  *   doctor_disk.c   file systems, write cache, flush time
  *   doctor_at_rest.c  encryption of the data directory and swap
  *   doctor_peers.c  reachability and path MTU
  *   doctor_link_test.c  --link: MTU, loss, round trip and rate to another host
  *
- * One thread. Tests: tests/system/tools/test_setup.py, tests/system/network/test_cards.py.
+ * One thread. Tests: tests/system/tools/test_setup.py, tests/system/tools/test_tuning.py,
+ * tests/system/network/test_cards.py.
  */
 #ifndef LEAT_TOOLS_DOCTOR_H
 #define LEAT_TOOLS_DOCTOR_H
@@ -24,6 +27,8 @@
 #include "node/config.h"
 
 #define DOCTOR_TEXT_BYTES 512u
+#define DOCTOR_CPUS       "/sys/devices/system/cpu"
+#define DOCTOR_CORES_MAX  1024 /* as worker.lcores allows */
 
 enum doctor_verdict {
     DOCTOR_OK,
@@ -54,11 +59,16 @@ bool doctor_read(char text[DOCTOR_TEXT_BYTES], const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* The core that a worker is pinned to; -1: none. */
 int doctor_core(const struct leat_config *config, uint32_t worker);
+bool doctor_is_worker_core(const struct leat_config *config, int core);
+/* Does every worker spin on a core that it is pinned to? `config` may be NULL. */
+bool doctor_spins_pinned(const struct leat_config *config);
 /* Does a list such as "2-5,8" have this number? */
 bool doctor_list_has(const char *list, long number);
 
 void doctor_card(struct doctor *doctor);
 void doctor_host(struct doctor *doctor);
+void doctor_latency(struct doctor *doctor);
+void doctor_interrupts(struct doctor *doctor, const char *data_path);
 void doctor_pace(struct doctor *doctor);
 void doctor_disk(struct doctor *doctor);
 void doctor_at_rest(struct doctor *doctor, const char *data_path);

@@ -262,6 +262,7 @@ void doctor_disk(struct doctor *doctor)
     check_owner(doctor);
     check_write_cache(doctor, path);
     check_flush(doctor, path);
+    doctor_interrupts(doctor, path);
     check_arenas(doctor);
     doctor_at_rest(doctor, path);
 }

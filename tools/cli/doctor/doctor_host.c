@@ -11,7 +11,7 @@
 #include "doctor/doctor.h"
 #include "storage/disk.h"
 
-#define CPUS               "/sys/devices/system/cpu"
+#define CPUS               DOCTOR_CPUS
 #define OPEN_FILES_WANTED  16384u
 #define CLOCK_OFF_MOST_NS  100000000ull
 #define UNIT_LIMIT_COMMAND "systemctl edit leat  # and set %s; in a shell: ulimit %s"
@@ -21,6 +21,21 @@ int doctor_core(const struct leat_config *config, uint32_t worker)
     if (config->lcore_count != 0)
         return (int)config->lcores[worker];
     return worker == 0 ? config->lcore : -1;
+}
+
+bool doctor_is_worker_core(const struct leat_config *config, int core)
+{
+    for (uint32_t worker = 0; worker < config->worker_count; worker++) {
+        if (doctor_core(config, worker) == core)
+            return true;
+    }
+    return false;
+}
+
+bool doctor_spins_pinned(const struct leat_config *config)
+{
+    return config && config->idle == LEAT_IDLE_SPIN &&
+           doctor_core(config, config->worker_count - 1) >= 0;
 }
 
 static void check_isolation(struct doctor *doctor)
@@ -201,6 +216,7 @@ void doctor_host(struct doctor *doctor)
 {
     check_isolation(doctor);
     check_governor(doctor);
+    doctor_latency(doctor);
     doctor_pace(doctor);
     check_limits(doctor);
     check_io_uring(doctor);
