@@ -44,5 +44,11 @@ leat_gateway_tls_key: ""
 leat_gateway_users: []  # of {name, password, uid}; missing users are added, others are not changed
 
 leat_huge_pages: "{{ 512 if leat_net.kind == 'pci' else 0 }}"  # of 2 MiB
+leat_disable_numa_balancing: false
+# The next four need leat_cores. leat doctor says which of them a host needs.
+leat_interrupt_cores: []  # the cores that take interrupts, from the next boot on
+leat_offline_cores: []  # the sibling threads of leat_cores, to take them offline
+leat_disable_deep_idle: false  # no core enters a C-state that takes more than 10 us to leave
+leat_clock_source: ""  # such as tsc; empty: the kernel's choice
 leat_health_seconds: 600  # how long a play waits for a healthy cluster
 leat_move_timeout: 24h  # and for a new node's replicas

@@ -10,6 +10,12 @@
   changed_when: false
   check_mode: false
 
+- name: Refuse to disable or to interrupt a worker's core
+  ansible.builtin.assert:
+    that: (leat_offline_cores + leat_interrupt_cores) | map('int') | intersect(leat_cores | map('int')) | length == 0
+    fail_msg: leat_offline_cores and leat_interrupt_cores must not list any of leat_cores
+    quiet: true
+
 - name: Detect a container, whose kernel is not ours to tune
   ansible.builtin.command: systemd-detect-virt --container
   register: leat_container
@@ -17,7 +23,7 @@
   failed_when: false
   check_mode: false
 
-- name: Set socket buffers and huge pages
+- name: Set socket buffers, huge pages and NUMA balancing
   ansible.builtin.copy:
     dest: /etc/sysctl.d/60-leat.conf
     mode: "0644"
@@ -26,6 +32,9 @@
       net.core.wmem_max = 33554432
       {% if leat_huge_pages | int > 0 %}
       vm.nr_hugepages = {{ leat_huge_pages }}
+      {% endif %}
+      {% if leat_disable_numa_balancing | bool %}
+      kernel.numa_balancing = 0
       {% endif %}
   register: leat_sysctl
 
@@ -72,8 +81,17 @@
           {% for core in leat_cores %}
           w- /sys/devices/system/cpu/cpu{{ core }}/cpufreq/scaling_governor - - - - performance
           {% endfor %}
+          {% for core in leat_offline_cores %}
+          w- /sys/devices/system/cpu/cpu{{ core }}/online - - - - 0
+          {% endfor %}
+          {% if leat_disable_deep_idle | bool %}
+          w- /sys/devices/system/cpu/cpu*/power/pm_qos_resume_latency_us - - - - 10
+          {% endif %}
+          {% if leat_clock_source %}
+          w- /sys/devices/system/clocksource/clocksource0/current_clocksource - - - - {{ leat_clock_source }}
+          {% endif %}
       register: leat_governor
-    - name: Apply the governor
+    - name: Apply the governor and the other settings of the cores
       ansible.builtin.command: systemd-tmpfiles --create /etc/tmpfiles.d/leat-governor.conf
       when: leat_governor is changed
       changed_when: true
@@ -84,6 +102,10 @@
         content: |
           {% set cores = leat_cores | join(',') %}
           GRUB_CMDLINE_LINUX="$GRUB_CMDLINE_LINUX isolcpus={{ cores }} nohz_full={{ cores }} rcu_nocbs={{ cores }}"
+          {% if leat_interrupt_cores %}
+          {% set others = leat_interrupt_cores | join(',') %}
+          GRUB_CMDLINE_LINUX="$GRUB_CMDLINE_LINUX isolcpus=managed_irq,domain,{{ cores }} irqaffinity={{ others }}"
+          {% endif %}
       register: leat_grub
 
 - name: Update the boot loader; reboot this host afterwards # noqa: no-handler
