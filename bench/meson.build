@@ -29,3 +29,16 @@ bindings_c = executable('bindings_c', 'bindings_c.c', include_directories: inc_l
   link_with: libleat.get_shared_lib(), build_by_default: with_tests)
 micro_client = executable('micro_client', 'microbench/micro_client.c', include_directories: inc_leat,
   link_with: libleat.get_shared_lib(), build_by_default: with_tests)
+
+# The nodes are optimized as a whole, like leatd. The benchmark's own files are not, so that none of their instructions
+# is inlined into a node and counted. Two of them see private headers whose names collide with the node's.
+latency_wire = static_library('latency_wire', 'latency/wire.c', build_by_default: false,
+  include_directories: [inc_dataplane, inc_dataplane_private], dependencies: [base_dep, dpdk_compile_dep])
+latency_journal = static_library('latency_journal', 'latency/journal.c', build_by_default: false,
+  include_directories: [inc_storage, include_directories('../storage')], dependencies: base_dep)
+latency = executable('latency', 'latency/causes.c', 'latency/clock.c', 'latency/cluster.c',
+  'latency/count_append.c', 'latency/count_timers.c', 'latency/events.c', 'latency/floor.c', 'latency/leader_thread.c',
+  'latency/main.c', 'latency/profile.c', 'latency/report.c', 'latency/timing.c', 'latency/tracer.c', 'latency/users.c',
+  c_args: '-DLATENCY_LEAT="@0@"'.format(leat.full_path()), include_directories: [inc_leat, inc_service, inc_node_private],
+  link_with: [latency_wire, latency_journal, libleat.get_shared_lib(), libservice], dependencies: [node_dep, launch_dep],
+  link_args: optimizing_link, build_by_default: with_tests)
