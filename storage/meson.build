@@ -7,7 +7,7 @@ storage_sources = files(
   'write/batch.c', 'write/behind.c', 'write/entry.c', 'write/journal.c', 'write/log.c', 'write/pass.c', 'write/place.c',
   'write/positions.c',
   'segments/directory.c', 'segments/missing.c', 'segments/read.c', 'segments/repair.c', 'segments/segment.c',
-  'segments/drafts.c', 'segments/store.c',
+  'segments/descriptors.c', 'segments/drafts.c', 'segments/store.c',
   'recovery/genesis.c', 'recovery/identity.c', 'recovery/lock.c', 'recovery/flush_all.c', 'recovery/open.c', 'recovery/overlay.c', 'recovery/rebuild.c',
   'recovery/recover.c', 'recovery/tidy.c',
   'votes/votes.c', 'votes/witness.c',

@@ -50,6 +50,7 @@ struct storage_shared {
     _Atomic uint64_t pressing[LOG_WORDS]; /* the same: something waits for it */
     _Atomic uint64_t owed[LOG_WORDS];     /* both set: a segment has to be read, for who waits */
     _Atomic uint64_t done[LOG_WORDS];     /* helper sets, worker takes: its task is done */
+    _Atomic bool has_fd_tasks;            /* worker sets, helper takes: enum segment_fd_task */
     _Atomic uint32_t attention;           /* helper raises: something is done, or it fences */
     _Atomic int helper_errno;             /* helper writes after helper_what: fence */
     const char *helper_what;              /* helper writes */

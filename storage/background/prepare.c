@@ -254,6 +254,7 @@ enum leat_storage_step leat_storage_prepare_step(struct leat_storage *storage)
 {
     LEAT_ASSERT(storage);
     uint32_t reports = atomic_load_explicit(&storage->shared.report_tail, memory_order_relaxed);
+    segment_do_fd_tasks(storage); /* first: a trimmed file is closed before it is used again */
     helper_check(storage);
     if (reports != atomic_load_explicit(&storage->shared.report_tail, memory_order_relaxed))
         return LEAT_STORAGE_WORKED; /* WK4: the caller wakes the worker */

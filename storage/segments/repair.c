@@ -67,14 +67,8 @@ void leat_storage_repair_abandon(struct leat_storage *storage, uint32_t index)
 
 static void repair_close_old(struct leat_storage *storage, uint32_t index, uint64_t base_pos)
 {
-    for (unsigned i = 0; i < SEGMENT_FDS_MAX; i++) {
-        struct segment_fd *segment = &storage->segment_fds[i];
-        if (segment->fd < 0 || segment->log_index != index || segment->base_pos != base_pos)
-            continue;
-        LEAT_ASSERT(segment->users == 0); /* sealed: nothing is written there */
-        close(segment->fd);
-        segment->fd = -1;
-    }
+    bool is_in_use = segment_close_range(storage, index, base_pos, base_pos + 1);
+    LEAT_ASSERT(!is_in_use);                              /* sealed: nothing is written there */
     atomic_store(&storage->logs[index].helper.opened, 0); /* a cut may lead back into the new one */
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Segment files: descriptors, and what the worker knows of readiness. A segment is ready
+ * Segment files: what the worker knows of their readiness. A segment is ready
  * when all of its space is its own, reserved, written with zeros (ADR 0086) or that of a segment
  * which was trimmed since, and flushed, file first, then directory (background/prepare.c).
  */
@@ -8,9 +8,7 @@
 #include "segments.h"
 #include "store.h"
 
-#include <errno.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/crc.h"
@@ -27,91 +25,6 @@ struct helper_report missing_report(const struct leat_storage *storage, uint32_t
         .begin_pos = base_pos,
         .end_pos = base_pos + log->shape.segment_bytes,
     };
-}
-
-/* The least recently used that no request names, queued or in flight, makes room. NULL: requests
- * name all. The node's budget of descriptors counts on two for each log (node/config/open_files.c).
- */
-static struct segment_fd *segment_fd_oldest(struct leat_storage *storage)
-{
-    struct segment_fd *oldest = NULL;
-    uint64_t count = min_u64(SEGMENT_FDS_MAX, 2 * (uint64_t)storage->log_count + 2);
-    for (unsigned i = 0; i < count; i++) {
-        struct segment_fd *segment = &storage->segment_fds[i];
-        if (segment->fd < 0)
-            return segment;
-        if (segment->users == 0 && (!oldest || segment->used_at < oldest->used_at))
-            oldest = segment;
-    }
-    if (!oldest)
-        return NULL;
-    close(oldest->fd);
-    oldest->fd = -1;
-    return oldest;
-}
-
-static bool segment_fd_is(const struct segment_fd *segment, uint32_t index, uint64_t base_pos)
-{
-    return segment->fd >= 0 && segment->log_index == index && segment->base_pos == base_pos;
-}
-
-/* Which file it is, for the helper's look at whether it still has its name. False: another than it
- * was when it was last opened. */
-static bool segment_note_opened(struct log_helper *helper, uint64_t base_pos, int fd)
-{
-    struct stat st;
-    if (fstat(fd, &st) != 0)
-        return false;
-    if (atomic_load_explicit(&helper->opened, memory_order_relaxed) == base_pos + 1)
-        return atomic_load_explicit(&helper->opened_inode, memory_order_relaxed) == st.st_ino;
-    /* in this order for the helper, which reads them the other way round: check_active() */
-    atomic_store(&helper->opened, 0);
-    atomic_store(&helper->opened_inode, st.st_ino);
-    atomic_store(&helper->opened, base_pos + 1);
-    return true;
-}
-
-struct segment_fd *segment_for_write(struct leat_storage *storage, uint32_t index,
-                                     uint64_t base_pos)
-{
-    struct log *log = &storage->logs[index];
-    struct segment_fd *segment = &storage->segment_fds[log->segments.hint];
-
-    LEAT_ASSERT(base_pos % log->shape.segment_bytes == 0);
-    for (unsigned i = 0; i < SEGMENT_FDS_MAX && !segment_fd_is(segment, index, base_pos); i++)
-        segment = &storage->segment_fds[i];
-    if (!segment_fd_is(segment, index, base_pos)) {
-        segment = segment_fd_oldest(storage);
-        if (!segment) {
-            errno = EAGAIN;
-            return NULL;
-        }
-        segment->fd = segment_open_for_write(storage, log, base_pos);
-        if (segment->fd < 0)
-            return NULL;
-        if (!segment_note_opened(&log->helper, base_pos, segment->fd)) {
-            errno = ESTALE;
-            return NULL;
-        }
-        segment->base_pos = base_pos;
-        segment->log_index = index;
-    }
-    log->segments.hint = (unsigned)(segment - storage->segment_fds);
-    segment->used_at = ++storage->segment_uses;
-    return segment;
-}
-
-void segment_close_of(struct leat_storage *storage, uint32_t index)
-{
-    for (unsigned i = 0; i < SEGMENT_FDS_MAX; i++) {
-        struct segment_fd *segment = &storage->segment_fds[i];
-        if (segment->fd < 0 || segment->log_index != index)
-            continue;
-        LEAT_ASSERT(segment->users == 0);
-        close(segment->fd);
-        segment->fd = -1;
-    }
-    atomic_store(&storage->logs[index].helper.opened, 0);
 }
 
 void segment_hold_below(struct log *log, uint64_t end_pos)
@@ -133,32 +46,12 @@ void segment_pass_below(struct log *log, uint64_t end_pos)
 void segment_leave_below(struct leat_storage *storage, uint32_t index, uint64_t end_pos)
 {
     struct log *log = &storage->logs[index];
-    bool held = log->reads_flying > 0;
-    for (unsigned i = 0; i < SEGMENT_FDS_MAX; i++) {
-        struct segment_fd *segment = &storage->segment_fds[i];
-        if (segment->fd < 0 || segment->log_index != index || segment->base_pos >= end_pos)
-            continue;
-        if (segment->users > 0) {
-            held = true;
-            continue;
-        }
-        close(segment->fd);
-        segment->fd = -1;
-    }
-    if (held)
+    bool is_in_use = segment_close_range(storage, index, 0, end_pos);
+    if (is_in_use || log->reads_flying > 0)
         segment_hold_below(log, end_pos);
     /* release: pairs with prepare_leave() */
     atomic_store_explicit(&log->helper.unlink_below, end_pos, memory_order_release);
     helper_look_at(storage, index);
-}
-
-void segment_close_all(struct leat_storage *storage)
-{
-    for (unsigned i = 0; i < SEGMENT_FDS_MAX; i++) {
-        if (storage->segment_fds[i].fd >= 0)
-            close(storage->segment_fds[i].fd);
-        storage->segment_fds[i].fd = -1;
-    }
 }
 
 bool segment_ready_below(struct log *log, uint64_t end_pos)
@@ -194,6 +87,9 @@ void segment_want(struct leat_storage *storage, uint32_t index, uint64_t end_pos
     bool ahead = end_pos - base_pos > segment_bytes / 2;
     uint64_t want = base_pos + (1 + (ahead ? storage->config.segments_ahead : 0)) * segment_bytes;
     LEAT_ASSERT(storage->config.segments_ahead <= AHEAD_MAX);
+    if (ahead && log->segments.opened_ahead_pos != base_pos + segment_bytes &&
+        segment_ready_below(log, base_pos + 2 * segment_bytes))
+        segment_open_ahead(storage, index, base_pos + segment_bytes);
     if (want <= log->segments.want_ready)
         return;
     if (log->is_sparse &&

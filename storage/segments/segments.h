@@ -11,6 +11,21 @@
 struct log;
 struct read_request;
 
+/* descriptors.c */
+/* NULL with errno set: the file cannot be opened. */
+struct segment_fd *segment_for_write(struct leat_storage *storage, uint32_t index,
+                                     uint64_t base_pos);
+/* The segment is ready, and will be written soon. */
+void segment_open_ahead(struct leat_storage *storage, uint32_t index, uint64_t base_pos);
+/* Of the segments that begin in the range. True: a request still names one, which stays open. */
+bool segment_close_range(struct leat_storage *storage, uint32_t index, uint64_t begin_pos,
+                         uint64_t end_pos);
+void segment_close_of(struct leat_storage *storage, uint32_t index);
+/* The background thread has stopped. */
+void segment_close_all(struct leat_storage *storage);
+/* Background thread. */
+void segment_do_fd_tasks(struct leat_storage *storage);
+
 /* segment.c */
 /* Its index is there and whole: all of the segment was read through since it was sealed. */
 bool segment_index_holds(const struct leat_storage *storage, const struct log *log,
@@ -18,16 +33,11 @@ bool segment_index_holds(const struct leat_storage *storage, const struct log *l
 /* Describes a missing segment as damaged from its first byte to its last. */
 struct helper_report missing_report(const struct leat_storage *storage, uint32_t index,
                                     uint64_t base_pos);
-/* NULL with errno set: the file cannot be opened. */
-struct segment_fd *segment_for_write(struct leat_storage *storage, uint32_t index,
-                                     uint64_t base_pos);
-void segment_close_of(struct leat_storage *storage, uint32_t index);
 /* What lies below has left the log, durably: descriptors go, and the helper is told. */
 void segment_leave_below(struct leat_storage *storage, uint32_t index, uint64_t end_pos);
 /* Somebody has files below open: they will not be used again. */
 void segment_hold_below(struct log *log, uint64_t end_pos);
 void segment_pass_below(struct log *log, uint64_t end_pos);
-void segment_close_all(struct leat_storage *storage);
 /* Takes note of segments that the helper has made ready; true when all below end_pos are. */
 bool segment_ready_below(struct log *log, uint64_t end_pos);
 void segment_want(struct leat_storage *storage, uint32_t index, uint64_t end_pos);
