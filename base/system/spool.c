@@ -196,7 +196,8 @@ bool leat_spool_start(struct leat_spool *spool)
 {
     sigset_t all, before;
     pthread_attr_t attributes;
-    LEAT_ASSERT(!spool->has_thread);
+    LEAT_ASSERT(!spool->has_thread && spool->head == spool->tail);
+    memset(spool->ring, 0, sizeof(spool->ring)); /* no writer takes a page fault for a line */
     sigfillset(&all);
     pthread_attr_init(&attributes);
     (void)pthread_attr_setstacksize(&attributes, STACK_BYTES);

@@ -119,6 +119,7 @@ struct node_control {
     pthread_mutex_t socket_lock; /* for the socket's file: node_control_stop removes it */
     bool socket_ended;           /* the file is removed for good */
     bool socket_warned;          /* that the file cannot be created again */
+    uint32_t catalogue_rows;     /* of the last copy: about what the next one needs */
     uint64_t socket_checked_ns;
     uint64_t accept_again_ns; /* accept(2) had no descriptor: the listener rests until then */
     uint64_t limit_quiet_ns;  /* no warning about the limit of open files until then */

@@ -25,6 +25,7 @@
 #include "leat/error.h"
 #include "open_files.h"
 #include "status.h"
+#include "touch.h"
 
 int reply_send_to(const struct node_control *control, int socket, uint16_t kind,
                   const struct reply *reply)
@@ -270,6 +271,7 @@ static bool serve_logs(struct node_control *control, struct control_connection *
     connection->catalogue = calloc(1, sizeof(*connection->catalogue));
     if (!connection->catalogue)
         return reply_error(control, connection, LEAT_ENOMEM, "");
+    catalogue_touch(connection->catalogue, 0, control->catalogue_rows + STATUS_LOGS_PER_PASS);
     bool pushed = push_command(control, connection, NODE_COMMAND_CATALOGUE, request);
     if (connection->state == CONTROL_BUSY)
         return pushed;
@@ -528,6 +530,7 @@ static bool logs_done(struct node_control *control, struct control_connection *c
     connection->catalogue = NULL;
     if (reply.error == LEAT_OK) {
         control->catalogue_reads++;
+        control->catalogue_rows = catalogue->count;
         reply.descriptors[0] = control_memfd(tables, catalogue_has_labels(catalogue) ? 3 : 1);
         reply.descriptor_count = reply.descriptors[0] >= 0;
         reply.error = reply.descriptor_count ? LEAT_OK : LEAT_ENOMEM;

@@ -15,6 +15,7 @@
 #include "commands.h"
 #include "status.h"
 #include "base/compare.h"
+#include "touch.h"
 
 /* ---- gathering: control thread ---- */
 
@@ -35,39 +36,6 @@ void node_status_free(struct node_status *status)
     leat_pages_unmap(status, sizeof(*status));
 }
 
-static void touch_rows(void *table, size_t row_bytes, size_t first, size_t count)
-{
-    volatile uint8_t *bytes = table;
-    size_t end = least(first + count, (size_t)LEAT_LOGS_MAX) * row_bytes;
-    for (size_t at = first * row_bytes; at < end;
-         at += LEAT_BLOCK_BYTES - (uintptr_t)(bytes + at) % LEAT_BLOCK_BYTES)
-        bytes[at] = bytes[at];
-}
-
-/* This thread takes the page faults of the next slice, so that the worker does not. */
-static void status_touch(struct node_status *status)
-{
-    struct node_catalogue *catalogue = &status->catalogue;
-    size_t first = status->rows_copied;
-    if (!status->cluster)
-        touch_rows(status->logs, sizeof(status->logs[0]), status->log_count, STATUS_LOGS_PER_PASS);
-    if (first > 0 && first >= status->rows_total)
-        return;
-    size_t count = first == 0 ? STATUS_LOGS_PER_PASS : STATUS_ROWS_PER_PASS;
-    touch_rows(status, offsetof(struct node_status, logs), 0, 1);
-    touch_rows(catalogue->rows, sizeof(catalogue->rows[0]), first, count);
-    touch_rows(catalogue->placements, sizeof(catalogue->placements[0]), first, count);
-    touch_rows(catalogue->labels, sizeof(catalogue->labels[0]), first, count);
-    if (first < catalogue->title_count)
-        touch_rows(catalogue->titles, sizeof(catalogue->titles[0]), first, count);
-    if (status->cluster)
-        touch_rows(status->view, sizeof(status->view[0]), first, count);
-    if (status->asks_leaders) {
-        touch_rows(&status->asking, sizeof(status->asking), 0, 1);
-        touch_rows(status->led, sizeof(status->led[0]), first, count);
-    }
-}
-
 /* Worker 0 first, for what is of the node; then, of one log, only its own. */
 bool node_status_next(struct node_status *status, uint32_t worker_count, uint32_t *ret_worker)
 {
@@ -78,7 +46,7 @@ bool node_status_next(struct node_status *status, uint32_t worker_count, uint32_
         if (status->one)
             status->worker = status->worker <= home ? home : worker_count;
     }
-    if (!status->one && status->worker < worker_count)
+    if (status->worker < worker_count)
         status_touch(status);
     *ret_worker = status->worker;
     return status->worker < worker_count;
