@@ -70,6 +70,9 @@ storage:
   # How workers reach the disk: io_uring, threads or auto. Both ways are equally durable. auto uses
   # threads where io_uring is not available. [io_uring]
   io: auto
+  # A core for io_uring's submission thread (SQPOLL), so that the workers make no system call for
+  # their disks. The thread spins there. -1: the workers submit their own requests.
+  poll_lcore: -1
   # Journal writes in flight at one time: 1 to 4.
   writes_in_flight: 1
   # Segment files to prepare in advance: 1 to 8. [4]

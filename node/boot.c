@@ -199,6 +199,7 @@ static int boot_storage(struct node_worker *worker, char *error, unsigned error_
         .io = config->io == LEAT_IO_URING     ? LEAT_DISK_URING
               : config->io == LEAT_IO_THREADS ? LEAT_DISK_THREADS
                                               : LEAT_DISK_AUTO,
+        .polling = {config->poll_lcore >= 0, (uint32_t)config->poll_lcore},
         .writes_in_flight_max = config->writes_in_flight_max,
         .segments_ahead = config->segments_ahead,
         .is_paced = config->pace_ns != 0,

@@ -15,6 +15,8 @@
 #define NODE_DRAIN_NS    5000000000u
 #define NODE_TRANSFER_NS 50000000u
 #define NODE_POLL_NS     5000u /* without work, before it sleeps until its disk is done */
+#define NODE_LATE_NS     30000u /* longer than a write that needs no kernel thread */
+#define NODE_YIELD_NS    10000u /* between the yields for a late write */
 
 void node_wake_workers(const struct node *node)
 {
@@ -141,6 +143,19 @@ static bool lane_rests(struct node_lane *lane, unsigned work)
     if (!leat_storage_wait(worker->env.storage, rest_ns))
         leat_idle_sleep(&lane->idle); /* for others' disks, or a segment */
     return true;
+}
+
+/* A kernel thread completes a write that needs a flush, on the core of the disk's interrupt. Behind
+ * a worker that spins there, it would wait for the scheduler's next tick. */
+static void lane_yield_to_disk(struct node_lane *lane)
+{
+    const struct node_env *env = &lane->worker->env;
+    if (lane->idle.strategy != LEAT_IDLE_SPIN || env->now_ns < lane->yield_ns ||
+        env->config->poll_lcore >= 0 ||
+        leat_storage_oldest_write_ns(env->storage, env->now_ns) < NODE_LATE_NS)
+        return;
+    lane->yield_ns = env->now_ns + NODE_YIELD_NS;
+    sched_yield();
 }
 
 unsigned lane_step(struct node_lane *lane)

@@ -23,6 +23,7 @@ struct node_lane {
     struct leat_idle idle;
     struct node_sleep sleep;
     uint64_t restless_ns; /* it could rest since then; 0: it could not */
+    uint64_t yield_ns;    /* it does not yield for a late write again before */
     pthread_t thread;
     int phase; /* as this worker has taken it */
     uint64_t deadline_ns;

@@ -13,6 +13,7 @@
 
 #include <errno.h>
 #include <pthread.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -294,6 +295,19 @@ static int node_open_log(struct node *node)
         (void)snprintf(error, sizeof(error), "cannot start the log's thread: %s", strerror(errno));
     leat_stderr_say("leatd", error);
     return LEAT_ESYSTEM;
+}
+
+void leat_node_leave_lcores(const struct leat_config *config)
+{
+    cpu_set_t set;
+    if (config->idle != LEAT_IDLE_SPIN || sched_getaffinity(0, sizeof(set), &set) != 0)
+        return;
+    for (uint32_t i = 0; i <= config->worker_count; i++) {
+        int lcore = i < config->worker_count ? report_lcore(config, i) : config->poll_lcore;
+        if (lcore >= 0 && CPU_COUNT(&set) > 1)
+            CPU_CLR((unsigned)lcore, &set);
+    }
+    (void)sched_setaffinity(0, sizeof(set), &set);
 }
 
 static int node_open(struct node *node, const struct leat_config *config)

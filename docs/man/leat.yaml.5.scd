@@ -76,6 +76,7 @@ tokens.
 	*data_dir* (required): the data directory.++
 *journal*: the size of each worker's journal, 32MiB to 512MiB, fixed at format. A worker holds 1,024 logs for each 32MiB. Allow half a MiB for each busy log.++
 *io*: io_uring, threads, or auto, which uses threads where io_uring is not available. All are equally durable. The default is auto, and io_uring in the rack profile.++
+*poll_lcore*: a core on which io_uring's submission thread spins, so that workers make no system call for their disks. No worker may have it. The gain has not been measured. The default is -1, for no such thread.++
 *writes_in_flight*: concurrent journal writes, 1 to 4.++
 *segments_ahead*: segment files to prepare in advance, 1 to 8.++
 *zero_segments*: fill new segments with zeros. Use it only on a disk with spare bandwidth.++

@@ -76,6 +76,8 @@ static const struct config_key config_keys[] = {
      DEFAULTS(LEAT_JOURNAL_BYTES, LEAT_JOURNAL_BYTES)},
     {"storage", "io", CONFIG_CHOICE, false, FIELD(io), .choices = io_choices,
      DEFAULTS(LEAT_IO_AUTO, LEAT_IO_URING)},
+    {"storage", "poll_lcore", CONFIG_SIGNED, false, FIELD(poll_lcore), BOUNDS(-1, 1023),
+     DEFAULTS(UINT64_MAX, UINT64_MAX)},
     {"storage", "writes_in_flight", CONFIG_UNSIGNED, false, FIELD(writes_in_flight_max),
      BOUNDS(1, 4), DEFAULTS(1, 1)},
     {"storage", "segments_ahead", CONFIG_UNSIGNED, false, FIELD(segments_ahead),

@@ -194,6 +194,17 @@ static int check_workers(struct config_reader *reader)
     if (config->pace_ns != 0 && config->idle != LEAT_IDLE_BLOCK)
         return config_fail(reader, config_line(reader, "worker", "pace", 1),
                            "worker.pace is set, expected worker.idle: block with it");
+    line = config_line(reader, "storage", "poll_lcore", 1);
+    if (config->poll_lcore >= 0 && config->io == LEAT_IO_THREADS)
+        return config_fail(reader, line,
+                           "storage.poll_lcore is set, expected storage.io: io_uring with it");
+    bool is_taken = config->poll_lcore >= 0 && config->poll_lcore == config->lcore;
+    for (uint32_t i = 0; i < config->lcore_count; i++)
+        is_taken |= (int32_t)config->lcores[i] == config->poll_lcore;
+    if (is_taken)
+        return config_fail(reader, line,
+                           "storage.poll_lcore is %" PRId32 ", expected a core that no worker has",
+                           config->poll_lcore);
     return LEAT_OK;
 }
 

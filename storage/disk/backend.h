@@ -28,7 +28,7 @@ struct leat_disk {
     int wait_fd;
 };
 
-int disk_uring_open(struct leat_disk **ret_disk);
+int disk_uring_open(struct leat_disk_polling polling, struct leat_disk **ret_disk);
 int disk_threads_open(struct leat_disk **ret_disk);
 
 #endif

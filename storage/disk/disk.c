@@ -9,7 +9,12 @@
 
 int leat_disk_open(struct leat_disk **ret_disk)
 {
-    return disk_uring_open(ret_disk);
+    return disk_uring_open((struct leat_disk_polling){0}, ret_disk);
+}
+
+int leat_disk_open_polled(uint32_t core, struct leat_disk **ret_disk)
+{
+    return disk_uring_open((struct leat_disk_polling){true, core}, ret_disk);
 }
 
 int leat_disk_open_threads(struct leat_disk **ret_disk)

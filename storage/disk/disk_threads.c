@@ -60,14 +60,9 @@ struct pool {
     _Atomic uint32_t completed;
     struct leat_disk_done completions[LEAT_DISK_DEPTH];
     pthread_t threads[LEAT_DISK_DEPTH];
+    cpu_set_t
+        cores; /* of the thread that opened the pool; a worker that starts a thread is pinned */
 };
-
-static cpu_set_t program_cores; /* before any thread was pinned */
-
-__attribute__((constructor)) static void pool_remember_cores(void)
-{
-    (void)sched_getaffinity(0, sizeof(program_cores), &program_cores);
-}
 
 static struct pool *pool_of(struct leat_disk *disk)
 {
@@ -138,7 +133,7 @@ static void *pool_run(void *context)
     struct pool *pool = context;
     struct pool_request request;
     (void)pthread_setname_np(pthread_self(), "leat-disk");
-    (void)sched_setaffinity(0, sizeof(program_cores), &program_cores);
+    (void)sched_setaffinity(0, sizeof(pool->cores), &pool->cores);
     while (pool_take(pool, &request)) {
         ssize_t result =
             request.writes
@@ -259,6 +254,7 @@ int disk_threads_open(struct leat_disk **ret_disk)
     struct pool *pool = calloc(1, sizeof(*pool));
     if (!pool)
         return LEAT_ENOMEM;
+    (void)sched_getaffinity(0, sizeof(pool->cores), &pool->cores);
     pthread_mutex_init(&pool->lock, NULL);
     sem_init(&pool->doorbell, 0, 0);
     pool->disk = (struct leat_disk){&backend, eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};

@@ -6,6 +6,8 @@
  */
 #include <errno.h>
 #include <liburing.h>
+#include <pthread.h>
+#include <sched.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,16 +15,26 @@
 #include "base/assert.h"
 #include "leat/error.h"
 
+#define POLL_IDLE_MS 86400000u /* then the submission thread sleeps, and needs a system call */
+
 struct uring {
     struct leat_disk disk;
     struct io_uring ring;
     unsigned queued; /* not handed over yet */
     bool buffers_registered;
+    bool has_submitter;
+    pthread_t submitter;
+    cpu_set_t cores; /* of the thread that opened the ring */
 };
+
+/* Later rings share this one's submission thread. Rings are opened and closed by one thread. */
+static int polled_ring_fd = -1;
 
 static void uring_close(struct leat_disk *disk)
 {
     struct uring *uring = (struct uring *)disk;
+    if (uring->ring.ring_fd == polled_ring_fd)
+        polled_ring_fd = -1;
     io_uring_queue_exit(&uring->ring);
     free(uring);
 }
@@ -98,15 +110,34 @@ static void uring_read(struct leat_disk *disk, uint64_t tag, struct leat_disk_fi
     disk_aim(sqe, tag, file);
 }
 
+/* io_uring passes a write that may block to a thread of its own, as XFS makes it do whenever the
+ * file's time is due. That thread would start on the submitter's core, behind a worker that spins.
+ * The affinity belongs to the submitting thread, and registering the ring's descriptor makes the
+ * kernel set up that thread's state. A kernel before 5.18 may refuse. */
+__attribute__((noinline)) static void uring_place_threads(struct uring *uring)
+{
+    uring->has_submitter = true;
+    uring->submitter = pthread_self();
+    if (io_uring_register_ring_fd(&uring->ring) == 1)
+        (void)io_uring_unregister_ring_fd(&uring->ring);
+    if (CPU_COUNT(&uring->cores) > 0)
+        (void)io_uring_register_iowq_aff(&uring->ring, sizeof(uring->cores), &uring->cores);
+}
+
 static int uring_submit(struct leat_disk *disk)
 {
     struct uring *uring = (struct uring *)disk;
+    if (uring->queued > 0 &&
+        !(uring->has_submitter && pthread_equal(uring->submitter, pthread_self())))
+        uring_place_threads(uring);
     while (uring->queued > 0) {
         int rc = io_uring_submit(&uring->ring);
         if (rc == -EINTR || rc == -EAGAIN || rc == -EBUSY)
             return LEAT_OK; /* stays queued; the next call tries again */
         if (rc < 0)
             return rc;
+        if (uring->ring.flags & IORING_SETUP_SQPOLL) /* it counts what that thread has not taken */
+            rc = (int)uring->queued;
         LEAT_ASSERT((unsigned)rc <= uring->queued);
         uring->queued -= (unsigned)rc;
     }
@@ -156,7 +187,34 @@ static int uring_wait(struct leat_disk *disk, uint64_t longest_ns)
     return rc == -EINTR || rc == -ETIME ? 0 : rc;
 }
 
-int disk_uring_open(struct leat_disk **ret_disk)
+static int uring_init(struct io_uring *ring)
+{
+    int rc = io_uring_queue_init(LEAT_DISK_DEPTH, ring,
+                                 IORING_SETUP_COOP_TASKRUN | IORING_SETUP_TASKRUN_FLAG);
+    /* a kernel before 5.19: completions then come by interrupt */
+    return rc == -EINVAL ? io_uring_queue_init(LEAT_DISK_DEPTH, ring, 0) : rc;
+}
+
+static int uring_init_polled(struct io_uring *ring, uint32_t core)
+{
+    struct io_uring_params params = {.flags = IORING_SETUP_SQPOLL | IORING_SETUP_SQ_AFF,
+                                     .sq_thread_cpu = core,
+                                     .sq_thread_idle = POLL_IDLE_MS};
+    if (polled_ring_fd >= 0) {
+        params.flags |= IORING_SETUP_ATTACH_WQ;
+        params.wq_fd = (unsigned)polled_ring_fd;
+    }
+    int rc = io_uring_queue_init_params(LEAT_DISK_DEPTH, ring, &params);
+    if (rc == 0 && !(params.features & IORING_FEAT_SQPOLL_NONFIXED)) {
+        io_uring_queue_exit(ring); /* segments are not registered files */
+        return -ENOSYS;
+    }
+    if (rc == 0 && polled_ring_fd < 0)
+        polled_ring_fd = ring->ring_fd;
+    return rc;
+}
+
+int disk_uring_open(struct leat_disk_polling polling, struct leat_disk **ret_disk)
 {
     static const struct disk_backend backend = {
         .close = uring_close,
@@ -172,10 +230,9 @@ int disk_uring_open(struct leat_disk **ret_disk)
     struct uring *uring = calloc(1, sizeof(*uring));
     if (!uring)
         return LEAT_ENOMEM;
-    int rc = io_uring_queue_init(LEAT_DISK_DEPTH, &uring->ring,
-                                 IORING_SETUP_COOP_TASKRUN | IORING_SETUP_TASKRUN_FLAG);
-    if (rc == -EINVAL) /* a kernel before 5.19: completions then come by interrupt */
-        rc = io_uring_queue_init(LEAT_DISK_DEPTH, &uring->ring, 0);
+    (void)sched_getaffinity(0, sizeof(uring->cores), &uring->cores);
+    int rc =
+        polling.is_on ? uring_init_polled(&uring->ring, polling.core) : uring_init(&uring->ring);
     if (rc == 0 && !(uring->ring.features & IORING_FEAT_RW_CUR_POS)) {
         io_uring_queue_exit(&uring->ring); /* a kernel before 5.6 has no IORING_OP_WRITE */
         rc = -ENOSYS;

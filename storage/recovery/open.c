@@ -120,8 +120,15 @@ static int open_files(struct leat_storage *storage, struct refusal refusal)
     }
     int table[SLOT_COUNT] = {storage->lock_fd, storage->journal_fd, storage->votes_fd};
     storage->disk_choice.io = storage->config.io;
+    storage->disk_choice.polling = storage->config.polling;
     if (leat_disk_choose(&storage->disk_choice, table, SLOT_COUNT, &storage->disk) == LEAT_OK)
         return LEAT_OK;
+    if (storage->config.polling.is_on)
+        return leat_refuse(
+            refusal.error, refusal.bytes, LEAT_ESYSTEM,
+            "cannot start io_uring's submission thread on core %u: %s: it needs Linux 5.11 and a "
+            "core that this process may use; change or remove storage.poll_lcore",
+            storage->config.polling.core, strerror(errno));
     if (storage->disk_choice.io == LEAT_DISK_THREADS)
         return leat_refuse(refusal.error, refusal.bytes, LEAT_ESYSTEM,
                            "cannot set up the disk's threads: %s", strerror(errno));

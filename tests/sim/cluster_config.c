@@ -55,6 +55,7 @@ void cluster_configure(struct sim_node *node, unsigned number)
     config->idle = draw_blocks() ? LEAT_IDLE_BLOCK : draw.yields ? LEAT_IDLE_YIELD : LEAT_IDLE_SPIN;
     config->pace_ns = draw_blocks() ? draw.pace_us * SIM_US : 0;
     config->lcore = -1;
+    config->poll_lcore = -1;
     config->writes_in_flight_max = (uint32_t)draw.writes_in_flight;
     config->idle_after_ns = (draw.idle_after_ms ? draw.idle_after_ms : 10000) * SIM_MS;
     config->journal_bytes = draw_journal_bytes();

@@ -36,7 +36,7 @@ ssize_t __wrap_pwritev64v2(int fd, const struct iovec *bytes, int count, off_t o
     sched_getaffinity(0, sizeof(cores), &cores);
     pthread_sigmask(SIG_BLOCK, NULL, &blocked);
     LEAT_ASSERT(flags == RWF_DSYNC);
-    LEAT_ASSERT(CPU_EQUAL(&cores, &all_cores)); /* main() has pinned the caller */
+    LEAT_ASSERT(CPU_EQUAL(&cores, &all_cores)); /* set_up() has pinned the caller */
     LEAT_ASSERT(sigismember(&blocked, SIGTERM) && sigismember(&blocked, SIGXFSZ));
     if (bytes->iov_base == &hangs) {
         sem_post(&hanging);
@@ -64,7 +64,13 @@ static int set_up(void **state)
     (void)state;
     has_no_threads = false;
     file = (struct leat_disk_file){memfd_create("disk", 0), LEAT_DISK_NO_SLOT};
-    return leat_disk_open_threads(&disk);
+    cpu_set_t one;
+    CPU_ZERO(&one);
+    CPU_SET((unsigned)sched_getcpu(), &one);
+    sched_setaffinity(0, sizeof(all_cores), &all_cores);
+    int rc = leat_disk_open_threads(&disk);
+    sched_setaffinity(0, sizeof(one), &one); /* as a worker is pinned after its start */
+    return rc;
 }
 
 static int tear_down(void **state)
@@ -182,11 +188,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(one_thread_is_enough, set_up, tear_down),
         cmocka_unit_test_setup_teardown(close_holds_the_lock_until_the_last_write, set_up,
                                         tear_down)};
-    cpu_set_t one;
-    CPU_ZERO(&one);
-    CPU_SET((unsigned)sched_getcpu(), &one);
     sched_getaffinity(0, sizeof(all_cores), &all_cores);
-    sched_setaffinity(0, sizeof(one), &one);
     sem_init(&hanging, 0, 0);
     sem_init(&released, 0, 0);
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -165,6 +165,7 @@ static int run(const struct leat_config *config)
      * default, glibc moves them to the heap after the first free(), and calloc() clears them. */
     mallopt(M_MMAP_THRESHOLD, 512 << 10);
     mallopt(M_TRIM_THRESHOLD, 2 << 20);
+    leat_node_leave_lcores(config);
     leat_stderr_start();
     warn_of_root(config);
     int rc = start_beside(config) ? leat_node_run(config) : LEAT_ESYSTEM;

@@ -77,6 +77,7 @@ struct leat_config {
     uint64_t pace_ns;     /* the least time between two looks at the clients' rings; 0: none */
     uint64_t trace_bytes; /* of events for each worker (base/local/trace.h); 0: off */
     enum leat_config_io io;
+    int32_t poll_lcore; /* of io_uring's submission thread; -1: the workers submit */
     uint32_t writes_in_flight_max;
     uint32_t segments_ahead;
     bool zero_segments;

@@ -76,6 +76,10 @@ struct leat_recovery {
 int leat_node_recover(const struct leat_config *config, const struct leat_recovery *recovery,
                       char *error, unsigned error_bytes);
 
+/* Takes the calling thread off the cores of workers that spin, if it has another. Call it before
+ * any thread is started. All then inherit that, and none waits behind such a worker. */
+void leat_node_leave_lcores(const struct leat_config *config);
+
 /* Opens, recovers, serves until SIGTERM or SIGINT (or SIGHUP without a log file), hands leadership
  * over, drains, stops clean. Returns 0 after a clean stop; LEAT_EFENCED after a failed write; else
  * the error that kept it from starting, explained on the log. LEAT_NODE_RESTART after a clean stop:

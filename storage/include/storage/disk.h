@@ -35,16 +35,24 @@ struct leat_disk_done {
 
 enum leat_disk_io { LEAT_DISK_AUTO, LEAT_DISK_URING, LEAT_DISK_THREADS };
 
+/* A kernel thread on `core` takes the requests, so that submitting them is no system call. */
+struct leat_disk_polling {
+    bool is_on;
+    uint32_t core;
+};
+
 struct leat_disk_choice {
     enum leat_disk_io io;
+    struct leat_disk_polling polling; /* needs io_uring, whatever `io` says */
     int uring_errno; /* why LEAT_DISK_AUTO fell back to threads; 0: it did not */
 };
 
 /* On io_uring, and on threads. Return 0, or an error with errno set. */
 int leat_disk_open(struct leat_disk **ret_disk);
 int leat_disk_open_threads(struct leat_disk **ret_disk);
+int leat_disk_open_polled(uint32_t core, struct leat_disk **ret_disk);
 
-/* Calls one of those two, and registers `count` files. LEAT_DISK_AUTO uses threads if io_uring
+/* Calls one of those three, and registers `count` files. LEAT_DISK_AUTO uses threads if io_uring
  * fails. Afterwards `choice` names what was tried last. */
 int leat_disk_choose(struct leat_disk_choice *choice, const int *fds, unsigned count,
                      struct leat_disk **ret_disk);

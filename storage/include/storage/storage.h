@@ -87,6 +87,7 @@ struct leat_storage_config {
     uint32_t worker;
     uint32_t worker_count;
     enum leat_disk_io io;
+    struct leat_disk_polling polling;
     uint32_t writes_in_flight_max; /* journal records at once; 0: the default */
     /* Committed bytes of a log that wait in the smallest journal before they go in place, and more
      * in a larger one; whole blocks, at most LEAT_PLACE_BYTES_MAX; 0: that. */
