@@ -94,6 +94,7 @@ enum client_identity { CLIENT_ID_GOOD, CLIENT_ID_SPENT, CLIENT_ID_FRESH };
 /* Of a node whose workers sleep (base/local/ring.h). */
 struct client_doorbells {
     bool are_open;
+    bool worker_sleeps; /* they are open, and the worker needs its own rung */
     int worker_fd;
     int own_fd;
     uint64_t worker_ticket; /* the last one that was rung */
@@ -304,16 +305,18 @@ struct client_pace {
     bool keeps_linger;             /* else a client_await() for results alone ends it */
 };
 void client_pause(struct client_pace *pace);
+/* The same without the sleep. False: its time has come. */
+bool client_spin(struct client_pace *pace);
 
 /* ---- sleep.c ---- */
 
-/* After the ring's tail was stored, if the doorbells are open. It ends a burst. */
+/* After the ring's tail was stored, if the worker sleeps. It ends a burst. */
 void client_ring_doorbell(struct client_rings *rings, bool durable);
 static inline void client_ring_publish(struct client_rings *rings, uint64_t tail, bool durable)
 {
     rings->tail = tail;
     __atomic_store_n(&rings->shared->tail.value, tail, __ATOMIC_RELEASE); /* the records first */
-    if (rings->doorbells.are_open)
+    if (rings->doorbells.worker_sleeps)
         client_ring_doorbell(rings, durable);
 }
 /* client_ring_publish() of a durable append under load, which may begin or continue a burst. */

@@ -209,8 +209,8 @@ static int command_run(struct node_worker *worker, struct node_command *command)
         return worker->env.draining ? LEAT_ECLOSED
                                     : clients_attach(&worker->clients, command->rings);
     case NODE_COMMAND_DETACH:
-        if (worker->env.waitset) /* WK3: after the pass, this client can no longer be woken */
-            doorbells_wake_clients(&worker->clients);
+        /* WK3: after the pass, this client can no longer be woken */
+        doorbells_wake_clients(&worker->clients);
         return clients_detach(&worker->clients, command);
     case NODE_COMMAND_STATUS:
         node_status_fill(worker, command->status);

@@ -168,6 +168,8 @@ unsigned lane_step(struct node_lane *lane)
         node_wake_workers(node);
         return work;
     }
+    doorbells_wake_clients(&worker->clients);
+    lane_yield_to_disk(lane);
     if (worker->env.number == 0)
         node_advance_phase(node);
     lane_follow_phase(lane);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The pass: everything a worker does, in one order, on one screen (node_pass at the end). Packets
- * go out before completions and before the disk, whose submission costs the core ten times what a
- * packet does; acknowledgements depend on completions only, so this is safe (CM1).
+ * The pass: everything a worker does, in one order, on one screen (node_pass at the end). What
+ * somebody waits for comes first. Packets go out before the disk's requests, whose submission costs
+ * the core ten times what a packet does; acknowledgements depend on completions only, so this is
+ * safe (CM1). docs/internals/scheduling.md has the order and its reasons.
  */
 #include <stdarg.h>
 #include <stdio.h>
@@ -12,11 +13,16 @@
 #include "fitness.h"
 #include "rounds.h"
 #include "seal.h"
+#include "storage/blocks.h"
 #include "worker.h"
 #include "gap_repair.h"
 
 #define PASS_EVENTS_MAX 256u
 #define PASS_WAIT_NS    1000000000u
+#define PASS_EARLY_BYTES                                                                           \
+    LEAT_TABLE_SIZE(4096u, 256u) /* a longer commit is applied after the sends */
+#define CHORE_LOGS_MIN   LEAT_TABLE_SIZE(2u, 1u)
+#define CHORE_NS_PER_LOG 2048u
 
 void node_fatal(struct node_worker *worker, int error, const char *format, ...)
 {
@@ -31,6 +37,35 @@ void node_fatal(struct node_worker *worker, int error, const char *format, ...)
     worker->fatal = error;
 }
 
+/* ---- commits ---- */
+
+static void pass_apply_log(struct node_worker *worker, struct node_log *log)
+{
+    if (log_apply_commits(worker, log) != LEAT_OK)
+        node_fatal(worker, LEAT_ECORRUPT,
+                   "log %u: this replica differs from the log at position %lu", log->id,
+                   (unsigned long)log->applied.position);
+}
+
+/* Not for log 0, whose frames change the tables that a burst of packets is using. With many busy
+ * logs, one visit of the clients serves all commits. */
+void pass_commit(struct node_worker *worker, struct node_log *log)
+{
+    const struct leat_core *core = &log->core;
+    if (log->id == 0 || worker->logs.active_count > HOLD_FEW_LOGS || !leat_core_commit(&log->core))
+        return;
+    uint64_t told_pos = max_u64(log->applied.position, log->completed.position);
+    if (core->commit_r > told_pos + PASS_EARLY_BYTES ||
+        core->commit_d > log->applied.position + PASS_EARLY_BYTES)
+        return;
+    trace_point(worker, LEAT_TRACE_DURABLE);
+    trace_point(worker, LEAT_TRACE_COMMIT_R);
+    trace_point(worker, LEAT_TRACE_COMMIT_D);
+    pass_apply_log(worker, log);
+    if (!worker->fatal)
+        clients_tell(&worker->clients);
+}
+
 /* ---- disk completions ---- */
 
 static void pass_step(struct node_log *log, enum leat_input_kind kind, uint64_t sequence)
@@ -40,12 +75,14 @@ static void pass_step(struct node_log *log, enum leat_input_kind kind, uint64_t 
 }
 
 /* A leader whose disk is the first sleeps on, until the acknowledgement that commits. */
-static void pass_written(struct node_log *log, uint64_t sequence)
+static void pass_written(struct node_worker *worker, struct node_log *log, uint64_t sequence)
 {
     worker_catch_up(log);
     pass_step(log, LEAT_INPUT_PERSISTED, sequence);
-    if (!leat_core_awaits_followers(&log->core))
-        worker_wake(log);
+    if (leat_core_awaits_followers(&log->core))
+        return;
+    worker_wake(log);
+    pass_commit(worker, log);
 }
 
 /* Of a log that comes or goes. */
@@ -88,7 +125,7 @@ static unsigned pass_storage(struct node_worker *worker)
             continue;
         }
         if (events[i].kind == LEAT_STORAGE_WRITTEN) {
-            pass_written(log, events[i].sequence);
+            pass_written(worker, log, events[i].sequence);
             continue;
         }
         worker_wake(log);
@@ -167,8 +204,8 @@ static void pass_role_changed(struct node_log *log, const struct leat_core_effec
                 core->amnesiac ? ", amnesiac" : "", core->damaged ? ", damaged" : "");
 }
 
-/* Only what somebody waits for goes to disk at once. */
-static void pass_write(struct node_log *log, const struct leat_core_effects *effects)
+/* Only what somebody waits for goes to disk at once. True: there is such a write. */
+static bool pass_write(struct node_log *log, const struct leat_core_effects *effects)
 {
     struct leat_storage *storage = log->env->storage;
     bool wanted = log->durable_wanted > log->write_asked || log->core.installing;
@@ -187,6 +224,7 @@ static void pass_write(struct node_log *log, const struct leat_core_effects *eff
     } else if (wanted || log->core.write_count == LEAT_CORE_WRITES_MAX) {
         leat_storage_hurry(storage); /* the core asks for no more until some is done */
     }
+    return wanted;
 }
 
 static void pass_cut(struct node_worker *worker, struct node_log *log,
@@ -244,11 +282,18 @@ static void pass_effects(struct node_worker *worker, struct node_log *log,
                     log->id, (unsigned long)log->core.commit_d);
     if (effects->vote)
         pass_vote(log, effects);
-    pass_write(log, effects);
+}
+
+/* Returns the work done. */
+static unsigned pass_send(struct node_log *log, const struct leat_core_effects *effects)
+{
     for (uint32_t i = 0; i < effects->message_count; i++)
         log_send_message(log, &effects->messages[i]);
-    if (effects->append_term || log->pages.owes_term)
-        log_append_term(log);
+    unsigned work = log_send_burst(log);
+    if (effects->message_count > 0 && log->core.role == LEAT_FOLLOWER &&
+        peers_flush_early(log->peers))
+        peers_flush(log->peers);
+    return work;
 }
 
 /* A disk that is full, or has room again, is said when it has been so for a moment. */
@@ -308,8 +353,11 @@ static void pass_expire(struct node_worker *worker, struct node_log *log)
 
 /* ---- the pass ---- */
 
-static void pass_log(struct node_worker *worker, struct node_log *log, unsigned *work)
+/* `is_for_disk`: the pass has only brought bytes that wait for this disk. Their write then comes
+ * before their acknowledgement. Returns the work done. */
+static unsigned pass_log(struct node_worker *worker, struct node_log *log, bool is_for_disk)
 {
+    const struct leat_core_effects *effects = &worker->effects;
     pass_expire(worker, log);
     slow_disk_watch(log);
     retention_tick(log);
@@ -323,10 +371,18 @@ static void pass_log(struct node_worker *worker, struct node_log *log, unsigned 
     leat_core_hold(&log->core, log_hold_ns(log));
     leat_core_be_patient(&log->core, absence_patience_ns(log));
     leat_core_poll(&log->core, worker->env.now_ns, &worker->effects);
-    pass_effects(worker, log, &worker->effects);
+    pass_effects(worker, log, effects);
+    bool writes_first = is_for_disk && log->core.role == LEAT_FOLLOWER;
+    if (writes_first && pass_write(log, effects))
+        leat_storage_submit(worker->env.storage, worker->env.now_ns);
+    unsigned work = pass_send(log, effects);
+    if (!writes_first)
+        (void)pass_write(log, effects);
+    if (effects->append_term || log->pages.owes_term)
+        log_append_term(log);
     if (log->group.changes && log->core.role == LEAT_LEADER)
         log_reconfigure(log);
-    *work += log_send_burst(log);
+    return work;
 }
 
 /* Whose turn it is to send first. As long as the port takes all that is always the same one. */
@@ -374,7 +430,12 @@ static void pass_begin(struct node_worker *worker)
     uint64_t before_ns = worker->env.now_ns;
     worker->env.now_ns = leat_clock_monotonic_ns();
     uint64_t wall_ns = leat_clock_realtime_ns();
+    worker->clients.move = false;
+    worker->logs.chore_logs = (uint32_t)min_u64(
+        CHORE_LOGS_MIN + (worker->env.now_ns - before_ns) / CHORE_NS_PER_LOG, NODE_STEP_LOGS);
     if (worker->env.now_ns >= worker->peers.probe_due_ns) {
+        if (worker->logs.chore_logs < NODE_STEP_LOGS)
+            worker->logs.chore_logs = 0;
         links_probe(&worker->logs, wall_ns);
         expulsion_follow(worker);
         clients_pulse(&worker->clients);
@@ -403,8 +464,38 @@ static unsigned pass_measure_room(struct node_worker *worker)
     return work;
 }
 
+/* LG6. The kinds take turns. Only a pass that has the full allowance does more than one of them. */
+__attribute__((noinline)) static void pass_chores(struct node_worker *worker)
+{
+    struct log_table *logs = &worker->logs;
+    const struct {
+        const uint64_t *due_ns;
+        void (*step)(struct log_table *logs);
+    } chores[] = {{&logs->walks.due_ns, walks_step},
+                  {&logs->pages.due_ns, pages_tick},
+                  {&logs->due_next_ns, worker_wake_due}};
+    const unsigned count = sizeof(chores) / sizeof(chores[0]);
+    for (unsigned i = 0; i < count && logs->chore_logs > 0; i++) {
+        worker->chore_turn = (worker->chore_turn + 1) % count;
+        if (worker->env.now_ns < *chores[worker->chore_turn].due_ns)
+            continue;
+        chores[worker->chore_turn].step(logs);
+        if (logs->chore_logs < NODE_STEP_LOGS)
+            return;
+    }
+}
+
+/* A pass with work leaves its timers to the next one, unless they have commands to end. */
+static bool pass_defers_timers(struct node_worker *worker, unsigned work)
+{
+    worker->owes_timers =
+        work > 0 && !worker->owes_timers && !worker->env.draining && !worker->env.is_expelled;
+    return worker->owes_timers;
+}
+
 static void pass_timers(struct node_worker *worker)
 {
+    const struct log_table *logs = &worker->logs;
     peers_tick(&worker->logs);
     if (worker->requests.admin && worker->env.now_ns >= worker->requests.admin->plan_due_ns)
         cluster_plan(&worker->requests);
@@ -415,36 +506,37 @@ static void pass_timers(struct node_worker *worker)
     if (worker->deletion || worker->cache_deletion)
         life_tick(worker);
     repair_tick(&worker->logs);
-    if (worker->env.now_ns >= worker->logs.walks.due_ns)
-        walks_step(&worker->logs);
-    if (worker->env.now_ns >= worker->logs.pages.due_ns)
-        pages_tick(&worker->logs);
     if (worker->env.now_ns >= worker->clients.reassembly.due_ns)
         reassembly_expire(&worker->clients.reassembly, &worker->env);
-    worker_wake_due(&worker->logs);
+    if (worker->env.now_ns >=
+        min_u64(min_u64(logs->walks.due_ns, logs->pages.due_ns), logs->due_next_ns))
+        pass_chores(worker);
 }
 
-static void pass_logs(struct node_worker *worker, unsigned *work)
+/* `has_only_received`: no write has completed in this pass, and no client has given it work. */
+static unsigned pass_logs(struct node_worker *worker, bool has_only_received)
 {
     uint32_t first = pass_first(worker);
+    unsigned work = 0;
     worker->peers.collects_items = worker->logs.active_count > 1;
+    /* The writes of several logs share a journal record, so they are submitted together. */
+    bool is_for_disk =
+        has_only_received && !worker->peers.collects_items && !worker_awaits_memory(&worker->env);
     for (uint32_t i = first; i < worker->logs.active_count; i++)
-        pass_log(worker, worker->logs.active[i], work);
+        work += pass_log(worker, worker->logs.active[i], is_for_disk);
     for (uint32_t i = 0; i < first && i < worker->logs.active_count; i++)
-        pass_log(worker, worker->logs.active[i], work);
+        work += pass_log(worker, worker->logs.active[i], is_for_disk);
     if (worker->peers.collects_items)
         items_flush(&worker->peers);
+    return work;
 }
 
 static void pass_apply(struct node_worker *worker)
 {
-    for (uint32_t i = 0; i < worker->logs.active_count; i++) {
-        struct node_log *log = worker->logs.active[i];
-        if (log_apply_commits(worker, log) != LEAT_OK)
-            node_fatal(worker, LEAT_ECORRUPT,
-                       "log %u: this replica differs from the log at position %lu", log->id,
-                       (unsigned long)log->applied.position);
-    }
+    trace_point(worker, LEAT_TRACE_COMMIT_R);
+    trace_point(worker, LEAT_TRACE_COMMIT_D);
+    for (uint32_t i = 0; i < worker->logs.active_count; i++)
+        pass_apply_log(worker, worker->logs.active[i]);
 }
 
 __attribute__((noinline)) static void pass_end_sealed(struct node_worker *worker)
@@ -457,37 +549,31 @@ __attribute__((noinline)) static void pass_end_sealed(struct node_worker *worker
 
 unsigned node_pass(struct node_worker *worker)
 {
-    unsigned work = 0;
     pass_begin(worker);
-
-    work += pass_storage(worker);
+    unsigned work = pass_storage(worker);
     if (worker->fatal)
         return 1;
     trace_point(worker, LEAT_TRACE_DURABLE);
     slow_disk_look(&worker->logs);
-    if (!worker->env.closing)
-        work += pass_receive(worker);
+    unsigned received = worker->env.closing ? 0 : pass_receive(worker);
     trace_point(worker, LEAT_TRACE_RECEIVED);
     work += pass_measure_room(worker);
     if (worker->env.config->worker_count > 1)
         work += handover_poll(&worker->clients) + notes_poll(&worker->txns);
     work += clients_poll(&worker->clients);
     trace_point(worker, LEAT_TRACE_SEALED);
-    pass_timers(worker);
+    if (!pass_defers_timers(worker, work + received))
+        pass_timers(worker);
     if (worker->logs.fetch.count > 0)
         work += fetch_serve_tick(&worker->logs);
     if (worker->cuts.is_busy)
         work += cuts_tick(&worker->cuts);
     if (worker->logs.active_count > 0)
-        pass_logs(worker, &work);
+        work += pass_logs(worker, work == 0);
     if (worker->env.now_ns >= worker->peers.transport.due_ns)
         transport_tick(&worker->peers, true, log_send_rebuild, &worker->logs);
     trace_point(worker, LEAT_TRACE_SENT);
-    if (worker->peers.sealer)
-        seal_flush(&worker->peers);
-    leat_port_flush(worker->env.port);
-    trace_point(worker, LEAT_TRACE_COMMIT_R);
-    trace_point(worker, LEAT_TRACE_COMMIT_D);
+    peers_flush(&worker->peers);
     pass_apply(worker);
     if (worker->fatal)
         return 1;
@@ -502,6 +588,7 @@ unsigned node_pass(struct node_worker *worker)
     }
     if (worker->peers.sealer)
         pass_end_sealed(worker);
+    work += received;
     worker->passes++;
     worker->busy_passes += work > 0;
     return work;

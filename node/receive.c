@@ -38,6 +38,8 @@ pass_step_message(struct node_worker *worker, struct node_log *log,
     if (!carries) {
         if (message->kind == LEAT_MESSAGE_RECONCILE_REPLY && log->core.reconciled)
             history_reconciled(log);
+        if (message->kind == LEAT_MESSAGE_APPEND_ACK)
+            pass_commit(worker, log);
         return;
     }
     if (leat_core_admits(&log->core, message))
@@ -135,7 +137,13 @@ static void pass_take_of_log(struct node_worker *worker, const struct leat_packe
                                          view->header->log_id, view->header->log_generation);
     if (!log)
         return;
-    worker_wake(log);
+    /* An acknowledgement needs nothing of what waking prepares, so its clients hear first. */
+    bool wakes_later = view->header->kind == LEAT_WIRE_LOG && !worker->trace.header &&
+                       ((const struct leat_message *)view->body)->kind == LEAT_MESSAGE_APPEND_ACK;
+    if (wakes_later)
+        worker_catch_up(log);
+    else
+        worker_wake(log);
     if (view->header->kind == LEAT_WIRE_LOG)
         pass_take_log(worker, log, index, view);
     else if (view->header->kind == LEAT_WIRE_FORWARD)
@@ -162,6 +170,8 @@ static void pass_take_of_log(struct node_worker *worker, const struct leat_packe
         repair_take_data(&worker->logs, log, index, view);
     else
         worker->env.drops[LEAT_WIRE_DROP_KIND]++;
+    if (wakes_later)
+        worker_wake(log);
 }
 
 static void pass_deliver(struct node_worker *worker, const struct leat_packet *packet,
@@ -375,6 +385,20 @@ static void pass_verify(struct node_worker *worker, struct node_log *log)
     log_publish_first(log);
 }
 
+/* A follower that spins answers a lone datagram at once, if an append waits for that answer. */
+static void pass_acknowledge(struct node_worker *worker)
+{
+    if (worker->logs.active_count != 1 || !peers_flush_early(&worker->peers) ||
+        !worker_awaits_memory(&worker->env) || worker->fatal)
+        return;
+    struct node_log *log = worker->logs.active[0];
+    leat_core_acknowledge(&log->core, &worker->effects);
+    for (uint32_t i = 0; i < worker->effects.message_count; i++)
+        log_send_message(log, &worker->effects.messages[i]);
+    if (worker->effects.message_count > 0)
+        peers_flush(&worker->peers);
+}
+
 /* True: it took packets, and a log awaits more of its round. */
 static bool pass_receive_burst(struct node_worker *worker, unsigned *work)
 {
@@ -386,11 +410,10 @@ static bool pass_receive_burst(struct node_worker *worker, unsigned *work)
         return false;
     if (count == LEAT_PORT_BURST_MAX)
         worker->peers.monitor.backlog_ns = worker->env.now_ns;
-    for (unsigned i = 0; i < count; i++) {
+    for (unsigned i = 0; i < count && !worker->fatal; i++) {
         if (!worker->peers.sealer || pass_unseal(worker, &packets[i]))
             *work += pass_take_packet(worker, &packets[i]);
     }
-    leat_port_release(worker->env.port, packets, count);
     if (worker->peers.transport.due_ns == 0) /* repairs go before new data */
         transport_tick(&worker->peers, false, log_send_rebuild, &worker->logs);
     for (uint32_t i = 0; i < worker->logs.active_count; i++) {
@@ -399,6 +422,9 @@ static bool pass_receive_burst(struct node_worker *worker, unsigned *work)
             pass_verify(worker, log);
         awaits_more |= round_is_incomplete(log);
     }
+    if (count == 1)
+        pass_acknowledge(worker);
+    leat_port_release(worker->env.port, packets, count);
     return awaits_more && !worker->fatal;
 }
 

@@ -117,6 +117,8 @@ static uint64_t sleep_deadline_ns(const struct node_sleep *sleep)
     if (worker->requests.admin && (worker->peers.directory.feature_level != 0 || env->recovery ||
                                    worker->requests.admin->is_founding))
         until_ns = earlier(until_ns, worker->requests.admin->plan_due_ns);
+    if (worker->logs.pages.sweep_left > 0)
+        return env->now_ns;
     if (worker->logs.pages.watched_count > 0)
         until_ns = earlier(until_ns, worker->logs.pages.sweep_ns);
     /* Wake in time to look at the bursts that are held (BU1). */
@@ -161,7 +163,6 @@ void sleep_after_pass(struct node_sleep *sleep, unsigned work)
 {
     struct node_worker *worker = sleep->worker;
     uint64_t now_ns = worker->env.now_ns;
-    doorbells_wake_clients(&worker->clients);
     if (worker->env.config->worker_count > 1)
         sleep_wake_workers(sleep);
     if (work > 0)

@@ -27,7 +27,7 @@ struct node_sleep {
 int sleep_open(struct node_sleep *sleep, struct node_worker *worker, struct leat_idle *idle);
 void sleep_close(struct node_sleep *sleep);
 
-/* After each pass: wakes the clients and workers that the pass had news for. If `work` is 0, it
+/* After each pass: wakes the other workers that the pass had news for. If `work` is 0, it
  * spins or sleeps. */
 void sleep_after_pass(struct node_sleep *sleep, unsigned work);
 

@@ -6,6 +6,7 @@
  * only the files beside this one see it whole:
  *
  *   pass.c      the pass, on one screen
+ *   lane.c      the loop around it
  *   receive.c   its packets
  *   apply.c     committed frames
  *   commands.c  what the control and lifecycle threads ask for
@@ -52,6 +53,8 @@ struct node_worker {
     uint64_t started_ns;
     uint64_t full_seen; /* the port's tx_full at the last pass */
     uint32_t send_turn; /* moves on when the port was full: another log is the first to send */
+    bool owes_timers;   /* the last pass had work, and left them out */
+    uint32_t chore_turn; /* the kind of housekeeping that ran last */
     uint64_t space_due_ns;
     uint64_t segment_waits_seen, segment_waited_ns, segment_wait_began_ns;
     uint64_t full_changed_ns; /* since when full_told is no longer so; 0: it is so */
@@ -114,6 +117,10 @@ static inline uint64_t worker_rest_ns(const struct node_worker *worker)
 unsigned node_pass(struct node_worker *worker);
 void node_fatal(struct node_worker *worker, int error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+
+/* After a leader's core has learnt of an acknowledgement or a write: clients hear of a short commit
+ * before the rest of the pass. */
+void pass_commit(struct node_worker *worker, struct node_log *log);
 
 /* receive.c: takes a burst of packets; returns the work done. */
 unsigned pass_receive(struct node_worker *worker);

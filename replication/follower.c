@@ -322,3 +322,14 @@ void follower_emit(struct leat_core *core, struct leat_core_effects *effects)
     ack->flags = (uint8_t)((core->amnesiac ? LEAT_MESSAGE_AMNESIAC : 0) |
                            ((core->damaged | core->uncertain) ? LEAT_MESSAGE_DAMAGED : 0));
 }
+
+void leat_core_acknowledge(struct leat_core *core, struct leat_core_effects *effects)
+{
+    effects->message_count = 0;
+    if (core->role != LEAT_FOLLOWER || !core->ack_due ||
+        (core->role_changed | core->vote_due | core->cut_due | core->behind_base | core->amnesiac |
+         core->damaged | core->uncertain))
+        return;
+    follower_advance(core);
+    follower_emit(core, effects);
+}

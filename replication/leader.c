@@ -364,6 +364,13 @@ void leader_advance(struct leat_core *core)
     }
 }
 
+bool leat_core_commit(struct leat_core *core)
+{
+    uint64_t commit_r = core->commit_r, commit_d = core->commit_d;
+    leader_advance(core);
+    return core->commit_r != commit_r || core->commit_d != commit_d;
+}
+
 __attribute__((always_inline)) static inline void
 leader_emit_append(struct leat_core *core, struct leat_core_effects *effects, uint8_t to,
                    uint64_t begin, uint64_t end)

@@ -16,7 +16,7 @@ packages+=(liblz4-dev libsnappy-dev libzstd-dev zlib1g-dev uthash-dev) # for lib
 # --first-tests: what tools/test.sh needs. --tests: what .ci/run needs. --all-tests: what every stage needs.
 first_test_packages=(libcmocka-dev kcat mariadb-client redis-tools)
 test_packages=("${first_test_packages[@]}" ccache git clang-format clang-tidy flake8 mypy shellcheck abigail-tools
-  e2fsprogs xfsprogs nftables valgrind prometheus openssl python3-redis
+  e2fsprogs xfsprogs nftables strace valgrind prometheus openssl python3-redis
   libhiredis-dev mariadb-server-core python3-pymysql python3-cryptography
   python3-confluent-kafka python3-grpcio python3-protobuf python3-h2 protobuf-compiler systemd mkdocs eslint)
 test_packages+=(ansible-lint yamllint checkstyle cppcheck php-codesniffer libxml2-utils tidy sassc) # for lint.py

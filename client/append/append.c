@@ -122,8 +122,9 @@ APPEND_STEP bool log_is_prepared(const struct leat_client *client, const struct 
                                  uint64_t now_ns)
 {
     return log && log->attach_count == client->attach_count && (log->verbs & LEAT_ACCESS_APPEND) &&
-           client->state == CLIENT_UP && client->first != client->next && !client->tasks.barriers &&
-           !client_is_unpolled(client, now_ns);
+           client->state == CLIENT_UP &&
+           (client->first != client->next || now_ns - client->looked_ns < CLIENT_LOOK_NS) &&
+           !client->tasks.barriers && !client_is_unpolled(client, now_ns);
 }
 
 /* Returns the log's place, with room for the record at the ring's tail, or an error. */
@@ -269,7 +270,7 @@ APPEND_STEP uint64_t append_enter(struct leat_client *client, struct client_log 
     uint64_t sequence = append_note(client, log, position, payload_bytes, wish, now_ns);
     uint64_t tail = position + leat_ring_extent(payload_bytes);
     bool is_durable = wish->ack == LEAT_ACK_DURABLE;
-    if (log->held > BURST_LOAD && is_durable && client->rings.doorbells.are_open)
+    if (log->held > BURST_LOAD && is_durable && client->rings.doorbells.worker_sleeps)
         client_burst_publish(client, log, tail);
     else
         client_ring_publish(&client->rings, tail, is_durable);
@@ -343,7 +344,7 @@ void client_staged_publish(struct leat_client *client, enum leat_ack ack, unsign
     if (client->linger.count > 0) /* they were published when the linger began */
         return;
     /* One large call is no load: its caller may wait for it without another. */
-    if (log->held >= BURST_LOAD + count && is_durable && rings->doorbells.are_open)
+    if (log->held >= BURST_LOAD + count && is_durable && rings->doorbells.worker_sleeps)
         client_burst_publish(client, log, rings->tail);
     else
         client_ring_publish(rings, rings->tail, is_durable);

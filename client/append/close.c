@@ -63,7 +63,8 @@ unsigned leat_state(const struct leat_client *client, unsigned flags)
     if ((flags & LEAT_STATE_OPENING) && is_opening(client))
         state |= LEAT_STATE_OPENING;
     if (client->state == CLIENT_UP)
-        state |= LEAT_STATE_ATTACHED | (client->rings.doorbells.are_open ? LEAT_STATE_WOKEN : 0);
+        state |=
+            LEAT_STATE_ATTACHED | (client->rings.doorbells.worker_sleeps ? LEAT_STATE_WOKEN : 0);
     return state & flags;
 }
 

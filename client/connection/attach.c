@@ -91,8 +91,11 @@ static bool take_ready(struct leat_client *client, uint64_t now_ns)
     if (await_reply(client, LEAT_CONTROL_READY, &reply, now_ns) != LEAT_OK)
         return false;
     if (reply.descriptors[1] >= 0)
-        client->fresh.doorbells = (struct client_doorbells){
-            .are_open = true, .worker_fd = reply.descriptors[0], .own_fd = reply.descriptors[1]};
+        client->fresh.doorbells =
+            (struct client_doorbells){.are_open = true,
+                                      .worker_sleeps = client->fresh.answers->worker_polls == 0,
+                                      .worker_fd = reply.descriptors[0],
+                                      .own_fd = reply.descriptors[1]};
     else if (reply.descriptors[0] >= 0)
         close(reply.descriptors[0]);
     client->expire_ns = reply.head.offset;

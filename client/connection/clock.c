@@ -66,21 +66,25 @@ void client_sleep(uint64_t sleep_ns)
         nanosleep(&(struct timespec){.tv_nsec = (long)sleep_ns}, NULL);
 }
 
-void client_pause(struct client_pace *pace)
+bool client_spin(struct client_pace *pace)
 {
-    if (client_task_current()) {
-        client_sleep(TASK_PAUSE_NS);
-        return;
-    }
     if (++pace->looks < CLIENT_SPINS) {
         __builtin_ia32_pause();
-        return;
+        return true;
     }
     uint64_t now_ns = client_now_ns();
     if (pace->looks == CLIENT_SPINS)
         pace->yields_until_ns = now_ns + CLIENT_YIELD_NS;
-    if (now_ns < pace->yields_until_ns)
-        sched_yield();
-    else
-        nanosleep(&(struct timespec){.tv_nsec = CLIENT_SLEEP_NS}, NULL);
+    if (now_ns >= pace->yields_until_ns)
+        return false;
+    sched_yield();
+    return true;
+}
+
+void client_pause(struct client_pace *pace)
+{
+    if (client_task_current())
+        client_sleep(TASK_PAUSE_NS);
+    else if (!client_spin(pace))
+        client_sleep(CLIENT_SLEEP_NS);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The client's half of the two doorbells that a node with `worker.idle: block` gives it
- * (base/local/ring.h). Tests: tests/system/clients/test_block.py, tests/sim/.
+ * The client's half of the two doorbells that its node gives it (base/local/ring.h).
+ * Tests: tests/system/clients/test_block.py, tests/sim/.
  */
 #include <poll.h>
 #include <sched.h>
@@ -128,9 +128,12 @@ static void sleep_until(struct leat_client *client, uint64_t until_ns)
         client_hang_up(client, LEAT_ECLOSED, now_ns);
 }
 
-/* False: the caller has spun for long enough. */
+/* False: the caller has spun for long enough. Beside a worker that polls, that takes longer: each
+ * wake-up costs that worker a system call, which delays all of its other clients. */
 static bool sleep_spin(struct leat_client *client, struct client_pace *pace)
 {
+    if (!client->rings.doorbells.worker_sleeps)
+        return client_spin(pace);
     if (client->in_flight >= SLEEP_MANY && client->rings.doorbells.newest_is_durable)
         return false;
     uint64_t now_ns = client_now_ns();

@@ -245,6 +245,10 @@ static unsigned receive_lanes(struct leat_port *port, struct leat_packet *packet
         struct port_lane *lane = &port->lanes[at < count ? at : at - count];
         if (atomic_load_explicit(&lane->device->running, memory_order_acquire))
             taken += receive_lane(port, lane, packets + taken, max - taken);
+        if (taken == 1 && !port->config.sleeps && i + 1 < count) {
+            port->may_hold_more = true; /* a lone datagram does not wait for the other links */
+            break;
+        }
     }
     if (port_is_memif(port))
         port_memif_leave(port);

@@ -280,6 +280,15 @@ net_receive_udp(struct leat_net *net, struct leat_port_counters *counters, const
     return LEAT_NET_DATAGRAM;
 }
 
+/* The ones' complement sum is the same in either byte order (RFC 1071, section 2). */
+static bool net_ip_sum_is_good(const uint8_t *ip)
+{
+    uint32_t words[LEAT_NET_IPV4_BYTES / sizeof(uint32_t)];
+    memcpy(words, ip, sizeof(words));
+    uint64_t sum = (uint64_t)words[0] + words[1] + words[2] + words[3] + words[4];
+    return sum != 0 && sum % 0xffffu == 0;
+}
+
 /* No options, no fragments, a length that the frame holds. */
 static bool net_ip_is_valid(const uint8_t *frame, uint32_t frame_bytes)
 {
@@ -288,8 +297,7 @@ static bool net_ip_is_valid(const uint8_t *frame, uint32_t frame_bytes)
     const uint16_t reserved_more_offset = 0xbfff; /* all but "don't fragment" */
     return ip[0] == 0x45 && ip_bytes >= LEAT_NET_IPV4_BYTES &&
            ip_bytes <= frame_bytes - LEAT_NET_ETHERNET_BYTES &&
-           (net_get16(ip + 6) & reserved_more_offset) == 0 &&
-           leat_net_fold(leat_net_sum(0, ip, LEAT_NET_IPV4_BYTES)) == 0;
+           (net_get16(ip + 6) & reserved_more_offset) == 0 && net_ip_sum_is_good(ip);
 }
 
 static enum leat_net_action net_receive_ip(struct leat_net *net,

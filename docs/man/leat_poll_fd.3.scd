@@ -24,7 +24,7 @@ After each wake-up, drain everything to arm the descriptor again. Call *leat_pol
 0, *leat_reader_next* until it returns LEAT_EAGAIN or LEAT_ENONODE, and *leat_events* until it
 returns 0.
 
-A node with *worker.idle: block* wakes the client at once. Other nodes check every millisecond.
+The node wakes the client at once. A node of release 0.5 or older does so only with *worker.idle: block*, and otherwise checks every millisecond.
 
 # ERRORS
 

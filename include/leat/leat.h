@@ -130,7 +130,7 @@ enum leat_state_flag {
     LEAT_STATE_BUSY = 2,    /* appends, or members that leave, need further calls of leat_poll */
     LEAT_STATE_OPENING = 4, /* it is attaching again, or asking the node about a log or a feature */
     LEAT_STATE_ATTACHED = 8, /* it was attached at the last leat_poll */
-    LEAT_STATE_WOKEN = 16,   /* the node makes leat_poll_fd readable at once (worker.idle: block) */
+    LEAT_STATE_WOKEN = 16,   /* the node's workers sleep, as with worker.idle: block */
     LEAT_STATE_NODE_SILENT = 32, /* no sign of life for 3 s: the node hangs, or is down */
     LEAT_STATE_NO_LEADER = 64,   /* the node knows no leader of a log that has an open reader */
 };
@@ -197,8 +197,8 @@ LEAT_API int leat_append(struct leat_client *client, uint32_t log, const void *d
  * watched (leat_watch) or read here moved, when a deadline passed, when the node went or is back.
  * It is the client's: not to be read or closed. It is armed by looking and finding nothing, so
  * after it woke call leat_poll until it returns 0, leat_reader_next until LEAT_EAGAIN or
- * LEAT_ENONODE, leat_events until it returns 0, whichever are used; it may wake for nothing. A
- * node with `worker.idle: block` makes it readable at once. Other nodes check every millisecond.
+ * LEAT_ENONODE, leat_events until it returns 0, whichever are used; it may wake for nothing. The
+ * node makes it readable at once. One of release 0.5 whose workers poll checks every millisecond.
  * Errors: ESYSTEM. */
 LEAT_API int leat_poll_fd(struct leat_client *client);
 

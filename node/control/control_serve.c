@@ -228,8 +228,7 @@ static bool serve_ready(struct node_control *control, struct control_connection 
         close(connection->client_region);
         connection->client_region = -1;
     }
-    if (control->config->idle == LEAT_IDLE_BLOCK && request->position == LEAT_CONTROL_DOORBELLS &&
-        !connection->rings->has_doorbells &&
+    if (request->position == LEAT_CONTROL_DOORBELLS && !connection->rings->has_doorbells &&
         rings_make_doorbells(connection->rings, &connection->client_doorbell) != LEAT_OK)
         return reply_error(control, connection, LEAT_EAGAIN, "the doorbells could not be created");
     return push_command(control, connection, NODE_COMMAND_ATTACH, request);

@@ -103,6 +103,9 @@ struct log_table {
     struct usage_table *usage; /* worker 0's */
     uint32_t count;            /* the highest index ever used, plus one */
     uint32_t active_count;
+    /* How many logs this pass's housekeeping may visit, up to NODE_STEP_LOGS. It grows with the
+     * time since the last pass: passes that follow closely stay short, and rare ones keep up. */
+    uint32_t chore_logs;
     uint32_t due_group;     /* that was read last */
     uint64_t awaited_bytes; /* of all logs that are not active: wanted durable, and not yet */
     uint64_t due_next_ns;   /* not above the lowest of due_ns */

@@ -4,7 +4,8 @@
  */
 #include "logs.h"
 
-#define STEP_INDEXES (16 * NODE_STEP_LOGS) /* most are passed after a look at a dense table */
+#define VISIT_INDEXES 16u /* are passed, after a look at a dense table, for the cost of one visit  \
+                           */
 #define SAMPLED_LOGS 256u /* in one survey. Among 1,024 logs, damage is found within four */
 
 /* ---- the survey ---- */
@@ -72,17 +73,16 @@ static uint64_t cursor_due_ns(const struct walk_cursor *cursor)
 
 static void walk_step(struct log_table *logs, const struct walk *walk, struct walk_cursor *cursor)
 {
-    LEAT_ASSERT(cursor->next_index <= logs->count);
+    LEAT_ASSERT(cursor->next_index <= logs->count && logs->chore_logs > 0);
     if (cursor->next_index == 0) {
         cursor->is_wanted = false;
         if (walk->begin)
             walk->begin(logs);
     }
-    uint32_t visits = 0, end = cursor->next_index + STEP_INDEXES;
-    while (cursor->next_index < logs->count) {
-        if (visits == NODE_STEP_LOGS || cursor->next_index == end)
+    for (uint32_t cost = 0; cursor->next_index < logs->count;) {
+        if (cost >= logs->chore_logs * VISIT_INDEXES)
             return;
-        visits += walk->visit(logs, cursor->next_index++);
+        cost += walk->visit(logs, cursor->next_index++) ? VISIT_INDEXES : 1;
     }
     cursor->next_index = 0;
     if (walk->end)

@@ -9,7 +9,7 @@
 
 #include "log.h"
 
-#define NODE_STEP_LOGS LEAT_TABLE_SIZE(64u, 2u) /* that one step of housekeeping visits */
+#define NODE_STEP_LOGS LEAT_TABLE_SIZE(64u, 2u) /* that a step of housekeeping visits at most */
 
 enum walk_kind {
     WALK_SURVEY,  /* with each round of probes: reports, usage, balance, holds and log time */

@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "logs.h"
+#include "storage/blocks.h"
 
 #define WAKES_MAX                                                                                  \
     LEAT_TABLE_SIZE(16u, 2u) /* by deadlines in a pass, which must receive their answers */
@@ -271,9 +272,8 @@ static uint64_t group_wake_due(struct log_table *logs, uint32_t first, uint32_t 
 __attribute__((noinline)) static void groups_wake_due(struct log_table *logs)
 {
     uint32_t count = (logs->count + NODE_DUE_GROUP - 1) / NODE_DUE_GROUP;
-    uint32_t active_max =
-        logs->active_count + (logs->count > NODE_LOGS_MANY ? WAKES_MAX : NODE_STEP_LOGS);
-    uint32_t group = logs->due_group;
+    uint32_t wakes = logs->count > NODE_LOGS_MANY ? WAKES_MAX : NODE_STEP_LOGS;
+    uint32_t group = logs->due_group, groups_left = count;
     /* Heartbeats come back late: retransmissions and campaigns would only lengthen the queues. */
     if (logs->env->now_ns < logs->congested_ns) {
         if (logs->env->now_ns < logs->wakes_due_ns) {
@@ -281,11 +281,19 @@ __attribute__((noinline)) static void groups_wake_due(struct log_table *logs)
             return;
         }
         logs->wakes_due_ns = logs->env->now_ns + logs->env->config->heartbeat_ns / 3;
+    } else if (logs->chore_logs < NODE_STEP_LOGS) {
+        groups_left = (logs->chore_logs + 1) / 2;
+        wakes = (uint32_t)min_u64(wakes, groups_left);
     }
+    uint32_t active_max = logs->active_count + wakes;
     logs->due_next_ns = UINT64_MAX;
     for (uint32_t i = 0; i < count; i++) {
         group = group + 1 < count ? group + 1 : 0;
-        if (logs->group_due_ns[group] <= logs->env->now_ns && logs->active_count < active_max) {
+        if (logs->group_due_ns[group] <= logs->env->now_ns) {
+            if (groups_left-- == 0 || logs->active_count >= active_max) {
+                logs->due_next_ns = logs->env->now_ns;
+                return;
+            }
             logs->group_due_ns[group] = group_wake_due(logs, group * NODE_DUE_GROUP, active_max);
             logs->due_group = group;
         }

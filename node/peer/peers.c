@@ -95,6 +95,13 @@ void peers_send_note(struct peer_table *peers, unsigned peer, const struct leat_
                     sizeof(body), NULL, 0);
 }
 
+void peers_flush(struct peer_table *peers)
+{
+    if (peers->sealer)
+        seal_flush(peers);
+    leat_port_flush(peers->env->port);
+}
+
 unsigned peers_worker_of(const struct node_peer *peer, uint32_t log_id)
 {
     return node_worker_of(log_id, peer->worker_count);

@@ -267,6 +267,17 @@ static inline enum leat_conflict peers_expulsion(const struct peer_table *peers)
     return (enum leat_conflict)atomic_load(&peers->standing->expelled);
 }
 
+/* Hands all queued datagrams to the device. */
+void peers_flush(struct peer_table *peers);
+
+/* True: a flush is only a store to the device, and no other log's message could share a datagram.
+ */
+static inline bool peers_flush_early(const struct peer_table *peers)
+{
+    return peers->env->config->idle == LEAT_IDLE_SPIN && peers->env->config->net != LEAT_NET_UDP &&
+           !peers->collects_items;
+}
+
 /* roster.c */
 /* The node was removed or banned. */
 bool peers_is_retired(const struct peer_table *peers, uint32_t node_id);

@@ -25,7 +25,7 @@ static bool burst_may_be_held(const struct client_table *clients, const struct n
 {
     const struct node_rings *rings = client->rings;
     struct leat_ring_record record;
-    if (!rings->has_doorbells || clients->env->config->pace_ns != 0 ||
+    if (!rings->has_doorbells || !clients->env->waitset || clients->env->config->pace_ns != 0 ||
         begin_pos % LEAT_RING_ALIGN != 0)
         return false;
     shared_record(rings->records + (begin_pos & (rings->ring_bytes - 1)), &record);

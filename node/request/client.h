@@ -69,7 +69,8 @@ struct node_client {
     uint64_t
         completion_told; /* as the client was told: the line is on its core, so not each time */
     uint64_t answer_ns;  /* until when it is waited for to take them; 0: it had taken all */
-    uint64_t news_seen;  /* doorbells_wake_clients() */
+    uint64_t news_seen;  /* clients_tell() */
+    bool has_news;       /* it is in the table's `told` */
     uint64_t tail_seen;  /* the ring's tail when it last kept the worker from sleeping */
     struct client_burst burst;
     uint64_t slot_first; /* count of the oldest slot not given back */

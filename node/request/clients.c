@@ -99,6 +99,26 @@ static void clients_disown(struct client_table *clients, uint32_t place)
     }
 }
 
+void clients_visit(struct client_table *clients, uint32_t place)
+{
+    if (!(clients->idle[place / 64] >> place % 64 & 1))
+        return;
+    clients->idle[place / 64] &= ~(UINT64_C(1) << place % 64);
+    for (uint32_t i = 0; i < clients->watch_count; i++) {
+        if (clients->watches[i].place == place)
+            clients->watches[i] = clients->watches[--clients->watch_count];
+    }
+}
+
+static void clients_set_attached(struct client_table *clients, uint32_t attached)
+{
+    LEAT_ASSERT(attached <= NODE_CLIENTS_MAX);
+    clients->attached = attached;
+    clients->records = attached > 1 ? NODE_PASS_RECORDS / attached : NODE_ALONE_RECORDS;
+    if (clients->records < NODE_CLIENT_RECORDS)
+        clients->records = NODE_CLIENT_RECORDS;
+}
+
 struct node_client *clients_enter(struct client_table *clients, struct node_rings *rings,
                                   uint32_t home)
 {
@@ -112,6 +132,8 @@ struct node_client *clients_enter(struct client_table *clients, struct node_ring
         client->slot_mask = rings->completion_count - 1;
         if (i >= clients->high)
             clients->high = i + 1;
+        clients_visit(clients, i);
+        clients_set_attached(clients, clients->attached + 1);
         return client;
     }
     return NULL;
@@ -124,7 +146,11 @@ int clients_attach(struct client_table *clients, struct node_rings *rings)
     struct node_client *client = clients_enter(clients, rings, clients->env->number);
     if (!client)
         return LEAT_EAGAIN;
-    if (rings->has_doorbells &&
+    rings->answers->worker_polls = clients->env->waitset == NULL;
+    if (rings->has_doorbells)
+        clients->readers[clients->reader_count++] =
+            (struct client_reader){&rings->shared->follows, rings};
+    if (rings->has_doorbells && clients->env->waitset &&
         leat_waitset_add(clients->env->waitset, rings->ring_fd, LEAT_WAIT_WRITTEN) != LEAT_OK) {
         clients_forget(clients, rings);
         return LEAT_EAGAIN;
@@ -214,6 +240,21 @@ static void client_clear(struct node_client *client)
     leat_clear_changes(client, offsetof(struct node_client, logs));
 }
 
+/* The lists of a pass name nothing of the place any more. */
+static void clients_unlist(struct client_table *clients, uint32_t place)
+{
+    clients_visit(clients, place);
+    for (uint32_t i = 0; i < clients->reader_count; i++) {
+        if (clients->readers[i].rings == clients->all[place].rings)
+            clients->readers[i] = clients->readers[--clients->reader_count];
+    }
+    for (uint32_t i = 0; i < clients->told_count; i++) {
+        if (clients->told[i] == place)
+            clients->told[i] = clients->told[--clients->told_count];
+    }
+    clients_set_attached(clients, clients->attached - 1);
+}
+
 void clients_forget(struct client_table *clients, const struct node_rings *rings)
 {
     clients_leave_logs(clients, rings);
@@ -222,6 +263,7 @@ void clients_forget(struct client_table *clients, const struct node_rings *rings
             continue;
         clients_disown(clients, i);
         clients->env->await_memory -= client_awaits_memory(&clients->all[i]);
+        clients_unlist(clients, i);
         client_clear(&clients->all[i]);
     }
 }
@@ -231,7 +273,7 @@ int clients_detach(struct client_table *clients, struct node_command *command)
 {
     struct node_client *client = &clients->all[command->rings->slot];
     LEAT_ASSERT(client->rings == command->rings && !client->detaching);
-    if (command->rings->has_doorbells)
+    if (command->rings->has_doorbells && clients->env->waitset)
         leat_waitset_remove(clients->env->waitset, command->rings->ring_fd);
     if (clients->env->config->worker_count == 1) {
         clients_forget(clients, command->rings);
@@ -239,6 +281,7 @@ int clients_detach(struct client_table *clients, struct node_command *command)
     }
     clients_disown(clients, command->rings->slot);
     client->detaching = command;
+    clients_visit(clients, command->rings->slot);
     client->detach_waits = clients->env->config->worker_count - 1;
     handover_detach(clients, client);
     return NODE_COMMAND_LATER;

@@ -31,6 +31,19 @@
 #define NODE_FORWARD_BYTES (256u << 10)
 #define NODE_SEAL_BYTES    (1u << 20)
 
+/* A pass reads no more of a client without appends in flight. Its own state spans many pages. */
+struct client_watch {
+    const struct leat_ring_word *tail;
+    uint64_t taken;
+    uint32_t place;
+};
+
+/* A client of this worker that may sleep until a log moves. */
+struct client_reader {
+    const struct leat_ring_word *follows;
+    const struct node_rings *rings;
+};
+
 struct client_table {
     struct node_env *env;
     struct log_table *logs;
@@ -38,8 +51,8 @@ struct client_table {
     struct node_client *all; /* NODE_CLIENTS_MAX */
     uint32_t high;           /* slots ever used */
     uint32_t turn;           /* who is the first in this pass */
-    uint32_t records;        /* a client's share of NODE_PASS_RECORDS, as of the last pass */
-    uint32_t attached;       /* as of the last pass */
+    uint32_t records;        /* a client's share of NODE_PASS_RECORDS */
+    uint32_t attached;       /* guests too */
     bool move;               /* this pass ended the last append of all: the next step is theirs */
     bool answer;             /* in this pass appends waited for a client's next step */
     uint64_t paced_from_ns;  /* the last pass that took records under `worker.pace` */
@@ -47,6 +60,11 @@ struct client_table {
     uint64_t burst_look_ns;  /* the first look at a burst that this pass held; 0: none */
     uint64_t violations;
     uint64_t sleep_count; /* of the worker: its tickets */
+    uint64_t idle[NODE_CLIENTS_MAX / 64]; /* by place: a pass does not visit these */
+    uint32_t watch_count, reader_count, told_count;
+    struct client_watch watches[NODE_CLIENTS_MAX]; /* of the idle clients whose rings are here */
+    struct client_reader readers[NODE_CLIENTS_MAX];
+    uint16_t told[NODE_CLIENTS_MAX]; /* places of the clients to be woken after this pass */
     struct reassembly_table reassembly;
 
     /* between workers; of itself: NULL */
@@ -59,7 +77,16 @@ struct client_table {
     struct leat_roll roll;
 };
 
+/* The places from 64 * word on that a pass visits. */
+static inline uint64_t clients_visited(const struct client_table *clients, uint32_t word)
+{
+    uint32_t count = clients->high - 64 * word;
+    return ~clients->idle[word] & (count < 64 ? (UINT64_C(1) << count) - 1 : UINT64_MAX);
+}
+
 /* clients.c */
+/* Passes visit the client again, until clients_tell() finds it idle. */
+void clients_visit(struct client_table *clients, uint32_t place);
 uint32_t clients_find(const struct client_table *clients, const struct leat_uuid *client);
 /* Before a client's first append to a log. It owns its session there only from now on, so that an
  * attach visits no log, and a detach only the client's own. */

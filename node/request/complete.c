@@ -57,21 +57,54 @@ static void client_release(struct client_table *clients, struct node_client *cli
     __atomic_store_n(&client->rings->answers->head.value, released, __ATOMIC_RELEASE);
 }
 
+/* A client that sleeps is woken after a pass that had news for it (WK3). */
+static void client_note_news(struct client_table *clients, uint32_t place)
+{
+    struct node_client *client = &clients->all[place];
+    uint64_t news = client->completion_told + client->released + client->let_go;
+    if (news == client->news_seen)
+        return;
+    client->news_seen = news;
+    if (client->has_news)
+        return;
+    LEAT_DASSERT(clients->told_count < NODE_CLIENTS_MAX);
+    client->has_news = true;
+    clients->told[clients->told_count++] = (uint16_t)place;
+}
+
+/* Only a new record, or its detach, gives such a client work again. */
+static void client_leave_idle(struct client_table *clients, uint32_t place)
+{
+    const struct node_client *client = &clients->all[place];
+    if (client->detaching || client->burst.look_ns != 0)
+        return;
+    LEAT_DASSERT(client->busy_count == 0 && clients->watch_count < NODE_CLIENTS_MAX);
+    clients->idle[place / 64] |= UINT64_C(1) << place % 64;
+    if (client->rings && client->home == clients->env->number && !client->let_go)
+        clients->watches[clients->watch_count++] =
+            (struct client_watch){&client->rings->shared->tail, client->taken, place};
+}
+
 void clients_tell(struct client_table *clients)
 {
-    bool told = false, all_ended = true;
-    for (uint32_t i = 0; i < clients->high; i++) {
-        struct node_client *client = &clients->all[i];
-        if (!client->rings)
-            continue;
-        if (client->completion_told != client->completion_tail) {
-            client_tell(client);
-            told = true;
+    bool told = clients->move, all_ended = true;
+    for (uint32_t word = 0; 64 * word < clients->high; word++) {
+        for (uint64_t bits = clients_visited(clients, word); bits != 0; bits &= bits - 1) {
+            uint32_t place = 64 * word + (uint32_t)__builtin_ctzll(bits);
+            struct node_client *client = &clients->all[place];
+            if (client->completion_told != client->completion_tail) {
+                client_tell(client);
+                told = true;
+            }
+            if (client->slot_first != client->slot_next || client->released != client->taken)
+                client_release(clients, client);
+            if (client->home == clients->env->number)
+                client_note_news(clients, place);
+            if (client->slot_first == client->slot_next)
+                client_leave_idle(clients, place);
+            else
+                all_ended = false;
         }
-        if (client->slot_first == client->slot_next && client->released == client->taken)
-            continue;
-        client_release(clients, client);
-        all_ended = all_ended && client->slot_first == client->slot_next;
     }
     clients->move = told && all_ended;
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The worker's half of the two doorbells between it and each client (base/local/ring.h). Only a
- * worker with `idle: block` comes here. Every word of a client's region is hostile: a wrong value
- * costs that client its wake-ups, or the worker a pass. Worker's thread. Tests:
- * tests/system/clients/test_block.py, tests/sim/.
+ * The worker's half of the two doorbells between it and each client (base/local/ring.h). Every
+ * worker wakes clients, and one with `idle: block` is woken by them. Every word of a client's
+ * region is hostile: a wrong value costs that client its wake-ups, or the worker a pass. Worker's
+ * thread. Tests: tests/system/clients/test_block.py, tests/sim/.
  */
 #include <unistd.h>
 
@@ -33,30 +33,33 @@ void doorbells_wake(const struct node_rings *rings)
     (void)written;
 }
 
-static bool client_follows(const struct node_rings *rings, uint64_t moved_logs)
+static void doorbells_wake_readers(const struct client_table *clients, uint64_t moved_logs)
 {
-    return moved_logs != 0 && (shared_word(&rings->shared->follows) & moved_logs) != 0;
+    for (uint32_t i = 0; i < clients->reader_count; i++) {
+        if (shared_word(clients->readers[i].follows) & moved_logs)
+            doorbells_wake(clients->readers[i].rings);
+    }
+    for (uint32_t i = 0; i < clients->announced_count; i++) {
+        if (shared_word(&clients->announced[i]->shared->follows) & moved_logs)
+            doorbells_wake(clients->announced[i]);
+    }
 }
 
 void doorbells_wake_clients(struct client_table *clients)
 {
     uint64_t moved_logs = clients->env->moved_logs;
+    if (moved_logs == 0 && clients->told_count == 0)
+        return;
     clients->env->moved_logs = 0;
     /* The results before the loads of `sleeps`: pairs with the fence in client_sleep_arm(). */
     atomic_thread_fence(memory_order_seq_cst);
-    for (uint32_t i = 0; i < clients->high; i++) {
-        struct node_client *client = &clients->all[i];
-        if (!client_is_home(clients, client))
-            continue;
-        uint64_t news = client->completion_told + client->released + client->let_go;
-        if (news != client->news_seen || client_follows(client->rings, moved_logs))
-            doorbells_wake(client->rings);
-        client->news_seen = news;
+    while (clients->told_count > 0) {
+        struct node_client *client = &clients->all[clients->told[--clients->told_count]];
+        client->has_news = false;
+        doorbells_wake(client->rings);
     }
-    for (uint32_t i = 0; i < clients->announced_count && moved_logs != 0; i++) {
-        if (client_follows(clients->announced[i], moved_logs))
-            doorbells_wake(clients->announced[i]);
-    }
+    if (moved_logs != 0)
+        doorbells_wake_readers(clients, moved_logs);
 }
 
 /* ---- clients wake the worker (WK2) ---- */

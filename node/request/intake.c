@@ -205,6 +205,7 @@ void clients_take_guest(struct client_table *clients, uint32_t home, struct node
     if (!guest)
         guest = clients_enter(clients, rings, home);
     LEAT_ASSERT(guest); /* as many places as connections */
+    clients_visit(clients, (uint32_t)(guest - clients->all));
     slot.home_slot = home_slot;
     completion.error = client_admit(clients, guest, log_id, &slot);
     if (completion.error != LEAT_OK)
@@ -354,38 +355,61 @@ static int client_take_news(struct client_table *clients, struct node_client *cl
     return tail == client->taken ? 0 : client_take_all(clients, client, tail);
 }
 
+static unsigned client_poll(struct client_table *clients, uint32_t place)
+{
+    struct node_client *client = &clients->all[place];
+    if (client->detaching) {
+        handover_detach(clients, client);
+        return 0;
+    }
+    if (!client->rings || client->let_go)
+        return 0;
+    int taken = client->home == clients->env->number ? client_take_news(clients, client) : 0;
+    if (taken < 0) {
+        client_let_go(clients, client, LEAT_EPROTO);
+        return 0;
+    }
+    return (unsigned)taken + (client->busy_count > 0 ? client_submit_all(clients, place) : 0);
+}
+
+/* From the last to the first, so that a watch that fills a gap has been looked at. The tail is only
+ * compared: client_take_news() loads it again. */
+static void clients_watch(struct client_table *clients)
+{
+#pragma GCC unroll 4
+    for (struct client_watch *watch = clients->watches + clients->watch_count;
+         watch != clients->watches;) {
+        watch--;
+        if (__builtin_expect(__atomic_load_n(&watch->tail->value, __ATOMIC_RELAXED) == watch->taken,
+                             1))
+            continue;
+        clients->idle[watch->place / 64] &= ~(UINT64_C(1) << watch->place % 64);
+        *watch = clients->watches[--clients->watch_count];
+    }
+}
+
+/* The first visit of a pass goes to the client behind the first of the pass before. */
 unsigned clients_poll(struct client_table *clients)
 {
+    const uint32_t words = (clients->high + 63) / 64, first = clients->turn / 64;
+    const uint64_t behind = ~UINT64_C(1) << clients->turn % 64;
     unsigned work = 0;
-    uint32_t attached = 0;
-    uint32_t turn = clients->turn + 1 < clients->high ? clients->turn + 1 : 0;
-    clients->turn = turn;
+    bool is_first = true;
     clients->answer = false;
     clients->burst_look_ns = 0;
-    for (uint32_t n = 0; n < clients->high; n++) {
-        uint32_t i = turn + n < clients->high ? turn + n : turn + n - clients->high;
-        struct node_client *client = &clients->all[i];
-        if (!client->rings)
-            continue;
-        attached++;
-        if (client->detaching) {
-            handover_detach(clients, client);
-            continue;
+    clients_watch(clients);
+    for (uint32_t i = 0; i <= words && words > 0; i++) { /* the first word comes twice */
+        uint32_t word = first + i < words ? first + i : first + i - words;
+        uint64_t bits = clients_visited(clients, word);
+        for (bits &= i == 0       ? behind
+                     : i == words ? ~behind
+                                  : UINT64_MAX;
+             bits != 0; bits &= bits - 1) {
+            uint32_t place = 64 * word + (uint32_t)__builtin_ctzll(bits);
+            clients->turn = is_first ? place : clients->turn;
+            is_first = false;
+            work += client_poll(clients, place);
         }
-        if (client->let_go)
-            continue;
-        int taken = client->home == clients->env->number ? client_take_news(clients, client) : 0;
-        if (taken < 0) {
-            client_let_go(clients, client, LEAT_EPROTO);
-            continue;
-        }
-        work += (unsigned)taken + (client->busy_count > 0 ? client_submit_all(clients, i) : 0);
-    }
-    if (attached != clients->attached) {
-        clients->attached = attached;
-        clients->records = attached > 1 ? NODE_PASS_RECORDS / attached : NODE_ALONE_RECORDS;
-        if (clients->records < NODE_CLIENT_RECORDS)
-            clients->records = NODE_CLIENT_RECORDS;
     }
     return work;
 }

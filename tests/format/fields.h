@@ -320,6 +320,8 @@ static const struct field leat_ring_node_fields[] = {
     F(leat_ring_node, completion_count, "completion count"),
     F(leat_ring_node, session_closed, "1: a session of this client was closed"),
     F(leat_ring_node, pulse_ns, "the worker's monotonic clock, a few times a second; 0: never"),
+    F(leat_ring_node, worker_polls,
+      "1: the worker needs no doorbell; written before the answer to READY"),
     F(leat_ring_node, reserved, "zero"),
     F(leat_ring_node, head, "record bytes consumed; release by node"),
     F(leat_ring_node, completion_tail, "release by node; acquire by client"),

@@ -179,6 +179,7 @@ static void follow_and_sleep(void)
 
 static unsigned awake(void)
 {
+    worker->logs.chore_logs = NODE_STEP_LOGS;
     worker_wake_due(&worker->logs);
     return worker->logs.active_count;
 }

@@ -196,6 +196,7 @@ static unsigned survey(void)
     walks_want(&sender->logs.walks, WALK_SURVEY, sender->env.now_ns);
     while (sender->logs.walks.due_ns <= sender->env.now_ns) {
         visits = 0;
+        sender->logs.chore_logs = NODE_STEP_LOGS;
         walks_step(&sender->logs);
         assert_in_range(visits, 0, 64);
         total += visits;

@@ -23,7 +23,7 @@ system_env = environment({'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERT
 # A file's tests are in the short run unless slow.txt lists them. Nodes sleep when idle (cluster.py), so most files
 # run side by side. Alone: what polls (af_xdp's queues do in the kernel). Quiet: what measures.
 slow_tests = fs.read('slow.txt')
-alone = {'short': ['demo', 'namespaces'], 'slow': ['demo', 'hostile', 'failure', 'namespaces', 'write_path']}
+alone = {'short': ['demo', 'namespaces', 'spinning'], 'slow': ['demo', 'hostile', 'failure', 'namespaces', 'write_path']}
 more_suites = {'write_path': ['quiet']} # a client that lacks CPU does not saturate its log
 # Most nodes block when idle. These files cover the strategies that poll.
 idle_of = {'failure': 'yield', 'packets': 'sleep', 'clock': 'sleep'}
@@ -33,7 +33,7 @@ script_of = {}
 foreach folder, names : {
     'backup': ['backup', 'backup_cut', 'backup_history', 'backup_txn', 'backup_verdicts', 'restore'],
     'changes': ['client_nodes', 'clock', 'histories', 'levels', 'membership', 'placement', 'recover'],
-    'clients': ['append', 'async', 'block', 'cost', 'limits', 'logs', 'many_logs', 'owners', 'packing', 'readers', 'sessions', 'sparse', 'tail', 'thousand', 'write_path'],
+    'clients': ['append', 'async', 'block', 'cost', 'limits', 'logs', 'many_logs', 'owners', 'packing', 'readers', 'sessions', 'sparse', 'spinning', 'tail', 'thousand', 'write_path'],
     'network': ['bad_links', 'cards', 'copies', 'namespaces', 'network', 'packets', 'udp'],
     'security': ['access', 'audit', 'cert', 'encryption', 'grants', 'hostile'],
     'storage': ['caches', 'disk', 'divergence', 'failure', 'lost_files', 'repair', 'sick_host', 'space', 'storage', 'tiering'],
@@ -51,7 +51,7 @@ foreach name, bound : {'bookmarks': 900, 'caches': 400, 'client_nodes': 600, 'ti
     'topics': 400, 'backup_history': 400, 'consumers': 400, 'json': 120, 'histories': 400, 'owners': 400, 'packing': 120, 'backup_verdicts': 400,
     'bad_input': 240, 'typed_input': 240, 'tail': 240, 'append': 240, 'logs': 400, 'cli': 240, 'hostile': 300,
     'demo': 300, 'access': 240, 'grants': 240, 'audit': 240, 'sessions': 240, 'clock': 240, 'environment': 240, 'limits': 240,
-    'lost_files': 300, 'divergence': 300, 'restore': 240, 'cluster': 240, 'udp': 300, 'network': 300, 'block': 240,
+    'lost_files': 300, 'divergence': 300, 'restore': 240, 'cluster': 240, 'udp': 300, 'network': 300, 'block': 240, 'spinning': 240,
     'encryption': 600, 'cert': 240, 'txn': 400, 'txn_links': 300, 'bad_links': 400, 'backup_txn': 400, 'backup_cut': 400, 'bank': 600,
     'membership': 600, 'placement': 600, 'recover': 400, 'backup': 400, 'setup': 200, 'cards': 300, 'metrics': 400,
     'copies': 300, 'top': 300, 'async': 240, 'health': 400, 'space': 400, 'write_path': 300, 'topic_rows': 400, 'groups': 600, 'compaction': 900}

@@ -53,6 +53,7 @@ struct pages_table {
     uint64_t due_ns; /* for pages_tick() */
     uint64_t sweep_ns;
     uint32_t next_index; /* where the sweep goes on */
+    uint32_t sweep_left; /* logs of the present sweep */
     uint32_t watched_count;
     uint64_t watched[NODE_LOGS_MAX / 64]; /* by index: logs that may have pages to give back */
 };

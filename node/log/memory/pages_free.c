@@ -249,9 +249,14 @@ static void sweep(struct log_table *logs)
 {
     struct pages_table *table = &logs->pages;
     bool is_short = logs->env->now_ns < atomic_load(&logs->env->pager->short_until_ns);
-    table->sweep_ns = logs->env->now_ns + (is_short ? SWEEP_SHORT_NS : SWEEP_NS) /
-                                              (table->watched_count > NODE_STEP_LOGS ? 2 : 1);
-    for (uint64_t left = min_u64(table->watched_count, NODE_STEP_LOGS); left > 0; left--) {
+    if (logs->env->now_ns >= table->sweep_ns) {
+        table->sweep_ns = logs->env->now_ns + (is_short ? SWEEP_SHORT_NS : SWEEP_NS) /
+                                                  (table->watched_count > NODE_STEP_LOGS ? 2 : 1);
+        table->sweep_left = (uint32_t)min_u64(table->watched_count, NODE_STEP_LOGS);
+    }
+    LEAT_ASSERT(table->sweep_left <= table->watched_count);
+    for (uint32_t i = 0; i < logs->chore_logs && table->sweep_left > 0; i++) {
+        table->sweep_left--;
         uint32_t index = sweep_next(table);
         struct node_log *log = logs->all[index];
         if (log && log->pages.is_sparse && !sweep_log(log, is_short))
@@ -274,10 +279,11 @@ void pages_tick(struct log_table *logs)
         fold_take_job(job);
         resume(job->log);
     }
-    if (logs->env->now_ns >= table->sweep_ns)
+    if (logs->env->now_ns >= table->sweep_ns || table->sweep_left > 0)
         sweep(logs);
     const struct pager_queue *queue = &logs->env->pager->queues[logs->env->number];
-    if (queue->taken != atomic_load_explicit(&queue->asked, memory_order_relaxed))
+    if (table->sweep_left > 0 ||
+        queue->taken != atomic_load_explicit(&queue->asked, memory_order_relaxed))
         table->due_ns = 0;
     else if (table->watched_count > 0)
         table->due_ns = table->sweep_ns;

@@ -538,8 +538,13 @@ __attribute__((noinline)) static unsigned send_bursts(struct node_log *log)
         unsigned member = log->table->send_backwards ? 63u - (unsigned)__builtin_clzll(left)
                                                      : (unsigned)__builtin_ctzll(left);
         left &= ~leat_member_bit(member);
-        if (!send_is_empty(&log->sends[member]))
-            work += send_burst_to(log, member);
+        if (!send_is_empty(&log->sends[member])) {
+            unsigned sent = send_burst_to(log, member);
+            /* A lone datagram does not wait while the next follower's is built. */
+            if (sent == 1 && peers_flush_early(log->peers))
+                peers_flush(log->peers);
+            work += sent;
+        }
         if (send_is_pending(&log->sends[member]))
             continue;
         log->sending &= ~leat_member_bit(member);

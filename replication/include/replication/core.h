@@ -398,6 +398,12 @@ void leat_core_step(struct leat_core *core, const struct leat_core_input *input)
 
 void leat_core_poll(struct leat_core *core, uint64_t now_ns, struct leat_core_effects *effects);
 
+/* A leader advances its commits now, and not only at the next poll. True: one has moved. */
+bool leat_core_commit(struct leat_core *core);
+/* A follower gives its due acknowledgement now. Only the messages of `effects` are set, and there
+ * are none while a poll has a change of role or of the log to tell first. */
+void leat_core_acknowledge(struct leat_core *core, struct leat_core_effects *effects);
+
 /* MB1: call it whenever the newest configuration in the log, the replica's name or the member
  * indexes change. */
 void leat_core_set_members(struct leat_core *core, const struct leat_core_members *members);

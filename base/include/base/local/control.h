@@ -41,8 +41,8 @@ enum leat_control_kind {
     LEAT_CONTROL_TRIM = 7,           /* log_id, position: at most, rounded down to a segment */
     LEAT_CONTROL_READY = 8,   /* the client has mapped its region: the node seals it against new
                                  writable mappings and holes, and only then looks into it ->
- offset: sessions.expire in nanoseconds. With position LEAT_CONTROL_DOORBELLS, a node whose workers
-  sleep adds 2 descriptors: the worker's doorbell and the client's (base/local/ring.h) */
+ offset: sessions.expire in nanoseconds. With position LEAT_CONTROL_DOORBELLS, the node adds 2
+ descriptors: the worker's doorbell and the client's (base/local/ring.h) */
     LEAT_CONTROL_CHANGE = 9,  /* change -> position: the log's id. Done when this node has applied
                                  it; a request repeated under the same uuid is the same */
     LEAT_CONTROL_INDEX = 10,  /* log_id, position -> descriptor of the sparse index of the sealed

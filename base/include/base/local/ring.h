@@ -30,14 +30,15 @@
  * An OWN record is like a FENCE, for the log's owner epoch. The high bits of a record's kind are
  * its traits. Both need feature level 4.
  *
- * A client that waits for its descriptor (LEAT_CONTROL_EVENTS) stores `armed`, a value other than
- * `signaled`; the node's control thread looks every millisecond, and when there is something to be
- * seen makes the descriptor readable and then sets `signaled` to it. The worker has no part in it.
+ * A client without doorbells that waits for its descriptor (LEAT_CONTROL_EVENTS) stores `armed`, a
+ * value other than `signaled`; the node's control thread looks every millisecond, and when there is
+ * something to be seen makes the descriptor readable and then sets `signaled` to it.
  *
- * A node with `worker.idle: block` gives a client that asks for them (LEAT_CONTROL_DOORBELLS) two
- * doorbells, which replace `armed` (docs/adr/0113-doorbells.md). Each sleeper stores a ticket and
- * checks for work once more. Each waker publishes its work and then loads the ticket. Both have a
- * full fence between the two steps, so at least one sees the other.
+ * A node gives a client that asks for them (LEAT_CONTROL_DOORBELLS) two doorbells, which replace
+ * `armed` (docs/adr/0113-doorbells.md). Each sleeper stores a ticket and checks for work once more.
+ * Each waker publishes its work and then loads the ticket. Both have a full fence between the two
+ * steps, so at least one sees the other. A worker that polls has no ticket, and says so in
+ * `worker_polls`. Such a node of release 0.5 or older gives no doorbells.
  *
  *   the worker sleeps: `worker_sleeps` is its ticket. The client writes to an eventfd, once for
  *     each ticket.
@@ -108,7 +109,8 @@ struct leat_ring_node {
     uint64_t completion_count;
     uint64_t session_closed; /* 1: a session of this client was closed; set by any worker */
     uint64_t pulse_ns;       /* the worker's monotonic clock, a few times a second; 0: never */
-    uint64_t reserved[10];
+    uint64_t worker_polls;   /* 1: it needs no doorbell; written before the answer to READY */
+    uint64_t reserved[9];
     struct leat_ring_word head;            /* record bytes given back; release by node */
     struct leat_ring_word completion_tail; /* release by node; acquire by client */
     struct leat_ring_word closed;          /* a negative enum leat_error: the node let go */
