@@ -10,7 +10,7 @@
 #include "worker.h"
 
 #define WARM_UP_APPENDS   2500u /* more than a lap of memif's rings */
-#define SAMPLES           7u
+#define SAMPLES           15u
 #define PASSES_MAX        1000u /* for one hop */
 #define PART_MAX          65536u
 #define IDLE_SEARCH_LIMIT 1000000u

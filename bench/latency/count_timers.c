@@ -6,14 +6,17 @@
 #include <string.h>
 
 #include "latency.h"
+#include "worker.h"
 
-#define SETTLE_NS   (3000 * MS) /* the new logs elect their leader, and go to sleep */
-#define MEASURED_NS (260 * MS)  /* more than the interval between probes */
-#define STRIDE_USES 24u
+#define SETTLE_NS   (1000 * MS) /* the logs go to sleep */
+#define MEASURED_NS (1050 * MS) /* each log's deadline comes once, and the probe four times */
+/* A set's stride grows fourfold after both this many counted passes and this many instructions. */
+#define STRIDE_PASSES       6u
+#define STRIDE_INSTRUCTIONS 200000u
 
 /* The passes in which one set of timers was due. */
 static struct timer_set {
-    uint64_t pass_count, stepped_count, next_stepped;
+    uint64_t pass_count, stepped_count, next_stepped, instruction_count;
 } sets[1u << CAUSE_TIMERS];
 
 static struct longest {
@@ -32,17 +35,22 @@ static bool is_sampled(struct timer_set *set, bool steps_all)
 {
     if (set->pass_count++ < set->next_stepped)
         return false;
-    set->next_stepped += steps_all ? 1 : 1ull << (set->stepped_count / STRIDE_USES) | 1;
+    uint64_t by_passes = set->stepped_count / STRIDE_PASSES;
+    uint64_t by_instructions = set->instruction_count / STRIDE_INSTRUCTIONS;
+    uint64_t growths = by_passes < by_instructions ? by_passes : by_instructions;
+    set->next_stepped += steps_all ? 1 : 1ull << 2 * growths | 1;
     set->stepped_count++;
     return true;
 }
 
-static void trace_pass(struct longest *of_cause)
+static void trace_pass(unsigned due)
 {
+    struct longest *of_cause = &longest[causes_first(due)];
     static const enum point whole_call[] = {POINT_NONE};
     tracer_begin(whole_call);
     tracer_run(step, LEADER);
     const struct trace *trace = tracer_trace();
+    sets[due].instruction_count += trace->count;
     if (trace->count <= of_cause->count)
         return;
     free(of_cause->addresses);
@@ -76,20 +84,44 @@ static void report(void)
     report_row("counted", (double)stepped_count);
 }
 
+/* A log that was used has a session to look after. */
+static void use_each_log(void)
+{
+    static uint32_t log_ids[NODE_LOGS_MAX];
+    const struct log_table *logs = &cluster_worker(LEADER)->logs;
+    for (uint32_t i = 0, count = 0; i < logs->count; i++) {
+        if (logs->all[i] && logs->all[i]->id != 0)
+            log_ids[count++] = logs->all[i]->id;
+    }
+    users_append_to_each(log_ids);
+}
+
+/* As after a restart. One small record does not make the sweep look at a log. */
+static void watch_all_pages(void)
+{
+    const struct log_table *logs = &cluster_worker(LEADER)->logs;
+    for (uint32_t i = 0; i < logs->count; i++) {
+        if (logs->all[i] && logs->all[i]->pages.is_sparse)
+            pages_watch(logs->all[i]);
+    }
+}
+
 void count_timers(const struct options *options)
 {
     cluster_start(options, 1);
     users_open();
     users_create_logs(options->log_count - 2); /* beside log 0 and the default log */
+    use_each_log();
     cluster_run(SETTLE_NS);
     clock_freeze();
     for (uint64_t end_ns = clock_now_ns() + MEASURED_NS; clock_now_ns() < end_ns;)
         cluster_step_all(); /* catches up with what the naps have delayed */
+    watch_all_pages();
     for (uint64_t end_ns = clock_now_ns() + MEASURED_NS; clock_now_ns() < end_ns;) {
         clock_advance(FROZEN_PASS_NS);
         unsigned due = causes_due(clock_now_ns());
         if (due != 0 && is_sampled(&sets[due], options->steps_all))
-            trace_pass(&longest[causes_first(due)]);
+            trace_pass(due);
         else
             cluster_step(LEADER);
     }

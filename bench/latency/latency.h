@@ -162,6 +162,8 @@ void users_open(void);
 /* Attaches or detaches idle clients until there are `count`. */
 void users_keep_idle(unsigned count);
 void users_create_logs(unsigned count);
+/* The list ends with 0. */
+void users_append_to_each(uint32_t *log_ids);
 void users_transfer(uint32_t log_id);
 /* Returns the id of the log of its calls. */
 uint32_t users_open_service(void);

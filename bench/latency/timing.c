@@ -13,7 +13,7 @@
 #define WINDOW_SKIPPED   50u   /* while the caches fill */
 #define WINDOW_REQUESTS  300u
 #define HOP_REQUESTS     1500u
-#define PASSES_NS        (520 * MS) /* two probes */
+#define WINDOW_MAX_NS    (520 * MS) /* two probes */
 #define PATIENCE_NS      100000u    /* then the request may need someone else's pass */
 #define TURNS_PER_LOOK   64u        /* at the clock, while waiting */
 
@@ -95,9 +95,14 @@ static uint64_t pause_end_ns(uint64_t pause_ns)
     return now_ns + pause_ns + now_ns * 7919 % (pause_ns / 2);
 }
 
-/* Makes `count` requests, or fewer if `duration_ns` ends first. Returns their median latency. */
-static uint64_t run_window(enum request request, enum leader_task task, unsigned count,
-                           uint64_t duration_ns)
+static bool window_goes_on(unsigned done_count, unsigned count, uint64_t start_ns)
+{
+    return done_count < 2 * WINDOW_SKIPPED ||
+           (done_count < count && clock_now_ns() - start_ns < WINDOW_MAX_NS);
+}
+
+/* Makes `count` requests, or fewer if they take too long. Returns their median latency. */
+static uint64_t run_window(enum request request, enum leader_task task, unsigned count)
 {
     static uint64_t samples_ns[WARM_UP_REQUESTS];
     uint32_t log_id = request == REQUEST_CALL ? service_log : DEFAULT_LOG;
@@ -107,14 +112,13 @@ static uint64_t run_window(enum request request, enum leader_task task, unsigned
     pin_thread(cpus[0], cpus[0]);
     leader_thread_begin(task);
     uint64_t start_ns = clock_now_ns();
-    for (unsigned i = 0; i < count && clock_now_ns() - start_ns < duration_ns; i++) {
+    for (unsigned i = 0; window_goes_on(i, count, start_ns); i++) {
         uint64_t end_ns = pause_end_ns(request == REQUEST_REPLICATED ? PAUSE_NS : 2 * PAUSE_NS);
         do
             step_others(request);
         while (clock_now_ns() < end_ns);
         uint64_t took_ns = time_request(request, follower);
-        if (took_ns > 0 && (i >= WINDOW_SKIPPED || count == UINT32_MAX) &&
-            sample_count < COUNT_OF(samples_ns))
+        if (took_ns > 0 && i >= WINDOW_SKIPPED && sample_count < COUNT_OF(samples_ns))
             samples_ns[sample_count++] = took_ns;
     }
     leader_thread_end();
@@ -125,7 +129,7 @@ static uint64_t run_window(enum request request, enum leader_task task, unsigned
 
 static uint64_t time_window(enum request request, unsigned count)
 {
-    return run_window(request, LEADER_STEPS, count, UINT64_MAX);
+    return run_window(request, LEADER_STEPS, count);
 }
 
 static uint64_t time_floor(void)
@@ -220,7 +224,7 @@ void timing_run(const struct options *options)
     report_hops(REQUEST_REPLICATED, append_hops, COUNT_OF(append_hops));
     report_section("call_hops_ns", "Hops of the call, median ns");
     report_hops(REQUEST_CALL, call_hops, COUNT_OF(call_hops));
-    run_window(REQUEST_REPLICATED, LEADER_TIMES_PASSES, UINT32_MAX, PASSES_NS);
+    run_window(REQUEST_REPLICATED, LEADER_TIMES_PASSES, UINT32_MAX);
     leader_thread_report_passes();
     report_note("left_out",
                 "Left out: the wire, the network card and the disk. The links are memif, "

@@ -28,15 +28,20 @@ static unsigned idle_count;
 static struct leat_server *_Atomic server;
 static struct leat_caller *caller;
 
+static void append_once(uint32_t log_id)
+{
+    struct leat_result result;
+    must(leat_append(appender, log_id, payload, sizeof(payload), LEAT_ACK_DURABLE, TIMEOUT_NS,
+                     &result),
+         "a log's first append failed");
+}
+
 static void open_appender(void *unused)
 {
     struct leat_options options = {.socket = cluster_socket(), .attach_timeout_ns = TIMEOUT_NS};
-    struct leat_result result;
     (void)unused;
     must(leat_attach(&options, &appender), "cannot attach");
-    must(leat_append(appender, DEFAULT_LOG, payload, sizeof(payload), LEAT_ACK_DURABLE, TIMEOUT_NS,
-                     &result),
-         "the first append failed");
+    append_once(DEFAULT_LOG);
 }
 
 void users_open(void)
@@ -78,6 +83,17 @@ static void create_logs(void *count)
 void users_create_logs(unsigned count)
 {
     cluster_run_beside(create_logs, &count);
+}
+
+static void append_to_each(void *log_ids)
+{
+    for (const uint32_t *id = log_ids; *id != 0; id++)
+        append_once(*id);
+}
+
+void users_append_to_each(uint32_t *log_ids)
+{
+    cluster_run_beside(append_to_each, log_ids);
 }
 
 /* A refusal is normal just after an election. cluster_lead() looks at the result, and asks again.

@@ -35,6 +35,8 @@ if get_option('optimization') == '2' and get_option('b_sanitize') == 'none' and 
     protocol: 'tap', timeout: 400, priority: 7, suite: 'unsanitized')
   test('bench client budget', python, args: files('test_client.py'), depends: [micro_client, leatd, leat],
     env: system_env, protocol: 'tap', timeout: 300, suite: ['system', 'unsanitized'])
+  test('bench latency', python, args: [files('test_latency.py'), latency, meson.get_compiler('c').version()], depends: leat,
+    env: {'MALLOC_PERTURB_': '0'}, protocol: 'tap', timeout: 300, suite: ['system', 'unsanitized'])
   test('bench one core', python,
     args: [files('test_micro.py'), meson.project_build_root(), 'one-core'], depends: micro_ops,
     protocol: 'tap', timeout: 400, suite: ['unsanitized', 'slow'])
