@@ -24,7 +24,11 @@ void usage_visit(const struct log_table *logs, uint32_t index)
 {
     struct usage_worker *own = &logs->usage->workers[logs->env->number];
     const struct node_log *log = logs->all[index];
-    atomic_store_explicit(&own->copies[index], log ? usage_of_log(log) : 0, memory_order_relaxed);
+    uint64_t word = log ? usage_of_log(log) : 0, bit = UINT64_C(1) << index % 64;
+    uint64_t listed = atomic_load_explicit(&own->listed[index / 64], memory_order_relaxed);
+    atomic_store_explicit(&own->copies[index], word, memory_order_relaxed);
+    atomic_store_explicit(&own->listed[index / 64], word != 0 ? listed | bit : listed & ~bit,
+                          memory_order_relaxed);
     if (!log)
         return;
     if (log->shape.segment_bytes > own->round_segment_bytes)
@@ -57,6 +61,20 @@ static void usage_measure(struct log_table *logs)
                           memory_order_relaxed);
 }
 
+/* Of 64 logs, most of which hold one segment and are not listed. */
+static void usage_gather_group(struct usage_node *own, const struct usage_worker *worker,
+                               uint32_t first)
+{
+    uint64_t left = atomic_load_explicit(&worker->listed[first / 64], memory_order_relaxed);
+    for (; left != 0 && own->count < NODE_LOGS_MAX; left &= left - 1) {
+        uint64_t word = atomic_load_explicit(
+            &worker->copies[first + (uint32_t)__builtin_ctzll(left)], memory_order_relaxed);
+        if (word != 0)
+            own->copies[own->count++] =
+                (struct leat_wire_copy){(uint32_t)(word >> 32), (uint32_t)word};
+    }
+}
+
 static void usage_gather(const struct log_table *logs)
 {
     struct usage_node *own = &logs->usage->own;
@@ -70,12 +88,8 @@ static void usage_gather(const struct log_table *logs)
         const struct usage_worker *worker = &logs->usage->workers[number];
         uint32_t count = atomic_load_explicit(&worker->count, memory_order_relaxed);
         own->disk.flags |= atomic_load_explicit(&worker->flags, memory_order_relaxed);
-        for (uint32_t i = 0; i < count && own->count < NODE_LOGS_MAX; i++) {
-            uint64_t word = atomic_load_explicit(&worker->copies[i], memory_order_relaxed);
-            if (word != 0)
-                own->copies[own->count++] =
-                    (struct leat_wire_copy){(uint32_t)(word >> 32), (uint32_t)word};
-        }
+        for (uint32_t first = 0; first < count; first += 64)
+            usage_gather_group(own, worker, first);
     }
 }
 

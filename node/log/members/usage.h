@@ -32,6 +32,7 @@ struct usage_worker {
     _Atomic uint32_t flags;
     _Atomic uint32_t count;
     _Atomic uint64_t copies[NODE_LOGS_MAX]; /* by index: log id << 32 | MiB; 0: nothing to list */
+    _Atomic uint64_t listed[NODE_LOGS_MAX / 64]; /* a bit for each of those that is not 0 */
     /* The rest is the worker's own. */
     uint64_t segment_bytes;            /* the largest of its logs, as of the last round, */
     uint64_t round_segment_bytes;      /* and so far in this one */
