@@ -6,6 +6,7 @@
 #include "worker.h"
 
 const char *const cause_names[CAUSES] = {
+    [CAUSE_PLANNER] = "planner",
     [CAUSE_PROBE] = "probe",
     [CAUSE_PORT_LOOK] = "port look",
     [CAUSE_SURVEY] = "survey walk",
@@ -22,7 +23,8 @@ const char *const cause_names[CAUSES] = {
 unsigned causes_due(uint64_t now_ns)
 {
     const struct node_worker *worker = cluster_worker(LEADER);
-    return (unsigned)(now_ns >= worker->peers.probe_due_ns) << CAUSE_PROBE |
+    return (unsigned)(now_ns >= worker->requests.admin->plan_due_ns) << CAUSE_PLANNER |
+           (unsigned)(now_ns >= worker->peers.probe_due_ns) << CAUSE_PROBE |
            (unsigned)wire_look_is_due(LEADER, now_ns) << CAUSE_PORT_LOOK |
            (unsigned)(now_ns >= worker->logs.walks.due_ns) << CAUSE_SURVEY |
            (unsigned)(now_ns >= worker->logs.pages.due_ns) << CAUSE_PAGES |

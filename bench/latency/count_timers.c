@@ -65,8 +65,8 @@ static void report(void)
 {
     uint64_t pass_count = 0, stepped_count = 0;
     size_t most = 0;
-    report_section("timer_pass",
-                   "Instructions of the longest pass, by the rarest timer that is due");
+    report_section("timer_pass", "Instructions of the longest pass, by the rarest timer that is "
+                                 "due (the planner only with --all)");
     for (enum cause cause = 0; cause < CAUSE_TIMERS; cause++) {
         if (longest[cause].count == 0)
             continue;
@@ -106,6 +106,7 @@ static void watch_all_pages(void)
     }
 }
 
+/* The planner reads the whole catalogue in one pass, which takes minutes to single-step. */
 void count_timers(const struct options *options)
 {
     cluster_start(options, 1);
@@ -120,7 +121,8 @@ void count_timers(const struct options *options)
     for (uint64_t end_ns = clock_now_ns() + MEASURED_NS; clock_now_ns() < end_ns;) {
         clock_advance(FROZEN_PASS_NS);
         unsigned due = causes_due(clock_now_ns());
-        if (due != 0 && is_sampled(&sets[due], options->steps_all))
+        bool is_left_out = causes_first(due) == CAUSE_PLANNER && !options->steps_all;
+        if (due != 0 && !is_left_out && is_sampled(&sets[due], options->steps_all))
             trace_pass(due);
         else
             cluster_step(LEADER);

@@ -80,6 +80,7 @@ void cluster_lead(uint32_t log_id);
 /* ---- causes.c: why a pass is longer than an idle one ---- */
 
 enum cause {
+    CAUSE_PLANNER,
     CAUSE_PROBE,
     CAUSE_PORT_LOOK,
     CAUSE_SURVEY,

@@ -37,6 +37,9 @@ if get_option('optimization') == '2' and get_option('b_sanitize') == 'none' and 
     env: system_env, protocol: 'tap', timeout: 300, suite: ['system', 'unsanitized'])
   test('bench latency', python, args: [files('test_latency.py'), latency, meson.get_compiler('c').version()], depends: leat,
     env: {'MALLOC_PERTURB_': '0'}, protocol: 'tap', timeout: 300, suite: ['system', 'unsanitized'])
+  test('bench latency, many logs', python,
+    args: [files('test_latency.py'), latency, meson.get_compiler('c').version(), 'many-logs'],
+    env: {'MALLOC_PERTURB_': '0'}, protocol: 'tap', timeout: 1200, is_parallel: false, suite: ['system', 'unsanitized', 'slow'])
   test('bench one core', python,
     args: [files('test_micro.py'), meson.project_build_root(), 'one-core'], depends: micro_ops,
     protocol: 'tap', timeout: 400, suite: ['unsanitized', 'slow'])

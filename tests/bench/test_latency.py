@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """bench/latency reports all its parts, and its instruction counts hold their budgets (TAP). No time is judged.
-Usage: test_latency.py PROGRAM GCC_VERSION"""
+Usage: test_latency.py PROGRAM GCC_VERSION [many-logs]"""
 import glob
 import json
 import os
@@ -11,11 +11,13 @@ import sys
 import time
 from typing import Any
 
-# Instructions, by section and row of the report. Each is 3% above its count.
+# Instructions, by section and row of the report.
 BUDGETS = {
-    ("append", "total"): 16_560,
-    ("idle_pass", "100 clients"): 6_540,
+    ("append", "total"): 10_500,
+    ("idle_pass", "100 clients"): 2_000,
+    ("timer_pass", "longest"): 6_000,  # with MANY_LOGS; without the planner's pass, which grows with the logs
 }
+MANY_LOGS = 10_000
 
 PROGRAM = sys.argv[1]
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -87,7 +89,13 @@ def bad_options_are_refused(_folder: str) -> None:
         assert done.returncode == 2 and said in done.stderr, done.stderr
 
 
+def timer_passes_hold_their_budget(folder: str) -> None:
+    report = report_of(folder, "--count", "--logs", str(MANY_LOGS))
+    assert "probe" in report["timer_pass"] and report["timer_passes"]["counted"] > 0, report
+    hold_budgets(report, "timer_pass")
+
+
 if __name__ == "__main__":
-    sys.exit(tap.run_tests([
+    sys.exit(tap.run_tests([timer_passes_hold_their_budget] if sys.argv[3:] == ["many-logs"] else [
         the_timed_report_has_its_parts, an_append_and_an_idle_pass_hold_their_budgets,
         an_interrupted_run_leaves_nothing, bad_options_are_refused]))
