@@ -39,7 +39,8 @@ void node_fatal(struct node_worker *worker, int error, const char *format, ...)
 
 /* ---- commits ---- */
 
-static void pass_apply_log(struct node_worker *worker, struct node_log *log)
+__attribute__((always_inline)) static inline void pass_apply_log(struct node_worker *worker,
+                                                                 struct node_log *log)
 {
     if (log_apply_commits(worker, log) != LEAT_OK)
         node_fatal(worker, LEAT_ECORRUPT,
@@ -47,12 +48,10 @@ static void pass_apply_log(struct node_worker *worker, struct node_log *log)
                    (unsigned long)log->applied.position);
 }
 
-/* Not for log 0, whose frames change the tables that a burst of packets is using. With many busy
- * logs, one visit of the clients serves all commits. */
 void pass_commit(struct node_worker *worker, struct node_log *log)
 {
     const struct leat_core *core = &log->core;
-    if (log->id == 0 || worker->logs.active_count > HOLD_FEW_LOGS || !leat_core_commit(&log->core))
+    if (!leat_core_commit(&log->core))
         return;
     uint64_t told_pos = max_u64(log->applied.position, log->completed.position);
     if (core->commit_r > told_pos + PASS_EARLY_BYTES ||
@@ -82,7 +81,8 @@ static void pass_written(struct node_worker *worker, struct node_log *log, uint6
     if (leat_core_awaits_followers(&log->core))
         return;
     worker_wake(log);
-    pass_commit(worker, log);
+    if (pass_commits_early(log))
+        pass_commit(worker, log);
 }
 
 /* Of a log that comes or goes. */
@@ -196,6 +196,7 @@ static void pass_role_changed(struct node_log *log, const struct leat_core_effec
     logs_note_reign(log, core->role == LEAT_LEADER ? core->term : 0);
     log_tell_leadership(log);
     log->leading.preferred_ns = log->leading.unfit_ns = 0;
+    log->leading.stuck_pos = log->leading.append_limit = 0;
     uint32_t leader = peers_node_id(log->peers, core->leader);
     logger_line(log->env->out, LEAT_LOG_INFO,
                 "log %u: %s in term %u, leader %u, end %lu, durable %lu, commit %lu%s%s", log->id,
@@ -205,7 +206,8 @@ static void pass_role_changed(struct node_log *log, const struct leat_core_effec
 }
 
 /* Only what somebody waits for goes to disk at once. True: there is such a write. */
-static bool pass_write(struct node_log *log, const struct leat_core_effects *effects)
+__attribute__((always_inline)) static inline bool
+pass_write(struct node_log *log, const struct leat_core_effects *effects)
 {
     struct leat_storage *storage = log->env->storage;
     bool wanted = log->durable_wanted > log->write_asked || log->core.installing;
@@ -358,16 +360,17 @@ static void pass_expire(struct node_worker *worker, struct node_log *log)
 static unsigned pass_log(struct node_worker *worker, struct node_log *log, bool is_for_disk)
 {
     const struct leat_core_effects *effects = &worker->effects;
-    pass_expire(worker, log);
-    slow_disk_watch(log);
-    retention_tick(log);
     if (log->core.role == LEAT_LEADER) {
+        pass_expire(worker, log);
+        slow_disk_watch(log);
+        retention_tick(log);
         log_publish(log);
         tail_lead(&worker->requests, log);
-    } else if (worker->env.now_ns >= log->core.election_deadline_ns) {
-        fitness_defer_campaign(log);
+    } else {
+        if (worker->env.now_ns >= log->core.election_deadline_ns)
+            fitness_defer_campaign(log);
+        log_nak(log, worker->env.now_ns);
     }
-    log_nak(log, worker->env.now_ns);
     leat_core_hold(&log->core, log_hold_ns(log));
     leat_core_be_patient(&log->core, absence_patience_ns(log));
     leat_core_poll(&log->core, worker->env.now_ns, &worker->effects);
@@ -431,11 +434,8 @@ static void pass_begin(struct node_worker *worker)
     worker->env.now_ns = leat_clock_monotonic_ns();
     uint64_t wall_ns = leat_clock_realtime_ns();
     worker->clients.move = false;
-    worker->logs.chore_logs = (uint32_t)min_u64(
-        CHORE_LOGS_MIN + (worker->env.now_ns - before_ns) / CHORE_NS_PER_LOG, NODE_STEP_LOGS);
+    worker->previous_ns = before_ns;
     if (worker->env.now_ns >= worker->peers.probe_due_ns) {
-        if (worker->logs.chore_logs < NODE_STEP_LOGS)
-            worker->logs.chore_logs = 0;
         links_probe(&worker->logs, wall_ns);
         expulsion_follow(worker);
         clients_pulse(&worker->clients);
@@ -457,14 +457,16 @@ static unsigned pass_measure_room(struct node_worker *worker)
         struct node_log *log = worker->logs.active[i];
         pass_settle_cut(log);
         log->needed_from = log_needed_from(log);
-        log->leading.append_limit = log_share(log, true);
+        if (log->core.role == LEAT_LEADER)
+            log->leading.append_limit = log_share(log, true);
         if (log->parts.are_present)
             work += txn_lead(&worker->txns, log);
     }
     return work;
 }
 
-/* LG6. The kinds take turns. Only a pass that has the full allowance does more than one of them. */
+/* The kinds take turns. Without the full allowance, a pass does one of them, or else probes (LG6).
+ */
 __attribute__((noinline)) static void pass_chores(struct node_worker *worker)
 {
     struct log_table *logs = &worker->logs;
@@ -475,7 +477,12 @@ __attribute__((noinline)) static void pass_chores(struct node_worker *worker)
                   {&logs->pages.due_ns, pages_tick},
                   {&logs->due_next_ns, worker_wake_due}};
     const unsigned count = sizeof(chores) / sizeof(chores[0]);
-    for (unsigned i = 0; i < count && logs->chore_logs > 0; i++) {
+    logs->chore_logs = (uint32_t)min_u64(
+        CHORE_LOGS_MIN + (worker->env.now_ns - worker->previous_ns) / CHORE_NS_PER_LOG,
+        NODE_STEP_LOGS);
+    if (logs->chore_logs < NODE_STEP_LOGS && worker->peers.probed_ns == worker->env.now_ns)
+        return;
+    for (unsigned i = 0; i < count; i++) {
         worker->chore_turn = (worker->chore_turn + 1) % count;
         if (worker->env.now_ns < *chores[worker->chore_turn].due_ns)
             continue;
@@ -496,6 +503,7 @@ static bool pass_defers_timers(struct node_worker *worker, unsigned work)
 static void pass_timers(struct node_worker *worker)
 {
     const struct log_table *logs = &worker->logs;
+    slow_disk_look(&worker->logs);
     peers_tick(&worker->logs);
     if (worker->requests.admin && worker->env.now_ns >= worker->requests.admin->plan_due_ns)
         cluster_plan(&worker->requests);
@@ -554,7 +562,6 @@ unsigned node_pass(struct node_worker *worker)
     if (worker->fatal)
         return 1;
     trace_point(worker, LEAT_TRACE_DURABLE);
-    slow_disk_look(&worker->logs);
     unsigned received = worker->env.closing ? 0 : pass_receive(worker);
     trace_point(worker, LEAT_TRACE_RECEIVED);
     work += pass_measure_room(worker);

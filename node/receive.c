@@ -38,7 +38,9 @@ pass_step_message(struct node_worker *worker, struct node_log *log,
     if (!carries) {
         if (message->kind == LEAT_MESSAGE_RECONCILE_REPLY && log->core.reconciled)
             history_reconciled(log);
-        if (message->kind == LEAT_MESSAGE_APPEND_ACK)
+        if (message->kind == LEAT_MESSAGE_APPEND_ACK && pass_commits_early(log) &&
+            (message->durable_pos > log->core.commit_d ||
+             (message->memory_pos > log->core.commit_r && worker->env.await_memory > 0)))
             pass_commit(worker, log);
         return;
     }
@@ -138,7 +140,8 @@ static void pass_take_of_log(struct node_worker *worker, const struct leat_packe
     if (!log)
         return;
     /* An acknowledgement needs nothing of what waking prepares, so its clients hear first. */
-    bool wakes_later = view->header->kind == LEAT_WIRE_LOG && !worker->trace.header &&
+    bool wakes_later = worker->env.await_memory > 0 && view->header->kind == LEAT_WIRE_LOG &&
+                       !worker->trace.header &&
                        ((const struct leat_message *)view->body)->kind == LEAT_MESSAGE_APPEND_ACK;
     if (wakes_later)
         worker_catch_up(log);

@@ -24,6 +24,7 @@
 #include "clients.h"
 #include "cuts.h"
 #include "requests.h"
+#include "rounds.h"
 
 /* Events of trace.c; header NULL: off. */
 struct node_trace {
@@ -54,6 +55,7 @@ struct node_worker {
     uint64_t full_seen; /* the port's tx_full at the last pass */
     uint32_t send_turn; /* moves on when the port was full: another log is the first to send */
     bool owes_timers;   /* the last pass had work, and left them out */
+    uint64_t previous_ns; /* when the pass before this one began */
     uint32_t chore_turn; /* the kind of housekeeping that ran last */
     uint64_t space_due_ns;
     uint64_t segment_waits_seen, segment_waited_ns, segment_wait_began_ns;
@@ -121,6 +123,13 @@ void node_fatal(struct node_worker *worker, int error, const char *format, ...)
 /* After a leader's core has learnt of an acknowledgement or a write: clients hear of a short commit
  * before the rest of the pass. */
 void pass_commit(struct node_worker *worker, struct node_log *log);
+/* Not for log 0, whose frames change the tables that a burst of packets is using. With many busy
+ * logs, one visit of the clients serves all commits. */
+static inline bool pass_commits_early(const struct node_log *log)
+{
+    return log->core.role == LEAT_LEADER && log->table->active_count <= HOLD_FEW_LOGS &&
+           log->id != 0;
+}
 
 /* receive.c: takes a burst of packets; returns the work done. */
 unsigned pass_receive(struct node_worker *worker);

@@ -260,7 +260,7 @@ void follower_begin_again(struct leat_core *core)
     core->role_changed = true;
 }
 
-void follower_advance(struct leat_core *core)
+__attribute__((always_inline)) inline void follower_advance(struct leat_core *core)
 {
     if (core->role != LEAT_FOLLOWER || !core->reconciled)
         return;
@@ -301,9 +301,11 @@ static void follower_emit_terms(struct leat_core *core, struct leat_core_effects
     }
 }
 
-void follower_emit(struct leat_core *core, struct leat_core_effects *effects)
+__attribute__((always_inline)) inline void follower_emit(struct leat_core *core,
+                                                         struct leat_core_effects *effects)
 {
-    follower_emit_terms(core, effects);
+    if (core->owed != 0)
+        follower_emit_terms(core, effects);
     if (core->role != LEAT_FOLLOWER || core->leader == LEAT_CORE_NOBODY || core->cut_settling)
         return;
     if (core->reconcile_wanted && !core->reconciled)

@@ -340,7 +340,7 @@ void leat_core_limit_commits(struct leat_core *core, uint64_t position)
     core->commit_limit = position;
 }
 
-void leader_advance(struct leat_core *core)
+__attribute__((always_inline)) inline void leader_advance(struct leat_core *core)
 {
     if (core->role != LEAT_LEADER || core->term_end == 0)
         return;

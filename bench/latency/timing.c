@@ -149,15 +149,10 @@ static uint64_t time_floor(void)
     return median(samples_ns + WINDOW_SKIPPED, WINDOW_REQUESTS);
 }
 
-/* A worker's table of clients only grows. It is cut back here, or the next round would still look
- * at 100 empty places in every pass. */
 static void detach_idle_clients(void)
 {
-    struct client_table *clients = &cluster_worker(LEADER)->clients;
     users_keep_idle(0);
     cluster_run(10 * MS);
-    while (clients->high > 0 && !clients->all[clients->high - 1].rings)
-        clients->high--;
 }
 
 static void run_round(uint64_t medians_ns[ROWS])

@@ -267,17 +267,10 @@ static void log_time_commit(struct node_log *log)
     log->leading.timed_pos = 0;
 }
 
-int log_apply_commits(struct node_worker *worker, struct node_log *log)
+__attribute__((noinline)) static int log_apply_moved(struct node_worker *worker,
+                                                     struct node_log *log)
 {
-    uint64_t commit_r = log->core.commit_r;
     uint64_t commit_d = log->core.commit_d;
-    if (log->applied.position < commit_d)
-        log->leading.commit_moved_ns = log->env->now_ns;
-    if (log->installing || (log->applied.position == commit_d && !log_memory_is_awaited(log) &&
-                            log->arena.header->commit_r.value == commit_r)) {
-        retention_let_go(log);
-        return LEAT_OK;
-    }
     while (log->applied.position < commit_d) {
         const struct leat_frame *frame = log_frame(log, log->applied.position);
         if (leat_frame_type(frame) == LEAT_FRAME_BASE
@@ -299,4 +292,20 @@ int log_apply_commits(struct node_worker *worker, struct node_log *log)
     log_publish_commits(log);
     retention_let_go(log); /* here, not at a next pass: a log that falls idle now has none */
     return LEAT_OK;
+}
+
+/* Inlined at link time: in most passes nothing has moved. */
+__attribute__((always_inline)) inline int log_apply_commits(struct node_worker *worker,
+                                                            struct node_log *log)
+{
+    uint64_t commit_r = log->core.commit_r;
+    uint64_t commit_d = log->core.commit_d;
+    if (log->applied.position < commit_d)
+        log->leading.commit_moved_ns = log->env->now_ns;
+    if (log->installing || (log->applied.position == commit_d && !log_memory_is_awaited(log) &&
+                            log->arena.header->commit_r.value == commit_r)) {
+        retention_let_go(log);
+        return LEAT_OK;
+    }
+    return log_apply_moved(worker, log);
 }

@@ -273,7 +273,7 @@ __attribute__((noinline)) static void groups_wake_due(struct log_table *logs)
 {
     uint32_t count = (logs->count + NODE_DUE_GROUP - 1) / NODE_DUE_GROUP;
     uint32_t wakes = logs->count > NODE_LOGS_MANY ? WAKES_MAX : NODE_STEP_LOGS;
-    uint32_t group = logs->due_group, groups_left = count;
+    uint32_t group = logs->due_group, groups_left = count, skips_most = count;
     /* Heartbeats come back late: retransmissions and campaigns would only lengthen the queues. */
     if (logs->env->now_ns < logs->congested_ns) {
         if (logs->env->now_ns < logs->wakes_due_ns) {
@@ -283,6 +283,7 @@ __attribute__((noinline)) static void groups_wake_due(struct log_table *logs)
         logs->wakes_due_ns = logs->env->now_ns + logs->env->config->heartbeat_ns / 3;
     } else if (logs->chore_logs < NODE_STEP_LOGS) {
         groups_left = (logs->chore_logs + 1) / 2;
+        skips_most = 16 * groups_left;
         wakes = (uint32_t)min_u64(wakes, groups_left);
     }
     uint32_t active_max = logs->active_count + wakes;
@@ -290,12 +291,17 @@ __attribute__((noinline)) static void groups_wake_due(struct log_table *logs)
     for (uint32_t i = 0; i < count; i++) {
         group = group + 1 < count ? group + 1 : 0;
         if (logs->group_due_ns[group] <= logs->env->now_ns) {
-            if (groups_left-- == 0 || logs->active_count >= active_max) {
+            if (groups_left-- == 0 || i > skips_most || logs->active_count >= active_max) {
+                logs->due_group = (group + count - 1) % count; /* the next pass begins here */
                 logs->due_next_ns = logs->env->now_ns;
                 return;
             }
             logs->group_due_ns[group] = group_wake_due(logs, group * NODE_DUE_GROUP, active_max);
             logs->due_group = group;
+            if (groups_left == 0 && skips_most < count) {
+                logs->due_next_ns = logs->env->now_ns;
+                return;
+            }
         }
         if (logs->group_due_ns[group] < logs->due_next_ns)
             logs->due_next_ns = logs->group_due_ns[group];

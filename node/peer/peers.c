@@ -95,7 +95,7 @@ void peers_send_note(struct peer_table *peers, unsigned peer, const struct leat_
                     sizeof(body), NULL, 0);
 }
 
-void peers_flush(struct peer_table *peers)
+__attribute__((always_inline)) inline void peers_flush(struct peer_table *peers)
 {
     if (peers->sealer)
         seal_flush(peers);

@@ -104,6 +104,7 @@ void clients_visit(struct client_table *clients, uint32_t place)
     if (!(clients->idle[place / 64] >> place % 64 & 1))
         return;
     clients->idle[place / 64] &= ~(UINT64_C(1) << place % 64);
+    clients->idle_count--;
     for (uint32_t i = 0; i < clients->watch_count; i++) {
         if (clients->watches[i].place == place)
             clients->watches[i] = clients->watches[--clients->watch_count];

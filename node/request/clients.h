@@ -61,7 +61,7 @@ struct client_table {
     uint64_t violations;
     uint64_t sleep_count; /* of the worker: its tickets */
     uint64_t idle[NODE_CLIENTS_MAX / 64]; /* by place: a pass does not visit these */
-    uint32_t watch_count, reader_count, told_count;
+    uint32_t idle_count, watch_count, reader_count, told_count;
     struct client_watch watches[NODE_CLIENTS_MAX]; /* of the idle clients whose rings are here */
     struct client_reader readers[NODE_CLIENTS_MAX];
     uint16_t told[NODE_CLIENTS_MAX]; /* places of the clients to be woken after this pass */

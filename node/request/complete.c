@@ -80,12 +80,13 @@ static void client_leave_idle(struct client_table *clients, uint32_t place)
         return;
     LEAT_DASSERT(client->busy_count == 0 && clients->watch_count < NODE_CLIENTS_MAX);
     clients->idle[place / 64] |= UINT64_C(1) << place % 64;
+    clients->idle_count++;
     if (client->rings && client->home == clients->env->number && !client->let_go)
         clients->watches[clients->watch_count++] =
             (struct client_watch){&client->rings->shared->tail, client->taken, place};
 }
 
-void clients_tell(struct client_table *clients)
+__attribute__((noinline)) static void clients_tell_visited(struct client_table *clients)
 {
     bool told = clients->move, all_ended = true;
     for (uint32_t word = 0; 64 * word < clients->high; word++) {
@@ -107,6 +108,12 @@ void clients_tell(struct client_table *clients)
         }
     }
     clients->move = told && all_ended;
+}
+
+void clients_tell(struct client_table *clients)
+{
+    if (clients->idle_count < clients->high)
+        clients_tell_visited(clients);
 }
 
 /* Ends the slot with number `number`, wherever its client is. */

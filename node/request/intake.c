@@ -384,21 +384,20 @@ static void clients_watch(struct client_table *clients)
                              1))
             continue;
         clients->idle[watch->place / 64] &= ~(UINT64_C(1) << watch->place % 64);
+        clients->idle_count--;
         *watch = clients->watches[--clients->watch_count];
     }
 }
 
 /* The first visit of a pass goes to the client behind the first of the pass before. */
-unsigned clients_poll(struct client_table *clients)
+__attribute__((noinline)) static unsigned clients_poll_visited(struct client_table *clients)
 {
     const uint32_t words = (clients->high + 63) / 64, first = clients->turn / 64;
-    const uint64_t behind = ~UINT64_C(1) << clients->turn % 64;
+    const uint64_t behind = UINT64_MAX << clients->turn % 64;
     unsigned work = 0;
     bool is_first = true;
-    clients->answer = false;
-    clients->burst_look_ns = 0;
-    clients_watch(clients);
-    for (uint32_t i = 0; i <= words && words > 0; i++) { /* the first word comes twice */
+    uint32_t left = clients->high - clients->idle_count;
+    for (uint32_t i = 0; i <= words && left > 0; i++) { /* the first word comes twice */
         uint32_t word = first + i < words ? first + i : first + i - words;
         uint64_t bits = clients_visited(clients, word);
         for (bits &= i == 0       ? behind
@@ -406,10 +405,20 @@ unsigned clients_poll(struct client_table *clients)
                                   : UINT64_MAX;
              bits != 0; bits &= bits - 1) {
             uint32_t place = 64 * word + (uint32_t)__builtin_ctzll(bits);
-            clients->turn = is_first ? place : clients->turn;
+            if (is_first)
+                clients->turn = place + 1 < clients->high ? place + 1 : 0;
             is_first = false;
+            left--;
             work += client_poll(clients, place);
         }
     }
     return work;
+}
+
+unsigned clients_poll(struct client_table *clients)
+{
+    clients->answer = false;
+    clients->burst_look_ns = 0;
+    clients_watch(clients);
+    return clients->idle_count < clients->high ? clients_poll_visited(clients) : 0;
 }

@@ -153,9 +153,13 @@ bool segment_close_range(struct leat_storage *storage, uint32_t index, uint64_t 
     return is_in_use;
 }
 
-void segment_open_ahead(struct leat_storage *storage, uint32_t index, uint64_t base_pos)
+__attribute__((noinline)) void segment_open_ahead(struct leat_storage *storage, uint32_t index,
+                                                  uint64_t base_pos)
 {
-    storage->logs[index].segments.opened_ahead_pos = base_pos;
+    struct log *log = &storage->logs[index];
+    if (!segment_ready_below(log, base_pos + log->shape.segment_bytes))
+        return;
+    log->segments.opened_ahead_pos = base_pos;
     if (segment_close_range(storage, index, base_pos, base_pos + 1) || !table_takes_task(storage))
         return;
     struct segment_fd *entry = table_find_room(storage);
@@ -182,7 +186,9 @@ static bool entry_note_use(struct log_helper *helper, struct segment_fd *entry)
 static struct segment_fd *table_open_now(struct leat_storage *storage, uint32_t index,
                                          uint64_t base_pos)
 {
-    (void)segment_close_range(storage, index, base_pos, base_pos + 1); /* one that is on its way */
+    if (base_pos != 0 &&
+        storage->logs[index].segments.opened_ahead_pos >= base_pos) /* it may be on its way */
+        (void)segment_close_range(storage, index, base_pos, base_pos + 1);
     struct segment_fd *entry = table_find_room(storage);
     if (!entry) {
         errno = EAGAIN;

@@ -87,11 +87,11 @@ void segment_want(struct leat_storage *storage, uint32_t index, uint64_t end_pos
     bool ahead = end_pos - base_pos > segment_bytes / 2;
     uint64_t want = base_pos + (1 + (ahead ? storage->config.segments_ahead : 0)) * segment_bytes;
     LEAT_ASSERT(storage->config.segments_ahead <= AHEAD_MAX);
-    if (ahead && log->segments.opened_ahead_pos != base_pos + segment_bytes &&
-        segment_ready_below(log, base_pos + 2 * segment_bytes))
-        segment_open_ahead(storage, index, base_pos + segment_bytes);
-    if (want <= log->segments.want_ready)
+    if (want <= log->segments.want_ready) {
+        if (ahead && log->segments.opened_ahead_pos != base_pos + segment_bytes)
+            segment_open_ahead(storage, index, base_pos + segment_bytes);
         return;
+    }
     if (log->is_sparse &&
         end_pos < log->rest.rested_pos + REST_BUSY_BYTES) { /* elections take none */
         want = end_pos < LEAT_BLOCK_BYTES / 2 ? 0 : base_pos + segment_bytes;

@@ -15,7 +15,7 @@ struct read_request;
 /* NULL with errno set: the file cannot be opened. */
 struct segment_fd *segment_for_write(struct leat_storage *storage, uint32_t index,
                                      uint64_t base_pos);
-/* The segment is ready, and will be written soon. */
+/* The segment will be written soon. Does nothing until it is ready. */
 void segment_open_ahead(struct leat_storage *storage, uint32_t index, uint64_t base_pos);
 /* Of the segments that begin in the range. True: a request still names one, which stays open. */
 bool segment_close_range(struct leat_storage *storage, uint32_t index, uint64_t begin_pos,

@@ -541,7 +541,7 @@ __attribute__((noinline)) static unsigned send_bursts(struct node_log *log)
         if (!send_is_empty(&log->sends[member])) {
             unsigned sent = send_burst_to(log, member);
             /* A lone datagram does not wait while the next follower's is built. */
-            if (sent == 1 && peers_flush_early(log->peers))
+            if (left != 0 && sent == 1 && peers_flush_early(log->peers))
                 peers_flush(log->peers);
             work += sent;
         }

@@ -65,7 +65,8 @@ def rolls_stay_off_the_worker(cluster):
         roll(ledger, node, 4)
         faults, counted = faults_of(node) - faults, calls()
     check(node.now()["base"] > base, "no segment was trimmed")
-    check(set(counted) <= DISK_CALLS | {DOORBELL, LOG_LINE} and faults == 0, f"{faults} page faults, and the calls {counted}")
+    check(set(counted) <= DISK_CALLS | {DOORBELL, LOG_LINE}, f"the worker's calls: {counted}")
+    check(faults == 0, f"the worker had {faults} page faults")
     ledger.stop()
 
 
