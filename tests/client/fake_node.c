@@ -214,6 +214,33 @@ static void client_answer(struct fake_node *node, struct fake_client *client)
         __atomic_store_n(&client->rings->answers->head.value, released, __ATOMIC_RELEASE);
 }
 
+static uint64_t acquire(const uint64_t *word)
+{
+    return __atomic_load_n(word, __ATOMIC_ACQUIRE);
+}
+
+/* The worker's half of the client's doorbell (base/local/ring.h). */
+static void client_wake(const struct fake_node *node, struct fake_client *client)
+{
+    struct leat_ring_node *answers = client->rings->answers;
+    const struct leat_ring_client *shared = client->rings->shared;
+    const struct leat_arena_header *log = node->log.header;
+    uint64_t news = client->completion_tail + answers->head.value + answers->closed.value;
+    if (acquire(&shared->follows.value) & leat_ring_log_bit(log->log_id))
+        news += acquire(&log->commit_d.value) + acquire(&log->commit_r.value) +
+                acquire(&log->leadership.counter);
+    if (!client->rings->has_doorbells || news == client->news_seen)
+        return;
+    client->news_seen = news;
+    atomic_thread_fence(memory_order_seq_cst);
+    uint64_t ticket = acquire(&shared->sleeps.value);
+    if (answers->woken.value != ticket - 1)
+        return;
+    __atomic_store_n(&answers->woken.value, ticket, __ATOMIC_SEQ_CST);
+    ssize_t written = write(client->rings->wake_fd, "", 1);
+    (void)written;
+}
+
 static int client_attach(struct fake_node *node, struct node_rings *rings)
 {
     int refusal = atomic_exchange(&node->refusal, 0);
@@ -227,6 +254,7 @@ static int client_attach(struct fake_node *node, struct node_rings *rings)
             .slots = calloc(rings->completion_count, sizeof(struct fake_taken)),
         };
         rings->slot = i;
+        rings->answers->worker_polls = 1;
         atomic_fetch_add(&node->attached, 1);
         atomic_fetch_add(&node->attaches, 1);
         return LEAT_OK;
@@ -373,10 +401,11 @@ static void *worker_thread(void *context)
             if (close_with != 0)
                 __atomic_store_n(&client->rings->answers->closed.value,
                                  (uint64_t)(int64_t)close_with, __ATOMIC_RELEASE);
-            if (atomic_load(&node->deaf))
-                continue;
-            client_take(node, client);
-            client_answer(node, client);
+            if (!atomic_load(&node->deaf)) {
+                client_take(node, client);
+                client_answer(node, client);
+            }
+            client_wake(node, client);
         }
         fake_pause();
     }

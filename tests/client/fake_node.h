@@ -93,6 +93,7 @@ struct fake_client {
     uint64_t taken, completion_tail;
     struct fake_taken *slots;
     uint64_t first, next;
+    uint64_t news_seen; /* changes with everything that wakes the client */
 };
 
 struct fake_node {
