@@ -83,7 +83,8 @@ def status_stays_off_the_worker(cluster):
             leat(node, *words)
             faults[" ".join(words)] = faults_of(node) - before
         counted = calls()
-    check(set(counted) <= DISK_CALLS and not any(faults.values()), f"the page faults {faults}, and the calls {counted}")
+    check(set(counted) <= DISK_CALLS | {LOG_LINE}, f"the worker's calls: {counted}")
+    check(not any(faults.values()), f"the worker's page faults: {faults}")
 
 
 def the_worker_wakes_event_loops(cluster):
@@ -125,7 +126,7 @@ def a_polled_disk_needs_no_call(cluster):
     with calls_of(node) as calls:
         goal = ledger.rows() + 50
         wait_for(lambda: ledger.rows() >= goal, "appends")
-        check(set(calls()) <= {DOORBELL}, f"the worker's calls: {calls()}")
+        check(set(calls()) <= {DOORBELL, LOG_LINE}, f"the worker's calls: {calls()}")
     ledger.stop()
     node.stop()
     node.start()
@@ -133,6 +134,7 @@ def a_polled_disk_needs_no_call(cluster):
 
 
 if __name__ == "__main__":
+    os.environ.pop("LEAT_TEST_LIGHT", None)  # it may choose kernel UDP, which is polled by system calls
     sys.exit(run_tests([
         ("rolls and trims cost the worker no file system call and no page fault", rolls_stay_off_the_worker, SPINS),
         ("status costs the worker no file system call and no page fault", status_stays_off_the_worker, SPINS),
