@@ -14,7 +14,7 @@
 
 #define NODE_DRAIN_NS    5000000000u
 #define NODE_TRANSFER_NS 50000000u
-#define NODE_POLL_NS     5000u /* without work, before it sleeps until its disk is done */
+#define NODE_POLL_NS     5000u  /* without work, before it sleeps until its disk is done */
 #define NODE_LATE_NS     30000u /* longer than a write that needs no kernel thread */
 #define NODE_YIELD_NS    10000u /* between the yields for a late write */
 

@@ -52,11 +52,11 @@ struct node_worker {
     uint64_t rests;  /* how often it slept until a disk was done, and did not poll */
     uint64_t sleeps; /* how often it slept until it was woken (sleep.c) */
     uint64_t started_ns;
-    uint64_t full_seen; /* the port's tx_full at the last pass */
-    uint32_t send_turn; /* moves on when the port was full: another log is the first to send */
-    bool owes_timers;   /* the last pass had work, and left them out */
+    uint64_t full_seen;   /* the port's tx_full at the last pass */
+    uint32_t send_turn;   /* moves on when the port was full: another log is the first to send */
+    bool owes_timers;     /* the last pass had work, and left them out */
     uint64_t previous_ns; /* when the pass before this one began */
-    uint32_t chore_turn; /* the kind of housekeeping that ran last */
+    uint32_t chore_turn;  /* the kind of housekeeping that ran last */
     uint64_t space_due_ns;
     uint64_t segment_waits_seen, segment_waited_ns, segment_wait_began_ns;
     uint64_t full_changed_ns; /* since when full_told is no longer so; 0: it is so */

@@ -129,8 +129,8 @@ enum leat_state_flag {
     LEAT_STATE_NODE_UP = 1, /* a node listens at the socket. Finding out takes system calls */
     LEAT_STATE_BUSY = 2,    /* appends, or members that leave, need further calls of leat_poll */
     LEAT_STATE_OPENING = 4, /* it is attaching again, or asking the node about a log or a feature */
-    LEAT_STATE_ATTACHED = 8, /* it was attached at the last leat_poll */
-    LEAT_STATE_WOKEN = 16,   /* the node's workers sleep, as with worker.idle: block */
+    LEAT_STATE_ATTACHED = 8,     /* it was attached at the last leat_poll */
+    LEAT_STATE_WOKEN = 16,       /* the node's workers sleep, as with worker.idle: block */
     LEAT_STATE_NODE_SILENT = 32, /* no sign of life for 3 s: the node hangs, or is down */
     LEAT_STATE_NO_LEADER = 64,   /* the node knows no leader of a log that has an open reader */
 };

@@ -59,7 +59,7 @@ struct client_table {
     uint64_t paced_until_ns; /* `worker.pace`: no ring is read before */
     uint64_t burst_look_ns;  /* the first look at a burst that this pass held; 0: none */
     uint64_t violations;
-    uint64_t sleep_count; /* of the worker: its tickets */
+    uint64_t sleep_count;                 /* of the worker: its tickets */
     uint64_t idle[NODE_CLIENTS_MAX / 64]; /* by place: a pass does not visit these */
     uint32_t idle_count, watch_count, reader_count, told_count;
     struct client_watch watches[NODE_CLIENTS_MAX]; /* of the idle clients whose rings are here */

@@ -37,7 +37,7 @@ struct log_segments {
     uint64_t ready_end; /* worker: segments below are ready */
     uint64_t want_ready;
     uint64_t opened_ahead_pos; /* the newest base that the background thread was to open */
-    unsigned hint; /* where its descriptor was last */
+    unsigned hint;             /* where its descriptor was last */
 };
 
 #endif

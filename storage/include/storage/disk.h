@@ -44,7 +44,7 @@ struct leat_disk_polling {
 struct leat_disk_choice {
     enum leat_disk_io io;
     struct leat_disk_polling polling; /* needs io_uring, whatever `io` says */
-    int uring_errno; /* why LEAT_DISK_AUTO fell back to threads; 0: it did not */
+    int uring_errno;                  /* why LEAT_DISK_AUTO fell back to threads; 0: it did not */
 };
 
 /* On io_uring, and on threads. Return 0, or an error with errno set. */
