@@ -6,12 +6,11 @@
 
 /* So many are passed, after a look at a dense table, for the cost of one visit. */
 #define VISIT_INDEXES 16u
-* /
-#define SAMPLED_LOGS 256u /* in one survey. Among 1,024 logs, damage is found within four */
+#define SAMPLED_LOGS  256u /* in one survey. Among 1,024 logs, damage is found within four */
 
-    /* ---- the survey ---- */
+/* ---- the survey ---- */
 
-    static void survey_begin(struct log_table *logs)
+static void survey_begin(struct log_table *logs)
 {
     logs->walks.newest_time_ns = 0;
     logs->reports.own_count = 0;
