@@ -83,6 +83,9 @@ class Process:
                           "cpu": usage.ru_utime + usage.ru_stime, "is_tap": self.job.is_tap,
                           "was_stopped": self.was_stopped,
                           "result": "TIMEOUT" if self.was_ended else {0: "OK", 77: "SKIP"}.get(code, "FAIL")}
+        if code < 0:
+            with self.paths["stderr"].open("a") as errors:
+                print(f"ended by a signal: {signal.strsignal(-code)}", file=errors)
         output = {kind: self.paths[kind].read_text("utf-8", "replace") for kind in ("stdout", "stderr")}
         if takes_seed_option(self.job) or f"LEAT_FRESH_SEED={self.job.seed}" in output["stderr"]:
             result["seed"] = self.job.seed

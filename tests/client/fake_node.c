@@ -3,6 +3,7 @@
 #include "fake_node.h"
 
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -389,6 +390,12 @@ char *node_status_json(struct node_status *status)
 static void *worker_thread(void *context)
 {
     struct fake_node *node = context;
+    /* A client may close its doorbell first. leatd ignores the signal; here only this thread does,
+     * so that one from the library still ends the test. */
+    sigset_t blocked;
+    sigemptyset(&blocked);
+    sigaddset(&blocked, SIGPIPE);
+    LEAT_ASSERT(pthread_sigmask(SIG_BLOCK, &blocked, NULL) == 0);
     while (!atomic_load(&node->stop)) {
         struct node_command *command = node_commands_pop(&node->commands);
         if (command)
