@@ -215,6 +215,10 @@ class Node:
         text = library().status(self.socket)
         return json.loads(text) if text else None
 
+    def is_founded(self):
+        view = library().status(self.socket, "leat_cluster_status")
+        return view is not None and not json.loads(view).get("founding")
+
     def told(self):
         """What it counts, but zeros and what it is made of: for a failed test's report."""
         if not self.status():
@@ -277,10 +281,10 @@ class Library:
     def __init__(self):
         self.lib = ctypes.CDLL(os.path.join(BUILD, "client", "libleat.so"))
 
-    def status(self, socket):
+    def status(self, socket, function="leat_status"):
         """None while the node cannot say. Asked so often that a process each time would take the cores from the nodes."""
         text = ctypes.c_void_p()
-        if self.lib.leat_status(socket.encode(), ctypes.byref(text)) != 0:
+        if self.lib[function](socket.encode(), ctypes.byref(text)) != 0:
             return None
         try:
             return ctypes.string_at(text).decode()
@@ -426,6 +430,8 @@ class Cluster:
             raise Failure(f"{failure}: {[node.last_lines(5) for node in self.nodes]}") from None
         for node in self.nodes:
             node.answer()
+        # Log 1 can elect its leader before log 0 has given the new cluster its feature level.
+        wait_for(lambda: all(node.is_founded() for node in self.nodes), "the new cluster's feature level")
         return leader
 
     def running(self):

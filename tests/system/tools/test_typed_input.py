@@ -127,7 +127,6 @@ def trimmed_tails(cluster):
 
 def line_endings(cluster):
     node = cluster.start()
-    wait_for(lambda: "the new cluster has feature level" in node.last_lines(50), "the level that packs batches")
     for ending in (b"\n", b"\r\n"):
         done = json.loads(leat(node, "append --batch --json", data=b"a\nb\n\nc\nd\n".replace(b"\n", ending)))
         check(done["appended"] == 4, str(done))
