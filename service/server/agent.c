@@ -73,17 +73,24 @@ static int agent_work(struct agent *agent)
     return rc;
 }
 
-static void agent_listen(struct agent *agent)
+/* False: the node has not answered yet. A state that was loaded now would serve calls while queries
+ * find no process. */
+static bool agent_listen(struct agent *agent)
 {
     const struct store *store = &agent->store;
     if (atomic_load(&agent->listener) >= 0 || system_now_ns() < agent->listen_ns)
-        return;
-    int listener = leat_channel_listen(store->socket, store->logs[STORE_IN], MEMBER_BEAT_NS / 4);
+        return true;
+    int listener =
+        leat_channel_listen(store->socket, store->logs[STORE_IN],
+                            agent->state == AGENT_UNLOADED ? STEP_NS : MEMBER_BEAT_NS / 4);
+    if (listener == LEAT_EDEADLINE && agent->state == AGENT_UNLOADED)
+        return false;
     agent->listen_ns = system_now_ns() + MEMBER_BEAT_NS;
-    if (listener < 0)
-        return;
-    atomic_store(&agent->listener, listener);
-    system_signal(agent->program_wake);
+    if (listener >= 0) {
+        atomic_store(&agent->listener, listener);
+        system_signal(agent->program_wake);
+    }
+    return true;
 }
 
 static int agent_round(struct agent *agent)
@@ -94,7 +101,8 @@ static int agent_round(struct agent *agent)
     int rc = agent_attend(agent);
     if (rc != LEAT_OK || report->fault.kind != FAULT_NONE || control->halt.kind != FAULT_NONE)
         return rc;
-    agent_listen(agent);
+    if (!agent_listen(agent))
+        return LEAT_OK;
     if (status->fault.kind == FAULT_RESTORE)
         agent_shun_base(agent);
     if (!control_keeps_state(control, &report->member, report->epoch) ||
