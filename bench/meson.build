@@ -13,7 +13,7 @@ logbench = executable('logbench', page, 'cpu.c', 'logbench/breakdown.c', 'logben
   c_args: version_args + whole_objects, link_args: whole_program, install: true)
 micro_model = files('microbench/micro_node.c', 'microbench/micro_port.c', 'microbench/micro_disk.c')
 micro_common = {'link_with': node_libs, 'include_directories': [inc_node, inc_node_private],
-  'dependencies': [crypto_dep, dataplane_pure_dep, replication_dep, storage_without_disk_dep, yaml_dep, cjson_dep, threads_dep]}
+  'dependencies': [crypto_dep, dataplane_pure_dep, replication_dep, storage_without_disk_dep, yaml_dep, numa_dep, cjson_dep, threads_dep]}
 micro_ops = executable('micro_ops', 'microbench/micro_ops.c', 'microbench/micro_core.c', micro_model,
   build_by_default: with_tests, c_args: whole_objects, link_args: optimizing_link, kwargs: micro_common)
 micro_rack = executable('micro_rack', 'microbench/micro_rack.c', micro_model, build_by_default: with_tests,

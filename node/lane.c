@@ -10,7 +10,7 @@
 #include <signal.h>
 #include <string.h>
 
-#include "report.h"
+#include "locality.h"
 
 #define NODE_DRAIN_NS    5000000000u
 #define NODE_TRANSFER_NS 50000000u
@@ -185,7 +185,7 @@ unsigned lane_step(struct node_lane *lane)
 static void lane_pin(struct node_lane *lane)
 {
     uint32_t number = lane->worker->env.number;
-    int lcore = report_lcore(lane->node->config, number);
+    int lcore = locality_lcore(lane->node->config, number);
     cpu_set_t set;
     if (lcore < 0)
         return;

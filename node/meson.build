@@ -5,10 +5,10 @@
 node_folders = {
   'config': ['config.c', 'config_addresses.c', 'config_check.c', 'config_error.c', 'config_file.c', 'config_listen.c',
              'config_net.c', 'config_values.c', 'config_yaml.c', 'directories.c', 'open_files.c'],
-  'common': ['conflicts.c', 'held.c', 'logger.c', 'pause.c', 'shared.c', 'waiting.c'],
-  'catalogue': ['access.c', 'catalogue.c', 'catalogue_state.c', 'changes.c', 'directory.c', 'placement.c', 'planner.c',
-                'forced.c', 'forced_plan.c', 'forks.c', 'guards.c', 'labels.c', 'racks.c', 'rebalance.c', 'tally.c',
-                'topic_apply.c', 'topic_judge.c'],
+  'common': ['conflicts.c', 'held.c', 'locality.c', 'logger.c', 'pause.c', 'shared.c', 'waiting.c'],
+  'catalogue': ['access.c', 'catalogue.c', 'catalogue_state.c', 'changes.c', 'directory.c', 'placement.c', 'plan.c',
+                'planner.c', 'forced.c', 'forced_plan.c', 'forks.c', 'guards.c', 'labels.c', 'racks.c', 'rebalance.c',
+                'tally.c', 'topic_apply.c', 'topic_judge.c'],
   'peer': ['conflict.c', 'founding.c', 'gate.c', 'hello.c', 'items.c', 'marks.c', 'outsiders.c', 'path.c', 'peers.c', 'probe.c',
            'configured.c', 'monitor.c', 'monitor_report.c', 'monitor_train.c', 'relay.c', 'replay.c', 'roster.c', 'route.c', 'seal.c',
            'transport.c', 'transport_budget.c', 'transport_repair.c'],
@@ -33,8 +33,9 @@ node_folders = {
   '.': ['apply/apply.c', 'lifecycle/caches.c', 'lifecycle/expulsion.c', 'lifecycle/lifecycle.c', 'lifecycle/lifecycle_place.c',
         'lifecycle/lifecycle_stand_in.c',
         'lifecycle/log_boot.c', 'lifecycle/log_life.c', 'lifecycle/mirrors.c', 'lifecycle/removed.c',
-        'boot.c', 'commands.c', 'format.c', 'helper.c', 'lane.c', 'node.c', 'pass.c', 'port_config.c', 'preflight.c', 'receive.c', 'recover.c',
-        'port_alone.c', 'rejoin.c', 'report.c', 'sleep.c', 'status.c', 'status_leaders.c', 'status_view.c', 'trace.c'],
+        'boot.c', 'chores.c', 'commands.c', 'format.c', 'helper.c', 'lane.c', 'node.c', 'pass.c', 'port_config.c', 'preflight.c',
+        'receive.c', 'recover.c', 'port_alone.c', 'rejoin.c', 'report.c', 'sleep.c', 'status.c',
+        'status_leaders.c', 'status_view.c', 'trace.c'],
 }
 inc_node = include_directories('include')
 dataplane_headers = dataplane_dep.partial_dependency(compile_args: true, includes: true)
@@ -53,7 +54,7 @@ foreach folder : ['config', 'common', 'catalogue', 'peer', 'secure', 'log', 'txn
   endforeach
   lib = static_library(folder == '.' ? 'leat_node' : 'leat_node_' + folder, sources, c_args: whole_objects,
     include_directories: [inc_node, inc_node_private], implicit_include_directories: false,
-    dependencies: [base_dep, dataplane_headers, replication_dep, storage_dep, yaml_dep, cjson_dep, threads_dep])
+    dependencies: [base_dep, dataplane_headers, replication_dep, storage_dep, yaml_dep, numa_dep, cjson_dep, threads_dep])
   node_sources += sources
   node_libs = [lib] + node_libs
   node_lib_of += {folder: lib}
@@ -61,7 +62,7 @@ endforeach
 
 # What meets files and clients, which is tested against a fake worker.
 node_front_dep = declare_dependency(link_with: [node_lib_of['control'], node_lib_of['common'], node_lib_of['config']],
-  include_directories: inc_node, dependencies: [base_dep, dataplane_pure_dep, yaml_dep, cjson_dep, threads_dep])
+  include_directories: inc_node, dependencies: [base_dep, dataplane_pure_dep, yaml_dep, numa_dep, cjson_dep, threads_dep])
 node_dep = declare_dependency(link_with: node_libs, include_directories: inc_node,
-  dependencies: [base_dep, crypto_dep, dataplane_dep, replication_dep, storage_dep, yaml_dep, cjson_dep,
+  dependencies: [base_dep, crypto_dep, dataplane_dep, replication_dep, storage_dep, yaml_dep, numa_dep, cjson_dep,
                  threads_dep])

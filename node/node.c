@@ -26,6 +26,7 @@
 #include "handshaker.h"
 #include "lane.h"
 #include "lifecycle.h"
+#include "locality.h"
 #include "open_files.h"
 #include "port_config.h"
 #include "recover.h"
@@ -303,7 +304,7 @@ void leat_node_leave_lcores(const struct leat_config *config)
     if (config->idle != LEAT_IDLE_SPIN || sched_getaffinity(0, sizeof(set), &set) != 0)
         return;
     for (uint32_t i = 0; i <= config->worker_count; i++) {
-        int lcore = i < config->worker_count ? report_lcore(config, i) : config->poll_lcore;
+        int lcore = i < config->worker_count ? locality_lcore(config, i) : config->poll_lcore;
         if (lcore >= 0 && CPU_COUNT(&set) > 1)
             CPU_CLR((unsigned)lcore, &set);
     }
@@ -344,8 +345,11 @@ static struct node *node_new(void)
 static int node_make_lanes(struct node *node)
 {
     int rc = LEAT_OK;
-    for (uint32_t i = 0; i < node->config->worker_count && rc == LEAT_OK; i++)
+    for (uint32_t i = 0; i < node->config->worker_count && rc == LEAT_OK; i++) {
+        locality_enter(node->config, i);
         rc = node_make_lane(node, i);
+        locality_leave();
+    }
     return rc == LEAT_OK && node->recovery_is_new ? node_consume_recovery(node) : rc;
 }
 

@@ -18,11 +18,8 @@
 #include "gap_repair.h"
 
 #define PASS_EVENTS_MAX 256u
-#define PASS_WAIT_NS    1000000000u
 #define PASS_EARLY_BYTES                                                                           \
     LEAT_TABLE_SIZE(4096u, 256u) /* a longer commit is applied after the sends */
-#define CHORE_LOGS_MIN   LEAT_TABLE_SIZE(2u, 1u)
-#define CHORE_NS_PER_LOG 2048u
 
 void node_fatal(struct node_worker *worker, int error, const char *format, ...)
 {
@@ -298,52 +295,6 @@ static unsigned pass_send(struct node_log *log, const struct leat_core_effects *
     return work;
 }
 
-/* A disk that is full, or has room again, is said when it has been so for a moment. */
-static void pass_tell_space(struct node_worker *worker)
-{
-    bool full = leat_storage_is_full(worker->env.storage);
-    if (full == worker->full_told) {
-        worker->full_changed_ns = 0;
-    } else if (worker->full_changed_ns == 0) {
-        worker->full_changed_ns = worker->env.now_ns;
-    } else if (worker->env.now_ns - worker->full_changed_ns > PASS_WAIT_NS) {
-        worker->full_told = full;
-        worker->full_changed_ns = 0;
-        if (full)
-            logger_line(worker->env.out, LEAT_LOG_WARNING,
-                        "no space left in %s: this node cannot store more records; trim logs or "
-                        "free some space",
-                        worker->env.config->data_dir);
-        else
-            logger_line(worker->env.out, LEAT_LOG_INFO, "there is space in %s again",
-                        worker->env.config->data_dir);
-    }
-}
-
-/* A wait for a segment is normal for a moment; one that lasts explains itself. */
-__attribute__((noinline)) static void pass_watch_space(struct node_worker *worker)
-{
-    static _Thread_local struct logger_rate rate;
-    worker->space_due_ns = worker->env.now_ns + PASS_WAIT_NS / 100;
-    pass_tell_space(worker);
-    uint64_t waits = leat_storage_counters(worker->env.storage)->segment_waits;
-    if (waits == worker->segment_waits_seen && worker->segment_wait_began_ns == 0)
-        return;
-    if (waits != worker->segment_waits_seen) {
-        worker->segment_waits_seen = waits;
-        worker->segment_waited_ns = worker->env.now_ns;
-        if (worker->segment_wait_began_ns == 0)
-            worker->segment_wait_began_ns = worker->env.now_ns;
-    } else if (worker->env.now_ns - worker->segment_waited_ns > PASS_WAIT_NS) {
-        worker->segment_wait_began_ns = 0;
-    }
-    if (worker->segment_wait_began_ns != 0 &&
-        worker->env.now_ns - worker->segment_wait_began_ns > PASS_WAIT_NS)
-        logger_limited(worker->env.out, &rate, worker->env.now_ns, LEAT_LOG_WARNING,
-                       "appends are waiting for a new segment: check the free space in %s",
-                       worker->env.config->data_dir);
-}
-
 static void pass_expire(struct node_worker *worker, struct node_log *log)
 {
     if (!leat_core_may_append(&log->core) || log->tail.sessions->count == 0 ||
@@ -465,33 +416,6 @@ static unsigned pass_measure_room(struct node_worker *worker)
     return work;
 }
 
-/* The kinds take turns. Without the full allowance, a pass does one of them, or else probes (LG6).
- */
-__attribute__((noinline)) static void pass_chores(struct node_worker *worker)
-{
-    struct log_table *logs = &worker->logs;
-    const struct {
-        const uint64_t *due_ns;
-        void (*step)(struct log_table *logs);
-    } chores[] = {{&logs->walks.due_ns, walks_step},
-                  {&logs->pages.due_ns, pages_tick},
-                  {&logs->due_next_ns, worker_wake_due}};
-    const unsigned count = sizeof(chores) / sizeof(chores[0]);
-    logs->chore_logs = (uint32_t)min_u64(
-        CHORE_LOGS_MIN + (worker->env.now_ns - worker->previous_ns) / CHORE_NS_PER_LOG,
-        NODE_STEP_LOGS);
-    if (logs->chore_logs < NODE_STEP_LOGS && worker->peers.probed_ns == worker->env.now_ns)
-        return;
-    for (unsigned i = 0; i < count; i++) {
-        worker->chore_turn = (worker->chore_turn + 1) % count;
-        if (worker->env.now_ns < *chores[worker->chore_turn].due_ns)
-            continue;
-        chores[worker->chore_turn].step(logs);
-        if (logs->chore_logs < NODE_STEP_LOGS)
-            return;
-    }
-}
-
 /* A pass with work leaves its timers to the next one, unless they have commands to end. */
 static bool pass_defers_timers(struct node_worker *worker, unsigned work)
 {
@@ -505,8 +429,6 @@ static void pass_timers(struct node_worker *worker)
     const struct log_table *logs = &worker->logs;
     slow_disk_look(&worker->logs);
     peers_tick(&worker->logs);
-    if (worker->requests.admin && worker->env.now_ns >= worker->requests.admin->plan_due_ns)
-        cluster_plan(&worker->requests);
     for (enum wait_kind kind = 0; kind < WAIT_CUT; kind++) { /* cuts and copies come later */
         if (worker->env.waits[kind].first)
             waits_tick(&worker->env, kind);
@@ -517,8 +439,9 @@ static void pass_timers(struct node_worker *worker)
     if (worker->env.now_ns >= worker->clients.reassembly.due_ns)
         reassembly_expire(&worker->clients.reassembly, &worker->env);
     if (worker->env.now_ns >=
-        min_u64(min_u64(logs->walks.due_ns, logs->pages.due_ns), logs->due_next_ns))
-        pass_chores(worker);
+            min_u64(min_u64(logs->walks.due_ns, logs->pages.due_ns), logs->due_next_ns) ||
+        (worker->requests.admin && worker->env.now_ns >= worker->requests.admin->plan_due_ns))
+        chores_step(worker);
 }
 
 /* `has_only_received`: no write has completed in this pass, and no client has given it work. */
@@ -587,7 +510,7 @@ unsigned node_pass(struct node_worker *worker)
     clients_tell(&worker->clients);
     leat_storage_submit(worker->env.storage, worker->env.now_ns);
     if (worker->env.now_ns >= worker->space_due_ns)
-        pass_watch_space(worker);
+        chores_watch_space(worker);
     pass_put_to_sleep(worker);
     if (commands_run(worker) > 0) {
         clients_tell(&worker->clients);

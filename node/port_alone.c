@@ -4,9 +4,9 @@
  */
 #include <sched.h>
 
+#include "locality.h"
 #include "node/node.h"
 #include "port_config.h"
-#include "report.h"
 #include "worker.h"
 
 int leat_node_open_port(const struct leat_config *config, uint32_t peer_index,
@@ -23,7 +23,7 @@ int leat_node_open_port(const struct leat_config *config, uint32_t peer_index,
     int rc = leat_dataplane_start(&dataplane, error, error_bytes);
     if (rc == LEAT_OK)
         rc = leat_port_open(&port, ret_port, error, error_bytes);
-    int lcore = report_lcore(config, 0);
+    int lcore = locality_lcore(config, 0);
     if (rc == LEAT_OK && lcore >= 0) {
         cpu_set_t set;
         CPU_ZERO(&set);

@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "control.h"
+#include "locality.h"
 #include "node/node.h"
-#include "report.h"
 #include "worker.h"
 
 /* Each core that a worker is to have, tried by this thread, which goes back to where it was. */
@@ -21,7 +21,7 @@ static int node_try_lcores(const struct leat_config *config, struct node_logger 
     if (sched_getaffinity(0, sizeof(before), &before) != 0)
         return LEAT_OK; /* more cores than a set holds: pinning tells */
     for (uint32_t i = 0; i < config->worker_count && rc == LEAT_OK; i++) {
-        int lcore = report_lcore(config, i);
+        int lcore = locality_lcore(config, i);
         CPU_ZERO(&set);
         if (lcore >= 0)
             CPU_SET((unsigned)lcore, &set);

@@ -5,14 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "locality.h"
 #include "replication/quorum.h"
-
-int report_lcore(const struct leat_config *config, uint32_t number)
-{
-    if (number < config->lcore_count)
-        return (int)config->lcores[number];
-    return number == 0 ? config->lcore : -1;
-}
 
 /* A core that others want takes a spinning worker away for whole slices of the scheduler. */
 static void warn_of_floating(const struct node_worker *first)
@@ -20,7 +14,7 @@ static void warn_of_floating(const struct node_worker *first)
     const struct leat_config *config = first->env.config;
     uint32_t floating = 0;
     for (uint32_t i = 0; i < config->worker_count; i++)
-        floating += report_lcore(config, i) < 0;
+        floating += locality_lcore(config, i) < 0;
     if (config->idle == LEAT_IDLE_SPIN && floating > 0)
         logger_line(first->env.out, LEAT_LOG_WARNING,
                     "%u of %u workers spin without a core of their own: pin each to a dedicated "
@@ -33,7 +27,7 @@ static void lcores_text(const struct leat_config *config, char *text, size_t tex
     size_t at = 0;
     for (uint32_t i = 0; i < config->worker_count && at < text_bytes; i++) {
         const char *between = i > 0 ? " " : "";
-        int lcore = report_lcore(config, i);
+        int lcore = locality_lcore(config, i);
         int length = lcore < 0 ? snprintf(text + at, text_bytes - at, "%sany", between)
                                : snprintf(text + at, text_bytes - at, "%s%d", between, lcore);
         at += (size_t)length;

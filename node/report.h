@@ -7,8 +7,6 @@
 
 #include "worker.h"
 
-/* Where a worker shall run; -1: the scheduler's choice. */
-int report_lcore(const struct leat_config *config, uint32_t number);
 /* Of the node's first worker, when all are made. */
 void report_start(const struct node_worker *first);
 

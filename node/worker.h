@@ -7,6 +7,7 @@
  *
  *   pass.c      the pass, on one screen
  *   lane.c      the loop around it
+ *   chores.c    its housekeeping
  *   receive.c   its packets
  *   apply.c     committed frames
  *   commands.c  what the control and lifecycle threads ask for
@@ -114,6 +115,10 @@ static inline uint64_t worker_rest_ns(const struct node_worker *worker)
 {
     return worker->clients.answer ? 0 : logs_rest_ns(&worker->logs);
 }
+
+/* chores.c. The first is due when any kind of housekeeping is, and the second at space_due_ns. */
+void chores_step(struct node_worker *worker);
+void chores_watch_space(struct node_worker *worker);
 
 /* pass.c: one pass; returns the work done. */
 unsigned node_pass(struct node_worker *worker);

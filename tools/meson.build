@@ -62,7 +62,7 @@ leat = executable('leat', 'cli/leat.c',
   c_args: version_args + whole_objects,
   include_directories: [include_directories('cli'), inc_service_private, inc_service, inc_leat, inc_base, inc_client, inc_dataplane, inc_node, inc_storage],
   link_with: [node_libs, dataplane_host_lib, dataplane_pure_lib, replication_lib],
-  dependencies: [client_dep, crypto_dep, storage_dep, cjson_dep, yaml_dep, threads_dep, dependency('libcrypto'),
+  dependencies: [client_dep, crypto_dep, storage_dep, cjson_dep, yaml_dep, numa_dep, threads_dep, dependency('libcrypto'),
     dependency('libssl'), lag_dep, launch_dep, service_dep, http_dep, dependency('ncurses')],
   link_args: whole_program, install: true)
 install_data('cli/leat.bash', rename: 'leat',

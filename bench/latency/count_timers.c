@@ -14,10 +14,12 @@
 #define STRIDE_PASSES       6u
 #define STRIDE_INSTRUCTIONS 200000u
 
-/* The passes in which one set of timers was due. */
+#define SCAN_PLACES 64u
+
+/* The passes in which one set of timers was due, and the planner was at one place. */
 static struct timer_set {
     uint64_t pass_count, stepped_count, next_stepped, instruction_count;
-} sets[1u << CAUSE_TIMERS];
+} sets[SCAN_PLACES << CAUSE_TIMERS];
 
 static struct longest {
     size_t count;
@@ -43,14 +45,24 @@ static bool is_sampled(struct timer_set *set, bool steps_all)
     return true;
 }
 
-static void trace_pass(unsigned due)
+static struct timer_set *set_of(unsigned due)
+{
+    const struct node_scan *scan = &cluster_worker(LEADER)->requests.admin->scan;
+    unsigned place = scan->stage != SCAN_LOGS
+                         ? scan->stage
+                         : SCAN_LOGS + 2 * scan->plan.stage + scan->plan.is_visiting;
+    LEAT_ASSERT(place < SCAN_PLACES);
+    return &sets[place << CAUSE_TIMERS | due];
+}
+
+static void trace_pass(struct timer_set *set, unsigned due)
 {
     struct longest *of_cause = &longest[causes_first(due)];
     static const enum point whole_call[] = {POINT_NONE};
     tracer_begin(whole_call);
     tracer_run(step, LEADER);
     const struct trace *trace = tracer_trace();
-    sets[due].instruction_count += trace->count;
+    set->instruction_count += trace->count;
     if (trace->count <= of_cause->count)
         return;
     free(of_cause->addresses);
@@ -65,8 +77,8 @@ static void report(void)
 {
     uint64_t pass_count = 0, stepped_count = 0;
     size_t most = 0;
-    report_section("timer_pass", "Instructions of the longest pass, by the rarest timer that is "
-                                 "due (the planner only with --all)");
+    report_section("timer_pass",
+                   "Instructions of the longest pass, by the rarest timer that is due");
     for (enum cause cause = 0; cause < CAUSE_TIMERS; cause++) {
         if (longest[cause].count == 0)
             continue;
@@ -106,7 +118,6 @@ static void watch_all_pages(void)
     }
 }
 
-/* The planner reads the whole catalogue in one pass, which takes minutes to single-step. */
 void count_timers(const struct options *options)
 {
     cluster_start(options, 1);
@@ -121,9 +132,9 @@ void count_timers(const struct options *options)
     for (uint64_t end_ns = clock_now_ns() + MEASURED_NS; clock_now_ns() < end_ns;) {
         clock_advance(FROZEN_PASS_NS);
         unsigned due = causes_due(clock_now_ns());
-        bool is_left_out = causes_first(due) == CAUSE_PLANNER && !options->steps_all;
-        if (due != 0 && !is_left_out && is_sampled(&sets[due], options->steps_all))
-            trace_pass(due);
+        struct timer_set *set = set_of(due);
+        if (due != 0 && is_sampled(set, options->steps_all))
+            trace_pass(set, due);
         else
             cluster_step(LEADER);
     }

@@ -4,7 +4,8 @@
  * A set of nodes is a mask over the rows of the node table.
  *
  *   placement.c  reading them, and applying CLUSTER frames
- *   planner.c    where replicas and leaders should go
+ *   planner.c    which nodes suit a log's replicas and its leader
+ *   plan.c       the next change that the leader of log 0 makes by itself
  *   rebalance.c  when a log that has all of its replicas moves
  *   racks.c      how replicas are spread over racks, and which racks should lead
  *   changes.c    what an operator's or a node's request changes
@@ -196,7 +197,7 @@ void planner_prefer(const struct node_catalogue *catalogue, const struct node_he
 const struct leat_placement_row *planner_commands_of(const struct node_catalogue *catalogue,
                                                      const struct leat_label_row *label,
                                                      uint32_t index);
-/* The next change that the leader makes by itself. False: there is none. */
+/* A whole plan (plan.h). False: there is no change to make. */
 bool planner_next(const struct node_catalogue *catalogue, const struct node_health *health,
                   struct leat_cluster_payload *ret_payload);
 

@@ -1,18 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Where replicas and leaders should go. The planner keeps no state: each call compares the
- * placements with the node table and returns one change. Any leader of log 0 can therefore continue
- * another's work. Tests: tests/node/test_placement.c.
+ * What each node holds, and which nodes suit a log's replicas and its leader. Requests and the plan
+ * (plan.h) choose by it. Tests: tests/node/test_placement.c.
  */
 #include <string.h>
 
 #include "plan.h"
 
-#define PLANNER_INCOMING_MAX 2u /* replicas that one node receives at a time, */
-#define PLANNER_SMALL_AS_ONE LEAT_TABLE_SIZE(128u, 2u) /* where so many small ones count as one */
-#define PLANNER_WORKERS      16u
-#define PLANNER_SIZE_STEP    (256ull << 20) /* smaller changes of a log's size move nothing */
-#define PLANNER_RESERVE_MAX  (64ull << 30)  /* of a disk; it is a tenth of a smaller one */
+#define PLANNER_WORKERS     16u
+#define PLANNER_SIZE_STEP   (256ull << 20) /* smaller changes of a log's size move nothing */
+#define PLANNER_RESERVE_MAX (64ull << 30)  /* of a disk; it is a tenth of a smaller one */
 
 static unsigned worker_of(const struct node_catalogue *catalogue, unsigned node, uint32_t log_id)
 {
@@ -61,8 +58,8 @@ void planner_charge(const struct node_catalogue *catalogue, struct node_loads *l
     loads_charge_disk(catalogue, loads, index, row);
 }
 
-static void loads_begin(const struct node_catalogue *catalogue, const struct node_health *health,
-                        struct node_loads *loads)
+void planner_loads_begin(const struct node_catalogue *catalogue, const struct node_health *health,
+                         struct node_loads *loads)
 {
     const struct node_space *space = health->space;
     memset(loads, 0, sizeof(*loads));
@@ -111,7 +108,7 @@ void planner_add_load(const struct node_catalogue *catalogue, const struct node_
 void planner_loads(const struct node_catalogue *catalogue, const struct node_health *health,
                    struct node_loads *ret_loads)
 {
-    loads_begin(catalogue, health, ret_loads);
+    planner_loads_begin(catalogue, health, ret_loads);
     for (uint32_t i = 0; i < catalogue->count; i++)
         planner_add_load(catalogue, health, i, ret_loads);
 }
@@ -125,7 +122,7 @@ bool planner_has_place(const struct node_catalogue *catalogue, const struct node
            node_worker_logs(&catalogue->nodes[row]);
 }
 
-static uint64_t nodes_staying(const struct node_catalogue *catalogue)
+uint64_t planner_staying_with_clients(const struct node_catalogue *catalogue)
 {
     uint64_t staying = catalogue_nodes_in(catalogue, LEAT_NODE_ACTIVE);
     for (uint64_t left = catalogue_nodes_in(catalogue, LEAT_NODE_JOINING); left != 0;) {
@@ -137,7 +134,7 @@ static uint64_t nodes_staying(const struct node_catalogue *catalogue)
 
 uint64_t planner_staying(const struct node_catalogue *catalogue)
 {
-    return nodes_staying(catalogue) & ~catalogue_client_nodes(catalogue);
+    return planner_staying_with_clients(catalogue) & ~catalogue_client_nodes(catalogue);
 }
 
 uint64_t planner_room(const struct node_catalogue *catalogue, const struct node_loads *loads,
@@ -214,8 +211,8 @@ uint64_t planner_choose_fitting(const struct node_catalogue *catalogue,
 /* ---- leaders ---- */
 
 /* PL6: other racks lead only while no node of a preferred one can. */
-static uint64_t may_lead(const struct node_catalogue *catalogue, const struct node_health *health,
-                         uint64_t nodes)
+uint64_t planner_may_lead(const struct node_catalogue *catalogue, const struct node_health *health,
+                          uint64_t nodes)
 {
     uint64_t result = 0, preferred = 0;
     for (uint64_t left = nodes & ~health->dead; left != 0;) {
@@ -255,7 +252,7 @@ void planner_prefer(const struct node_catalogue *catalogue, const struct node_he
                     const struct node_loads *loads, struct leat_placement_row *row)
 {
     uint64_t target = placement_nodes(row, row->target);
-    uint64_t eligible = may_lead(catalogue, health, target);
+    uint64_t eligible = planner_may_lead(catalogue, health, target);
     int present = -1, best = -1;
     for (uint64_t left = target; left != 0;) {
         unsigned node = node_take(&left);
@@ -270,145 +267,4 @@ void planner_prefer(const struct node_catalogue *catalogue, const struct node_he
                                                   (unsigned)present, 1))))
         return;
     row->leader_id = catalogue->nodes[best >= 0 ? (unsigned)best : node_take(&target)].node_id;
-}
-
-/* ---- moves ---- */
-
-/* The successors of `gone`. */
-static uint64_t plan_successors(const struct plan *plan, uint64_t gone)
-{
-    uint64_t successors = 0;
-    for (uint64_t left = gone != 0 ? plan->receivers : 0; left != 0;) {
-        unsigned node = node_take(&left);
-        int before = catalogue_node(plan->catalogue, plan->catalogue->nodes[node].replaces);
-        successors |= before >= 0 && (gone & node_bit((unsigned)before)) ? node_bit(node) : 0;
-    }
-    return successors;
-}
-
-/* The newcomers whose disks filled up during the move, unless the operator chose them. */
-static uint64_t plan_overfull(const struct plan *plan, const struct leat_placement_row *row)
-{
-    if (!row->moving || placement_chooser(row) == LEAT_CHOOSER_OPERATOR)
-        return 0;
-    return placement_nodes(row, row->target & ~row->settled) & plan->health->full;
-}
-
-/* A dead, leaving or overfull node stays in the target until another node can take its place. */
-static uint64_t plan_target(const struct plan *plan, uint32_t index)
-{
-    const struct node_catalogue *catalogue = plan->catalogue;
-    const struct node_loads *loads = &plan->loads;
-    const struct leat_placement_row *row = &catalogue->placements[index];
-    uint64_t target = placement_nodes(row, row->target);
-    uint64_t next = target & plan->staying & ~plan->dead & ~plan_overfull(plan, row);
-    uint64_t usable = plan->receivers & health_usable(plan->health);
-    uint64_t successors = plan_successors(plan, target & ~next);
-    unsigned want = node_set_count(plan->staying);
-    want = want < row->factor ? want : row->factor;
-    if (next == target && node_set_count(next) >= want)
-        return target;
-    /* the nodes that still have the data come first */
-    next = planner_choose(catalogue, loads, next,
-                          placement_nodes(row, row->settled) & plan->receivers, want);
-    next = planner_choose_fitting(catalogue, loads, index, next, successors & usable, want);
-    next = planner_choose_fitting(catalogue, loads, index, next, usable, want);
-    next = planner_choose(catalogue, loads, next, target & plan->staying, want);
-    return planner_choose(catalogue, loads, next, target, want);
-}
-
-static bool plan_may_begin(const struct plan *plan, const struct leat_placement_row *row,
-                           uint64_t target)
-{
-    uint64_t live = plan->health->live;
-    if (!node_set_has_majority(placement_nodes(row, row->settled), live) ||
-        !node_set_has_majority(target, health_usable(plan->health)))
-        return false;
-    for (uint64_t left = target & ~placement_nodes(row, UINT16_MAX);
-         left != 0 && row->log_id != 0;) {
-        unsigned node = node_take(&left), small = plan->loads.incoming_small[node];
-        if (plan->loads.incoming[node] - small + small / PLANNER_SMALL_AS_ONE >=
-            PLANNER_INCOMING_MAX)
-            return false;
-    }
-    return true;
-}
-
-/* A pin outlasts the replacement of a node, but no choice of the planner's own. */
-bool plan_retarget(const struct plan *plan, uint32_t index, uint64_t target,
-                   struct leat_placement_row *ret_row)
-{
-    const struct leat_placement_row *row = &plan->catalogue->placements[index];
-    uint64_t before = placement_nodes(row, row->target);
-    uint64_t chosen = target & ~before & ~plan_successors(plan, before & ~target);
-    if (target == before || !plan_may_begin(plan, row, target))
-        return false;
-    *ret_row = *row;
-    if (!placement_retarget(ret_row, target))
-        return false;
-    placement_set_chooser(ret_row, chosen != 0 ? LEAT_CHOOSER_PLANNER : placement_chooser(row));
-    planner_prefer(plan->catalogue, plan->health, &plan->loads, ret_row);
-    return true;
-}
-
-static bool plan_move(const struct plan *plan, struct leat_placement_row *ret_row)
-{
-    for (uint32_t i = 0; i < plan->catalogue->count; i++) {
-        if (plan->catalogue->placements[i].holder_count != 0 &&
-            plan_retarget(plan, i, plan_target(plan, i), ret_row))
-            return true;
-    }
-    return false;
-}
-
-static void plan_follow_commands(const struct plan *plan, uint32_t index,
-                                 struct leat_placement_row *row)
-{
-    const struct node_catalogue *catalogue = plan->catalogue;
-    const struct leat_placement_row *commands =
-        planner_commands_of(catalogue, &catalogue->labels[index], index);
-    int node = commands ? catalogue_node(catalogue, commands->leader_id) : -1;
-    if (node >= 0 && (may_lead(catalogue, plan->health, placement_nodes(row, row->target)) &
-                      node_bit((unsigned)node)))
-        row->leader_id = commands->leader_id;
-}
-
-static bool plan_leader(const struct plan *plan, struct leat_placement_row *ret_row)
-{
-    for (uint32_t i = 0; i < plan->catalogue->count; i++) {
-        *ret_row = plan->catalogue->placements[i];
-        if (ret_row->holder_count == 0)
-            continue;
-        planner_prefer(plan->catalogue, plan->health, &plan->loads, ret_row);
-        plan_follow_commands(plan, i, ret_row);
-        if (ret_row->leader_id != plan->catalogue->placements[i].leader_id)
-            return true;
-    }
-    return false;
-}
-
-bool planner_next(const struct node_catalogue *catalogue, const struct node_health *health,
-                  struct leat_cluster_payload *ret_payload)
-{
-    uint64_t active = catalogue_nodes_in(catalogue, LEAT_NODE_ACTIVE) & planner_staying(catalogue);
-    uint64_t leaving = catalogue_nodes_in(catalogue, LEAT_NODE_LEAVING);
-    bool many_silent = 3 * node_set_count(active & ~health->live) > node_set_count(active);
-    struct plan plan = {.catalogue = catalogue,
-                        .health = health,
-                        .staying = planner_staying(catalogue),
-                        .receivers = active & health->live,
-                        .dead = many_silent ? 0 : health->dead};
-    planner_loads(catalogue, health, &plan.loads);
-    for (uint64_t left = leaving & ~nodes_staying(catalogue); left != 0;) {
-        unsigned node = node_take(&left);
-        if (plan.loads.replicas[node] != 0)
-            continue;
-        *ret_payload =
-            (struct leat_cluster_payload){.effect = LEAT_EFFECT_NODE, .index = (uint16_t)node};
-        return true;
-    }
-    *ret_payload = (struct leat_cluster_payload){.effect = LEAT_EFFECT_PLACE};
-    return plan_move(&plan, &ret_payload->placement) ||
-           plan_leader(&plan, &ret_payload->placement) ||
-           (!many_silent && rebalance_next(&plan, &ret_payload->placement));
 }

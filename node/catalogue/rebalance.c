@@ -15,17 +15,6 @@
 
 #include "plan.h"
 
-struct exchange {
-    uint32_t index;
-    unsigned from, to;
-    uint64_t gain; /* the highest is made first; 0: there is none */
-};
-
-/* By row: the weights of the logs that could be elsewhere. */
-struct movable_loads {
-    uint64_t bytes[LEAT_NODES_MAX];
-};
-
 static uint64_t rebalance_target(const struct plan *plan, uint32_t index)
 {
     const struct leat_placement_row *row = &plan->catalogue->placements[index];
@@ -47,20 +36,25 @@ static uint64_t rebalance_receivers(const struct plan *plan, uint32_t index, uin
     return planner_fitting(plan->catalogue, &plan->loads, index, among, reserves);
 }
 
-static bool rebalance_make(const struct plan *plan, const struct exchange *exchange,
-                           struct leat_placement_row *ret_row)
+static void rebalance_make(struct plan *plan, const struct exchange *exchange)
 {
-    return exchange->gain != 0 &&
-           plan_retarget(plan, exchange->index,
-                         rebalance_target(plan, exchange->index) ^ node_bit(exchange->from) ^
-                             node_bit(exchange->to),
-                         ret_row);
+    plan->has_change =
+        exchange->gain != 0 && plan_retarget(plan, exchange->index,
+                                             rebalance_target(plan, exchange->index) ^
+                                                 node_bit(exchange->from) ^ node_bit(exchange->to),
+                                             &plan->change.placement);
 }
 
 /* ---- racks ---- */
 
-static bool rebalance_racks(const struct plan *plan, uint32_t index,
-                            struct leat_placement_row *ret_row)
+static bool racks_begin(struct plan *plan)
+{
+    plan->rebalance.is_wanted =
+        !plan->many_silent && plan->health->space && plan->health->steady != 0;
+    return plan->rebalance.is_wanted;
+}
+
+static void racks_visit(struct plan *plan, uint32_t index)
 {
     const struct node_loads *loads = &plan->loads;
     uint64_t target = rebalance_target(plan, index);
@@ -78,7 +72,7 @@ static bool rebalance_racks(const struct plan *plan, uint32_t index,
             planner_choose(plan->catalogue, loads, kept, receivers, node_set_count(target)) & ~kept;
         best = (struct exchange){index, from, node_take(&chosen), gain};
     }
-    return rebalance_make(plan, &best, ret_row);
+    rebalance_make(plan, &best);
 }
 
 /* ---- relief and balance ---- */
@@ -113,91 +107,6 @@ static uint64_t relief_low_nodes(const struct plan *plan)
     return low;
 }
 
-/* The largest log goes first. */
-static struct exchange rebalance_relief(const struct plan *plan)
-{
-    struct exchange best = {0};
-    uint64_t low = relief_low_nodes(plan);
-    uint64_t among = rebalance_undrained(plan);
-    for (uint32_t i = 1; i < plan->catalogue->count && low != 0; i++) {
-        uint64_t target = rebalance_target(plan, i);
-        uint64_t sources = target & low;
-        uint64_t gain = plan->health->space->log_bytes[i] + 1;
-        if (sources == 0 || gain <= best.gain)
-            continue;
-        for (uint64_t receivers = rebalance_receivers(plan, i, among, 2); sources != 0;) {
-            unsigned from = node_take(&sources);
-            uint64_t kept = target & ~node_bit(from);
-            uint64_t chosen = planner_choose(plan->catalogue, &plan->loads, kept, receivers,
-                                             node_set_count(target)) &
-                              ~kept;
-            unsigned to = chosen != 0 ? node_take(&chosen) : from;
-            if (to != from && rebalance_keeps_spread(plan, target, from, to))
-                best = (struct exchange){i, from, to, gain};
-        }
-    }
-    return best;
-}
-
-/* Returns the highest. Log 0 and the logs that are on every node would hide the differences. */
-static uint64_t balance_loads(const struct plan *plan, struct movable_loads *ret_loads)
-{
-    uint64_t highest = 0;
-    memset(ret_loads, 0, sizeof(*ret_loads));
-    for (uint32_t i = 1; i < plan->catalogue->count; i++) {
-        uint64_t target = rebalance_target(plan, i);
-        uint64_t weight = planner_weight(plan->catalogue, plan->health->space, i);
-        for (uint64_t left = (plan->staying & ~target) != 0 ? target : 0; left != 0;) {
-            uint64_t *load = &ret_loads->bytes[node_take(&left)];
-            *load += weight;
-            highest = *load > highest ? *load : highest;
-        }
-    }
-    return highest;
-}
-
-static bool balance_is_light(uint64_t load, uint64_t than)
-{
-    return load < than - than / 4;
-}
-
-/* The largest difference goes first, so a new node takes from all of the others in turn. */
-static void balance_consider(const struct plan *plan, const struct movable_loads *loads,
-                             uint32_t index, uint64_t light, struct exchange *best)
-{
-    uint64_t target = rebalance_target(plan, index);
-    uint64_t weight = planner_weight(plan->catalogue, plan->health->space, index);
-    for (uint64_t receivers = rebalance_receivers(plan, index, light, 2); receivers != 0;) {
-        unsigned to = node_take(&receivers);
-        for (uint64_t left = target; left != 0;) {
-            unsigned from = node_take(&left);
-            uint64_t high = loads->bytes[from];
-            uint64_t low = loads->bytes[to];
-            if (balance_is_light(low, high) && low + 2 * weight <= high &&
-                high - low + weight > best->gain && rebalance_keeps_spread(plan, target, from, to))
-                *best = (struct exchange){index, from, to, high - low + weight};
-        }
-    }
-}
-
-static struct exchange rebalance_balance(const struct plan *plan)
-{
-    struct movable_loads loads;
-    struct exchange best = {0};
-    uint64_t highest = balance_loads(plan, &loads);
-    uint64_t light = 0;
-    for (uint64_t left = rebalance_undrained(plan); left != 0;) {
-        unsigned node = node_take(&left);
-        light |= balance_is_light(loads.bytes[node], highest) ? node_bit(node) : 0;
-    }
-    for (uint32_t i = 1; i < plan->catalogue->count && light != 0; i++) {
-        /* An operator may have moved it under release 0.2.0. */
-        if (placement_chooser(&plan->catalogue->placements[i]) == LEAT_CHOOSER_PLANNER)
-            balance_consider(plan, &loads, i, light, &best);
-    }
-    return best;
-}
-
 static bool rebalance_is_quiet(const struct plan *plan)
 {
     for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
@@ -207,19 +116,110 @@ static bool rebalance_is_quiet(const struct plan *plan)
     return true;
 }
 
-bool rebalance_next(const struct plan *plan, struct leat_placement_row *ret_row)
+static bool relief_begin(struct plan *plan)
 {
-    if (!plan->health->space || plan->health->steady == 0)
-        return false;
-    for (uint32_t i = 0; i < plan->catalogue->count; i++) {
-        if (rebalance_racks(plan, i, ret_row))
-            return true;
-    }
-    if (!plan->health->balances || !rebalance_is_quiet(plan))
-        return false;
-    struct exchange exchange = rebalance_relief(plan);
-    if (rebalance_make(plan, &exchange, ret_row))
-        return true;
-    exchange = rebalance_balance(plan);
-    return rebalance_make(plan, &exchange, ret_row);
+    struct rebalance *state = &plan->rebalance;
+    state->is_wanted = state->is_wanted && plan->health->balances && rebalance_is_quiet(plan);
+    state->best.gain = 0;
+    state->low = state->is_wanted ? relief_low_nodes(plan) : 0;
+    state->undrained = rebalance_undrained(plan);
+    return state->low != 0;
 }
+
+/* The largest log goes first. */
+static void relief_visit(struct plan *plan, uint32_t index)
+{
+    struct rebalance *state = &plan->rebalance;
+    uint64_t target = rebalance_target(plan, index);
+    uint64_t sources = target & state->low;
+    uint64_t gain = plan->health->space->log_bytes[index] + 1;
+    if (index == 0 || sources == 0 || gain <= state->best.gain)
+        return;
+    for (uint64_t receivers = rebalance_receivers(plan, index, state->undrained, 2);
+         sources != 0;) {
+        unsigned from = node_take(&sources);
+        uint64_t kept = target & ~node_bit(from);
+        uint64_t chosen =
+            planner_choose(plan->catalogue, &plan->loads, kept, receivers, node_set_count(target)) &
+            ~kept;
+        unsigned to = chosen != 0 ? node_take(&chosen) : from;
+        if (to != from && rebalance_keeps_spread(plan, target, from, to))
+            state->best = (struct exchange){index, from, to, gain};
+    }
+}
+
+/* Makes the relief, if there is one. */
+static bool weights_begin(struct plan *plan)
+{
+    struct rebalance *state = &plan->rebalance;
+    rebalance_make(plan, &state->best);
+    state->best.gain = state->highest_load = 0;
+    memset(state->loads, 0, sizeof(state->loads));
+    return state->is_wanted;
+}
+
+/* Log 0 and the logs that are on every node would hide the differences. */
+static void weights_visit(struct plan *plan, uint32_t index)
+{
+    struct rebalance *state = &plan->rebalance;
+    uint64_t target = rebalance_target(plan, index);
+    uint64_t weight = planner_weight(plan->catalogue, plan->health->space, index);
+    for (uint64_t left = index != 0 && (plan->staying & ~target) != 0 ? target : 0; left != 0;) {
+        uint64_t *load = &state->loads[node_take(&left)];
+        *load += weight;
+        state->highest_load = *load > state->highest_load ? *load : state->highest_load;
+    }
+}
+
+static bool balance_is_light(uint64_t load, uint64_t than)
+{
+    return load < than - than / 4;
+}
+
+static bool balance_choose_light(struct plan *plan)
+{
+    struct rebalance *state = &plan->rebalance;
+    state->light = 0;
+    for (uint64_t left = state->undrained; left != 0;) {
+        unsigned node = node_take(&left);
+        state->light |=
+            balance_is_light(state->loads[node], state->highest_load) ? node_bit(node) : 0;
+    }
+    return state->light != 0;
+}
+
+/* The largest difference goes first, so a new node takes from all of the others in turn. */
+static void balance_consider(struct plan *plan, uint32_t index)
+{
+    struct rebalance *state = &plan->rebalance;
+    /* An operator may have moved it under release 0.2.0. */
+    if (index == 0 ||
+        placement_chooser(&plan->catalogue->placements[index]) != LEAT_CHOOSER_PLANNER)
+        return;
+    uint64_t target = rebalance_target(plan, index);
+    uint64_t weight = planner_weight(plan->catalogue, plan->health->space, index);
+    for (uint64_t receivers = rebalance_receivers(plan, index, state->light, 2); receivers != 0;) {
+        unsigned to = node_take(&receivers);
+        for (uint64_t left = target; left != 0;) {
+            unsigned from = node_take(&left);
+            uint64_t high = state->loads[from];
+            uint64_t low = state->loads[to];
+            if (balance_is_light(low, high) && low + 2 * weight <= high &&
+                high - low + weight > state->best.gain &&
+                rebalance_keeps_spread(plan, target, from, to))
+                state->best = (struct exchange){index, from, to, high - low + weight};
+        }
+    }
+}
+
+static bool balance_end(struct plan *plan)
+{
+    rebalance_make(plan, &plan->rebalance.best);
+    return false;
+}
+
+const struct plan_stage rebalance_stages[REBALANCE_STAGES] = {
+    {racks_begin, racks_visit},     {relief_begin, relief_visit},
+    {weights_begin, weights_visit}, {balance_choose_light, balance_consider},
+    {.begin = balance_end},
+};

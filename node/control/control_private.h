@@ -215,6 +215,11 @@ int reply_send_to(const struct node_control *control, int socket, uint16_t kind,
                   const struct reply *reply);
 bool reply_send(struct node_control *control, struct control_connection *connection,
                 const struct reply *reply);
+/* control_serve.c: the second also counts the refusal, and audits LEAT_EPERM. False: hang up. */
+bool reply_error(struct node_control *control, struct control_connection *connection, int error,
+                 const char *text);
+bool reply_refusal(struct node_control *control, struct control_connection *connection, int error,
+                   const char *text);
 
 /* control_channels.c: serve_request() and serve_done() for LISTEN and CONNECT. */
 bool channel_serve(struct node_control *control, struct control_connection *connection);
@@ -222,13 +227,10 @@ bool channel_done(struct node_control *control, struct control_connection *conne
 /* Drops the listeners that have hung up, or all if the node stops. */
 void channels_prune(struct node_control *control);
 
-/* control_rings.c */
-/* Why the user's quotas do not allow `clients` more clients with `bytes` of rings; NULL: they do.
- */
-const char *quota_refusal(struct node_control *control, const struct node_user *user,
-                          uint32_t clients, uint64_t bytes);
-/* One enum leat_extension_step. The caller sends and closes a descriptor that it gets. */
-int extension_step(struct node_control *control, struct control_connection *connection,
-                   uint64_t step, int *ret_descriptor);
+/* control_rings.c: an ATTACH request, and one enum leat_extension_step. False: hang up. */
+bool serve_attach(struct node_control *control, struct control_connection *connection,
+                  const struct leat_control_request *request);
+bool serve_extension(struct node_control *control, struct control_connection *connection,
+                     const struct leat_control_request *request);
 
 #endif

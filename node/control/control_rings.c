@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What a user's rings count against the quotas, and the extension of a ring on demand (ADR 0128).
- * Such a ring counts in full from its attach, so no other client can take its extension away. An
- * extension that was released and is still mapped counts again, as the rings of a client that left.
- * Control thread. Tests: tests/client/test_on_demand.c.
+ * Making a client's rings, what they count against the quotas, and the extension of a ring on
+ * demand (ADR 0128). Such a ring counts in full from its attach, so no other client can take its
+ * extension away. An extension that was released and is still mapped counts again, as the rings of
+ * a client that left. Control thread. Tests: tests/client/test_on_demand.c.
  */
 #include <fcntl.h>
 #include <unistd.h>
 
 #include "control_private.h"
 #include "leat/error.h"
+#include "locality.h"
 
 static uint64_t ring_memory_of(const struct node_control *control, uint32_t uid)
 {
@@ -33,8 +34,10 @@ static uint32_t sessions_of(const struct node_control *control, uint32_t uid)
     return count;
 }
 
-const char *quota_refusal(struct node_control *control, const struct node_user *user,
-                          uint32_t clients, uint64_t bytes)
+/* Why the user's quotas do not allow `clients` more clients with `bytes` of rings; NULL: they do.
+ */
+static const char *quota_refusal(struct node_control *control, const struct node_user *user,
+                                 uint32_t clients, uint64_t bytes)
 {
     left_look_now(&control->left);
     bytes += ring_memory_of(control, user->uid);
@@ -72,7 +75,9 @@ static int extension_create(struct node_control *control, struct control_connect
         return LEAT_EQUOTA;
     if (!limit_allows_extension(control))
         return LEAT_EAGAIN;
+    locality_enter(control->config, connection->worker);
     int rc = rings_extension_make(connection->rings, &connection->client_region);
+    locality_leave();
     if (rc != LEAT_OK)
         return rc;
     int given = left_reopen(connection->client_region, O_RDWR);
@@ -100,8 +105,8 @@ static int extension_use(struct node_control *control, struct control_connection
     return rc;
 }
 
-int extension_step(struct node_control *control, struct control_connection *connection,
-                   uint64_t step, int *ret_descriptor)
+static int extension_step(struct node_control *control, struct control_connection *connection,
+                          uint64_t step, int *ret_descriptor)
 {
     if (!connection->attached || !connection->rings->is_on_demand)
         return LEAT_EINVAL;
@@ -116,4 +121,85 @@ int extension_step(struct node_control *control, struct control_connection *conn
     default:
         return LEAT_EINVAL;
     }
+}
+
+/* ---- requests ---- */
+
+/* The client gets files of its own, where these can be had: only so it can be told when it has let
+ * go of them. */
+static bool send_rings(struct node_control *control, struct control_connection *connection,
+                       const struct rings_descriptors *descriptors)
+{
+    const int regions[2] = {descriptors->client_region, descriptors->node_region};
+    const int given[2] = {left_reopen(regions[0], O_RDWR), left_reopen(regions[1], O_RDONLY)};
+    struct reply reply = {.position = control->config->worker_count, .descriptor_count = 2};
+    for (unsigned i = 0; i < 2; i++) {
+        reply.descriptors[i] = given[i] >= 0 ? given[i] : regions[i];
+        connection->watched[i] = given[i] >= 0 ? left_reopen(regions[i], O_RDWR) : -1;
+    }
+    bool sent = reply_send(control, connection, &reply);
+    for (unsigned i = 0; i < 2; i++) {
+        if (given[i] >= 0)
+            close(given[i]);
+    }
+    return sent;
+}
+
+bool serve_attach(struct node_control *control, struct control_connection *connection,
+                  const struct leat_control_request *request)
+{
+    uint64_t memory = rings_memory_bytes(request->ring_bytes, request->completion_count,
+                                         control->config->worker_count);
+    bool limited = !connection->user.operates;
+    /* Rings are costly. A slow node would serve only attempts that have timed out, for ever. */
+    if (connection->hung_up)
+        return false;
+    if (connection->rings)
+        return reply_refusal(control, connection, LEAT_EEXISTS,
+                             "this connection is already attached");
+    if (leat_uuid_is_zero(&request->client))
+        return reply_refusal(control, connection, LEAT_EINVAL, "the client id is zero");
+    if (memory == 0)
+        return reply_refusal(control, connection, LEAT_EINVAL,
+                             "ring sizes must be powers of two within the limits");
+    const char *refusal = quota_refusal(control, &connection->user, 1, memory);
+    if (refusal)
+        return reply_refusal(control, connection, LEAT_EQUOTA, refusal);
+    if (!limit_allows_rings(control))
+        return reply_error(control, connection, LEAT_EAGAIN,
+                           "the node's limit of open files (RLIMIT_NOFILE) allows no more clients");
+    struct rings_descriptors descriptors;
+    struct node_rings *rings;
+    struct leat_uuid client = request->client;
+    node_client_stamp(&client, limited ? connection->user.uid : NODE_ADMIN_OPERATOR);
+    connection->worker = request->log_id % control->config->worker_count;
+    locality_enter(control->config, connection->worker);
+    int rc = rings_make(&client, &connection->user, &control->instance, request->ring_bytes,
+                        request->completion_count, control->config->worker_count,
+                        request->node_id == LEAT_CONTROL_ON_DEMAND, &rings, &descriptors);
+    locality_leave();
+    if (rc != LEAT_OK)
+        return reply_error(control, connection, rc, "the rings could not be created");
+    connection->rings = rings;
+    connection->rings->connection = (uint32_t)(connection - control->connections);
+    connection->rings->pid = (uint32_t)connection->pid;
+    connection->client_region = descriptors.client_region;
+    connection->ring_memory_bytes = memory;
+    bool sent = send_rings(control, connection, &descriptors);
+    close(descriptors.node_region);
+    return sent;
+}
+
+bool serve_extension(struct node_control *control, struct control_connection *connection,
+                     const struct leat_control_request *request)
+{
+    struct reply reply = {.descriptors = {-1}};
+    int rc = extension_step(control, connection, request->position, &reply.descriptors[0]);
+    if (rc != LEAT_OK)
+        return reply_refusal(control, connection, rc, "");
+    reply.descriptor_count = reply.descriptors[0] >= 0;
+    bool sent = reply_send(control, connection, &reply);
+    if (reply.descriptor_count > 0)
+        close(reply.descriptors[0]);
+    return sent;
 }

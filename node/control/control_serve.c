@@ -71,98 +71,20 @@ bool reply_send(struct node_control *control, struct control_connection *connect
     return error == 0;
 }
 
-static bool reply_error(struct node_control *control, struct control_connection *connection,
-                        int error, const char *text)
+bool reply_error(struct node_control *control, struct control_connection *connection, int error,
+                 const char *text)
 {
     struct reply reply = {.error = error, .text = text, .text_bytes = (uint32_t)strlen(text)};
     return reply_send(control, connection, &reply);
 }
 
-static bool refuse(struct node_control *control, struct control_connection *connection, int error,
+bool reply_refusal(struct node_control *control, struct control_connection *connection, int error,
                    const char *text)
 {
     control->refused_requests++;
     if (error == LEAT_EPERM)
         audit_request(control, connection, error, 0);
     return reply_error(control, connection, error, text);
-}
-
-/* ---- attaching ---- */
-
-/* The client gets files of its own, where these can be had: only so it can be told when it has let
- * go of them. */
-static bool send_rings(struct node_control *control, struct control_connection *connection,
-                       const struct rings_descriptors *descriptors)
-{
-    const int regions[2] = {descriptors->client_region, descriptors->node_region};
-    const int given[2] = {left_reopen(regions[0], O_RDWR), left_reopen(regions[1], O_RDONLY)};
-    struct reply reply = {.position = control->config->worker_count, .descriptor_count = 2};
-    for (unsigned i = 0; i < 2; i++) {
-        reply.descriptors[i] = given[i] >= 0 ? given[i] : regions[i];
-        connection->watched[i] = given[i] >= 0 ? left_reopen(regions[i], O_RDWR) : -1;
-    }
-    bool sent = reply_send(control, connection, &reply);
-    for (unsigned i = 0; i < 2; i++) {
-        if (given[i] >= 0)
-            close(given[i]);
-    }
-    return sent;
-}
-
-static bool serve_attach(struct node_control *control, struct control_connection *connection,
-                         const struct leat_control_request *request)
-{
-    uint64_t memory = rings_memory_bytes(request->ring_bytes, request->completion_count,
-                                         control->config->worker_count);
-    bool limited = !connection->user.operates;
-    /* Rings are costly. A slow node would serve only attempts that have timed out, for ever. */
-    if (connection->hung_up)
-        return false;
-    if (connection->rings)
-        return refuse(control, connection, LEAT_EEXISTS, "this connection is already attached");
-    if (leat_uuid_is_zero(&request->client))
-        return refuse(control, connection, LEAT_EINVAL, "the client id is zero");
-    if (memory == 0)
-        return refuse(control, connection, LEAT_EINVAL,
-                      "ring sizes must be powers of two within the limits");
-    const char *refusal = quota_refusal(control, &connection->user, 1, memory);
-    if (refusal)
-        return refuse(control, connection, LEAT_EQUOTA, refusal);
-    if (!limit_allows_rings(control))
-        return reply_error(control, connection, LEAT_EAGAIN,
-                           "the node's limit of open files (RLIMIT_NOFILE) allows no more clients");
-    struct rings_descriptors descriptors;
-    struct node_rings *rings;
-    struct leat_uuid client = request->client;
-    node_client_stamp(&client, limited ? connection->user.uid : NODE_ADMIN_OPERATOR);
-    int rc = rings_make(&client, &connection->user, &control->instance, request->ring_bytes,
-                        request->completion_count, control->config->worker_count,
-                        request->node_id == LEAT_CONTROL_ON_DEMAND, &rings, &descriptors);
-    if (rc != LEAT_OK)
-        return reply_error(control, connection, rc, "the rings could not be created");
-    connection->rings = rings;
-    connection->rings->connection = (uint32_t)(connection - control->connections);
-    connection->rings->pid = (uint32_t)connection->pid;
-    connection->client_region = descriptors.client_region;
-    connection->ring_memory_bytes = memory;
-    connection->worker = request->log_id % control->config->worker_count;
-    bool sent = send_rings(control, connection, &descriptors);
-    close(descriptors.node_region);
-    return sent;
-}
-
-static bool serve_extension(struct node_control *control, struct control_connection *connection,
-                            const struct leat_control_request *request)
-{
-    struct reply reply = {.descriptors = {-1}};
-    int rc = extension_step(control, connection, request->position, &reply.descriptors[0]);
-    if (rc != LEAT_OK)
-        return refuse(control, connection, rc, "");
-    reply.descriptor_count = reply.descriptors[0] >= 0;
-    bool sent = reply_send(control, connection, &reply);
-    if (reply.descriptor_count > 0)
-        close(reply.descriptors[0]);
-    return sent;
 }
 
 /* ---- commands ---- */
@@ -220,7 +142,7 @@ static bool serve_ready(struct node_control *control, struct control_connection 
                         const struct leat_control_request *request)
 {
     if (!connection->rings || connection->attached)
-        return refuse(control, connection, LEAT_EINVAL, "no attach is in progress");
+        return reply_refusal(control, connection, LEAT_EINVAL, "no attach is in progress");
     if (connection->client_region >= 0) {
         int rc = rings_seal(connection->rings, connection->client_region);
         if (rc != LEAT_OK)
@@ -283,8 +205,8 @@ static bool serve_events(struct node_control *control, struct control_connection
                          const struct leat_control_request *request)
 {
     if (!connection->attached)
-        return refuse(control, connection, LEAT_EINVAL,
-                      "the client must attach before it asks for wake-ups");
+        return reply_refusal(control, connection, LEAT_EINVAL,
+                             "the client must attach before it asks for wake-ups");
     if (!connection->events)
         connection->events = events_new();
     if (!connection->events)
@@ -305,7 +227,7 @@ static bool serve_change(struct node_control *control, struct control_connection
         leat_grant_set_of(&request->change.row.access, has_more ? &topic->title : NULL);
     for (uint32_t i = 0; i < set.count && request->node_id != LEAT_CONTROL_KNOWS_INVOKE; i++) {
         if (leat_access_has_invoke(&set.parts[i]))
-            return refuse(control, connection, LEAT_EINVAL, "a grant has no right");
+            return reply_refusal(control, connection, LEAT_EINVAL, "a grant has no right");
     }
     return push_command(control, connection, NODE_COMMAND_CHANGE, request);
 }
@@ -320,9 +242,10 @@ static bool serve_cluster(struct node_control *control, struct control_connectio
         operation == LEAT_CLUSTER_DESCRIBE || operation == LEAT_CLUSTER_MOVED ||
         leat_uuid_is_zero(&request->head.change.request) ||
         request->head.change.operation != (creates ? LEAT_CATALOGUE_CREATE : 0))
-        return refuse(control, connection, LEAT_EINVAL, "unknown cluster operation");
+        return reply_refusal(control, connection, LEAT_EINVAL, "unknown cluster operation");
     if (!creates && operation != LEAT_CLUSTER_UPGRADE && !connection->user.operates)
-        return refuse(control, connection, LEAT_EPERM, "only the node's user or root may do this");
+        return reply_refusal(control, connection, LEAT_EPERM,
+                             "only the node's user or root may do this");
     return serve_change(control, connection, &request->head);
 }
 
@@ -331,7 +254,7 @@ static bool serve_topic(struct node_control *control, struct control_connection 
 {
     if (request->topic.operation == 0 || request->topic.operation > LEAT_TOPIC_OPERATION_LAST ||
         leat_uuid_is_zero(&request->head.change.request) || request->head.change.operation != 0)
-        return refuse(control, connection, LEAT_EINVAL, "unknown topic operation");
+        return reply_refusal(control, connection, LEAT_EINVAL, "unknown topic operation");
     return serve_change(control, connection, &request->head);
 }
 
@@ -394,12 +317,13 @@ static bool serve_checked(struct node_control *control, struct control_connectio
     if (request->kind == LEAT_CONTROL_TRIM) /* a log's owner may as well */
         return push_command(control, connection, NODE_COMMAND_TRIM, request);
     if (!connection->user.operates)
-        return refuse(control, connection, LEAT_EPERM, "only the node's user or root may do this");
+        return reply_refusal(control, connection, LEAT_EPERM,
+                             "only the node's user or root may do this");
     if (request->kind == LEAT_CONTROL_TIER)
         return push_command(control, connection, NODE_COMMAND_TIER, request);
     if (request->kind == LEAT_CONTROL_CUT) {
         int rc = control_cut_begin(control, connection);
-        return rc == LEAT_OK || refuse(control, connection, rc, "");
+        return rc == LEAT_OK || reply_refusal(control, connection, rc, "");
     }
     if (request->kind == LEAT_CONTROL_SUPPLY) {
         connection->is_keeper = connection->awaits_order = true;
@@ -435,15 +359,15 @@ bool serve_request(struct node_control *control, struct control_connection *conn
                  request->magic == LEAT_CONTROL_MAGIC;
     connection->kind = whole ? request->kind : 0;
     if (!whole) {
-        refuse(control, connection, LEAT_EPROTO, "malformed request");
+        reply_refusal(control, connection, LEAT_EPROTO, "malformed request");
         return false;
     }
     if (request->version != LEAT_CONTROL_VERSION) {
-        refuse(control, connection, LEAT_EVERSION, "");
+        reply_refusal(control, connection, LEAT_EVERSION, "");
         return false;
     }
     if (request->kind == 0 || request->kind > LEAT_CONTROL_KIND_LAST)
-        return refuse(control, connection, LEAT_EINVAL, "unknown request kind");
+        return reply_refusal(control, connection, LEAT_EINVAL, "unknown request kind");
     connection->request = packet.request;
     bool stays = serve_checked(control, connection, request);
     if (connection->rings && atomic_load(&connection->rings->library_level) == 0)

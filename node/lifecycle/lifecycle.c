@@ -23,6 +23,7 @@
 #include "base/system/descriptors.h"
 #include "base/system/pages.h"
 #include "held.h"
+#include "locality.h"
 #include "open_files.h"
 #include "pause.h"
 #include "removed.h"
@@ -274,10 +275,12 @@ void life_create_log(struct node_lifecycle *life, const struct leat_catalogue_ro
     uint32_t worker = row->log_id % life->config->worker_count;
     struct life_slot *slot = slot_free(life, worker);
     char error[512];
+    locality_enter(life->config, worker);
     struct node_log *log = log_new(&life->workers[worker]->logs);
     if (log)
         log->arena.is_second = kind == LIFE_INTERIM;
     int rc = log ? life_prepare(life, log, row, error, sizeof(error)) : LEAT_ENOMEM;
+    locality_leave();
     if (rc != LEAT_OK) {
         static struct logger_rate rate;
         logger_limited(life->out, &rate, leat_clock_monotonic_ns(), LEAT_LOG_ERROR,

@@ -10,6 +10,8 @@
 #include "arena_history.h"
 #include "lifecycle_private.h"
 
+#include "locality.h"
+
 #define REPORT_RETRY_NS 100000000u
 #define EVICT_AFTER_NS  200000000u /* a command that used a mirror may be followed by another */
 
@@ -173,13 +175,18 @@ bool life_prepare_stand_in(struct node_lifecycle *life, struct life_running *run
         snprintf(error, error_bytes, "no room in memory.budget or among a worker's logs");
         return false;
     }
+    locality_enter(life->config, running->worker);
     struct node_log *log = log_new(&worker->logs);
     snprintf(error, error_bytes, "out of memory");
+    if (log) {
+        log->arena.is_second = true;
+        log->stand_in.replica = running->log;
+    }
+    int rc = log ? log_prepare(log, worker, &life->boot, row, error, error_bytes) : LEAT_ENOMEM;
+    locality_leave();
     if (!log)
         return false;
-    log->arena.is_second = true;
-    log->stand_in.replica = running->log;
-    if (log_prepare(log, worker, &life->boot, row, error, error_bytes) != LEAT_OK) {
+    if (rc != LEAT_OK) {
         unlink(log->arena.path);
         log_free(log);
         return false;

@@ -16,6 +16,7 @@
 #define PLAN_AGAIN_NS    1000000u    /* after a change: the next one may be due */
 #define PLAN_FOUND_NS    5000000u    /* until a new cluster has its feature level */
 #define PLAN_SETTLE_NS   2000000000u /* a new leader may have been the one that was cut off */
+#define SCAN_ROWS_AS_ONE 2u          /* of the catalogue, for the cost of visiting a log */
 
 static bool cluster_hears(const struct peer_table *peers, uint32_t node_id)
 {
@@ -53,8 +54,9 @@ static void cluster_note_steady(const struct request_table *requests)
     }
 }
 
-struct node_health cluster_health(const struct request_table *requests,
-                                  const struct node_catalogue *catalogue)
+/* Points to admin->space, and does not fill it. */
+static struct node_health health_of_nodes(const struct request_table *requests,
+                                          const struct node_catalogue *catalogue)
 {
     struct peer_table *peers = requests->logs->peers;
     struct node_admin *admin = requests->admin;
@@ -63,7 +65,6 @@ struct node_health cluster_health(const struct request_table *requests,
     uint64_t steady_ns = requests->env->config->placement.balance_after_ns;
     bool has_settled = now_ns - admin->led_since_ns >= PLAN_SETTLE_NS;
     struct node_health health = {.balances = steady_ns != 0, .space = &admin->space};
-    usage_space(requests->logs, catalogue, &admin->space);
     for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
         uint32_t node_id = catalogue->nodes[i].node_id;
         if (!cluster_hears(peers, node_id)) {
@@ -84,6 +85,14 @@ struct node_health cluster_health(const struct request_table *requests,
             health.steady |= node_bit(i) & health_usable(&health);
     }
     return health;
+}
+
+struct node_health cluster_health(const struct request_table *requests,
+                                  const struct node_catalogue *catalogue)
+{
+    requests->admin->scan.settled_pos = 0; /* a scan loses its figures here */
+    usage_space(requests->logs, catalogue, &requests->admin->space);
+    return health_of_nodes(requests, catalogue);
 }
 
 /* ---- raising the feature level ---- */
@@ -368,12 +377,12 @@ static void cluster_recover(struct request_table *requests)
     requests->admin->plan_due_ns = requests->env->now_ns + PLAN_AGAIN_NS;
 }
 
-void cluster_plan(struct request_table *requests)
+/* Sets the time of the next plan. False: this node has nothing to plan now. */
+static bool plan_is_wanted(struct request_table *requests)
 {
     struct node_admin *admin = requests->admin;
     struct node_log *log = worker_log(requests->logs, 0);
     const struct node_catalogue *tail = requests->logs->catalogue->tail;
-    struct leat_cluster_payload payload;
     admin->is_founding =
         founding_survey(requests->logs->peers, requests->logs->catalogue->committed->feature_level)
             .level != 0;
@@ -385,16 +394,69 @@ void cluster_plan(struct request_table *requests)
         admin->led_term = log->core.term;
     }
     if (!log_rules(log) || !log->tail_is_valid || requests->env->draining)
-        return;
+        return false;
     if (!recovery_is_applied(requests->env->recovery, tail)) {
         cluster_recover(requests);
+        return false;
+    }
+    return cluster_found(requests) && catalogue_has_nodes(tail);
+}
+
+static void plan_whole(struct request_table *requests)
+{
+    const struct node_catalogue *tail = requests->logs->catalogue->tail;
+    struct leat_cluster_payload payload;
+    struct node_health health = cluster_health(requests, tail);
+    if (!planner_next(tail, &health, &payload)) {
+        requests->admin->scan.settled_pos = worker_log(requests->logs, 0)->chain.position;
         return;
     }
-    if (!cluster_found(requests) || !catalogue_has_nodes(tail))
-        return;
-    struct node_health health = cluster_health(requests, tail);
-    if (!planner_next(tail, &health, &payload))
-        return;
     plan_report(requests, tail, &health, &payload);
     (void)cluster_append(requests, &payload); /* if the window is full, it is planned again */
+}
+
+static void scan_step(struct request_table *requests)
+{
+    struct node_admin *admin = requests->admin;
+    struct node_scan *scan = &admin->scan;
+    const struct node_catalogue *tail = requests->logs->catalogue->tail;
+    uint32_t rows = SCAN_ROWS_AS_ONE * requests->logs->chore_logs;
+    if (scan->stage == SCAN_SPACE) {
+        if (usage_space_step(requests->logs, tail, &scan->cursor, rows, &admin->space))
+            scan->stage = SCAN_HEALTH;
+    } else if (scan->stage == SCAN_HEALTH) {
+        scan->health = health_of_nodes(requests, tail);
+        plan_begin(&scan->plan, tail, &scan->health);
+        scan->stage = SCAN_LOGS;
+    } else if (plan_step(&scan->plan, rows)) {
+        scan->stage = SCAN_NONE;
+        if (scan->plan.has_change)
+            scan->settled_pos = 0;
+        else
+            admin->plan_due_ns = requests->env->now_ns + PLAN_INTERVAL_NS;
+    }
+}
+
+/* A whole plan takes a millisecond with 10,000 logs. So while the catalogue stays as it is, a
+ * spinning worker only scans it, in steps. Every change comes from a whole plan. */
+void cluster_plan(struct request_table *requests)
+{
+    struct node_scan *scan = &requests->admin->scan;
+    const struct node_log *log = worker_log(requests->logs, 0);
+    bool scans = requests->env->config->idle == LEAT_IDLE_SPIN && log_rules(log) &&
+                 log->tail_is_valid && scan->settled_pos == log->chain.position;
+    if (scans && scan->stage != SCAN_NONE) {
+        scan_step(requests);
+        return;
+    }
+    scan->stage = SCAN_NONE;
+    if (!plan_is_wanted(requests))
+        return;
+    if (!scans) {
+        plan_whole(requests);
+        return;
+    }
+    scan->stage = SCAN_SPACE;
+    scan->cursor = (struct space_cursor){0};
+    requests->admin->plan_due_ns = requests->env->now_ns;
 }

@@ -13,8 +13,10 @@
 #define LEAT_NODE_REQUESTS_H
 
 #include "commands.h"
+#include "plan.h"
 #include "topics.h"
 #include "txn.h"
+#include "usage.h"
 
 /* Places in the table of waiting commands. */
 #define NODE_TAILS_MAX      LEAT_TABLE_SIZE(64u, 2u)
@@ -37,6 +39,15 @@ struct node_topic_drain {
     uint32_t drained_id;
 };
 
+/* A plan in steps, which only finds out whether a change is due (cluster.c). */
+struct node_scan {
+    uint64_t settled_pos; /* log 0's end when a whole plan found no change; 0: make a whole one */
+    enum scan_stage { SCAN_NONE, SCAN_SPACE, SCAN_HEALTH, SCAN_LOGS } stage;
+    struct space_cursor cursor;
+    struct node_health health;
+    struct plan plan;
+};
+
 struct node_admin {
     struct node_admin_pace paces[NODE_ADMIN_PACES];
     uint64_t plan_due_ns;
@@ -52,6 +63,7 @@ struct node_admin {
     struct topic_frame topic_frame; /* scratch */
     struct node_topic_drain drains[NODE_TOPIC_DRAINS];
     uint32_t drain_next;
+    struct node_scan scan;
 };
 
 struct request_table {
@@ -92,7 +104,7 @@ struct node_health cluster_health(const struct request_table *requests,
 int cluster_append(struct request_table *requests, const struct leat_cluster_payload *payload);
 /* Gives a new cluster its feature level. False: other changes must wait for that. */
 bool cluster_found(struct request_table *requests);
-/* Due at plan_due_ns, on any node's worker 0. */
+/* Due at plan_due_ns, on any node's worker 0. It is a kind of housekeeping (chores.c). */
 void cluster_plan(struct request_table *requests);
 
 /* libraries.c; at the leader of log 0. LEAT_EINUSE: a client could not read `level`. */

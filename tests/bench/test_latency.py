@@ -15,7 +15,7 @@ from typing import Any
 BUDGETS = {
     ("append", "total"): 10_500,
     ("idle_pass", "100 clients"): 2_000,
-    ("timer_pass", "longest"): 6_000,  # with MANY_LOGS; without the planner's pass, which grows with the logs
+    ("timer_pass", "longest"): 6_000,  # with MANY_LOGS
 }
 MANY_LOGS = 10_000
 
@@ -91,7 +91,7 @@ def bad_options_are_refused(_folder: str) -> None:
 
 def timer_passes_hold_their_budget(folder: str) -> None:
     report = report_of(folder, "--count", "--logs", str(MANY_LOGS))
-    assert "probe" in report["timer_pass"] and report["timer_passes"]["counted"] > 0, report
+    assert {"probe", "planner"} <= report["timer_pass"].keys() and report["timer_passes"]["counted"] > 0, report
     hold_budgets(report, "timer_pass")
 
 

@@ -9,6 +9,7 @@ fuzz_recovery = fuzz_storage + {
   'sources': [fuzz_storage['sources'], files('../storage/support.c', 'recovery_scene.c')],
   'args': ['-DRIG_LOGS=3']}
 fuzz_placement = files('../../node/catalogue/catalogue.c', '../../node/catalogue/tally.c', '../../node/catalogue/placement.c',
+  '../../node/catalogue/plan.c',
   '../../node/catalogue/planner.c', '../../node/catalogue/changes.c', '../../node/catalogue/guards.c',
   '../../node/catalogue/racks.c', '../../node/catalogue/rebalance.c')
 fuzz_targets = {

@@ -6,7 +6,7 @@
 #define LEAT_TESTS_PLACEMENT_RIG_H
 
 #include "../unit_test.h"
-#include "placement.h"
+#include "plan.h"
 
 #define MIB (1ull << 20)
 
@@ -89,12 +89,26 @@ static inline int create(uint32_t factor, uint64_t arena_bytes)
     return rc;
 }
 
+/* A plan that pauses after each log, in memory that an earlier one has used, finds the same. */
+static inline bool plan_both_ways(struct leat_cluster_payload *ret_payload)
+{
+    static struct plan stepped;
+    bool has_change = planner_next(&catalogue, &health, ret_payload);
+    plan_begin(&stepped, &catalogue, &health);
+    while (!plan_step(&stepped, 1))
+        continue;
+    assert_int_equal(stepped.has_change, has_change);
+    if (has_change)
+        assert_memory_equal(&stepped.change, ret_payload, sizeof(*ret_payload));
+    return has_change;
+}
+
 /* Returns how many changes the planner made. */
 static inline unsigned plan(void)
 {
     struct leat_cluster_payload payload;
     unsigned count = 0;
-    for (; planner_next(&catalogue, &health, &payload); count++) {
+    for (; plan_both_ways(&payload); count++) {
         assert_int_equal(catalogue_apply_cluster(&catalogue, &payload), LEAT_OK);
         assert_in_range(count, 0, 10000);
     }

@@ -7,19 +7,20 @@
 # The kernel is unpacked from its package, not installed.
 #
 # With --bare, the guest has no IOMMU and two NUMA nodes, and tests reset and failover instead (bare.sh).
+# With --numa, that guest shows where a node's memory lies (numa.sh).
 # With --rack, it runs the rack example on an e1000e, a virtio-net and an igb, with an NVMe disk (rack.sh). A QEMU
 # before 10 gets a second e1000e and one core: 7.2 has no igb, and with -icount it starts no second core.
 #
-# Usage: guest.sh [--bare] PORT_ECHO LEATD LEAT, or guest.sh --rack LEATD LEAT
+# Usage: guest.sh [--bare] PORT_ECHO LEATD LEAT, or guest.sh --rack|--numa LEATD LEAT
 # Exit 77: what it needs is not here, and why.
 set -euo pipefail
 
-bare='' rack='' boot=''
+bare='' numa='' rack='' boot=''
 cards=(e1000e e1000e e1000e) disk=virtio-blk-pci disk_size=256M
 # Three sanitized nodes need more than 384 MiB.
 machine=(-smp 1 -m 1024 -device 'intel-iommu,intremap=off,caching-mode=on,aw-bits=48')
-if [ "$1" = --bare ]; then
-  bare=yes
+if [ "$1" = --bare ] || [ "$1" = --numa ]; then
+  if [ "$1" = --bare ]; then bare=yes; else numa=yes disk_size=1G; fi
   machine=(-smp '2,sockets=2' -m 768)
   for node in 0 1; do
     machine+=(-object "memory-backend-ram,id=memory$node,size=384M" -numa "node,cpus=$node,memdev=memory$node")
@@ -76,7 +77,7 @@ root=$work/root
 mkdir -p "$root"/{bin,proc,sys,dev,tmp,modules}
 cp "$(command -v busybox)" "$root/bin/busybox"
 ! ldd "$root/bin/busybox" >/dev/null 2>&1 || skip "busybox is not the static one (busybox-static)"
-cp "${programs[@]}" "$here"/{cluster,bare,rack}.sh "$here/../../docs/leat.rack.yaml" "$root"
+cp "${programs[@]}" "$here"/{cluster,bare,numa,rack}.sh "$here/../../docs/leat.rack.yaml" "$root"
 plugins=() # a shared DPDK loads the driver at run time, and the driver its bus
 if [[ $(ldd "${programs[0]}") = *librte_eal* ]]; then
   plugins=("$(pkg-config --variable=libdir libdpdk)"/dpdk/pmds-*/librte_net_{e1000,virtio}.so.*.*)
@@ -89,7 +90,7 @@ done
 for module in "${modules[@]}"; do
   find "$kernel/lib/modules" -name "$module.ko" -exec cp {} "$root/modules/" \;
 done
-{ head -n 1 "$here/init.sh"; echo "MODULES='${modules[*]}' BARE=$bare RACK=$rack"; tail -n +2 "$here/init.sh"; } > "$root/init"
+{ head -n 1 "$here/init.sh"; echo "MODULES='${modules[*]}' BARE=$bare NUMA=$numa RACK=$rack"; tail -n +2 "$here/init.sh"; } > "$root/init"
 chmod +x "$root/init"
 (cd "$root" && find . | cpio -o -H newc --quiet) > "$work/initramfs"
 truncate -s $disk_size "$work/disk"
@@ -115,7 +116,7 @@ until_said() { # until_said PATTERN: fails when the guest has ended without
 }
 if [ -n "$bare" ]; then
   until_said '^BARE flows with .link up 3, down 1' && echo 'set_link card2 off' >&3 || true
-elif [ -z "$rack" ]; then
+elif [ -z "$rack$numa" ]; then
   until_said '^ONE link up 1, down 0, good [1-9]' && echo 'set_link card1 off' >&3 &&
     until_said '^ONE link up 1, down 1,' && echo 'set_link card1 on' >&3 || true
 fi
@@ -184,8 +185,17 @@ rack_example() (
   echo "ok 1 - the rack example runs on ${cards[*]%%,*} and NVMe; cores: $cores"
 )
 
+placement() (
+  sed -n 's/^NUMA/#/p' "$work/lines"
+  grep -q '^NUMA all is well$' "$work/lines" || fail 1 "the last step is missing; qemu ended with $status"
+  echo "ok 1 - a worker's arenas, rings and state lie on its NUMA node"
+)
+
 sound=true
-if [ -n "$rack" ]; then
+if [ -n "$numa" ]; then
+  echo "1..1"
+  placement || sound=false
+elif [ -n "$rack" ]; then
   echo "1..1"
   rack_example || sound=false
 elif [ -n "$bare" ]; then

@@ -29,6 +29,12 @@ if [ -n "$BARE" ]; then
   timeout 400 /bare.sh "$@" 2>&1
   poweroff -f
 fi
+if [ -n "$NUMA" ]; then
+  echo 0 > /proc/sys/vm/nr_hugepages
+  echo 0 > /proc/sys/kernel/numa_balancing
+  timeout 400 /numa.sh 2>&1 | sed 's/^/NUMA /'
+  poweroff -f
+fi
 if [ -n "$RACK" ]; then
   timeout 120 /rack.sh "$@" 2>&1
   poweroff -f

@@ -4,6 +4,8 @@ test('pci-guest', find_program('guest.sh'), args: [port_echo_exe, leatd, leat], 
   timeout: 1600, is_parallel: false) # starved of the processor, its nodes miss the timeouts of leat's commands
 test('pci-guest without an IOMMU', find_program('guest.sh'), args: ['--bare', port_echo_exe, leatd, leat], protocol: 'tap',
   suite: ['pci', 'slow'], priority: 8, timeout: 1600)
+test('pci-guest with two NUMA nodes', find_program('guest.sh'), args: ['--numa', leatd, leat], protocol: 'tap',
+  suite: ['pci', 'slow', 'unsanitized'], priority: 8, timeout: 1600)
 test('pci-guest with the rack example', find_program('guest.sh'), args: ['--rack', leatd, leat], protocol: 'tap',
   suite: ['pci', 'long', 'unsanitized'], priority: 8, timeout: 1600)
 

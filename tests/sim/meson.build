@@ -36,7 +36,7 @@ sim_sources = files(
   'actors/streams_compact.c', 'actors/streams_group.c', 'actors/tiers.c', 'actors/transact.c')
 sim_includes = [include_directories('.', 'fakes', 'faults', 'checks', 'actors'),
   inc_node, inc_node_private, include_directories('../../client')]
-sim_deps = [crypto_aead_dep, dataplane_pure_dep, replication_dep, client_dep, yaml_dep, cjson_dep, threads_dep, cc.find_library('m')]
+sim_deps = [crypto_aead_dep, dataplane_pure_dep, replication_dep, client_dep, yaml_dep, numa_dep, cjson_dep, threads_dep, cc.find_library('m')]
 leat_sim = executable('leat-sim', sim_sources, sim_commit, c_args: sim_c_args,
   link_args: sim_link_args, link_with: node_libs, include_directories: sim_includes,
   dependencies: [storage_without_disk_dep] + sim_deps, override_options: ['optimization=3'])
@@ -61,7 +61,7 @@ few_sessions_lib = static_library('leat_few_sessions',
   base_sources + replication_sources + storage_sources + node_sources + client_sources,
   include_directories: [inc_few_sessions, inc_leat, inc_base, inc_replication, inc_storage, inc_node, inc_node_private,
                         inc_client_private],
-  dependencies: [isal_dep, dataplane_headers, dataplane_pure_dep.partial_dependency(includes: true), yaml_dep, cjson_dep,
+  dependencies: [isal_dep, dataplane_headers, dataplane_pure_dep.partial_dependency(includes: true), yaml_dep, numa_dep, cjson_dep,
                  threads_dep],
   build_by_default: false)
 leat_sim_few_sessions = executable('leat-sim-few-sessions', sim_sources, sim_commit,

@@ -8,9 +8,10 @@
 
 #include "logs.h"
 
-#define USAGE_AGAIN_NS 1000000000u
-#define USAGE_STUCK_NS 2000000000u
-#define MIB_BITS       20u
+#define USAGE_AGAIN_NS       1000000000u
+#define USAGE_STUCK_NS       2000000000u
+#define MIB_BITS             20u
+#define SPACE_CLEARED_AS_ONE 32u /* logs' figures, for the cost of adding one copy */
 
 /* ---- this node ---- */
 
@@ -214,56 +215,83 @@ struct node_disk usage_disk(const struct log_table *logs, uint32_t node_id)
 }
 
 /* `row` is -1 in a cluster without a node table. */
-static void space_add_copies(struct node_space *space, const struct node_catalogue *catalogue,
-                             const struct usage_node *node, int row)
+static void space_add_copy(struct node_space *space, const struct node_catalogue *catalogue,
+                           struct leat_wire_copy copy, int row)
 {
-    for (uint32_t i = 0; i < node->count; i++) {
-        const struct leat_catalogue_row *log = catalogue_find(catalogue, node->copies[i].log_id);
-        uint64_t bytes = (uint64_t)node->copies[i].size_mib << MIB_BITS;
-        if (!log || bytes == 0)
-            continue;
-        size_t index = (size_t)(log - catalogue->rows);
-        const struct leat_placement_row *placement = &catalogue->placements[index];
-        uint64_t bit = row >= 0 ? node_bit((unsigned)row) : 0;
-        if (bytes > space->log_bytes[index])
-            space->log_bytes[index] = bytes;
-        if (row < 0 || (placement_nodes(placement, placement->settled) & bit))
-            continue;
-        if (placement_nodes(placement, placement->target) & bit) {
-            space->free_bytes[row] += bytes;
-        } else {
-            space->mirror_bytes[row] += bytes;
-            space->mirrors[index] |= bit;
-            if (space->mirrored_bytes[index] == 0 || bytes < space->mirrored_bytes[index])
-                space->mirrored_bytes[index] = bytes;
-        }
+    const struct leat_catalogue_row *log = catalogue_find(catalogue, copy.log_id);
+    uint64_t bytes = (uint64_t)copy.size_mib << MIB_BITS;
+    if (!log || bytes == 0)
+        return;
+    size_t index = (size_t)(log - catalogue->rows);
+    const struct leat_placement_row *placement = &catalogue->placements[index];
+    uint64_t bit = row >= 0 ? node_bit((unsigned)row) : 0;
+    if (bytes > space->log_bytes[index])
+        space->log_bytes[index] = bytes;
+    if (row < 0 || (placement_nodes(placement, placement->settled) & bit))
+        return;
+    if (placement_nodes(placement, placement->target) & bit) {
+        space->free_bytes[row] += bytes;
+    } else {
+        space->mirror_bytes[row] += bytes;
+        space->mirrors[index] |= bit;
+        if (space->mirrored_bytes[index] == 0 || bytes < space->mirrored_bytes[index])
+            space->mirrored_bytes[index] = bytes;
     }
 }
 
-static void space_add_node(struct node_space *space, const struct node_catalogue *catalogue,
-                           const struct usage_node *node)
+/* Adds up to `count` of the node's copies, from `first` on. True: those were its last. */
+static bool space_add_node(struct node_space *space, const struct node_catalogue *catalogue,
+                           const struct usage_node *node, uint32_t first, uint32_t count)
 {
-    int row = node ? catalogue_node(catalogue, node->node_id) : -1;
     if (!node || !node->disk.is_known)
-        return;
-    if (row >= 0) {
+        return true;
+    int row = catalogue_node(catalogue, node->node_id);
+    if (row >= 0 && first == 0) {
         space->known |= node_bit((unsigned)row);
         space->free_bytes[row] = node->disk.free_bytes;
         space->total_bytes[row] = node->disk.total_bytes;
     }
-    space_add_copies(space, catalogue, node, row);
+    for (; first < node->count && count > 0; first++, count--)
+        space_add_copy(space, catalogue, node->copies[first], row);
+    return first >= node->count;
+}
+
+/* The logs of a topic that is being judged come behind the catalogue's, and find zeros. True: all
+ * are cleared. */
+static bool space_clear_logs(struct node_space *space, uint64_t most)
+{
+    size_t count = space->log_count < most ? space->log_count : most;
+    space->log_count -= (uint32_t)count;
+    memset(space->log_bytes + space->log_count, 0, count * sizeof(uint64_t));
+    memset(space->mirrors + space->log_count, 0, count * sizeof(uint64_t));
+    memset(space->mirrored_bytes + space->log_count, 0, count * sizeof(uint64_t));
+    return space->log_count == 0;
+}
+
+bool usage_space_step(const struct log_table *logs, const struct node_catalogue *catalogue,
+                      struct space_cursor *cursor, uint32_t rows, struct node_space *space)
+{
+    if (!cursor->is_cleared) {
+        cursor->is_cleared = space_clear_logs(space, (uint64_t)rows * SPACE_CLEARED_AS_ONE);
+        if (cursor->is_cleared) {
+            memset(space, 0, offsetof(struct node_space, log_bytes));
+            space->log_count = catalogue->count;
+        }
+        return false;
+    }
+    const struct usage_node *node =
+        cursor->node == 0 ? &logs->usage->own
+                          : usage_node(logs, logs->peers->all[cursor->node - 1].node_id);
+    bool has_ended = space_add_node(space, catalogue, node, cursor->next_copy, rows);
+    cursor->next_copy = has_ended ? 0 : cursor->next_copy + rows;
+    cursor->node += has_ended;
+    return cursor->node > logs->peers->count;
 }
 
 void usage_space(const struct log_table *logs, const struct node_catalogue *catalogue,
                  struct node_space *ret_space)
 {
-    /* The logs of a topic that is being judged come behind the catalogue's, and find zeros. */
-    size_t used_bytes = ret_space->log_count * sizeof(uint64_t);
-    memset(ret_space, 0, offsetof(struct node_space, log_bytes) + used_bytes);
-    memset(ret_space->mirrors, 0, used_bytes);
-    memset(ret_space->mirrored_bytes, 0, used_bytes);
-    ret_space->log_count = catalogue->count;
-    space_add_node(ret_space, catalogue, &logs->usage->own);
-    for (unsigned i = 0; i < logs->peers->count; i++)
-        space_add_node(ret_space, catalogue, usage_node(logs, logs->peers->all[i].node_id));
+    struct space_cursor cursor = {0};
+    while (!usage_space_step(logs, catalogue, &cursor, UINT32_MAX, ret_space))
+        continue;
 }

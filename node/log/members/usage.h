@@ -69,4 +69,16 @@ struct node_disk usage_disk(const struct log_table *logs, uint32_t node_id);
 void usage_space(const struct log_table *logs, const struct node_catalogue *catalogue,
                  struct node_space *ret_space);
 
+/* Zeroed at the start. */
+struct space_cursor {
+    bool is_cleared;
+    uint32_t node; /* 0: this one; then the peers */
+    uint32_t next_copy;
+};
+
+/* The same for up to `rows` copies of one node. True: the figures are complete. A report that
+ * arrives between two steps can make them miss a copy, or count one twice. */
+bool usage_space_step(const struct log_table *logs, const struct node_catalogue *catalogue,
+                      struct space_cursor *cursor, uint32_t rows, struct node_space *space);
+
 #endif

@@ -20,6 +20,7 @@
 #include "base/system/descriptors.h"
 #include "base/system/pages.h"
 #include "directories.h"
+#include "locality.h"
 #include "log.h"
 #include "open_files.h"
 
@@ -165,6 +166,7 @@ int node_arena_open(struct node_arena *arena, const char *directory, const struc
              MAP_SHARED | (info->is_sparse ? 0 : MAP_POPULATE), fd, 0);
     if (map == MAP_FAILED)
         goto failed;
+    locality_bind(map, (size_t)bytes);
     arena->header = map;
     arena->bytes = (uint8_t *)map + LEAT_ARENA_HEADER_BYTES;
     arena->hints = (uint64_t *)(void *)(arena->bytes + info->arena_bytes);
