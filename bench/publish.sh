@@ -76,7 +76,8 @@ measure network bench/network.py "$build/bench/logbench" --net udp
 measure others bench/compare.sh "${rounds[@]}" --systems leat-durable,etcd
 measure replay bench/compare.sh --set replay --pairs 12
 measure services bench/compare.sh --set services "${rounds[@]}"
-ninja -C "$build" all bench/bindings_c bench/cipher >/dev/null
+ninja -C "$build" all bench/bindings_c bench/cipher bench/latency >/dev/null
+measure latency "$build/bench/latency"
 measure sql-load bench/sql_load.py --build "$build"
 measure failover "$build/bench/logbench" failover --fault kill --inflight 64 --runs 5
 measure failover-rack "$build/bench/logbench" failover --profile rack --fault kill --inflight 64 --runs 5

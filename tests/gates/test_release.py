@@ -43,7 +43,7 @@ class Repository:
         self.write("meson.build", "  version: '1.0',\n")
         self.write("tests/expected-counts.txt", "slow.subtests 2\nlong.subtests 1\n")
         self.script("tools/test.sh", '[ $1 = --build ] || exec tools/test_run.py build slow --mode=$1 --built=1e12')
-        for path in ("tools/test_ramdisk.sh", "build/bench/logbench", "build/bench/cipher",
+        for path in ("tools/test_ramdisk.sh", "build/bench/logbench", "build/bench/cipher", "build/bench/latency",
                      *(f"bench/{name}" for name in BENCHMARKS)):
             self.script(path, "true")
         self.write("tests/system/objects.py", "")
