@@ -182,6 +182,10 @@ static void wake_set_timer(struct leat_client *client, uint64_t now_ns)
         due_ns = client->linger.due_ns;
     if (client->ready_first != 0 || wake_has_results(client))
         due_ns = now_ns; /* leat_append and leat_flush left results to be taken */
+    /* The node may have died since the last look. An edge-triggered loop is told that only once. */
+    if (client->state == CLIENT_UP && client->in_flight > 0 &&
+        client->driven_ns > client->looked_ns && client->looked_ns + CLIENT_LOOK_NS < due_ns)
+        due_ns = client->looked_ns + CLIENT_LOOK_NS;
     if (client->state == CLIENT_DOWN && client->retry_ns < due_ns)
         due_ns = client->retry_ns;
     if (client->state == CLIENT_UP && client->rings.extension.due_ns < due_ns)

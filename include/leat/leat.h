@@ -181,7 +181,7 @@ LEAT_API void leat_claim_abort(struct leat_client *client);
 LEAT_API int leat_poll(struct leat_client *client, struct leat_result *results, unsigned max);
 
 /* leat_poll until there is one result at least; LEAT_EDEADLINE when there is none in time. Spins
- * briefly, then sleeps. A node with `worker.idle: block` wakes it; with others it polls. */
+ * briefly, then sleeps. The node wakes it; beside a polling one of release 0.5, it polls. */
 LEAT_API int leat_wait(struct leat_client *client, struct leat_result *results, unsigned max,
                        uint64_t timeout_ns);
 
@@ -199,7 +199,7 @@ LEAT_API int leat_append(struct leat_client *client, uint32_t log, const void *d
  * after it woke call leat_poll until it returns 0, leat_reader_next until LEAT_EAGAIN or
  * LEAT_ENONODE, leat_events until it returns 0, whichever are used; it may wake for nothing. The
  * node makes it readable at once. One of release 0.5 whose workers poll checks every millisecond.
- * Errors: ESYSTEM. */
+ * Watch it level-triggered: it can stay readable for 10 ms after a crash. Errors: ESYSTEM. */
 LEAT_API int leat_poll_fd(struct leat_client *client);
 
 /* ---- conditions ----

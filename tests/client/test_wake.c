@@ -167,6 +167,27 @@ static void test_node_goes_and_returns(void **state)
     assert_int_equal(result.error, LEAT_OK);
 }
 
+/* Only one poll in 10 ms checks the connection. Another one may have used up the only edge that an
+ * edge-triggered loop gets for the node's crash, so the descriptor wakes it for the next check. */
+static void test_a_poll_without_a_check_is_followed_by_one(void **state)
+{
+    struct leat_result result;
+    uint64_t began_ns;
+    (void)state;
+    atomic_store(&node->hold, true);
+    start_append(60 * SECOND);
+    do {
+        settle();
+        began_ns = fake_now_ns();
+        assert_int_equal(leat_poll(client, &result, 1), 0);
+        assert_int_equal(leat_poll(client, &result, 1), 0);
+    } while (fake_now_ns() - began_ns >= 10 * FAKE_MS);
+    assert_true(is_readable(10000));
+    settle();
+    atomic_store(&node->hold, false);
+    assert_int_equal(sleep_and_take(&result), 1);
+}
+
 /* ---- fork ---- */
 
 /* In the child: every call answers EFORK, and the parent's rings are as they were. */
@@ -352,6 +373,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_leader_changes, start, stop),
         cmocka_unit_test_setup_teardown(test_deadline, start, stop),
         cmocka_unit_test_setup_teardown(test_node_goes_and_returns, start, stop),
+        cmocka_unit_test_setup_teardown(test_a_poll_without_a_check_is_followed_by_one, start,
+                                        stop),
         cmocka_unit_test_setup_teardown(test_fork, start, stop),
         cmocka_unit_test_setup_teardown(test_fork_twice, start, stop),
         cmocka_unit_test_setup_teardown(test_results_that_were_left, start, stop),
