@@ -67,6 +67,12 @@ def interrupts(cluster: Cluster) -> None:
     expect(found(f"{subsystem}/nvme0n1", [40, 41], shared, {f"{subsystem}/nvme0": f"/sys/{CONTROLLER}/nvme/nvme0"}),
            "interrupts", "warning", "interrupt 41")
 
+    write_file(config, read_file(config).replace("storage:\n", "storage:\n  poll_lcore: 4\n"))
+    expect(found(sata, [40], interrupt(40, "ahci", "4", "4")), "interrupts", "warning", "submission thread on core 4",
+           "echo 0-1,5-7 >")
+    expect(examine(config, {f"{CPUS}/online": "0-3"}), "cores", "error", "core 4 is not online", "storage.poll_lcore")
+    expect(examine(config, {f"{CPUS}/online": "0-2,4"}), "cores", "error", "core 3 is not online", "worker.lcores")
+
 
 def siblings(cluster: Cluster) -> None:
     config = spinning(cluster)

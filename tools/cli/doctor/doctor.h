@@ -59,6 +59,8 @@ bool doctor_read(char text[DOCTOR_TEXT_BYTES], const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* The core that a worker is pinned to; -1: none. */
 int doctor_core(const struct leat_config *config, uint32_t worker);
+/* The same, and behind the last worker storage.poll_lcore. */
+int doctor_polling_core(const struct leat_config *config, uint32_t index);
 bool doctor_is_worker_core(const struct leat_config *config, int core);
 /* Does every worker spin on a core that it is pinned to? `config` may be NULL. */
 bool doctor_spins_pinned(const struct leat_config *config);

@@ -38,12 +38,39 @@ bool doctor_spins_pinned(const struct leat_config *config)
            doctor_core(config, config->worker_count - 1) >= 0;
 }
 
+int doctor_polling_core(const struct leat_config *config, uint32_t index)
+{
+    return index < config->worker_count ? doctor_core(config, index) : config->poll_lcore;
+}
+
+/* True: the configuration names a core that is not online, so the node cannot start. */
+static bool says_missing_core(struct doctor *doctor)
+{
+    const struct leat_config *config = doctor->config;
+    char online[DOCTOR_TEXT_BYTES];
+    if (!config || !doctor_read(online, CPUS "/online"))
+        return false;
+    for (uint32_t i = 0; i <= config->worker_count; i++) {
+        int core = doctor_polling_core(config, i);
+        if (core < 0 || doctor_list_has(online, core))
+            continue;
+        doctor_say(doctor, "cores", DOCTOR_ERROR, "core %d is not online: this host has %s", core,
+                   online);
+        doctor_fix(doctor, "editor %s  # and change %s", config->path,
+                   i < config->worker_count ? "worker.lcores" : "storage.poll_lcore");
+        return true;
+    }
+    return false;
+}
+
 static void check_isolation(struct doctor *doctor)
 {
     const struct leat_config *config = doctor->config;
     char isolated[DOCTOR_TEXT_BYTES];
     char cores[LEAT_CONFIG_IDS_MAX * 12] = "";
     bool is_isolated = true;
+    if (says_missing_core(doctor))
+        return;
     if (!config || config->idle != LEAT_IDLE_SPIN) {
         doctor_say(doctor, "cores", DOCTOR_SKIPPED, "only workers that spin need their own");
         return;

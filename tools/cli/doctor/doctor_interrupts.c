@@ -74,9 +74,9 @@ static void survey_interrupt(struct survey *survey, long number, bool is_movable
     for (int core = 0; core < DOCTOR_CORES_MAX; core++)
         has_choice |=
             CPU_ISSET(core, &survey->spare) && (is_movable || doctor_list_has(allowed, core));
-    for (uint32_t worker = 0; worker < survey->config->worker_count; worker++) {
-        int core = doctor_core(survey->config, worker);
-        if (survey->core >= 0 || !has_choice || !doctor_list_has(used, core))
+    for (uint32_t i = 0; i <= survey->config->worker_count; i++) {
+        int core = doctor_polling_core(survey->config, i);
+        if (core < 0 || survey->core >= 0 || !has_choice || !doctor_list_has(used, core))
             continue;
         survey->number = number;
         survey->core = core;
@@ -161,7 +161,8 @@ void doctor_interrupts(struct doctor *doctor, const char *data_path)
     (void)doctor_read(isolated, DOCTOR_CPUS "/isolated");
     CPU_ZERO(&reserved);
     for (int core = 0; core < DOCTOR_CORES_MAX; core++) {
-        if (doctor_is_worker_core(doctor->config, core) || doctor_list_has(isolated, core))
+        if (doctor_is_worker_core(doctor->config, core) || core == doctor->config->poll_lcore ||
+            doctor_list_has(isolated, core))
             CPU_SET(core, &reserved);
         else if (doctor_list_has(online, core))
             CPU_SET(core, &survey.spare);
@@ -180,9 +181,11 @@ void doctor_interrupts(struct doctor *doctor, const char *data_path)
         return;
     }
     doctor_say(doctor, "interrupts", DOCTOR_WARNING,
-               "the data disk's interrupt %ld reaches the worker on core %d, which delays durable "
+               "the data disk's interrupt %ld reaches the %s on core %d, which delays durable "
                "appends",
-               survey.number, survey.core);
+               survey.number,
+               survey.core == doctor->config->poll_lcore ? "submission thread" : "worker",
+               survey.core);
     cores_text(&survey.spare, text);
     if (survey.is_movable)
         doctor_fix(doctor,
