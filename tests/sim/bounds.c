@@ -91,6 +91,7 @@ static const struct sim_bounds table[] = {
     {"counts", 0, 1, SIM_ANY},
     {"outage", 0, 3, SIM_ANY},
     {"rack_timers", 0, 1, SIM_ANY},
+    {"clients_sleep", 0, 1, SIM_ANY},
     {"message_ns", 0, 1000000, SIM_ANY},
     {"txn_logs", 0, 4, SIM_ANY},
     {"flood_appends", 0, 1000000, SIM_ANY},

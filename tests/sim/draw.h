@@ -221,7 +221,8 @@
     X(sick_then, "profile sick: 1 the fault comes back, 2 the leader dies, 3 the relay dies")      \
     X(sick_follower, "profile sick: 1 if a follower has it")                                       \
     X(counts_sickness, "1: the run is that of the profile sick")                                   \
-    X(loose, "1: about a fourth of the scene's numbers are drawn instead")
+    X(loose, "1: about a fourth of the scene's numbers are drawn instead")                         \
+    X(clients_sleep, "1: clients sleep until they are woken, also beside workers that poll")
 
 struct sim_draw {
 #define SIM_DRAW_FIELD(name, text) uint64_t name;
@@ -277,6 +278,11 @@ static inline unsigned draw_minority(void)
 static inline bool draw_blocks(void)
 {
     return draw.yields == 2;
+}
+
+static inline bool draw_clients_sleep(void)
+{
+    return draw_blocks() || draw.clients_sleep != 0;
 }
 
 #endif

@@ -87,6 +87,7 @@ foreach name, run : {'seeds': [16, 48, []], 'beyond the atlas': [2, 8, ['--profi
       '--set', 'restore_ppm=200000']],
     'watchers': [1, 10, ['--profile', 'bare', '--set', 'watchers=2']],
     'bookmarks': [2, 20, ['--scene', 'disaster', '--set', 'readers=4', '--set', 'upgrade_ms=1']],
+    'sleeping clients of spinning nodes': [2, 40, ['--set', 'yields=0', '--set', 'clients_sleep=1']],
     'holds': [1, 10, ['--profile', 'holds']],
     'founding': [1, 20, ['--profile', 'membership', '--set', 'upgrade_ms=1', '--set', 'new_founders=7']],
     'service topics': [1, 10, ['--scene', 'topics', '--set', 'upgrade_ms=1', '--set', 'safety_ms=2000']],
@@ -97,7 +98,8 @@ foreach name, run : {'seeds': [16, 48, []], 'beyond the atlas': [2, 8, ['--profi
   test('sim ' + name, leat_sim, args: args + [run[0].to_string(), '--seed', '1'], timeout: 600, priority: 3,
     suite: ['sim', 'unsanitized'])
   test('sim ' + name + ', further seeds', leat_sim, args: args + [run[1].to_string(), '--seed', (run[0] + 1).to_string()],
-    timeout: 600, suite: name in ['beyond the atlas', 'bookmarks', 'holds', 'service topics', 'compressed batches'] ?
+    timeout: 600, suite: name in ['beyond the atlas', 'bookmarks', 'holds', 'service topics', 'compressed batches',
+        'sleeping clients of spinning nodes'] ?
       ['sim', 'unsanitized', 'slow'] : 'long')
 endforeach
 test('sim sparse arenas, fresh seeds', leat_sim,

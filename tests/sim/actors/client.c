@@ -352,7 +352,7 @@ static void *actor_main(void *context)
         uint64_t until_ns = world.now_ns + POLL_NS + world_draw(STREAM_CLIENTS, POLL_NS);
         if (!waits && (self->left == 0 || due_ns > until_ns))
             until_ns = self->left == 0 || draw.strand_ms > 0 ? world.now_ns + 5 * SIM_MS : due_ns;
-        if (waits && draw_blocks() && self->number % 2 == 0)
+        if (waits && draw_clients_sleep() && self->number % 2 == 0)
             answers_wait(self, WAIT_POLLS * (until_ns - world.now_ns));
         else
             thread_wait(until_ns);

@@ -162,7 +162,7 @@ static bool follow_once(struct follower *self, struct leat_reader *reader)
 {
     struct leat_record record;
     int rc = leat_reader_next(reader, &record);
-    if (rc == LEAT_EAGAIN && draw_blocks())
+    if (rc == LEAT_EAGAIN && draw_clients_sleep())
         rc = sleep_reader_wait(reader, world_exponential(STREAM_SLEEP, 10 * SIM_MS), &record);
     rc = rc == LEAT_EDEADLINE ? LEAT_EAGAIN : rc;
     if (rc == LEAT_OK) {
