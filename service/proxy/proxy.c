@@ -213,8 +213,11 @@ uint64_t proxy_step(struct proxy *proxy)
     proxy->has_worked = false;
     if (has_more || (proxy->run.count > 0 && !proxy->is_blocked))
         return 0;
-    return lesser(system_patience_ns(proxy->client, now_ns - proxy->worked_ns, 0),
-                  greater(due_ns, now_ns) - now_ns);
+    uint64_t patience_ns = system_patience_ns(proxy->client, now_ns - proxy->worked_ns, 0);
+    /* The gateway's loop never yields by itself, and the service's process may need this core. */
+    if (patience_ns == 0 && proxy->worked_ns != now_ns)
+        (void)system_sleep(-1, -1, 0);
+    return lesser(patience_ns, greater(due_ns, now_ns) - now_ns);
 }
 
 int proxy_descriptor(const struct proxy *proxy)
