@@ -94,6 +94,7 @@ def outlasts_cuts_and_restarts(cluster: Cluster) -> None:
         if not client.process:
             client.start()
         load.advances()
+        until(lambda: f"missed-{turn}".encode() in run(client, "log", "ls", code=None).stdout, "the new log's name")
         run(client, "append", "--log", f"missed-{turn}", data=b"found\n")
         check(records(client, topic) == data, f"the records after fault {turn}")
         check_seeks(client, topic, data, (0, 500))
