@@ -136,7 +136,8 @@ def published_figures_stay_until_their_programs_change(folder: str) -> None:
 
 
 def each_table_of_figures_names_its_commit(_folder: str) -> None:
-    below = re.findall(r"\|\n\n(.*)", (ROOT / PAGE).read_text(encoding="utf-8"))
+    page = (ROOT / PAGE).read_text(encoding="utf-8")
+    below = re.findall(r"\|\n\n(.*)", re.sub(r"\| rule \|.*\n(\|.*\n)+", "", page))  # rules are not measured
     assert below and all(re.match(r"Measured on commit [0-9a-f]{8}\b", line) for line in below), below
 
 
