@@ -71,7 +71,7 @@ static void on_ended(void *owner, int error, bool is_resumable, const char *why)
 /* NULL: the stream waits, or has ended. */
 static struct unary_session *unary_find(struct stream *stream)
 {
-    static const struct proxy_handlers handlers = {on_opened, on_reply, NULL, on_ended};
+    static const struct proxy_handlers handlers = {on_opened, on_reply, NULL, on_ended, NULL};
     struct client *client = stream->client;
     struct unary_session *unary;
     char label[INET6_ADDRSTRLEN + sizeof("grpc ")];

@@ -279,7 +279,7 @@ static const char *open_problem(const Leat__V1__Open *open)
 
 static void open_serve(struct stream *stream)
 {
-    static const struct proxy_handlers handlers = {on_opened, on_reply, on_event, on_ended};
+    static const struct proxy_handlers handlers = {on_opened, on_reply, on_event, on_ended, NULL};
     struct numbering *numbering = &stream->numbering;
     const Leat__V1__SessionRequest *request =
         stream_peek(stream, &leat__v1__session_request__descriptor);

@@ -180,7 +180,7 @@ void sessions_tick(void)
 
 static int target_open(struct target *target)
 {
-    static const struct proxy_handlers handlers = {on_opened, on_reply, on_event, on_ended};
+    static const struct proxy_handlers handlers = {on_opened, on_reply, on_event, on_ended, NULL};
     struct proxy *proxy;
     int rc = proxy_open(gateway_socket(), target->name, &handlers, &proxy, target->why,
                         sizeof(target->why));

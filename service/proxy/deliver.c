@@ -48,7 +48,7 @@ void session_seat(struct proxy_session *session, struct proxy_reader *reader)
 static bool is_waiting(const struct proxy_session *session)
 {
     return session && session->is_announced && session->state != PROXY_ENDED && !session->reader &&
-           !session->is_paused;
+           !session_is_held(session);
 }
 
 static void find_reader(struct proxy_session *session)
@@ -67,6 +67,12 @@ static void find_reader(struct proxy_session *session)
 void proxy_pause(struct proxy_session *session, bool is_paused)
 {
     session->is_paused = is_paused;
+    find_reader(session);
+}
+
+void proxy_widen(struct proxy_session *session, uint64_t window)
+{
+    session->window = greater(session->window, window);
     find_reader(session);
 }
 
@@ -160,8 +166,9 @@ static void take_replies(struct proxy *proxy, struct proxy_reader *reader,
     proxy->served = session;
     for (uint64_t number = tag->number;; number++, error = LEAT_OK) {
         session->answered = number;
+        session->delivered_bytes += window_bytes(0, value.length);
         proxy->handlers.reply(session->owner, number, reader->offset - 1, error, value);
-        if (!proxy->served || session->is_paused || number == session->sent ||
+        if (!proxy->served || session_is_held(session) || number == session->sent ||
             reader->offset >= end_offset || !cursor_take_reply(cursor, &value))
             return;
         reader->offset++;
@@ -186,15 +193,23 @@ static void deliver(struct proxy *proxy, struct proxy_reader *reader, struct pro
     const struct tag *tag = &output->head.tag;
     uint64_t offset = reader->offset - 1;
     bool is_wanted = tag->kind == TAG_REPLY || (tag->kind == TAG_EVENT && session->wants_events);
-    if (session->reader != reader || offset < session->position)
+    if (offset < session->position)
         return;
-    proxy->has_worked = true;
-    if (is_wanted && session->is_paused) {
+    if (session->reader == reader && is_wanted && session_is_held(session)) {
         session_seat(session, NULL);
         session->position = offset;
-    } else if (tag->kind == TAG_REPLY) {
+    }
+    if (session->reader != reader) {
+        if (tag->kind == TAG_REPLY && reader == &proxy->front && proxy->handlers.passed &&
+            tag->number <= session->sent)
+            proxy->handlers.passed(session->owner, tag->number);
+        return;
+    }
+    proxy->has_worked = true;
+    if (tag->kind == TAG_REPLY) {
         take_replies(proxy, reader, session, output);
     } else if (is_wanted) {
+        session->delivered_bytes += window_bytes(output->key.length, output->value.length);
         proxy->handlers.event(session->owner, offset, output->key, output->value);
     } else if (tag->kind == TAG_CLOSED && offset > session->opened_offset) {
         take_closed(session, tag);

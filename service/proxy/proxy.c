@@ -82,7 +82,8 @@ int proxy_attach(struct proxy *proxy, const struct proxy_request *request, void 
     uint64_t timeout_ns =
         request->timeout_ns != 0 ? session_timeout_ns(request->timeout_ns) : SESSION_TIMEOUT_NS;
     bool is_new = request->session == 0;
-    if (request->label.length > SESSION_LABEL_BYTES || request->session > INT64_MAX)
+    if (request->label.length > SESSION_LABEL_BYTES || request->session > INT64_MAX ||
+        request->new_id > INT64_MAX || (is_new && proxy_find(proxy, request->new_id)))
         return LEAT_EINVAL;
     if (proxy->error != LEAT_OK)
         return proxy->error;
@@ -100,7 +101,10 @@ int proxy_attach(struct proxy *proxy, const struct proxy_request *request, void 
                                       .state = is_new ? PROXY_OPENING : PROXY_RESUMING,
                                       .wants_events = request->wants_events,
                                       .slot = proxy->free_slot,
-                                      .id = is_new ? system_random_id() : request->session,
+                                      .id = !is_new                ? request->session
+                                            : request->new_id != 0 ? request->new_id
+                                                                   : system_random_id(),
+                                      .window = request->window != 0 ? request->window : UINT64_MAX,
                                       .serial = ++proxy->serial,
                                       .timeout_ns = timeout_with_stamp(timeout_ns, proxy->history),
                                       .position = is_new ? 0 : request->position};

@@ -28,7 +28,15 @@ struct proxy_handlers {
      * another stream has resumed it. Otherwise the session has ended, with the error 0 after
      * proxy_end. It can come without `opened`. A refused resume has LEAT_ENOSESSION. */
     void (*ended)(void *owner, int error, bool is_resumable, const char *why);
+    /* Optional. This call has its reply, which waits because the session is paused or behind. */
+    void (*passed)(void *owner, uint64_t number);
 };
+
+/* What a reply or an event takes of its session's window. */
+static inline uint64_t window_bytes(size_t key_bytes, size_t value_bytes)
+{
+    return 32 + key_bytes + value_bytes;
+}
 
 struct proxy_request {
     uint32_t user; /* the login's uid (SN1) */
@@ -37,6 +45,10 @@ struct proxy_request {
     uint64_t timeout_ns; /* 0: 10 s. It is brought into the range of 1 s to 1 h */
     uint64_t session;    /* 0: open a new one */
     uint64_t position;   /* to resume: from proxy_position, or one above an output's offset */
+    uint64_t new_id;     /* for a new session, from 1 to INT64_MAX; 0: a random one */
+    /* The session is paused while its replies and events add up to this, by window_bytes. 0: no
+     * limit. */
+    uint64_t window;
 };
 
 /* Errors: as store_open, EACCESS (this is not the node's user), EVERSION (the service has format
@@ -78,5 +90,7 @@ uint64_t proxy_position(const struct proxy_session *session);
 bool proxy_is_behind(const struct proxy_session *session);
 /* A paused session gets no replies or events. They wait in the log, and delay no other session. */
 void proxy_pause(struct proxy_session *session, bool is_paused);
+/* Raises the session's window to this value, if it is lower. */
+void proxy_widen(struct proxy_session *session, uint64_t window);
 
 #endif

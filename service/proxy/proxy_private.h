@@ -51,6 +51,7 @@ struct proxy_session {
     uint64_t answered;      /* the last reply's number. UINT64_MAX: not known yet after a resume */
     uint64_t position;      /* a reader delivers nothing below it */
     uint64_t opened_offset; /* of the output that has confirmed it */
+    uint64_t window, delivered_bytes;
 };
 
 struct proxy {
@@ -93,6 +94,12 @@ struct proxy {
 static inline bool session_is_confirmed(const struct proxy_session *session)
 {
     return session->state >= PROXY_OPEN;
+}
+
+/* Its replies and events wait in the log. */
+static inline bool session_is_held(const struct proxy_session *session)
+{
+    return session->is_paused || session->delivered_bytes >= session->window;
 }
 
 static inline struct proxy_session *proxy_find(const struct proxy *proxy, uint64_t id)

@@ -162,7 +162,7 @@ static void serve(struct proxy *proxy, struct stream *stream)
 
 static struct proxy *proxy_await(const struct gateway *gateway)
 {
-    static const struct proxy_handlers handlers = {on_opened, on_reply, on_event, on_ended};
+    static const struct proxy_handlers handlers = {on_opened, on_reply, on_event, on_ended, NULL};
     const char socket[] = {(char)('0' + gateway->node), 0};
     struct proxy *proxy;
     char why[256];
