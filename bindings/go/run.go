@@ -11,7 +11,24 @@ import "unsafe"
 // call into C (leat/server.h).
 type commandRun struct {
 	raw      *C.struct_leat_server_run // C's memory, because the server keeps the pointer
+	callers  *runCallers               // likewise
 	hasReply bool
+}
+
+// runCallers are zeros at first, which the library of release 0.5 leaves as they are.
+type runCallers [C.LEAT_RUN_COMMANDS]C.struct_leat_run_caller
+
+func newCommandRun() commandRun {
+	run := commandRun{raw: (*C.struct_leat_server_run)(C.malloc(C.sizeof_struct_leat_server_run)),
+		callers: (*runCallers)(C.malloc(C.LEAT_RUN_COMMANDS * C.sizeof_struct_leat_run_caller))}
+	*run.callers = runCallers{}
+	return run
+}
+
+func (r *commandRun) free() {
+	C.free(unsafe.Pointer(r.raw))
+	C.free(unsafe.Pointer(r.callers))
+	*r = commandRun{}
 }
 
 // begin returns a copy of a command. data is the input's.

@@ -213,23 +213,24 @@ func (m *machine[S]) open(socket, name string, flags C.uint32_t, factory func() 
 	} else if !isHandler && flags&C.LEAT_SERVER_QUERIES != 0 {
 		return invalid("ServerOptions.Queries needs a service that implements QueryHandler")
 	}
-	base := C.struct_leat_server_options{size: C.sizeof_struct_leat_server_run_options, flags: flags,
+	base := C.struct_leat_server_options{size: C.sizeof_struct_leat_server_mixed_options, flags: flags,
 		socket: texts.add(socket), name: texts.add(name), version: C.uint64_t(sample.Version()),
 		explanation: texts.explanation(), explanation_bytes: explanationBytes}
-	options := C.struct_leat_server_run_options{base: base,
-		run: (*C.struct_leat_server_run)(C.malloc(C.sizeof_struct_leat_server_run))}
-	if rc := C.leat_server_open(&options.base, &raw); rc < 0 {
-		C.free(unsafe.Pointer(options.run))
+	run := newCommandRun()
+	options := C.struct_leat_server_mixed_options{runs: C.struct_leat_server_run_options{base: base, run: run.raw},
+		callers: &run.callers[0]}
+	if rc := C.leat_server_open(&options.runs.base, &raw); rc < 0 {
+		run.free()
 		return &Error{Code: Code(rc), text: C.GoString(base.explanation)}
 	}
-	*m = machine[S]{raw: raw, input: new(C.struct_leat_input), run: commandRun{raw: options.run}, factory: factory}
+	*m = machine[S]{raw: raw, input: new(C.struct_leat_input), run: run, factory: factory}
 	return nil
 }
 
 func (m *machine[S]) close() {
 	C.leat_server_close(m.raw)
-	C.free(unsafe.Pointer(m.run.raw))
-	m.raw, m.run.raw = nil, nil
+	m.run.free()
+	m.raw = nil
 }
 
 func (m *machine[S]) data() []byte { return copyOf(m.input.data, m.input.length) }
@@ -313,6 +314,9 @@ func (m *machine[S]) give(raw *C.struct_leat_input, current **Input) error {
 			}
 			in.server = nil
 			in = m.newInput(raw, index)
+			if caller := &m.run.callers[index]; caller.session != 0 {
+				in.Session, in.User = uint64(caller.session), uint32(caller.user)
+			}
 			*current = in
 		}
 	case C.LEAT_INPUT_QUERY:

@@ -165,7 +165,8 @@ session 0. If it changes that instance's state, the server stops with LEAT_EDIFF
 
 A binding for which a call into C is costly opens the server with a
 _struct leat_server_run_options_. One input then stands for up to 1,024 commands or queries, and
-replies and events go into a buffer. leat/server.h has the rules.
+replies and events go into a buffer. With a _struct leat_server_mixed_options_, those commands
+can be of different sessions. leat/server.h has the rules.
 
 # ERRORS
 

@@ -123,7 +123,8 @@ __attribute__((noinline)) int direct_events(struct machine *machine)
     for (uint64_t pos = machine->input_pos; pos < end_pos && rc == LEAT_OK; count++) {
         const struct produced *entry = queue_at(outbox, pos);
         const struct leat_run_record event = produced_record(entry);
-        struct session *session = sessions_find(&machine->sessions, event.tag.session);
+        struct session *session =
+            event.tag.session != 0 ? sessions_find(&machine->sessions, event.tag.session) : NULL;
         assert(event.tag.kind == TAG_EVENT);
         pos += produced_extent(entry);
         if (!session || session->route.ring == 0)

@@ -21,9 +21,20 @@ struct trailer {
     uint64_t format;
 };
 
+struct stored_session {
+    uint64_t id, number, heard_ns, timeout_ns, user;
+    /* Format 2: */
+    uint64_t opened_ns;
+    uint8_t label_bytes;
+    char label[SESSION_LABEL_BYTES];
+    uint64_t reads_runs;
+    struct route route;
+    struct remote remote;
+};
+
 #define TRAILER_1_AT    offsetof(struct trailer, progress)
-#define SESSION_1_BYTES offsetof(struct session, opened_ns)
-#define SESSION_BYTES   offsetof(struct session, kept)
+#define SESSION_1_BYTES offsetof(struct stored_session, opened_ns)
+#define SESSION_BYTES   sizeof(struct stored_session)
 
 /* Follows the kept bytes of each session that uses a ring. */
 struct kept_range {
@@ -52,12 +63,45 @@ int image_read(int file, uint64_t at, void *bytes, size_t length)
     return pread(file, bytes, length, (off_t)at) == (ssize_t)length ? LEAT_OK : LEAT_EIO;
 }
 
+static struct stored_session session_to_stored(const struct session *session)
+{
+    struct stored_session stored = {.id = session->id,
+                                    .number = session->number,
+                                    .heard_ns = session->heard_ns,
+                                    .timeout_ns = session->timeout_ns,
+                                    .user = session->user,
+                                    .opened_ns = session->opened_ns,
+                                    .label_bytes = session->label_bytes,
+                                    .reads_runs = session->reads_runs,
+                                    .route = session->route,
+                                    .remote = session->remote};
+    memcpy(stored.label, session->label, sizeof(stored.label));
+    return stored;
+}
+
+static struct session session_from_stored(const struct stored_session *stored)
+{
+    struct session session = {.id = stored->id,
+                              .number = stored->number,
+                              .heard_ns = stored->heard_ns,
+                              .timeout_ns = stored->timeout_ns,
+                              .user = stored->user,
+                              .opened_ns = stored->opened_ns,
+                              .label_bytes = stored->label_bytes,
+                              .reads_runs = stored->reads_runs != 0,
+                              .route = stored->route,
+                              .remote = stored->remote};
+    memcpy(session.label, stored->label, sizeof(session.label));
+    return session;
+}
+
 static int sessions_write(const struct sessions *sessions, int file, size_t session_bytes)
 {
-    uint8_t some[SESSIONS_AT_ONCE * sizeof(struct session)], *to = some;
+    uint8_t some[SESSIONS_AT_ONCE * SESSION_BYTES], *to = some;
     int rc = LEAT_OK;
     for (uint32_t i = 1; i <= sessions->count && rc == LEAT_OK; i++) {
-        to = span_put(to, (struct span){&sessions->items[i - 1], session_bytes});
+        const struct stored_session stored = session_to_stored(&sessions->items[i - 1]);
+        to = span_put(to, (struct span){&stored, session_bytes});
         if (i % SESSIONS_AT_ONCE == 0 || i == sessions->count) {
             rc = image_write(file, (struct span){some, (size_t)(to - some)});
             to = some;
@@ -141,15 +185,16 @@ static int timers_read(struct timers *timers, int file, uint64_t at, uint32_t co
 static int sessions_read(struct sessions *sessions, int file, uint64_t at,
                          const struct trailer *trailer)
 {
-    uint8_t some[SESSIONS_AT_ONCE * sizeof(struct session)];
+    uint8_t some[SESSIONS_AT_ONCE * SESSION_BYTES];
     size_t bytes = trailer->session_bytes;
     for (uint32_t i = 0; i < trailer->session_count; i++) {
-        struct session session = {0};
+        struct stored_session stored = {0};
         if (i % SESSIONS_AT_ONCE == 0 &&
             image_read(file, at + i * bytes, some,
                        lesser(trailer->session_count - i, SESSIONS_AT_ONCE) * bytes) != LEAT_OK)
             return LEAT_EIO;
-        memcpy(&session, some + i % SESSIONS_AT_ONCE * bytes, bytes);
+        memcpy(&stored, some + i % SESSIONS_AT_ONCE * bytes, bytes);
+        const struct session session = session_from_stored(&stored);
         if (sessions_find(sessions, session.id))
             return LEAT_ECORRUPT;
         sessions_insert(sessions, &session);
@@ -209,7 +254,7 @@ int machine_load(struct machine *machine, int file)
     if ((rc = timers_read(&machine->timers, file, kept, trailer.timer_count)) != LEAT_OK ||
         (rc = sessions_read(&machine->sessions, file, kept + timer_bytes, &trailer)) != LEAT_OK)
         return rc;
-    if (trailer.session_bytes > offsetof(struct session, route) &&
+    if (trailer.session_bytes > offsetof(struct stored_session, route) &&
         (rc = streams_read(machine, file, &kept)) != LEAT_OK)
         return rc;
     return ftruncate(file, (off_t)kept) == 0 && lseek(file, 0, SEEK_SET) == 0 ? LEAT_OK : LEAT_EIO;

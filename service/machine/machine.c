@@ -550,18 +550,25 @@ int machine_next(struct machine *machine, struct leat_input *input)
     return rc;
 }
 
-__attribute__((flatten)) int machine_next_call(struct machine *machine, struct span value,
-                                               uint64_t deadline_ns)
+__attribute__((flatten)) int machine_next_call(struct machine *machine,
+                                               const struct next_call *call)
 {
     struct command *command = &machine->command;
+    struct session *session = call->session;
     assert(machine->input_kind == LEAT_INPUT_COMMAND && machine->caller);
     int rc = end_input(machine);
     if (rc != LEAT_OK)
         return rc;
-    command->tag.number = ++machine->caller->number;
-    command->value = value;
-    command->deadline_ns = deadline_ns;
+    machine->caller = session;
+    machine->input_id = command->tag.session = session->id;
+    command->tag.number = ++session->number;
+    command->tag.error = call->epoch;
+    command->value = (struct span){call->value, call->value_bytes};
+    command->deadline_ns = call->deadline_ns;
     command->offset++;
+    session->heard_ns = machine->progress.time_ns;
+    if (session_is_remote(session))
+        session->remote.call_distance = command->offset - session->number;
     count_command(machine);
     begin_input(machine, LEAT_INPUT_COMMAND);
     return LEAT_OK;

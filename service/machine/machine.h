@@ -34,6 +34,16 @@ struct direct {
     uint64_t digest_ns; /* when it is logged; 0: there is no such reply */
 };
 
+/* A call that follows another one in its run. It has the next offset, the same time and writer, and
+ * its session's next number. */
+struct next_call {
+    struct session *session;
+    const uint8_t *value;
+    uint64_t deadline_ns;
+    uint16_t value_bytes;
+    int16_t epoch; /* its tag's error */
+};
+
 struct machine {
     uint64_t version_max;
     bool has_lasting_sessions; /* a test closes them itself */
@@ -83,11 +93,27 @@ void machine_release(struct machine *machine);
 void machine_begin(struct machine *machine);
 /* Ends the previous input. Returns 1 with the record's next one, 0, or machine->error. */
 int machine_next(struct machine *machine, struct leat_input *input);
-/* Ends a call, and begins the next one of its session. That has the next offset and the same time,
- * and is known to be the machine's next input. Returns 0 or machine->error. */
-int machine_next_call(struct machine *machine, struct span value, uint64_t deadline_ns);
+/* Ends a call, and begins one that machine_admits_call has accepted. The caller knows that no other
+ * input lies between them. Returns 0 or machine->error. */
+int machine_next_call(struct machine *machine, const struct next_call *call);
 /* The log time at which a quiet log needs a tick. */
 uint64_t machine_tick_ns(const struct machine *machine);
+
+/* True if the machine would give the call to the program (SV7, SN1, SN2). `previous` is the session
+ * of the call before it. */
+static inline bool machine_admits_call(const struct machine *machine, const struct next_call *call,
+                                       const struct session *previous)
+{
+    const struct session *session = call->session;
+    uint32_t writer = machine->command.tag.user;
+    if (call->deadline_ns != 0 && call->deadline_ns < machine->progress.time_ns)
+        return false;
+    if (session == previous && call->epoch == 0)
+        return true;
+    return session_is_remote(session)
+               ? writer == GATEWAY_USER && call->epoch == (int16_t)session->remote.epoch
+               : writer == session->user;
+}
 
 static inline struct leat_input machine_input(const struct machine *machine, uint32_t kind)
 {

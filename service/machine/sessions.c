@@ -19,6 +19,16 @@ uint32_t sessions_place(const struct sessions *sessions, uint64_t id)
     return low;
 }
 
+struct session *sessions_search(struct sessions *sessions, uint64_t id, uint16_t places[2])
+{
+    uint32_t place = sessions_place(sessions, id);
+    if (place == sessions->count || sessions->items[place].id != id)
+        return NULL;
+    places[1] = places[0];
+    places[0] = (uint16_t)place;
+    return &sessions->items[place];
+}
+
 void sessions_clear(struct sessions *sessions)
 {
     while (sessions->count > 0)
@@ -34,7 +44,8 @@ struct session *sessions_insert(struct sessions *sessions, const struct session 
             (sessions->count++ - place) * sizeof(*session));
     sessions->items[place] = *session;
     sessions->old_count += !session->reads_runs;
-    sessions->safe_ns = 0;
+    sessions->safe_ns =
+        lesser(sessions->safe_ns, time_after(session->heard_ns, session->timeout_ns));
     if (sessions->count == 1 || session->timeout_ns < sessions->shortest_ns)
         sessions->shortest_ns = session->timeout_ns;
     return &sessions->items[place];

@@ -14,6 +14,7 @@
 
 #define SESSIONS_MAX            SERVICE_LIMIT(4096u, 6u)
 #define SESSIONS_OF_USER_MAX    SERVICE_LIMIT(1024u, 3u) /* of remote ones */
+#define SESSION_HASH_BITS       SERVICE_LIMIT(13u, 1u)
 #define SESSION_LABEL_BYTES     255u
 #define SESSION_TIMEOUT_MIN_NS  SECOND
 #define SESSION_TIMEOUT_MAX_NS  (3600 * SECOND)
@@ -29,28 +30,30 @@ struct route {
     uint64_t checked_number; /* the caller has shown that it got the right replies up to here */
 };
 
+/* A call uses the fields from remote.epoch to route.ring, so these lie together. image.c has the
+ * stored form. */
 struct session {
+    struct remote remote;
     uint64_t id;
     uint64_t number; /* of its last call */
-    uint64_t heard_ns, timeout_ns;
+    uint64_t heard_ns;
     uint64_t user;
-    /* Format 2: */
-    uint64_t opened_ns;
+    struct route route;
+    struct queue kept; /* the part of its stream that is not acknowledged */
+    uint64_t timeout_ns, opened_ns;
+    bool reads_runs;
     uint8_t label_bytes;
     char label[SESSION_LABEL_BYTES];
-    uint64_t reads_runs;
-    struct route route;
-    struct remote remote;
-    /* A snapshot stores this separately: */
-    struct queue kept; /* the part of its stream that is not acknowledged */
 };
 
 struct sessions {
     uint32_t count;
     uint32_t old_count;   /* of those whose caller cannot read runs */
-    uint32_t last_place;  /* of the last one that was found. It only saves work */
     uint64_t shortest_ns; /* of the timeouts */
     uint64_t safe_ns;     /* none expires earlier. It only saves work */
+    /* For each hash of an id, where the last two such sessions were found. A wrong place only costs
+     * a binary search, so neither a move of the sessions nor chosen ids need any care. */
+    uint16_t places[1u << SESSION_HASH_BITS][2];
     struct session items[SESSIONS_MAX];
 };
 
@@ -77,9 +80,17 @@ static inline struct session *sessions_find_at(struct sessions *sessions, uint64
                                                                         : NULL;
 }
 
+/* A binary search, which notes the session's place in `places`. */
+struct session *sessions_search(struct sessions *sessions, uint64_t id, uint16_t places[2]);
+
 static inline struct session *sessions_find(struct sessions *sessions, uint64_t id)
 {
-    return sessions_find_at(sessions, id, &sessions->last_place);
+    uint16_t *places = sessions->places[id * 0x9e3779b97f4a7c15u >> (64 - SESSION_HASH_BITS)];
+    for (unsigned i = 0; i < 2; i++) {
+        if (places[i] < sessions->count && sessions->items[places[i]].id == id)
+            return &sessions->items[places[i]];
+    }
+    return sessions_search(sessions, id, places);
 }
 
 void sessions_clear(struct sessions *sessions);

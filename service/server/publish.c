@@ -24,7 +24,7 @@ __attribute__((noinline)) static bool encode_any(struct leat_run_writer *run,
     return leat_run_add(run, LEAT_RUN_OF_OUTPUT, &record);
 }
 
-/* The same bytes for the usual entry: the next reply of the same session, to the next command. */
+/* The same bytes for the usual entry: the reply to the next command, which is a call. */
 static inline bool encode_next_reply(struct leat_run_writer *run, const struct produced *entry)
 {
     const struct stored_prefix *prefix = (const struct stored_prefix *)entry->stored;
@@ -34,17 +34,22 @@ static inline bool encode_next_reply(struct leat_run_writer *run, const struct p
     struct leat_run_context *context = &run->context;
     size_t length = entry->length - OUTPUT_OVERHEAD;
     if (prefix->has_key || memcmp(head, &reply, offsetof(struct tag, session)) != 0 ||
-        head->tag.session != context->session || head->tag.number != context->number + 1 ||
-        head->command_offset != context->command_offset + 1 || length > LEAT_RUN_FIELD_BYTES ||
+        head->tag.number == 0 || head->command_offset != context->command_offset + 1 ||
+        length > LEAT_RUN_FIELD_BYTES ||
         (size_t)(run->end - run->at) < LEAT_RUN_ENTRY_BYTES + length)
         return false;
-    const struct leat_run_entry first = {(uint16_t)length, TAG_REPLY, LEAT_RUN_NEAR};
-    uint8_t *to = leat_run_put(run->at, &first, sizeof(first));
+    struct leat_run_entry first = {(uint16_t)length, TAG_REPLY, LEAT_RUN_NEAR};
+    uint8_t *to = run->at + sizeof(first);
+    if (head->tag.session != context->session || head->tag.number != context->number + 1) {
+        first.flags |= LEAT_RUN_SESSION;
+        to = leat_run_put(to, &head->tag.session, sizeof(head->tag.session));
+        to = leat_run_put(to, &head->tag.number, sizeof(head->tag.number));
+    }
+    leat_run_put(run->at, &first, sizeof(first));
     *to++ = 1;
     to = leat_run_put(to, &head->command_hash, sizeof(head->command_hash));
-    context->number++;
-    context->command_offset++;
-    context->command_hash = head->command_hash;
+    *context = (struct leat_run_context){head->tag.session, head->tag.number, head->command_offset,
+                                         head->command_hash};
     run->count++;
     run->at = leat_run_put(to, head + 1, length);
     return true;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Takes a session's consecutive calls without going through the driver. A program gets them one by
- * one, or all at once (struct leat_server_run). In the second case the machine follows when the
+ * Takes consecutive calls of any sessions without going through the driver. A program gets them one
+ * by one, or all at once (struct leat_server_run). In the second case the machine follows when the
  * program calls next. So a run holds only calls that the machine is sure to give, with no other
  * input between them (SR2). Tests: tests/service_sim, tests/bindings/test_services.py.
  */
@@ -21,27 +21,55 @@ static bool machine_goes_on(const struct machine *machine)
            queue_bytes(&machine->outbox) < OUTBOX_BYTES;
 }
 
-/* False: the entry at `at` does not continue the run. */
-static inline bool run_peek(const struct leat_server *server, const uint8_t *at,
-                            struct span *ret_value, uint64_t *ret_deadline_ns)
+/* False: the entry at `at` does not continue the run. `previous` has made the call before it. */
+LEAT_RUN_INLINE bool run_peek(const struct leat_server *server, const uint8_t *at,
+                              struct session *previous, struct next_call *ret_call)
 {
-    return run_peek_call(at, server->runs.cursor->run.end, ret_value, ret_deadline_ns) &&
-           (*ret_deadline_ns == 0 || *ret_deadline_ns >= server->machine->progress.time_ns);
+    struct call_entry entry;
+    struct session *session = previous;
+    if (!run_peek_call(at, server->runs.cursor->run.end, &entry))
+        return false;
+    if (entry.has_session) {
+        session = sessions_find(&server->machine->sessions, entry.session);
+        if (!session || entry.number != session->number + 1)
+            return false;
+    }
+    *ret_call = (struct next_call){session, entry.value.data, entry.deadline_ns,
+                                   (uint16_t)entry.value.length, entry.error};
+    return machine_admits_call(server->machine, ret_call, previous);
 }
 
+/* A session may call several times in a run. So each call takes its number for the time of this
+ * function, and the machine takes it again when it follows. No session moves before the run ends.
+ */
 static void run_show(struct leat_server *server)
 {
-    struct leat_server_run *run = server->runs.shared;
-    struct span value = server->machine->command.value;
-    const uint8_t *first = value.data, *end;
-    uint64_t deadline_ns;
-    uint32_t count = 0;
-    do {
-        run->commands[count++] = (struct leat_run_command){
-            (uint32_t)((const uint8_t *)value.data - first), (uint32_t)value.length};
-        end = (const uint8_t *)value.data + value.length;
-    } while (count < server->runs.count && run_peek(server, end, &value, &deadline_ns));
-    run->count = server->runs.count = count;
+    struct runs *runs = &server->runs;
+    struct leat_server_run *run = runs->shared;
+    struct leat_run_caller *callers = runs->callers;
+    struct session *session = server->machine->caller;
+    const struct span value = server->machine->command.value;
+    const uint8_t *first = value.data, *end = first + value.length;
+    uint32_t count = 1;
+    run->commands[0] = (struct leat_run_command){0, (uint32_t)value.length};
+    if (callers)
+        callers[0] = session ? (struct leat_run_caller){session->id, (uint32_t)session->user, 0}
+                             : (struct leat_run_caller){0};
+    for (struct next_call call; count < runs->count && run_peek(server, end, session, &call) &&
+                                (callers || call.session == session);
+         count++) {
+        session = call.session;
+        session->number++;
+        runs->calls[count] = call;
+        run->commands[count] =
+            (struct leat_run_command){(uint32_t)(call.value - first), call.value_bytes};
+        if (callers)
+            callers[count] = (struct leat_run_caller){session->id, (uint32_t)session->user, 0};
+        end = call.value + call.value_bytes;
+    }
+    for (uint32_t i = 1; i < count; i++)
+        runs->calls[i].session->number--;
+    run->count = runs->count = count;
     run->data_bytes = (uint32_t)(end - first);
 }
 
@@ -52,8 +80,7 @@ void run_begin(struct leat_server *server)
     runs->count = 1;
     runs->began_ns = 0;
     if (runs->cursor && cursor_is_in_run(runs->cursor) && machine->caller &&
-        machine->command.tag.error == 0 && machine->progress.format >= 2 &&
-        machine_goes_on(machine)) {
+        machine->progress.format >= 2 && machine_goes_on(machine)) {
         uint64_t end_offset = lesser(runs->cursor->end_offset, machine->skip_offset);
         runs->count =
             (uint32_t)greater(lesser(end_offset - machine->command.offset, runs->limit), 1);
@@ -63,28 +90,25 @@ void run_begin(struct leat_server *server)
         run_show(server);
 }
 
-/* False: the run has no further call, or the machine has stopped. */
-static inline bool run_advance(struct leat_server *server)
+/* False: the machine has stopped. */
+static inline bool run_advance(struct leat_server *server, const struct next_call *call)
 {
-    struct runs *runs = &server->runs;
-    struct span value;
-    uint64_t deadline_ns;
-    if (runs->index + 1 >= runs->count ||
-        !run_peek(server, runs->cursor->run.at, &value, &deadline_ns))
-        return false;
-    cursor_pass(runs->cursor, value);
-    runs->index++;
-    return machine_next_call(server->machine, value, deadline_ns) == LEAT_OK;
+    cursor_pass_call(server->runs.cursor, (struct span){call->value, call->value_bytes},
+                     call->session->id, call->session->number + 1);
+    server->runs.index++;
+    return machine_next_call(server->machine, call) == LEAT_OK;
 }
 
 __attribute__((flatten)) bool run_give_next(struct leat_server *server, struct leat_input *input)
 {
     const struct machine *machine = server->machine;
     const struct command *command = &machine->command;
-    if (!machine_goes_on(machine) ||
+    struct next_call call;
+    if (server->runs.index + 1 >= server->runs.count || !machine_goes_on(machine) ||
         (server->runs.index % CLOCK_CALLS == CLOCK_CALLS - 1 &&
          system_clock_ns(CLOCK_MONOTONIC_COARSE) != server->runs.began_ns) ||
-        !run_advance(server))
+        !run_peek(server, server->runs.cursor->run.at, machine->caller, &call) ||
+        !run_advance(server, &call))
         return false;
     atomic_store_explicit(&server->offset, command->offset, memory_order_relaxed);
     *input = (struct leat_input){.kind = LEAT_INPUT_COMMAND,
@@ -100,11 +124,12 @@ __attribute__((flatten)) bool run_give_next(struct leat_server *server, struct l
 
 static inline bool run_move_to(struct leat_server *server, uint32_t index)
 {
-    while (server->runs.index < index) {
-        if (!run_advance(server))
+    struct runs *runs = &server->runs;
+    while (runs->index < index) {
+        if (runs->index + 1 >= runs->count || !run_advance(server, &runs->calls[runs->index + 1]))
             return false;
     }
-    return server->runs.index == index;
+    return runs->index == index;
 }
 
 static int run_take_action(struct machine *machine, const struct leat_run_action *head,

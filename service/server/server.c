@@ -35,6 +35,8 @@ int leat_server_open(const struct leat_server_options *options, struct leat_serv
         server->file = -1;
         if (options->size >= sizeof(struct leat_server_run_options))
             server->runs.shared = ((const struct leat_server_run_options *)options)->run;
+        if (options->size >= sizeof(struct leat_server_mixed_options))
+            server->runs.callers = ((const struct leat_server_mixed_options *)options)->callers;
         if (server->runs.shared)
             memset(server->runs.shared, 0, offsetof(struct leat_server_run, commands));
         server->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);

@@ -33,12 +33,14 @@ struct driver {
 };
 
 struct runs {
-    struct leat_server_run *shared; /* NULL: the program takes one command at a time */
-    struct cursor *cursor;          /* of the commands; NULL: every run has one */
-    uint32_t count;                 /* at most; 0: the current input is no command */
-    uint32_t index;                 /* of the machine's command */
-    uint64_t limit;                 /* of the next count; it falls when commands are slow */
+    struct leat_server_run *shared;  /* NULL: the program takes one command at a time */
+    struct leat_run_caller *callers; /* NULL: a shared run has one session */
+    struct cursor *cursor;           /* of the commands; NULL: every run has one */
+    uint32_t count;                  /* at most; 0: the current input is no command */
+    uint32_t index;                  /* of the machine's command */
+    uint64_t limit;                  /* of the next count; it falls when commands are slow */
     uint64_t began_ns;
+    struct next_call calls[LEAT_RUN_COMMANDS]; /* of a shared run, from 1 on */
 };
 
 /* A slice of queries, from the first message of `link` on. */

@@ -106,26 +106,43 @@ static inline int cursor_output(struct cursor *cursor, struct output *output, ui
     return LEAT_OK;
 }
 
-/* ---- short cuts for the usual entry, which has the session of the one before it and the next
- * number. They return false for any other ---- */
+/* ---- short cuts for the usual entries. They return false for any other ---- */
+
+struct call_entry {
+    bool has_session; /* false: it has the session of the call before it, and the next number */
+    int16_t error;
+    uint64_t session, number, deadline_ns;
+    struct span value;
+};
 
 /* Describes the call at `at` of a run. The next entry follows its value. */
-static inline bool run_peek_call(const uint8_t *at, const uint8_t *end, struct span *ret_value,
-                                 uint64_t *ret_deadline_ns)
+LEAT_RUN_INLINE bool run_peek_call(const uint8_t *at, const uint8_t *end,
+                                   struct call_entry *ret_call)
 {
+    struct leat_run_reader run = {.at = at, .end = end};
+    struct leat_run_record record = {0};
     struct leat_run_entry entry;
-    if ((size_t)(end - at) < sizeof(entry))
+    if (!leat_run_take(&run, &entry, sizeof(entry)) || entry.kind != TAG_CALL ||
+        (entry.flags & ~(LEAT_RUN_SESSION | LEAT_RUN_ERROR | LEAT_RUN_DEADLINE)) ||
+        (entry.flags != 0 && !leat_run_take_rare(&run, entry.flags, &record)) ||
+        (size_t)(end - run.at) < entry.value_bytes)
         return false;
-    memcpy(&entry, at, sizeof(entry));
-    size_t head_bytes = sizeof(entry) + (entry.flags & LEAT_RUN_DEADLINE ? sizeof(uint64_t) : 0);
-    if (entry.kind != TAG_CALL || (entry.flags & ~LEAT_RUN_DEADLINE) ||
-        (size_t)(end - at) < head_bytes + entry.value_bytes)
-        return false;
-    *ret_value = (struct span){at + head_bytes, entry.value_bytes};
-    *ret_deadline_ns = 0;
-    if (entry.flags & LEAT_RUN_DEADLINE)
-        memcpy(ret_deadline_ns, at + sizeof(entry), sizeof(uint64_t));
+    *ret_call = (struct call_entry){.has_session = entry.flags & LEAT_RUN_SESSION,
+                                    .error = record.tag.error,
+                                    .session = record.tag.session,
+                                    .number = record.tag.number,
+                                    .deadline_ns = record.deadline_ns,
+                                    .value = {run.at, entry.value_bytes}};
     return true;
+}
+
+static inline void cursor_pass_call(struct cursor *cursor, struct span value, uint64_t session,
+                                    uint64_t number)
+{
+    cursor->run.at = (const uint8_t *)value.data + value.length;
+    cursor->run.context.session = session;
+    cursor->run.context.number = number;
+    cursor->offset++;
 }
 
 static inline void cursor_pass(struct cursor *cursor, struct span value)
@@ -135,7 +152,7 @@ static inline void cursor_pass(struct cursor *cursor, struct span value)
     cursor->offset++;
 }
 
-/* Takes a reply without an error. */
+/* Takes a reply without an error, with the session of the one before it and the next number. */
 static inline bool cursor_take_reply(struct cursor *cursor, struct span *ret_value)
 {
     struct leat_run_reader *run = &cursor->run;

@@ -11,12 +11,14 @@ from binding import BUILD, ROOT, cached, check, library_environment, run, same
 
 sys.path.insert(0, str(ROOT / "tests/apps/service"))
 from cluster import Cluster  # noqa: E402
+from mixed_runs import MixedRuns  # noqa: E402
 from rig import HOUR_MS, REPLY, WAIT_MS, Service, Tally, python_binding, until, words  # noqa: E402
 
 LIBRARY = Path(BUILD, "service/libleat-service.so.0")
 EAGAIN, ENOSESSION, EREJECTED = -2, -8, -59
 IN_FLIGHT, CROSSINGS_PER_CALL = 4096, .02
 CROSSINGS_PER_LONE_CALL = 2  # the command and its reply: a process that keeps up may get the calls one by one
+CROSSINGS_PER_MIXED_CALL = .5  # one by one takes 1 or more, and a slow host shortens the runs
 ADDS = ["add 1"] * 100  # more than a caller sends one by one
 
 
@@ -164,6 +166,26 @@ def a_process_calls_the_library_once_for_many_commands(cluster: Cluster, languag
     process.finish()
 
 
+def a_run_has_the_calls_of_many_sessions(cluster: Cluster, language: str) -> None:
+    service = Service(cluster, language=language)
+    process, sessions, rounds = Counted(service), 250, 8
+    with MixedRuns(service, sessions) as runs:
+        runs.call_each(b"who")
+        until(lambda: sum(output.kind == REPLY for output in service.outputs()) == sessions, "the first replies")
+        before = process.crossings()
+        for _ in range(rounds):
+            runs.call_each(b"who")
+        each = (process.crossings() - before) / (rounds * sessions)
+    replies = [output for output in service.outputs() if output.kind == REPLY]
+    same(len(replies), (rounds + 1) * sessions, "the number of replies")
+    same([reply.value.split()[:3] for reply in replies],
+         [words([reply.session, runs.users[reply.session], reply.command]) for reply in replies], "the contexts")
+    print(f"# {each:.4f} crossings for each call")
+    check(0 < each < CROSSINGS_PER_MIXED_CALL, f"the budget is {CROSSINGS_PER_MIXED_CALL}")
+    process("stop")
+    process.finish()
+
+
 def direct_replies_are_not_logged(cluster: Cluster, language: str) -> None:
     service = Service(cluster, language=language)
     both, rounds = service.serve(), itertools.count()
@@ -191,4 +213,5 @@ def direct_replies_are_not_logged(cluster: Cluster, language: str) -> None:
 
 
 SCENARIOS = [a_run_acts_as_its_commands_would, a_failure_within_a_run_spares_the_other_calls,
-             a_process_calls_the_library_once_for_many_commands, direct_replies_are_not_logged]
+             a_process_calls_the_library_once_for_many_commands, a_run_has_the_calls_of_many_sessions,
+             direct_replies_are_not_logged]

@@ -29,8 +29,9 @@ struct process {
     struct build build;
     struct ledger ledger;
     struct leat_server *server;
-    struct leat_server_run *run; /* NULL: it takes one command at a time */
-    uint64_t stuck_until_ns;     /* the program's thread alone */
+    struct leat_server_run *run;     /* NULL: it takes one command at a time */
+    struct leat_run_caller *callers; /* NULL: its runs have one session */
+    uint64_t stuck_until_ns;         /* the program's thread alone */
     /* What has really happened to it: */
     int role, error;
     uint64_t restores, queries;

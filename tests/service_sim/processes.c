@@ -89,6 +89,11 @@ static void process_take_run(struct process *process, const struct leat_input *f
         input.offset = first->offset + i;
         input.data = (const uint8_t *)first->data + run->commands[i].at;
         input.length = run->commands[i].length;
+        if (process->callers && first->kind == LEAT_INPUT_COMMAND) {
+            input.session = process->callers[i].session;
+            input.user = process->callers[i].user;
+            paths_reached[PATH_run_of_several_sessions] += input.session != first->session;
+        }
         process_take(process, &input);
     }
     if (first->kind == LEAT_INPUT_QUERY) {
@@ -115,17 +120,18 @@ static void *process_run(void *context)
     struct process *process = context;
     unsigned node = process->build.node;
     const char socket[] = {(char)('0' + (node != 0 ? node - 1 : random_below(NODES))), 0};
-    const struct leat_server_run_options options = {
-        .base = {.size = sizeof(options),
-                 .flags =
-                     (process->build.flaws & FLAW_NO_SNAPSHOTS ? LEAT_SERVER_NO_SNAPSHOTS : 0) |
-                     (process->build.flaws & FLAW_NO_QUERIES ? 0 : LEAT_SERVER_QUERIES),
-                 .socket = socket,
-                 .name = "ledger"},
-        .run = process->run};
+    const struct leat_server_mixed_options options = {
+        .runs.base = {.size = sizeof(options),
+                      .flags = (process->build.flaws & FLAW_NO_SNAPSHOTS ? LEAT_SERVER_NO_SNAPSHOTS
+                                                                         : 0) |
+                               (process->build.flaws & FLAW_NO_QUERIES ? 0 : LEAT_SERVER_QUERIES),
+                      .socket = socket,
+                      .name = "ledger"},
+        .runs.run = process->run,
+        .callers = process->callers};
     struct leat_server *server;
     struct leat_input input;
-    while (leat_server_open(&options.base, &server) != LEAT_OK)
+    while (leat_server_open(&options.runs.base, &server) != LEAT_OK)
         world_sleep(SECOND);
     process->ledger =
         (struct ledger){.flaws = process->build.flaws, .act = process_act, .context = process};
@@ -165,6 +171,7 @@ struct process *process_start(struct build build)
     struct process *process = &processes[process_count++];
     process->build = build;
     process->run = one_in(3) ? NULL : malloc(sizeof(*process->run));
+    process->callers = one_in(4) ? NULL : malloc(LEAT_RUN_COMMANDS * sizeof(*process->callers));
     process->program.has_no_disk = one_in(5);
     world_spawn(&process->program, process_run, process);
     if (build.restarts)

@@ -7,6 +7,8 @@
 #include <stdio.h>
 
 #include "actors.h"
+#include "leat/owner.h"
+#include "machine/remote.h"
 #include "protocol/ring.h"
 
 #define PROMPT_NS   (15 * MILLISECOND)  /* for a record to reach the log */
@@ -75,6 +77,125 @@ static uint64_t outputs_of_kind(uint8_t kind)
     return count;
 }
 
+/* ---- runs of several sessions, with entries that a correct caller would not write ---- */
+
+#define MIXED_SESSIONS 4u
+#define OTHER_WRITER   5u
+
+struct mixed_session {
+    uint64_t id, number;
+    uint32_t user;
+    int16_t epoch; /* 0: a local one */
+};
+
+static uint32_t writer_of(const struct mixed_session *session)
+{
+    return session->epoch != 0 ? GATEWAY_USER : session->user;
+}
+
+static void mixed_add(struct leat_run_writer *run, struct leat_run_tag tag, struct span value,
+                      uint64_t deadline_ns)
+{
+    const struct leat_run_record record = {
+        .tag = tag, .deadline_ns = deadline_ns, .value = value.data, .value_bytes = value.length};
+    REQUIRE(leat_run_add(run, LEAT_RUN_OF_COMMANDS, &record), "model", "a run is full");
+}
+
+/* Appends the run as that user, and begins the next one. */
+static void mixed_send(struct leat_client *client, struct leat_run_writer *run, uint32_t writer)
+{
+    struct leat_result result;
+    size_t bytes = leat_run_end(run, LEAT_RUN_OF_COMMANDS);
+    memcpy(run->begin + offsetof(struct leat_run_head, user), &writer, sizeof(writer));
+    REQUIRE(leat_batch_begin(client, operator_store.logs[STORE_IN], 1, bytes) == LEAT_OK &&
+                leat_batch_add(client, run->begin, bytes) == LEAT_OK &&
+                leat_batch_commit(client, LEAT_ACK_DURABLE | LEAT_STORED | LEAT_STORED_RUN,
+                                  UINT64_MAX, 0, NULL) == LEAT_OK,
+            "model", "a run is refused");
+    AWAIT(leat_poll(client, &result, 1) == 1, 5, "model", "an append does not end");
+    *run = leat_run_begin(run->begin, (size_t)(run->end - run->begin));
+}
+
+static void mixed_attach(struct leat_run_writer *run, const struct mixed_session *session,
+                         uint8_t kind)
+{
+    const struct {
+        struct attachment head;
+        char label[8];
+    } value = {{session->id, 0, 0, session->user}, "trader"};
+    size_t at = kind == TAG_OPEN ? sizeof(value.head) : 0;
+    mixed_add(
+        run,
+        (struct leat_run_tag){
+            .kind = kind, .error = OPEN_READS_RUNS, .session = session->id, .number = SECOND},
+        (struct span){(const char *)&value + at, sizeof(value.head) - at + strlen(value.label)}, 0);
+}
+
+/* If a faulty call counts after all, the session's next one is a repetition. */
+static void mixed_call(struct leat_run_writer *run, struct mixed_session *session, bool is_foreign,
+                       bool follows)
+{
+    static const enum verb verbs[] = {VERB_ADD, VERB_ADD, VERB_TELL, VERB_TELL, VERB_TIMER};
+    struct call *call = call_new(one_in(80) ? VERB_LEAVE : verbs[random_below(5)], random_below(2));
+    struct leat_run_tag tag = {.kind = TAG_CALL,
+                               .error = (int16_t)(follows && one_in(2) ? 0 : session->epoch),
+                               .session = session->id,
+                               .number = session->number + 1};
+    uint64_t fault = random_below(40);
+    if (fault == 0)
+        tag.error++;
+    else if (fault == 1)
+        tag.error = 0;
+    else if (fault == 2)
+        tag.number--;
+    else if (fault == 3)
+        tag.number++;
+    else if (fault == 4)
+        tag.kind = TAG_KEEPALIVE, tag.number--;
+    else
+        session->number += !is_foreign;
+    call->user = session->user;
+    call->order.deadline_ns = one_in(20) ? 1 : 0;
+    mixed_add(run, tag, (struct span){&call->order, sizeof(call->order)}, call->order.deadline_ns);
+}
+
+/* SR2. The reference takes these one by one. Only their calls keep the sessions from expiring. */
+static void mix_sessions(struct leat_client *client, uint64_t first_id)
+{
+    uint8_t room[2048];
+    struct leat_run_writer run = leat_run_begin(room, sizeof(room));
+    struct mixed_session sessions[MIXED_SESSIONS] = {{.user = GATEWAY_USER},
+                                                     {.user = OTHER_WRITER},
+                                                     {0, 0, 6, EPOCH_FIRST},
+                                                     {0, 0, 8, EPOCH_FIRST}};
+    for (unsigned i = 0; i < MIXED_SESSIONS; i++) {
+        sessions[i].id = first_id + random_below(8) * MIXED_SESSIONS + i;
+        mixed_attach(&run, &sessions[i], sessions[i].epoch != 0 ? TAG_OPEN_REMOTE : TAG_OPEN);
+        mixed_send(client, &run, writer_of(&sessions[i]));
+    }
+    for (unsigned round = 0; round < 8; round++, world_sleep(random_below(SECOND / 3))) {
+        uint32_t writer = one_in(4) ? OTHER_WRITER : GATEWAY_USER;
+        for (struct mixed_session *previous = NULL; run.count < BURST;) {
+            struct mixed_session *session = &sessions[random_below(MIXED_SESSIONS)];
+            bool is_foreign = writer_of(session) != writer;
+            if (is_foreign && !one_in(6))
+                continue;
+            if (!is_foreign && session->epoch != 0 && one_in(20)) {
+                mixed_attach(&run, session, TAG_RESUME);
+                session->epoch++;
+                previous = NULL;
+            }
+            mixed_call(&run, session, is_foreign, session == previous);
+            previous = session;
+        }
+        mixed_send(client, &run, writer);
+    }
+    for (unsigned i = 0; i < MIXED_SESSIONS; i++)
+        mixed_add(&run, (struct leat_run_tag){.kind = TAG_EVICT, .session = sessions[i].id},
+                  (struct span){0}, 0);
+    mixed_send(client, &run, GATEWAY_USER);
+}
+
 /* SR2, SR3: a call in the middle of a burst fails in every process, and is skipped. */
 void scene_run(void)
 {
@@ -82,6 +203,11 @@ void scene_run(void)
     struct leat_caller *caller =
         open_beside(serve_nodes(2, 0), LEAT_CALLER_EVENTS | (one_in(2) ? LEAT_CALLER_DIRECT : 0));
     uint64_t bad = random_below(BURST);
+    struct leat_client *client;
+    REQUIRE(leat_attach(&(struct leat_options){.socket = "0"}, &client) == LEAT_OK, "model",
+            "no client");
+    for (uint64_t first_id = 1000; first_id <= 3000; first_id += 1000)
+        mix_sessions(client, first_id);
     for (unsigned round = 0; round < 8; round++) {
         for (unsigned i = 0; i < BURST; i++)
             burst[i] = offer(caller, one_in(6) ? VERB_TIMER : VERB_ADD, random_below(2));

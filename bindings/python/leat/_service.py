@@ -194,9 +194,12 @@ class Machine(Generic[S]):
 
     def apply(self, service: S, given: Input) -> None:
         handle, key, index = self.handle, given.key, 0
-        while (value := _native.server_begin(handle, index)) is not None:
+        while (begun := _native.server_begin(handle, index)) is not None:
+            value, session, user = begun
             context = Context(handle, given)
             context.offset += index
+            if session:
+                context.session, context.user = session, user
             apply: Callable[[Command, Context], object] = service.apply
             try:
                 if apply(tuple.__new__(Command, (value, key)), context) is not None:  # Command() runs Python code
@@ -207,9 +210,9 @@ class Machine(Generic[S]):
 
     def answer(self, service: QueryHandler, user: int) -> None:
         handle, index = self.handle, 0
-        while (request := _native.server_begin(handle, index)) is not None:
+        while (begun := _native.server_begin(handle, index)) is not None:
             try:
-                _native.server_act(handle, _native.ACT_REPLY, service.query(request, user), None, 0, 0)
+                _native.server_act(handle, _native.ACT_REPLY, service.query(begun[0], user), None, 0, 0)
             except BaseException as error:
                 _native.server_act(handle, _native.ACT_REJECT, _reason_of(error), None, 0, 0)
             index += 1

@@ -15,6 +15,7 @@ struct server {
     const char *data; /* of the last input */
     bool has_reply;   /* for the command at run.index */
     struct leat_server_run run;
+    struct leat_run_caller callers[LEAT_RUN_COMMANDS]; /* the library of release 0.5 leaves zeros */
 };
 
 static int pointer_of(PyObject *capsule, const char *name, void **ret_pointer)
@@ -62,17 +63,20 @@ NATIVE(service_close)
 NATIVE(server_open)
 {
     char why[512] = "";
-    struct leat_server_run_options options = {
-        .base = {.size = sizeof(options), .explanation = why, .explanation_bytes = sizeof(why)}};
-    if (!PyArg_ParseTuple(arguments, "zsIk", &options.base.socket, &options.base.name,
-                          &options.base.flags, &options.base.version))
+    struct leat_server_mixed_options options = {.runs.base = {.size = sizeof(options),
+                                                              .explanation = why,
+                                                              .explanation_bytes = sizeof(why)}};
+    struct leat_server_options *base = &options.runs.base;
+    if (!PyArg_ParseTuple(arguments, "zsIk", &base->socket, &base->name, &base->flags,
+                          &base->version))
         return NULL;
     struct server *server = calloc(1, sizeof(*server));
     if (!server)
         return PyErr_NoMemory();
-    options.run = &server->run;
+    options.runs.run = &server->run;
+    options.callers = server->callers;
     PyThreadState *thread = PyEval_SaveThread();
-    int rc = leat_server_open(&options.base, &server->raw);
+    int rc = leat_server_open(base, &server->raw);
     PyEval_RestoreThread(thread);
     if (rc == LEAT_OK)
         return PyCapsule_New(server, SERVER, NULL);
@@ -102,6 +106,7 @@ NATIVE(server_next)
                          in.session, in.id, in.deadline_ns, in.user, in.instance);
 }
 
+/* Gives a command or a query. A command also has its session and uid, unless that session is 0. */
 NATIVE(server_begin)
 {
     struct server *server;
@@ -113,7 +118,8 @@ NATIVE(server_begin)
     const struct leat_run_command command = server->run.commands[index];
     server->run.index = index;
     server->has_reply = false;
-    return PyBytes_FromStringAndSize(server->data + command.at, command.length);
+    return Py_BuildValue("y#kI", server->data + command.at, (Py_ssize_t)command.length,
+                         server->callers[index].session, server->callers[index].user);
 }
 
 /* False: the library must take the action now (BD15). */

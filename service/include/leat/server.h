@@ -142,7 +142,7 @@ struct leat_action {
  *
  * For a language in which a call into C is costly. With leat_server_run_options, a
  * LEAT_INPUT_COMMAND stands for run->count commands with consecutive offsets. They differ in
- * nothing else but their data:
+ * nothing else but their data, unless the program uses leat_server_mixed_options:
  *
  *     for (uint32_t i = 0; i < run->count; i++) {
  *         __atomic_store_n(&run->index, i, __ATOMIC_RELAXED);
@@ -187,6 +187,24 @@ struct leat_server_run {
 struct leat_server_run_options {
     struct leat_server_options base;
     struct leat_server_run *run; /* may be NULL. It stays until leat_server_close */
+};
+
+struct leat_run_caller {
+    uint64_t session;
+    uint32_t user;
+    uint32_t reserved_word;
+};
+
+/* With these options, a run can hold the calls of several sessions. Command i then has the session
+ * and the user of callers[i], and the input has those of command 0. Queries do not use `callers`.
+ *
+ * Release 0.5 ignores `callers`, and gives runs of one session. To work with it too, fill `callers`
+ * with zeros at first, and take the input's session and user wherever callers[i].session is 0.
+ *
+ * Pass `runs.base` to leat_server_open, with the size of this struct. */
+struct leat_server_mixed_options {
+    struct leat_server_run_options runs;
+    struct leat_run_caller *callers; /* LEAT_RUN_COMMANDS of them, or NULL. They stay like `run` */
 };
 
 enum leat_ask {

@@ -44,6 +44,7 @@ static void require(bool holds, const char *why)
 
 static struct leat_server *server;
 static struct leat_server_run run;
+static struct leat_run_caller callers[LEAT_RUN_COMMANDS];
 
 static void stop(int number)
 {
@@ -78,18 +79,19 @@ static void apply(const char *data, size_t length, uint64_t session)
 
 static void serve(const char *name, bool takes_runs)
 {
-    const struct leat_server_run_options options = {
-        {.size = sizeof(options), .flags = LEAT_SERVER_QUERIES, .name = name},
-        takes_runs ? &run : NULL};
+    const struct leat_server_mixed_options options = {
+        {{.size = sizeof(options), .flags = LEAT_SERVER_QUERIES, .name = name},
+         takes_runs ? &run : NULL},
+        callers};
     struct leat_input input;
-    int rc = leat_server_open(&options.base, &server);
+    int rc = leat_server_open(&options.runs.base, &server);
     require(rc == LEAT_OK, leat_error_text(rc));
     signal(SIGTERM, stop);
     while ((rc = leat_server_next(server, UINT64_MAX, &input)) >= 0) {
         for (uint32_t i = 0; i < run.count; i++) {
             run.index = i;
             apply((const char *)input.data + run.commands[i].at, run.commands[i].length,
-                  input.session);
+                  input.kind == LEAT_INPUT_COMMAND ? callers[i].session : 0);
         }
         if ((input.kind == LEAT_INPUT_COMMAND || input.kind == LEAT_INPUT_QUERY) && !takes_runs)
             apply(input.data, input.length, input.session);

@@ -10,6 +10,7 @@ import re
 import subprocess
 from pathlib import Path
 
+from mixed_runs import MixedRuns
 from rig import BUILD, PATIENCE, Service, ask, check, main, nodes, same
 
 ECHO = Path(BUILD, "tests/apps/service/echo")
@@ -114,6 +115,24 @@ def idle_remote_sessions_do_not_slow_a_call(cluster):
     within({name: busy[name] - idle[name] for name in busy}, REMOTE_BUDGETS)
 
 
+def mixed_count(cluster, mode, calls):
+    (counter, total), service = counting(cluster), Service(cluster)
+    process = serve(service, mode, under=counter)
+    with MixedRuns(service, 1000) as runs:
+        for _ in range(calls // 1000):
+            runs.call_each(bytes(BYTES))
+    process.terminate()
+    same(process.wait(), 0, "the process's status")
+    return total() * CALLS
+
+
+def a_call_among_1000_sessions_takes_few_instructions(cluster):
+    """Each has one call in flight. Their opening is not counted."""
+    opening, calls = mixed_count(cluster, "single", 0), 30_000
+    within({mode: (mixed_count(cluster, mode, calls) - opening) / calls for mode in ("single", "runs")},
+           {"single": 1200, "runs": 1200})
+
+
 def a_caller_among_128_sleeps_once_for_a_call(cluster):
     """With its background thread. It needs a quiet host, since a caller also wakes for an overdue reply."""
     service = Service(cluster)
@@ -125,4 +144,5 @@ def a_caller_among_128_sleeps_once_for_a_call(cluster):
 if __name__ == "__main__":
     main(*((test, nodes(1) | {"idle": "block"}) for test in (
         a_call_logs_few_bytes, a_call_takes_few_instructions, a_remote_call_takes_few_instructions,
-        idle_remote_sessions_do_not_slow_a_call, a_caller_among_128_sleeps_once_for_a_call)))
+        a_call_among_1000_sessions_takes_few_instructions, idle_remote_sessions_do_not_slow_a_call,
+        a_caller_among_128_sleeps_once_for_a_call)))

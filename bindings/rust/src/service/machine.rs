@@ -100,6 +100,8 @@ pub struct Context<'a> {
     input: &'a leat_input,
     /// Of the command within its run.
     index: u32,
+    session: u64,
+    user: u32,
     run: AssertUnwindSafe<&'a mut Run>,
 }
 
@@ -121,12 +123,12 @@ impl Context<'_> {
 
     /// `None` for a plain record or a timer.
     pub fn session(&self) -> Option<u64> {
-        Some(self.input.session).filter(|session| *session != 0)
+        Some(self.session).filter(|session| *session != 0)
     }
 
     /// The session's uid.
     pub fn user(&self) -> Option<u32> {
-        self.session().map(|_| self.input.user)
+        self.session().map(|_| self.user)
     }
 
     /// Of the timer that fires.
@@ -221,7 +223,7 @@ impl<S: Service> Machine<S> {
         let (name, mut why, mut server) = (c_text(name)?, [0; 512], crate::sys::NULL);
         let (instances, run) = ([factory(), factory()], Run::new());
         let base = sys::leat_server_options {
-            size: size_of::<sys::leat_server_run_options>() as u32,
+            size: size_of::<sys::leat_server_mixed_options>() as u32,
             flags,
             socket: socket.map_or(null(), CStr::as_ptr),
             name: name.as_ptr(),
@@ -230,8 +232,10 @@ impl<S: Service> Machine<S> {
             explanation: why.as_mut_ptr(),
             explanation_bytes: why.len(),
         };
+        let runs = sys::leat_server_run_options { base, run: run.raw };
+        let options = sys::leat_server_mixed_options { runs, callers: run.callers() };
         // SAFETY: the strings outlive the call.
-        match unsafe { sys::leat_server_open(&sys::leat_server_run_options { base, run: run.raw }, &mut server) } {
+        match unsafe { sys::leat_server_open(&options, &mut server) } {
             0 => Ok(Machine { server, instances, factory, run, handler: None, answer: Vec::new() }),
             error => Err(failure(error, &why)),
         }
@@ -250,7 +254,8 @@ impl<S: Service> Machine<S> {
         }
         let (bytes, service) = (Command { value, key }, &mut self.instances[input.instance as usize]);
         let run = AssertUnwindSafe(&mut self.run);
-        let mut context = Context { server: self.server, input: &input, index: 0, run };
+        let mut context =
+            Context { server: self.server, input: &input, index: 0, session: input.session, user: input.user, run };
         let outcome = match self.handler {
             Some(handler) if input.kind == sys::INPUT_QUERY => {
                 caught(|| Self::answer(service, handler, &mut self.answer, &mut context))
@@ -270,6 +275,9 @@ impl<S: Service> Machine<S> {
         while let Some(place) = context.run.begin(context.index) {
             // SAFETY: the input's data holds all commands of its run, until the next step.
             let value = unsafe { lent(context.input.data.add(place.at as usize), place.length as usize) };
+            if let Some(caller) = context.run.caller(context.index) {
+                (context.session, context.user) = caller;
+            }
             service.apply(Command { value: value.unwrap_or_default(), key }, context)?;
             context.index += 1;
         }

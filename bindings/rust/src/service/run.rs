@@ -1,9 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //! The commands that one input stands for, and the actions that wait for the next call into C (leat/server.h).
-use super::sys::{self, leat_run_action, leat_run_command, leat_server_run};
+use super::sys::{self, leat_run_action, leat_run_caller, leat_run_command, leat_server_run};
 use std::alloc::{Layout, alloc_zeroed, dealloc, handle_alloc_error};
 
-const LAYOUT: Layout = Layout::new::<leat_server_run>();
+#[repr(C)]
+struct Shared {
+    run: leat_server_run,
+    /// Zeros at first, which the library of release 0.5 leaves as they are.
+    callers: [leat_run_caller; 1024],
+}
+
+const LAYOUT: Layout = Layout::new::<Shared>();
 
 pub struct Run {
     /// The server keeps this pointer, and uses it only within its calls.
@@ -24,6 +31,20 @@ impl Run {
             handle_alloc_error(LAYOUT);
         }
         Run { raw: raw.cast(), has_reply: false }
+    }
+
+    /// The server keeps this pointer too.
+    pub fn callers(&self) -> *mut leat_run_caller {
+        // SAFETY: `raw` is the start of a `Shared`.
+        unsafe { (&raw mut (*self.raw.cast::<Shared>()).callers).cast() }
+    }
+
+    /// The session and the uid of a command. `None`: it has those of the input.
+    #[inline]
+    pub fn caller(&self, index: u32) -> Option<(u64, u32)> {
+        // SAFETY: `raw` is the start of a `Shared`, and no call into C is in progress.
+        let caller = unsafe { &(*self.raw.cast::<Shared>()).callers[index as usize] };
+        (caller.session != 0).then_some((caller.session, caller.user))
     }
 
     /// `None` behind the last command.

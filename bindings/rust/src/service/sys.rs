@@ -53,6 +53,8 @@ declare! {
         explanation: *mut u8, explanation_bytes: usize
     }
     struct leat_server_run_options { base: leat_server_options, run: *mut leat_server_run }
+    struct leat_server_mixed_options { runs: leat_server_run_options, callers: *mut leat_run_caller }
+    struct leat_run_caller { session: u64, user: u32, reserved_word: u32 }
     struct leat_run_action { index: u32, kind: u32, length: u32, key_length: u32, id: u64 }
     struct leat_run_command { at: u32, length: u32 }
     struct leat_server_run {
@@ -86,7 +88,7 @@ declare! {
 }
 
 unsafe extern "C" {
-    pub fn leat_server_open(options: &leat_server_run_options, server: &mut Handle) -> i32;
+    pub fn leat_server_open(options: &leat_server_mixed_options, server: &mut Handle) -> i32;
     pub fn leat_server_close(server: Handle);
     pub fn leat_server_next(server: Handle, ns: u64, input: &mut leat_input) -> i32;
     pub fn leat_server_act(server: Handle, action: &leat_action) -> i32;

@@ -67,6 +67,7 @@ final class Abi {
     static final int CALLER_TLS = 4;
     static final int CALLER_QUERIES_ONLY = 8;
     static final int REQUEST_QUERY = 1;
+    static final int RUN_COMMANDS = 1024;
     static final int RUN_ACTION_BYTES = 128 << 10;
     static final long RUN_NO_KEY = 0xffffffffL;
     static final int CLOSED_BY_CALLER = 0;
@@ -298,6 +299,17 @@ final class Abi {
     interface ServerRunOptions {
         int RUN = 56;
         int SIZEOF = 64;
+    }
+
+    interface ServerMixedOptions {
+        int CALLERS = 64;
+        int SIZEOF = 72;
+    }
+
+    interface RunCaller {
+        int SESSION = 0;
+        int USER = 8;
+        int SIZEOF = 16;
     }
 
     interface ServerRun {

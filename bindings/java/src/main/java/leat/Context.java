@@ -49,12 +49,17 @@ public final class Context {
 
     /** The caller's session, or 0 for a plain record or a timer. */
     public long session() {
-        return field(Abi.Input.SESSION);
+        long first = field(Abi.Input.SESSION);
+        long own = run.session();
+        return first == 0 || own == 0 ? first : own;
     }
 
     /** The caller's uid, or -1 without a session. */
     public long user() {
-        return session() == 0 ? -1 : Integer.toUnsignedLong(input.getInt(Abi.Input.USER));
+        if (session() == 0) {
+            return -1;
+        }
+        return Integer.toUnsignedLong(run.session() == 0 ? input.getInt(Abi.Input.USER) : run.user());
     }
 
     /** Why the session has ended. Null outside {@link Service#onSessionClose}. */

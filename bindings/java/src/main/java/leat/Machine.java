@@ -62,10 +62,10 @@ final class Machine<S extends Service> {
     Machine(Path socket, String name, int flags, long spinNs, Supplier<S> factory) {
         this.factory = factory;
         try (Scope arena = new Scope()) {
-            Memory options = arena.allocate(Abi.ServerRunOptions.SIZEOF);
+            Memory options = arena.allocate(Abi.ServerMixedOptions.SIZEOF);
             Memory why = arena.allocate(Native.Services.EXPLANATION_BYTES);
             Memory out = arena.allocate(Long.BYTES);
-            options.setInt(Abi.ServerOptions.SIZE, Abi.ServerRunOptions.SIZEOF);
+            options.setInt(Abi.ServerOptions.SIZE, Abi.ServerMixedOptions.SIZEOF);
             S sample = factory.get();
             options.setInt(Abi.ServerOptions.FLAGS, flags | (sample instanceof QueryHandler ? Abi.SERVER_QUERIES : 0));
             options.setLong(Abi.ServerOptions.SOCKET, socket == null ? 0 : arena.name(socket.toString()).address());
@@ -75,6 +75,7 @@ final class Machine<S extends Service> {
             options.setLong(Abi.ServerOptions.EXPLANATION, why.address());
             options.setLong(Abi.ServerOptions.EXPLANATION_BYTES, why.byteSize());
             options.setLong(Abi.ServerRunOptions.RUN, run.memory.address());
+            options.setLong(Abi.ServerMixedOptions.CALLERS, run.callers.address());
             int rc = Native.Services.SERVER_OPEN.call(options.address(), out.address());
             if (rc < 0) {
                 throw new LeatException(rc, 0, Native.string(why.address()));

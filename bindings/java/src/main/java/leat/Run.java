@@ -9,6 +9,8 @@ final class Run {
 
     final Memory memory = Memory.allocate(Abi.ServerRun.SIZEOF);
     final ByteBuffer bytes = memory.bytes;
+    /** Zeros at first, which the library of release 0.5 leaves as they are. */
+    final Memory callers = Memory.allocate(Abi.RUN_COMMANDS * Abi.RunCaller.SIZEOF);
     /** 0 unless the input is a command. */
     int count;
     int index;
@@ -30,6 +32,16 @@ final class Run {
         hasReply = false;
         bytes.putInt(Abi.ServerRun.INDEX, next);
         return staging.load(data + (int) (row >>> 8 * Abi.RunCommand.AT), (int) (row >>> 8 * Abi.RunCommand.LENGTH));
+    }
+
+    /** The session of the present command, or 0 if that is the input's. */
+    long session() {
+        return index == 0 ? 0 : callers.getLong(index * Abi.RunCaller.SIZEOF + Abi.RunCaller.SESSION);
+    }
+
+    /** The uid of {@link #session}. */
+    int user() {
+        return callers.getInt(index * Abi.RunCaller.SIZEOF + Abi.RunCaller.USER);
     }
 
     /** Returns where in {@link #bytes} the key and the data belong, or 0 if C must take the action now (BD15). */
