@@ -102,7 +102,8 @@ LEAT_EVERSION
 	The library and the node use different protocol versions.
 
 LEAT_EQUOTA, LEAT_EAGAIN, LEAT_EDEADLINE
-	This user's quota was exhausted, or the node was busy, until the attach timed out.
+	This user's quota was exhausted, or the node was busy, until the attach timed out. LEAT_EQUOTA
+	comes at once if the node has its limit of 256 clients.
 
 LEAT_EINVAL, LEAT_ENOMEM, LEAT_ESYSTEM
 	An option is invalid, memory ran out, or a system call failed.

@@ -22,13 +22,18 @@
 #include "control_private.h"
 #include "leat/error.h"
 
-#define LOOK_NS         100000
-#define PEER_GROUPS_MAX 1024u
-#define ACCEPT_REST_NS  100000000u
-#define RESERVE_MAX     4u /* the watchdog and the metrics: each has one open and one closing */
+#define LOOK_NS           100000
+#define PEER_GROUPS_MAX   1024u
+#define ACCEPT_REST_NS    100000000u
+#define RESERVE_OWN       4u  /* the watchdog and the metrics: each has one open and one closing */
+#define RESERVE_OPERATORS 12u /* `leat health`, and clients that are being refused */
+#define RESERVE_USERS     4u
+#define RESERVE_MAX       (RESERVE_OWN + RESERVE_OPERATORS + RESERVE_USERS)
 
 /* The node's own threads ask through the socket too. When clients hold every connection or
- * descriptor, those threads use the reserve, which no limit counts. They never attach. */
+ * descriptor, those threads use the reserve, which no limit counts. So do others while the node has
+ * no place for them, so that it can still say how it is, and why it refuses. None of these
+ * attaches. */
 struct control_with_reserve {
     struct node_control control; /* first: the two have one address */
     struct control_connection reserve[RESERVE_MAX];
@@ -109,21 +114,36 @@ static struct node_user user_of(const struct leat_config *config, int descriptor
     return user;
 }
 
-/* No user, nor a crowd of them, takes the others' places. */
-static bool connection_fits(const struct node_control *control, uint32_t uid, bool allowed)
+/* Any other connection ends soon. */
+static bool connection_lasts(const struct control_connection *connection)
+{
+    return (connection->rings || connection->is_keeper) && !connection->hung_up;
+}
+
+/* No user, nor a crowd of them, takes the others' places. With `is_later`, the connections that end
+ * soon do not count. */
+static bool connection_fits(const struct node_control *control, const struct node_user *user,
+                            bool allowed, bool is_later)
 {
     uint32_t own = 0, strangers = 0, left = CONTROL_CONNECTIONS_MAX;
     for (uint32_t i = 0; i < control->connections_high; i++) {
         const struct control_connection *connection = &control->connections[i];
-        if (connection->state == CONTROL_FREE)
+        if (connection->state == CONTROL_FREE || (is_later && !connection_lasts(connection)))
             continue;
         left--;
-        own += !connection->user.operates && connection->user.uid == uid;
+        own += !connection->user.operates && connection->user.uid == user->uid;
         strangers += !connection->allowed;
     }
+    if (user->operates)
+        return left > 0;
     return left > CONTROL_CONNECTIONS_KEPT && own < CONTROL_CONNECTIONS_PER_UID_MAX &&
            (allowed || strangers < CONTROL_STRANGERS_MAX) &&
-           node_may_take_place(uid, own, left - CONTROL_CONNECTIONS_KEPT);
+           node_may_take_place(user->uid, own, left - CONTROL_CONNECTIONS_KEPT);
+}
+
+bool control_is_full(const struct node_control *control, const struct node_user *user)
+{
+    return !connection_fits(control, user, true, true);
 }
 
 static struct control_connection *free_connection(struct node_control *control)
@@ -168,12 +188,24 @@ static void connections_make_room(struct node_control *control, const struct nod
         used += control->connections[i].state != CONTROL_FREE;
     if (used < CONTROL_CONNECTIONS_MAX - CONTROL_CONNECTIONS_KEPT)
         return;
-    for (uint32_t i = 0; i < control->connections_high; i++) {
-        struct control_connection *other = &control->connections[i];
+    for (uint32_t i = 0; i < connection_count(control); i++) {
+        struct control_connection *other = connection_at(control, i);
         if (other->state == CONTROL_IDLE && other->kind == LEAT_CONTROL_TAIL && !other->rings &&
             (user->operates || other->user.uid == user->uid))
             connection_free(control, other);
     }
+}
+
+/* The first place of the reserve that a peer without another one may take. */
+static uint32_t reserve_first(struct node_control *control, const struct ucred *peer,
+                              const struct node_user *user, bool allowed)
+{
+    if (peer->pid == getpid())
+        return 0;
+    if (!allowed || !(user->operates || control_is_full(control, user)) ||
+        !limit_has_room(control, RESERVE_MAX))
+        return RESERVE_MAX;
+    return user->operates ? RESERVE_OWN : RESERVE_OWN + RESERVE_OPERATORS;
 }
 
 /* NULL: the peer is refused, and the refusal is counted. */
@@ -182,10 +214,10 @@ static struct control_connection *connection_place(struct node_control *control,
                                                    const struct node_user *user, bool allowed)
 {
     struct control_connection *connection = free_connection(control);
-    bool fits = connection && (user->operates || connection_fits(control, user->uid, allowed));
+    bool fits = connection && connection_fits(control, user, allowed, false);
     if (fits && limit_allows_connection(control, user->operates))
         return connection;
-    for (uint32_t i = 0; i < RESERVE_MAX && peer->pid == getpid(); i++) {
+    for (uint32_t i = reserve_first(control, peer, user, allowed); i < RESERVE_MAX; i++) {
         if (connection_at(control, i)->state == CONTROL_FREE)
             return connection_at(control, i);
     }
@@ -224,6 +256,7 @@ static void connection_accept(struct node_control *control)
         .user = user,
         .pid = peer.pid,
         .allowed = allowed,
+        .is_reserve = connection >= connection_at(control, 0),
         .heard_ns = control->now_ns,
         .client_region = -1,
         .client_doorbell = -1,

@@ -75,6 +75,12 @@ bool limit_allows_listener(struct node_control *control)
     return limit_allows(control, 1 + OPEN_FILES_CONNECTION);
 }
 
+bool limit_has_room(const struct node_control *control, uint32_t connections)
+{
+    return descriptors_in_use(control) + connections * OPEN_FILES_CONNECTION <=
+           open_files_budget(control->config).client_descriptors;
+}
+
 void limit_accept_failed(struct node_control *control, int reason)
 {
     limit_refuse(control, strerror(reason));

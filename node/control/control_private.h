@@ -69,9 +69,10 @@ struct control_connection {
     pid_t pid;
     union leat_control_packet request; /* being served; kept for the audit log */
     bool allowed;                      /* may attach: what then, the logs say */
-    bool hung_up;                      /* leaves when it is no longer BUSY */
-    bool attached;                     /* the worker has the rings */
-    bool queued;                       /* `command` is in the worker's queue */
+    bool is_reserve; /* it is none of `connections`, and so cannot be a client or a keeper */
+    bool hung_up;    /* leaves when it is no longer BUSY */
+    bool attached;   /* the worker has the rings */
+    bool queued;     /* `command` is in the worker's queue */
     uint64_t heard_ns;
     uint64_t ring_memory_bytes;
     struct node_rings *rings;
@@ -159,6 +160,9 @@ static inline void control_warn(struct node_control *control, const char *line)
         warn(control->warn_context, line);
 }
 
+/* control.c: this user gets no place until a client leaves. */
+bool control_is_full(const struct node_control *control, const struct node_user *user);
+
 /* audit.c */
 int audit_open(struct node_control *control, char *error, unsigned error_bytes);
 void audit_close(struct node_control *control);
@@ -182,6 +186,8 @@ bool limit_allows_connection(struct node_control *control, bool operates);
 bool limit_allows_rings(struct node_control *control);
 bool limit_allows_extension(struct node_control *control);
 bool limit_allows_listener(struct node_control *control);
+/* For so many connections that are not counted. This one refuses nothing. */
+bool limit_has_room(const struct node_control *control, uint32_t connections);
 void limit_accept_failed(struct node_control *control, int reason);
 
 /* control_events.c: wakes clients that wait for a descriptor. */

@@ -268,6 +268,24 @@ bool serve_order(struct node_control *control, struct control_connection *connec
     return connection->awaits_order || reply_send(control, connection, &reply);
 }
 
+/* The connection ends, and its peer may try again. The error is the one that libraries before
+ * release 0.6 get from that end, so they still try until their timeout. */
+static bool refuse_place(struct node_control *control, struct control_connection *connection)
+{
+    _Static_assert(CONTROL_CONNECTIONS_MAX == 256 && CONTROL_CONNECTIONS_KEPT == 16 &&
+                       CONTROL_CONNECTIONS_PER_UID_MAX == 64,
+                   "the texts");
+    control->refused_full++;
+    if (connection->kind == LEAT_CONTROL_ATTACH && control_is_full(control, &connection->user))
+        (void)reply_error(
+            control, connection, LEAT_ECLOSED,
+            connection->user.operates
+                ? "the node has reached its limit of 256 clients: detach one, or use another node"
+                : "the node has too many clients: the limit is 256, less 16 for operators, and a "
+                  "user gets at most 64");
+    return false;
+}
+
 static bool serve_checked(struct node_control *control, struct control_connection *connection,
                           const struct leat_control_request *request)
 {
@@ -277,6 +295,9 @@ static bool serve_checked(struct node_control *control, struct control_connectio
         reply_error(control, connection, LEAT_EPERM, "");
         return false;
     }
+    if (connection->is_reserve &&
+        (request->kind == LEAT_CONTROL_ATTACH || request->kind == LEAT_CONTROL_SUPPLY))
+        return refuse_place(control, connection);
     switch (request->kind) {
     case LEAT_CONTROL_ATTACH:
         return serve_attach(control, connection, request);

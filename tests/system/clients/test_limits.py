@@ -2,15 +2,16 @@
 """Documented limits at their exact boundaries, and documented exit codes."""
 import ctypes
 import json
+import resource
 import struct
 import subprocess
 import sys
 
 import folders  # noqa: F401
-from cluster import LEAT, Options, check, leat, library, run_tests, wait_for
+from cluster import BUILD, LEAT, Options, check, leat, library, run_tests, wait_for
 
 KIB, MIB = 1 << 10, 1 << 20
-EINVAL, ETOOBIG = -1, -3
+EINVAL, ETOOBIG, EQUOTA = -1, -3, -38
 SMALL = {"segment": "1MiB", "arena": "2MiB", "window": "512KiB", "largest_entry": "64KiB"}
 
 
@@ -200,12 +201,38 @@ def exit_codes(cluster):
     all_end(others[0], 3, "LEAT_ENONODE")
 
 
+def a_full_node(cluster):
+    node, native, clients = cluster.start(), ctypes.CDLL(f"{BUILD}/client/libleat.so.0"), []
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    why = ctypes.create_string_buffer(256)
+
+    def attach():
+        """It would wait for an hour, if the refusal did not come at once."""
+        options, client = Options(node.socket.encode(), 64 * KIB, 64, 3600 * 10 ** 9), ctypes.c_void_p()
+        options.reserved[:2] = ctypes.addressof(why), len(why)
+        if (rc := native.leat_attach(ctypes.byref(options), ctypes.byref(client))) == 0:
+            clients.append(client)
+        return rc
+    leat(node, "service", "create", "s", "--segment", "4MiB")
+    check([attach() for _ in range(257)] == [0] * 256 + [EQUOTA], f"{len(clients)} clients have attached")
+    check(b"limit of 256 clients" in why.value, f"the reason: {why.value}")
+    leat(node, "status")
+    for words in ["health"], ["service", "call", "s", "a"]:
+        done = leat(node, *words, code=1)
+        check(b"limit of 256 clients" in done.stdout + done.stderr, f"{words}: {done}")
+    native.leat_detach(clients.pop())
+    check(attach() == 0, f"the free place is refused: {why.value}")
+    for client in clients:
+        native.leat_detach(client)
+
+
 sys.exit(run_tests([
     ("records and batches at the largest entry", records_and_batches, SMALL),
     ("entries beyond the default ring", entries_beyond_the_default_ring,
      {"count": 1, "segment": "32MiB", "arena": "128MiB", "window": "32MiB",
       "largest_entry": "8MiB"}),
     ("the library's limits", library_limits, {"count": 1, **SMALL}),
+    ("a full node answers, and refuses with the reason", a_full_node, {"count": 1}),
     ("a log's settings", log_settings, {"count": 1}),
     ("ranges of options", option_ranges, {"count": 1, **SMALL}),
     ("resuming below the start fails", resuming_below_the_start, {"count": 1, **SMALL}),
