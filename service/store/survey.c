@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "machine/sessions.h"
 #include "protocol/snapshots.h"
 
 #define NOTE(survey, problem, ...)                                                                 \
@@ -128,6 +129,11 @@ static void control_judge(struct survey *survey)
             survey->format = member->progress.format;
         survey->processes++;
         survey->loading += member->role == LEAT_SERVER_LOADING;
+        if (member->role != LEAT_SERVER_LOADING && member->sessions >= SESSIONS_MAX)
+            NOTE(survey, PROBLEM_FULL,
+                 "it has %u sessions, which is the limit, so no further caller can open one: see "
+                 "leat service sessions",
+                 SESSIONS_MAX);
         if (member->lag_ns >= SURVEY_LAG_NS && !is_relieved(survey, member) &&
             (member->lag_ns >= survey->lag_ns || !survey->problems[PROBLEM_LAGGING][0]))
             NOTE(survey, PROBLEM_LAGGING,

@@ -27,7 +27,8 @@ class MixedRuns:
 
     def __init__(self, service: Service, sessions: int) -> None:
         self.service, self.number, self.random = service, 0, random.Random(sessions)
-        self.users = {self.random.randrange(1, 2 ** 63): FIRST_USER + slot for slot in range(sessions)}
+        ids = sorted(self.random.randrange(1, 2 ** 63) for _ in range(sessions))  # they open fastest in this order
+        self.users = {session: FIRST_USER + slot for slot, session in enumerate(ids)}
         python_binding()  # loads libleat
         self.library, self.client = ctypes.CDLL(str(Path(BUILD, "client/libleat.so.0"))), c_void_p()
         socket, found = service.node.socket.encode(), (ctypes.c_uint32 * 256)()

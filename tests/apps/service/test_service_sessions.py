@@ -3,7 +3,8 @@
 import os
 import time
 
-from rig import CALL, CLOSE, OPEN, VERSION, Service, as_user, check, main, nodes, same, until
+from mixed_runs import MixedRuns
+from rig import CALL, CLOSE, OPEN, VERSION, Service, as_user, check, main, nodes, run, same, until
 from cluster import skip_unless_root
 
 USER = 65531
@@ -60,7 +61,17 @@ def sv7_an_outage_ends_no_session(cluster):
     same(caller("call", "add 1"), ["1"], "the reply")
 
 
+def health_reports_a_service_without_room_for_a_session(cluster):
+    service = Service(cluster)
+    service.serve()
+    with MixedRuns(service, 4096) as runs:
+        service.is_unhealthy("full", "4096 sessions")
+        service.do("close", next(iter(runs.users)))
+    until(lambda: run(service.node, "health", code=None).returncode == 0, "the health with one free place")
+
+
 if __name__ == "__main__":
     main((sv7_a_number_counts_once, nodes(1)),
          (sv7_sv10_records_of_another_user_are_void, nodes(1, more=f"clients: {{uids: [{USER}]}}\n")),
-         (sv7_only_a_silent_caller_expires, nodes(1)), (sv7_an_outage_ends_no_session, nodes(1)))
+         (sv7_only_a_silent_caller_expires, nodes(1)), (sv7_an_outage_ends_no_session, nodes(1)),
+         (health_reports_a_service_without_room_for_a_session, nodes(1)))
