@@ -156,6 +156,8 @@ func (in *Input) act(kind C.uint32_t, data, key []byte, id uint64, deadline C.ui
 	rc := C.act(in.server, kind, chars(data), C.size_t(len(data)), chars(key), C.size_t(len(key)), C.uint64_t(id), deadline)
 	if rc == C.LEAT_EINVAL {
 		panic(invalid("only Apply can reply, and only once"))
+	} else if rc == C.LEAT_ETOOBIG {
+		panic(&Error{Code: ErrTooBig, text: "an event with its key is larger than 1 MiB less 256 bytes"})
 	} else if rc < 0 {
 		panic(errorOf(rc))
 	}

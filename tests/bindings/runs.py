@@ -146,6 +146,14 @@ def a_failure_within_a_run_spares_the_other_calls(cluster: Cluster, language: st
     process.finish()
 
 
+def an_event_that_is_too_large_names_its_limit(cluster: Cluster, language: str) -> None:
+    service = Service(cluster, language=language)
+    process = service.serve()
+    service.append(b"emit " + b"x" * (2 ** 20 - 255))
+    process.refuses("EREJECTED", "ended", saying="1 MiB less 256 bytes")
+    process.finish()
+
+
 def a_process_calls_the_library_once_for_many_commands(cluster: Cluster, language: str) -> None:
     service = Service(cluster, language=language)
     process, commands, rounds = Counted(service), ["echo ".ljust(64, "x")] * IN_FLIGHT, 4
@@ -214,4 +222,4 @@ def direct_replies_are_not_logged(cluster: Cluster, language: str) -> None:
 
 SCENARIOS = [a_run_acts_as_its_commands_would, a_failure_within_a_run_spares_the_other_calls,
              a_process_calls_the_library_once_for_many_commands, a_run_has_the_calls_of_many_sessions,
-             direct_replies_are_not_logged]
+             an_event_that_is_too_large_names_its_limit, direct_replies_are_not_logged]

@@ -68,6 +68,8 @@ class Context:
         if self._handle is None:
             raise error_of(_native.EINVAL, explanation="a context is valid only until its method returns")
         result = _native.server_act(self._handle, kind, data, key, number, time_ns)
+        if result == _native.ETOOBIG:
+            raise error_of(result, explanation="an event with its key is larger than 1 MiB less 256 bytes")
         if result < 0:
             raise error_of(result, explanation="only apply() can reply, and only once" * (result == _native.EINVAL))
         return result == 1

@@ -81,7 +81,10 @@ static int call_fail(const struct leat_reply *reply, int rc)
                        : rc == LEAT_EREJECTED ? "was rejected"
                        : rc == LEAT_ETOOBIG   ? "was applied, but its reply is too large"
                                               : "may have been applied";
-    const struct span why = reason_of(reply, rc);
+    const char *limit = reply->number == 0 ? "the limit is 1 MiB less 48 bytes"
+                                           : "the limit is 1 MiB less 256 bytes";
+    const struct span why =
+        rc == LEAT_ETOOBIG ? (struct span){limit, strlen(limit)} : reason_of(reply, rc);
     return cli_fail(is_unknown ? CLI_UNKNOWN : CLI_FAILED, rc, "service call: the command %s: %.*s",
                     what, (int)why.length, (const char *)why.data);
 }

@@ -191,9 +191,12 @@ impl Context<'_> {
     #[inline]
     fn act(&mut self, kind: u32, data: &[u8], rest: leat_action) -> Result<i32> {
         // SAFETY: the machine keeps the server open, and the bytes are copied.
-        check(unsafe {
+        match unsafe {
             sys::leat_server_act(self.server, &leat_action { kind, data: data.as_ptr(), length: data.len(), ..rest })
-        })
+        } {
+            rc @ crate::sys::ETOOBIG => Err(failure(rc, b"an event with its key is larger than 1 MiB less 256 bytes")),
+            rc => check(rc),
+        }
     }
 }
 

@@ -100,7 +100,10 @@ class Context
                                     key ? key->size() : 0,
                                     id,
                                     deadline_ns};
-        return detail::check(leat_server_act(server_, &action)) == 1;
+        const int rc = leat_server_act(server_, &action);
+        if (rc == LEAT_ETOOBIG)
+            throw Error(rc, "an event with its key is larger than 1 MiB less 256 bytes");
+        return detail::check(rc) == 1;
     }
 
     leat_server *server_;

@@ -194,6 +194,8 @@ public final class Context {
         run.refresh();
         if (rc == Abi.EINVAL && (kind == Abi.ACT_REPLY || kind == Abi.ACT_REJECT)) {
             throw new IllegalStateException("only apply can reply, and only once");
+        } else if (rc == Abi.ETOOBIG) {
+            throw new LeatException(rc, 0, "an event with its key is larger than 1 MiB less 256 bytes");
         }
         return kind != Abi.ACT_FAIL && LeatException.check(rc) == 1;
     }
