@@ -526,10 +526,15 @@ static inline int end_input(struct machine *machine)
     return LEAT_OK;
 }
 
+int machine_end_input(struct machine *machine)
+{
+    return machine->error != LEAT_OK ? machine->error : end_input(machine);
+}
+
 int machine_next(struct machine *machine, struct leat_input *input)
 {
     uint64_t now_ns = machine->progress.time_ns;
-    int rc = machine->error != LEAT_OK ? machine->error : end_input(machine);
+    int rc = machine_end_input(machine);
     while (rc == 0 && queue_bytes(&machine->closing) > 0)
         rc = take_closing(machine, input);
     while (rc == 0 && machine->phase == MACHINE_TIMERS) {

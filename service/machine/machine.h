@@ -93,6 +93,8 @@ void machine_release(struct machine *machine);
 void machine_begin(struct machine *machine);
 /* Ends the previous input. Returns 1 with the record's next one, 0, or machine->error. */
 int machine_next(struct machine *machine, struct leat_input *input);
+/* Ends the previous input, and begins none. Returns 0 or machine->error. */
+int machine_end_input(struct machine *machine);
 /* Ends a call, and begins one that machine_admits_call has accepted. The caller knows that no other
  * input lies between them. Returns 0 or machine->error. */
 int machine_next_call(struct machine *machine, const struct next_call *call);
@@ -113,6 +115,12 @@ static inline bool machine_admits_call(const struct machine *machine, const stru
     return session_is_remote(session)
                ? writer == GATEWAY_USER && call->epoch == (int16_t)session->remote.epoch
                : writer == session->user;
+}
+
+/* Some of the record's timers or expired sessions have come, and its own input has not. */
+static inline bool machine_is_within_record(const struct machine *machine)
+{
+    return machine->phase == MACHINE_TIMERS || machine->phase == MACHINE_EXPIRY;
 }
 
 static inline struct leat_input machine_input(const struct machine *machine, uint32_t kind)

@@ -9,7 +9,8 @@
 
 #include "leat/error.h"
 
-#define TIMERS_MAX (1u << 30)
+#define TIMERS_KEPT 256u /* a table up to this capacity does not shrink */
+#define TIMERS_MAX  (1u << 30)
 
 static bool timer_precedes(struct timer a, struct timer b)
 {
@@ -73,30 +74,29 @@ static void heap_settle(struct timers *timers, uint32_t place, struct timer time
     heap_put(timers, place, timer, slot);
 }
 
-static bool timers_grow(struct timers *timers)
+static bool timers_resize(struct timers *timers, uint32_t capacity)
 {
-    if (timers->capacity == TIMERS_MAX)
-        return false;
-    assert(timers->count == timers->capacity);
-    uint32_t capacity = timers->capacity > 0 ? 2 * timers->capacity : 8;
-    struct timers grown = {calloc(capacity, sizeof(struct timer)),
-                           calloc(capacity, sizeof(uint32_t)),
-                           calloc(capacity, 2 * sizeof(uint32_t)), timers->count, capacity};
-    if (!grown.heap || !grown.slot_of || !grown.slots) {
-        timers_release(&grown);
+    assert(timers->count <= capacity);
+    struct timers resized = {calloc(capacity, sizeof(struct timer)),
+                             calloc(capacity, sizeof(uint32_t)),
+                             calloc(capacity, 2 * sizeof(uint32_t)), timers->count, capacity};
+    if (!resized.heap || !resized.slot_of || !resized.slots) {
+        timers_release(&resized);
         return false;
     }
     for (uint32_t i = 0; i < timers->count; i++)
-        heap_put(&grown, i, timers->heap[i], slot_find(&grown, timers->heap[i].id));
+        heap_put(&resized, i, timers->heap[i], slot_find(&resized, timers->heap[i].id));
     struct timers old = *timers;
-    *timers = grown;
+    *timers = resized;
     timers_release(&old);
     return true;
 }
 
 int timers_set(struct timers *timers, struct timer timer)
 {
-    if (timers->count == timers->capacity && !timers_grow(timers))
+    if (timers->count == timers->capacity &&
+        (timers->capacity == TIMERS_MAX ||
+         !timers_resize(timers, timers->capacity > 0 ? 2 * timers->capacity : 8)))
         return LEAT_ENOMEM;
     uint32_t slot = slot_find(timers, timer.id), known = timers->slots[slot];
     heap_settle(timers, known != 0 ? known - 1 : timers->count++, timer, slot);
@@ -115,6 +115,8 @@ bool timers_cancel(struct timers *timers, uint64_t id)
     uint32_t last = --timers->count;
     if (known - 1 != last)
         heap_settle(timers, known - 1, timers->heap[last], timers->slot_of[last]);
+    if (timers->capacity > TIMERS_KEPT && timers->count < timers->capacity / 8)
+        (void)timers_resize(timers, timers->capacity / 4); /* or it keeps the memory */
     return true;
 }
 

@@ -24,6 +24,7 @@ struct asker {
     struct queue waiting; /* of struct waiting_query */
     uint64_t opened_ns;
     uint64_t suspect_pos; /* the process has died after it had read this far */
+    bool is_refusing;     /* it is impatient, and no process has accepted the channel yet */
     int error;
     const char *why;
 };
@@ -41,6 +42,7 @@ static const struct {
     [LINK_NO_LEADER] = {LEAT_ENOLEADER, "the service's process on this node reaches no majority"},
     [LINK_EXPIRED] = {LEAT_ENOPROCESS, "the service's process has closed an old connection"},
     [LINK_BROKEN] = {LEAT_EPROTO, "the shared memory for queries is damaged"},
+    [LINK_BUSY] = {LEAT_ENOPROCESS, "the service's process on this node is busy with a snapshot"},
 };
 
 static void asker_fail(struct asker *asker, int error, const char *why)
@@ -72,12 +74,13 @@ static void asker_moved(struct asker *asker, int rc)
 
 /* False: the node has found no process, so another attempt is useless. */
 static bool asker_connect(struct asker *asker, const char *socket, uint32_t log,
-                          uint64_t timeout_ns)
+                          uint64_t timeout_ns, bool is_impatient)
 {
     bool has_rung;
     *asker = (struct asker){
         .channel = {.size = sizeof(asker->channel), .name = {0, LINK_FORMAT}, .bytes = LINK_BYTES},
-        .opened_ns = system_now_ns()};
+        .opened_ns = system_now_ns(),
+        .is_refusing = is_impatient};
     int rc = leat_channel_connect(socket, log, timeout_ns, &asker->channel);
     if (rc == LEAT_ENOTFOUND)
         asker_fail(asker, LEAT_ENOPROCESS,
@@ -94,6 +97,8 @@ static bool asker_connect(struct asker *asker, const char *socket, uint32_t log,
         asker_end(asker, LINK_BROKEN);
     if (asker->error != LEAT_OK)
         return false;
+    if (is_impatient)
+        atomic_store(&asker->link.out.header->state, LINK_IMPATIENT);
     system_channel_sleep(asker->channel.descriptor, -1, -1, ACCEPT_NS, &has_rung);
     asker_step(asker, has_rung);
     return true;
@@ -106,14 +111,14 @@ static void asker_release(struct asker *asker)
     free(asker->waiting.bytes);
 }
 
-int asker_open(const char *socket, uint32_t command_log, uint64_t timeout_ns,
-               struct asker **ret_asker, const char **ret_why)
+static int asker_make(const char *socket, uint32_t command_log, uint64_t timeout_ns,
+                      bool is_impatient, struct asker **ret_asker, const char **ret_why)
 {
     struct asker *asker = malloc(sizeof(*asker));
     *ret_why = leat_error_text(LEAT_ENOMEM);
     if (!asker)
         return LEAT_ENOMEM;
-    for (unsigned i = 1; asker_connect(asker, socket, command_log, timeout_ns) &&
+    for (unsigned i = 1; asker_connect(asker, socket, command_log, timeout_ns, is_impatient) &&
                          asker->error != LEAT_OK && i < ATTEMPTS;
          i++)
         asker_release(asker);
@@ -124,6 +129,18 @@ int asker_open(const char *socket, uint32_t command_log, uint64_t timeout_ns,
     else
         asker_close(asker);
     return rc;
+}
+
+int asker_open(const char *socket, uint32_t command_log, uint64_t timeout_ns,
+               struct asker **ret_asker, const char **ret_why)
+{
+    return asker_make(socket, command_log, timeout_ns, false, ret_asker, ret_why);
+}
+
+int asker_open_impatient(const char *socket, uint32_t command_log, uint64_t timeout_ns,
+                         struct asker **ret_asker, const char **ret_why)
+{
+    return asker_make(socket, command_log, timeout_ns, true, ret_asker, ret_why);
 }
 
 void asker_close(struct asker *asker)
@@ -139,6 +156,8 @@ int asker_send(struct asker *asker, uint64_t id, uint32_t user, struct span data
         return asker->error;
     if (data.length > LEAT_OUTPUT_BYTES)
         return LEAT_ETOOBIG;
+    if (asker->is_refusing)
+        return LEAT_ENOPROCESS;
     if (queue_bytes(&asker->link.sending) > SENDING_BYTES)
         return LEAT_EAGAIN;
     struct waiting_query *query = queue_add(&asker->waiting, sizeof(*query));
@@ -165,6 +184,7 @@ void asker_step(struct asker *asker, bool has_rung)
         return;
     bool has_hung_up = has_rung && !system_channel_drain(asker->channel.descriptor);
     uint64_t state = atomic_load(&asker->link.in.header->state);
+    asker->is_refusing &= !has_rung;
     asker_flush(asker);
     asker_moved(asker, link_read(&asker->link));
     if (has_hung_up || state != LINK_OPEN)
@@ -177,6 +197,7 @@ bool asker_take(struct asker *asker, struct asker_answer *ret_answer)
 {
     static const char suspicion[] = "the service's process has died while it had this query. If "
                                     "the query was the cause, it would end other processes too";
+    static const char too_large[] = "the answer is larger than 1 MiB less 256 bytes";
     const struct link_message *message = link_first(&asker->link);
     int error = message ? (int32_t)message->word : LEAT_OK;
     if (error != LEAT_OK && error != LEAT_EREJECTED && error != LEAT_ETOOBIG) {
@@ -187,12 +208,13 @@ bool asker_take(struct asker *asker, struct asker_answer *ret_answer)
         return false;
     const struct waiting_query *query = queue_at(&asker->waiting, asker->waiting.head_pos);
     bool is_suspect = !message && query->end_pos <= asker->suspect_pos;
-    const char *why = is_suspect ? suspicion : asker->why;
+    const char *why = is_suspect ? suspicion : message ? too_large : asker->why;
     *ret_answer = (struct asker_answer){.id = query->id,
                                         .error = message ? error : asker->error,
                                         .is_suspect = is_suspect,
-                                        .data = message ? message_data(message)
-                                                        : (struct span){why, strlen(why)}};
+                                        .data = message && error != LEAT_ETOOBIG
+                                                    ? message_data(message)
+                                                    : (struct span){why, strlen(why)}};
     asker->waiting.head_pos += sizeof(*query);
     if (message)
         link_drop_first(&asker->link);

@@ -34,6 +34,11 @@ struct asker_answer {
  * ENOLOG, ENONODE and EDEADLINE. */
 int asker_open(const char *socket, uint32_t command_log, uint64_t timeout_ns,
                struct asker **ret_asker, const char **ret_why);
+/* For queries that can go to another node. Instead of waiting while the process writes or loads a
+ * snapshot, or has not accepted the channel, they end with ENOPROCESS (SQ3). asker_send can then
+ * give that error although the asker has not ended. A process of release 0.5 lets them wait. */
+int asker_open_impatient(const char *socket, uint32_t command_log, uint64_t timeout_ns,
+                         struct asker **ret_asker, const char **ret_why);
 void asker_close(struct asker *asker); /* NULL is fine */
 
 /* Copies a query. The process sees `user` only if this program runs as the node's user, and

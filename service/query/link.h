@@ -29,8 +29,12 @@ enum link_state {
     LINK_NO_LEADER,
     LINK_EXPIRED,
     LINK_BROKEN,
+    LINK_BUSY, /* only for LINK_IMPATIENT, since release 0.5 does not know it */
     LINK_STATES
 };
+
+/* The `state` of the queries' ring, if the asker prefers a refusal to waiting for a snapshot. */
+#define LINK_IMPATIENT 1u
 
 /* The data follows. The next message begins at a multiple of 8. */
 struct link_message {

@@ -16,6 +16,7 @@
 #define NAP_NS        (2 * MILLISECOND)   /* a busy standby works in batches */
 #define SETTLE_NS     (250 * MILLISECOND) /* after a snapshot, at most */
 #define DRAIN_NS      SECOND
+#define STALL_NS      SECOND /* for which timers wait for output that is not confirmed */
 #define RESULTS       32u
 
 static int live_open(struct leat_server *server, const struct leat_server_options *options)
@@ -58,6 +59,7 @@ static void live_close(struct leat_server *server)
     queries_release(live);
     close_commands(live);
     output_reset(live);
+    free(live->draining.command.bytes);
     leat_detach(live->client);
     if (live->base_file >= 0)
         close(live->base_file);
@@ -164,6 +166,7 @@ static int give_base(struct live *live, struct leat_input *input)
     live->goal_output_offset = live->instructions.output_end;
     close_commands(live);
     output_reset(live);
+    queries_send_away(live);
     if (file >= 0)
         guard_begin(&live->agent);
     return server_give_restore(&live->server, file, live->instructions.is_base_marked, input);
@@ -245,6 +248,8 @@ static int take_command(struct live *live)
     live->has_worked = true;
     live->reading = READING_BEHIND;
     if (is_verified) {
+        live->draining.due_pos = machine->outbox.tail_pos + BATCH_BYTES;
+        live->draining.has_copy = false;
         machine_begin(machine);
         return DRIVER_BEGAN;
     }
@@ -309,6 +314,52 @@ static int pump(struct live *live)
     return count == 0 && live_runs(live) ? output_watch(live) : count;
 }
 
+/* The reader that has the record's bytes may be closed before its own input comes. */
+static bool copy_command(struct draining *draining, struct command *command)
+{
+    struct queue *copy = &draining->command;
+    copy->head_pos = copy->tail_pos;
+    uint8_t *key = queue_add(copy, command->key.length + command->value.length + 1);
+    if (!key)
+        return false;
+    uint8_t *value = span_put(key, command->key);
+    span_put(value, command->value);
+    command->key.data = command->key.data ? key : NULL;
+    command->value.data = value;
+    return draining->has_copy = true;
+}
+
+/* Publishes and compares between the timers of one record, and makes them wait while the outbox is
+ * full. All other upkeep needs the record's end, and a takeover may need that upkeep. So the timers
+ * go on if no output is confirmed for STALL_NS. */
+static int live_drain(struct leat_server *server)
+{
+    struct live *live = (struct live *)server;
+    struct draining *draining = &live->draining;
+    const struct queue *outbox = &server->first.outbox;
+    if (outbox->tail_pos < draining->due_pos || draining->error != LEAT_OK ||
+        !(draining->has_copy || copy_command(draining, &server->first.command)))
+        return 1;
+    while ((draining->error = pump(live)) == LEAT_OK && live_runs(live) &&
+           queue_bytes(outbox) >= OUTBOX_BYTES && !atomic_load(&server->is_asked_to_stop)) {
+        if (draining->moved_ns == 0 || draining->head_pos != outbox->head_pos) {
+            draining->head_pos = outbox->head_pos;
+            draining->moved_ns = live->now_ns;
+        }
+        if (live->now_ns - draining->moved_ns >= STALL_NS)
+            break;
+        if (server->deadline_ns == 0)
+            server->deadline_ns = time_after(live->now_ns, server->timeout_ns);
+        if (live->now_ns >= server->deadline_ns)
+            return 0;
+        system_sleep(live->descriptor, -1, MILLISECOND);
+    }
+    draining->moved_ns = 0;
+    draining->due_pos =
+        outbox->tail_pos + (queue_bytes(outbox) < OUTBOX_BYTES ? BATCH_BYTES : OUTBOX_BYTES);
+    return 1;
+}
+
 static int give_notice(struct live *live, struct leat_input *input)
 {
     const struct machine *machine = &live->server.first;
@@ -339,9 +390,12 @@ static int give_notice(struct live *live, struct leat_input *input)
 
 static int upkeep(struct live *live, struct leat_input *input)
 {
-    int rc = pump(live);
+    struct queue *outbox = &live->server.first.outbox;
+    int rc = live->draining.error != LEAT_OK ? live->draining.error : pump(live);
     if (rc != LEAT_OK)
         return rc;
+    if (outbox->capacity > OUTBOX_BYTES && queue_bytes(outbox) == 0)
+        queue_shrink(outbox);
     if (live->told_role < 0) /* notify.c takes SIGTERM at the first input, before guard.c could */
         return give_notice(live, input);
     if (live->worked_offset != live->server.first.progress.offset) {
@@ -356,6 +410,7 @@ static int upkeep(struct live *live, struct leat_input *input)
                               live->instructions.halt.text);
     if (live_runs(live) && live->status.snapshots != live->instructions.snapshots) {
         rings_close(live, false);
+        queries_send_away(live);
         guard_begin(&live->agent);
         return server_give_snapshot(&live->server, snapshot_file(live), input);
     }
@@ -452,6 +507,7 @@ static void live_stopping(struct leat_server *server)
 const struct driver live_driver = {.server_bytes = sizeof(struct live),
                                    .open = live_open,
                                    .next = live_next,
+                                   .drain = live_drain,
                                    .file_done = live_file_done,
                                    .stopping = live_stopping,
                                    .read = reads_enqueue,

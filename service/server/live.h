@@ -87,6 +87,16 @@ struct queries {
     struct served_asker *items[ASKERS_MAX];
 };
 
+/* For a record whose timers have much output. See live_drain(). */
+struct draining {
+    uint64_t due_pos;  /* of the outbox's tail, at which the output is next passed on */
+    uint64_t head_pos; /* of the outbox, which has stood there since moved_ns */
+    uint64_t moved_ns;
+    struct queue command; /* a copy of the record's key and value */
+    bool has_copy;
+    int error; /* stops the server after the record */
+};
+
 struct live {
     struct leat_server server;
     struct leat_client *client;
@@ -105,6 +115,7 @@ struct live {
     uint64_t worked_offset, worked_ns; /* the machine reached that offset at that local time */
     uint64_t goal_offset, goal_output_offset; /* for catching up */
     struct progress reference; /* see instructions.reference; zeros once it is passed */
+    struct draining draining;
     int told_role;
     int base_file;
     struct status status;
@@ -146,6 +157,8 @@ int queries_continue_turn(struct live *live, struct leat_input *input);
 bool queries_may_sleep(struct live *live);
 /* The state is given up. The waiting queries need a new tail query once another state serves. */
 void queries_hold(struct live *live);
+/* Ends the impatient askers, since the program is about to write or load a snapshot (SQ3). */
+void queries_send_away(struct live *live);
 /* Ends all askers, since the state no longer serves. */
 void queries_close(struct live *live);
 void queries_release(struct live *live);

@@ -166,7 +166,7 @@ static void found_mismatch(struct live *live, struct output published)
 static bool has_surplus(const struct live *live)
 {
     const struct machine *machine = &live->server.first;
-    return machine->error == LEAT_OK &&
+    return machine->error == LEAT_OK && !machine_is_within_record(machine) &&
            machine->progress.offset >= live->instructions.command_end &&
            machine->progress.output_offset < live->instructions.output_end;
 }

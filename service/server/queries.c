@@ -7,7 +7,8 @@
  *   ready_pos   the state has reached that tail, so the program may answer (SQ1)
  *
  * The askers take turns, and together get at most half of the time while commands wait (SQ2).
- * While a process that has served loads a state again, their queries wait (SQ3).
+ * While a process that has served loads a state again, their queries wait, unless the asker is
+ * impatient (SQ3).
  * Tests: tests/service_sim, tests/apps/service/test_service_queries.py.
  */
 #include <assert.h>
@@ -44,10 +45,20 @@ static void asker_remove(struct queries *queries, uint32_t place, enum link_stat
     queries->items[place] = queries->items[--queries->count];
 }
 
+void queries_send_away(struct live *live)
+{
+    struct queries *queries = &live->queries;
+    for (uint32_t i = queries->count; i-- > 0;) {
+        if (atomic_load(&queries->items[i]->link.in.header->state) == LINK_IMPATIENT)
+            asker_remove(queries, i, LINK_BUSY);
+    }
+}
+
 void queries_hold(struct live *live)
 {
     struct queries *queries = &live->queries;
     assert(!queries->current);
+    queries_send_away(live);
     for (uint32_t i = 0; i < queries->count; i++) {
         struct served_asker *asker = queries->items[i];
         asker->asked_pos = asker->ready_pos = asker->link.received.head_pos;
@@ -176,6 +187,8 @@ void queries_step(struct live *live)
     struct queries *queries = &live->queries;
     if (!will_answer(live))
         queries_close(live);
+    if (live->status.state != PROCESS_SERVING)
+        queries_send_away(live);
     for (uint32_t i = queries->count; i-- > 0;) {
         struct served_asker *asker = queries->items[i];
         asker_moved(asker, link_write(&asker->link));

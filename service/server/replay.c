@@ -137,6 +137,23 @@ static int compare_first(struct replay *replay)
     return LEAT_EDIFFERS;
 }
 
+static int replay_drain(struct leat_server *server)
+{
+    struct replay *replay = (struct replay *)server;
+    struct replay_report *report = replay->report;
+    struct machine *machine = server->machine;
+    int rc;
+    for (; outbox_first(machine); outbox_drop_first(machine)) {
+        if (outbox_offset(machine) >= replay->output_end)
+            report->unpublished++;
+        else if ((rc = compare_first(replay)) < 0)
+            return rc;
+        else
+            ++*(rc == 1 ? &report->equal : &report->trimmed);
+    }
+    return 1;
+}
+
 static int replay_next(struct leat_server *server, struct leat_input *input)
 {
     struct replay *replay = (struct replay *)server;
@@ -146,14 +163,8 @@ static int replay_next(struct leat_server *server, struct leat_input *input)
     int rc;
     if (!replay->commands)
         return replay_begin(replay, input);
-    for (; outbox_first(machine); outbox_drop_first(machine)) {
-        if (outbox_offset(machine) >= replay->output_end)
-            report->unpublished++;
-        else if ((rc = compare_first(replay)) < 0)
-            return rc;
-        else
-            ++*(rc == 1 ? &report->equal : &report->trimmed);
-    }
+    if ((rc = replay_drain(server)) < 0)
+        return rc;
     report->offset = machine->progress.offset;
     if (report->offset >= report->end_offset) {
         if (outbox_offset(machine) >= replay->output_end)
@@ -202,6 +213,7 @@ static void replay_close(struct leat_server *server)
 const struct driver replay_driver = {.server_bytes = sizeof(struct replay),
                                      .open = replay_open,
                                      .next = replay_next,
+                                     .drain = replay_drain,
                                      .file_done = replay_file_done,
                                      .stopping = replay_stopping,
                                      .close = replay_close};

@@ -79,7 +79,7 @@ void run_begin(struct leat_server *server)
     const struct machine *machine = server->machine;
     runs->count = 1;
     runs->began_ns = 0;
-    if (runs->cursor && cursor_is_in_run(runs->cursor) && machine->caller &&
+    if (runs->cursor && cursor_follows(runs->cursor, machine->command.value) && machine->caller &&
         machine->progress.format >= 2 && machine_goes_on(machine)) {
         uint64_t end_offset = lesser(runs->cursor->end_offset, machine->skip_offset);
         runs->count =

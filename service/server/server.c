@@ -76,6 +76,9 @@ static int server_step(struct leat_server *server, struct leat_input *input)
     int rc = server->file_kind != 0 ? server_end_file(server) : LEAT_OK;
     if (rc != LEAT_OK)
         return rc;
+    if (machine_is_within_record(server->machine) && server->driver->drain &&
+        machine_end_input(server->machine) == LEAT_OK && (rc = server->driver->drain(server)) != 1)
+        return rc;
     do {
         rc = machine_next(server->machine, input);
         if (server->trace) {

@@ -24,6 +24,9 @@ struct driver {
     int (*open)(struct leat_server *server, const struct leat_server_options *options);
     /* Returns DRIVER_BEGAN, or as leat_server_next. */
     int (*next)(struct leat_server *server, struct leat_input *input);
+    /* One record can fire any number of timers. Between them, this passes their output on. Returns
+     * 1 to go on, or else as leat_server_next. May be NULL. */
+    int (*drain)(struct leat_server *server);
     /* The program has ended a snapshot or a restore. If `fault` is NULL, server->file has the whole
      * snapshot, and the driver may take it. */
     int (*file_done)(struct leat_server *server, uint32_t kind, const struct fault *fault);

@@ -36,6 +36,12 @@ static inline bool cursor_is_in_run(const struct cursor *cursor)
     return cursor->offset < cursor->end_offset;
 }
 
+/* The run's next entry follows these bytes, which it would not do for a copy of them. */
+static inline bool cursor_follows(const struct cursor *cursor, struct span value)
+{
+    return cursor_is_in_run(cursor) && cursor->run.at == (const uint8_t *)value.data + value.length;
+}
+
 /* Reads an ordinary record, or enters a run. */
 static inline int cursor_read(struct cursor *cursor, struct leat_record *record)
 {

@@ -6,7 +6,8 @@
 
 #include <unistd.h>
 
-#define FUSE_TIMER 99u
+#define FUSE_TIMER     99u
+#define TOGETHER_TIMER (1ull << 63) /* the first one of VERB_TIMERS. No session has such an id */
 
 /* It has several pieces, and every word can be checked. */
 struct image {
@@ -44,6 +45,11 @@ static void take_order(struct ledger *ledger, const struct leat_input *input)
                                                : order.verb == VERB_TELL || order.verb == VERB_FAIL;
     for (uint64_t i = 0; i < events; i++)
         say(ledger, LEAT_ACT_EMIT, input->session, (struct receipt){order.id, i});
+    for (uint64_t i = 0; order.verb == VERB_TIMERS && i < order.amount; i++)
+        (void)ledger->act(ledger->context,
+                          &(struct leat_action){.kind = LEAT_ACT_SCHEDULE,
+                                                .id = TOGETHER_TIMER + i,
+                                                .deadline_ns = input->time_ns});
     if (order.verb == VERB_ADD || order.verb == VERB_TELL)
         ledger->total += order.amount;
     else if (order.verb == VERB_TIMER || order.verb == VERB_FUSE || order.verb == VERB_REMIND)
@@ -123,6 +129,7 @@ void ledger_take(struct ledger *ledger, const struct leat_input *input)
     case LEAT_INPUT_TIMER:
         if (input->id == FUSE_TIMER)
             die("of a timer");
+        ledger->timers_together += input->id >= TOGETHER_TIMER;
         say(ledger, LEAT_ACT_EMIT, input->id > FUSE_TIMER ? input->id : 0,
             (struct receipt){input->id, ++ledger->total});
         break;

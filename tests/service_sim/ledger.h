@@ -21,6 +21,7 @@ enum verb {
     VERB_FAIL,   /* fails, after an event for the caller */
     VERB_FLOOD,  /* emits `amount` events for the caller */
     VERB_REMIND, /* sets a timer that emits one */
+    VERB_TIMERS, /* sets `amount` timers that fire before the next record */
 };
 
 struct order {
@@ -66,6 +67,7 @@ enum flaw {
 struct ledger {
     unsigned flaws;
     uint64_t total, limit;
+    uint64_t timers_together; /* how many of VERB_TIMERS have fired; no part of the state */
     int (*act)(void *context, const struct leat_action *action);
     void *context;
 };

@@ -10,11 +10,12 @@
 #include "query/asker.h"
 #include "query/link.h"
 
-#define WINDOW     16u
-#define QUERY_NS   (8 * SECOND)
-#define SLOW_NS    (100 * MILLISECOND)
-#define FLOODERS   2u
-#define OTHER_USER 1000u
+#define WINDOW       16u
+#define QUERY_NS     (8 * SECOND)
+#define SLOW_NS      (100 * MILLISECOND)
+#define IMPATIENT_NS (600 * MILLISECOND)
+#define FLOODERS     2u
+#define OTHER_USER   1000u
 
 struct querier {
     struct program program;
@@ -354,19 +355,59 @@ void scene_queries(void)
     require_reference_output();
 }
 
+/* SQ3: it is answered or refused soon, whatever the process does with snapshots. */
+static void ask_impatiently(struct asker **asker, const char *socket)
+{
+    const struct question question = question_new(ASK_TOTAL, 0);
+    const uint64_t until_ns = world.now_ns + IMPATIENT_NS;
+    struct asker_answer answer = {0};
+    const char *why;
+    int rc = *asker
+                 ? LEAT_OK
+                 : asker_open_impatient(socket, operator_store.logs[STORE_IN], SECOND, asker, &why);
+    bool has_rung;
+    if (rc == LEAT_OK) {
+        system_channel_sleep(asker_descriptor(*asker), -1, -1, 0, &has_rung);
+        asker_step(*asker, has_rung);
+        rc = asker_send(*asker, 1, 0, (struct span){&question, sizeof(question)});
+    }
+    while (rc == LEAT_OK && (asker_step(*asker, false), !asker_take(*asker, &answer))) {
+        REQUIRE(world.now_ns < until_ns, "SQ3", "an impatient query waits for a snapshot");
+        world_sleep(10 * MILLISECOND);
+    }
+    rc = rc != LEAT_OK ? rc : answer.error;
+    REQUIRE((rc == LEAT_OK || rc == LEAT_ENOPROCESS) && !answer.is_suspect, "SQ3",
+            "an impatient query ends with %s", leat_error_name(rc));
+    paths_reached[PATH_query_sent_away] += rc != LEAT_OK;
+    if (*asker && asker_error(*asker) != LEAT_OK) {
+        asker_close(*asker);
+        *asker = NULL;
+    }
+}
+
+static void *impatient_run(void *socket)
+{
+    for (struct asker *asker = NULL;; world_sleep(random_below(200 * MILLISECOND)))
+        ask_impatiently(&asker, socket);
+    return NULL;
+}
+
 /* SQ3: the commands are trimmed only after a standby has loaded two snapshots. */
 void scene_queried_checks(void)
 {
     static struct control settings = {
         .format = 2, .snapshot_bytes = 3000, .retention_bytes = 2 * SEGMENT_BYTES};
-    const uint64_t load_ns = random_below(2 * SECOND);
+    static struct program impatient;
+    static char standby_socket[] = "1";
+    const uint64_t load_ns = random_below(2 * SECOND), write_ns = random_below(2 * SECOND);
     struct querier *queriers[2];
     service_create(&settings);
     for (unsigned i = 0; i < 2; i++) {
-        process_serve((struct build){.node = 1 + i, .load_ns = load_ns});
+        process_serve((struct build){.node = 1 + i, .write_ns = write_ns, .load_ns = load_ns});
         queriers[i] = querier_spawn(1 + i, 0);
     }
     caller_start(true);
+    world_spawn(&impatient, impatient_run, standby_socket);
     for (uint64_t until_ns = world.now_ns + 120 * SECOND; cluster.logs[STORE_IN].begin == 0;) {
         struct leat_caller *newcomer =
             open_at(1 + (unsigned)random_below(2), LEAT_CALLER_QUERIES_ONLY);

@@ -11,10 +11,11 @@
 #include "machine/remote.h"
 #include "protocol/ring.h"
 
-#define PROMPT_NS   (15 * MILLISECOND)  /* for a record to reach the log */
-#define FALLBACK_NS (180 * MILLISECOND) /* the silence, a takeover, and their round trips */
-#define CALL_NS     (15 * SECOND)
-#define BURST       12u
+#define PROMPT_NS       (15 * MILLISECOND)  /* for a record to reach the log */
+#define FALLBACK_NS     (180 * MILLISECOND) /* the silence, a takeover, and their round trips */
+#define CALL_NS         (15 * SECOND)
+#define TIMERS_TOGETHER 300u
+#define BURST           12u
 
 /* A process on each of the first nodes. The last one has the flaws, and the first publishes. */
 static struct process *serve_nodes(unsigned count, unsigned flaws)
@@ -196,6 +197,29 @@ static void mix_sessions(struct leat_client *client, uint64_t first_id)
     mixed_send(client, &run, GATEWAY_USER);
 }
 
+/* SV4: many timers fire before one record, and the outbox is far too small for their events. A new
+ * process then finds all of those in the log. */
+static void fire_timers_together(struct leat_caller *caller)
+{
+    const struct log *output = &cluster.logs[STORE_OUT];
+    struct call *burst[BURST];
+    uint64_t place = one_in(2) ? BURST - 1 : random_below(BURST);
+    for (unsigned i = 0; i < BURST; i++)
+        burst[i] = offer(caller, i == place ? VERB_TIMERS : VERB_ADD, TIMERS_TOGETHER);
+    for (uint64_t first = output->end, until_ns = world.now_ns + 10 * SECOND;
+         output->end < first + TIMERS_TOGETHER; world_sleep(MILLISECOND)) {
+        REQUIRE(world.now_ns < until_ns, "SV4", "the timers' events do not come");
+        for (unsigned i = 0; i < process_count; i++)
+            REQUIRE(processes[i].ledger.timers_together <=
+                        output->end - first + TIMERS_TOGETHER / 2,
+                    "SV4", "a process keeps the events of %" PRIu64 " timers",
+                    processes[i].ledger.timers_together);
+    }
+    for (unsigned i = 0; i < BURST; i++)
+        finish(caller, burst[i], SECOND, "SV4");
+    process_serve((struct build){0});
+}
+
 /* SR2, SR3: a call in the middle of a burst fails in every process, and is skipped. */
 void scene_run(void)
 {
@@ -208,6 +232,7 @@ void scene_run(void)
             "no client");
     for (uint64_t first_id = 1000; first_id <= 3000; first_id += 1000)
         mix_sessions(client, first_id);
+    fire_timers_together(caller);
     for (unsigned round = 0; round < 8; round++) {
         for (unsigned i = 0; i < BURST; i++)
             burst[i] = offer(caller, one_in(6) ? VERB_TIMER : VERB_ADD, random_below(2));

@@ -80,7 +80,7 @@ __attribute__((format(printf, 2, 3))) _Noreturn void world_fail(const char *rule
     X(run_appended) X(run_entered_late) X(run_given) X(run_cut_short) X(reply_direct)              \
     X(remote_taken_over) X(remote_stalled) X(remote_resumed_behind) X(remote_refused)              \
     X(append_lost) X(append_late)                                                                  \
-    X(stream_logged) X(query_answered) X(query_run_given) X(run_of_several_sessions)
+    X(stream_logged) X(query_answered) X(query_run_given) X(run_of_several_sessions) X(query_sent_away)
 /* clang-format on */
 
 enum path {

@@ -78,6 +78,10 @@ def the_tool_explains_each_failure(cluster):
         check(b"is UTF-16" in said and b"was rejected" in said, said)  # by the service, which got the bytes
     fails(1, "the query was rejected: unknown verb", "query", service.name, "nonsense")
     fails(1, "the answer has more than", "query", service.name, "zeros 2000000")
+    said = run(service.node, "service", "call", service.name, data=b"x" * (2 ** 20 - 47), code=1).stderr
+    check(b"was not sent: the limit is 1 MiB less 48 bytes" in said, said)
+    fails(4, "too large: the limit is 1 MiB less 256 bytes", "call", service.name, "zeros 2000000")
+    service.caller(options=["queries"]).refuses("ETOOBIG", "query", "zeros 2000000", saying="1 MiB less 256 bytes")
     fails(2, "need --gateways", "call", service.name, "a", "--user", "ann")
     fails(2, "--password-file", "query", service.name, "a", "--gateways", "127.0.0.1:1", "--user", "ann")
     with process.paused():
