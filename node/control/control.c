@@ -114,38 +114,6 @@ static struct node_user user_of(const struct leat_config *config, int descriptor
     return user;
 }
 
-/* Any other connection ends soon. */
-static bool connection_lasts(const struct control_connection *connection)
-{
-    return (connection->rings || connection->is_keeper) && !connection->hung_up;
-}
-
-/* No user, nor a crowd of them, takes the others' places. With `is_later`, the connections that end
- * soon do not count. */
-static bool connection_fits(const struct node_control *control, const struct node_user *user,
-                            bool allowed, bool is_later)
-{
-    uint32_t own = 0, strangers = 0, left = CONTROL_CONNECTIONS_MAX;
-    for (uint32_t i = 0; i < control->connections_high; i++) {
-        const struct control_connection *connection = &control->connections[i];
-        if (connection->state == CONTROL_FREE || (is_later && !connection_lasts(connection)))
-            continue;
-        left--;
-        own += !connection->user.operates && connection->user.uid == user->uid;
-        strangers += !connection->allowed;
-    }
-    if (user->operates)
-        return left > 0;
-    return left > CONTROL_CONNECTIONS_KEPT && own < CONTROL_CONNECTIONS_PER_UID_MAX &&
-           (allowed || strangers < CONTROL_STRANGERS_MAX) &&
-           node_may_take_place(user->uid, own, left - CONTROL_CONNECTIONS_KEPT);
-}
-
-bool control_is_full(const struct node_control *control, const struct node_user *user)
-{
-    return !connection_fits(control, user, true, true);
-}
-
 static struct control_connection *free_connection(struct node_control *control)
 {
     for (uint32_t i = 0; i < CONTROL_CONNECTIONS_MAX; i++) {
@@ -202,7 +170,7 @@ static uint32_t reserve_first(struct node_control *control, const struct ucred *
 {
     if (peer->pid == getpid())
         return 0;
-    if (!allowed || !(user->operates || control_is_full(control, user)) ||
+    if (!allowed || !(user->operates || limit_is_reached(control, user)) ||
         !limit_has_room(control, RESERVE_MAX))
         return RESERVE_MAX;
     return user->operates ? RESERVE_OWN : RESERVE_OWN + RESERVE_OPERATORS;
@@ -214,7 +182,7 @@ static struct control_connection *connection_place(struct node_control *control,
                                                    const struct node_user *user, bool allowed)
 {
     struct control_connection *connection = free_connection(control);
-    bool fits = connection && connection_fits(control, user, allowed, false);
+    bool fits = connection && limit_has_place(control, user, allowed);
     if (fits && limit_allows_connection(control, user->operates))
         return connection;
     for (uint32_t i = reserve_first(control, peer, user, allowed); i < RESERVE_MAX; i++) {

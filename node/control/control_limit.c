@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Keeps the control socket's clients within their share of the node's file descriptors
- * (open_files.h), so that they cannot take the descriptors that the logs need.
+ * (open_files.h), so that they cannot take the descriptors that the logs need. Also shares out
+ * the places for connections.
  * Control thread. Tests: tests/system/tools/test_environment.py.
  */
 #include <stdio.h>
@@ -84,4 +85,43 @@ bool limit_has_room(const struct node_control *control, uint32_t connections)
 void limit_accept_failed(struct node_control *control, int reason)
 {
     limit_refuse(control, strerror(reason));
+}
+
+/* ---- places for connections ---- */
+
+/* Any other connection ends soon. */
+static bool connection_lasts(const struct control_connection *connection)
+{
+    return (connection->rings || connection->is_keeper) && !connection->hung_up;
+}
+
+/* No user, nor a crowd of them, takes the others' places. With `is_later`, the connections that end
+ * soon do not count. */
+static bool connection_fits(const struct node_control *control, const struct node_user *user,
+                            bool allowed, bool is_later)
+{
+    uint32_t own = 0, strangers = 0, left = CONTROL_CONNECTIONS_MAX;
+    for (uint32_t i = 0; i < control->connections_high; i++) {
+        const struct control_connection *connection = &control->connections[i];
+        if (connection->state == CONTROL_FREE || (is_later && !connection_lasts(connection)))
+            continue;
+        left--;
+        own += !connection->user.operates && connection->user.uid == user->uid;
+        strangers += !connection->allowed;
+    }
+    if (user->operates)
+        return left > 0;
+    return left > CONTROL_CONNECTIONS_KEPT && own < CONTROL_CONNECTIONS_PER_UID_MAX &&
+           (allowed || strangers < CONTROL_STRANGERS_MAX) &&
+           node_may_take_place(user->uid, own, left - CONTROL_CONNECTIONS_KEPT);
+}
+
+bool limit_has_place(const struct node_control *control, const struct node_user *user, bool allowed)
+{
+    return connection_fits(control, user, allowed, false);
+}
+
+bool limit_is_reached(const struct node_control *control, const struct node_user *user)
+{
+    return !connection_fits(control, user, true, true);
 }

@@ -160,9 +160,6 @@ static inline void control_warn(struct node_control *control, const char *line)
         warn(control->warn_context, line);
 }
 
-/* control.c: this user gets no place until a client leaves. */
-bool control_is_full(const struct node_control *control, const struct node_user *user);
-
 /* audit.c */
 int audit_open(struct node_control *control, char *error, unsigned error_bytes);
 void audit_close(struct node_control *control);
@@ -189,6 +186,11 @@ bool limit_allows_listener(struct node_control *control);
 /* For so many connections that are not counted. This one refuses nothing. */
 bool limit_has_room(const struct node_control *control, uint32_t connections);
 void limit_accept_failed(struct node_control *control, int reason);
+/* Is one of `connections` left for this user? */
+bool limit_has_place(const struct node_control *control, const struct node_user *user,
+                     bool allowed);
+/* This user gets none until a client leaves. */
+bool limit_is_reached(const struct node_control *control, const struct node_user *user);
 
 /* control_events.c: wakes clients that wait for a descriptor. */
 struct control_events *events_new(void); /* NULL: no memory or descriptor */

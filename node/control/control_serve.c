@@ -276,7 +276,7 @@ static bool refuse_place(struct node_control *control, struct control_connection
                        CONTROL_CONNECTIONS_PER_UID_MAX == 64,
                    "the texts");
     control->refused_full++;
-    if (connection->kind == LEAT_CONTROL_ATTACH && control_is_full(control, &connection->user))
+    if (connection->kind == LEAT_CONTROL_ATTACH && limit_is_reached(control, &connection->user))
         (void)reply_error(
             control, connection, LEAT_ECLOSED,
             connection->user.operates

@@ -46,10 +46,9 @@ static void take_order(struct ledger *ledger, const struct leat_input *input)
     for (uint64_t i = 0; i < events; i++)
         say(ledger, LEAT_ACT_EMIT, input->session, (struct receipt){order.id, i});
     for (uint64_t i = 0; order.verb == VERB_TIMERS && i < order.amount; i++)
-        (void)ledger->act(ledger->context,
-                          &(struct leat_action){.kind = LEAT_ACT_SCHEDULE,
-                                                .id = TOGETHER_TIMER + i,
-                                                .deadline_ns = input->time_ns});
+        (void)ledger->act(ledger->context, &(struct leat_action){.kind = LEAT_ACT_SCHEDULE,
+                                                                 .id = TOGETHER_TIMER + i,
+                                                                 .deadline_ns = input->time_ns});
     if (order.verb == VERB_ADD || order.verb == VERB_TELL)
         ledger->total += order.amount;
     else if (order.verb == VERB_TIMER || order.verb == VERB_FUSE || order.verb == VERB_REMIND)
