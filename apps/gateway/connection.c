@@ -20,6 +20,7 @@
 #define CLOSE_MS     5000u
 #define REFUSALS_MAX 64u /* refused connections that linger */
 #define KEEPALIVE_S  60u
+#define WARNING_MS   60000u /* between two lines about --max-connections */
 #define BACKLOG      1024
 
 static uv_tcp_t listener;
@@ -144,8 +145,9 @@ static bool reads_ahead(const struct gateway_connection *connection)
 
 static bool takes_input(const struct gateway_connection *connection)
 {
-    return !connection->is_paused && (!connection->login || gateway_program->has_login) &&
-           !connection->is_closing && !gateway_is_congested(connection);
+    return !connection->is_paused && !connection->login && !connection->is_closing &&
+           (!gateway_is_congested(connection) ||
+            gateway_unsent_bytes(connection) < GATEWAY_OUTPUT_BYTES + gateway_program->spare_bytes);
 }
 
 static void on_allocate(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
@@ -397,6 +399,16 @@ void connections_send(void)
 
 /* ---- accepting ---- */
 
+static void refusal_note(const struct gateway_connection *connection)
+{
+    static uint64_t warned_ms;
+    if (gateway_counters.refused++ > 0 && uv_now(gateway_loop()) - warned_ms < WARNING_MS)
+        return;
+    warned_ms = uv_now(gateway_loop());
+    gateway_say("refused a connection from %s: all %llu of --max-connections are in use",
+                connection->peer, (unsigned long long)gateway_settings.connections_max);
+}
+
 static void connection_greet(struct gateway_connection *connection)
 {
     struct sockaddr_storage peer;
@@ -409,7 +421,7 @@ static void connection_greet(struct gateway_connection *connection)
     connection->deadline_ms = uv_now(gateway_loop()) + gateway_settings.timeout_ms;
     bool is_tls = gateway_has_tls() && !gateway_program->starts_tls;
     if (gateway_counters.connections >= gateway_settings.connections_max) {
-        gateway_counters.refused++;
+        refusal_note(connection);
         if (!is_tls)
             gateway_write(connection, gateway_program->busy, gateway_program->busy_bytes);
         connection->is_at_eof = handle_count > gateway_settings.connections_max + REFUSALS_MAX;
@@ -547,7 +559,8 @@ void connections_sweep(void)
     uint64_t now_ms = uv_now(gateway_loop());
     for (struct gateway_connection *connection = all; connection; connection = connection->next) {
         progress_sweep(connection, now_ms);
-        if (!connection->is_closing && (gateway_is_logged_in(connection) || connection->login))
+        if (!connection->is_closing &&
+            (gateway_is_logged_in(connection) || connection->login || connection->checks > 0))
             connection->deadline_ms = now_ms + gateway_settings.timeout_ms;
         else if (now_ms >= connection->deadline_ms)
             gateway_abort(connection);

@@ -37,7 +37,8 @@ struct gateway_settings {
 
 struct gateway_counters {
     uint64_t connections, accepted, refused, failed_logins, tls_errors, received_bytes, sent_bytes;
-    uint64_t overflows; /* connections closed for their memory */
+    uint64_t rights_changes; /* of the users, and of the copy of the catalogue */
+    uint64_t overflows;      /* connections closed for their memory */
 };
 
 /* The loop's next turn shuts down once `wants_stop` is set. */
@@ -71,6 +72,7 @@ struct gateway_connection {
     bool is_closing, is_shut, is_at_eof, is_broken;
     bool is_deaf;        /* the peer has gone, but its input is still served */
     struct login *login; /* that is being checked */
+    unsigned checks;     /* of gateway_identify, which are pending */
     unsigned refused_logins;
     struct gateway_identity identity;
 };
@@ -94,6 +96,7 @@ struct user {
     struct user_record record;
     uint64_t version; /* its record's offset plus one; 0: the slot is free */
     bool has_digest;
+    bool is_doubted;                 /* a password has missed the digest, and is not hashed yet */
     uint8_t digest[USER_HASH_BYTES]; /* a quick hash of the verified password; only in memory */
 };
 

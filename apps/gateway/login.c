@@ -3,13 +3,16 @@
  * Checks passwords. A login first waits for a read barrier on the users' log, and then for one of
  * two places in libuv's thread pool. The rest of the pool stays free for other work.
  *
- * An unknown name costs the same hash as a wrong password. A password that was verified before is
- * recognized by a quick hash, so that clients can reconnect cheaply. The next place goes to the
- * address with the fewest recent refusals, so wrong passwords delay only their sender's address.
+ * An unknown name costs the same hash as a wrong password. The next place goes to the address with
+ * the fewest recent refusals, so wrong passwords delay only their sender's address.
+ *
+ * A valid token needs no place. Nor does a password that was verified before, which a quick hash
+ * recognizes. These logins only wait for their groups, which one more thread looks up.
  */
 #include <grp.h>
 #include <openssl/crypto.h>
 #include <openssl/hmac.h>
+#include <openssl/rand.h>
 #include <openssl/sha.h>
 #include <pwd.h>
 #include <stdlib.h>
@@ -34,18 +37,22 @@ struct login {
     struct login *next;
     struct gateway_connection *connection; /* NULL: it has closed */
     void (*done)(void *session, bool accepted);
-    void (*identified)(void *session, const struct gateway_identity *identity); /* or this */
+    struct gateway_check *check; /* or this */
+    struct gateway_token token;
     struct peer *peer;
     char name[GATEWAY_NAME_BYTES];
     uint8_t password[LEAT_BOM_BYTES + GATEWAY_PASSWORD_BYTES + 2]; /* see login_hash_matches() */
     size_t password_bytes;
-    bool is_anonymous, is_accepted, is_scram;
-    uint64_t proven_version; /* of the user whose SCRAM proof was right; 0: none */
-    struct user user;        /* a copy, for the other thread */
+    bool is_anonymous, is_accepted, is_scram, is_by_token;
+    uint64_t doubted_version; /* of the user whose digest it has missed; 0: none */
+    uint64_t proven_version;  /* of the user whose SCRAM proof was right; 0: none */
+    struct user user;         /* a copy, for the other thread */
     struct gateway_identity identity;
 };
 
 static struct login *waiting, **waiting_end = &waiting;
+static struct login *proven, **proven_end = &proven;
+static uv_work_t lookup; /* its data: the logins whose groups are being looked up */
 static unsigned hashing;
 static struct peer peers[PEER_BUCKETS];
 
@@ -140,6 +147,13 @@ static bool login_hash_matches(const struct login *login)
            (length < login->password_bytes && hash_matches(&login->user, text, length));
 }
 
+static bool digest_compute(const struct login *login, uint8_t *ret_digest)
+{
+    const struct user_record *record = &login->user.record;
+    return HMAC(EVP_sha256(), record->salt, sizeof(record->salt), login->password,
+                login->password_bytes, ret_digest, NULL);
+}
+
 /* On a thread of the pool. */
 static void login_check(uv_work_t *work)
 {
@@ -148,9 +162,7 @@ static void login_check(uv_work_t *work)
     uint8_t digest[USER_HASH_BYTES];
     if (login->is_scram) {
         login->is_accepted = user->version != 0 && user->version == login->proven_version;
-    } else if (!login->is_anonymous &&
-               HMAC(EVP_sha256(), user->record.salt, sizeof(user->record.salt), login->password,
-                    login->password_bytes, digest, NULL)) {
+    } else if (!login->is_anonymous && digest_compute(login, digest)) {
         login->is_accepted =
             (user->has_digest && CRYPTO_memcmp(digest, user->digest, sizeof(digest)) == 0) ||
             login_hash_matches(login);
@@ -189,25 +201,26 @@ static struct login *waiting_take(void)
     return login;
 }
 
-static void logins_start(void);
-
-static void login_checked(uv_work_t *work, int status)
+static void user_find(struct login *login)
 {
-    struct login *login = work->data;
+    const struct user *user = users_find(login->name, &login->identity.slot);
+    login->user = user ? *user : (struct user){.record.iterations = USER_ITERATIONS};
+    login->is_anonymous = !gateway_needs_login() && !login->is_scram;
+    login->identity.is_user = !login->is_anonymous;
+    login->identity.version = login->user.version;
+    login->identity.uid = login->user.record.uid;
+}
+
+static void login_end(struct login *login, bool is_accepted)
+{
     struct gateway_connection *connection = login->connection;
-    struct user *user = users_at(login->identity.slot);
-    bool is_accepted = status == 0 && login->is_accepted && user->version == login->user.version;
-    if (is_accepted && !login->is_scram) {
-        user->has_digest = true;
-        memcpy(user->digest, login->user.digest, sizeof(user->digest));
-    }
     is_accepted |= login->is_anonymous && !gateway_needs_login();
     gateway_counters.failed_logins += !is_accepted;
     if (!is_accepted)
         *login->peer = (struct peer){peer_refusals(login->peer) + 1, uv_now(gateway_loop())};
-    if (connection && login->identified) {
-        connection->login = NULL;
-        login->identified(connection->session, is_accepted ? &login->identity : NULL);
+    if (connection && login->check) {
+        gateway_identify_cancel(login->check);
+        login->check->done(login->check, is_accepted ? &login->identity : NULL, login->is_by_token);
     } else if (connection) {
         if (is_accepted)
             connection->identity = login->identity;
@@ -219,6 +232,22 @@ static void login_checked(uv_work_t *work, int status)
             gateway_close(connection);
     }
     login_free(login);
+}
+
+static void logins_start(void);
+
+static void login_checked(uv_work_t *work, int status)
+{
+    struct login *login = work->data;
+    struct user *user = users_at(login->identity.slot);
+    bool is_accepted = status == 0 && login->is_accepted && user->version == login->user.version;
+    if (is_accepted && !login->is_scram) {
+        user->has_digest = true;
+        memcpy(user->digest, login->user.digest, sizeof(user->digest));
+    }
+    if (user->version == login->doubted_version)
+        user->is_doubted = false;
+    login_end(login, is_accepted);
     hashing--;
     logins_start();
 }
@@ -227,74 +256,168 @@ static void logins_start(void)
 {
     while (waiting && hashing < HASHING_MAX) {
         struct login *login = waiting_take();
-        if (!login->connection) {
+        if (!login->connection && (login->doubted_version == 0 || gateway_ending.wants_stop)) {
             login_free(login);
             continue;
         }
-        const struct user *user = users_find(login->name, &login->identity.slot);
-        login->user = user ? *user : (struct user){.record.iterations = USER_ITERATIONS};
-        login->is_anonymous = !gateway_needs_login() && !login->is_scram;
-        login->identity.is_user = !login->is_anonymous;
-        login->identity.version = login->user.version;
-        login->identity.uid = login->user.record.uid;
+        user_find(login);
         login->work.data = login;
         hashing++;
         (void)uv_queue_work(gateway_loop(), &login->work, login_check, login_checked);
     }
 }
 
+/* ---- logins that need no slow hash ---- */
+
+/* 0 if OpenSSL fails, and for one secret in 2^63. */
+static uint64_t token_id(const struct user *user, const struct gateway_token *token)
+{
+    static const char label[] = "Session Token";
+    uint8_t text[sizeof(label) + sizeof(token->secret)], digest[USER_HASH_BYTES];
+    uint64_t id = 0;
+    memcpy(text, label, sizeof(label));
+    memcpy(text + sizeof(label), token->secret, sizeof(token->secret));
+    if (!HMAC(EVP_sha256(), user->record.hash, USER_HASH_BYTES, text, sizeof(text), digest, NULL))
+        return 0;
+    for (size_t i = 0; i < sizeof(id); i++)
+        id = id << 8 | digest[i];
+    return id & INT64_MAX;
+}
+
+bool gateway_token_draw(const struct gateway_identity *identity, struct gateway_token *ret_token)
+{
+    if (RAND_bytes(ret_token->secret, sizeof(ret_token->secret)) != 1)
+        return false;
+    ret_token->id = token_id(users_at(identity->slot), ret_token);
+    return ret_token->id != 0;
+}
+
+/* A guesser can tell a miss by the absence of a quick answer. So after a miss, the user's digest is
+ * not consulted here until that guess has had its slow hash, even if its sender has left. */
+static bool digest_matches(struct login *login)
+{
+    struct user *user = users_at(login->identity.slot);
+    uint8_t digest[USER_HASH_BYTES];
+    if (!login->user.has_digest || user->is_doubted || !digest_compute(login, digest))
+        return false;
+    user->is_doubted = CRYPTO_memcmp(digest, user->digest, sizeof(digest)) != 0;
+    login->doubted_version = user->is_doubted ? user->version : 0;
+    return !user->is_doubted;
+}
+
+/* On a thread of the pool. */
+static void lookup_run(uv_work_t *work)
+{
+    for (struct login *login = work->data; login; login = login->next) {
+        if (login->is_accepted)
+            groups_find(&login->identity);
+    }
+}
+
+static void lookup_start(void);
+
+static void lookup_end(uv_work_t *work, int status)
+{
+    for (struct login *login = work->data, *next; login; login = next) {
+        next = login->next;
+        login_end(login, status == 0 && gateway_identity_is_valid(&login->identity));
+    }
+    work->data = NULL;
+    lookup_start();
+}
+
+static void lookup_start(void)
+{
+    if (lookup.data || !proven)
+        return;
+    lookup.data = proven;
+    proven = NULL;
+    proven_end = &proven;
+    (void)uv_queue_work(gateway_loop(), &lookup, lookup_run, lookup_end);
+}
+
+/* ---- the beginning of a login ---- */
+
 /* If the barrier failed, the local table decides. The connection's requests will fail too. */
 static void login_enqueue(void *user, int error)
 {
     struct login *login = user;
     (void)error;
-    *waiting_end = login;
-    waiting_end = &login->next;
+    if (!login->connection) {
+        login_free(login);
+        return;
+    }
+    user_find(login);
+    login->is_by_token = login->token.id != 0 &&
+                         token_id(&login->user, &login->token) == login->token.id &&
+                         login->user.version != 0;
+    login->is_accepted = login->is_by_token || (!login->is_scram && digest_matches(login));
+    struct login ***end = login->is_accepted || login->is_anonymous ? &proven_end : &waiting_end;
+    **end = login;
+    *end = &login->next;
+    lookup_start();
     logins_start();
 }
 
-/* `given` has the callback, and the password or the proof. */
-static void login_begin(struct gateway_connection *connection, const char *name,
-                        const struct login *given)
+/* `given` has the callback, and the password or the proof. False: out of memory. */
+static bool login_add(struct gateway_connection *connection, const char *name,
+                      const struct login *given)
 {
-    struct login *login = connection->login ? NULL : malloc(sizeof(*login));
-    if (!login) {
-        gateway_close(connection);
-        return;
-    }
+    struct login *login = malloc(sizeof(*login));
+    if (!login)
+        return false;
     *login = *given;
     login->connection = connection;
     login->peer = peer_of(connection->peer);
     /* Otherwise the name stays empty, which no user has. */
     if (strlen(name) < sizeof(login->name) && (connection->tls || !gateway_requires_tls()))
         memcpy(login->name, name, strlen(name) + 1);
-    connection->login = login;
+    if (login->check) {
+        login->check->pending = login;
+        connection->checks++;
+    } else {
+        connection->login = login;
+    }
     if (gateway_users_read(login_enqueue, login) != LEAT_OK)
         login_enqueue(login, LEAT_OK);
+    return true;
 }
 
-static void password_check(struct gateway_connection *connection, const char *name,
+static bool password_check(struct gateway_connection *connection, const char *name,
                            const void *password, size_t password_bytes, struct login login)
 {
     if (password_bytes > 0 && password_bytes <= sizeof(login.password)) {
         memcpy(login.password, password, password_bytes);
         login.password_bytes = password_bytes;
     }
-    login_begin(connection, login.password_bytes > 0 ? name : "", &login);
+    bool has_proof = login.password_bytes > 0 || login.token.id != 0;
+    bool is_added = login_add(connection, has_proof ? name : "", &login);
     explicit_bzero(&login, sizeof(login));
+    return is_added;
 }
 
 void gateway_login(struct gateway_connection *connection, const char *name, const void *password,
                    size_t password_bytes, void (*done)(void *session, bool accepted))
 {
-    password_check(connection, name, password, password_bytes, (struct login){.done = done});
+    if (connection->login ||
+        !password_check(connection, name, password, password_bytes, (struct login){.done = done}))
+        gateway_close(connection);
 }
 
-void gateway_identify(struct gateway_connection *connection, const char *name, const void *password,
-                      size_t password_bytes,
-                      void (*done)(void *session, const struct gateway_identity *identity))
+bool gateway_identify(struct gateway_connection *connection, const char *name, const void *password,
+                      size_t password_bytes, const struct gateway_token *token,
+                      struct gateway_check *check)
 {
-    password_check(connection, name, password, password_bytes, (struct login){.identified = done});
+    return password_check(connection, name, password, password_bytes,
+                          (struct login){.check = check, .token = *token});
+}
+
+void gateway_identify_cancel(struct gateway_check *check)
+{
+    struct login *login = check->pending;
+    login->connection->checks--;
+    login->connection = NULL;
+    check->pending = NULL;
 }
 
 /* ---- SCRAM: a user's stored hash is its SaltedPassword ---- */
@@ -334,8 +457,8 @@ void gateway_scram_login(struct gateway_connection *connection, const char *name
     for (size_t i = 0; is_right && i < sizeof(expected); i++)
         expected[i] ^= client_key[i];
     is_right = is_right && CRYPTO_memcmp(expected, proof, sizeof(expected)) == 0;
-    login_begin(connection, name,
-                &(struct login){.done = done,
-                                .is_scram = true,
-                                .proven_version = is_right ? user->version : 0});
+    const struct login given = {
+        .done = done, .is_scram = true, .proven_version = is_right ? user->version : 0};
+    if (connection->login || !login_add(connection, name, &given))
+        gateway_close(connection);
 }

@@ -74,6 +74,7 @@ static int catalogue_read(struct catalogue *catalogue)
 
 int logs_load(void)
 {
+    gateway_counters.rights_changes++;
     return catalogue_read(&current);
 }
 
@@ -99,6 +100,8 @@ static void refresh_end(uv_work_t *request, int status)
     (void)request, (void)status;
     if (refresh_error == LEAT_OK) {
         struct catalogue former = current;
+        gateway_counters.rights_changes += fresh.version == 0 || fresh.version != former.version ||
+                                           fresh.node_uid != former.node_uid;
         current = fresh;
         fresh = former;
     }
@@ -186,6 +189,11 @@ static bool grant_is_for(const struct leat_grant *grant, const struct gateway_id
     }
     return grant->grantee == LEAT_GRANT_EVERYONE ||
            (grant->grantee == LEAT_GRANT_USER && grant->id == identity->uid);
+}
+
+uint64_t gateway_rights_version(void)
+{
+    return gateway_counters.rights_changes;
 }
 
 bool gateway_may(const struct gateway_connection *connection, uint32_t log, enum leat_may may)

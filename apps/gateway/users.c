@@ -135,6 +135,7 @@ static int users_apply(void *context, const struct leat_command *command)
     if (!gateway_sign(&record, sizeof(record), digest))
         return LEAT_ESYSTEM;
     memcpy(secret, digest, sizeof(secret));
+    gateway_counters.rights_changes++;
     record.name[GATEWAY_NAME_BYTES - 1] = 0;
     change_end(context, command->user, change_apply(&record, command->offset + 1));
     return LEAT_OK;

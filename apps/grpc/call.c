@@ -9,7 +9,6 @@
 #include <stdlib.h>
 
 #include "grpc.h"
-#include "leat.pb-c.h"
 
 #define IDLE_MS 60000u
 
@@ -53,8 +52,11 @@ static void on_reply(void *owner, uint64_t number, uint64_t offset, int error, s
 
 static void unary_free(struct unary_session *unary, int error, const char *why)
 {
-    while (unary->awaiting_open.first)
-        stream_refuse(unary->awaiting_open.first, error, why);
+    struct stream *stream;
+    DL_FOREACH (unary->client->streams, stream) {
+        if (stream->awaited == unary && !stream->has_appended)
+            stream_refuse(stream, error, why); /* it would open one session after another */
+    }
     while (unary->appended.first)
         stream_fail(unary->appended.first, STATUS_UNAVAILABLE, error, "%s",
                     why[0] ? why : leat_error_text(error));
@@ -130,10 +132,12 @@ void call_serve(struct stream *stream)
     if (!unary)
         return;
     unary->used_ms = now_ms();
-    if (unary->session->is_open)
+    if (unary->session->is_open) {
         call_append(unary, stream, request);
-    else
+    } else {
+        stream->awaited = unary;
         stream_park(stream, &unary->awaiting_open);
+    }
 }
 
 void calls_review(struct client *client, bool closes_all)

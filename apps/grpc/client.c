@@ -18,11 +18,9 @@
 
 #define PAGE_BYTES          4096u
 #define STREAMS_MAX         256u
-#define STREAM_WINDOW       (2 << 20)
 #define CONNECTION_WINDOW   (16 << 20)
-#define INPUT_BYTES_MAX     (32u << 20) /* of all streams of a connection */
-#define CONTINUATIONS_MAX   8u          /* of one block of headers */
-#define SETTINGS_MAX        32u         /* of one frame */
+#define CONTINUATIONS_MAX   8u  /* of one block of headers */
+#define SETTINGS_MAX        32u /* of one frame */
 #define OFFENCES_MAX        1000u
 #define OFFENCES_PER_SECOND 300u
 #define LARGE_HEAD_COST     100u /* in offences */
@@ -117,9 +115,10 @@ static int on_frame(nghttp2_session *http, const nghttp2_frame *frame, void *use
     if (!stream->has_head)
         head_end(stream);
     stream->is_at_eof |= (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
+    stream->heard_ms = now_ms();
     if (stream->queue && stream->numbering.session) /* its requests wait, but the caller lives */
         session_hear(stream->numbering.session);
-    if (!stream->queue && !stream->ignores_input)
+    if ((!stream->queue || stream->shared) && !stream->ignores_input)
         stream_park(stream, &grpc.due);
     return 0;
 }
@@ -153,17 +152,12 @@ static int on_data(nghttp2_session *http, uint8_t flags, int32_t id, const uint8
         client->withheld_bytes += length;
     if (!stream || stream->ignores_input)
         return 0;
-    if (client->input_bytes + length > INPUT_BYTES_MAX) {
-        stream_refuse(stream, LEAT_EQUOTA, "the connection has 32 MiB of unfinished requests");
-        return 0;
-    }
     gateway_buffer_add(&stream->input, data, length);
     if (stream->input.has_failed) {
         stream_refuse(stream, LEAT_ENOMEM, NULL);
         return 0;
     }
     client->input_bytes += length;
-    stream->uncredited_bytes += length;
     return 0;
 }
 
@@ -247,7 +241,6 @@ void *client_open(struct gateway_connection *connection)
 {
     static const nghttp2_settings_entry settings[] = {
         {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, STREAMS_MAX},
-        {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, STREAM_WINDOW},
         {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, HEAD_BYTES},
     };
     static nghttp2_mem memory = {NULL, memory_malloc, memory_free, memory_calloc, memory_realloc};
@@ -311,7 +304,7 @@ size_t client_input(void *session, const uint8_t *data, size_t length)
         (void)nghttp2_session_terminate_session(client->http, is_flood ? NGHTTP2_ENHANCE_YOUR_CALM
                                                                        : NGHTTP2_PROTOCOL_ERROR);
     }
-    /* The queue has no DATA, and a congested connection gets no more input. So this is bounded. */
+    /* The queue has no DATA, and input stops at `spare_bytes`. So this is bounded. */
     while (nghttp2_session_get_outbound_queue_size(client->http) > 0 && frame_send(client))
         continue;
     if (rc < 0)
@@ -346,7 +339,8 @@ size_t client_held_bytes(void *session)
     const struct stream *stream;
     size_t bytes = client->input_bytes;
     DL_FOREACH (client->streams, stream)
-        bytes += sizeof(*stream) + stream->output.length + stream->numbering.backlog.length;
+        bytes += sizeof(*stream) + stream->output.length + stream->numbering.backlog.length +
+                 (stream->shared ? shared_held_bytes(stream->shared) : 0);
     return bytes;
 }
 

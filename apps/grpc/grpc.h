@@ -6,6 +6,7 @@
  *   client.c          a connection: nghttp2's callbacks, and the limits on its frames
  *   request.c         takes a stream through its login to its method, and checks its deadlines
  *   session_stream.c, call.c, query.c, health.c     the methods
+ *   shared_*.c        the method Sessions. See shared.h
  *   sessions.c        the sessions that the gateway carries, and their limits
  *   targets.c         the open services
  *   logins.c          a connection's checked credentials
@@ -22,6 +23,7 @@
 
 #include "base/assert.h"
 #include "gateway.h"
+#include "leat.pb-c.h"
 #include "leat/stream.h"
 #include "proxy/proxy.h"
 #include "wire.h"
@@ -32,6 +34,9 @@
 #define TEXT_BYTES         1024u /* of a status. Clients refuse trailers above 8 KiB */
 #define WHY_BYTES          512u
 #define UNREAD_BYTES       (1u << 20) /* of a stream's output, at which its session is paused */
+#define HELD_MS            100u       /* between two responses, while a stream's input waits */
+
+#define UNFINISHED "the request ended without a complete message"
 
 #define SHARES 2048u /* one for each login, and some that clients without one divide */
 
@@ -55,12 +60,32 @@ struct client {
     struct unary_session *unary_sessions;
     size_t input_bytes;    /* of all streams */
     size_t withheld_bytes; /* of the connection's window, until a login is checked */
+    size_t granted_bytes;  /* of all streams */
+    struct streams awaiting_window;
     unsigned offences;
     bool is_due, is_dismissed, is_wide;
 
-    struct login *logins, *checked; /* the cache, and the one that is being checked */
+    struct login *logins, *checked; /* the cache, and those that are being checked */
+    struct presence *presences;
     struct streams awaiting_login;
-    unsigned refused_logins;
+    unsigned check_count, refused_logins;
+    unsigned proven_slots; /* of the method Sessions, whose login was accepted */
+};
+
+/* The check of some credentials, and its result. */
+struct login {
+    struct gateway_check check;
+    struct login *prev, *next; /* in the cache, the most recently used is first */
+    struct client *client;
+    struct presence *presence;
+    unsigned references;
+    /* EAGAIN: it is being checked. ECLOSED: the connection had too many refusals. */
+    int error;
+    const char *why;
+    bool has_token, is_by_token;
+    uint64_t checked_ms;
+    struct gateway_identity identity;
+    struct credentials credentials;
 };
 
 /* Of the method Session. */
@@ -72,7 +97,7 @@ struct numbering {
     struct gateway_buffer backlog;
     size_t backlog_taken;
     uint64_t number, deadline_ns;
-    bool has_request, wants_close, is_resumed, is_paused;
+    bool has_request, wants_close, is_resumed, answers_early;
 };
 
 struct stream {
@@ -83,6 +108,7 @@ struct stream {
     struct stream *queue_prev, *queue_next;
 
     struct head head;
+    struct login *login;
     struct gateway_identity identity;
     bool has_head, is_admitted;
     uint64_t deadline_ms; /* from grpc-timeout */
@@ -92,13 +118,18 @@ struct stream {
     uint64_t refresh; /* of the catalogue, after which a refusal stands; 0: none was asked for */
 
     struct gateway_buffer input;
-    size_t taken_bytes, message_bytes, uncredited_bytes;
+    size_t taken_bytes, message_bytes;
+    size_t granted_bytes; /* by which its input and its window may exceed the first window */
+    uint64_t heard_ms;    /* of its last frame */
+    uint64_t silence_ms;  /* that the client of its sessions may keep */
     bool is_at_eof, ignores_input;
 
     struct gateway_buffer output;
     size_t sent_bytes;
+    size_t open_bytes; /* of the output's last message, while that can grow; else 0 */
     uint64_t moved_ms; /* when the output was last empty, or some was sent */
     bool has_responded, is_deferred;
+    bool is_paused; /* its sessions are, because of UNREAD_BYTES */
 
     bool has_appended; /* so it cannot end with UNAVAILABLE (SN4) */
     bool has_ended;
@@ -109,9 +140,11 @@ struct stream {
     /* Set by the method, and optional. `release` runs once, when the stream ends or is reset. */
     void (*release)(struct stream *stream);
     void (*drained)(struct stream *stream);
-    uint64_t number; /* of a unary call whose outcome is not known yet */
+    uint64_t number;                     /* of a unary call whose outcome is not known yet */
+    const struct unary_session *awaited; /* whose open it has waited for */
     uint64_t query_id;
     struct numbering numbering;
+    struct shared *shared; /* of the method Sessions */
 };
 
 /* How the gateway reaches a service: with a proxy for sessions, or to ask queries. */
@@ -149,7 +182,6 @@ struct session {
     struct session *prev, *next;
     const struct proxy_handlers *handlers; /* NULL: it has no owner, and only waits for its end */
     void *owner;
-    struct gateway_identity identity;
     uint64_t id; /* 0 until it is open */
     struct share *share;
     uint64_t sent, answered;   /* the highest numbers */
@@ -157,10 +189,13 @@ struct session {
     uint32_t drop_count;
     bool is_open, is_closing;
     uint64_t abandoned_ms;
+    struct gateway_token token; /* of a new session with a login */
+    struct gateway_identity identity;
 };
 
 struct grpc_options {
     uint64_t client_bytes, sessions_max, user_sessions_max, user_calls_max, services_max;
+    uint64_t user_connections_max;
 };
 
 struct grpc_counters {
@@ -184,6 +219,16 @@ static inline uint64_t now_ms(void)
     return uv_now(gateway_loop());
 }
 
+static inline size_t stream_unsent_bytes(const struct stream *stream)
+{
+    return stream->output.length - stream->sent_bytes;
+}
+
+static inline bool stream_has_sessions(const struct stream *stream)
+{
+    return stream->head.method == METHOD_SESSION || stream->head.method == METHOD_SESSIONS;
+}
+
 /* ---- stream.c ---- */
 
 void client_touch(struct client *client);
@@ -196,11 +241,16 @@ void streams_wake(struct streams *queue);
  * ended. */
 void *stream_peek(struct stream *stream, const ProtobufCMessageDescriptor *type);
 void stream_take(struct stream *stream);
+void stream_reject(struct stream *stream, struct problem problem);
+/* Drops the input that was taken, and gives the client a window until the stream has `needed_bytes`
+ * of input. False: the stream waits for that window. */
+bool stream_invite(struct stream *stream, size_t needed_bytes);
 void stream_ignore_input(struct stream *stream);
 /* Sends the response's headers, unless they are sent. */
 void stream_respond(struct stream *stream);
 void stream_send(struct stream *stream, const ProtobufCMessage *message);
-size_t stream_unsent_bytes(const struct stream *stream);
+/* True if the client has given no window for a tick or longer. */
+bool stream_is_stuck(const struct stream *stream);
 /* The status follows the stream's output. `error` is a code of leat/error.h, or 0. */
 __attribute__((format(printf, 4, 5))) void stream_fail(struct stream *stream, enum status status,
                                                        int error, const char *format, ...);
@@ -212,10 +262,19 @@ void stream_release(struct stream *stream);
 
 /* ---- logins.c ---- */
 
+/* True while the connection must begin no further check. */
+bool logins_are_busy(const struct client *client);
+/* Gives a reference, or NULL without memory. The end of a check wakes the connection's streams of
+ * the method Sessions, and those in `awaiting_login`. */
+struct login *login_take(struct client *client, const struct credentials *given,
+                         const struct gateway_token *token);
+void login_drop(struct login *login);
 /* Sets stream->identity. False: the stream waits, or has ended. */
 bool login_find(struct stream *stream);
 /* Its place among a target's shares. */
-uint32_t login_share(const struct stream *stream);
+uint32_t login_share(const struct client *client, const struct gateway_identity *identity);
+/* 0, or the error after a revocation, for which it writes WHY_BYTES. The target may be NULL. */
+int login_review(const struct gateway_identity *identity, const struct target *target, char *why);
 bool logins_are_valid(const struct client *client);
 void logins_free(struct client *client);
 /* False if the stream has lost its login or its right. It has then ended, and so has its session.
@@ -224,6 +283,12 @@ bool login_holds(struct stream *stream);
 
 /* ---- targets.c ---- */
 
+extern struct streams awaiting_catalogue;
+
+/* Sets stream->target, if the identity may invoke the service. `refresh` is 0 at first. Returns 0,
+ * EAGAIN (repeat it after `awaiting_catalogue`), or a refusal, for which it writes WHY_BYTES. */
+int target_admit(struct stream *stream, const struct target_kind *kind, const char *name,
+                 const struct gateway_identity *identity, uint64_t *refresh, char *why);
 /* Sets stream->target, if its login may invoke the service. False: it waits, or has ended. */
 bool target_find(struct stream *stream, const struct target_kind *kind, const char *name);
 void targets_step(void);
@@ -236,11 +301,24 @@ void targets_stop(void);
 
 extern const struct target_kind session_target;
 
+/* Why the Open is not valid, or NULL. */
+const char *open_problem(const Leat__V1__Open *open);
+/* The result points into the Open. It also sets the stream's `silence_ms`. */
+struct proxy_request open_take(struct stream *stream, const Leat__V1__Open *open);
+/* For the stream's target. Errors: as proxy_attach. A limit sets `ret_why`. */
+int session_start(const struct stream *stream, const struct gateway_identity *identity,
+                  struct proxy_request request, const struct proxy_handlers *handlers, void *owner,
+                  struct session **ret_session, const char **ret_why);
+/* In the handler `opened`. The result points to `token`. */
+Leat__V1__Opened session_opened(const struct session *session, char token[TOKEN_TEXT_BYTES]);
 /* For the stream's login and target. NULL: the stream waits, or has ended. */
 struct session *session_open(struct stream *stream, struct proxy_request request,
                              const struct proxy_handlers *handlers, void *owner);
 /* As proxy_call. EAGAIN also while the login has too many calls without a reply. */
 int session_call(struct session *session, uint64_t number, struct span data, uint64_t deadline_ns);
+/* Explains session_call's EINVAL or ETOOBIG in WHY_BYTES. */
+void session_explain(const struct session *session, int error, uint64_t number, size_t bytes,
+                     char *why);
 void session_hear(struct session *session);
 void session_close(struct session *session);
 /* Its handlers are not called again. Unless it is closing, it can be resumed. */
@@ -250,10 +328,16 @@ void sessions_tick(void);
 /* ---- the methods. Each goes on with a stream that is due. ---- */
 
 void session_stream_serve(struct stream *stream);
+void shared_serve(struct stream *stream);
 void call_serve(struct stream *stream);
 void query_serve(struct stream *stream);
 void health_serve(struct stream *stream);
 
+void session_stream_tick(struct stream *stream);
+void shared_tick(struct stream *stream);
+size_t shared_held_bytes(const struct shared *shared);
+/* The stream's target cannot be opened. False: that concerns the stream, and not its sessions. */
+bool shared_lose_target(struct stream *stream, int error, const char *why);
 /* Sends the replies that a proxy's step has gathered. */
 void replies_send(void);
 /* Closes the client's unary sessions: those that are idle or revoked, or all. */

@@ -2,6 +2,7 @@
  *
  * A request's headers, and the text of a status. See wire.h.
  */
+#include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <string.h>
@@ -33,6 +34,7 @@ static enum method method_of(struct text path)
         [METHOD_CALL] = "/leat.v1.Services/Call",
         [METHOD_QUERY] = "/leat.v1.Services/Query",
         [METHOD_SESSION] = "/leat.v1.Services/Session",
+        [METHOD_SESSIONS] = "/leat.v1.Services/Sessions",
         [METHOD_CHECK] = "/grpc.health.v1.Health/Check",
         [METHOD_WATCH] = "/grpc.health.v1.Health/Watch",
     };
@@ -97,6 +99,32 @@ static bool credentials_parse(struct text text, struct credentials *credentials)
     return true;
 }
 
+struct gateway_token token_parse(const char *text, size_t length)
+{
+    struct gateway_token token = {0};
+    if (length != TOKEN_TEXT_BYTES - 1)
+        return token;
+    for (size_t i = 0; i < length / 2; i++) {
+        int high = OPENSSL_hexchar2int((uint8_t)text[2 * i]);
+        int low = OPENSSL_hexchar2int((uint8_t)text[2 * i + 1]);
+        if (high < 0 || low < 0)
+            return (struct gateway_token){0};
+        if (i < sizeof(token.id))
+            token.id = token.id << 8 | (uint8_t)(high << 4 | low);
+        else
+            token.secret[i - sizeof(token.id)] = (uint8_t)(high << 4 | low);
+    }
+    return token;
+}
+
+void token_format(const struct gateway_token *token, char ret_text[TOKEN_TEXT_BYTES])
+{
+    (void)snprintf(ret_text, TOKEN_TEXT_BYTES, "%016llx", (unsigned long long)token->id);
+    for (size_t i = 0; i < sizeof(token->secret); i++)
+        (void)snprintf(ret_text + 2 * (sizeof(token->id) + i), sizeof("00"), "%02x",
+                       token->secret[i]);
+}
+
 static struct problem header_take(struct head *head, struct text name, struct text value)
 {
     if (head->bytes > HEAD_BYTES)
@@ -111,6 +139,8 @@ static struct problem header_take(struct head *head, struct text name, struct te
         head->has_timeout = timeout_parse(value, &head->timeout_ms);
         if (!head->has_timeout)
             return (struct problem){STATUS_INVALID_ARGUMENT, "grpc-timeout is malformed"};
+    } else if (text_is(name, "leat-token")) {
+        head->token = token_parse((const char *)value.bytes, value.length);
     } else if (text_is(name, "authorization")) {
         if (head->credentials.length > 0 || !credentials_parse(value, &head->credentials))
             return (struct problem){

@@ -9,6 +9,10 @@
 
 #define FINISH_MS 2000u /* for unary requests at a shutdown */
 
+/* Without --user-sessions. With it, a login may have twice as many connections as sessions. */
+#define USER_SESSIONS    1024u
+#define USER_CONNECTIONS 512u
+
 static uv_timer_t step_timer, tick_timer;
 static uint64_t stopped_ms;
 
@@ -60,6 +64,9 @@ static int grpc_start(void)
         gateway_say("out of memory");
         return LEAT_ENOMEM;
     }
+    uint64_t given = grpc.options.user_sessions_max;
+    grpc.options.user_sessions_max = given != 0 ? given : USER_SESSIONS;
+    grpc.options.user_connections_max = given != 0 ? 2 * given : USER_CONNECTIONS;
     grpc.timeout_ms = gateway_service_options(0).timeout_ns / MILLISECOND;
     (void)uv_timer_init(gateway_loop(), &step_timer);
     (void)uv_timer_init(gateway_loop(), &tick_timer);
@@ -131,7 +138,7 @@ int main(int argc, char **argv)
     static const struct gateway_option options[] = {
         {"max-sessions", "COUNT  the most sessions at a time (4096)", NULL,
          &grpc.options.sessions_max, 1, 65536},
-        {"user-sessions", "COUNT  the most sessions of one login (256)", NULL,
+        {"user-sessions", "COUNT  the most sessions of one login (1024)", NULL,
          &grpc.options.user_sessions_max, 1, 65536},
         {"user-calls", "COUNT  the most calls of one login without a reply (8192)", NULL,
          &grpc.options.user_calls_max, 1, 1u << 24},
@@ -148,6 +155,7 @@ int main(int argc, char **argv)
         .alpn = "h2",
         .options = options,
         .input_bytes = &input_bytes,
+        .spare_bytes = GATEWAY_OUTPUT_BYTES, /* so that signs of life arrive */
         .memory_bytes = &grpc.options.client_bytes,
         .start = grpc_start,
         .finish = grpc_finish,
@@ -162,11 +170,8 @@ int main(int argc, char **argv)
         .has_login = client_has_login,
         .closed = client_closed,
     };
-    grpc.options = (struct grpc_options){.client_bytes = 1u << 30,
-                                         .sessions_max = 4096,
-                                         .user_sessions_max = 256,
-                                         .user_calls_max = 8192,
-                                         .services_max = 16};
+    grpc.options = (struct grpc_options){
+        .client_bytes = 1u << 30, .sessions_max = 4096, .user_calls_max = 8192, .services_max = 16};
     heap_configure();
     return gateway_main(&program, argc, argv);
 }

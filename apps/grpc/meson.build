@@ -9,5 +9,5 @@ grpc_core_dep = declare_dependency(include_directories: include_directories('.')
   link_with: static_library('grpc_core', 'head.c', 'message.c', grpc_messages, grpc_health_messages,
     dependencies: grpc_core_deps))
 leat_grpc = executable('leat-grpc', 'main.c', 'call.c', 'client.c', 'health.c', 'logins.c', 'query.c', 'request.c',
-  'session_stream.c', 'sessions.c', 'stream.c', 'targets.c',
+  'session_stream.c', 'sessions.c', 'shared_output.c', 'shared_slots.c', 'shared_stream.c', 'stream.c', 'targets.c',
   include_directories: inc_service_private, dependencies: [grpc_core_dep, gateway_dep, grpc_libraries], install: true)

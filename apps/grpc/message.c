@@ -36,15 +36,27 @@ static void arena_give(void *context, void *room)
     (void)context, (void)room;
 }
 
+size_t message_length(const uint8_t *input)
+{
+    uint32_t length;
+    memcpy(&length, input + 1, sizeof(length));
+    return ntohl(length);
+}
+
+void message_put_prefix(uint8_t *to, size_t length)
+{
+    const uint32_t coded = htonl((uint32_t)length);
+    to[0] = 0;
+    memcpy(to + 1, &coded, sizeof(coded));
+}
+
 struct problem message_measure(const uint8_t *input, size_t input_bytes, size_t bytes_max,
                                size_t *ret_bytes)
 {
-    uint32_t length;
     *ret_bytes = 0;
     if (input_bytes < PREFIX_BYTES)
         return (struct problem){0};
-    memcpy(&length, input + 1, sizeof(length));
-    length = ntohl(length);
+    size_t length = message_length(input);
     if (input[0] == 1)
         return (struct problem){STATUS_UNIMPLEMENTED, "compressed messages are not supported"};
     if (input[0] != 0)
@@ -62,8 +74,7 @@ struct problem message_unpack(const ProtobufCMessageDescriptor *type, const uint
     static ProtobufCAllocator allocator = {.alloc = arena_take, .free = arena_give};
     arena.used = 0;
     arena.is_full = false;
-    *ret_message =
-        protobuf_c_message_unpack(type, &allocator, bytes - PREFIX_BYTES, input + PREFIX_BYTES);
+    *ret_message = protobuf_c_message_unpack(type, &allocator, bytes, input);
     if (*ret_message)
         return (struct problem){0};
     if (arena.is_full)
@@ -79,8 +90,6 @@ void message_pack(struct gateway_buffer *output, const ProtobufCMessage *message
     uint8_t *room = gateway_buffer_reserve(output, PREFIX_BYTES + bytes);
     if (!room)
         return;
-    const uint32_t length = htonl((uint32_t)bytes);
-    room[0] = 0;
-    memcpy(room + 1, &length, sizeof(length));
+    message_put_prefix(room, bytes);
     output->length += PREFIX_BYTES + protobuf_c_message_pack(message, room + PREFIX_BYTES);
 }

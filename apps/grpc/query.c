@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "grpc.h"
-#include "leat.pb-c.h"
 #include "query/asker.h"
 
 #define OPEN_NS      (2 * SECOND)
@@ -31,6 +30,8 @@ static void answer_send(struct stream *stream, const struct asker_answer *answer
                    (struct span){answer->data.data, lesser(answer->data.length, sizeof(why) - 1)});
     if (answer->is_suspect) /* SQ4: clients and proxies send on what ends with UNAVAILABLE */
         stream_fail(stream, STATUS_FAILED_PRECONDITION, answer->error, "%s", why);
+    else if (answer->error == LEAT_ETOOBIG)
+        stream_refuse(stream, answer->error, "the answer is larger than a service may give");
     else
         stream_refuse(stream, answer->error, why);
 }
@@ -85,8 +86,9 @@ void query_serve(struct stream *stream)
     if (!request || !target_find(stream, &kind, request->service))
         return;
     struct queries *queries = stream->target->handle;
-    struct share *share = &stream->target->shares[login_share(stream)];
-    uint64_t id = (queries->count + 1) * SHARES + login_share(stream);
+    uint32_t place = login_share(stream->client, &stream->identity);
+    struct share *share = &stream->target->shares[place];
+    uint64_t id = (queries->count + 1) * SHARES + place;
     int rc = share->waiting == USER_QUERIES
                  ? LEAT_EAGAIN
                  : asker_send(queries->asker, id, gateway_identity_uid(&stream->identity),

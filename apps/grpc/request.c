@@ -10,11 +10,17 @@ static bool needs_cluster(const struct stream *stream)
     return stream->head.method < METHOD_CHECK;
 }
 
+/* The method Sessions has a login for each session instead. */
+static bool needs_login(const struct stream *stream)
+{
+    return needs_cluster(stream) && stream->head.method != METHOD_SESSIONS;
+}
+
 static bool deadline_holds(struct stream *stream)
 {
     if (now_ms() >= stream->deadline_ms)
         stream_fail(stream, STATUS_DEADLINE_EXCEEDED, LEAT_EDEADLINE, "grpc-timeout has passed");
-    else if (now_ms() >= stream->patience_ms && !stream->queue)
+    else if (now_ms() >= stream->patience_ms && !stream->queue && !stream->has_appended)
         stream_fail(stream, STATUS_DEADLINE_EXCEEDED, LEAT_EDEADLINE,
                     "the request was not complete within the gateway's --timeout-ms");
     else if (now_ms() >= stream->patience_ms)
@@ -31,7 +37,7 @@ static bool request_admit(struct stream *stream)
     else if (needs_cluster(stream) && !gateway_is_healthy())
         stream_refuse(stream, LEAT_ENOLEADER, GATEWAY_UNHEALTHY);
     else
-        stream->is_admitted = !needs_cluster(stream) || login_find(stream);
+        stream->is_admitted = !needs_login(stream) || login_find(stream);
     return stream->is_admitted;
 }
 
@@ -41,6 +47,7 @@ void requests_serve(void)
         [METHOD_CALL] = call_serve,
         [METHOD_QUERY] = query_serve,
         [METHOD_SESSION] = session_stream_serve,
+        [METHOD_SESSIONS] = shared_serve,
         [METHOD_CHECK] = health_serve,
         [METHOD_WATCH] = health_serve,
     };
@@ -50,24 +57,36 @@ void requests_serve(void)
             continue;
         stream_park(stream, NULL);
         if ((stream->is_admitted || request_admit(stream)) &&
-            (!needs_cluster(stream) || login_holds(stream)))
+            (!needs_login(stream) || login_holds(stream)))
             methods[stream->head.method](stream);
     }
 }
 
+/* A client whose input is held back cannot give signs of life. */
+static bool is_silent(const struct stream *stream)
+{
+    return !stream->queue && now_ms() - stream->heard_ms >= stream->silence_ms;
+}
+
 /* Resets an ended stream that its client keeps open. Some clients drop their unread responses at a
- * reset, so it comes only after the timeout, or when the client waits for a window to send more. */
+ * reset, so it comes only after the timeout, or when the client waits for a window to send more.
+ * A client that must resume elsewhere cannot wait until it has read its output. */
 static void ended_stream_tick(struct stream *stream, bool is_stalled)
 {
     nghttp2_session *http = stream->client->http;
     bool has_status = nghttp2_session_get_stream_local_close(http, stream->id) == 1;
     bool is_blocked = nghttp2_session_get_stream_local_window_size(http, stream->id) == 0;
-    if (!is_stalled && !(has_status && is_blocked))
+    bool must_resume = stream->status == STATUS_ABORTED && !has_status && stream_is_stuck(stream);
+    is_stalled &= has_status || is_silent(stream);
+    if (!is_stalled && !must_resume && !(has_status && is_blocked))
         return;
     stream->moved_ms = now_ms();
-    /* If the status waits behind unread output, the reset reads as RESOURCE_EXHAUSTED. */
+    /* If the status waits behind unread output, the reset reads as CANCELLED, or else as
+     * RESOURCE_EXHAUSTED. */
     (void)nghttp2_submit_rst_stream(http, NGHTTP2_FLAG_NONE, stream->id,
-                                    has_status ? NGHTTP2_NO_ERROR : NGHTTP2_ENHANCE_YOUR_CALM);
+                                    has_status    ? NGHTTP2_NO_ERROR
+                                    : must_resume ? NGHTTP2_CANCEL
+                                                  : NGHTTP2_ENHANCE_YOUR_CALM);
     client_touch(stream->client);
 }
 
@@ -79,15 +98,17 @@ void requests_tick(struct client *client)
         if (stream->has_ended)
             ended_stream_tick(stream, is_stalled);
         else if (!deadline_holds(stream) ||
-                 (stream->is_admitted && needs_cluster(stream) && !login_holds(stream)))
+                 (stream->is_admitted && needs_login(stream) && !login_holds(stream)))
             continue;
-        else if (is_stalled && stream->numbering.is_paused) {
+        else if (is_stalled && stream->is_paused && is_silent(stream)) {
             stream_refuse(stream, LEAT_EQUOTA,
                           "the client has read none of 1 MiB of replies within the gateway's "
-                          "--timeout-ms: resume the session");
+                          "--timeout-ms, and gives no sign of life: resume the session");
             stream->moved_ms = now_ms();
-        } else if (stream->numbering.session && stream->is_at_eof && !stream->queue) {
-            stream_park(stream, &grpc.due); /* it may have caught up */
+        } else if (stream->numbering.session) {
+            session_stream_tick(stream);
+        } else if (stream->shared) {
+            shared_tick(stream);
         }
     }
 }
@@ -99,7 +120,7 @@ void requests_end(const char *why, bool spares_unary)
     DL_FOREACH (grpc.clients, client) {
         DL_FOREACH (client->streams, stream) {
             if (stream->has_head && needs_cluster(stream) &&
-                (!spares_unary || stream->head.method == METHOD_SESSION))
+                (!spares_unary || stream_has_sessions(stream)))
                 stream_refuse(stream, grpc.is_stopping ? LEAT_ECLOSED : LEAT_ENOLEADER, why);
         }
     }

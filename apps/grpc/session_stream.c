@@ -5,13 +5,9 @@
  * message. While a stream has UNREAD_BYTES of output, the rest waits in the log.
  */
 #include "grpc.h"
-#include "leat.pb-c.h"
 
-#define LABEL_BYTES_MAX 255u
-#define TIMEOUT_MAX_NS  (3600 * SECOND)
-#define HELD_MS         100u /* between two positions, while a stream's calls wait */
-#define BATCH_REPLIES   4096u
-#define BATCH_BYTES     (256u << 10)
+#define BATCH_REPLIES 4096u
+#define BATCH_BYTES   (256u << 10)
 
 static struct streams awaiting_open;
 
@@ -33,9 +29,8 @@ static void response_send(struct stream *stream, Leat__V1__SessionResponse *resp
     response->position = numbering->position = position;
     numbering->responded_ms = now_ms();
     stream_send(stream, &response->base);
-    if (numbering->session && !numbering->is_paused &&
-        stream_unsent_bytes(stream) >= UNREAD_BYTES) {
-        numbering->is_paused = true;
+    if (numbering->session && !stream->is_paused && stream_unsent_bytes(stream) >= UNREAD_BYTES) {
+        stream->is_paused = true;
         proxy_pause(numbering->session->carried, true);
     }
 }
@@ -43,9 +38,9 @@ static void response_send(struct stream *stream, Leat__V1__SessionResponse *resp
 static void on_drained(struct stream *stream)
 {
     struct numbering *numbering = &stream->numbering;
-    if (!numbering->is_paused)
+    if (!stream->is_paused)
         return;
-    numbering->is_paused = false;
+    stream->is_paused = false;
     proxy_pause(numbering->session->carried, false);
     stream->target->is_due = true;
     gateway_wake();
@@ -113,11 +108,12 @@ static void on_event(void *owner, uint64_t offset, struct span key, struct span 
 static void on_opened(void *owner, uint64_t id, uint64_t last_number)
 {
     Leat__V1__SessionResponse response = LEAT__V1__SESSION_RESPONSE__INIT;
-    Leat__V1__Opened opened = LEAT__V1__OPENED__INIT;
     struct stream *stream = owner;
     struct numbering *numbering = &stream->numbering;
-    opened.session = id;
-    opened.last_number = numbering->sent = numbering->answered = last_number;
+    char token[TOKEN_TEXT_BYTES];
+    Leat__V1__Opened opened = session_opened(numbering->session, token);
+    (void)id;
+    numbering->sent = numbering->answered = last_number;
     response.kind_case = LEAT__V1__SESSION_RESPONSE__KIND_OPENED;
     response.opened = &opened;
     response_send(stream, &response, proxy_position(numbering->session->carried));
@@ -164,8 +160,11 @@ static void on_release(struct stream *stream)
 static void position_send(struct stream *stream)
 {
     Leat__V1__SessionResponse response = LEAT__V1__SESSION_RESPONSE__INIT;
-    if (!stream->numbering.is_paused)
-        response_send(stream, &response, proxy_position(stream->numbering.session->carried));
+    const struct session *session = stream->numbering.session;
+    if (!stream->is_paused)
+        response_send(stream, &response,
+                      session->is_open ? proxy_position(session->carried)
+                                       : stream->numbering.position);
 }
 
 /* False: the call must wait, or the stream has ended. */
@@ -181,15 +180,10 @@ static bool call_send(struct stream *stream, struct span data, bool has_progress
         if (now_ms() - numbering->responded_ms >= HELD_MS) /* its empty requests wait too */
             position_send(stream);
         stream_park(stream, has_progressed ? &stream->target->blocked : &stream->target->starved);
-    } else if (rc == LEAT_EINVAL) {
-        stream_fail(stream, STATUS_INVALID_ARGUMENT, rc, "call %llu leaves a gap after call %llu",
-                    (unsigned long long)numbering->number, (unsigned long long)numbering->sent);
-    } else if (rc == LEAT_ETOOBIG) {
-        stream_fail(stream, STATUS_RESOURCE_EXHAUSTED, rc,
-                    "call %llu has %zu bytes, which is more than the service takes",
-                    (unsigned long long)numbering->number, data.length);
     } else {
-        stream_refuse(stream, rc, NULL);
+        char why[WHY_BYTES];
+        session_explain(numbering->session, rc, numbering->number, data.length, why);
+        stream_refuse(stream, rc, why);
     }
     return rc == LEAT_OK;
 }
@@ -266,15 +260,17 @@ static bool request_serve(struct stream *stream, const Leat__V1__SessionRequest 
     return request_finish(stream);
 }
 
-static const char *open_problem(const Leat__V1__Open *open)
+/* A token proves nothing for another session, so the password must then be checked. */
+static bool token_fits(struct stream *stream, const Leat__V1__Open *open)
 {
-    if (!open)
-        return "the first request of a stream must have an open";
-    if (strlen(open->label) > LABEL_BYTES_MAX)
-        return "the label has more than 255 bytes";
-    if (open->timeout_ns != 0 && (open->timeout_ns < SECOND || open->timeout_ns > TIMEOUT_MAX_NS))
-        return "timeout_ns must be 0, or from 1 s to 1 h";
-    return NULL;
+    if (!stream->login || !stream->login->is_by_token || stream->head.token.id == open->session)
+        return true;
+    login_drop(stream->login);
+    stream->login = NULL;
+    stream->head.token.id = 0;
+    stream->is_admitted = false;
+    stream_park(stream, &grpc.due);
+    return false;
 }
 
 static void open_serve(struct stream *stream)
@@ -286,19 +282,17 @@ static void open_serve(struct stream *stream)
     if (!request)
         return;
     const Leat__V1__Open *open = request->open;
-    if (open_problem(open)) {
-        stream_refuse(stream, LEAT_EINVAL, open_problem(open));
+    const char *problem =
+        open ? open_problem(open) : "the first request of a stream must have an open";
+    if (problem) {
+        stream_refuse(stream, LEAT_EINVAL, problem);
         return;
     }
-    if (!target_find(stream, &session_target, open->service))
+    if (open->session != 0) /* another attempt would only wait longer behind the same calls */
+        stream->patience_ms = NEVER;
+    if (!token_fits(stream, open) || !target_find(stream, &session_target, open->service))
         return;
-    const struct proxy_request wish = {.wants_events = open->events,
-                                       .label = {open->label, strlen(open->label)},
-                                       .timeout_ns =
-                                           open->timeout_ns ? open->timeout_ns : SESSION_TIMEOUT_NS,
-                                       .session = open->session,
-                                       .position = open->position};
-    numbering->session = session_open(stream, wish, &handlers, stream);
+    numbering->session = session_open(stream, open_take(stream, open), &handlers, stream);
     if (!numbering->session)
         return;
     stream->has_appended = true;
@@ -306,9 +300,37 @@ static void open_serve(struct stream *stream)
     stream->drained = on_drained;
     numbering->is_resumed = open->session != 0;
     numbering->position = open->position;
+    numbering->answers_early = open->answers_early;
     request_begin(stream, request);
-    stream_park(stream, &awaiting_open);
+    stream_park(stream, open->answers_early ? &grpc.due : &awaiting_open);
     backlog_fill(stream, request, 0);
+}
+
+/* Before `opened`. Any request but an empty one holds the stream back. */
+static void early_serve(struct stream *stream)
+{
+    const Leat__V1__SessionRequest *request;
+    while ((request = stream_peek(stream, &leat__v1__session_request__descriptor))) {
+        if (request->open || request->n_calls > 0 || request->close) {
+            stream_park(stream, &awaiting_open);
+            return;
+        }
+        stream_take(stream);
+        session_hear(stream->numbering.session);
+        position_send(stream);
+    }
+}
+
+void session_stream_tick(struct stream *stream)
+{
+    struct numbering *numbering = &stream->numbering;
+    if (stream->queue == &stream->client->awaiting_window)
+        session_hear(numbering->session); /* its client cannot send */
+    if (stream->queue && (numbering->session->is_open || numbering->answers_early) &&
+        now_ms() - numbering->responded_ms >= HELD_MS && stream->queue != &grpc.due)
+        position_send(stream);
+    if (stream->is_at_eof && !stream->queue)
+        stream_park(stream, &grpc.due); /* it may have caught up */
 }
 
 void session_stream_serve(struct stream *stream)
@@ -317,6 +339,10 @@ void session_stream_serve(struct stream *stream)
     const Leat__V1__SessionRequest *request;
     if (!numbering->session) {
         open_serve(stream);
+        return;
+    }
+    if (!numbering->session->is_open) {
+        early_serve(stream);
         return;
     }
     if (numbering->session->is_closing || (numbering->has_request && !request_finish(stream)))

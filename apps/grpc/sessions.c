@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The sessions that the gateway carries: one for each stream of the method Session, and those of
+ * The sessions that the gateway carries: those of the methods Session and Sessions, and those of
  * unary calls. A session that is closing outlives its owner, so that its CLOSE reaches the log.
  */
 #include <stdlib.h>
@@ -10,6 +10,9 @@
 #define ATTACH_MS 500u /* of waiting for room, after which another gateway is a better choice */
 
 #define OWN_CALLS 16u /* that a session may have without a reply, whatever its login has */
+
+#define LABEL_BYTES_MAX 255u
+#define TIMEOUT_MAX_NS  (3600 * SECOND)
 
 static struct session *sessions;
 
@@ -24,6 +27,7 @@ static void session_free(struct session *session)
     DL_DELETE(sessions, session);
     grpc.counters.sessions--;
     session->target->users--;
+    explicit_bzero(&session->token, sizeof(session->token));
     free(session);
 }
 
@@ -37,15 +41,24 @@ static void on_opened(void *owner, uint64_t id, uint64_t last_number)
         session->handlers->opened(session->owner, id, last_number);
 }
 
+/* The call has left the service's queue, whether or not its caller reads the reply. */
+static void on_passed(void *owner, uint64_t number)
+{
+    struct session *session = owner;
+    struct share *share = session->share;
+    if (number <= session->answered || number > session->sent)
+        return; /* it is from before a resume, or has passed already */
+    share->waiting -= (uint32_t)(number - session->answered);
+    if (session->answered < session->first_after_drop && session->first_after_drop <= number &&
+        session->drop_count == share->drop_count)
+        share->dropped = 0;
+    session->answered = number;
+}
+
 static void on_reply(void *owner, uint64_t number, uint64_t offset, int error, struct span value)
 {
     struct session *session = owner;
-    if (number > session->answered) { /* else it is from before a resume */
-        session->answered = number;
-        session->share->waiting--;
-    }
-    if (number == session->first_after_drop && session->drop_count == session->share->drop_count)
-        session->share->dropped = 0;
+    on_passed(session, number);
     if (session->handlers)
         session->handlers->reply(session->owner, number, offset, error, value);
 }
@@ -67,55 +80,105 @@ static void on_ended(void *owner, int error, bool is_resumable, const char *why)
 }
 
 /* Which option refuses another session, or NULL. One that is being resumed gives its place up. */
-static const char *limit_reached(const struct stream *stream, uint64_t resumed)
+static const char *limit_reached(const struct target *target,
+                                 const struct gateway_identity *identity, uint64_t resumed)
 {
     const struct session *session;
     uint64_t all = 0, own = 0;
     DL_FOREACH (sessions, session) {
-        bool is_own = session->identity.version == stream->identity.version;
-        if (is_own && resumed != 0 && session->id == resumed && session->target == stream->target)
+        bool is_own = session->identity.version == identity->version;
+        if (is_own && resumed != 0 && session->id == resumed && session->target == target)
             continue;
         all++;
         own += is_own;
     }
-    if (stream->identity.is_user && own >= grpc.options.user_sessions_max)
+    if (identity->is_user && own >= grpc.options.user_sessions_max)
         return "this login has as many sessions as the gateway's --user-sessions allows";
     return all >= grpc.options.sessions_max
                ? "the gateway has as many sessions as its --max-sessions allows"
                : NULL;
 }
 
-struct session *session_open(struct stream *stream, struct proxy_request request,
-                             const struct proxy_handlers *handlers, void *owner)
+const char *open_problem(const Leat__V1__Open *open)
+{
+    if (strlen(open->label) > LABEL_BYTES_MAX)
+        return "the label has more than 255 bytes";
+    if (open->timeout_ns != 0 && (open->timeout_ns < SECOND || open->timeout_ns > TIMEOUT_MAX_NS))
+        return "timeout_ns must be 0, or from 1 s to 1 h";
+    return NULL;
+}
+
+struct proxy_request open_take(struct stream *stream, const Leat__V1__Open *open)
+{
+    uint64_t timeout_ns = open->timeout_ns ? open->timeout_ns : SESSION_TIMEOUT_NS;
+    stream->silence_ms = greater(stream->silence_ms, timeout_ns / 2 / MILLISECOND);
+    return (struct proxy_request){.wants_events = open->events,
+                                  .label = {open->label, strlen(open->label)},
+                                  .timeout_ns = timeout_ns,
+                                  .session = open->session,
+                                  .position = open->position};
+}
+
+int session_start(const struct stream *stream, const struct gateway_identity *identity,
+                  struct proxy_request request, const struct proxy_handlers *handlers, void *owner,
+                  struct session **ret_session, const char **ret_why)
 {
     struct target *target = stream->target;
-    const char *limit = limit_reached(stream, request.session);
-    struct session *session = limit ? NULL : malloc(sizeof(*session));
-    if (!session) {
-        stream_refuse(stream, limit ? LEAT_ESESSIONS : LEAT_ENOMEM, limit);
-        return NULL;
-    }
+    LEAT_ASSERT(gateway_identity_is_valid(identity));
+    *ret_why = limit_reached(target, identity, request.session);
+    struct session *session = *ret_why ? NULL : malloc(sizeof(*session));
+    if (!session)
+        return *ret_why ? LEAT_ESESSIONS : LEAT_ENOMEM;
     *session = (struct session){.target = target,
                                 .handlers = handlers,
                                 .owner = owner,
-                                .identity = stream->identity,
-                                .share = &target->shares[login_share(stream)]};
-    request.user = gateway_identity_uid(&stream->identity);
+                                .identity = *identity,
+                                .share = &target->shares[login_share(stream->client, identity)]};
+    if (request.session != 0 || !identity->is_user ||
+        !gateway_token_draw(identity, &session->token))
+        session->token.id = 0;
+    request.user = gateway_identity_uid(identity);
+    request.new_id = session->token.id;
     int rc = proxy_attach(target->handle, &request, session, &session->carried);
     if (rc != LEAT_OK) {
         free(session);
-        stream->attach_ms = stream->attach_ms ? stream->attach_ms : now_ms();
-        if (rc == LEAT_EAGAIN && now_ms() - stream->attach_ms < ATTACH_MS)
-            stream_park(stream, &target->starved);
-        else
-            stream_refuse(stream, rc, NULL);
-        return NULL;
+        return rc;
     }
     DL_APPEND(sessions, session);
     grpc.counters.sessions++;
     target->users++;
     target->is_due = true;
-    return session;
+    *ret_session = session;
+    return LEAT_OK;
+}
+
+struct session *session_open(struct stream *stream, struct proxy_request request,
+                             const struct proxy_handlers *handlers, void *owner)
+{
+    struct session *session;
+    const char *why;
+    int rc = session_start(stream, &stream->identity, request, handlers, owner, &session, &why);
+    if (rc == LEAT_OK)
+        return session;
+    stream->attach_ms = stream->attach_ms ? stream->attach_ms : now_ms();
+    if (rc == LEAT_EAGAIN && now_ms() - stream->attach_ms < ATTACH_MS)
+        stream_park(stream, &stream->target->starved);
+    else
+        stream_refuse(stream, rc, why);
+    return NULL;
+}
+
+Leat__V1__Opened session_opened(const struct session *session, char token[TOKEN_TEXT_BYTES])
+{
+    Leat__V1__Opened opened = LEAT__V1__OPENED__INIT;
+    opened.session = session->id;
+    opened.last_number = session->sent;
+    if (session->token.id != 0) {
+        LEAT_ASSERT(session->token.id == session->id);
+        token_format(&session->token, token);
+        opened.token = token;
+    }
+    return opened;
 }
 
 int session_call(struct session *session, uint64_t number, struct span data, uint64_t deadline_ns)
@@ -139,6 +202,20 @@ int session_call(struct session *session, uint64_t number, struct span data, uin
     return LEAT_OK;
 }
 
+void session_explain(const struct session *session, int error, uint64_t number, size_t bytes,
+                     char *why)
+{
+    if (error == LEAT_EINVAL)
+        (void)snprintf(why, WHY_BYTES, "call %llu leaves a gap after call %llu",
+                       (unsigned long long)number, (unsigned long long)session->sent);
+    else if (error == LEAT_ETOOBIG)
+        (void)snprintf(why, WHY_BYTES,
+                       "call %llu has %zu bytes, which is more than the service takes",
+                       (unsigned long long)number, bytes);
+    else
+        (void)snprintf(why, WHY_BYTES, "%s", leat_error_text(error));
+}
+
 void session_hear(struct session *session)
 {
     proxy_heard(session->carried);
@@ -159,6 +236,7 @@ void session_leave(struct session *session)
         session->handlers = NULL;
         session->abandoned_ms = now_ms();
         proxy_pause(session->carried, false);
+        proxy_widen(session->carried, UINT64_MAX);
     } else {
         proxy_detach(session->carried);
         session_free(session);
@@ -180,7 +258,8 @@ void sessions_tick(void)
 
 static int target_open(struct target *target)
 {
-    static const struct proxy_handlers handlers = {on_opened, on_reply, on_event, on_ended, NULL};
+    static const struct proxy_handlers handlers = {on_opened, on_reply, on_event, on_ended,
+                                                   on_passed};
     struct proxy *proxy;
     int rc = proxy_open(gateway_socket(), target->name, &handlers, &proxy, target->why,
                         sizeof(target->why));

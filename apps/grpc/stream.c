@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A stream's messages in both directions, and its status. The client gets its window back only when
- * the stream needs more input, so a stream that waits holds at most a message and a window.
+ * A stream's messages in both directions, and its status.
+ *
+ * The gateway takes every byte that it has invited, so windows bound its memory. Each stream has
+ * HTTP/2's first window, which it gets back only when it needs more input. More than that is
+ * granted from an amount that the connection's streams share. A grant covers a whole message, so
+ * every stream that has one can go on. Half of the amount may go to wider windows for sessions.
  */
 #include <stdarg.h>
 #include <stdlib.h>
@@ -9,6 +13,9 @@
 #include "grpc.h"
 
 #define HEALTH_MESSAGE_BYTES 1024u
+#define FIRST_WINDOW         ((size_t)NGHTTP2_INITIAL_WINDOW_SIZE)
+#define SESSION_WINDOW       (2u << 20)
+#define GRANTED_BYTES_MAX    (32u << 20) /* of all streams of a connection */
 
 struct grpc grpc;
 
@@ -59,18 +66,52 @@ static void input_drop(struct stream *stream)
     stream->taken_bytes = 0;
 }
 
-static void input_await(struct stream *stream)
+static void grant_set(struct stream *stream, size_t bytes)
 {
+    struct client *client = stream->client;
+    bool is_lower = bytes < stream->granted_bytes;
+    client->granted_bytes = client->granted_bytes - stream->granted_bytes + bytes;
+    stream->granted_bytes = bytes;
+    LEAT_ASSERT(client->granted_bytes <= GRANTED_BYTES_MAX);
+    if (is_lower)
+        streams_wake(&client->awaiting_window);
+}
+
+bool stream_invite(struct stream *stream, size_t needed_bytes)
+{
+    struct client *client = stream->client;
     input_drop(stream);
-    if (stream->uncredited_bytes > 0) {
-        (void)nghttp2_session_consume_stream(stream->client->http, stream->id,
-                                             stream->uncredited_bytes);
-        stream->uncredited_bytes = 0;
-        client_touch(stream->client);
+    if (!client->is_wide)
+        client_touch(client);
+    int32_t window = nghttp2_session_get_stream_local_window_size(client->http, stream->id);
+    size_t invited = stream->input.length + (window > 0 ? (size_t)window : 0);
+    size_t others = client->granted_bytes - stream->granted_bytes;
+    bool is_wide = stream_has_sessions(stream) && others + SESSION_WINDOW <= GRANTED_BYTES_MAX / 2;
+    size_t wanted = greater(needed_bytes, is_wide ? SESSION_WINDOW : FIRST_WINDOW);
+    if (invited >= needed_bytes && invited > wanted / 2)
+        wanted = invited; /* which is not worth a frame */
+    size_t grant = greater(wanted, FIRST_WINDOW) - FIRST_WINDOW;
+    if (wanted == invited)
+        grant = lesser(grant, stream->granted_bytes);
+    if (others + grant > GRANTED_BYTES_MAX) {
+        stream_park(stream, &client->awaiting_window);
+        return false;
     }
-    if (stream->is_at_eof && (stream->input.length > 0 || !stream->has_appended))
-        stream_fail(stream, STATUS_INVALID_ARGUMENT, LEAT_EINVAL,
-                    "the request ended without a complete message");
+    grant_set(stream, grant);
+    if (wanted > invited) {
+        if (nghttp2_submit_window_update(client->http, NGHTTP2_FLAG_NONE, stream->id,
+                                         (int32_t)(wanted - invited)) != 0)
+            gateway_abort(client->connection);
+        client_touch(client);
+    }
+    return true;
+}
+
+void stream_reject(struct stream *stream, struct problem problem)
+{
+    stream_fail(stream, problem.status,
+                problem.status == STATUS_RESOURCE_EXHAUSTED ? LEAT_ETOOBIG : LEAT_EINVAL, "%s",
+                problem.text);
 }
 
 void *stream_peek(struct stream *stream, const ProtobufCMessageDescriptor *type)
@@ -82,13 +123,14 @@ void *stream_peek(struct stream *stream, const ProtobufCMessageDescriptor *type)
         at, left, stream->head.method >= METHOD_CHECK ? HEALTH_MESSAGE_BYTES : MESSAGE_BYTES,
         &stream->message_bytes);
     if (stream->message_bytes > 0)
-        problem = message_unpack(type, at, stream->message_bytes, &message);
+        problem =
+            message_unpack(type, at + PREFIX_BYTES, stream->message_bytes - PREFIX_BYTES, &message);
     if (problem.status != STATUS_OK)
-        stream_fail(stream, problem.status,
-                    problem.status == STATUS_RESOURCE_EXHAUSTED ? LEAT_ETOOBIG : LEAT_EINVAL, "%s",
-                    problem.text);
-    else if (!message)
-        input_await(stream);
+        stream_reject(stream, problem);
+    else if (!message && !stream->is_at_eof)
+        (void)stream_invite(stream, PREFIX_BYTES + (left >= PREFIX_BYTES ? message_length(at) : 0));
+    else if (!message && (left > 0 || !stream->has_appended))
+        stream_refuse(stream, LEAT_EINVAL, UNFINISHED);
     return message;
 }
 
@@ -104,6 +146,7 @@ void stream_ignore_input(struct stream *stream)
     stream->client->input_bytes -= stream->input.length;
     stream->taken_bytes = stream->message_bytes = 0;
     gateway_buffer_release(&stream->input);
+    grant_set(stream, 0);
 }
 
 /* ---- output ---- */
@@ -143,9 +186,12 @@ static void headers_add_status(struct headers *headers, const struct stream *str
     }
 }
 
-size_t stream_unsent_bytes(const struct stream *stream)
+bool stream_is_stuck(const struct stream *stream)
 {
-    return stream->output.length - stream->sent_bytes;
+    nghttp2_session *http = stream->client->http;
+    return now_ms() - stream->moved_ms >= TICK_MS &&
+           (nghttp2_session_get_stream_remote_window_size(http, stream->id) <= 0 ||
+            nghttp2_session_get_remote_window_size(http) <= 0);
 }
 
 static size_t output_take(struct stream *stream, uint8_t *to, size_t room)
@@ -155,6 +201,7 @@ static size_t output_take(struct stream *stream, uint8_t *to, size_t room)
         return 0;
     memcpy(to, stream->output.bytes + stream->sent_bytes, bytes);
     stream->sent_bytes += bytes;
+    stream->open_bytes = 0;
     stream->moved_ms = now_ms();
     if (stream->sent_bytes >= stream_unsent_bytes(stream)) {
         gateway_buffer_drop(&stream->output, stream->sent_bytes);
@@ -231,6 +278,9 @@ void stream_release(struct stream *stream)
     stream_park(stream, NULL);
     stream_ignore_input(stream);
     explicit_bzero(&stream->head.credentials, sizeof(stream->head.credentials));
+    explicit_bzero(&stream->head.token, sizeof(stream->head.token));
+    login_drop(stream->login);
+    stream->login = NULL;
     if (stream->target)
         stream->target->users--;
     stream->target = NULL;
@@ -247,7 +297,7 @@ void stream_succeed(struct stream *stream)
 /* SN4: clients repeat a request that ends with UNAVAILABLE. */
 static enum status status_after_append(const struct stream *stream, int error)
 {
-    if (stream->head.method == METHOD_SESSION)
+    if (stream_has_sessions(stream))
         return STATUS_ABORTED;
     return error == LEAT_EDEADLINE ? STATUS_DEADLINE_EXCEEDED : STATUS_UNKNOWN;
 }

@@ -4,6 +4,7 @@
  * that may invoke the service can cause an open. Opens block, and run in libuv's pool, one at a
  * time. A request is refused only by a copy of the catalogue that is newer than the request.
  */
+#include <stdarg.h>
 #include <stdlib.h>
 
 #include "base/layout/log_names.h"
@@ -17,30 +18,40 @@ static bool has_stopped;
 
 static struct {
     uint64_t begun, ended;
-    struct streams waiting;
 } refreshes;
+
+struct streams awaiting_catalogue;
 
 static void on_refreshed(void *user, int error)
 {
     (void)user, (void)error; /* without the cluster, the copy decides */
     refreshes.ended++;
-    streams_wake(&refreshes.waiting);
+    streams_wake(&awaiting_catalogue);
 }
 
 /* False: the copy of the catalogue is new enough. */
-static bool refresh_await(struct stream *stream)
+static bool refresh_await(uint64_t *refresh)
 {
-    if (stream->refresh == 0)
-        stream->refresh = refreshes.begun + 1;
-    if (refreshes.ended >= stream->refresh)
+    if (*refresh == 0)
+        *refresh = refreshes.begun + 1;
+    if (refreshes.ended >= *refresh)
         return false;
     if (refreshes.begun == refreshes.ended) {
         if (gateway_logs_refresh(on_refreshed, NULL) != LEAT_OK)
             return false;
         refreshes.begun++;
     }
-    stream_park(stream, &refreshes.waiting);
     return true;
+}
+
+__attribute__((format(printf, 3, 4))) static int explain(char *why, int error, const char *format,
+                                                         ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(why, WHY_BYTES, format, arguments);
+    va_end(arguments);
+    return error;
 }
 
 /* The id of NAME.in, or 0. */
@@ -70,7 +81,8 @@ static void target_close(struct target *target, int error, const char *why)
         target->kind->lose(target, error, why);
     for (client = grpc.clients; client && target->users > 0; client = client->next) {
         DL_FOREACH (client->streams, stream) {
-            if (stream->target == target)
+            if (stream->target == target &&
+                (target->is_open || !stream->shared || !shared_lose_target(stream, error, why)))
                 stream_refuse(stream, error, why);
         }
     }
@@ -149,19 +161,11 @@ static bool room_make(const struct target_kind *kind)
     return count < grpc.options.services_max || oldest;
 }
 
-static struct target *target_add(struct stream *stream, const struct target_kind *kind,
-                                 const char *name, uint32_t log)
+static struct target *target_add(const struct target_kind *kind, const char *name, uint32_t log)
 {
-    if (!room_make(kind)) {
-        stream_refuse(stream, LEAT_EQUOTA,
-                      "the gateway serves as many services as --max-services allows");
-        return NULL;
-    }
     struct target *target = calloc(1, sizeof(*target));
-    if (!target) {
-        stream_refuse(stream, LEAT_ENOMEM, NULL);
+    if (!target)
         return NULL;
-    }
     target->kind = kind;
     target->log = log;
     memcpy(target->name, name, strlen(name) + 1);
@@ -177,41 +181,52 @@ static bool name_is_legal(const char *name)
     return length > 0 && length < LEAT_LONG_NAME_BYTES && !name[length];
 }
 
-static struct target *target_admit(struct stream *stream, const struct target_kind *kind,
-                                   const char *name)
+int target_admit(struct stream *stream, const struct target_kind *kind, const char *name,
+                 const struct gateway_identity *identity, uint64_t *refresh, char *why)
 {
     struct target *target;
     DL_FOREACH (targets, target) {
         if (target->kind == kind && strcmp(target->name, name) == 0)
             break;
     }
-    if (!target && !name_is_legal(name)) {
-        stream_refuse(stream, LEAT_EINVAL, "the service's name is empty or malformed");
-        return NULL;
-    }
+    if (!target && !name_is_legal(name))
+        return explain(why, LEAT_EINVAL, "the service's name is empty or malformed");
+    if (stream->target && stream->target != target)
+        return explain(why, LEAT_EINVAL, "this stream has sessions of the service '%s', not '%s'",
+                       stream->target->name, name);
     uint32_t log = target ? target->log : command_log_of(name);
-    if (log != 0 && gateway_identity_may(&stream->identity, log, LEAT_MAY_INVOKE))
-        return target ? target : target_add(stream, kind, name, log);
-    if (refresh_await(stream))
-        return NULL;
-    if (command_log_of(name) == 0)
-        stream_fail(stream, STATUS_NOT_FOUND, LEAT_ENOTFOUND, "no service is named '%s'", name);
-    else
-        stream_fail(stream, STATUS_PERMISSION_DENIED, LEAT_EACCESS,
-                    "user %u may not invoke the service '%s': see 'leat service allow'",
-                    gateway_identity_uid(&stream->identity), name);
-    return NULL;
+    if (log == 0 || !gateway_identity_may(identity, log, LEAT_MAY_INVOKE)) {
+        if (refresh_await(refresh))
+            return LEAT_EAGAIN;
+        if (command_log_of(name) == 0)
+            return explain(why, LEAT_ENOTFOUND, "no service is named '%s'", name);
+        return explain(why, LEAT_EACCESS,
+                       "user %u may not invoke the service '%s': see 'leat service allow'",
+                       gateway_identity_uid(identity), name);
+    }
+    if (!target && !room_make(kind))
+        return explain(why, LEAT_EQUOTA,
+                       "the gateway serves as many services as --max-services allows");
+    if (!target && !(target = target_add(kind, name, log)))
+        return explain(why, LEAT_ENOMEM, "%s", leat_error_text(LEAT_ENOMEM));
+    target->users += !stream->target;
+    target->used_ms = now_ms();
+    stream->target = target;
+    return LEAT_OK;
 }
 
 bool target_find(struct stream *stream, const struct target_kind *kind, const char *name)
 {
-    if (!stream->target) {
-        stream->target = target_admit(stream, kind, name);
-        if (!stream->target)
-            return false;
-        stream->target->users++;
-        stream->target->used_ms = now_ms();
-    }
+    char why[WHY_BYTES];
+    int rc = stream->target
+                 ? LEAT_OK
+                 : target_admit(stream, kind, name, &stream->identity, &stream->refresh, why);
+    if (rc == LEAT_EAGAIN)
+        stream_park(stream, &awaiting_catalogue);
+    else if (rc != LEAT_OK)
+        stream_refuse(stream, rc, why);
+    if (rc != LEAT_OK)
+        return false;
     if (!stream->target->is_open)
         stream_park(stream, &stream->target->awaiting_open);
     return stream->target->is_open;

@@ -9,9 +9,11 @@
 #include <protobuf-c/protobuf-c.h>
 
 #include "gateway/buffer.h"
+#include "gateway/token.h"
 
 #define HEAD_BYTES        (16u << 10) /* as HTTP/2 counts a list of headers */
 #define CREDENTIALS_BYTES 300u        /* NAME:PASSWORD */
+#define TOKEN_TEXT_BYTES  49u         /* with the zero */
 #define PREFIX_BYTES      5u
 #define MESSAGE_BYTES     (4u << 20)
 #define MESSAGE_CALLS_MAX 65536u
@@ -37,6 +39,7 @@ enum method {
     METHOD_CALL,
     METHOD_QUERY,
     METHOD_SESSION,
+    METHOD_SESSIONS,
     METHOD_CHECK,
     METHOD_WATCH,
     METHOD_COUNT,
@@ -61,6 +64,7 @@ struct head {
     uint64_t timeout_ms; /* rounded up */
     size_t bytes;
     struct credentials credentials;
+    struct gateway_token token;
     struct problem problem; /* the first */
 };
 
@@ -68,6 +72,9 @@ void head_add(struct head *head, const uint8_t *name, size_t name_bytes, const u
               size_t value_bytes);
 /* After the last header. */
 struct problem head_problem(const struct head *head);
+/* Hexadecimal digits: 16 of the id, and 32 of the secret. Any other text gives the id 0. */
+struct gateway_token token_parse(const char *text, size_t length);
+void token_format(const struct gateway_token *token, char ret_text[TOKEN_TEXT_BYTES]);
 /* Writes a value for grpc-message, with a zero. What does not fit is left out. */
 void status_text_encode(const char *text, char *out, size_t out_bytes);
 
@@ -75,7 +82,10 @@ void status_text_encode(const char *text, char *out, size_t out_bytes);
  * while it is incomplete. A problem shows as soon as the prefix is there. */
 struct problem message_measure(const uint8_t *input, size_t input_bytes, size_t bytes_max,
                                size_t *ret_bytes);
-/* Unpacks a message that was measured. It is valid until the next call, and is not freed. */
+/* The size without the prefix, once that is there. */
+size_t message_length(const uint8_t *input);
+void message_put_prefix(uint8_t *to, size_t length);
+/* Takes a message without its prefix. The result is valid until the next call, and is not freed. */
 struct problem message_unpack(const ProtobufCMessageDescriptor *type, const uint8_t *input,
                               size_t bytes, void **ret_message);
 /* Adds a message with its prefix. */

@@ -15,11 +15,13 @@ leat-grpc - call and query Leat's services over gRPC
 # DESCRIPTION
 
 *leat-grpc* serves replicated services to callers on other hosts. Run one beside each node, as the
-node's user. It has the methods Call, Query and Session of /usr/share/leat/leat.proto, and gRPC's
-health service. /usr/share/doc/leat/gateways/grpc.md has the guarantees, and links to the limits.
+node's user. It has the methods Call, Query, Session and Sessions of /usr/share/leat/leat.proto, and
+gRPC's health service. /usr/share/doc/leat/gateways/grpc.md has the guarantees, and links to the
+limits.
 
 *user* manages the users of all gateways. Each request has its login in the metadata
-_authorization_, in HTTP's scheme Basic. The user's uid needs the right *invoke* on the service.
+_authorization_, in HTTP's scheme Basic. In the method Sessions, each session may have its own. The
+user's uid needs the right *invoke* on the service.
 
 # OPTIONS
 
@@ -35,8 +37,8 @@ _authorization_, in HTTP's scheme Basic. The user's uid needs the right *invoke*
 	The most sessions at this gateway, with those of unary calls. The default is 4096.
 
 *--user-sessions* _COUNT_
-	The most of them that one login may have. The default is 256. The login may have twice as many
-	connections.
+	The most of them that one login may have. The default is 1024. The login may have twice as many
+	connections, or 512 without this option.
 
 *--user-calls* _COUNT_
 	The most calls to one service that a login may have without a reply. Further calls wait, but

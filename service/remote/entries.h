@@ -62,6 +62,10 @@ ENTRY_INLINE struct wire wire_of(struct span message)
 ENTRY_INLINE bool wire_take_number(struct wire *wire, uint64_t *ret_number)
 {
     uint64_t number = 0;
+    if (__builtin_expect(wire->at < wire->end && *wire->at < 0x80, 1)) {
+        *ret_number = *wire->at++;
+        return true;
+    }
     for (unsigned shift = 0; shift < 64 && wire->at < wire->end; shift += 7) {
         uint8_t byte = *wire->at++;
         number |= (uint64_t)(byte & 0x7f) << shift;

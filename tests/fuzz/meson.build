@@ -29,7 +29,7 @@ fuzz_targets = {
   'reply_ring': {'sources': files('../../service/protocol/calls.c', '../../service/protocol/ring.c',
                                   '../../service/protocol/states.c'),
                  'deps': base_dep, 'includes': [inc_service, inc_service_private]},
-  'grpc': {'deps': [base_dep, grpc_core_dep]},
+  'grpc': {'deps': [base_dep, grpc_core_dep], 'includes': [inc_service, inc_service_private]},
   'query_link': {'sources': files('../../service/query/link.c', '../../service/protocol/ring.c'), 'deps': base_dep,
                  'includes': [inc_service, inc_service_private], 'args': ['-DSERVICE_SMALL_LIMITS']},
   'kafka': {'deps': [base_dep, kafka_core_dep]},

@@ -12,6 +12,7 @@
 #include <uv.h>
 
 #include "gateway/buffer.h"
+#include "gateway/token.h"
 #include "leat/service.h"
 
 #define GATEWAY_NAME_BYTES      33u /* of a user, with the zero */
@@ -51,6 +52,8 @@ struct gateway_program {
     /* For clients that write a whole pipeline before they read. After the login, a connection is
      * congested only at `output_bytes`, and then takes `ahead_bytes` of input. Both may be 0. */
     size_t output_bytes, ahead_bytes;
+    /* A congested connection still gets input, until its output has grown by this much. */
+    size_t spare_bytes;
     /* Optional. While all connections together hold more, the largest is closed. */
     const uint64_t *memory_bytes;
 
@@ -144,7 +147,8 @@ void gateway_write(struct gateway_connection *connection, const void *data, size
  */
 void gateway_write_pieces(struct gateway_connection *connection, const uv_buf_t *pieces,
                           unsigned count);
-/* A congested connection gets no input. A producer of long output should wait for `drained`. */
+/* A congested connection gets no input, but see `spare_bytes`. A producer of long output should
+ * wait for `drained`. */
 bool gateway_is_congested(const struct gateway_connection *connection);
 size_t gateway_unsent_bytes(const struct gateway_connection *connection);
 /* A paused connection gets no input. After the pause it gets what is unconsumed. */
@@ -186,16 +190,32 @@ struct gateway_identity {
     gid_t groups[GATEWAY_GROUPS_MAX];
 };
 
+/* For a new session of a user whose identity is valid. False: OpenSSL has failed. */
+bool gateway_token_draw(const struct gateway_identity *identity, struct gateway_token *ret_token);
+
+/* One of a connection's checks. Its program cancels those that are pending in `closed`. */
+struct gateway_check {
+    /* `identity` is NULL for a refusal. With `is_by_token`, it holds only for the token's session.
+     */
+    void (*done)(struct gateway_check *check, const struct gateway_identity *identity,
+                 bool is_by_token);
+    void *pending;
+};
+
 /* For a protocol in which each request has its own login. As gateway_login, but the connection is
- * not paused, gets no identity, and is not closed after refusals. `done` gets NULL for a refusal.
- * A connection has one check at a time. */
-void gateway_identify(struct gateway_connection *connection, const char *name, const void *password,
-                      size_t password_bytes,
-                      void (*done)(void *session, const struct gateway_identity *identity));
+ * not paused, gets no identity, and is not closed after refusals. The password decides if the token
+ * is void. False: out of memory. */
+bool gateway_identify(struct gateway_connection *connection, const char *name, const void *password,
+                      size_t password_bytes, const struct gateway_token *token,
+                      struct gateway_check *check);
+/* `done` is not called. */
+void gateway_identify_cancel(struct gateway_check *check);
 /* As gateway_is_logged_in, gateway_uid and gateway_may. */
 bool gateway_identity_is_valid(const struct gateway_identity *identity);
 uint32_t gateway_identity_uid(const struct gateway_identity *identity);
 bool gateway_identity_may(const struct gateway_identity *identity, uint32_t log, enum leat_may may);
+/* The results of these three can change only when this number does. */
+uint64_t gateway_rights_version(void);
 
 struct gateway_salt {
     uint8_t bytes[16];

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 foreach name, stages : {'grpc': ['short'], 'grpc_limits': ['short', 'slow'], 'grpc_clients': ['slow'],
-    'remote_caller': ['short'], 'grpc_forks': ['short']}
+    'remote_caller': ['short'], 'grpc_forks': ['short'], 'grpc_sessions': ['short'], 'grpc_counts': ['short']}
   foreach stage : stages
     test('apps ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
       depends: tally_depends + [leat_grpc], env: apps_env + (stages.length() > 1 ? {'LEAT_TEST_STAGE': stage} : {}),
@@ -8,7 +8,7 @@ foreach name, stages : {'grpc': ['short'], 'grpc_limits': ['short', 'slow'], 'gr
   endforeach
 endforeach
 if get_option('b_sanitize') != 'none'
-  foreach name : ['grpc', 'grpc_limits', 'remote_caller']
+  foreach name : ['grpc', 'grpc_limits', 'grpc_sessions', 'remote_caller']
     test('sanitized gateways, ' + name, python, args: files('test_' + name + '.py'), depends: [tally, leat_grpc],
       env: {'LEAT_GATEWAYS': meson.project_build_root(), 'MALLOC_PERTURB_': '0', 'LEAT_TEST_STAGE': 'short'},
       protocol: 'tap', timeout: 600, suite: ['nodes', 'unsanitized'])

@@ -2,19 +2,24 @@
 """Stock grpcio, which knows only leat.proto, and a service behind leat-grpc."""
 import atexit
 import base64
+import collections
+import hashlib
 import importlib
 import queue
 import shutil
+import struct
+import subprocess
 import sys
 import tempfile
 from pathlib import Path
+from typing import Any
 
 import grpc
 
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent), str(HERE.parent / "service")]
 from gateways import Gateway, certificate, run_gateway_tests  # noqa: E402, F401
-from cluster import must_run  # noqa: E402
+from cluster import LEAT, must_run  # noqa: E402
 from rig import PATIENCE, Service, check, nodes, run, same, until  # noqa: E402, F401
 
 ROOT = HERE.parents[2]
@@ -52,6 +57,16 @@ def add_user(gateway, name, uid, service=None):
     if service:
         allow(service, uid)
     return f"{name}:{name}'s: secret"
+
+
+def store_users(gateway: Gateway, uids: dict[str, int], password: str = "secret", iterations: int = 1) -> None:
+    """Appends users as `user add` does, but with a cheap hash. With more iterations, no password fits."""
+    salt = bytes(16)
+    records = [struct.pack("<4sIQQQIII36s16s32s", b"LSv1", 1, 7, 0, 0, 1, uid, iterations, name.encode(), salt,
+                           hashlib.pbkdf2_hmac("sha256", f"{name}'s {password}".encode(), salt, 1))
+               for name, uid in uids.items()]
+    subprocess.run([LEAT, "append", "-q", "--log", "gateway-users", "--raw", "--size", str(len(records[0])), "--socket",
+                    gateway.node.socket], input=b"".join(records), check=True, timeout=WAIT)
 
 
 def fails(action, code, saying="", error=None):
@@ -106,17 +121,17 @@ class Remote:
     def watch(self):
         return self.method("/grpc.health.v1.Health/Watch", health.Response, "unary_stream")(health.Request(), 4 * WAIT)
 
-    def session(self, *calls, login=None, name=None, timeout_ns=3600 * SECOND, **fields):
-        session = Session(self, login or self.login)
+    def session(self, *calls, login=None, name=None, timeout_ns=3600 * SECOND, token=None, **fields):
+        session = Session(self, login or self.login, token)
         session.send(*calls, open=pb.Open(service=name or self.name, timeout_ns=timeout_ns, **fields))
         return session
 
 
 class Session:
-    def __init__(self, remote, login):
-        self.requests, self.id, self.position = queue.SimpleQueue(), None, 0
+    def __init__(self, remote, login, token=None):
+        self.requests, self.id, self.token, self.position = queue.SimpleQueue(), None, None, 0
         self.responses = remote.method("/leat.v1.Services/Session", pb.SessionResponse, "stream_stream")(
-            iter(self.requests.get, None), 4 * WAIT, basic(login))
+            iter(self.requests.get, None), 4 * WAIT, basic(login) + ([("leat-token", token)] if token else []))
 
     def send(self, *calls, **fields):
         self.requests.put(pb.SessionRequest(calls=[call.encode() for call in calls], **fields))
@@ -136,7 +151,7 @@ class Session:
     def opened(self, last_number=0):
         opened = self.take("opened")
         same(opened.last_number, last_number, "the last applied call")
-        self.id = opened.session
+        self.id, self.token = opened.session, opened.token
         return self
 
     def replies(self, first, count):
@@ -160,6 +175,60 @@ class Session:
 
     def fails(self, *expected, **more):
         fails(lambda: list(self.responses), *expected, **more)
+
+
+class Shared:
+    """A stream of the method Sessions. It keeps each slot's outputs until a test takes them."""
+
+    def __init__(self, remote: Remote) -> None:
+        self.name, self.requests = remote.name, queue.SimpleQueue()
+        self.outputs: dict[int, collections.deque[Any]] = collections.defaultdict(collections.deque)
+        self.positions: dict[int, int] = {}
+        self.responses = remote.method("/leat.v1.Services/Sessions", pb.SessionsResponse, "stream_stream")(
+            iter(self.requests.get, None), 4 * WAIT, basic(remote.login))
+
+    def send(self, *inputs: Any) -> "Shared":
+        self.requests.put(pb.SessionsRequest(inputs=inputs))
+        return self
+
+    def attach(self, slot: int, user: str = "", password: str | None = None, token: str = "", window: int = 0,
+               **fields: Any) -> Any:
+        wish = pb.Open(**{"service": self.name, "timeout_ns": 3600 * SECOND} | fields)
+        password = f"{user}'s secret" if password is None else password
+        return pb.Input(slot=slot, attach=pb.Attach(open=wish, user=user, password=password.encode(), token=token,
+                                                    window=window))
+
+    def receive(self) -> Any:
+        response = next(self.responses)
+        for output in response.outputs:
+            if output.WhichOneof("kind"):
+                self.outputs[output.slot].append(output)
+        return response
+
+    def take(self, slot: int, kind: str) -> Any:
+        while not self.outputs[slot]:
+            self.receive()
+        output = self.outputs[slot].popleft()
+        same(output.WhichOneof("kind"), kind, f"the kind of {str(output)[:200]}")
+        self.positions[slot] = output.position
+        return getattr(output, kind)
+
+    def reply(self, slot: int, number: int) -> str:
+        reply = self.take(slot, "reply")
+        same((reply.number, reply.outcome), (number, pb.APPLIED), f"the reply of slot {slot}")
+        return str(reply.data.decode())
+
+    def closed(self, slot: int, error: int, saying: str = "", can_resume: bool = False) -> None:
+        closed = self.take(slot, "closed")
+        check((closed.error, closed.can_resume) == (error, can_resume) and saying in closed.reason,
+              f"expected {error} with '{saying}' for slot {slot}: {closed}")
+
+    def fails(self, *expected: Any, **more: Any) -> None:
+        fails(lambda: list(self.responses), *expected, **more)
+
+
+def command(slot: int, data: str, **fields: int) -> Any:
+    return pb.Input(slot=slot, call=pb.Command(data=data.encode(), **fields))
 
 
 def main(*tests):

@@ -99,6 +99,14 @@ def unary_calls_share_a_session(cluster):
     same(service.events("closed", 1), [session], "the closed sessions")
 
 
+def a_refused_unary_call_opens_one_session(cluster):
+    service = Service(cluster)
+    service.serve_flawed("refuses")
+    call = Remote(Gateway(service.node, "grpc").start(), service).start("add 1", timeout=5 * PATIENCE)
+    check(call.code() in (Code.UNAVAILABLE, Code.UNKNOWN), f"the status is {call.code()}")
+    same(len(service.events("refused", 1)), 1, "the sessions")
+
+
 def queries_append_nothing(cluster):
     service, gateway = served(cluster)
     remote = Remote(gateway, service, add_user(gateway, "ann", 4001, service))
@@ -109,6 +117,7 @@ def queries_append_nothing(cluster):
     same((remote.query("who"), remote.query("echo " + "x" * 900000)), ("4001", "x" * 900000), "the answers")
     fails(lambda: remote.query("crash"), Code.FAILED_PRECONDITION, "on purpose", error=-59)
     fails(lambda: remote.query("x" * (2 << 20)), Code.RESOURCE_EXHAUSTED, error=-3)
+    fails(lambda: remote.query("zeros 1500000"), Code.RESOURCE_EXHAUSTED, "the answer is larger", error=-3)
     fails(lambda: remote.query("total", name="absent"), Code.NOT_FOUND)
     fails(lambda: remote.query("total", login=add_user(gateway, "eve", 4003)), Code.PERMISSION_DENIED)
     with service.process.paused():
@@ -226,4 +235,5 @@ if __name__ == "__main__":
     main(a_session_survives_its_gateway, a_session_has_events_and_outcomes, a_pipeline_is_held_back_and_complete,
          unary_calls_share_a_session, queries_append_nothing, logins_keep_their_identities,
          an_appended_call_is_never_unavailable, (an_unhealthy_gateway_sends_its_callers_away, nodes(3)),
-         a_gateway_outlives_its_node, (an_old_service_is_refused, nodes(1) | {"feature_level": 6}))
+         a_refused_unary_call_opens_one_session, a_gateway_outlives_its_node,
+         (an_old_service_is_refused, nodes(1) | {"feature_level": 6}))

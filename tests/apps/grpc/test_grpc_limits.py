@@ -16,10 +16,10 @@ import h2.config
 import h2.connection
 import h2.events
 from remote import (PATIENCE, SECOND, WAIT, Code, Gateway, Remote, Service, add_user, allow, basic, certificate, check,
-                    fails, main, pb, same, served, until)
+                    command, fails, main, pb, same, served, until)
 
 IS_SANITIZED = "LEAT_GATEWAYS" in os.environ
-CALM = 11  # HTTP/2's ENHANCE_YOUR_CALM
+CANCEL, CALM = 8, 11  # HTTP/2's errors; the latter is ENHANCE_YOUR_CALM
 
 
 def framed(message):
@@ -112,9 +112,56 @@ def bad_requests_get_a_status(cluster):
 
     with service.process.paused():
         raw.ends(raw.send(raw.begin("Call", ("grpc-timeout", "50m")), call, end=True), Code.DEADLINE_EXCEEDED)
-    unfinished = [raw.send(raw.begin("Call"), struct.pack(">BI", 0, 4 << 20) + bytes(3900000)) for _ in range(9)]
-    raw.ends(unfinished[-1], Code.RESOURCE_EXHAUSTED, "32 MiB")
+    for data, saying in [(b"\0\0\0\0\4\x0a\2\x1a\5", "leat.proto"), (b"\0\0\0\0\2\x0a\5", "leat.proto"),
+                         (b"\0\0\0\0\6\x0a\4\x12\2\x0a\5", "leat.proto"), (b"\0\0\0\0\4\x10\1", "complete message"),
+                         (b"\2\0\0\0\0", "prefix")]:
+        raw.ends(raw.send(raw.begin("Sessions"), data, end=True), Code.INVALID_ARGUMENT, saying)
     same(Remote(gateway, service).call("add 1"), "1", "another client's call")
+
+
+def invited_bytes_are_never_refused(cluster):
+    """Eight unfinished requests of 4 MB use up what a connection's streams share, so the ninth waits for its window."""
+    service, gateway = served(cluster)
+    raw, large = Raw(gateway), framed(pb.CallRequest(service="absent", data=bytes(4100000)))
+    unfinished = [raw.send(raw.begin("Call"), large[:-1]) for _ in range(8)]
+    waiting = raw.send(raw.begin("Call"), large[:65535])
+    raw.ends(raw.send(raw.begin("Call"), framed(pb.CallRequest(service=service.name, data=b"add 1")), end=True), Code.OK)
+    same(raw.http.local_flow_control_window(waiting), 0, "the ninth request's window")
+    raw.ends(raw.send(unfinished[0], large[-1:], end=True), Code.NOT_FOUND)
+    raw.ends(raw.send(waiting, large[65535:], end=True), Code.NOT_FOUND)
+
+
+def a_slow_reader_keeps_its_stream(cluster):
+    """Raw reads 64 KiB of each stream. The method Sessions gets its inputs byte by byte."""
+    service, gateway = served(cluster, "--timeout-ms", str(timeout_ms := int(400 * PATIENCE)), "--user-calls", "1")
+    raw, calls = Raw(gateway), ["zeros 300000"] * 20 + ["add 1"]
+    talking, quiet = ([raw.begin("Session"), raw.begin("Sessions")] for _ in range(2))
+    for (single, shared), seconds in (talking, PATIENCE), (quiet, 3600):
+        wish = pb.Open(service=service.name, timeout_ns=int(seconds * SECOND))
+        for byte in framed(pb.SessionsRequest(inputs=[pb.Input(attach=pb.Attach(open=wish))])):
+            raw.send(shared, bytes([byte]))
+        raw.send(shared, framed(pb.SessionsRequest(inputs=[command(0, call) for call in calls])))
+        raw.send(single, framed(pb.SessionRequest(open=wish, calls=map(str.encode, calls))))
+    end = time.monotonic() + 3 * timeout_ms / 1000
+    while time.monotonic() < end or gateway.metric("calls_total") < 4 * len(calls):
+        check(time.monotonic() < end + WAIT, "the last calls wait for the client to read")
+        for stream in talking:
+            raw.send(stream, framed(pb.SessionRequest()))
+        time.sleep(0.02)
+    same((gateway.metric("sessions"), gateway.metric("requests_failed_total")), (4, 0), "the sessions and the failures")
+    check((used := resident(gateway, "RssAnon")) < 16 << 20 or IS_SANITIZED, f"the gateway has {used} bytes")
+    gateway.stop()
+    frames = b"".join(iter(lambda: raw.socket.recv(1 << 16), b""))  # h2 takes no frame after a GOAWAY
+    check(all(struct.pack(">IBII", 4 << 8 | 3, 0, each, CANCEL) in frames for each in quiet), "a stream was not reset")
+
+
+def a_full_gateway_says_so(cluster):
+    """It sends no SETTINGS, because a stock client would then never try its next address."""
+    service, gateway = served(cluster, "--max-connections", "1")
+    remote = Remote(gateway, service)
+    same(remote.call("add 1"), "1", "the first connection's reply")
+    same([Raw(gateway).socket.recv(100) for _ in range(2)], [b""] * 2, "what further connections get")
+    until(lambda: gateway.said().count("all 1 of --max-connections are in use") == 1, "one line in the log")
 
 
 def no_reset_follows_the_last_response(cluster):
@@ -208,7 +255,8 @@ def slow_clients_are_bounded(cluster):
     check((used := resident(gateway, "RssAnon")) < 12 << 20 or IS_SANITIZED, f"the gateway has {used} bytes")
 
     raw = Raw(hasty)
-    resume = pb.Open(service=service.name, session=opened.opened.session, position=opened.position)
+    resume = pb.Open(service=service.name, session=opened.opened.session, position=opened.position,
+                     timeout_ns=SECOND)
     unread, unfinished = raw.send(raw.begin("Session"), framed(pb.SessionRequest(open=resume))), raw.begin("Call")
     raw.ends(unfinished, Code.DEADLINE_EXCEEDED, "not complete")
     same(raw.wait(h2.events.StreamReset, unfinished).error_code, 0, "the end of a stream that its client keeps open")
@@ -324,4 +372,5 @@ if __name__ == "__main__":
          slow_clients_are_bounded, one_login_does_not_fill_the_queue, sessions_and_services_are_limited,
          dropped_streams_count_against_their_user, idle_sessions_are_small, idle_sessions_over_tls_are_small,
          no_reset_follows_the_last_response, reopened_services_reuse_their_memory,
-         cancellations_never_repeat_a_call)
+         cancellations_never_repeat_a_call, invited_bytes_are_never_refused, a_slow_reader_keeps_its_stream,
+         a_full_gateway_says_so)

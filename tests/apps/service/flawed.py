@@ -53,4 +53,10 @@ class Counter(leat.Service):
         note_memory(file)
 
 
-leat.attach().serve(name, Counter)
+class Refuser(Counter):
+    def on_session_open(self, _label, context):
+        context.emit(b"unknown trader", key=b"refused", session=context.session)
+        context.close_session(context.session)
+
+
+leat.attach().serve(name, Refuser if "refuses" in flaws else Counter)
