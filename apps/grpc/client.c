@@ -36,6 +36,7 @@ static struct stream *stream_of(const struct client *client, int32_t id)
 static void stream_free(struct stream *stream)
 {
     stream_release(stream);
+    login_drop(stream->login);
     DL_DELETE(stream->client->streams, stream);
     grpc.counters.streams--;
     gateway_buffer_release(&stream->output);

@@ -140,6 +140,8 @@ struct stream {
     /* Set by the method, and optional. `release` runs once, when the stream ends or is reset. */
     void (*release)(struct stream *stream);
     void (*drained)(struct stream *stream);
+    /* Its target cannot be opened. True: the stream has left the target, and goes on. */
+    bool (*refused)(struct stream *stream, int error, const char *why);
     uint64_t number;                     /* of a unary call whose outcome is not known yet */
     const struct unary_session *awaited; /* whose open it has waited for */
     uint64_t query_id;
@@ -336,8 +338,6 @@ void health_serve(struct stream *stream);
 void session_stream_tick(struct stream *stream);
 void shared_tick(struct stream *stream);
 size_t shared_held_bytes(const struct shared *shared);
-/* The stream's target cannot be opened. False: that concerns the stream, and not its sessions. */
-bool shared_lose_target(struct stream *stream, int error, const char *why);
 /* Sends the replies that a proxy's step has gathered. */
 void replies_send(void);
 /* Closes the client's unary sessions: those that are idle or revoked, or all. */

@@ -57,6 +57,7 @@ void slot_close(struct slot *slot, int error, const char *why);
 struct streams *slots_advance(struct stream *stream);
 /* Ends the slots that have lost their login or right. */
 void slots_review(struct stream *stream);
+bool slots_lose_target(struct stream *stream, int error, const char *why);
 void slots_release(struct stream *stream);
 
 /* ---- shared_output.c ---- */

@@ -123,7 +123,7 @@ void slots_release(struct stream *stream)
     stream->shared = NULL;
 }
 
-bool shared_lose_target(struct stream *stream, int error, const char *why)
+bool slots_lose_target(struct stream *stream, int error, const char *why)
 {
     struct slot *slot, *next;
     bool is_absent = error == LEAT_ENOTFOUND || error == LEAT_ENOLOG || error == LEAT_EDELETED;

@@ -173,6 +173,7 @@ static bool shared_begin(struct stream *stream)
     stream->patience_ms = NEVER;
     stream->release = slots_release;
     stream->drained = output_drained;
+    stream->refused = slots_lose_target;
     return true;
 }
 

@@ -279,8 +279,6 @@ void stream_release(struct stream *stream)
     stream_ignore_input(stream);
     explicit_bzero(&stream->head.credentials, sizeof(stream->head.credentials));
     explicit_bzero(&stream->head.token, sizeof(stream->head.token));
-    login_drop(stream->login);
-    stream->login = NULL;
     if (stream->target)
         stream->target->users--;
     stream->target = NULL;

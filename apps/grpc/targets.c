@@ -82,7 +82,7 @@ static void target_close(struct target *target, int error, const char *why)
     for (client = grpc.clients; client && target->users > 0; client = client->next) {
         DL_FOREACH (client->streams, stream) {
             if (stream->target == target &&
-                (target->is_open || !stream->shared || !shared_lose_target(stream, error, why)))
+                (target->is_open || !stream->refused || !stream->refused(stream, error, why)))
                 stream_refuse(stream, error, why);
         }
     }
@@ -225,7 +225,7 @@ bool target_find(struct stream *stream, const struct target_kind *kind, const ch
         stream_park(stream, &awaiting_catalogue);
     else if (rc != LEAT_OK)
         stream_refuse(stream, rc, why);
-    if (rc != LEAT_OK)
+    if (!stream->target)
         return false;
     if (!stream->target->is_open)
         stream_park(stream, &stream->target->awaiting_open);

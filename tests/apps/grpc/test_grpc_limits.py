@@ -125,7 +125,8 @@ def invited_bytes_are_never_refused(cluster):
     raw, large = Raw(gateway), framed(pb.CallRequest(service="absent", data=bytes(4100000)))
     unfinished = [raw.send(raw.begin("Call"), large[:-1]) for _ in range(8)]
     waiting = raw.send(raw.begin("Call"), large[:65535])
-    raw.ends(raw.send(raw.begin("Call"), framed(pb.CallRequest(service=service.name, data=b"add 1")), end=True), Code.OK)
+    small = framed(pb.CallRequest(service=service.name, data=b"add 1"))
+    raw.ends(raw.send(raw.begin("Call"), small, end=True), Code.OK)
     same(raw.http.local_flow_control_window(waiting), 0, "the ninth request's window")
     raw.ends(raw.send(unfinished[0], large[-1:], end=True), Code.NOT_FOUND)
     raw.ends(raw.send(waiting, large[65535:], end=True), Code.NOT_FOUND)

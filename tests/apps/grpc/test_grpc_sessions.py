@@ -164,8 +164,9 @@ def a_token_resumes_only_its_session(cluster: Any) -> None:
     other.send(other.attach(0, "ann", "", one.token, session=one.session), command(0, "who"))
     same((other.take(0, "opened").token, other.reply(0, 1).split()[:2]), ("", [str(one.session), "4001"]), "the resume")
     forged = two.token[:16] + one.token[16:]
-    for user, token, session in (("ann", one.token, 0), ("ann", one.token, two.session), ("bob", one.token, one.session),
-                                 ("ann", forged, two.session), ("ann", one.token[:-1], one.session)):
+    for user, token, session in (("ann", one.token, 0), ("ann", one.token, two.session),
+                                 ("bob", one.token, one.session), ("ann", forged, two.session),
+                                 ("ann", one.token[:-1], one.session)):
         other.send(other.attach(1, user, "", token, session=session)).closed(1, EPERM)
     other.send(other.attach(1, "ann", token=forged, session=two.session)).take(1, "opened")
 
