@@ -12,13 +12,16 @@ single_log_sources = files('single_log/append.c', 'single_log/barrier.c', 'singl
   'single_log/limit.c', 'single_log/replay.c', 'single_log/snapshot.c', 'single_log/witness.c')
 # tests/service_sim builds these again, over a model of libleat and of the system.
 service_runtime_sources = files(
-  'caller/answers.c', 'caller/call.c', 'caller/inbox.c', 'caller/query.c', 'caller/route.c', 'caller/session.c',
+  'caller/answers.c', 'caller/call.c', 'caller/caller.c', 'caller/inbox.c', 'caller/keeper.c', 'caller/query.c',
+  'caller/session.c', 'caller/wait.c',
   'machine/actions.c', 'machine/direct.c',
   'machine/fault.c', 'machine/image.c', 'machine/machine.c', 'machine/remote.c', 'machine/sessions.c',
   'machine/timers.c',
-  'proxy/deliver.c', 'proxy/history.c', 'proxy/proxy.c', 'proxy/send.c',
-  'protocol/calls.c', 'protocol/control_record.c', 'protocol/members.c', 'protocol/publisher.c', 'protocol/snapshots.c',
-  'protocol/ring.c', 'protocol/states.c',
+  'proxy/deliver.c', 'proxy/history.c', 'proxy/local.c', 'proxy/proxy.c', 'proxy/route.c', 'proxy/send.c',
+  'remote/queries.c', 'remote/remote.c', 'remote/session.c', 'remote/shared_stream.c', 'remote/single_stream.c',
+  'remote/uplink.c',
+  'protocol/control_record.c', 'protocol/direct_stream.c', 'protocol/members.c', 'protocol/publisher.c',
+  'protocol/snapshots.c', 'protocol/ring.c', 'protocol/states.c',
   'query/asker.c', 'query/link.c', 'server/answers.c', 'server/queries.c',
   'server/agent.c', 'server/dispute.c', 'server/file.c', 'server/harness.c', 'server/live.c', 'server/load.c',
   'server/membership.c', 'server/publish.c', 'server/reads.c', 'server/replay.c', 'server/server.c', 'server/take.c',
@@ -26,8 +29,7 @@ service_runtime_sources = files(
   'store/register.c', 'store/resume.c', 'store/session_steps.c', 'store/snapshots.c', 'store/step_common.c',
   'store/steps.c', 'store/store.c', 'store/survey.c', 'store/trim.c')
 service_sources = single_log_sources + service_runtime_sources + files('output/decode.c', 'server/guard.c', 'store/files.c',
-  'store/system.c', 'caller/remote.c', 'remote/gateways.c', 'remote/uplink.c', 'remote/queries.c', 'remote/session.c',
-  'remote/transport.c')
+  'store/system.c', 'remote/gateways.c', 'remote/http.c', 'remote/transport.c')
 service_libraries = [apps_crypto_dep, threads_dep, grpc_libraries]
 service_objects = static_library('service', service_sources, grpc_messages, pic: true, gnu_symbol_visibility: 'hidden',
   include_directories: [inc_leat, inc_service, inc_service_private, include_directories('remote')],

@@ -6,13 +6,12 @@
 
 #define LOOK_NS (16 * MILLISECOND) /* for the process's death, without a sleep */
 
-void query_end(struct leat_caller *caller, int error, struct span value)
+void query_end(void *owner, int error, struct span value)
 {
-    const struct queued_reply head = {.kind = LEAT_REPLY_QUERY,
-                                      .error = error,
-                                      .number = ++caller->queries.ended,
-                                      .offset = UINT64_MAX};
-    caller_post(caller, head, (struct span){0}, value);
+    struct leat_caller *caller = owner;
+    const struct queued_reply head = {
+        .kind = LEAT_REPLY_QUERY, .error = (int16_t)error, .number = ++caller->queries.ended};
+    caller_post(caller, head, value);
 }
 
 void queries_disconnect(struct caller_queries *queries)
@@ -33,7 +32,7 @@ uint64_t queries_deadline_ns(const struct leat_caller *caller)
 {
     const struct caller_queries *queries = &caller->queries;
     return queries_are_waiting(caller)
-               ? queries->deadlines_ns[(queries->ended + 1) & caller->deadline_mask]
+               ? queries->deadlines_ns[(queries->ended + 1) & queries->deadline_mask]
                : UINT64_MAX;
 }
 
@@ -57,24 +56,4 @@ void queries_pump(struct leat_caller *caller, uint64_t now_ns)
     if (asker_error(queries->asker) != LEAT_OK ||
         (!queries_are_waiting(caller) && asker_waiting(queries->asker) > 0))
         queries_disconnect(queries);
-}
-
-bool caller_sleep(struct leat_caller *caller, int ring, int descriptor, uint64_t timeout_ns,
-                  bool *ret_has_rung)
-{
-    struct caller_queries *queries = &caller->queries;
-    uint64_t connections = queries->connections;
-    bool watches = queries->asker && caller_has_room(caller), has_rung[2];
-    const int channels[2] = {ring, watches ? asker_descriptor(queries->asker) : -1};
-    if (watches && timeout_ns > 0 && !asker_may_sleep(queries->asker)) {
-        queries->has_rung |= !queries_are_waiting(caller); /* or no pump would look */
-        timeout_ns = 0;
-    }
-    pthread_mutex_unlock(&caller->lock);
-    bool goes_on =
-        system_channels_sleep(channels, descriptor, caller->sleeper_wake, timeout_ns, has_rung);
-    pthread_mutex_lock(&caller->lock);
-    queries->has_rung |= has_rung[1] && queries->asker && queries->connections == connections;
-    *ret_has_rung = has_rung[0];
-    return goes_on;
 }

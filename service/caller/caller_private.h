@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A caller appends its calls to NAME.in, and picks its replies out of NAME.out or a ring. It never
- * sends a call twice: libleat's own session carries an append over a failover, and if that fails,
- * this session ends (SV7).
+ * A caller numbers the calls of its sessions, keeps their deadlines, and queues their replies. A
+ * proxy (proxy/local.h) or a link to gateways (remote/remote.h) carries them. A caller without
+ * LEAT_CALLER_SESSIONS is the same with one session, and ends with that.
  *
- * `lock` guards everything. The keeper's thread takes it only while the program is idle, so a
- * program with one thread finds it free.
+ *   caller.c    opening and closing        session.c   a session's life, and its deadlines
+ *   call.c      offers and claims          inbox.c     replies, and the polls that take them
+ *   wait.c      the pump and the wait      keeper.c    the thread that pumps when nobody else does
+ *   query.c, answers.c                     queries
+ *
+ * `lock` guards everything. While the program's thread sleeps in a wait, no other one pumps.
  */
 #ifndef LEAT_CALLER_PRIVATE_H
 #define LEAT_CALLER_PRIVATE_H
@@ -15,41 +19,53 @@
 #include <unistd.h>
 
 #include "leat/caller.h"
-#include "leat/channel.h"
+#include "leat/server.h"
 #include "machine/queue.h"
-#include "protocol/calls.h"
-#include "protocol/ring.h"
+#include "protocol/states.h"
+#include "proxy/local.h"
 #include "query/asker.h"
-#include "store/cursor.h"
-#include "store/store.h"
-#include "store/system.h"
+#include "remote/remote.h"
 
-#define COARSE_LAG_NS (10 * MILLISECOND)             /* so that no call ends early */
-#define INBOX_BYTES   SERVICE_LIMIT(16u << 20, 512u) /* above it, replies wait where they are */
-#define RUN_BYTES     SERVICE_LIMIT(32u << 10, 400u)
-/* Of the stream, after which an acknowledgement goes with the next call, or else alone. */
-#define ACK_BYTES       SERVICE_LIMIT(16u << 10, 200u)
-#define ACK_ALONE_BYTES SERVICE_LIMIT(512u << 10, 600u)
+#define COARSE_LAG_NS (10 * MILLISECOND)     /* so that no call ends early */
+#define HOLD_NS       (8 * MILLISECOND / 10) /* that a call waits for others, before a thread wakes */
+#define BURST         SERVICE_LIMIT(32u, 2u) /* unanswered calls or queries that leave one by one */
+/* Of replies that the program has not taken. Above it, they wait where they are. */
+#define INBOX_BYTES   SERVICE_LIMIT(16u << 20, 512u)
+#define SESSION_BYTES SERVICE_LIMIT(256u << 10, 256u) /* the same for one of many sessions */
+#define CALLER_SLOTS  SERVICE_LIMIT(4096u, 8u)
+#define WHY_BYTES     320u
+
+struct caller_session {
+    struct leat_caller *caller;
+    union {
+        struct proxy_session *local;
+        struct remote_session *remote;
+    };              /* until it is closed */
+    int64_t handle; /* its remainder by CALLER_SLOTS is its slot */
+    uint64_t context;
+    enum caller_state state;
+    uint32_t deadline_mask;
+    uint64_t *deadlines_ns;      /* by number */
+    uint64_t sent, ended, taken; /* counts of calls. The program has the replies of those taken */
+    /* By window_bytes: what has come, what the program has taken of it, and what may come. */
+    int64_t posted_bytes, taken_bytes, window;
+    int64_t widen_bytes; /* of those taken, at which the window moves on */
+
+    uint64_t id;
+    uint64_t changed_ns; /* when it began to open or to close */
+    uint64_t excused_ns; /* until then, replies are coming that the program was too slow for */
+    bool is_paused;
+    bool is_awaited; /* by leat_caller_add, so the program has no handle for it */
+    int error;       /* why it is closed */
+};
 
 /* An entry of the inbox. Its key and its value follow. */
 struct queued_reply {
-    uint16_t kind, has_key;
-    int32_t error;
-    uint32_t key_length, length;
-    uint64_t number, offset;
-};
-
-struct caller_route {
-    struct leat_channel channel; /* its memory is NULL while there is no ring */
-    struct ring ring;
-    bool has_hung_up;
-    bool owes_request; /* TAG_USE_LOG is not sent yet */
-    uint32_t overdue_looks, idle_looks;
-    uint64_t beats, looked_ns;
-    uint64_t acknowledged_pos;
-    uint64_t backlog_ns; /* until then, replies are coming that did not fit into the ring */
-    uint64_t joined_ns;  /* 0: the ring is not used yet */
-    uint64_t connect_ns, pause_ns;
+    struct caller_session *session;
+    uint8_t kind, has_key;
+    int16_t error;
+    uint32_t key_length;
+    uint64_t length, number, offset;
 };
 
 struct caller_queries {
@@ -57,117 +73,91 @@ struct caller_queries {
     uint64_t sent, ended, taken; /* as for calls */
     uint64_t awaited;
     uint64_t *deadlines_ns;
+    uint32_t deadline_mask;
     uint64_t connections, look_ns;
     bool is_connecting, has_rung;
 };
 
+/* For leat_caller_fd. */
+struct caller_watch {
+    int descriptor; /* -1: the program has not asked for it */
+    int event;      /* a member, which is set while a poll has work that no other member shows */
+    bool is_set;
+    struct system_wait members;
+};
+
 struct leat_caller {
     pthread_mutex_t lock;
-    struct caller_remote *remote; /* NULL: it uses the node on its host, through `client` */
-    struct leat_client *client;
-    int descriptor;
-    struct calls calls;
+    struct proxy *proxy; /* one of these two, or none for a local caller without a session */
+    struct remote_link *remote;
+    struct caller_session *sole; /* NULL: it has many sessions, or is only for queries */
     uint64_t timeout_ns, session_timeout_ns, spin_ns;
-    uint32_t in_flight_max, deadline_mask;
-    bool wants_events, is_direct, has_no_session;
+    uint32_t in_flight_max;
+    int64_t window_bytes; /* of each session */
+    bool wants_events, is_direct, has_many;
+    int error; /* the caller has ended */
 
-    uint64_t taken;         /* calls whose reply the program has */
-    uint64_t *deadlines_ns; /* by number */
-    uint8_t *claim;         /* its tag */
+    uint64_t sent, ended; /* calls of all sessions */
+    uint64_t pumped;      /* `sent` at the last pump */
+    bool polls_soon;      /* the program has polled after its last offers, before the keeper came */
+    uint64_t sent_ns;     /* of the last call, by the coarse clock */
+    uint64_t held_ns;     /* since then, something waits to be sent; 0: nothing does */
+    uint64_t peeked_ns;   /* of the last poll without a timeout */
+    uint64_t deadline_ns; /* no call, open or close times out earlier */
+    uint64_t opened_ns;   /* of the last session that has opened */
+    void *claim;          /* the room of a claim: in shared memory, or else in `draft` */
     size_t claim_length;
-    struct queue draft; /* the room of a claim with direct replies */
-    size_t draft_length;
-    bool has_draft;
-    uint64_t pumped;    /* `sent` at the last pump */
-    uint64_t durable;   /* calls that are known to be in the log */
-    bool is_blocked;    /* the client has refused the last append */
-    bool polls_soon;    /* the program has polled after its last offers, before the keeper came */
-    uint64_t peeked_ns; /* of the last poll without a timeout */
-    uint64_t held_ns;   /* such a poll first left the run open; 0: none has */
-    struct leat_run_writer run; /* records that are not appended yet */
-    uint64_t sent_ns;           /* by the coarse clock */
+    struct queue draft;
 
-    struct cursor output;
-    struct caller_route route;
-    struct caller_queries queries;
-    uint64_t reopen_ns, misses;
     /* The program holds pointers into `given`, so replies are added to `inbox`. */
     struct queue inbox, given, reply;
-    uint64_t awaited; /* the call whose reply goes to `reply` */
-    bool is_sleeping, has_lost_reply;
+    struct caller_session *awaited; /* whose call with this number has its reply go to `reply`: */
+    uint64_t awaited_number;
+    struct caller_session nobody; /* of the replies that belong to no session */
+    bool has_lost_reply, is_woken;
     int connection; /* as in LEAT_REPLY_CONNECTION */
-    char why[320];
+    struct caller_queries queries;
 
-    pid_t pid; /* 0: the keeper does not run */
+    bool is_sleeping;
+    struct system_wait sleep; /* what that thread waits for */
+    int sleeper_wake;
+    uint64_t pumps;
+    bool has_more; /* for the next pump */
+    struct caller_watch watch;
+
+    pid_t pid;
+    bool has_keeper;
+    bool is_watched; /* the keeper sleeps on the descriptors */
     pthread_t keeper;
-    int keeper_wake, sleeper_wake;
-    atomic_uint activity; /* since the keeper last looked */
+    int keeper_wake;
+    _Atomic uint64_t due_ns;    /* when the keeper must take the lock */
+    _Atomic uint64_t keeper_ns; /* when it will look at that */
+    _Atomic uint64_t alert_ns;  /* until then, it looks every HOLD_NS without being woken */
     atomic_bool is_closing;
+
+    uint32_t slot_end, free_slot;
+    int64_t last_serial;
+    struct caller_session **slots;
+    char why[WHY_BYTES]; /* why the caller has ended, or else why its last open has failed */
     struct store store;
-    uint8_t run_bytes[RUN_BYTES];
 };
-
-enum caller_activity {
-    CALLER_SENT = 1,
-    CALLER_POLLED = 2,
-    CALLER_BEGAN_RUN = 4,
-    CALLER_WANTS_RING = 8,
-    CALLER_KEEPER_RESTS = 16, /* the two above must wake it */
-};
-
-static inline void caller_note(struct leat_caller *caller, enum caller_activity activity)
-{
-    if (!(atomic_load_explicit(&caller->activity, memory_order_relaxed) & activity) &&
-        (atomic_fetch_or(&caller->activity, activity) & CALLER_KEEPER_RESTS) &&
-        activity >= CALLER_BEGAN_RUN)
-        system_signal(caller->keeper_wake);
-}
 
 static inline bool caller_has_ended(const struct leat_caller *caller)
 {
-    return caller->calls.error != LEAT_OK;
+    return caller->error != LEAT_OK;
 }
 
+/* What a function returns once the caller has ended. */
+static inline int caller_refusal(const struct leat_caller *caller)
+{
+    return caller->error == LEAT_EFORK ? LEAT_EFORK : LEAT_ENOSESSION;
+}
+
+/* For answers to queries. */
 static inline bool caller_has_room(const struct leat_caller *caller)
 {
-    return queue_bytes(&caller->inbox) <= INBOX_BYTES || caller->awaited != 0 ||
+    return queue_bytes(&caller->inbox) <= INBOX_BYTES || caller->awaited ||
            caller->queries.awaited != 0;
-}
-
-static inline void caller_post(struct leat_caller *caller, struct queued_reply head,
-                               struct span key, struct span value)
-{
-    bool is_awaited = head.kind == LEAT_REPLY_CALL
-                          ? head.number == caller->awaited
-                          : head.kind == LEAT_REPLY_QUERY && head.number == caller->queries.awaited;
-    struct queued_reply *reply = queue_add(is_awaited ? &caller->reply : &caller->inbox,
-                                           sizeof(head) + key.length + value.length);
-    if (!reply) {
-        caller->has_lost_reply = true;
-        return;
-    }
-    head.has_key = key.data != NULL;
-    head.key_length = (uint32_t)key.length;
-    head.length = (uint32_t)value.length;
-    *reply = head;
-    span_put(span_put((uint8_t *)(reply + 1), key), value);
-}
-
-/* Of the oldest call that has not ended. */
-static inline uint64_t caller_deadline_ns(const struct leat_caller *caller)
-{
-    return caller->calls.ended < caller->calls.sent
-               ? caller->deadlines_ns[(caller->calls.ended + 1) & caller->deadline_mask]
-               : UINT64_MAX;
-}
-
-static inline void caller_end_call(struct leat_caller *caller, int error, uint64_t offset,
-                                   struct span value)
-{
-    assert(caller->calls.ended < caller->calls.sent);
-    const struct queued_reply head = {
-        .kind = LEAT_REPLY_CALL, .error = error, .number = ++caller->calls.ended, .offset = offset};
-    caller_post(caller, head, (struct span){0}, value);
 }
 
 /* False: the lock is held by a thread that fork() has not copied. */
@@ -177,90 +167,96 @@ static inline bool caller_lock(struct leat_caller *caller)
            (caller->pid == getpid() && pthread_mutex_lock(&caller->lock) == 0);
 }
 
-static inline struct leat_reply caller_take_reply(struct leat_caller *caller, struct queue *queue)
+static inline struct caller_session *caller_find(const struct leat_caller *caller, int64_t handle)
 {
-    const struct queued_reply *reply = queue_at(queue, queue->head_pos);
-    const uint8_t *key = (const uint8_t *)(reply + 1);
-    queue->head_pos += queue_extent(sizeof(*reply) + reply->key_length + reply->length);
-    caller->taken += reply->kind == LEAT_REPLY_CALL;
-    caller->queries.taken += reply->kind == LEAT_REPLY_QUERY;
-    return (struct leat_reply){.kind = reply->kind,
-                               .error = reply->error,
-                               .number = reply->number,
-                               .offset = reply->offset,
-                               .data = key + reply->key_length,
-                               .length = reply->length,
-                               .key = reply->has_key ? key : NULL,
-                               .key_length = reply->key_length};
+    uint32_t slot = (uint32_t)((uint64_t)handle % CALLER_SLOTS);
+    struct caller_session *session = slot < caller->slot_end ? caller->slots[slot] : NULL;
+    return session && session->handle == handle ? session : NULL;
 }
 
 /* ---- inbox.c ---- */
 
-/* Ends the session, and its pending calls as unknown. `why` is a static text. */
+/* What a proxy or a link calls. The owner is a caller_session. */
+extern const struct proxy_handlers caller_handlers;
+
+/* For a reply that takes nothing of its session's window. */
+void caller_post(struct leat_caller *caller, struct queued_reply head, struct span value);
+/* Ends the session's oldest call without a reply from the service. */
+void session_end_call(struct caller_session *session, int error, const char *why);
+/* Lets the session get its window's worth beyond this much of what has come. */
+void session_widen(struct caller_session *session, int64_t beyond_bytes);
+/* The reply that a call or a query has waited for. */
+struct leat_reply caller_take_awaited(struct leat_caller *caller, uint64_t number);
+struct leat_reply caller_reply_of_error(const struct leat_caller *caller, int error,
+                                        uint64_t number);
+/* Frees the sessions whose last reply nobody has taken. Returns how many calls they had left. */
+uint64_t inbox_release(struct leat_caller *caller);
+
+/* ---- session.c ---- */
+
+/* If it `waits`, it returns 0 once the session is open. It explains an error in the store. After
+ * one it may still have given a session, which is closed. */
+int session_add(struct leat_caller *caller, const struct leat_session_options *options, bool waits,
+                struct caller_session **ret_session);
+void session_take_opened(void *owner, uint64_t id, uint64_t last_number);
+void session_take_ended(void *owner, int error, bool is_resumable, const char *why);
+void session_close(struct caller_session *session);
+void session_free(struct caller_session *session);
+/* Ends the calls, opens and closes that are late. */
+void sessions_keep_deadlines(struct leat_caller *caller, uint64_t now_ns);
+/* Ends all sessions, and their pending calls as unknown. `why` is a static text. */
 void caller_end(struct leat_caller *caller, int error, const char *why);
-/* It also ends the session. A child must not touch its parent's channel for queries. */
+/* It also ends the caller. A child must not touch its parent's connections and channels. */
 bool caller_is_forked(struct leat_caller *caller);
-/* Takes results and output, and keeps the deadlines. Returns true if more output is waiting.
- * Otherwise the descriptor is armed. */
-bool caller_pump(struct leat_caller *caller);
+
+/* ---- wait.c ---- */
+
+/* Sends, takes results and output, and keeps the deadlines. It sets caller->has_more. */
+void caller_pump(struct leat_caller *caller, uint64_t now_ns);
+/* The same after a refused offer, which a program may only repeat. It leaves that to a sleeper. */
+void caller_make_room(struct leat_caller *caller);
+/* Sends what waits. */
+void caller_flush(struct leat_caller *caller);
+struct system_wait caller_wait(const struct leat_caller *caller);
+/* Asks the processes to ring those descriptors. False: pump again instead of sleeping. */
+bool caller_arm(struct leat_caller *caller, const struct system_wait *wait);
+/* After the sleep, with the descriptors' results. */
+void caller_disarm(struct leat_caller *caller, const struct system_wait *wait,
+                   const struct pollfd *descriptors);
 /* Pumps until `is_done`, the deadline or a signal. It sleeps without the lock. */
 void caller_await(struct leat_caller *caller, bool (*is_done)(const struct leat_caller *),
                   uint64_t timeout_ns);
+/* Before the program waits on leat_caller_fd's descriptor. */
+void watch_arm(struct leat_caller *caller);
 
-/* ---- call.c ---- */
+/* ---- keeper.c ---- */
 
-/* Starts to append a record of the session that is no call. */
-int caller_send(struct leat_caller *caller, uint8_t kind, uint64_t number, struct span value);
-/* The same within a pump. It returns libleat's error. */
-int caller_try_send(struct leat_caller *caller, uint8_t kind, uint64_t number, struct span value);
-/* leat_caller_offer and leat_caller_call with a deadline, which is 0 for none. */
-int64_t caller_lock_and_offer(struct leat_caller *caller, struct span value, uint64_t deadline_ns);
-int caller_lock_and_call(struct leat_caller *caller, struct span value, uint64_t deadline_ns,
-                         struct leat_reply *reply);
-struct leat_reply caller_reply_of_error(const struct leat_caller *caller, int error,
-                                        uint64_t number);
-/* Hands the open run to the node. After an error it stays open for a later attempt. */
-int caller_flush(struct leat_caller *caller);
+int keeper_start(struct leat_caller *caller);
+void keeper_stop(struct leat_caller *caller);
+/* After anything that changes what the caller waits for. Tells the keeper, and a sleeper. */
+void caller_publish(struct leat_caller *caller, const struct system_wait *wait);
+void caller_republish(struct leat_caller *caller);
+/* Something waits for the next pump, or for HOLD_NS. */
+void caller_hold(struct leat_caller *caller);
+/* The same for work that a sleeper must do at once. */
+void caller_stir(struct leat_caller *caller);
 
-/* ---- answers.c ---- */
+/* ---- query.c and answers.c ---- */
 
+/* leat_caller_submit with the lock. `session` has the login, and may be NULL. */
+int64_t query_submit(struct leat_caller *caller, const struct caller_session *session,
+                     struct span value, struct leat_reply *reply);
 /* Sends queries, takes their answers, and keeps their deadlines. It needs an asker. */
 void queries_pump(struct leat_caller *caller, uint64_t now_ns);
 uint64_t queries_deadline_ns(const struct leat_caller *caller);
 void queries_disconnect(struct caller_queries *queries);
-/* Ends the oldest query. */
-void query_end(struct leat_caller *caller, int error, struct span value);
+/* Ends the oldest query. `owner` is the caller. */
+void query_end(void *owner, int error, struct span value);
 void queries_end(struct leat_caller *caller, int error, const char *why);
-/* system_channel_sleep that answers and sleeper_wake end too. It waits without the lock. */
-bool caller_sleep(struct leat_caller *caller, int ring, int descriptor, uint64_t timeout_ns,
-                  bool *ret_has_rung);
 
 static inline bool queries_are_waiting(const struct leat_caller *caller)
 {
     return caller->queries.ended < caller->queries.sent;
-}
-
-/* ---- route.c ---- */
-
-bool route_wants_ring(const struct leat_caller *caller);
-/* Asks the node for a ring. It waits without the lock. */
-void route_connect(struct leat_caller *caller);
-/* Asks the service to use that ring, if there is one. */
-void route_join(struct leat_caller *caller);
-/* Moves the ring's new bytes to calls.stream, or leaves the ring. EAGAIN: neither was due. */
-int route_read(struct leat_caller *caller, uint64_t now_ns);
-/* Output was trimmed unread, while the caller awaited neither a reply nor events. */
-void route_pass_trim(struct leat_caller *caller);
-/* Sends what is due. */
-void route_step(struct leat_caller *caller, uint64_t now_ns);
-void route_acknowledge(struct leat_caller *caller);
-/* system_sleep for a caller that uses a ring. It waits without the lock. */
-bool route_sleep(struct leat_caller *caller, uint64_t waited_ns, uint64_t sleep_ns);
-
-static inline uint64_t route_unacknowledged(const struct leat_caller *caller)
-{
-    const struct calls *calls = &caller->calls;
-    return calls->route == ROUTE_RING ? calls->read.position - caller->route.acknowledged_pos : 0;
 }
 
 #endif

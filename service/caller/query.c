@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Starts a caller's queries. They go through an asker, which the first of them opens, and have
- * nothing to do with the session. See caller_private.h. Tests:
+ * nothing to do with a session. See caller_private.h. Tests:
  * tests/apps/service/test_service_queries.py.
  */
-#include "caller/remote.h"
+#include "caller/caller_private.h"
 
-#define BURST_QUERIES SERVICE_LIMIT(32u, 2u)  /* that leave one by one */
-#define FLUSH_QUERIES SERVICE_LIMIT(256u, 4u) /* further ones leave together */
+#define FLUSH_QUERIES SERVICE_LIMIT(256u, 4u) /* that leave together, behind a burst */
 #define CONNECT_NS    (5 * SECOND)
 
 /* Leaves an asker for the next query, or else says why not. It waits without the lock. */
@@ -30,67 +29,80 @@ static int prepare_asker(struct leat_caller *caller, uint64_t now_ns, const char
     queries->is_connecting = false;
     queries->asker = asker;
     queries->connections++;
-    if (caller->is_sleeping) /* for the new descriptor, or the error */
-        system_signal(caller->sleeper_wake);
+    caller_stir(caller); /* for the new descriptor, or the error */
     return rc;
 }
 
-static int64_t query_offer_remotely(struct leat_caller *caller, struct span value, bool is_awaited,
-                                    uint64_t now_ns)
+static int offer_remotely(struct leat_caller *caller, const struct caller_session *session,
+                          struct span value, uint64_t until_ns)
 {
-    struct caller_queries *queries = &caller->queries;
-    if (caller->calls.error != LEAT_OK)
-        return caller->calls.error == LEAT_EFORK ? LEAT_EFORK : LEAT_ENOSESSION;
-    if (queries->sent - queries->taken >= caller->in_flight_max)
-        return LEAT_EAGAIN;
-    int rc = remote_query(caller, value, time_after(now_ns + COARSE_LAG_NS, caller->timeout_ns));
-    if (rc != LEAT_OK)
-        return rc;
-    queries->sent++;
-    if (is_awaited)
-        queries->awaited = queries->sent;
-    return (int64_t)queries->sent;
+    const struct caller_queries *queries = &caller->queries;
+    if (caller_is_forked(caller))
+        return LEAT_EFORK;
+    int rc = remote_query(caller->remote, session ? session->remote : NULL, value, until_ns);
+    if (rc == LEAT_OK && queries->sent - queries->ended < BURST) {
+        caller_flush(caller);
+        caller_republish(caller);
+    } else if (rc == LEAT_OK) {
+        caller_hold(caller);
+    }
+    return rc;
+}
+
+/* For a query that the asker has taken. */
+static void dispatch_locally(struct leat_caller *caller)
+{
+    const struct caller_queries *queries = &caller->queries;
+    uint64_t waiting = queries->sent - queries->ended;
+    if (waiting > BURST && queries->sent % FLUSH_QUERIES != 0 && !caller->is_sleeping)
+        caller_hold(caller);
+    else if (waiting == 1 || !caller_is_forked(caller))
+        asker_flush(queries->asker);
+    if (waiting == 1 && (caller->is_sleeping || caller->watch.descriptor >= 0)) {
+        caller_republish(caller);
+        watch_arm(caller);
+    }
 }
 
 /* Returns as leat_caller_offer. The answer to an awaited query goes to caller->reply. */
-static int64_t query_offer(struct leat_caller *caller, struct span value, bool is_awaited)
+static int64_t query_offer(struct leat_caller *caller, const struct caller_session *session,
+                           struct span value, bool is_awaited)
 {
     struct caller_queries *queries = &caller->queries;
     uint64_t now_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE);
+    uint64_t until_ns = time_after(now_ns + COARSE_LAG_NS, caller->timeout_ns);
     const char *why = "";
     int rc = LEAT_OK;
     if (value.length > LEAT_OUTPUT_BYTES)
         return LEAT_ETOOBIG;
-    if (caller->remote)
-        return query_offer_remotely(caller, value, is_awaited, now_ns);
     if (!queries->deadlines_ns &&
-        !(queries->deadlines_ns = calloc(caller->deadline_mask + 1, sizeof(uint64_t))))
+        !(queries->deadlines_ns = calloc(queries->deadline_mask + 1, sizeof(uint64_t))))
         return LEAT_ENOMEM;
-    if (caller->calls.error == LEAT_OK) {
+    if (!caller_has_ended(caller)) {
         if (queries->is_connecting || queries->sent - queries->taken >= caller->in_flight_max ||
-            (queries_are_waiting(caller) && asker_is_old(queries->asker, now_ns)))
+            (queries->asker && queries_are_waiting(caller) && asker_is_old(queries->asker, now_ns)))
             return LEAT_EAGAIN;
-        if (!queries_are_waiting(caller))
+        if (!caller->remote && !queries_are_waiting(caller))
             rc = prepare_asker(caller, now_ns, &why);
     }
-    if (caller->calls.error != LEAT_OK)
-        return caller->calls.error == LEAT_EFORK ? LEAT_EFORK : LEAT_ENOSESSION;
-    int refusal = rc == LEAT_OK ? asker_send(queries->asker, queries->sent + 1, 0, value) : LEAT_OK;
+    if (caller_has_ended(caller) || (caller->remote && session && session->state == CALLER_CLOSED))
+        return caller_refusal(caller);
+    int refusal = caller->remote  ? offer_remotely(caller, session, value, until_ns)
+                  : rc == LEAT_OK ? asker_send(queries->asker, queries->sent + 1, 0, value)
+                                  : LEAT_OK;
+    if (refusal == LEAT_ENOMEM || refusal == LEAT_EFORK)
+        return refusal;
     if (refusal != LEAT_OK) {
-        (void)caller_pump(caller); /* a program may only repeat its offer */
-        return refusal == LEAT_ENOMEM ? refusal : LEAT_EAGAIN;
+        caller_make_room(caller);
+        return LEAT_EAGAIN;
     }
-    uint64_t waiting = ++queries->sent - queries->ended;
-    queries->deadlines_ns[queries->sent & caller->deadline_mask] =
-        time_after(now_ns + COARSE_LAG_NS, caller->timeout_ns);
+    queries->deadlines_ns[++queries->sent & queries->deadline_mask] = until_ns;
     if (is_awaited)
         queries->awaited = queries->sent;
     if (rc != LEAT_OK)
         query_end(caller, rc, (struct span){why, strlen(why)});
-    else if (waiting > BURST_QUERIES && queries->sent % FLUSH_QUERIES != 0 && !caller->is_sleeping)
-        caller_note(caller, CALLER_BEGAN_RUN);
-    else if (waiting == 1 || !caller_is_forked(caller))
-        asker_flush(queries->asker);
+    else if (!caller->remote)
+        dispatch_locally(caller);
     return (int64_t)queries->sent;
 }
 
@@ -99,12 +111,13 @@ static bool awaited_query_has_ended(const struct leat_caller *caller)
     return caller->queries.ended >= caller->queries.awaited;
 }
 
-static struct leat_reply query_and_wait(struct leat_caller *caller, struct span value)
+static struct leat_reply query_and_wait(struct leat_caller *caller,
+                                        const struct caller_session *session, struct span value)
 {
     struct caller_queries *queries = &caller->queries;
     uint64_t until_ns = time_after(system_now_ns(), caller->timeout_ns);
     int64_t number;
-    while ((number = query_offer(caller, value, true)) == LEAT_EAGAIN &&
+    while ((number = query_offer(caller, session, value, true)) == LEAT_EAGAIN &&
            queries->sent - queries->taken < caller->in_flight_max && system_now_ns() < until_ns)
         caller_await(caller, caller_has_ended, MILLISECOND);
     if (number < 0)
@@ -112,43 +125,17 @@ static struct leat_reply query_and_wait(struct leat_caller *caller, struct span 
     while (!awaited_query_has_ended(caller))
         caller_await(caller, awaited_query_has_ended, UINT64_MAX);
     queries->awaited = 0;
-    return queue_bytes(&caller->reply) > 0
-               ? caller_take_reply(caller, &caller->reply)
-               : caller_reply_of_error(caller, LEAT_ENOSESSION, (uint64_t)number);
+    return caller_take_awaited(caller, (uint64_t)number);
 }
 
-static int64_t lock_and_query(struct leat_caller *caller, struct span value,
-                              struct leat_reply *reply)
+int64_t query_submit(struct leat_caller *caller, const struct caller_session *session,
+                     struct span value, struct leat_reply *reply)
 {
-    bool is_locked = caller_lock(caller);
-    int64_t rc = is_locked ? LEAT_EINVAL : LEAT_EFORK;
-    bool is_valid = is_locked && (value.data || value.length == 0);
-    if (reply) {
-        *reply = is_valid && !caller->is_sleeping ? query_and_wait(caller, value)
-                                                  : caller_reply_of_error(caller, (int)rc, 0);
-        reply->kind = LEAT_REPLY_QUERY;
-        rc = reply->error;
-    } else if (is_valid) {
-        rc = query_offer(caller, value, false);
-    }
-    if (is_locked)
-        pthread_mutex_unlock(&caller->lock);
-    return rc;
-}
-
-int64_t leat_caller_submit(struct leat_caller *caller, const struct leat_request *request,
-                           struct leat_reply *reply)
-{
-    if (!request || request->size < sizeof(*request) ||
-        (request->flags != 0 &&
-         (request->flags != LEAT_REQUEST_QUERY || request->deadline_ns != 0))) {
-        if (reply)
-            *reply = caller_reply_of_error(caller, LEAT_EINVAL, 0);
-        return LEAT_EINVAL;
-    }
-    const struct span value = {request->data, request->length};
-    if (request->flags == LEAT_REQUEST_QUERY)
-        return lock_and_query(caller, value, reply);
-    return reply ? caller_lock_and_call(caller, value, request->deadline_ns, reply)
-                 : caller_lock_and_offer(caller, value, request->deadline_ns);
+    bool is_valid = value.data || value.length == 0;
+    if (!reply)
+        return is_valid ? query_offer(caller, session, value, false) : LEAT_EINVAL;
+    *reply = is_valid && !caller->is_sleeping ? query_and_wait(caller, session, value)
+                                              : caller_reply_of_error(caller, LEAT_EINVAL, 0);
+    reply->kind = LEAT_REPLY_QUERY;
+    return reply->error;
 }

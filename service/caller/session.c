@@ -1,320 +1,344 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Opens a caller's session, keeps it alive, and closes it. See caller_private.h.
- * Tests: tests/apps/service/test_service_sessions.py.
+ * A session's life, and its deadlines. It has a slot until it is closed, and is freed when the
+ * program takes its LEAT_REPLY_CLOSED. A caller's only session has no such reply, and stays.
+ * Tests: tests/service_sim, tests/apps/service/test_service_sessions.py.
  */
 #include <stdio.h>
-#include <sys/eventfd.h>
-#include <unistd.h>
 
-#include "caller/remote.h"
-#include "leat/async.h"
+#include "caller/caller_private.h"
 #include "machine/sessions.h"
 
-#define TIMEOUT_NS         (30 * SECOND)
-#define SESSION_TIMEOUT_NS (10 * SECOND)
-#define IN_FLIGHT          4096u
-#define IN_FLIGHT_MAX      32768u
-#define KEEPER_NS          (25 * MILLISECOND)
-#define KEEPER_REST_NS     (125 * MILLISECOND)
-#define ATTACH_NS          (5 * SECOND)
-#define CLOSE_NS           (2 * SECOND)
+#define REVIEW_NS (100 * MILLISECOND) /* of a late call whose reply may be on its way */
 
-static void send_close(struct leat_caller *caller)
+/* ---- ending ---- */
+
+static void slot_free(struct caller_session *session)
 {
-    uint64_t reason = caller->calls.error == LEAT_OK ? LEAT_CLOSED_BY_CALLER : LEAT_CLOSED_EXPIRED;
-    if (caller->calls.state == CALLER_OPEN && route_unacknowledged(caller) > 0)
-        route_acknowledge(caller); /* or those replies would be logged */
-    if (calls_owe_close(&caller->calls) &&
-        caller_send(caller, TAG_CLOSE, reason, (struct span){0}) == LEAT_OK)
-        calls_note_close(&caller->calls);
+    struct leat_caller *caller = session->caller;
+    uint32_t slot = (uint32_t)(session->handle % CALLER_SLOTS);
+    assert(caller->slots[slot] == session);
+    caller->slots[slot] = NULL;
+    caller->free_slot = (uint32_t)lesser(caller->free_slot, slot);
+    while (caller->slot_end > 0 && !caller->slots[caller->slot_end - 1])
+        caller->slot_end--;
 }
 
-static void send_keepalive(struct leat_caller *caller)
+void session_free(struct caller_session *session)
 {
-    if (route_unacknowledged(caller) > 0)
-        route_acknowledge(caller);
-    (void)caller_send(caller, TAG_KEEPALIVE, caller->calls.sent, (struct span){0});
+    free(session->deadlines_ns);
+    free(session);
 }
 
-/* An idle caller also reads on, so that its next reply is not behind hours of others' output. */
-static bool keep(struct leat_caller *caller)
+/* Its carrier has forgotten it, or is not used any more. */
+static void session_finish(struct caller_session *session, int error, const char *why)
 {
-    if (route_wants_ring(caller))
-        route_connect(caller);
-    caller->polls_soon &= caller->calls.sent == caller->pumped;
-    bool has_more = caller_pump(caller);
-    uint64_t silent_ns = system_now_ns() - caller->sent_ns;
-    if (caller->has_no_session)
-        return has_more;
-    if (caller->calls.error != LEAT_OK)
-        send_close(caller);
-    else if (calls_need_keepalive(&caller->calls, silent_ns + KEEPER_NS,
-                                  caller->session_timeout_ns) &&
-             leat_in_flight(caller->client) == 0)
-        send_keepalive(caller);
-    return has_more;
-}
-
-/* While the program both calls and polls, the keeper leaves the lock alone. If the program
- * begins no runs either, which the keeper might have to send, it also wakes less often. */
-static void *keeper_run(void *context)
-{
-    struct leat_caller *caller = context;
-    while (!atomic_load(&caller->is_closing)) {
-        bool has_more = false;
-        unsigned activity = atomic_exchange(&caller->activity, 0) & ~(unsigned)CALLER_KEEPER_RESTS;
-        if (activity == (CALLER_SENT | CALLER_POLLED) &&
-            atomic_fetch_or(&caller->activity, CALLER_KEEPER_RESTS) < CALLER_BEGAN_RUN) {
-            system_sleep(-1, caller->keeper_wake, KEEPER_REST_NS);
-            continue;
-        }
-        if ((activity & ~(unsigned)CALLER_BEGAN_RUN) != (CALLER_SENT | CALLER_POLLED)) {
-            pthread_mutex_lock(&caller->lock);
-            has_more = caller->remote ? remote_keep(caller) : keep(caller);
-            pthread_mutex_unlock(&caller->lock);
-        }
-        system_sleep(-1, caller->keeper_wake, has_more ? MILLISECOND / 20 : KEEPER_NS);
+    struct leat_caller *caller = session->caller;
+    caller_move(&session->state, CALLER_CLOSED);
+    session->error = error;
+    session->widen_bytes = INT64_MAX;
+    slot_free(session);
+    if (!caller_has_ended(caller) && (session->is_awaited || !caller->has_many))
+        snprintf(caller->why, sizeof(caller->why), "%s", why);
+    caller->has_lost_reply = false; /* these are small, and worth another attempt */
+    while (session->ended < session->sent)
+        session_end_call(session, LEAT_ENOSESSION, why);
+    if (caller->has_many) {
+        caller_post(caller,
+                    (struct queued_reply){
+                        .session = session, .kind = LEAT_REPLY_CLOSED, .error = (int16_t)error},
+                    (struct span){why, strlen(why)});
+    } else {
+        caller->error = error != LEAT_OK ? error : LEAT_ENOSESSION;
+        queries_end(caller, LEAT_ENOSESSION, why);
     }
-    return NULL;
 }
 
-static const struct leat_caller_remote_options *
-remote_options(const struct leat_caller_options *options)
+void session_take_ended(void *owner, int error, bool is_resumable, const char *why)
 {
-    static const struct leat_caller_remote_options none;
-    return options->size >= sizeof(none) ? (const struct leat_caller_remote_options *)options
-                                         : &none;
+    struct caller_session *session = owner;
+    struct leat_caller *caller = session->caller;
+    bool had_lost_reply = caller->has_lost_reply;
+    char text[WHY_BYTES];
+    (void)is_resumable;
+    snprintf(text, sizeof(text), "the session %s: %.280s",
+             session->id != 0 ? "has ended" : "was not opened", why);
+    session_finish(session,
+                   error < 0 || (error == LEAT_OK && session->state == CALLER_CLOSING)
+                       ? error
+                       : LEAT_ENOSESSION,
+                   text);
+    caller->has_lost_reply |= had_lost_reply;
 }
 
-static int take_options(struct leat_caller *caller, const struct leat_caller_options *options)
+static void session_leave(struct caller_session *session)
 {
-    caller->has_no_session = options->flags & LEAT_CALLER_QUERIES_ONLY;
-    caller->calls.session = caller->has_no_session ? 0 : system_random_id();
-    caller->timeout_ns = options->timeout_ns != 0 ? options->timeout_ns : TIMEOUT_NS;
-    caller->session_timeout_ns =
-        options->session_timeout_ns != 0 ? options->session_timeout_ns : SESSION_TIMEOUT_NS;
-    caller->route.connect_ns = UINT64_MAX; /* the first attempt is not the keeper's */
-    caller->spin_ns = options->spin_ns;
-    caller->in_flight_max = options->in_flight_max != 0 ? options->in_flight_max : IN_FLIGHT;
-    caller->wants_events = options->flags & LEAT_CALLER_EVENTS;
-    caller->is_direct = options->flags & LEAT_CALLER_DIRECT;
-    if (caller->session_timeout_ns < SESSION_TIMEOUT_MIN_NS ||
-        caller->session_timeout_ns > SESSION_TIMEOUT_MAX_NS)
+    if (session->caller->remote)
+        remote_leave(session->remote);
+    else
+        local_leave(session->local);
+    caller_hold(session->caller);
+}
+
+void caller_end(struct leat_caller *caller, int error, const char *why)
+{
+    if (caller_has_ended(caller))
+        return;
+    caller->error = error;
+    snprintf(caller->why, sizeof(caller->why), "the %s has ended: %.280s",
+             caller->has_many ? "caller" : "session", why);
+    while (caller->slot_end > 0) {
+        struct caller_session *session = caller->slots[caller->slot_end - 1];
+        if (error != LEAT_EFORK)
+            session_leave(session);
+        session_finish(session, error, caller->why);
+    }
+    queries_end(caller, LEAT_ENOSESSION, caller->why);
+}
+
+bool caller_is_forked(struct leat_caller *caller)
+{
+    if (caller->pid == getpid())
+        return false;
+    caller_end(caller, LEAT_EFORK, leat_error_text(LEAT_EFORK));
+    caller->error = LEAT_EFORK;
+    return true;
+}
+
+void session_close(struct caller_session *session)
+{
+    struct leat_caller *caller = session->caller;
+    if (session->state == CALLER_OPENING) {
+        session_leave(session);
+        session_finish(session, LEAT_OK, "the caller has closed the session before it was open");
+    } else if (session->state == CALLER_OPEN) {
+        caller_move(&session->state, CALLER_CLOSING);
+        session->changed_ns = system_now_ns();
+        caller->deadline_ns =
+            lesser(caller->deadline_ns, time_after(session->changed_ns, caller->timeout_ns));
+        if (caller->remote)
+            remote_end(session->remote);
+        else
+            proxy_end(session->local);
+    }
+}
+
+/* ---- deadlines ---- */
+
+/* Many opens at once take turns at the gateway's password check, so each gives the others time. */
+static uint64_t session_deadline_ns(const struct caller_session *session)
+{
+    const struct leat_caller *caller = session->caller;
+    if (session->ended < session->sent)
+        return session->deadlines_ns[(session->ended + 1) & session->deadline_mask];
+    if (session->state == CALLER_OPEN)
+        return UINT64_MAX;
+    return time_after(
+        greater(session->changed_ns, session->state == CALLER_OPENING ? caller->opened_ns : 0),
+        caller->timeout_ns);
+}
+
+static void session_time_out(struct caller_session *session, bool has_gateway)
+{
+    const struct leat_caller *caller = session->caller;
+    char why[WHY_BYTES];
+    if (has_gateway)
+        snprintf(why, sizeof(why),
+                 "no process of the service '%.200s' has answered: see 'leat service info'",
+                 caller->store.name);
+    else
+        snprintf(why, sizeof(why), "no gateway has %s the session: %s",
+                 session->id != 0 ? "closed" : "opened", remote_why(caller->remote));
+    session_leave(session);
+    session_finish(session, has_gateway ? LEAT_EDEADLINE : LEAT_ENONODE, why);
+}
+
+/* Returns its next deadline. A reply that the program was too slow to take is not late. */
+static uint64_t session_keep_deadlines(struct caller_session *session, uint64_t now_ns)
+{
+    const struct leat_caller *caller = session->caller;
+    if (session->taken_bytes >= session->widen_bytes)
+        session_widen(session, session->taken_bytes);
+    if (session->posted_bytes >= session->window)
+        return UINT64_MAX;
+    if (session_deadline_ns(session) >= now_ns || session->excused_ns >= now_ns)
+        return greater(session_deadline_ns(session), session->excused_ns);
+    if (!caller->remote && local_has_backlog(session->local, now_ns))
+        return now_ns + REVIEW_NS;
+    bool has_gateway = !caller->remote || remote_has_gateway(session->remote);
+    while (session->ended < session->sent && session_deadline_ns(session) < now_ns)
+        session_end_call(session, LEAT_EDEADLINE,
+                         has_gateway ? "no reply came in time: see 'leat service info'"
+                                     : "no reply came in time: no gateway has the session");
+    if (session_deadline_ns(session) >= now_ns)
+        return session_deadline_ns(session);
+    session_time_out(session, has_gateway);
+    return UINT64_MAX;
+}
+
+void sessions_keep_deadlines(struct leat_caller *caller, uint64_t now_ns)
+{
+    uint64_t first_ns = UINT64_MAX;
+    for (uint32_t slot = 0; slot < caller->slot_end; slot++) {
+        if (caller->slots[slot])
+            first_ns = lesser(first_ns, session_keep_deadlines(caller->slots[slot], now_ns));
+    }
+    caller->deadline_ns = first_ns;
+}
+
+/* ---- opening ---- */
+
+void session_take_opened(void *owner, uint64_t id, uint64_t last_number)
+{
+    struct caller_session *session = owner;
+    struct leat_caller *caller = session->caller;
+    assert(last_number == 0 && id != 0);
+    caller_move(&session->state, CALLER_OPEN);
+    session->id = id;
+    caller->opened_ns = system_now_ns();
+    if (!session->is_awaited)
+        caller_post(
+            caller,
+            (struct queued_reply){.session = session, .kind = LEAT_REPLY_OPENED, .number = id},
+            (struct span){0});
+}
+
+static int check_options(struct leat_caller *caller, const struct leat_session_options *options)
+{
+    uint64_t timeout_ns = options->session_timeout_ns;
+    if (timeout_ns != 0 &&
+        (timeout_ns < SESSION_TIMEOUT_MIN_NS || timeout_ns > SESSION_TIMEOUT_MAX_NS))
         return store_explain(&caller->store, LEAT_EINVAL,
                              "the session's timeout is %g s, expected 1 s to 1 h",
-                             (double)caller->session_timeout_ns / SECOND);
-    const struct leat_caller_remote_options *remote = remote_options(options);
-    if (!remote->gateways &&
-        (remote->user || remote->password || remote->ca_file || (options->flags & LEAT_CALLER_TLS)))
-        return store_explain(&caller->store, LEAT_EINVAL, "a login and TLS need gateways");
-    if (caller->in_flight_max > IN_FLIGHT_MAX)
-        return store_explain(&caller->store, LEAT_EINVAL,
-                             "the limit of calls in flight is %u, expected at most %u",
-                             caller->in_flight_max, IN_FLIGHT_MAX);
+                             (double)timeout_ns / SECOND);
     if (options->label && strlen(options->label) > SESSION_LABEL_BYTES)
         return store_explain(&caller->store, LEAT_EINVAL, "the label has more than %u bytes",
                              SESSION_LABEL_BYTES);
-    while (caller->deadline_mask + 1 < caller->in_flight_max)
-        caller->deadline_mask = 2 * caller->deadline_mask + 1;
-    caller->deadlines_ns = calloc(caller->deadline_mask + 1, sizeof(uint64_t));
-    return caller->deadlines_ns ? LEAT_OK : LEAT_ENOMEM;
+    if (!caller->remote && (options->user || options->password))
+        return store_explain(&caller->store, LEAT_EINVAL, "a login and TLS need gateways");
+    while (caller->free_slot < caller->slot_end && caller->slots[caller->free_slot])
+        caller->free_slot++;
+    return caller->free_slot < CALLER_SLOTS
+               ? LEAT_OK
+               : store_explain(&caller->store, LEAT_ESESSIONS, "a caller has at most %u sessions",
+                               CALLER_SLOTS);
 }
 
-static bool is_answered(const struct leat_caller *caller)
+static int session_attach(struct caller_session *session,
+                          const struct leat_session_options *options)
 {
-    return caller->calls.state != CALLER_NEW && caller->calls.state != CALLER_OPENING;
+    struct leat_caller *caller = session->caller;
+    const char *label = options->label ? options->label : "";
+    const struct proxy_request request = {.wants_events = caller->wants_events,
+                                          .label = {label, strlen(label)},
+                                          .timeout_ns = options->session_timeout_ns != 0
+                                                            ? options->session_timeout_ns
+                                                            : caller->session_timeout_ns,
+                                          .window = (uint64_t)session->window};
+    char why[REMOTE_WHY_BYTES];
+    if (!caller->remote)
+        return proxy_attach(caller->proxy, &request, session, &session->local);
+    int rc = remote_add(caller->remote, &request, options->user, options->password, session,
+                        &session->remote, why);
+    return rc != LEAT_OK ? store_explain(&caller->store, rc, "%s", why) : LEAT_OK;
 }
 
-/* The caller's own client may not wait any more, so another one reads the control record. */
-static int explain_silence(struct store *own)
+/* A caller's only session never allocates for a call. One of many grows its table as it needs. */
+static int session_begin(struct leat_caller *caller, const struct leat_session_options *options,
+                         struct caller_session **ret_session)
 {
-    struct store *store = malloc(sizeof(*store));
-    const struct leat_options attach = {.socket = own->socket, .attach_timeout_ns = SECOND};
-    const char *cause = "see 'leat service info'";
-    if (!store)
-        return LEAT_EDEADLINE;
-    if (store_open(store, &attach, own->name, SECOND) == LEAT_OK &&
-        control_load(store) == LEAT_OK) {
-        const struct control *control = &store->control;
-        const struct fault *fault =
-            control->halt.kind != FAULT_NONE ? &control->halt : &control->failure;
-        cause = fault->kind != FAULT_NONE ? fault->text : cause;
-    }
-    store_explain(own, LEAT_EDEADLINE, "no process of the service '%s' has answered: %s", own->name,
-                  cause);
-    store_close(store);
-    free(store);
-    return LEAT_EDEADLINE;
-}
-
-static int keeper_start(struct leat_caller *caller)
-{
-    if (system_thread(&caller->keeper, keeper_run, caller) != LEAT_OK)
-        return LEAT_ESYSTEM;
-    caller->pid = getpid();
-    return LEAT_OK;
-}
-
-static int session_begin(struct leat_caller *caller, const char *label, uint64_t deadline_ns)
-{
-    for (uint64_t now_ns; !is_answered(caller) && (now_ns = system_now_ns()) < deadline_ns;) {
-        if (caller->calls.state == CALLER_OPENING) {
-            caller_await(caller, is_answered, deadline_ns - now_ns);
-        } else if (caller_send(caller, TAG_OPEN, caller->session_timeout_ns,
-                               (struct span){label, strlen(label)}) != LEAT_OK) {
-            caller_await(caller, is_answered, MILLISECOND);
-        } else {
-            caller_move(&caller->calls.state, CALLER_OPENING);
-            if (keeper_start(caller) != LEAT_OK)
-                return LEAT_ESYSTEM;
-        }
-    }
-    if (caller->calls.error != LEAT_OK)
-        return store_explain(&caller->store, caller->calls.error, "%s", caller->why);
-    return caller->calls.state == CALLER_OPEN ? LEAT_OK : explain_silence(&caller->store);
-}
-
-/* A missing node fails the open after ATTACH_NS. One that is only slow, or closes the connection
- * for lack of room, because hundreds of callers start together, has the caller's whole timeout. */
-static int caller_attach(struct leat_caller *caller, const struct leat_caller_options *options,
-                         uint64_t deadline_ns)
-{
-    struct leat_options attach = {.socket = options->socket,
-                                  .ring_bytes = LEAT_RING_ON_DEMAND,
-                                  .in_flight_max =
-                                      (uint32_t)greater(2ull * caller->in_flight_max, 64),
-                                  .attach_timeout_ns = lesser(caller->timeout_ns, ATTACH_NS)};
-    for (;;) {
-        int rc = store_open(&caller->store, &attach, options->name, caller->timeout_ns);
-        uint64_t now_ns = system_now_ns();
-        if ((rc != LEAT_EDEADLINE && rc != LEAT_ECLOSED) || now_ns >= deadline_ns)
-            return rc;
-        store_close(&caller->store);
-        attach.attach_timeout_ns = lesser(deadline_ns - now_ns, ATTACH_NS);
-    }
-}
-
-static int caller_connect(struct leat_caller *caller, const struct leat_caller_options *options)
-{
-    struct store *store = &caller->store;
-    uint64_t deadline_ns = time_after(system_now_ns(), caller->timeout_ns);
-    if (caller->keeper_wake < 0 || caller->sleeper_wake < 0)
-        return LEAT_ESYSTEM;
-    if (remote_options(options)->gateways) {
-        pthread_mutex_lock(&caller->lock);
-        int rc = remote_open(caller, remote_options(options));
-        pthread_mutex_unlock(&caller->lock);
-        return rc == LEAT_OK ? keeper_start(caller) : rc;
-    }
-    if (caller->has_no_session) {
-        int rc = store_find(store, options->socket, options->name, caller->timeout_ns);
-        caller->descriptor = -1;
-        return rc == LEAT_OK ? keeper_start(caller) : rc;
-    }
-    int rc = caller_attach(caller, options, deadline_ns);
-    if (rc == LEAT_OK)
-        rc = store_end(store, STORE_OUT, &caller->calls.output_offset);
-    caller->client = store->client;
-    if (rc == LEAT_OK && (caller->descriptor = leat_nonblocking(caller->client)) < 0)
-        rc = caller->descriptor;
-    pthread_mutex_lock(&caller->lock);
-    if (rc == LEAT_OK)
-        rc = session_begin(caller, options->label ? options->label : "", deadline_ns);
-    caller->route.connect_ns = 0;
-    if (rc == LEAT_OK && route_wants_ring(caller))
-        route_connect(caller);
-    route_join(caller); /* without waiting for the process, so that the first reply is direct */
-    pthread_mutex_unlock(&caller->lock);
-    if (rc == LEAT_EACCESS)
-        store_explain(store, rc, "this user may not call '%s': see 'leat service allow'",
-                      store->name);
-    return rc;
-}
-
-int leat_caller_open(const struct leat_caller_options *options, struct leat_caller **ret_caller,
-                     uint64_t *ret_session)
-{
-    if (!options || options->size < sizeof(*options) ||
-        (options->flags & ~(uint32_t)(LEAT_CALLER_EVENTS | LEAT_CALLER_DIRECT | LEAT_CALLER_TLS |
-                                      LEAT_CALLER_QUERIES_ONLY)))
-        return LEAT_EINVAL;
-    struct leat_caller *caller = calloc(1, sizeof(*caller));
-    if (!caller)
+    const uint32_t mask = caller->has_many ? 3 : caller->queries.deadline_mask;
+    int rc = caller_has_ended(caller) ? caller_refusal(caller) : check_options(caller, options);
+    if (rc != LEAT_OK)
+        return rc;
+    struct caller_session *session = malloc(sizeof(*session));
+    if (!session)
         return LEAT_ENOMEM;
-    pthread_mutex_init(&caller->lock, NULL);
-    caller->keeper_wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    caller->sleeper_wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int rc = take_options(caller, options);
-    if (rc == LEAT_OK)
-        rc = caller_connect(caller, options);
+    *session =
+        (struct caller_session){.caller = caller,
+                                .handle = ++caller->last_serial * CALLER_SLOTS + caller->free_slot,
+                                .context = options->context,
+                                .deadline_mask = mask,
+                                .deadlines_ns = calloc(mask + 1, sizeof(uint64_t)),
+                                .window = caller->window_bytes,
+                                .widen_bytes = caller->window_bytes / 4,
+                                .changed_ns = system_now_ns()};
+    rc = session->deadlines_ns ? session_attach(session, options) : LEAT_ENOMEM;
     if (rc != LEAT_OK) {
-        if (options->explanation)
-            snprintf(options->explanation, options->explanation_bytes, "%s",
-                     store_why(&caller->store, rc));
-        leat_caller_close(caller);
+        free(session->deadlines_ns);
+        free(session);
         return rc;
     }
-    *ret_caller = caller;
-    if (ret_session)
-        *ret_session = caller->calls.session;
+    caller->slots[caller->free_slot] = *ret_session = session;
+    caller->slot_end = (uint32_t)greater(caller->slot_end, caller->free_slot + 1);
+    caller->deadline_ns = lesser(caller->deadline_ns, session_deadline_ns(session));
     return LEAT_OK;
 }
 
-static bool is_flushed(const struct leat_caller *caller)
+static bool awaited_is_answered(const struct leat_caller *caller)
 {
-    return (!calls_owe_close(&caller->calls) || caller->calls.error != LEAT_OK) &&
-           leat_in_flight(caller->client) == 0;
+    return caller->awaited->state != CALLER_OPENING;
 }
 
-static void local_close(struct leat_caller *caller, uint64_t deadline_ns)
+int session_add(struct leat_caller *caller, const struct leat_session_options *options, bool waits,
+                struct caller_session **ret_session)
 {
-    do {
-        send_close(caller);
-        caller_await(caller, is_flushed, MILLISECOND);
-    } while (!is_flushed(caller) && system_now_ns() < deadline_ns);
+    uint64_t until_ns = time_after(system_now_ns(), caller->timeout_ns);
+    caller->store.why[0] = 0;
+    int rc = session_begin(caller, options, ret_session);
+    while (rc == LEAT_EAGAIN && waits && system_now_ns() < until_ns) {
+        caller_await(caller, caller_has_ended, MILLISECOND);
+        rc = session_begin(caller, options, ret_session);
+    }
+    if (rc != LEAT_OK || !waits)
+        return rc;
+    struct caller_session *session = caller->awaited = *ret_session;
+    session->is_awaited = true;
+    while (!awaited_is_answered(caller))
+        caller_await(caller, awaited_is_answered, UINT64_MAX);
+    caller->awaited = NULL;
+    if (session->id == 0)
+        return store_explain(&caller->store, session->error, "%s", caller->why);
+    session->is_awaited = false;
+    return LEAT_OK;
 }
 
-static void session_end(struct leat_caller *caller)
+static int64_t add_locked(struct leat_caller *caller, const struct leat_session_options *options,
+                          struct leat_reply *reply)
 {
-    uint64_t deadline_ns = system_now_ns() + CLOSE_NS;
-    atomic_store(&caller->is_closing, true);
-    system_signal(caller->keeper_wake);
-    pthread_join(caller->keeper, NULL);
-    if (caller->has_no_session)
-        return;
-    (void)leat_caller_claim(caller, 0, NULL);
-    pthread_mutex_lock(&caller->lock);
-    if (caller->remote)
-        remote_close(caller, deadline_ns);
-    else
-        local_close(caller, deadline_ns);
-    pthread_mutex_unlock(&caller->lock);
+    struct caller_session *session = NULL;
+    if (!options || options->size < sizeof(*options) || !caller->has_many ||
+        (reply && caller->is_sleeping))
+        return store_explain(&caller->store, LEAT_EINVAL,
+                             "invalid argument, a caller without LEAT_CALLER_SESSIONS, or another "
+                             "thread waits");
+    int rc = caller_is_forked(caller) ? LEAT_EFORK
+                                      : session_add(caller, options, reply != NULL, &session);
+    if (rc == LEAT_EAGAIN)
+        caller_make_room(caller);
+    else if (reply)
+        watch_arm(caller);
+    else if (rc == LEAT_OK)
+        caller_stir(caller);
+    if (rc == LEAT_OK && reply)
+        *reply = (struct leat_reply){
+            .kind = LEAT_REPLY_OPENED, .number = session->id, .offset = UINT64_MAX, .data = ""};
+    return rc == LEAT_OK ? session->handle : rc;
 }
 
-unsigned leat_caller_close(struct leat_caller *caller)
+int64_t leat_caller_add(struct leat_caller *caller, const struct leat_session_options *options,
+                        struct leat_reply *reply)
 {
-    if (!caller || (caller->pid != 0 && caller->pid != getpid()))
-        return 0; /* after fork(), the keeper's changes may be half made */
-    if (caller->pid != 0)
-        session_end(caller);
-    unsigned unknown = (unsigned)(caller->calls.sent - caller->taken);
-    remote_free(caller->remote);
-    cursor_close(&caller->output);
-    leat_channel_close(&caller->route.channel);
-    asker_close(caller->queries.asker);
-    store_close(&caller->store);
-    if (caller->keeper_wake >= 0)
-        close(caller->keeper_wake);
-    if (caller->sleeper_wake >= 0)
-        close(caller->sleeper_wake);
-    free(caller->calls.stream.bytes);
-    free(caller->draft.bytes);
-    free(caller->inbox.bytes);
-    free(caller->given.bytes);
-    free(caller->reply.bytes);
-    free(caller->deadlines_ns);
-    free(caller->queries.deadlines_ns);
-    free(caller);
-    return unknown;
+    bool is_locked = caller_lock(caller);
+    int64_t rc = is_locked ? add_locked(caller, options, reply) : LEAT_EFORK;
+    if (rc < 0 && reply) {
+        *reply = caller_reply_of_error(caller, (int)rc, 0);
+        reply->kind = LEAT_REPLY_CLOSED;
+        if (rc != LEAT_EFORK && !caller_has_ended(caller))
+            reply->data = store_why(&caller->store, (int)rc);
+        reply->length = strlen(reply->data);
+    }
+    if (is_locked)
+        pthread_mutex_unlock(&caller->lock);
+    return rc;
 }

@@ -39,12 +39,25 @@ static const unsigned publisher_moves[] = {
 };
 
 static const unsigned caller_moves[] = {
-    [CALLER_NEW] = TO(CALLER_OPENING) | TO(CALLER_CLOSED),
-    [CALLER_OPENING] = TO(CALLER_OPEN) | TO(CALLER_CLOSING) | TO(CALLER_FAILED) | TO(CALLER_CLOSED),
-    [CALLER_OPEN] = TO(CALLER_CLOSING) | TO(CALLER_FAILED) | TO(CALLER_CLOSED),
+    [CALLER_OPENING] = TO(CALLER_OPEN) | TO(CALLER_CLOSED),
+    [CALLER_OPEN] = TO(CALLER_CLOSING) | TO(CALLER_CLOSED),
     [CALLER_CLOSING] = TO(CALLER_CLOSED),
-    [CALLER_FAILED] = TO(CALLER_CLOSED),
     [CALLER_CLOSED] = 0,
+};
+
+static const unsigned proxy_moves[] = {
+    [PROXY_OPENING] = TO(PROXY_OPEN) | TO(PROXY_ENDED),
+    [PROXY_RESUMING] = TO(PROXY_OPEN) | TO(PROXY_ENDED),
+    [PROXY_OPEN] = TO(PROXY_OWES_CLOSE) | TO(PROXY_ENDED),
+    [PROXY_OWES_CLOSE] = TO(PROXY_CLOSING) | TO(PROXY_ENDED),
+    [PROXY_CLOSING] = TO(PROXY_ENDED),
+    [PROXY_ENDED] = 0,
+};
+
+static const unsigned attachment_moves[] = {
+    [ATTACHMENT_NONE] = TO(ATTACHMENT_ASKED),
+    [ATTACHMENT_ASKED] = TO(ATTACHMENT_OPEN) | TO(ATTACHMENT_NONE),
+    [ATTACHMENT_OPEN] = TO(ATTACHMENT_NONE),
 };
 
 static const unsigned route_moves[] = {
@@ -75,6 +88,18 @@ void publisher_move(enum publisher_state *state, enum publisher_state to)
 void caller_move(enum caller_state *state, enum caller_state to)
 {
     assert(caller_moves[*state] & TO(to));
+    *state = to;
+}
+
+void proxy_move(enum proxy_state *state, enum proxy_state to)
+{
+    assert(proxy_moves[*state] & TO(to));
+    *state = to;
+}
+
+void attachment_move(enum attachment_state *state, enum attachment_state to)
+{
+    assert(attachment_moves[*state] & TO(to));
     *state = to;
 }
 

@@ -39,13 +39,29 @@ enum publisher_state {
     PUBLISHER_ON,
 };
 
+/* A session as its caller's program sees it. */
 enum caller_state {
-    CALLER_NEW,
-    CALLER_OPENING, /* its OPEN is sent */
+    CALLER_OPENING,
     CALLER_OPEN,
-    CALLER_CLOSING, /* the program has closed it, and its CLOSE is sent */
-    CALLER_FAILED,  /* the session has ended, and the service does not know yet */
+    CALLER_CLOSING, /* the program has closed it */
     CALLER_CLOSED,
+};
+
+/* A session as a proxy sees it. */
+enum proxy_state {
+    PROXY_OPENING,
+    PROXY_RESUMING,
+    PROXY_OPEN,
+    PROXY_OWES_CLOSE,
+    PROXY_CLOSING,
+    PROXY_ENDED, /* during its last handler */
+};
+
+/* A remote caller's session on the present stream to a gateway. */
+enum attachment_state {
+    ATTACHMENT_NONE,
+    ATTACHMENT_ASKED, /* its open or resume is sent */
+    ATTACHMENT_OPEN,
 };
 
 /* Where a caller finds its replies and events. */
@@ -60,6 +76,8 @@ void process_move(enum process_state *state, enum process_state to);
 void agent_move(enum agent_state *state, enum agent_state to);
 void publisher_move(enum publisher_state *state, enum publisher_state to);
 void caller_move(enum caller_state *state, enum caller_state to);
+void proxy_move(enum proxy_state *state, enum proxy_state to);
+void attachment_move(enum attachment_state *state, enum attachment_state to);
 void route_move(enum route_state *state, enum route_state to);
 
 /* The machine holds a valid state, and takes commands. */

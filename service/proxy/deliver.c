@@ -6,7 +6,6 @@
  */
 #include <assert.h>
 
-#include "protocol/calls.h"
 #include "proxy/proxy_private.h"
 
 #define FRONT_RECORDS SERVICE_LIMIT(2048u, 4u) /* in one step */
@@ -19,6 +18,7 @@
 #define NOT_KNOWN UINT64_MAX
 
 static const char LOSS_ACCEPTED[] = "an operator has accepted a loss";
+static const char TRIMMED[] = "the output was trimmed before this caller read it";
 static const char FORKED[] = "the service was restored or recovered, and may have lost commands";
 
 /* ---- which reader serves a session ---- */
@@ -108,15 +108,9 @@ static void change_turn(struct proxy *proxy, uint64_t now_ns)
 
 /* ---- failures ---- */
 
-/* If its CLOSE finds no room, the session expires. */
-static void session_fail(struct proxy_session *session, const char *why)
-{
-    (void)send_close(session, LEAT_CLOSED_EXPIRED);
-    session_finish(session, LEAT_ENOSESSION, why);
-}
-
 /* Ends the reader's sessions that needed output below its offset. For the front that is all of
- * them: it may have missed a resume, or the answer to a request. */
+ * them: it may have missed a resume, or the answer to a request. A local session that awaits
+ * nothing outlives a trim, and one that is not open yet has lost nothing. */
 static void fail_sessions(struct proxy *proxy, const struct proxy_reader *reader, const char *why)
 {
     bool is_front = reader == &proxy->front;
@@ -124,7 +118,11 @@ static void fail_sessions(struct proxy *proxy, const struct proxy_reader *reader
         struct proxy_session *session = proxy->slots[slot];
         if (!session || session->serial > serial)
             continue;
-        if (is_front && !session_is_confirmed(session))
+        if (proxy->is_local &&
+            (why == TRIMMED ? route_pass_trim(session)
+                            : !session_is_confirmed(session)))
+            continue;
+        if (is_front && !proxy->is_local && !session_is_confirmed(session))
             session_lose(session, LEAT_EAGAIN, why);
         else if (is_front || (session->reader == reader && session->position < reader->offset))
             session_fail(session, why);
@@ -137,7 +135,7 @@ static void fail_sessions(struct proxy *proxy, const struct proxy_reader *reader
 static bool confirm(struct proxy_session *session, uint64_t offset)
 {
     struct proxy *proxy = session->proxy;
-    session->state = PROXY_OPEN;
+    proxy_move(&session->state, PROXY_OPEN);
     session->opened_offset = offset;
     proxy->has_worked = true;
     if (session->is_ending)
@@ -177,13 +175,32 @@ static void take_replies(struct proxy *proxy, struct proxy_reader *reader,
     }
 }
 
+static const char *closure_text(const struct tag *tag)
+{
+    switch (tag->error) {
+    case LEAT_OK:
+        return "the caller has closed it";
+    case LEAT_ESESSIONS:
+        return tag->number == REFUSED_FOR_USER
+                   ? "this user has too many remote sessions in the service"
+                   : "the service has too many sessions";
+    case LEAT_EREJECTED:
+        return "an operator has skipped it";
+    case LEAT_EDEADLINE:
+        return "it expired, because the service heard nothing for its timeout";
+    case LEAT_ECLOSED:
+        return tag->number == LEAT_CLOSED_BY_OPERATOR ? "an operator has closed it"
+                                                      : "the service has closed it";
+    default:
+        return "the service has lost it, or some of its calls";
+    }
+}
+
 static void take_closed(struct proxy_session *session, const struct tag *tag)
 {
-    const struct closure closure = closure_of(tag);
-    if (tag->error == LEAT_OK)
-        session_finish(session, LEAT_OK, "the caller has closed it");
-    else
-        session_finish(session, closure.error, closure.why);
+    bool keeps_error =
+        tag->error == LEAT_OK || tag->error == LEAT_ESESSIONS || tag->error == LEAT_EREJECTED;
+    session_finish(session, keeps_error ? tag->error : LEAT_ENOSESSION, closure_text(tag));
 }
 
 /* The reader's offset is behind this output already. */
@@ -208,12 +225,17 @@ static void deliver(struct proxy *proxy, struct proxy_reader *reader, struct pro
     proxy->has_worked = true;
     if (tag->kind == TAG_REPLY) {
         take_replies(proxy, reader, session, output);
+    } else if (proxy->local.is_direct && route_take_output(proxy, output, offset)) {
+        return;
+    } else if (tag->kind == TAG_OPENED && session->state == PROXY_OPENING) {
+        proxy->format = greater(proxy->format, greater(tag->number, 1));
+        (void)confirm(session, offset);
     } else if (is_wanted) {
         session->delivered_bytes += window_bytes(output->key.length, output->value.length);
         proxy->handlers.event(session->owner, offset, output->key, output->value);
-    } else if (tag->kind == TAG_CLOSED && offset > session->opened_offset) {
+    } else if (tag->kind == TAG_CLOSED && (proxy->is_local || offset > session->opened_offset)) {
         take_closed(session, tag);
-    } else if (tag->kind == TAG_RESUMED && offset == session->opened_offset) {
+    } else if (tag->kind == TAG_RESUMED && !proxy->is_local && offset == session->opened_offset) {
         if (session->answered == NOT_KNOWN || session->answered == tag->number)
             session->answered = tag->number;
         else
@@ -265,7 +287,7 @@ static void take_resumed(struct proxy *proxy, const struct output *output, uint6
     session_list(session);
     bool has_forked = history_has_forked(proxy, resumed.timeout_ns);
     if (has_forked || session->position > offset) {
-        session->state = PROXY_OPEN;
+        proxy_move(&session->state, PROXY_OPEN);
         session_fail(session, has_forked
                                   ? FORKED
                                   : "its position is wrong, or the service has lost commands");
@@ -277,6 +299,9 @@ static void take_resumed(struct proxy *proxy, const struct output *output, uint6
 /* The program's events for a new session precede its TAG_OPENED. False: nothing is to deliver. */
 static bool take_opening(struct proxy_session *session, const struct tag *tag, uint64_t offset)
 {
+    session->has_output = true;
+    if (session->proxy->is_local)
+        return true;
     if (tag->kind == TAG_CLOSED)
         take_closed(session, tag);
     if (tag->kind != TAG_OPENED && tag->kind != TAG_EVENT)
@@ -301,7 +326,8 @@ static bool contradicts(const struct proxy *proxy, const struct output *output, 
         return true;
     if (tag->kind == TAG_REPLY)
         return session && session->reader == &proxy->front && tag->number > session->answered;
-    return (session && session->state == PROXY_OPENING) || resumer_of(proxy, output, &resumed);
+    return (session && session->state == PROXY_OPENING && !session->has_output) ||
+           resumer_of(proxy, output, &resumed);
 }
 
 static void take_front(struct proxy *proxy, const struct output *output, uint64_t offset)
@@ -317,8 +343,10 @@ static void take_front(struct proxy *proxy, const struct output *output, uint64_
     front->offset = offset + 1;
     proxy->command_hash = output->head.command_hash;
     struct proxy_session *session = proxy_find(proxy, tag->session);
-    if (tag->kind == TAG_RESUMED)
+    if (tag->kind == TAG_RESUMED && !proxy->is_local)
         take_resumed(proxy, output, offset);
+    else if (tag->kind == TAG_FORMAT)
+        proxy->format = tag->number;
     else if (session && (session->state != PROXY_OPENING || take_opening(session, tag, offset)))
         deliver(proxy, front, session, output);
 }
@@ -346,7 +374,7 @@ static void take_trim(struct proxy *proxy, struct proxy_reader *reader)
     if (reader == &proxy->front)
         proxy->command_hash = 0;
     reader->offset = reader == &proxy->front ? offset : lesser(offset, proxy->front.offset);
-    fail_sessions(proxy, reader, "the output was trimmed before this caller read it");
+    fail_sessions(proxy, reader, TRIMMED);
 }
 
 /* Returns true if the reader can go on at once. */
@@ -385,10 +413,10 @@ static bool read_some(struct proxy *proxy, struct proxy_reader *reader, uint64_t
     if (!reader->cursor.reader)
         rc = now_ns < reader->reopen_ns
                  ? LEAT_EAGAIN
-                 : cursor_open(&reader->cursor, proxy->client, proxy->store.logs[STORE_OUT],
+                 : cursor_open(&reader->cursor, proxy->client, proxy->store->logs[STORE_OUT],
                                reader->offset, LEAT_ACK_REPLICATED);
     for (uint64_t i = 0; rc == LEAT_OK && i < budget && reader->offset < begin + budget &&
-                         (is_front || !turn_is_over(proxy, now_ns));
+                         (is_front ? proxy_may_read(proxy) : !turn_is_over(proxy, now_ns));
          i++) {
         rc = cursor_output(&reader->cursor, &output, &offset);
         if (rc == LEAT_OK && is_front)
@@ -402,7 +430,9 @@ static bool read_some(struct proxy *proxy, struct proxy_reader *reader, uint64_t
 bool deliver_step(struct proxy *proxy, uint64_t now_ns)
 {
     struct proxy_reader *rear = &proxy->rear;
-    bool has_more = read_some(proxy, &proxy->front, now_ns);
+    bool has_more = proxy_may_read(proxy) && read_some(proxy, &proxy->front, now_ns);
+    if (proxy->route.stream.route == ROUTE_RING) /* so that the others' output wakes nobody */
+        cursor_close(&proxy->front.cursor);
     if (turn_is_over(proxy, now_ns) &&
         (proxy->has_waiting || rear->session_count > 0 || rear->cursor.reader))
         change_turn(proxy, now_ns);

@@ -10,9 +10,8 @@
 #include "machine/stamp.h"
 #include "proxy/proxy_private.h"
 
-#define OPEN_NS            (5 * SECOND)
-#define SESSION_TIMEOUT_NS (10 * SECOND)
-#define STALL_SHARE        3 /* of a timeout. The caller needs the rest to reach another gateway */
+#define OPEN_NS     (5 * SECOND)
+#define STALL_SHARE 3 /* of a timeout. The caller needs the rest to reach another gateway */
 
 /* ---- sessions ---- */
 
@@ -34,7 +33,7 @@ static void session_remove(struct proxy_session *session)
     if (*link)
         *link = session->next;
     session_seat(session, NULL);
-    session->state = PROXY_ENDED;
+    proxy_move(&session->state, PROXY_ENDED);
     proxy->slots[session->slot] = NULL;
     proxy->heard[session->slot / 8] &= (uint8_t) ~(1u << session->slot % 8);
     proxy->free_slot = (uint32_t)lesser(proxy->free_slot, session->slot);
@@ -42,6 +41,8 @@ static void session_remove(struct proxy_session *session)
         proxy->slot_end--;
     if (proxy->served == session)
         proxy->served = NULL;
+    if (proxy->sole == session)
+        proxy->sole = NULL;
 }
 
 static void session_end(struct proxy_session *session, int error, bool is_resumable,
@@ -62,6 +63,13 @@ void session_finish(struct proxy_session *session, int error, const char *why)
     session_end(session, error, false, why);
 }
 
+/* If its CLOSE finds no room, the session expires. */
+void session_fail(struct proxy_session *session, const char *why)
+{
+    (void)send_close(session, LEAT_CLOSED_EXPIRED);
+    session_finish(session, LEAT_ENOSESSION, why);
+}
+
 void proxy_detach(struct proxy_session *session)
 {
     if (session->state == PROXY_ENDED)
@@ -73,7 +81,21 @@ void proxy_detach(struct proxy_session *session)
 /* SN3: the caller's signs of life do not reach the log from here. */
 static bool is_stalled(const struct proxy *proxy, uint64_t timeout_ns, uint64_t now_ns)
 {
-    return proxy->waiting_ns != 0 && now_ns - proxy->waiting_ns > timeout_ns / STALL_SHARE;
+    return !proxy->is_local && proxy->waiting_ns != 0 &&
+           now_ns - proxy->waiting_ns > timeout_ns / STALL_SHARE;
+}
+
+/* A local session needs no confirmation before it gets output (SN1). */
+static void session_begin_local(struct proxy_session *session)
+{
+    struct proxy *proxy = session->proxy;
+    assert(!proxy->sole);
+    proxy->sole = proxy->local.has_one_session ? session : NULL;
+    proxy->keepalive_ns = lesser(proxy->keepalive_ns,
+                                 session->sent_ns + session->timeout_ns / SESSION_KEEPALIVE_SHARE);
+    session->is_announced = true;
+    session->reader = &proxy->front;
+    proxy->front.session_count++;
 }
 
 int proxy_attach(struct proxy *proxy, const struct proxy_request *request, void *owner,
@@ -81,13 +103,15 @@ int proxy_attach(struct proxy *proxy, const struct proxy_request *request, void 
 {
     uint64_t timeout_ns =
         request->timeout_ns != 0 ? session_timeout_ns(request->timeout_ns) : SESSION_TIMEOUT_NS;
+    uint64_t now_ns = system_now_ns();
     bool is_new = request->session == 0;
+    assert(is_new || !proxy->is_local);
     if (request->label.length > SESSION_LABEL_BYTES || request->session > INT64_MAX ||
         request->new_id > INT64_MAX || (is_new && proxy_find(proxy, request->new_id)))
         return LEAT_EINVAL;
     if (proxy->error != LEAT_OK)
         return proxy->error;
-    if (proxy->append_error != LEAT_OK || is_stalled(proxy, timeout_ns, system_now_ns()))
+    if (proxy->append_error != LEAT_OK || is_stalled(proxy, timeout_ns, now_ns))
         return LEAT_EAGAIN;
     while (proxy->free_slot < PROXY_SLOTS && proxy->slots[proxy->free_slot])
         proxy->free_slot++;
@@ -96,18 +120,20 @@ int proxy_attach(struct proxy *proxy, const struct proxy_request *request, void 
     struct proxy_session *session = malloc(sizeof(*session));
     if (!session)
         return LEAT_ENOMEM;
-    *session = (struct proxy_session){.proxy = proxy,
-                                      .owner = owner,
-                                      .state = is_new ? PROXY_OPENING : PROXY_RESUMING,
-                                      .wants_events = request->wants_events,
-                                      .slot = proxy->free_slot,
-                                      .id = !is_new                ? request->session
-                                            : request->new_id != 0 ? request->new_id
-                                                                   : system_random_id(),
-                                      .window = request->window != 0 ? request->window : UINT64_MAX,
-                                      .serial = ++proxy->serial,
-                                      .timeout_ns = timeout_with_stamp(timeout_ns, proxy->history),
-                                      .position = is_new ? 0 : request->position};
+    *session = (struct proxy_session){
+        .proxy = proxy,
+        .owner = owner,
+        .state = is_new ? PROXY_OPENING : PROXY_RESUMING,
+        .wants_events = request->wants_events,
+        .slot = proxy->free_slot,
+        .id = !is_new                ? request->session
+              : request->new_id != 0 ? request->new_id
+                                     : system_random_id(),
+        .window = request->window != 0 ? request->window : UINT64_MAX,
+        .serial = ++proxy->serial,
+        .timeout_ns = proxy->is_local ? timeout_ns : timeout_with_stamp(timeout_ns, proxy->history),
+        .sent_ns = now_ns,
+        .position = is_new ? 0 : request->position};
     int rc = send_attachment(session, request);
     if (rc != LEAT_OK) {
         free(session);
@@ -117,16 +143,40 @@ int proxy_attach(struct proxy *proxy, const struct proxy_request *request, void 
     proxy->slot_end = (uint32_t)greater(proxy->slot_end, session->slot + 1);
     if (is_new)
         session_list(session);
+    if (proxy->is_local)
+        session_begin_local(session);
     return LEAT_OK;
 }
 
 /* ---- the proxy ---- */
 
+struct proxy *proxy_new(struct store *store, const struct proxy_handlers *handlers)
+{
+    struct proxy *proxy = calloc(1, sizeof(*proxy));
+    if (!proxy)
+        return NULL;
+    proxy->store = store;
+    proxy->handlers = *handlers;
+    proxy->id = system_random_id();
+    proxy->report_ns = proxy->keepalive_ns = UINT64_MAX;
+    proxy->run = leat_run_begin(proxy->run_bytes, sizeof(proxy->run_bytes));
+    return proxy;
+}
+
+int proxy_begin(struct proxy *proxy)
+{
+    int rc = store_end(proxy->store, STORE_OUT, &proxy->front.offset);
+    proxy->client = proxy->store->client;
+    if (rc == LEAT_OK && (proxy->descriptor = leat_nonblocking(proxy->client)) < 0)
+        rc = proxy->descriptor;
+    return rc;
+}
+
 static int proxy_connect(struct proxy *proxy, const char *socket, const char *name)
 {
     const struct leat_options attach = {.socket = socket, .ring_bytes = LEAT_RING_ON_DEMAND};
     struct leat_log_label label = {.size = sizeof(label)};
-    struct store *store = &proxy->store;
+    struct store *store = proxy->store;
     int rc = store_open(store, &attach, name, OPEN_NS);
     if (rc == LEAT_OK && (rc = leat_logs_sync(socket)) == LEAT_EACCESS)
         return store_explain(store, rc, "a gateway must run as the node's user");
@@ -140,29 +190,23 @@ static int proxy_connect(struct proxy *proxy, const char *socket, const char *na
     if (rc == LEAT_OK)
         rc = leat_log_label(socket, store->logs[STORE_IN], &label);
     proxy->history = label.history;
-    if (rc == LEAT_OK)
-        rc = store_end(store, STORE_OUT, &proxy->front.offset);
-    proxy->client = store->client;
-    if (rc == LEAT_OK && (proxy->descriptor = leat_nonblocking(proxy->client)) < 0)
-        rc = proxy->descriptor;
-    return rc;
+    proxy->format = store->control.format;
+    return rc == LEAT_OK ? proxy_begin(proxy) : rc;
 }
 
 int proxy_open(const char *socket, const char *name, const struct proxy_handlers *handlers,
                struct proxy **ret_proxy, char *why, size_t why_bytes)
 {
-    struct proxy *proxy = calloc(1, sizeof(*proxy));
+    struct store *store = calloc(1, sizeof(*store));
+    struct proxy *proxy = store ? proxy_new(store, handlers) : NULL;
     if (!proxy) {
+        free(store);
         snprintf(why, why_bytes, "%s", leat_error_text(LEAT_ENOMEM));
         return LEAT_ENOMEM;
     }
-    proxy->handlers = *handlers;
-    proxy->id = system_random_id();
-    proxy->report_ns = UINT64_MAX;
-    proxy->run = leat_run_begin(proxy->run_bytes, sizeof(proxy->run_bytes));
     int rc = proxy_connect(proxy, socket, name);
     if (rc != LEAT_OK) {
-        snprintf(why, why_bytes, "%s", store_why(&proxy->store, rc));
+        snprintf(why, why_bytes, "%s", store_why(store, rc));
         proxy_close(proxy);
         return rc;
     }
@@ -176,18 +220,30 @@ void proxy_close(struct proxy *proxy)
         proxy_detach(proxy->slots[proxy->slot_end - 1]);
     cursor_close(&proxy->front.cursor);
     cursor_close(&proxy->rear.cursor);
-    store_close(&proxy->store);
+    leat_channel_close(&proxy->route.channel);
+    free(proxy->route.stream.bytes.bytes);
+    if (!proxy->is_local) {
+        store_close(proxy->store);
+        free(proxy->store);
+    }
     free(proxy);
 }
 
-/* After a failed append, any session may have lost a record (SN2). */
-static void end_troubled_sessions(struct proxy *proxy, uint64_t now_ns)
+/* After a failed append, any session may have lost a record (SN2, SV7). */
+void sessions_review(struct proxy *proxy, uint64_t now_ns)
 {
     int error = proxy->error != LEAT_OK ? proxy->error : proxy->append_error;
     if (error == LEAT_OK && !is_stalled(proxy, SESSION_TIMEOUT_MIN_NS, now_ns))
         return;
+    if (error != LEAT_OK) {
+        proxy->run = leat_run_begin(proxy->run_bytes, sizeof(proxy->run_bytes));
+        proxy->last_call_serial = 0;
+        proxy->attempt++;
+    }
     for (uint32_t slot = 0; slot < proxy->slot_end; slot++) {
         struct proxy_session *session = proxy->slots[slot];
+        if (session && proxy->is_local && proxy->error == LEAT_OK)
+            (void)send_close(session, LEAT_CLOSED_EXPIRED);
         if (session && proxy->error == LEAT_ENOLOG)
             session_finish(session, error, "the service was removed");
         else if (session && proxy->error == LEAT_EROLLBACK)
@@ -197,21 +253,17 @@ static void end_troubled_sessions(struct proxy *proxy, uint64_t now_ns)
         else if (session && is_stalled(proxy, session->timeout_ns, now_ns))
             session_lose(session, LEAT_ENOLEADER, "the gateway's node does not reach a leader");
     }
-    if (error != LEAT_OK) {
-        proxy->run = leat_run_begin(proxy->run_bytes, sizeof(proxy->run_bytes));
-        proxy->last_call_serial = 0;
+    if (error != LEAT_OK)
         proxy->append_error = LEAT_OK;
-        proxy->attempt++;
-    }
 }
 
 uint64_t proxy_step(struct proxy *proxy)
 {
     uint64_t now_ns = system_now_ns();
     (void)history_check(proxy);
-    uint64_t due_ns = proxy->error == LEAT_OK ? send_step(proxy, now_ns) : UINT64_MAX;
+    uint64_t due_ns = proxy->error == LEAT_OK ? send_step(proxy, now_ns, false) : UINT64_MAX;
     bool has_more = proxy->error == LEAT_OK && deliver_step(proxy, now_ns);
-    end_troubled_sessions(proxy, now_ns);
+    sessions_review(proxy, now_ns);
     if (proxy->has_worked)
         proxy->worked_ns = now_ns;
     proxy->has_worked = false;
@@ -236,5 +288,5 @@ int proxy_error(const struct proxy *proxy)
 
 uint32_t proxy_command_log(const struct proxy *proxy)
 {
-    return proxy->store.logs[STORE_IN];
+    return proxy->store->logs[STORE_IN];
 }

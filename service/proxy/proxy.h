@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Carries the sessions of remote callers to one service, for a gateway. All of them share one of
- * the node's clients and one reader of NAME.out. Replies are logged, so a caller's position is an
- * offset in NAME.out, and any gateway can continue there (SN2).
+ * Carries any number of sessions to one service. All of them share one of the node's clients and
+ * one reader of NAME.out. A gateway's proxy has the sessions of remote callers. Their replies are
+ * logged, so a caller's position is an offset in NAME.out, and any gateway can continue there
+ * (SN2). local.h has what differs for a local caller's proxy.
  *
  * A proxy belongs to one thread at a time. Only proxy_open waits. Handlers run inside proxy_step,
  * and may call any function here except proxy_step and proxy_close.
@@ -11,6 +12,8 @@
 #define LEAT_SERVICE_PROXY_H
 
 #include "machine/record.h"
+
+#define SESSION_TIMEOUT_NS (10 * SECOND) /* by default */
 
 struct proxy;
 struct proxy_session;

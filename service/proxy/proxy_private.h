@@ -10,8 +10,11 @@
 #ifndef LEAT_SERVICE_PROXY_PRIVATE_H
 #define LEAT_SERVICE_PROXY_PRIVATE_H
 
+#include "leat/channel.h"
 #include "machine/sessions.h"
-#include "proxy/proxy.h"
+#include "protocol/direct_stream.h"
+#include "protocol/ring.h"
+#include "proxy/local.h"
 #include "store/cursor.h"
 #include "store/store.h"
 #include "store/system.h"
@@ -19,14 +22,9 @@
 #define PROXY_SLOTS     (2 * SESSIONS_MAX) /* a session can be here twice while it resumes */
 #define PROXY_RUN_BYTES SERVICE_LIMIT(32u << 10, 400u)
 
-enum proxy_state {
-    PROXY_OPENING,
-    PROXY_RESUMING,
-    PROXY_OPEN,
-    PROXY_OWES_CLOSE,
-    PROXY_CLOSING,
-    PROXY_ENDED, /* during its last handler */
-};
+#define LOOK_AGAIN_NS (50 * MILLISECOND) /* for what no descriptor announces */
+/* Of a ring's stream, after which an acknowledgement goes with the next call. */
+#define ACK_BYTES SERVICE_LIMIT(16u << 10, 200u)
 
 struct proxy_reader {
     struct cursor cursor;
@@ -44,6 +42,7 @@ struct proxy_session {
     bool wants_events, is_paused;
     bool is_ending;    /* proxy_end was called, perhaps before it was confirmed */
     bool is_announced; /* its first handler has returned */
+    bool has_output;   /* while it opens */
     int16_t epoch;
     uint32_t slot;
     uint64_t id, serial, timeout_ns;
@@ -52,6 +51,27 @@ struct proxy_session {
     uint64_t position;      /* a reader delivers nothing below it */
     uint64_t opened_offset; /* of the output that has confirmed it */
     uint64_t window, delivered_bytes;
+    uint64_t sent_ns; /* its last record is no older */
+};
+
+struct proxy_route {
+    struct direct_stream stream;
+    struct leat_channel channel; /* its memory is NULL while there is no ring */
+    struct ring ring;
+    bool has_hung_up, is_armed;
+    bool was_silent;   /* the ring that it has left last */
+    bool owes_request; /* TAG_USE_LOG is not sent yet */
+    uint32_t overdue_looks, idle_looks;
+    uint64_t beats, looked_ns;
+    uint64_t acknowledged_pos;
+    uint64_t backlog_ns; /* until then, replies are coming that did not fit into the ring */
+    uint64_t joined_ns;  /* 0: the ring is not used yet */
+    uint64_t connect_ns, pause_ns, connections;
+};
+
+struct proxy_follow {
+    uint64_t marked_ns, offset; /* of the front */
+    uint64_t span_ns;           /* after a step, until the next one is due for the output's sake */
 };
 
 struct proxy {
@@ -60,6 +80,8 @@ struct proxy {
     int descriptor;
     int error;
     uint64_t id, serial;
+    uint64_t format;       /* of the service */
+    uint64_t stepped_ns;   /* when the last step began */
     uint64_t history;      /* of NAME.in, when the proxy was opened */
     bool has_seen_history; /* its node has published that */
     uint64_t worked_ns;
@@ -76,8 +98,10 @@ struct proxy {
     int append_error;           /* that has yet to end them */
     bool is_blocked;            /* the client has refused the run */
     bool owes_closes;
-    uint64_t waiting_ns; /* since then, appends wait and none has ended; 0: none waits */
-    uint64_t report_ns;  /* when `heard` is due; UINT64_MAX: it is empty */
+    uint8_t *claim;       /* the head of a record that is being written; NULL: none */
+    uint64_t appended_ns; /* of the first append since results were taken; 0: none */
+    uint64_t waiting_ns;  /* since then, appends wait and none has ended; 0: none waits */
+    uint64_t report_ns;   /* when `heard` is due; UINT64_MAX: it is empty */
     uint8_t heard[(PROXY_SLOTS + 7) / 8];
 
     struct proxy_reader front, rear;
@@ -87,7 +111,15 @@ struct proxy {
     uint32_t turn_slot;
     bool has_waiting; /* false: no session waits for a turn */
 
-    struct store store;
+    bool is_local; /* then it has these: */
+    struct local_options local;
+    struct proxy_session *sole; /* with has_one_session */
+    uint64_t durable;           /* the number of its last call that is known to be in the log */
+    uint64_t keepalive_ns;      /* none is due earlier */
+    struct proxy_follow follow;
+    struct proxy_route route;
+
+    struct store *store;
     uint8_t run_bytes[PROXY_RUN_BYTES];
 };
 
@@ -102,6 +134,13 @@ static inline bool session_is_held(const struct proxy_session *session)
     return session->is_paused || session->delivered_bytes >= session->window;
 }
 
+/* A caller's only session is never left behind: its output waits, or comes through a ring. */
+static inline bool proxy_may_read(const struct proxy *proxy)
+{
+    return !proxy->local.has_one_session || (proxy->sole && !session_is_held(proxy->sole) &&
+                                             proxy->route.stream.route != ROUTE_RING);
+}
+
 static inline struct proxy_session *proxy_find(const struct proxy *proxy, uint64_t id)
 {
     struct proxy_session *session = proxy->buckets[id % PROXY_SLOTS];
@@ -112,11 +151,19 @@ static inline struct proxy_session *proxy_find(const struct proxy *proxy, uint64
 
 /* ---- proxy.c ---- */
 
+/* NULL: out of memory. */
+struct proxy *proxy_new(struct store *store, const struct proxy_handlers *handlers);
+/* With the store's client, at the output's end. */
+int proxy_begin(struct proxy *proxy);
+/* Ends the sessions that an error or a stall concerns. */
+void sessions_review(struct proxy *proxy, uint64_t now_ns);
 /* Makes proxy_find give it. */
 void session_list(struct proxy_session *session);
 /* These two run its last handler, and free it. The first leaves it resumable. */
 void session_lose(struct proxy_session *session, int error, const char *why);
 void session_finish(struct proxy_session *session, int error, const char *why);
+/* Likewise, for a session that the service may still have. */
+void session_fail(struct proxy_session *session, const char *why);
 
 /* ---- history.c ---- */
 
@@ -127,11 +174,57 @@ bool history_has_forked(const struct proxy *proxy, uint64_t timeout_ns);
 
 /* ---- send.c ---- */
 
-/* These two add a record to the run. Error: EAGAIN. */
+/* These add a record to the run. Error: EAGAIN. */
 int send_attachment(struct proxy_session *session, const struct proxy_request *request);
 int send_close(struct proxy_session *session, uint64_t reason);
+int send_own(struct proxy_session *session, uint8_t kind, uint64_t number, struct span value);
+/* proxy_call, for a call that does not directly follow its session's last one in the run. */
+int send_first_call(struct proxy_session *session, uint64_t number, struct span data,
+                    uint64_t deadline_ns);
+/* These two append one record, behind the run. Errors: EAGAIN, ETOOBIG, ENOMEM. */
+int send_claim(struct proxy *proxy, size_t length, uint64_t deadline_ns, void **ret_bytes);
+int send_claimed(struct proxy *proxy, struct tag tag, uint64_t deadline_ns);
+/* Appends the run. False: it stays for a later attempt. */
+bool send_flush(struct proxy *proxy);
 /* Appends what is due, and takes the results. Returns when it must run again. */
-uint64_t send_step(struct proxy *proxy, uint64_t now_ns);
+uint64_t send_step(struct proxy *proxy, uint64_t now_ns, bool holds_run);
+
+static inline int send_call(struct proxy_session *session, uint64_t number, struct span data,
+                            uint64_t deadline_ns)
+{
+    struct proxy *proxy = session->proxy;
+    const struct leat_run_record call = {
+        .tag = {.kind = TAG_CALL, .session = session->id, .number = number},
+        .deadline_ns = deadline_ns,
+        .value = data.data,
+        .value_bytes = data.length};
+    if (proxy->last_call_serial != session->serial || session->state != PROXY_OPEN ||
+        number != session->sent + 1 || !leat_run_add(&proxy->run, LEAT_RUN_OF_COMMANDS, &call))
+        return send_first_call(session, number, data, deadline_ns);
+    session->sent = number;
+    return LEAT_OK;
+}
+
+/* ---- route.c ---- */
+
+/* For an output of the only session. False: it is an ordinary one. */
+bool route_take_output(struct proxy *proxy, const struct output *output, uint64_t offset);
+/* Delivers the ring's new items, or leaves the ring. False: neither was due. */
+bool route_read(struct proxy *proxy, uint64_t now_ns);
+/* For output that was trimmed unread. False: the session may have needed it. */
+bool route_pass_trim(struct proxy_session *session);
+/* These two add what is due to the run. */
+void route_step(struct proxy *proxy, uint64_t now_ns);
+bool route_acknowledge(struct proxy *proxy);
+void route_wait(const struct proxy *proxy, struct system_wait *wait);
+
+static inline uint64_t route_unacknowledged(const struct proxy *proxy)
+{
+    const struct proxy_route *route = &proxy->route;
+    return route->stream.route == ROUTE_RING && proxy->sole
+               ? route->stream.read.position - route->acknowledged_pos
+               : 0;
+}
 
 /* ---- deliver.c ---- */
 

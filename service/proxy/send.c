@@ -9,6 +9,7 @@
 #include "proxy/proxy_private.h"
 
 #define RESULTS      64u
+#define NUMBER_BITS  48
 #define REPORT_SHARE 12 /* of its timeout, for which a session's sign of life waits at most */
 #define RETRY_NS     (10 * MILLISECOND)
 
@@ -25,42 +26,136 @@ static void note_failure(struct proxy *proxy, int error)
         proxy->append_error = error;
 }
 
-/* Appends `head` and `value` as one piece. Errors: as leat_batch_begin. */
-static int append(struct proxy *proxy, struct span head, struct span value, unsigned form)
+/* For an append that the client has not taken. A local caller may simply try again. */
+static int note_refusal(struct proxy *proxy, int error)
+{
+    proxy->is_blocked = error != LEAT_ETOOBIG;
+    if (error == LEAT_ETOOBIG || (error == LEAT_ENOMEM && proxy->is_local))
+        return error;
+    if (error != LEAT_EAGAIN &&
+        (!proxy->is_local || error == LEAT_ENOLOG || client_error_is_final(error)))
+        note_failure(proxy, error);
+    return LEAT_EAGAIN;
+}
+
+static void note_append(struct proxy *proxy)
+{
+    proxy->has_worked = true;
+    proxy->is_blocked = false;
+    if (proxy->appended_ns == 0)
+        proxy->appended_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE);
+}
+
+/* What an append's result gives back: the attempt, and the last call of a caller's only session. */
+static uint64_t cookie_of(const struct proxy *proxy)
+{
+    return proxy->attempt << NUMBER_BITS | (proxy->sole ? proxy->sole->sent : 0);
+}
+
+/* ---- single records ---- */
+
+/* What precedes a record's value. */
+static size_t head_bytes(uint64_t deadline_ns)
+{
+    return deadline_ns != 0 ? sizeof(struct timed) : sizeof(struct tagged);
+}
+
+static uint8_t *head_put(uint8_t *to, struct tag tag, uint64_t deadline_ns)
+{
+    if (deadline_ns != 0) {
+        const struct timed timed = timed_of(tag, deadline_ns);
+        return span_put(to, (struct span){&timed, sizeof(timed)});
+    }
+    const struct tagged tagged = tagged_of(tag);
+    return span_put(to, (struct span){&tagged, sizeof(tagged)});
+}
+
+int send_claim(struct proxy *proxy, size_t length, uint64_t deadline_ns, void **ret_bytes)
+{
+    void *room;
+    if (length > UINT32_MAX)
+        return LEAT_ETOOBIG;
+    if (proxy->claim || !send_flush(proxy))
+        return LEAT_EAGAIN;
+    int rc = leat_claim(proxy->client, proxy->store->logs[STORE_IN],
+                        head_bytes(deadline_ns) + length, &room);
+    if (rc != LEAT_OK)
+        return note_refusal(proxy, rc);
+    proxy->claim = room;
+    *ret_bytes = proxy->claim + head_bytes(deadline_ns);
+    return LEAT_OK;
+}
+
+int send_claimed(struct proxy *proxy, struct tag tag, uint64_t deadline_ns)
+{
+    assert(proxy->claim);
+    head_put(proxy->claim, tag, deadline_ns);
+    proxy->claim = NULL;
+    int rc = leat_publish(proxy->client, LEAT_ACK_DURABLE | LEAT_STORED, UINT64_MAX,
+                          cookie_of(proxy), NULL);
+    if (rc != LEAT_OK) {
+        leat_claim_abort(proxy->client);
+        return note_refusal(proxy, rc);
+    }
+    note_append(proxy);
+    return LEAT_OK;
+}
+
+/* ---- the run ---- */
+
+/* SR4: a service of format 1 gets the same records as an ordinary batch. */
+static int batch_add_expanded(struct leat_client *client, struct span bytes)
+{
+    struct leat_run_reader run;
+    void *room;
+    for (uint32_t left = leat_run_open(&run, bytes.data, bytes.length); left > 0; left--) {
+        const struct leat_run_record call = leat_run_next(&run, LEAT_RUN_OF_COMMANDS);
+        int rc = leat_batch_reserve(client, sizeof(struct tagged) + call.value_bytes, &room);
+        if (rc != LEAT_OK)
+            return rc;
+        span_put(head_put(room, tag_of_run(&call.tag), 0),
+                 (struct span){call.value, call.value_bytes});
+    }
+    return LEAT_OK;
+}
+
+static int run_append(struct proxy *proxy)
 {
     struct leat_client *client = proxy->client;
-    size_t length = head.length + value.length;
-    void *room;
-    int rc = leat_batch_begin(client, proxy->store.logs[STORE_IN], 1, length + OUTPUT_OVERHEAD);
+    const struct span run = {proxy->run_bytes, leat_run_end(&proxy->run, LEAT_RUN_OF_COMMANDS)};
+    bool is_run = proxy->format >= 2;
+    uint32_t count = is_run ? 1 : proxy->run.count;
+    int rc = leat_batch_begin(client, proxy->store->logs[STORE_IN], count,
+                              run.length + count * OUTPUT_OVERHEAD);
     if (rc != LEAT_OK)
         return rc;
-    rc = leat_batch_reserve(client, length, &room);
-    if (rc == LEAT_OK) {
-        span_put(span_put(room, head), value);
-        rc = leat_batch_commit(client, LEAT_ACK_DURABLE | LEAT_STORED | form, UINT64_MAX,
-                               proxy->attempt, NULL);
-    }
+    rc = is_run ? leat_batch_add(client, run.data, run.length) : batch_add_expanded(client, run);
+    if (rc == LEAT_OK)
+        rc = leat_batch_commit(client,
+                               LEAT_ACK_DURABLE | LEAT_STORED | (is_run ? LEAT_STORED_RUN : 0),
+                               UINT64_MAX, cookie_of(proxy), NULL);
     if (rc != LEAT_OK)
         leat_batch_abort(client);
-    proxy->has_worked |= rc == LEAT_OK;
     return rc;
 }
 
-/* False: the run stays for a later attempt. */
-static bool flush(struct proxy *proxy)
+bool send_flush(struct proxy *proxy)
 {
     if (proxy->run.count == 0)
         return true;
-    const struct span run = {proxy->run_bytes, leat_run_end(&proxy->run, LEAT_RUN_OF_COMMANDS)};
-    int rc = append(proxy, run, (struct span){0}, LEAT_STORED_RUN);
-    proxy->is_blocked = rc != LEAT_OK;
-    if (rc == LEAT_OK) {
-        proxy->run = leat_run_begin(proxy->run_bytes, sizeof(proxy->run_bytes));
-        proxy->last_call_serial = 0;
-    } else if (rc != LEAT_EAGAIN) {
+    if (proxy->claim)
+        return false;
+    int rc = run_append(proxy);
+    if (rc == LEAT_ETOOBIG) /* no later attempt could send it */
         note_failure(proxy, rc);
+    if (rc != LEAT_OK) {
+        (void)note_refusal(proxy, rc);
+        return false;
     }
-    return rc == LEAT_OK;
+    note_append(proxy);
+    proxy->run = leat_run_begin(proxy->run_bytes, sizeof(proxy->run_bytes));
+    proxy->last_call_serial = 0;
+    return true;
 }
 
 __attribute__((noinline)) static int add_record(struct proxy *proxy, struct tag tag,
@@ -73,7 +168,7 @@ __attribute__((noinline)) static int add_record(struct proxy *proxy, struct tag 
         .value_bytes = value.length};
     while (!leat_run_add(&proxy->run, LEAT_RUN_OF_COMMANDS, &record)) {
         assert(proxy->run.count > 0);
-        if (!flush(proxy))
+        if (!send_flush(proxy))
             return LEAT_EAGAIN;
     }
     proxy->last_call_serial = 0;
@@ -82,8 +177,23 @@ __attribute__((noinline)) static int add_record(struct proxy *proxy, struct tag 
 
 /* ---- a session's records ---- */
 
+int send_own(struct proxy_session *session, uint8_t kind, uint64_t number, struct span value)
+{
+    const struct tag tag = {.kind = kind,
+                            .error = kind == TAG_OPEN ? OPEN_READS_RUNS : 0,
+                            .session = session->id,
+                            .number = number};
+    assert(session->proxy->is_local);
+    int rc = add_record(session->proxy, tag, value, 0);
+    if (rc == LEAT_OK)
+        session->sent_ns = greater(session->sent_ns, session->proxy->stepped_ns);
+    return rc;
+}
+
 int send_attachment(struct proxy_session *session, const struct proxy_request *request)
 {
+    if (session->proxy->is_local)
+        return send_own(session, TAG_OPEN, session->timeout_ns, request->label);
     bool is_new = session->state == PROXY_OPENING;
     const struct span label = is_new ? request->label : (struct span){0};
     const struct tag tag = {.kind = is_new ? TAG_OPEN_REMOTE : TAG_RESUME,
@@ -103,6 +213,10 @@ int send_close(struct proxy_session *session, uint64_t reason)
 {
     const struct tag tag = {
         .kind = TAG_CLOSE, .error = session->epoch, .session = session->id, .number = reason};
+    if (route_unacknowledged(session->proxy) > 0 && !session->proxy->route.stream.failure)
+        (void)route_acknowledge(session->proxy); /* or those replies would be logged */
+    if (session->proxy->is_local)
+        return send_own(session, TAG_CLOSE, reason, (struct span){0});
     assert(session_is_confirmed(session));
     return add_record(session->proxy, tag, (struct span){&session->sent, sizeof(session->sent)}, 0);
 }
@@ -112,7 +226,7 @@ static void send_owed_close(struct proxy_session *session)
     if (session->state != PROXY_OWES_CLOSE)
         return;
     if (send_close(session, LEAT_CLOSED_BY_CALLER) == LEAT_OK)
-        session->state = PROXY_CLOSING;
+        proxy_move(&session->state, PROXY_CLOSING);
     else
         session->proxy->owes_closes = true;
 }
@@ -121,28 +235,23 @@ void proxy_end(struct proxy_session *session)
 {
     session->is_ending = true;
     if (session->state == PROXY_OPEN)
-        session->state = PROXY_OWES_CLOSE;
+        proxy_move(&session->state, PROXY_OWES_CLOSE);
     send_owed_close(session);
 }
 
 static int send_alone(struct proxy *proxy, struct tag tag, struct span data, uint64_t deadline_ns)
 {
-    const struct timed timed = timed_of(tag, deadline_ns);
-    const struct tagged tagged = tagged_of(tag);
-    const struct span head = deadline_ns != 0 ? (struct span){&timed, sizeof(timed)}
-                                              : (struct span){&tagged, sizeof(tagged)};
-    if (data.length > UINT32_MAX)
-        return LEAT_ETOOBIG;
-    int rc = flush(proxy) ? append(proxy, head, data, 0) : LEAT_EAGAIN;
-    if (rc == LEAT_OK || rc == LEAT_ETOOBIG || rc == LEAT_EAGAIN)
+    void *room;
+    int rc = send_claim(proxy, data.length, deadline_ns, &room);
+    if (rc != LEAT_OK)
         return rc;
-    note_failure(proxy, rc);
-    return LEAT_EAGAIN;
+    span_put(room, data);
+    return send_claimed(proxy, tag, deadline_ns);
 }
 
-/* A call with its session's epoch. */
-__attribute__((noinline)) static int send_first_call(struct proxy_session *session, uint64_t number,
-                                                     struct span data, uint64_t deadline_ns)
+/* It has its session's epoch, which is 0 for a local one. */
+int send_first_call(struct proxy_session *session, uint64_t number, struct span data,
+                    uint64_t deadline_ns)
 {
     struct proxy *proxy = session->proxy;
     const struct tag tag = {
@@ -161,6 +270,7 @@ __attribute__((noinline)) static int send_first_call(struct proxy_session *sessi
         return rc;
     }
     session->sent = number;
+    session->sent_ns = proxy->stepped_ns;
     proxy->last_call_serial = is_large ? 0 : session->serial;
     return LEAT_OK;
 }
@@ -168,17 +278,7 @@ __attribute__((noinline)) static int send_first_call(struct proxy_session *sessi
 int proxy_call(struct proxy_session *session, uint64_t number, struct span data,
                uint64_t deadline_ns)
 {
-    struct proxy *proxy = session->proxy;
-    const struct leat_run_record call = {
-        .tag = {.kind = TAG_CALL, .session = session->id, .number = number},
-        .deadline_ns = deadline_ns,
-        .value = data.data,
-        .value_bytes = data.length};
-    if (proxy->last_call_serial != session->serial || session->state != PROXY_OPEN ||
-        number != session->sent + 1 || !leat_run_add(&proxy->run, LEAT_RUN_OF_COMMANDS, &call))
-        return send_first_call(session, number, data, deadline_ns);
-    session->sent = number;
-    return LEAT_OK;
+    return send_call(session, number, data, deadline_ns);
 }
 
 /* ---- signs of life (SN3) ---- */
@@ -187,7 +287,7 @@ void proxy_heard(struct proxy_session *session)
 {
     struct proxy *proxy = session->proxy;
     uint8_t *byte = &proxy->heard[session->slot / 8], bit = (uint8_t)(1u << session->slot % 8);
-    if (session->state == PROXY_ENDED || (*byte & bit))
+    if (proxy->is_local || session->state == PROXY_ENDED || (*byte & bit))
         return;
     assert(session->slot < proxy->slot_end && proxy->slots[session->slot] == session);
     *byte |= bit;
@@ -211,18 +311,21 @@ static void take_results(struct proxy *proxy)
 {
     struct leat_result results[RESULTS];
     int count;
+    proxy->appended_ns = 0;
     while ((count = leat_poll(proxy->client, results, RESULTS)) > 0) {
         proxy->waiting_ns = 0;
         for (int i = 0; i < count; i++) {
-            if (results[i].error != LEAT_OK && results[i].user == proxy->attempt)
+            uint64_t cookie = results[i].user;
+            if (results[i].error != LEAT_OK && cookie >> NUMBER_BITS == (uint16_t)proxy->attempt)
                 note_failure(proxy, results[i].error);
+            proxy->durable = cookie & ((1ull << NUMBER_BITS) - 1);
         }
     }
     if (count < 0)
         note_failure(proxy, count);
 }
 
-uint64_t send_step(struct proxy *proxy, uint64_t now_ns)
+uint64_t send_step(struct proxy *proxy, uint64_t now_ns, bool holds_run)
 {
     if (proxy->owes_closes) {
         proxy->owes_closes = false;
@@ -233,9 +336,10 @@ uint64_t send_step(struct proxy *proxy, uint64_t now_ns)
     }
     if (now_ns >= proxy->report_ns)
         send_report(proxy);
-    bool is_flushed = flush(proxy);
+    bool is_flushed = holds_run || send_flush(proxy);
+    proxy->is_blocked &= !is_flushed;
     take_results(proxy);
-    if (!is_flushed && flush(proxy)) /* the results have made room */
+    if (!is_flushed && send_flush(proxy)) /* the results have made room */
         return now_ns;
     if (is_flushed && leat_in_flight(proxy->client) == 0)
         proxy->waiting_ns = 0;

@@ -6,20 +6,10 @@
 
 #include <netdb.h>
 #include <openssl/err.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #define LOGIN_BYTES 512u
-
-int remote_explain(char *why, int error, const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(why, REMOTE_WHY_BYTES, format, arguments);
-    va_end(arguments);
-    return error;
-}
 
 /* An IPv6 address is in brackets. */
 static bool name_parse(struct gateway_name *name)
@@ -86,25 +76,44 @@ bool gateways_resolve(const struct gateways *gateways, struct endpoints *ret_end
     return ret_endpoints->count > 0;
 }
 
-static int login_encode(struct gateways *gateways, const char *user, const char *password,
-                        char *why)
+int login_init(struct login *login, const char *user, const char *password, char *why)
 {
     static const char SCHEME[] = "Basic ";
-    char login[LOGIN_BYTES];
+    char text[LOGIN_BYTES];
     if (!user != !password)
         return remote_explain(why, LEAT_EINVAL, "a login needs both a user and a password");
     if (!user)
         return LEAT_OK;
-    if (strchr(user, ':') || strlen(user) + strlen(password) + 2 > sizeof(login))
+    size_t length = strlen(user) + 1 + strlen(password);
+    if (strchr(user, ':') || length >= sizeof(text))
         return remote_explain(why, LEAT_EINVAL, "the user has a colon, or the login is too long");
-    if (!(gateways->authorization = calloc(1, sizeof(SCHEME) + 2 * sizeof(login))))
-        return LEAT_ENOMEM;
-    int length = snprintf(login, sizeof(login), "%s:%s", user, password);
+    *login =
+        (struct login){strdup(user), strdup(password), malloc(sizeof(SCHEME) + 2 * length + 2)};
+    if (!login->user || !login->password || !login->authorization) {
+        free(login->authorization);
+        login->authorization = NULL;
+        return remote_explain(why, LEAT_ENOMEM, "out of memory");
+    }
+    snprintf(text, sizeof(text), "%s:%s", user, password);
     uint8_t *code =
-        span_put((uint8_t *)gateways->authorization, (struct span){SCHEME, sizeof(SCHEME) - 1});
-    EVP_EncodeBlock(code, (const uint8_t *)login, length);
-    OPENSSL_cleanse(login, sizeof(login));
+        span_put((uint8_t *)login->authorization, (struct span){SCHEME, sizeof(SCHEME) - 1});
+    EVP_EncodeBlock(code, (const uint8_t *)text, (int)length);
+    OPENSSL_cleanse(text, sizeof(text));
     return LEAT_OK;
+}
+
+void secret_free(char *secret)
+{
+    if (secret)
+        OPENSSL_cleanse(secret, strlen(secret));
+    free(secret);
+}
+
+void login_release(struct login *login)
+{
+    free(login->user);
+    secret_free(login->password);
+    secret_free(login->authorization);
 }
 
 static int tls_prepare(struct gateways *gateways, const char *ca_file, char *why)
@@ -127,8 +136,6 @@ int gateways_init(struct gateways *gateways, const struct leat_caller_remote_opt
                   char *why)
 {
     int rc = names_parse(gateways, options->gateways, why);
-    if (rc == LEAT_OK)
-        rc = login_encode(gateways, options->user, options->password, why);
     if (rc == LEAT_OK && (options->ca_file || (options->base.flags & LEAT_CALLER_TLS)))
         rc = tls_prepare(gateways, options->ca_file, why);
     if (rc == LEAT_OK && !gateways_resolve(gateways, &gateways->endpoints, why))
@@ -138,9 +145,6 @@ int gateways_init(struct gateways *gateways, const struct leat_caller_remote_opt
 
 void gateways_release(struct gateways *gateways)
 {
-    if (gateways->authorization)
-        OPENSSL_cleanse(gateways->authorization, strlen(gateways->authorization));
-    free(gateways->authorization);
     SSL_CTX_free(gateways->tls);
     free(gateways->names);
 }

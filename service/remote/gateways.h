@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The gateways that a remote caller may use: their addresses, the login, and the settings of TLS.
+ * The gateways that a remote caller may use: their addresses, logins, and the settings of TLS.
  */
 #ifndef LEAT_SERVICE_GATEWAYS_H
 #define LEAT_SERVICE_GATEWAYS_H
@@ -8,13 +8,11 @@
 #include <openssl/ssl.h>
 #include <sys/socket.h>
 
-#include "leat/caller.h"
-#include "machine/record.h"
+#include "remote/remote.h"
 
 #define GATEWAYS_MAX       32u
 #define ENDPOINTS_MAX      64u
 #define GATEWAY_TEXT_BYTES 264u
-#define REMOTE_WHY_BYTES   280u
 
 struct gateway_name {
     char text[GATEWAY_TEXT_BYTES]; /* HOST:PORT, as the program has given it */
@@ -39,7 +37,12 @@ struct gateways {
     unsigned name_count;
     struct endpoints endpoints; /* at least one */
     SSL_CTX *tls;               /* NULL: cleartext */
-    char *authorization;        /* the header's value; NULL: no login */
+};
+
+/* All NULL: no login. */
+struct login {
+    char *user, *password;
+    char *authorization; /* the header's value */
 };
 
 /* Call gateways_release also after an error. `why` has REMOTE_WHY_BYTES. Errors: EINVAL, ENOMEM,
@@ -49,6 +52,12 @@ int gateways_init(struct gateways *gateways, const struct leat_caller_remote_opt
 void gateways_release(struct gateways *gateways);
 /* Waits for the name service, and changes nothing in `gateways`. False: no name resolves. */
 bool gateways_resolve(const struct gateways *gateways, struct endpoints *ret_endpoints, char *why);
+
+/* Call login_release also after an error. Errors: EINVAL, ENOMEM. */
+int login_init(struct login *login, const char *user, const char *password, char *why);
+void login_release(struct login *login);
+/* Overwrites a string, and frees it. NULL is fine. */
+void secret_free(char *secret);
 
 /* Writes `why`, and returns `error`. */
 __attribute__((format(printf, 3, 4))) int remote_explain(char *why, int error, const char *format,

@@ -19,21 +19,24 @@ struct remote_query {
     uint64_t deadline_ns;
     unsigned losses;
     int loss_error; /* of the last one */
-    size_t length;
-    uint8_t bytes[];
+    size_t length, login_bytes;
+    uint8_t bytes[]; /* the query, and then its authorization with a zero */
 };
 
-int remote_queries_add(struct remote_queries *queries, struct span value, uint64_t deadline_ns)
+int remote_queries_add(struct remote_queries *queries, struct span value, const char *authorization,
+                       uint64_t deadline_ns)
 {
     if (value.length > LEAT_OUTPUT_BYTES)
         return LEAT_ETOOBIG;
     if (queries->bytes > KEPT_BYTES)
         return LEAT_EAGAIN;
-    struct remote_query *query = malloc(sizeof(*query) + value.length);
+    const struct span login = {authorization, authorization ? strlen(authorization) + 1 : 0};
+    struct remote_query *query = malloc(sizeof(*query) + value.length + login.length);
     if (!query)
         return LEAT_ENOMEM;
-    *query = (struct remote_query){.deadline_ns = deadline_ns, .length = value.length};
-    span_put(query->bytes, value);
+    *query = (struct remote_query){
+        .deadline_ns = deadline_ns, .length = value.length, .login_bytes = login.length};
+    span_put(span_put(query->bytes, value), login);
     if (!queries->first && !queries->link.http) /* a new round, and at once */
         queries->link.failures = 0, queries->link.retry_ns = 0;
     *(queries->first ? &queries->last->next : &queries->first) = query;
@@ -59,6 +62,7 @@ static void forget_first(struct remote_queries *queries)
     assert(queries->first || (queries->bytes == 0 && !queries->unstarted));
     queries->link.is_wanted = queries->first != NULL;
     uplink_stream_release(&query->stream);
+    explicit_bzero(query->bytes + query->length, query->login_bytes);
     free(query);
 }
 
@@ -200,16 +204,21 @@ void remote_queries_send(struct remote_queries *queries)
         request.service = queries->service;
         request.data = (ProtobufCBinaryData){query->length, query->bytes};
         query->stream.is_unary = true;
-        uplink_start(&queries->link, &query->stream, "/leat.v1.Services/Query");
+        const struct http_head head = {
+            .path = "/leat.v1.Services/Query",
+            .authorization = query->login_bytes > 0 ? (char *)query->bytes + query->length : NULL};
+        uplink_start(&queries->link, &query->stream, &head);
         uplink_send(&queries->link, &query->stream, &request.base);
     }
     uplink_flush(&queries->link);
 }
 
-uint64_t remote_queries_wait(const struct remote_queries *queries, struct pollfd *ret_wait)
+void remote_queries_wait(const struct remote_queries *queries, struct system_wait *wait)
 {
-    uint64_t due_ns = uplink_wait(&queries->link, ret_wait);
-    return queries->first ? lesser(due_ns, queries->first->deadline_ns + 1) : due_ns;
+    uplink_wait(&queries->link, 1, wait);
+    wait->needs_watching |= queries->first != NULL;
+    if (queries->first)
+        wait->due_ns = lesser(wait->due_ns, time_after(queries->first->deadline_ns, 1));
 }
 
 void remote_queries_release(struct remote_queries *queries)

@@ -31,13 +31,15 @@ struct remote_queries {
     char why[REMOTE_WHY_BYTES];
 };
 
-/* Copies a query. Errors: ETOOBIG, ENOMEM, EAGAIN (many bytes wait). */
-int remote_queries_add(struct remote_queries *queries, struct span value, uint64_t deadline_ns);
+/* Copies a query, and its login if it has one. Errors: ETOOBIG, ENOMEM, EAGAIN (many bytes wait).
+ */
+int remote_queries_add(struct remote_queries *queries, struct span value, const char *authorization,
+                       uint64_t deadline_ns);
 /* Runs the handler, and moves to the next gateway if this one has failed. */
 void remote_queries_receive(struct remote_queries *queries, uint64_t now_ns);
 void remote_queries_send(struct remote_queries *queries);
-/* As uplink_wait, for both of these. */
-uint64_t remote_queries_wait(const struct remote_queries *queries, struct pollfd *ret_wait);
+/* For both of these. It takes the second descriptor's place. */
+void remote_queries_wait(const struct remote_queries *queries, struct system_wait *wait);
 void remote_queries_release(struct remote_queries *queries);
 
 #endif

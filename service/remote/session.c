@@ -1,38 +1,153 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See session.h. Tests: tests/apps/grpc/test_remote_caller.py.
+ * One session of a remote caller. See remote_private.h. Tests: tests/service_sim,
+ * tests/apps/grpc/test_remote_caller.py.
  */
-#include "remote/session.h"
-
 #include <assert.h>
 
-#include "leat.pb-c.h"
 #include "leat/server.h"
-#include "machine/sessions.h"
+#include "remote/remote_private.h"
 
-#define KEPT_BYTES   (64u << 20) /* of calls that are not applied yet */
-#define STREAM_BYTES (1u << 20)  /* that wait in the stream, at which no more calls are encoded */
-#define ANSWER_SHARE 3           /* of the session's timeout, for a response that is due at once */
-#define BATCH_CALLS  1024u
-#define ARENA_BYTES  (512u << 10)
+/* Of calls that are not applied yet: for a caller's only session, and for one among many. */
+#define KEPT_BYTES        (64u << 20)
+#define SHARED_KEPT_BYTES (4u << 20)
+/* New sessions whose passwords a gateway may be checking. It holds a stream with too many back. */
+#define OPENING_MAX SERVICE_LIMIT(64u, 2u)
 
-/* Its bytes follow. */
-struct kept_call {
-    uint64_t length, deadline_ns;
-};
+/* ---- its life ---- */
 
-static size_t call_extent(const struct kept_call *call)
+static void session_release(struct remote_session *session)
 {
-    return queue_extent(sizeof(*call) + call->length);
+    login_release(&session->login);
+    secret_free(session->token);
+    free(session->label);
+    free(session->calls.bytes);
+    free(session);
 }
 
-int remote_session_add(struct remote_session *session, struct span value, uint64_t deadline_ns,
-                       uint64_t count_max)
+int remote_add(struct remote_link *remote, const struct proxy_request *request, const char *user,
+               const char *password, void *owner, struct remote_session **ret_session, char *why)
 {
+    while (remote->free_slot < ENTRY_SLOTS && remote->slots[remote->free_slot])
+        remote->free_slot++;
+    if (remote->free_slot == ENTRY_SLOTS)
+        return remote_explain(why, LEAT_ESESSIONS, "the caller has too many sessions");
+    struct remote_session *session = malloc(sizeof(*session));
+    if (!session)
+        return remote_explain(why, LEAT_ENOMEM, "out of memory");
+    *session =
+        (struct remote_session){.remote = remote,
+                                .owner = owner,
+                                .slot = remote->free_slot,
+                                .window = request->window,
+                                .wants_events = request->wants_events,
+                                .timeout_ns = request->timeout_ns,
+                                .added_ns = system_now_ns(),
+                                .label = strndup(request->label.data, request->label.length)};
+    int rc = session->label ? login_init(&session->login, user, password, why)
+                            : remote_explain(why, LEAT_ENOMEM, "out of memory");
+    if (rc != LEAT_OK) {
+        session_release(session);
+        return rc;
+    }
+    assert(remote->method == &shared_stream || remote->count == 0);
+    if (remote->count++ == 0) { /* a new round of gateways, and at once */
+        remote->link.failures = 0, remote->link.retry_ns = 0;
+        remote->was_refused = false;
+    }
+    remote->slots[session->slot] = *ret_session = session;
+    remote->slot_end = (uint32_t)greater(remote->slot_end, session->slot + 1);
+    remote->timeout_ns = lesser(remote->timeout_ns, session->timeout_ns);
+    remote->link.is_wanted = true;
+    session_note_due(session);
+    return LEAT_OK;
+}
+
+static void session_move(struct remote_session *session, enum attachment_state to)
+{
+    struct remote_link *remote = session->remote;
+    remote->open_count -= session->state == ATTACHMENT_OPEN;
+    remote->opening_count -= session->state == ATTACHMENT_ASKED && session->id == 0;
+    attachment_move(&session->state, to);
+    remote->open_count += to == ATTACHMENT_OPEN;
+    remote->opening_count += to == ATTACHMENT_ASKED && session->id == 0;
+    assert(remote->open_count + remote->opening_count <= remote->count);
+}
+
+static void session_free(struct remote_session *session)
+{
+    struct remote_link *remote = session->remote;
+    assert(remote->slots[session->slot] == session);
+    if (session->state != ATTACHMENT_NONE)
+        session_move(session, ATTACHMENT_NONE);
+    remote->count--;
+    remote->resumable_count -= session->id != 0;
+    remote->unanswered -= session->offered - session->answered;
+    remote->slots[session->slot] = NULL;
+    remote->free_slot = (uint32_t)lesser(remote->free_slot, session->slot);
+    while (remote->slot_end > 0 && !remote->slots[remote->slot_end - 1])
+        remote->slot_end--;
+    assert(remote->count > 0 || (remote->unanswered == 0 && remote->resumable_count == 0));
+    session_release(session);
+}
+
+void remote_session_conclude(struct remote_session *session, int error, const char *why)
+{
+    if (session->owner)
+        session->remote->handlers.ended(session->owner, error, false, why);
+    session_free(session);
+}
+
+void remote_end(struct remote_session *session)
+{
+    session->wants_close = true;
+    session_note_due(session);
+}
+
+/* Without a gateway it cannot be closed, and expires. */
+void remote_leave(struct remote_session *session)
+{
+    session->owner = NULL;
+    if (session->state == ATTACHMENT_NONE)
+        session_free(session);
+    else
+        remote_end(session);
+}
+
+/* For a gateway that contradicts what the session knows. A shared stream goes on. */
+static void session_refuse(struct remote_session *session, int error, const char *why)
+{
+    if (session->remote->method == &single_stream) {
+        remote_session_conclude(session, error, why);
+        return;
+    }
+    if (session->owner)
+        session->remote->handlers.ended(session->owner, error, false, why);
+    remote_leave(session);
+}
+
+void remote_session_detach(struct remote_session *session)
+{
+    if (session->state != ATTACHMENT_NONE)
+        session_move(session, ATTACHMENT_NONE);
+    session->has_sent_close = false;
+    if (session->owner)
+        session_note_due(session);
+    else
+        session_free(session);
+}
+
+/* ---- sending ---- */
+
+int remote_call(struct remote_session *session, struct span value, uint64_t deadline_ns,
+                uint64_t count_max)
+{
+    struct remote_link *remote = session->remote;
     if (value.length > LEAT_OUTPUT_BYTES)
         return LEAT_ETOOBIG;
     if (session->offered - session->applied >= count_max ||
-        queue_bytes(&session->calls) > KEPT_BYTES)
+        queue_bytes(&session->calls) >
+            (remote->method == &shared_stream ? SHARED_KEPT_BYTES : KEPT_BYTES))
         return LEAT_EAGAIN;
     struct kept_call *call = queue_add(&session->calls, sizeof(*call) + value.length);
     if (!call)
@@ -40,21 +155,57 @@ int remote_session_add(struct remote_session *session, struct span value, uint64
     *call = (struct kept_call){value.length, deadline_ns};
     span_put((uint8_t *)(call + 1), value);
     session->offered++;
+    remote->unanswered++;
+    remote->unsent_bytes += sizeof(*call) + value.length;
+    session_note_due(session);
     return LEAT_OK;
 }
 
-static void session_end(struct remote_session *session, int error, const char *why)
+void remote_widen(struct remote_session *session, uint64_t window)
 {
-    if (session->has_ended)
-        return;
-    session->has_ended = true;
-    session->link.is_wanted = false;
-    session->error = remote_explain(session->why, error, "%s", why);
+    session->window = greater(session->window, window);
+    session_note_due(session);
 }
 
-/* ---- responses ---- */
+static void session_attach(struct remote_session *session)
+{
+    struct remote_link *remote = session->remote;
+    Leat__V1__Open open = LEAT__V1__OPEN__INIT;
+    if (session->id == 0 && remote->opening_count >= OPENING_MAX) {
+        remote->has_deferred = true;
+        return;
+    }
+    open.service = remote->service;
+    open.label = session->label;
+    open.timeout_ns = session->timeout_ns;
+    open.events = session->wants_events;
+    open.session = session->id;
+    open.position = session->id != 0 ? session->position : 0;
+    open.answers_early = true;
+    if (remote->stream.id == 0)
+        remote->method->start(remote, session);
+    session->base_bytes = session->received_bytes;
+    session->told_window = greater(session->window, session->base_bytes + 1);
+    session->was_asked = true;
+    session_move(session, ATTACHMENT_ASKED);
+    remote->method->attach(session, &open);
+}
 
-static void forget_applied(struct remote_session *session, uint64_t number)
+void remote_session_send(struct remote_session *session)
+{
+    if (session->state == ATTACHMENT_NONE) {
+        session_attach(session);
+        return;
+    }
+    assert(session->answered <= session->applied && session->sent <= session->offered);
+    session->remote->method->send(session);
+    if (session->state == ATTACHMENT_OPEN && session->owner && session->sent < session->offered)
+        session_note_due(session);
+}
+
+/* ---- receiving ---- */
+
+static inline void forget_applied(struct remote_session *session, uint64_t number)
 {
     struct queue *calls = &session->calls;
     assert(number <= session->offered);
@@ -63,243 +214,75 @@ static void forget_applied(struct remote_session *session, uint64_t number)
     assert((session->applied == session->offered) == (queue_bytes(calls) == 0));
 }
 
-static void take_opened(struct remote_session *session, const Leat__V1__Opened *opened)
+void remote_session_take_opened(struct remote_session *session, const Leat__V1__Opened *opened,
+                                uint64_t position)
 {
-    if (session->is_open || opened->session == 0 || opened->last_number > session->offered ||
-        (session->id != 0 && opened->session != session->id)) {
-        session_end(session, LEAT_EPROTO, "a gateway has answered for another session");
-    } else if (opened->last_number < session->applied) {
-        session_end(session, LEAT_ENOSESSION, "the service has lost some of its calls");
-    } else {
-        forget_applied(session, opened->last_number);
-        session->id = opened->session;
-        session->sent = opened->last_number;
-        session->unsent_pos = session->calls.head_pos;
-        session->is_open = true;
-        session->was_refused = false;
-    }
-}
-
-static void take_replies(struct remote_session *session, const Leat__V1__Replies *replies)
-{
-    int error = replies->outcome == LEAT__V1__OUTCOME__APPLIED           ? LEAT_OK
-                : replies->outcome == LEAT__V1__OUTCOME__REPLY_TOO_LARGE ? LEAT_ETOOBIG
-                                                                         : LEAT_EREJECTED;
-    if (replies->first_number != session->answered + 1 ||
-        replies->n_data > session->sent - session->answered) {
-        session_end(session, LEAT_ENOSESSION, "replies were lost");
+    struct remote_link *remote = session->remote;
+    bool is_new = session->id == 0;
+    if (session->state != ATTACHMENT_ASKED || opened->session == 0 ||
+        opened->last_number > session->offered || (!is_new && opened->session != session->id)) {
+        session_refuse(session, LEAT_EPROTO, "a gateway has answered for another session");
         return;
     }
-    for (size_t i = 0; i < replies->n_data; i++)
-        session->reply(session->owner, ++session->answered, error, replies->first_offset + i,
-                       (struct span){replies->data[i].data, replies->data[i].len});
-    forget_applied(session, session->answered);
-}
-
-static void take_event(struct remote_session *session, const Leat__V1__Event *event)
-{
-    const struct span key = {event->key.data ? event->key.data : (const uint8_t *)"",
-                             event->key.len};
-    session->event(session->owner, event->offset, event->has_key ? key : (struct span){0},
-                   (struct span){event->data.data, event->data.len});
-}
-
-static void take_response(struct remote_session *session, const Leat__V1__SessionResponse *response)
-{
-    if (response->kind_case == LEAT__V1__SESSION_RESPONSE__KIND_OPENED)
-        take_opened(session, response->opened);
-    else if (response->kind_case == LEAT__V1__SESSION_RESPONSE__KIND_CLOSED)
-        session_end(session, response->closed->error, response->closed->reason);
-    else if (!session->is_open)
-        return;
-    else if (response->kind_case == LEAT__V1__SESSION_RESPONSE__KIND_REPLIES)
-        take_replies(session, response->replies);
-    else if (response->kind_case == LEAT__V1__SESSION_RESPONSE__KIND_EVENT)
-        take_event(session, response->event);
-    session->position = response->position;
-    if (response->kind_case != LEAT__V1__SESSION_RESPONSE__KIND_OPENED)
-        session->link.failures = 0;
-}
-
-/* protobuf-c allocates for each reply. Only a large message needs more than the arena. */
-static void *arena_take(void *context, size_t bytes)
-{
-    struct remote_session *session = context;
-    if (!session->arena || bytes >= ARENA_BYTES - session->arena_used)
-        return malloc(bytes);
-    session->arena_used += queue_extent(bytes);
-    return session->arena + session->arena_used - queue_extent(bytes);
-}
-
-static void arena_give(void *context, void *room)
-{
-    const struct remote_session *session = context;
-    if (!session->arena || (uintptr_t)room - (uintptr_t)session->arena >= ARENA_BYTES)
-        free(room);
-}
-
-static void take_message(struct remote_session *session, struct span message)
-{
-    ProtobufCAllocator allocator = {arena_take, arena_give, session};
-    if (!session->arena)
-        session->arena = malloc(ARENA_BYTES);
-    session->arena_used = 0;
-    Leat__V1__SessionResponse *response =
-        leat__v1__session_response__unpack(&allocator, message.length, message.data);
-    if (!response) {
-        session_end(session, LEAT_EPROTO, "a gateway has sent a malformed message");
+    if (opened->last_number < session->applied) {
+        session_refuse(session, LEAT_ENOSESSION, "the service has lost some of its calls");
         return;
     }
-    take_response(session, response);
-    leat__v1__session_response__free_unpacked(response, &allocator);
+    forget_applied(session, opened->last_number);
+    session_move(session, ATTACHMENT_OPEN);
+    session->id = opened->session;
+    session->position = position;
+    session->sent = opened->last_number;
+    session->unsent_pos = session->calls.head_pos;
+    remote->resumable_count += is_new;
+    remote->was_refused = false;
+    session_note_due(session);
+    if (is_new && opened->token[0]) /* without memory for it, a resume only takes longer */
+        session->token = strdup(opened->token);
+    if (is_new && session->owner)
+        remote->handlers.opened(session->owner, session->id, 0);
 }
 
-/* An open session tries for ever, since only the service can say that it has expired. */
-static void leave_gateway(struct remote_session *session, uint64_t now_ns)
+/* A resume that an abandoned stream has sent can still take the session from this one. */
+void remote_session_take_closed(struct remote_session *session, const Leat__V1__Closed *closed)
 {
-    struct uplink *link = &session->link;
-    bool is_lasting = link->error == LEAT_EPERM || link->error == LEAT_EPROTO ||
-                      link->error == LEAT_EQUOTA || link->error == LEAT_ESESSIONS;
-    if (!session->has_ended && (is_lasting || !session->was_refused))
-        session->error = remote_explain(session->why, link->error, "%s", link->why);
-    session->was_refused |= is_lasting;
-    session->is_open = session->has_sent_close = false;
-    session->asked_ns = 0;
-    uplink_drop(link, now_ns);
-    uplink_stream_release(&session->stream);
-    if (session->id == 0 && session->was_refused && uplink_has_tried_all(link) &&
-        !link->was_silent) {
-        session->has_ended = true;
-        link->is_wanted = false;
+    if (!closed->can_resume)
+        remote_session_conclude(session, closed->error, closed->reason);
+    else if (closed->error == LEAT_EFENCEDOUT || !session->owner)
+        remote_session_detach(session);
+    else
+        uplink_fail(&session->remote->link, closed->error < 0 ? closed->error : LEAT_ENONODE,
+                    closed->reason);
+}
+
+bool remote_session_take_reply(struct remote_session *session, uint64_t number, uint64_t offset,
+                               int error, struct span value)
+{
+    if (!session->owner)
+        return true;
+    if (number != session->answered + 1 || number > session->sent) {
+        session_refuse(session, LEAT_ENOSESSION, "replies were lost");
+        return false;
     }
+    session->answered = number;
+    session->position = offset + 1;
+    session->received_bytes += window_bytes(0, value.length);
+    session->remote->unanswered--;
+    forget_applied(session, number);
+    session->remote->handlers.reply(session->owner, number, offset, error, value);
+    return true;
 }
 
-/* A first open may take longer, because a second attempt would make a second session. */
-static uint64_t answer_due_ns(const struct remote_session *session)
+void remote_session_take_event(struct remote_session *session, uint64_t offset, struct span key,
+                               struct span value)
 {
-    return session->asked_ns != 0 && session->id != 0
-               ? session->asked_ns + session->timeout_ns / ANSWER_SHARE
-               : UINT64_MAX;
+    session->position = offset + 1;
+    session->received_bytes += window_bytes(key.length, value.length);
+    if (session->owner)
+        session->remote->handlers.event(session->owner, offset, key, value);
 }
 
-void remote_session_receive(struct remote_session *session, uint64_t now_ns)
+bool remote_has_gateway(const struct remote_session *session)
 {
-    struct uplink *link = &session->link;
-    struct uplink_stream *stream = &session->stream;
-    uint64_t received_pos = stream->received.tail_pos;
-    struct span message;
-    link->is_waiting = !session->is_open || session->answered < session->offered ||
-                       session->sent_ns >= link->heard_ns; /* a sign of life must arrive too */
-    uplink_receive(link, now_ns);
-    uplink_heed_retirement(link);
-    while (!session->has_ended && uplink_take(link, stream, &message)) {
-        session->heard_ns = now_ns;
-        take_message(session, message);
-    }
-    if (stream->received.tail_pos != received_pos)
-        session->asked_ns = 0;
-    if (now_ns >= answer_due_ns(session)) /* a proxy answers the PINGs for a gateway that hangs */
-        uplink_fail(link, LEAT_ENONODE, "it does not answer");
-    if (stream->has_ended && uplink_stream_is_refused(stream))
-        session_end(session, uplink_stream_error(stream), uplink_stream_why(stream));
-    if (stream->has_ended || (session->has_ended && link->http))
-        uplink_fail(link, uplink_stream_error(stream), uplink_stream_why(stream));
-    if (link->error != LEAT_OK)
-        leave_gateway(session, now_ns);
-}
-
-/* ---- requests ---- */
-
-static void send_request(struct remote_session *session, const Leat__V1__SessionRequest *request,
-                         uint64_t now_ns)
-{
-    uplink_send(&session->link, &session->stream, &request->base);
-    session->sent_ns = now_ns;
-    session->link.is_waiting = true;
-    if (request->n_calls > 0 || request->close)
-        return;
-    session->heard_ns = now_ns;
-    session->asked_ns = session->asked_ns != 0 ? session->asked_ns : now_ns;
-}
-
-static void send_open(struct remote_session *session, uint64_t now_ns)
-{
-    Leat__V1__SessionRequest request = LEAT__V1__SESSION_REQUEST__INIT;
-    Leat__V1__Open open = LEAT__V1__OPEN__INIT;
-    assert(!session->is_open && !session->has_sent_close);
-    open.service = session->service;
-    open.label = session->label;
-    open.timeout_ns = session->timeout_ns;
-    open.events = session->wants_events;
-    open.session = session->id;
-    open.position = session->id != 0 ? session->position : 0;
-    request.open = &open;
-    uplink_start(&session->link, &session->stream, "/leat.v1.Services/Session");
-    send_request(session, &request, now_ns);
-    session->was_reached = true;
-}
-
-static void send_calls(struct remote_session *session, uint64_t now_ns)
-{
-    Leat__V1__SessionRequest request = LEAT__V1__SESSION_REQUEST__INIT;
-    ProtobufCBinaryData values[BATCH_CALLS];
-    uint64_t end_pos = lesser(session->calls.tail_pos, session->unsent_pos + REMOTE_BATCH_BYTES);
-    assert(session->answered <= session->applied && session->applied <= session->sent);
-    request.first_number = session->sent + 1;
-    request.calls = values;
-    while (session->unsent_pos < end_pos && request.n_calls < BATCH_CALLS) {
-        struct kept_call *call = queue_at(&session->calls, session->unsent_pos);
-        if (request.n_calls > 0 && call->deadline_ns != request.deadline_ns)
-            break;
-        request.deadline_ns = call->deadline_ns;
-        values[request.n_calls++] = (ProtobufCBinaryData){call->length, (uint8_t *)(call + 1)};
-        session->unsent_pos += call_extent(call);
-    }
-    session->sent += request.n_calls;
-    assert((session->sent == session->offered) == (session->unsent_pos == session->calls.tail_pos));
-    send_request(session, &request, now_ns);
-}
-
-static bool may_send_calls(const struct remote_session *session)
-{
-    return session->is_open && session->sent < session->offered &&
-           queue_bytes(&session->stream.unsent) < STREAM_BYTES && session->link.error == LEAT_OK;
-}
-
-static uint64_t keepalive_ns(const struct remote_session *session)
-{
-    return lesser(session->sent_ns, session->heard_ns) +
-           session->timeout_ns / SESSION_KEEPALIVE_SHARE;
-}
-
-void remote_session_send(struct remote_session *session, uint64_t now_ns)
-{
-    Leat__V1__SessionRequest request = LEAT__V1__SESSION_REQUEST__INIT;
-    if (uplink_is_up(&session->link) && !session->has_ended && !session->has_sent_close) {
-        if (session->stream.id == 0)
-            send_open(session, now_ns);
-        while (may_send_calls(session))
-            send_calls(session, now_ns);
-        request.close = session->has_sent_close =
-            session->wants_close && session->is_open && session->sent == session->offered;
-        if (request.close || now_ns >= keepalive_ns(session))
-            send_request(session, &request, now_ns);
-    }
-    uplink_flush(&session->link);
-}
-
-uint64_t remote_session_wait(const struct remote_session *session, struct pollfd *ret_wait)
-{
-    uint64_t due_ns = uplink_wait(&session->link, ret_wait);
-    if (!uplink_is_up(&session->link) || session->has_sent_close)
-        return due_ns;
-    return may_send_calls(session) ? 0 : lesser(due_ns, keepalive_ns(session));
-}
-
-void remote_session_release(struct remote_session *session)
-{
-    uplink_close(&session->link);
-    uplink_stream_release(&session->stream);
-    free(session->calls.bytes);
-    free(session->arena);
+    return session->state == (session->id != 0 ? ATTACHMENT_OPEN : ATTACHMENT_ASKED);
 }

@@ -17,8 +17,11 @@ static int system_failure(char *why)
     return remote_explain(why, LEAT_ENONODE, "%m");
 }
 
-static bool tls_begin(struct transport *transport, const char *host, SSL_CTX *context)
+static bool tls_begin(struct transport *transport, const char *name, SSL_CTX *context)
 {
+    char host[GATEWAY_TEXT_BYTES] = "";
+    size_t length = strlen(name);
+    memcpy(host, name, length - (name[length - 1] == '.')); /* no certificate has the final dot */
     SSL *tls = transport->tls = SSL_new(context);
     if (!tls)
         return false;

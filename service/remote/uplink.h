@@ -12,13 +12,13 @@
 #ifndef LEAT_SERVICE_UPLINK_H
 #define LEAT_SERVICE_UPLINK_H
 
-#include <nghttp2/nghttp2.h>
-#include <poll.h>
 #include <protobuf-c/protobuf-c.h>
 
 #include "remote/transport.h"
+#include "store/system.h"
 
 #define UPLINK_MESSAGE_BYTES (8u << 20) /* the largest that it takes */
+#define PREFIX_BYTES         5u         /* of a message: 1 if it is compressed, and its length */
 
 struct uplink {
     const struct gateways *gateways;
@@ -27,12 +27,13 @@ struct uplink {
     bool is_waiting;      /* for an answer, so it looks after the gateway's life more often */
 
     struct transport transport;
-    nghttp2_session *http;
+    struct nghttp2_session *http; /* NULL: there is no connection */
+    uint64_t connections;
     const struct gateway_name *name; /* of the present or the last gateway */
     bool has_settings;               /* the gateway speaks HTTP/2, so a password may go there */
     bool has_more;                   /* to receive, whether or not the descriptor is readable */
     bool was_silent;                 /* a gateway of this round was given up for that alone */
-    bool is_retired;                 /* by a GOAWAY */
+    bool is_retired;                 /* by a GOAWAY, or because it has no stream ids left */
     unsigned endpoint;
     unsigned failures; /* connections in a row that have served nothing; the owner resets it */
     uint64_t retry_ns, heard_ns, asked_ns; /* asked_ns 0: no sign of life is awaited */
@@ -49,7 +50,15 @@ struct uplink_stream {
     int status;       /* of gRPC; -1: none has come */
     int error;        /* from the trailer leat-error; 0: none */
     struct queue unsent, received;
-    char *message; /* of the status; may be NULL */
+    size_t message_bytes;  /* that end `unsent`, of a message that is not complete */
+    uint64_t credited_pos; /* of `received` */
+    char *message;         /* of the status; may be NULL */
+};
+
+struct http_head {
+    const char *path;
+    const char *authorization; /* NULL: no login */
+    const char *token;         /* NULL: none */
 };
 
 void uplink_init(struct uplink *link, const struct gateways *gateways, uint64_t patience_ns);
@@ -65,19 +74,32 @@ void uplink_close(struct uplink *link);
 void uplink_drop(struct uplink *link, uint64_t now_ns);
 /* True if the last uplink_drop has ended a round in which every gateway has failed. */
 bool uplink_has_tried_all(const struct uplink *link);
-/* Fills in what to wait for, and returns when uplink_receive is due in any case. */
-uint64_t uplink_wait(const struct uplink *link, struct pollfd *ret_wait);
+/* How often to double a time limit, because whole rounds of gateways have failed. */
+unsigned uplink_doublings(const struct uplink *link);
+/* Its descriptor goes to this place. */
+void uplink_wait(const struct uplink *link, unsigned place, struct system_wait *wait);
 
 static inline bool uplink_is_up(const struct uplink *link)
 {
     return link->has_settings && !link->is_retired && link->error == LEAT_OK;
 }
 
-/* A unary stream ends with the one message that follows. These two fail the link if memory runs
+/* A unary stream ends with the one message that follows. These fail the link if memory runs
  * out. The stream must stay until it has ended, or until uplink_drop. */
-void uplink_start(struct uplink *link, struct uplink_stream *stream, const char *path);
+void uplink_start(struct uplink *link, struct uplink_stream *stream, const struct http_head *head);
 void uplink_send(struct uplink *link, struct uplink_stream *stream,
                  const ProtobufCMessage *message);
+/* For a message in pieces: gives room for the next one, or NULL. End the message before a flush. */
+uint8_t *uplink_reserve(struct uplink *link, struct uplink_stream *stream, size_t bytes);
+void uplink_end_message(struct uplink *link, struct uplink_stream *stream);
+
+/* This much of the room is used. */
+static inline void uplink_commit(struct uplink_stream *stream, size_t bytes)
+{
+    stream->unsent.tail_pos += bytes;
+    stream->message_bytes += bytes;
+}
+
 /* The next message, until the next uplink_receive. False: none is complete. */
 bool uplink_take(struct uplink *link, struct uplink_stream *stream, struct span *ret_message);
 /* For a stream that has ended. True: any gateway would give the same answer. */

@@ -19,7 +19,6 @@
 #define POLLED_SPIN_NS (MILLISECOND / 2)
 #define POLLED_NAP_NS  (MILLISECOND / 20)
 #define POLLED_BUSY_NS (50 * MILLISECOND)
-#define SLEEP_MAX_NS   (100 * MILLISECOND)
 
 uint64_t system_random_id(void)
 {
@@ -44,30 +43,28 @@ void system_signal(int event)
     (void)eventfd_write(event, 1);
 }
 
-bool system_channels_sleep(const int channels[2], int descriptor, int event, uint64_t timeout_ns,
-                           bool ret_has_rung[2])
+void system_clear(int event)
 {
-    struct pollfd all[] = {{.fd = channels[0], .events = POLLIN},
-                           {.fd = channels[1], .events = POLLIN},
-                           {.fd = descriptor, .events = POLLIN},
-                           {.fd = event, .events = POLLIN}};
-    const struct timespec timeout = {(time_t)(timeout_ns / SECOND), (long)(timeout_ns % SECOND)};
     eventfd_t count;
-    int ready = timeout_ns == 0 ? sched_yield() : ppoll(all, 4, &timeout, NULL);
-    if (ready > 0 && all[3].revents != 0)
-        (void)eventfd_read(event, &count);
-    for (unsigned i = 0; i < 2; i++)
-        ret_has_rung[i] = ready > 0 && all[i].revents != 0;
-    return ready >= 0;
+    (void)eventfd_read(event, &count);
+}
+
+bool system_poll(struct pollfd *descriptors, unsigned count, uint64_t timeout_ns)
+{
+    const struct timespec timeout = {(time_t)(timeout_ns / SECOND), (long)(timeout_ns % SECOND)};
+    for (unsigned i = 0; i < count; i++)
+        descriptors[i].revents = 0;
+    return (timeout_ns == 0 ? sched_yield() : ppoll(descriptors, count, &timeout, NULL)) >= 0;
 }
 
 bool system_channel_sleep(int channel, int descriptor, int event, uint64_t timeout_ns,
                           bool *ret_has_rung)
 {
-    bool has_rung[2];
-    bool goes_on =
-        system_channels_sleep((const int[]){channel, -1}, descriptor, event, timeout_ns, has_rung);
-    *ret_has_rung = has_rung[0];
+    struct pollfd all[] = {{channel, POLLIN, 0}, {descriptor, POLLIN, 0}, {event, POLLIN, 0}};
+    bool goes_on = system_poll(all, 3, timeout_ns);
+    if (all[2].revents != 0)
+        system_clear(event);
+    *ret_has_rung = all[0].revents != 0;
     return goes_on;
 }
 
@@ -106,6 +103,12 @@ bool system_watch_add(int watch, int member, void *owner)
     return epoll_ctl(watch, EPOLL_CTL_ADD, member, &event) == 0;
 }
 
+bool system_watch_add_events(int watch, const struct pollfd *member)
+{
+    struct epoll_event event = {.events = EPOLLIN | (member->events & POLLOUT ? EPOLLOUT : 0)};
+    return epoll_ctl(watch, EPOLL_CTL_ADD, member->fd, &event) == 0;
+}
+
 void system_watch_remove(int watch, int member)
 {
     (void)epoll_ctl(watch, EPOLL_CTL_DEL, member, NULL);
@@ -126,5 +129,5 @@ uint64_t system_patience_ns(const struct leat_client *client, uint64_t idle_ns, 
         client && leat_state(client, LEAT_STATE_ATTACHED | LEAT_STATE_WOKEN) == LEAT_STATE_ATTACHED;
     if (idle_ns < spin_ns || (is_polled && idle_ns < POLLED_SPIN_NS))
         return 0;
-    return is_polled && idle_ns < POLLED_BUSY_NS ? POLLED_NAP_NS : SLEEP_MAX_NS;
+    return is_polled && idle_ns < POLLED_BUSY_NS ? POLLED_NAP_NS : SYSTEM_PATIENCE_MAX_NS;
 }

@@ -26,7 +26,7 @@ fuzz_targets = {
   'streams': {'deps': [base_dep, client_dep], 'includes': inc_client_private},
   'compressed': {'deps': [base_dep, client_dep]},
   'run': {'deps': [base_dep, client_dep], 'includes': include_directories('../../service')},
-  'reply_ring': {'sources': files('../../service/protocol/calls.c', '../../service/protocol/ring.c',
+  'reply_ring': {'sources': files('../../service/protocol/direct_stream.c', '../../service/protocol/ring.c',
                                   '../../service/protocol/states.c'),
                  'deps': base_dep, 'includes': [inc_service, inc_service_private]},
   'grpc': {'deps': [base_dep, grpc_core_dep], 'includes': [inc_service, inc_service_private]},

@@ -4,7 +4,7 @@
  * from the ring and from the log. The input is a list of steps.
  */
 #include "fuzz.h"
-#include "protocol/calls.h"
+#include "protocol/direct_stream.h"
 #include "protocol/ring.h"
 
 #define MEMORY_BYTES (sizeof(struct ring_header) + 104)
@@ -12,22 +12,23 @@
 
 enum step { STEP_BYTES, STEP_ITEM, STEP_DAMAGE, STEP_WRITE, STEP_READ, STEP_LOG, STEPS };
 
-static void take_items(struct calls *calls)
+static uint64_t take_items(struct direct_stream *stream)
 {
-    const struct stream_item *item;
-    enum delivery delivery;
-    while ((item = calls_take_item(calls, &delivery))) {
-        LEAT_ASSERT(calls->stream.head_pos <= calls->stream.tail_pos);
+    uint64_t replies = 0;
+    for (const struct stream_item *item; (item = stream_take_item(stream));) {
+        LEAT_ASSERT(stream->bytes.head_pos <= stream->bytes.tail_pos);
         fuzz_touch(item + 1, item->key_bytes + item->value_bytes);
-        calls->ended += delivery == DELIVER_REPLY;
+        replies += item->kind == TAG_REPLY;
     }
+    return replies;
 }
 
-static void take_output(struct calls *calls, uint8_t kind, uint64_t number, struct span value)
+static void take_output(struct direct_stream *stream, uint8_t kind, uint64_t number,
+                        struct span value)
 {
     const struct output output = {.head.tag = {.kind = kind, .session = SESSION, .number = number},
                                   .value = value};
-    (void)calls_take_output(calls, &output, calls->output_offset);
+    (void)stream_take_output(stream, &output, 0);
 }
 
 static void add_item(struct queue *kept, uint8_t shape, uint64_t *replies)
@@ -40,31 +41,31 @@ static void add_item(struct queue *kept, uint8_t shape, uint64_t *replies)
     memcpy(memset(to, 0, stream_item_extent(&item)), &item, sizeof(item));
 }
 
-static void log_piece(struct calls *calls, const struct queue *kept, uint64_t at, uint64_t length)
+static void log_piece(struct direct_stream *stream, const struct queue *kept, uint64_t at,
+                      uint64_t length)
 {
-    if (calls->route == ROUTE_RING)
-        calls_leave_ring(calls, 0);
+    if (stream->route == ROUTE_RING)
+        stream_leave_ring(stream);
     if (at < kept->tail_pos)
-        take_output(calls, TAG_RING_BYTES, at,
+        take_output(stream, TAG_RING_BYTES, at,
                     (struct span){queue_at(kept, at), lesser(length, kept->tail_pos - at)});
     else
-        take_output(calls, TAG_RING_END, at, (struct span){0});
+        take_output(stream, TAG_RING_END, at, (struct span){0});
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length)
 {
     struct fuzz_input input = {bytes, length};
-    struct calls calls = {.state = CALLER_OPEN, .session = SESSION, .format = 2};
+    struct direct_stream stream = {0};
     struct queue kept = {0};
     struct ring writer, reader;
     uint8_t *memory = calloc(1, MEMORY_BYTES);
-    uint64_t replies = 0;
+    uint64_t replies = 0, taken = 0;
     bool is_honest = true, works = ring_init(&writer, memory, MEMORY_BYTES);
     reader = writer;
-    calls_join_ring(&calls, 1);
-    take_output(&calls, TAG_RING_BEGIN, 1, (struct span){0});
-    calls.sent = length;
-    while (input.left > 0 && calls.error == LEAT_OK) {
+    stream_join_ring(&stream, 1, 0);
+    take_output(&stream, TAG_RING_BEGIN, 1, (struct span){0});
+    while (input.left > 0 && !stream.failure) {
         enum step step = fuzz_u8(&input) % STEPS;
         uint8_t number = fuzz_u8(&input);
         is_honest &= step == STEP_ITEM || step == STEP_WRITE || step == STEP_READ;
@@ -76,15 +77,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length)
             memory[number % MEMORY_BYTES] = fuzz_u8(&input);
         else if (step == STEP_WRITE)
             works &= ring_write(&writer, &kept);
-        else if (step == STEP_READ && calls.route == ROUTE_RING)
-            works &= ring_read(&reader, &calls.stream, queue_extent(number)) == LEAT_OK;
+        else if (step == STEP_READ && stream.route == ROUTE_RING)
+            works &= ring_read(&reader, &stream.bytes, queue_extent(number)) == LEAT_OK;
         else if (step == STEP_LOG)
-            log_piece(&calls, &kept, 4ull * number, fuzz_u8(&input));
-        take_items(&calls);
+            log_piece(&stream, &kept, 4ull * number, fuzz_u8(&input));
+        taken += take_items(&stream);
     }
-    LEAT_ASSERT(!is_honest || (works && calls.error == LEAT_OK &&
-                               (reader.position < kept.tail_pos || calls.ended == replies)));
-    free(calls.stream.bytes);
+    LEAT_ASSERT(!is_honest || (works && !stream.failure &&
+                               (reader.position < kept.tail_pos || taken == replies)));
+    free(stream.bytes.bytes);
     free(kept.bytes);
     free(memory);
     return 0;

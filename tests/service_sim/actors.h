@@ -121,13 +121,14 @@ void require_reference_output(void);
             REQUIRE(world.now_ns < until_ns, rule, __VA_ARGS__);                                   \
     } while (0)
 
-/* ---- the scenes: faults.c, mistakes.c, remote.c and speed.c ---- */
+/* ---- the scenes: faults.c, many.c, mistakes.c, remote.c and speed.c ---- */
 
 /* Faults of the cluster that no process needs to survive by a reload. Ends with them healed. */
 void cluster_disturb(uint64_t span_ns);
 void cluster_disturb_once(bool may_part_nodes);
 void scene_faults(void);
 void scene_remote(void);
+void scene_many(void);
 void scene_forgetful(void);
 void scene_rescue(void);
 void scene_newcomer(void);

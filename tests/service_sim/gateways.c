@@ -6,7 +6,10 @@
 
 #include <stdlib.h>
 
+#include "network.h"
+
 struct gateway *gateways[NODES];
+bool gateways_are_patient;
 
 static void put(struct queue *queue, struct message message)
 {
@@ -64,6 +67,8 @@ static void hang_up(struct stream *stream)
 /* A gateway pauses or drops a stream whose caller does not read. */
 static void maybe_refuse_more(struct stream *stream)
 {
+    if (gateways_are_patient)
+        return;
     if (one_in(400)) {
         respond(stream, (struct message){.kind = MESSAGE_LOST});
         hang_up(stream);
@@ -87,6 +92,7 @@ static void forward(struct stream *stream, struct message message, struct span v
     REQUIRE(stream->is_open, "SN1", "output is delivered before the session is confirmed");
     REQUIRE(stream->paused_until_ns == 0, "proxy", "a paused session gets output");
     memcpy(&message.receipt, value.data, lesser(value.length, sizeof(message.receipt)));
+    message.length = value.length;
     respond(stream, message);
     maybe_refuse_more(stream);
 }
@@ -132,6 +138,8 @@ static bool take_request(struct stream *stream, const struct message *message)
         proxy_heard(stream->session);
         if (stream->is_open)
             respond(stream, *message);
+    } else if (message->kind == MESSAGE_WINDOW) {
+        proxy_widen(stream->session, message->number);
     } else if (message->kind == MESSAGE_END) {
         proxy_end(stream->session);
     } else {
@@ -176,6 +184,7 @@ static void *gateway_run(void *context)
     struct gateway *gateway = context;
     struct proxy *proxy = proxy_await(gateway);
     for (;;) {
+        front_serve(gateway);
         for (unsigned i = 0; i < gateway->stream_count; i++) {
             if (!gateway->streams[i]->is_over)
                 serve(proxy, gateway->streams[i]);

@@ -18,6 +18,7 @@ enum message_kind {
     MESSAGE_PING, /* and back */
     MESSAGE_END,
     MESSAGE_CANCEL,
+    MESSAGE_WINDOW,
     /* To the caller: */
     MESSAGE_OPENED,
     MESSAGE_REPLY,
@@ -32,6 +33,7 @@ struct message {
     uint64_t number, session, position, offset;
     struct call *call;
     struct receipt receipt;
+    size_t length; /* of the value that begins with it */
     const char *why;
 };
 
@@ -52,9 +54,11 @@ struct gateway {
     int wake;
     struct stream *streams[STREAMS_MAX];
     unsigned stream_count;
+    struct connection *connections; /* network.h */
 };
 
 extern struct gateway *gateways[NODES]; /* the latest on each node */
+extern bool gateways_are_patient;       /* they pause and drop no stream */
 
 void gateway_start(unsigned node);
 struct stream *stream_open(unsigned node, struct proxy_request request, int caller_wake);

@@ -46,7 +46,8 @@ static const struct scene {
     {"answered", scene_answered, 1},
     {"queries", scene_queries, 2},
     {"queried-checks", scene_queried_checks, 1},
-    {"remote", scene_remote, 4},
+    {"remote", scene_remote, 3},
+    {"many", scene_many, 4},
 };
 #define SCENES (sizeof(scenes) / sizeof(scenes[0]))
 

@@ -7,13 +7,14 @@ foreach name : wrapped
   wrap_arguments += '-Wl,--wrap=' + name
 endforeach
 small_service_arguments = ['-DSERVICE_SMALL_LIMITS', '-ffunction-sections', '-fno-lto']
-service_includes = [inc_leat, inc_service, inc_service_private]
-small_service = static_library('service-small', service_runtime_sources, c_args: small_service_arguments,
+service_includes = [inc_leat, inc_service, inc_service_private, include_directories('../../service/remote')]
+small_service = static_library('service-small', service_runtime_sources, grpc_messages, c_args: small_service_arguments,
   include_directories: service_includes, build_by_default: false)
-service_sim = executable('leat-service-sim', 'callers.c', 'channels.c', 'checks.c', 'cluster.c', 'faults.c',
-  'gateways.c', 'ledger.c', 'libleat.c', 'main.c', 'mistakes.c', 'no_network.c', 'processes.c', 'queries.c', 'remote.c',
-  'speed.c', 'world.c', c_args: small_service_arguments,
-  include_directories: service_includes, link_with: small_service, dependencies: base_dep,
+service_sim = executable('leat-service-sim', 'callers.c', 'channels.c', 'checks.c', 'cluster.c', 'desks.c',
+  'faults.c', 'front.c', 'gateways.c', 'ledger.c', 'libleat.c', 'main.c', 'many.c', 'mistakes.c', 'network.c',
+  'processes.c', 'queries.c', 'remote.c', 'speed.c', 'world.c', grpc_messages[1], c_args: small_service_arguments,
+  include_directories: service_includes, link_with: small_service,
+  dependencies: [base_dep, dependency('libprotobuf-c')],
   link_args: wrap_arguments + ['-Wl,--gc-sections'])
 
 test('sim services', service_sim, args: ['--seed', '1', '--count', '100', '--all-paths'], timeout: 300)

@@ -58,8 +58,8 @@ static bool finish(struct leat_caller *caller, struct call *call, uint64_t timeo
                    const char *rule)
 {
     const struct leat_reply reply = take(caller, timeout_ns, rule);
-    REQUIRE(reply.kind == LEAT_REPLY_CALL && reply.error == LEAT_OK, rule, "a call ends with %s",
-            leat_error_name(reply.error));
+    REQUIRE(reply.kind == LEAT_REPLY_CALL && reply.error == LEAT_OK, rule, "a call ends with %s: %.*s",
+            leat_error_name(reply.error), (int)reply.length, (const char *)reply.data);
     call_end(call, &reply);
     return reply.offset == UINT64_MAX;
 }
@@ -247,7 +247,7 @@ void scene_run(void)
         add_once(caller);
     for (unsigned i = 0; i < BURST; i++)
         burst[i] = offer(caller, i == bad ? VERB_FAIL : VERB_ADD, 1);
-    world_sleep(50 * MILLISECOND + PROMPT_NS);
+    world_sleep(MILLISECOND + PROMPT_NS);
     REQUIRE(call_is_logged(burst[BURST - 1]), "SR3", "a run waits for a poll beyond its limit");
     for (unsigned i = 0; i < bad; i++)
         finish(caller, burst[i], SECOND, "SR2");
@@ -256,7 +256,7 @@ void scene_run(void)
             "the skip is refused: %s", operator_store.why);
     process_start((struct build){0});
     const struct leat_reply skipped = take(caller, 5 * SECOND, "SR2");
-    REQUIRE(skipped.error == LEAT_EREJECTED, "SR2", "another call than the failed one is skipped");
+    REQUIRE(skipped.error == LEAT_EREJECTED, "SR2", "another call than the failed one is skipped: %.*s", (int)skipped.length, (const char *)skipped.data);
     for (uint64_t i = bad + 1; i < BURST; i++)
         finish(caller, burst[i], SECOND, "SR2");
     require_reference_output();

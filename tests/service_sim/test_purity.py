@@ -16,5 +16,5 @@ defined = {name for _, name, kind in rows if kind != "U"}
 foreign = sorted({f"{source}: {name}" for source, name, _ in rows
                   if name not in defined and not ALLOWED.fullmatch(name)})
 print("1..2")
-print("ok" if {"dispute_verdict", "calls_take_output", "machine_next"} <= defined else "not ok", "1 - they are there")
+print("ok" if {"dispute_verdict", "stream_take_output", "machine_next"} <= defined else "not ok", "1 - they are there")
 print("not ok" if foreign else "ok", "2 - they call nothing foreign", *(f"\n# {line}" for line in foreign))

@@ -15,6 +15,7 @@
 #include "base/system/pages.h"
 #include "server/guard.h"
 
+#define THREAD_EVENTS 4u
 #define THREADS_MAX   4096u
 #define EVENTS_MAX    (1u << 16)
 #define FIRST_EVENT   (1 << 24) /* above every real descriptor */
@@ -28,7 +29,7 @@ struct thread {
     void *(*run)(void *);
     void *argument;
     uint64_t wake_ns;
-    int events[4]; /* that end its sleep; -1: none */
+    int events[THREAD_EVENTS]; /* that end its sleep; -1: none */
     bool has_ended;
 };
 
@@ -137,8 +138,8 @@ static bool is_readable(int event)
 
 static uint64_t runnable_ns(const struct thread *thread)
 {
-    bool is_woken = is_set(thread->events[0]) || is_set(thread->events[1]) ||
-                    is_readable(thread->events[2]) || is_set(thread->events[3]);
+    bool is_woken = is_readable(thread->events[0]) || is_set(thread->events[1]) ||
+                    is_set(thread->events[2]) || is_set(thread->events[3]);
     return greater(greater(is_woken ? 0 : thread->wake_ns, thread->program->paused_until_ns),
                    world.now_ns);
 }
@@ -191,6 +192,7 @@ static void thread_wait(int first, int second, uint64_t span_ns)
     current->events[1] = second;
     current->wake_ns = time_after(world.now_ns, span_ns);
     swapcontext(&current->context, &scheduler);
+    current->events[0] = current->events[1] = -1;
 }
 
 void world_sleep(uint64_t span_ns)
@@ -269,24 +271,33 @@ bool system_sleep(int descriptor, int event, uint64_t timeout_ns)
     return true;
 }
 
-bool system_channels_sleep(const int channels[2], int descriptor, int event, uint64_t timeout_ns,
-                           bool ret_has_rung[2])
+void system_clear(int event)
 {
-    current->events[2] = channels[0];
-    current->events[3] = channels[1];
-    system_sleep(descriptor, event, timeout_ns);
-    current->events[2] = current->events[3] = -1;
-    ret_has_rung[0] = is_readable(channels[0]);
-    ret_has_rung[1] = is_readable(channels[1]);
+    world_clear(event);
+}
+
+bool system_poll(struct pollfd *descriptors, unsigned count, uint64_t timeout_ns)
+{
+    int *own = current->events;
+    REQUIRE(count <= THREAD_EVENTS, "model", "a thread polls too many descriptors");
+    for (unsigned i = 0; i < count; i++)
+        own[i] = descriptors[i].fd;
+    current->program->sleeps++;
+    thread_wait(own[0], own[1], greater(timeout_ns, 1000));
+    for (unsigned i = 0; i < count; i++)
+        descriptors[i].revents = is_readable(descriptors[i].fd) ? POLLIN : 0;
+    memset(own, -1, sizeof(current->events));
     return true;
 }
 
 bool system_channel_sleep(int channel, int descriptor, int event, uint64_t timeout_ns,
                           bool *ret_has_rung)
 {
-    bool has_rung[2];
-    system_channels_sleep((const int[]){channel, -1}, descriptor, event, timeout_ns, has_rung);
-    *ret_has_rung = has_rung[0];
+    struct pollfd all[] = {{.fd = channel}, {.fd = descriptor}, {.fd = event}};
+    system_poll(all, 3, timeout_ns);
+    if (event >= 0)
+        world_clear(event);
+    *ret_has_rung = all[0].revents != 0;
     return true;
 }
 
@@ -304,6 +315,11 @@ bool system_watch_add(int watch, int member, void *owner)
     all->members[all->count] = member;
     all->owners[all->count++] = owner;
     return true;
+}
+
+bool system_watch_add_events(int watch, const struct pollfd *member)
+{
+    return system_watch_add(watch, member->fd, NULL);
 }
 
 void system_watch_remove(int watch, int member)
@@ -331,7 +347,7 @@ unsigned system_watch_take(int watch, void *ret_owners[SYSTEM_WATCH_EVENTS])
 uint64_t system_patience_ns(const struct leat_client *client, uint64_t idle_ns, uint64_t spin_ns)
 {
     (void)client, (void)idle_ns, (void)spin_ns;
-    return 100 * MILLISECOND;
+    return SYSTEM_PATIENCE_MAX_NS;
 }
 
 int system_memory_file(void)

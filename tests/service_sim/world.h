@@ -18,6 +18,7 @@ struct program {
     bool is_old;           /* its library cannot read runs */
     uint32_t user;         /* only channels know users */
     uint32_t stamped_user; /* in its commands */
+    uint64_t sleeps;       /* of its threads, in system_poll */
     uint64_t paused_until_ns;
     uint64_t failing_until_ns; /* some of its appends end as unknown, and are lost or late */
 };
@@ -79,8 +80,9 @@ __attribute__((format(printf, 2, 3))) _Noreturn void world_fail(const char *rule
     X(members_full) X(stopped_alone) X(halted) X(death_suspected) X(output_voided)                 \
     X(run_appended) X(run_entered_late) X(run_given) X(run_cut_short) X(reply_direct)              \
     X(remote_taken_over) X(remote_stalled) X(remote_resumed_behind) X(remote_refused)              \
-    X(append_lost) X(append_late)                                                                  \
-    X(stream_logged) X(query_answered) X(query_run_given) X(run_of_several_sessions) X(query_sent_away)
+    X(append_lost) X(append_late) X(remote_window_closed) X(slot_taken_over)                       \
+    X(stream_logged) X(query_answered) X(query_run_given) X(run_of_several_sessions)               \
+    X(query_sent_away)
 /* clang-format on */
 
 enum path {

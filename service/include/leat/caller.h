@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Calls a replicated service (docs/develop/services.md). A caller is one session. Its calls are
- * numbered from 1. Each is applied at most once, in that order, and ends with one reply, in that
- * order:
+ * Calls a replicated service (docs/develop/services.md). A caller has one session, or with
+ * LEAT_CALLER_SESSIONS many. A session's calls are numbered from 1. Each is applied at most once,
+ * in that order, and ends with one reply, in that order:
  *
  *   0                applied
  *   LEAT_ETOOBIG     applied, but the reply was too large to publish
  *   LEAT_EREJECTED   the service rejected it, an operator skipped it, or it missed its deadline;
  *                    the data is the reason
  *   LEAT_EDEADLINE   unknown: no reply came in time. The session goes on
- *   LEAT_ENOSESSION  unknown: the session has ended, and the data says why. Open a new caller
+ *   LEAT_ENOSESSION  unknown: the session has ended, and the data says why. Open a new one
  *
- * A caller uses one of the node's clients, and has a thread that keeps the session alive. Any
- * thread may offer. One thread at a time may be in leat_caller_poll or leat_caller_call.
- * leat/stream.h explains `size`.
+ * A caller uses one of the node's clients, and has a thread that keeps its sessions alive. Any
+ * thread may offer. One thread at a time may poll, or wait for a reply. leat/stream.h explains
+ * `size`.
  */
 #ifndef LEAT_CALLER_H
 #define LEAT_CALLER_H
@@ -35,6 +35,11 @@ enum leat_caller_flag {
     /* Opens no session, and so appends nothing. Calls and claims give LEAT_EINVAL. The caller uses
      * none of the node's clients, and its session is 0. */
     LEAT_CALLER_QUERIES_ONLY = 8,
+    /* Begins without a session, and takes up to 4,096 from leat_caller_add. They share one client
+     * or connection. The options hold for each of them, but `label` and LEAT_CALLER_DIRECT are
+     * ignored. Use leat_caller_submit and leat_caller_poll_sessions; offers, claims, calls and
+     * leat_caller_poll give LEAT_EINVAL. A remote caller connects at its first session. */
+    LEAT_CALLER_SESSIONS = 16,
 };
 
 struct leat_caller_options {
@@ -73,6 +78,11 @@ enum leat_reply_kind {
     LEAT_REPLY_EVENT = 2,      /* that the service has emitted for this session */
     LEAT_REPLY_CONNECTION = 3, /* error: ENONODE, ENOLEADER, or 0 when both are back */
     LEAT_REPLY_QUERY = 4,      /* see LEAT_REQUEST_QUERY */
+    /* With LEAT_CALLER_SESSIONS: */
+    LEAT_REPLY_OPENED = 5, /* number: the session's id. Its first events can precede this */
+    /* The last reply of a session, also of one that never opened. Its calls have ended before. The
+     * error is 0 after LEAT_REQUEST_CLOSE, and otherwise the data says why. */
+    LEAT_REPLY_CLOSED = 6,
 };
 
 /* The pointers are valid until the next poll or call, and are not aligned. */
@@ -93,15 +103,14 @@ struct leat_reply {
 LEAT_API int leat_caller_open(const struct leat_caller_options *options,
                               struct leat_caller **ret_caller, uint64_t *ret_session);
 
-/* Closes the session, and waits up to 2 s until that is in the log. Returns how many calls had no
+/* Closes the sessions, and waits up to 2 s until that is in the log. Returns how many calls had no
  * reply taken: their outcome is unknown. No other thread may use the caller. NULL is fine. */
 LEAT_API unsigned leat_caller_close(struct leat_caller *caller);
 
 /* Starts a call without waiting, and returns its number. After an error nothing was sent: EAGAIN
- * (poll, and try again), ETOOBIG, ENOSESSION, ENOMEM, EINVAL, EFORK. A call behind 32 unanswered
- * ones is sent when a poll looks for new replies, or within 50 ms. With LEAT_CALLER_DIRECT, that
- * can apply to all but the first call after a poll, and a tight loop of polls without a timeout
- * sends them only every 200 us. */
+ * (poll, and try again), ETOOBIG, ENOSESSION, ENOMEM, EINVAL, EFORK. A lone call leaves at once.
+ * Those behind it in a burst may leave together, when a poll looks for new replies or within 1 ms.
+ * With LEAT_CALLER_DIRECT, a tight loop of polls without a timeout sends them every 200 us. */
 LEAT_API int64_t leat_caller_offer(struct leat_caller *caller, const void *data, size_t length);
 
 /* Gives room for a command in shared memory. Fill it, and pass the same pointer and length to
@@ -137,11 +146,20 @@ enum leat_request_flag {
      * A query may always be repeated. One that has to connect to the process waits for that, even
      * without `reply`. */
     LEAT_REQUEST_QUERY = 1,
+    /* The others take no data and no `reply`, and return 0. */
+    LEAT_REQUEST_WAKE = 2, /* ends the wait of the present poll, or else of the next one */
+    /* With LEAT_CALLER_SESSIONS. Closes the session behind its calls, or cancels its opening. Their
+     * replies and LEAT_REPLY_CLOSED follow, also if it was paused. */
+    LEAT_REQUEST_CLOSE = 4,
+    /* Likewise, for a session whose consumer is slow. After at most 256 KiB more, its replies and
+     * events wait in the log. It stays alive, its calls do not time out, and the others go on. */
+    LEAT_REQUEST_PAUSE = 8,
+    LEAT_REQUEST_CONTINUE = 16,
 };
 
 struct leat_request {
     uint32_t size;
-    uint32_t flags; /* enum leat_request_flag */
+    uint32_t flags; /* 0, or one of enum leat_request_flag */
     const void *data;
     size_t length;
     /* If the call's log time, since 1970, is later than this, the call is rejected and not applied.
@@ -154,6 +172,53 @@ struct leat_request {
  * a query. */
 LEAT_API int64_t leat_caller_submit(struct leat_caller *caller, const struct leat_request *request,
                                     struct leat_reply *reply);
+
+/* A descriptor for an event loop, which the caller owns. When it is readable, poll without a
+ * timeout until that returns 0. Do so once before the first wait too. Errors: ESYSTEM, EFORK. */
+LEAT_API int leat_caller_fd(struct leat_caller *caller);
+
+/* ---- many sessions: LEAT_CALLER_SESSIONS ---- */
+
+struct leat_session_options {
+    uint32_t size;
+    uint32_t reserved_word;
+    const char *label;           /* as in leat_caller_options */
+    uint64_t session_timeout_ns; /* 0: the caller's */
+    const char *user;            /* only for a remote caller; NULL: the caller's login */
+    const char *password;
+    uint64_t context; /* the program's own value, which each of the session's replies has */
+};
+
+/* Pass `base` to leat_caller_submit, with the size of this struct. A call gives EAGAIN until the
+ * session is open, and ENOSESSION once it is closing or has ended. Queries are numbered for the
+ * whole caller. The handle only chooses their login, and may be 0 for the caller's. */
+struct leat_session_request {
+    struct leat_request base;
+    int64_t handle;
+};
+
+/* The handle and the context are 0 for a query or a change of the connection. */
+struct leat_session_reply {
+    struct leat_reply base;
+    int64_t handle;
+    uint64_t context;
+};
+
+/* Adds a session, and returns its handle, which is above 0 and never used again. Without `reply` it
+ * does not wait, and a poll gives LEAT_REPLY_OPENED or LEAT_REPLY_CLOSED. With it, it waits for one
+ * of these and returns the error of the second. Errors: EINVAL, ENOMEM, ESESSIONS, ENOSESSION (the
+ * caller has failed), EFORK, and without `reply` EAGAIN. LEAT_REPLY_CLOSED has the errors of
+ * leat_caller_open, and EVERSION if no gateway is newer than release 0.5. An open times out when
+ * the caller has opened no session for `timeout_ns`. */
+LEAT_API int64_t leat_caller_add(struct leat_caller *caller,
+                                 const struct leat_session_options *options,
+                                 struct leat_reply *reply);
+
+/* leat_caller_poll for all sessions. ENOSESSION means that the caller itself has failed, as when
+ * its service is removed. Every session has had its LEAT_REPLY_CLOSED by then. */
+LEAT_API int leat_caller_poll_sessions(struct leat_caller *caller,
+                                       struct leat_session_reply *replies, unsigned max,
+                                       uint64_t timeout_ns);
 
 #ifdef __cplusplus
 }
