@@ -40,6 +40,10 @@ static int act_close(struct machine *machine, uint64_t session)
 void machine_fail(struct machine *machine, int error)
 {
     assert(machine->outbox.head_pos <= machine->input_pos);
+    if (machine->input_pos != machine->outbox.tail_pos) { /* after a skip, others get its offsets */
+        const struct produced *first = queue_at(&machine->outbox, machine->input_pos);
+        machine->progress.output_offset = first->offset;
+    }
     machine->outbox.tail_pos = machine->input_pos;
     machine->error = error;
 }
