@@ -36,11 +36,12 @@ static void answer_send(struct stream *stream, const struct asker_answer *answer
         stream_refuse(stream, answer->error, why);
 }
 
-static int target_open(struct target *target)
+static int queries_open(struct target *target, bool is_impatient)
 {
     struct queries *queries = calloc(1, sizeof(*queries));
     const char *why = "";
-    int rc = queries ? asker_open(gateway_socket(), target->log, OPEN_NS, &queries->asker, &why)
+    int rc = queries ? (is_impatient ? asker_open_impatient : asker_open)(
+                           gateway_socket(), target->log, OPEN_NS, &queries->asker, &why)
                      : LEAT_ENOMEM;
     if (rc != LEAT_OK) {
         (void)snprintf(target->why, sizeof(target->why), "%s", why);
@@ -50,6 +51,16 @@ static int target_open(struct target *target)
     target->handle = queries;
     target->descriptor = asker_descriptor(queries->asker);
     return LEAT_OK;
+}
+
+static int target_open(struct target *target)
+{
+    return queries_open(target, false);
+}
+
+static int target_open_impatient(struct target *target)
+{
+    return queries_open(target, true);
 }
 
 static void target_release(void *handle)
@@ -79,11 +90,12 @@ static uint64_t target_step(struct target *target)
 
 void query_serve(struct stream *stream)
 {
-    static const struct target_kind kind = {
-        .open = target_open, .close = target_release, .step = target_step};
+    static const struct target_kind kinds[] = {
+        {.open = target_open, .close = target_release, .step = target_step},
+        {.open = target_open_impatient, .close = target_release, .step = target_step}};
     const Leat__V1__QueryRequest *request =
         stream_peek(stream, &leat__v1__query_request__descriptor);
-    if (!request || !target_find(stream, &kind, request->service))
+    if (!request || !target_find(stream, &kinds[request->prefers_refusal != 0], request->service))
         return;
     struct queries *queries = stream->target->handle;
     uint32_t place = login_share(stream->client, &stream->identity);

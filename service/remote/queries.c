@@ -146,11 +146,27 @@ static void consider_leaving(struct remote_queries *queries, uint64_t now_ns)
         uplink_fail(link, LEAT_EDEADLINE, "no answer came in time");
 }
 
+/* In the first round, a gateway whose process is busy with a snapshot may refuse (SQ3). If no other
+ * one answers, the second round waits. `failures` is the number of gateways that were left. */
+static bool prefers_refusal(const struct uplink *link, uint64_t failures)
+{
+    return link->gateways->endpoints.count > 1 && failures < link->gateways->endpoints.count;
+}
+
+static bool may_have_refused(const struct remote_queries *queries, uint64_t failures)
+{
+    return failures > 0 && prefers_refusal(&queries->link, failures - 1) &&
+           queries->error == LEAT_ENOPROCESS;
+}
+
 static void leave_gateway(struct remote_queries *queries, uint64_t now_ns)
 {
     struct uplink *link = &queries->link;
     int error = link->error;
-    if (link->failures == 0 || error != LEAT_ENONODE || queries->error == LEAT_ENONODE)
+    bool keeps_refusal =
+        prefers_refusal(link, link->failures) && may_have_refused(queries, link->failures);
+    if (!keeps_refusal &&
+        (link->failures == 0 || error != LEAT_ENONODE || queries->error == LEAT_ENONODE))
         queries->error = remote_explain(queries->why, error, "%s", link->why);
     bool is_failure = !link->is_retired || !queries->has_answered;
     uplink_drop(link, now_ns);
@@ -179,7 +195,8 @@ void remote_queries_receive(struct remote_queries *queries, uint64_t now_ns)
     if (link->error != LEAT_OK) {
         leave_gateway(queries, now_ns);
         /* A gateway that was only slow gets more patience in the next round. */
-        while (queries->first && uplink_has_tried_all(link) && !link->was_silent)
+        while (queries->first && uplink_has_tried_all(link) && !link->was_silent &&
+               !may_have_refused(queries, link->failures))
             fail_first(queries, queries->error, queries->why);
     }
     while (queries->first && (has_failed(queries->first) || queries->first->deadline_ns < now_ns))
@@ -203,6 +220,7 @@ void remote_queries_send(struct remote_queries *queries)
             continue;
         request.service = queries->service;
         request.data = (ProtobufCBinaryData){query->length, query->bytes};
+        request.prefers_refusal = prefers_refusal(&queries->link, queries->link.failures);
         query->stream.is_unary = true;
         const struct http_head head = {
             .path = "/leat.v1.Services/Query",

@@ -151,6 +151,16 @@ def a_query_finds_a_process(cluster):
     same((ann.session, ann("queries", 300, "offer", "total")), (0, ["7"] * 300), "the answers of the third gateway")
     process.kill()
     ann.refuses("ENOPROCESS", "query", "total", saying="process")
+    service.serve(cluster.nodes[0], fault="stuck")  # in its first snapshot, for ever
+    callers = [caller(service, addresses(*gateways[:count]), "queries", timeout_ms=timeout_ms)
+               for count, timeout_ms in ((3, WAIT_MS), (2, 500), (1, 500))]
+    same(callers[0]("query", "total"), ["7"], "the answer of the first gateway")
+    run(service.node, "service", "snapshot", service.name, "--timeout", "500ms", code=None)
+    until(lambda: callers[2].answer("query", "total")[0] == "error", "the snapshot to begin")
+    service.serve(cluster.nodes[2])
+    same(callers[0]("query", "total"), ["7"], "the answer while the first gateway's process takes a snapshot")
+    for alone in callers[1:]:
+        alone.refuses("EAGAIN", "query", "total", saying="no answer came in time")
 
 
 def a_query_ends_only_one_process(cluster):
