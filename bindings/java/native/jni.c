@@ -65,11 +65,13 @@ static void *pointer_of(jlong address)
     VALUE(leat_version, )                                                                          \
     VALUE(leat_wait, PTR(0), PTR(1), UINT(2), ULONG(3))                                            \
     VOID(leat_wake, PTR(0))                                                                        \
+    VALUE(leat_caller_add, PTR(0), PTR(1), PTR(2))                                                 \
     VALUE(leat_caller_claim, PTR(0), ULONG(1), PTR(2))                                             \
     VALUE(leat_caller_close, PTR(0))                                                               \
     VALUE(leat_caller_offer, PTR(0), PTR(1), ULONG(2))                                             \
     VALUE(leat_caller_open, PTR(0), PTR(1), PTR(2))                                                \
     VALUE(leat_caller_poll, PTR(0), PTR(1), UINT(2), ULONG(3))                                     \
+    VALUE(leat_caller_poll_sessions, PTR(0), PTR(1), UINT(2), ULONG(3))                            \
     VALUE(leat_caller_submit, PTR(0), PTR(1), PTR(2))                                              \
     VALUE(leat_output_decode, PTR(0), PTR(1))                                                      \
     VALUE(leat_server_act, PTR(0), PTR(1))                                                         \

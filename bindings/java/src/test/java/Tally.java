@@ -18,7 +18,9 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -27,6 +29,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.IntStream;
 import leat.Caller;
 import leat.CallerOptions;
+import leat.CallerSession;
 import leat.Client;
 import leat.Context;
 import leat.EventReader;
@@ -40,6 +43,8 @@ import leat.Reply;
 import leat.Server;
 import leat.ServerOptions;
 import leat.Service;
+import leat.SessionOptions;
+import leat.Sessions;
 import leat.Start;
 
 /** The service of the shared scenarios, and their driver (bindings/README.md). */
@@ -169,6 +174,9 @@ public final class Tally implements Service, QueryHandler {
         private Server<Tally> server;
         private CompletableFuture<Void> serving;
         private Caller caller;
+        private Sessions sessions;
+        private final Map<String, CallerSession> added = new HashMap<>();
+        private final Map<CallerSession, List<CompletableFuture<byte[]>>> started = new HashMap<>();
         private EventReader reader;
         private Harness<Tally> harness;
 
@@ -213,14 +221,40 @@ public final class Tally implements Service, QueryHandler {
                     default -> { }
                 }
             });
-            if (given.containsKey("gateways")) {
-                caller = Caller.connect(w[2], options);
-            } else {
-                try (Client client = Client.attach(Path.of(w[1]))) {
-                    caller = client.service(w[2], options);
+            try (Client client = given.containsKey("gateways") ? null : Client.attach(Path.of(w[1]))) {
+                if ("sessions".equals(w[0])) {
+                    options.onEvent(null).queueEvents();
+                    sessions = client == null ? Sessions.connect(w[2], options) : client.sessions(w[2], options);
+                } else {
+                    caller = client == null ? Caller.connect(w[2], options) : client.service(w[2], options);
+                    say(caller.session());
                 }
             }
-            say(caller.session());
+        }
+
+        private void add(String[] w) {
+            Arrays.stream(w).skip(1).map(word -> word.split(":", 3))
+                .map(parts -> sessions.openAsync(parts.length == 1 ? new SessionOptions().label(parts[0])
+                    : new SessionOptions().label(parts[0]).login(parts[1], parts[2])))
+                .toList().stream().map(CompletableFuture::join).forEach(session -> {
+                    added.put(Long.toString(session.id()), session);
+                    say(session.id());
+                });
+        }
+
+        private void on(CallerSession session, String[] w) {
+            List<CompletableFuture<byte[]>> calls = started.computeIfAbsent(session, absent -> new ArrayList<>());
+            switch (w[2]) {
+                case "call" -> say(session.call(command(w, 3)));
+                case "query" -> say(session.query(command(w, 3)));
+                case "start" -> IntStream.range(0, parseInt(w[3])).forEach(
+                    i -> calls.add(session.callAsync(bytes(new String(command(w, 4), UTF_8) + calls.size()))));
+                case "ended" -> say(calls.stream().filter(CompletableFuture::isDone).count());
+                case "finish" -> started.remove(session).forEach(call -> say(call.join()));
+                case "hear" -> IntStream.range(0, parseInt(w[3])).forEach(
+                    i -> say(session.nextEvent(Duration.ofMinutes(5))));
+                default -> session.close();
+            }
         }
 
         /** It takes all answers before it reports an error. */
@@ -335,7 +369,10 @@ public final class Tally implements Service, QueryHandler {
                     serving.join();
                 }
                 case "ended" -> serving.join();
-                case "open" -> open(w);
+                case "open", "sessions" -> open(w);
+                case "add" -> add(w);
+                case "on" -> on(added.get(w[1]), w);
+                case "close-sessions" -> sessions.close();
                 case "call" -> say(caller.call(command(w, 1)));
                 case "pipeline" -> pipeline(parseInt(w[1]), command(w, 2));
                 case "together" -> IntStream.range(0, parseInt(w[1]))

@@ -66,7 +66,12 @@ final class Abi {
     static final int CALLER_DIRECT = 2;
     static final int CALLER_TLS = 4;
     static final int CALLER_QUERIES_ONLY = 8;
+    static final int CALLER_SESSIONS = 16;
     static final int REQUEST_QUERY = 1;
+    static final int REQUEST_WAKE = 2;
+    static final int REQUEST_CLOSE = 4;
+    static final int REQUEST_PAUSE = 8;
+    static final int REQUEST_CONTINUE = 16;
     static final int RUN_COMMANDS = 1024;
     static final int RUN_ACTION_BYTES = 128 << 10;
     static final long RUN_NO_KEY = 0xffffffffL;
@@ -98,7 +103,10 @@ final class Abi {
     static final int ASK_STOP = 2;
     static final int REPLY_CALL = 1;
     static final int REPLY_EVENT = 2;
+    static final int REPLY_CONNECTION = 3;
     static final int REPLY_QUERY = 4;
+    static final int REPLY_OPENED = 5;
+    static final int REPLY_CLOSED = 6;
 
     private Abi() { }
 
@@ -237,6 +245,26 @@ final class Abi {
         int LENGTH = 16;
         int DEADLINE_NS = 24;
         int SIZEOF = 32;
+    }
+
+    interface SessionOptions {
+        int SIZE = 0;
+        int LABEL = 8;
+        int SESSION_TIMEOUT_NS = 16;
+        int USER = 24;
+        int PASSWORD = 32;
+        int CONTEXT = 40;
+        int SIZEOF = 48;
+    }
+
+    interface SessionRequest {
+        int HANDLE = 32;
+        int SIZEOF = 40;
+    }
+
+    interface SessionReply {
+        int CONTEXT = 64;
+        int SIZEOF = 72;
     }
 
     interface Header {

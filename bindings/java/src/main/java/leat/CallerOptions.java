@@ -6,7 +6,7 @@ import java.time.Duration;
 import java.util.Objects;
 import java.util.function.Consumer;
 
-/** The options of a {@link Caller}. Its listeners run one at a time. Their exceptions are logged. */
+/** For a {@link Caller} or for {@link Sessions}. The listeners run one at a time. Their exceptions are logged. */
 public final class CallerOptions {
     String label = "";
     long timeoutNs;
@@ -14,6 +14,7 @@ public final class CallerOptions {
     long spinNs;
     int inFlightMax = 4096;
     boolean pollsEvents;
+    boolean queuesEvents;
     boolean isDirect;
     boolean isForQueries;
     boolean hasTls;
@@ -104,6 +105,12 @@ public final class CallerOptions {
         return this;
     }
 
+    /** Only for {@link Sessions}. Each session keeps its events for {@link CallerSession#nextEvent}. */
+    public CallerOptions queueEvents() {
+        queuesEvents = true;
+        return this;
+    }
+
     /** The listener gets the events that name this session. */
     public CallerOptions onEvent(Consumer<Event> listener) {
         onEvent = listener;
@@ -120,5 +127,11 @@ public final class CallerOptions {
     public CallerOptions onEnd(Consumer<LeatException> listener) {
         onEnd = listener;
         return this;
+    }
+
+    void checkRemote() {
+        if (gateways == null) {
+            throw new IllegalArgumentException("the options name no gateways");
+        }
     }
 }

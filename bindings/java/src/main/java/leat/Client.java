@@ -89,6 +89,12 @@ public final class Client implements AutoCloseable {
         return Threads.open(() -> new Caller(socket, name, options, connection.timeoutNs), Caller::close);
     }
 
+    /** Makes a handle for many sessions with a replicated service. It has none yet. */
+    public Sessions sessions(String name, CallerOptions options) {
+        connection.client();
+        return Threads.open(() -> new Sessions(socket, name, options, connection.timeoutNs), Sessions::close);
+    }
+
     /** Opens a reader of a replicated service's events that ends at the present tail. The start cannot be a time. */
     public EventReader events(String name, Start start) {
         return new EventReader(this, name, start, false);

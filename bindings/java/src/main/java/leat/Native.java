@@ -70,6 +70,19 @@ final class Native {
         private Services() { }
     }
 
+    /** Each is null with libleat-service 0.5. */
+    static final class ManySessions {
+        static final Function ADD = findOrNull(Services.LIBRARY, "leat_caller_add");
+        static final Function POLL = findOrNull(Services.LIBRARY, "leat_caller_poll_sessions");
+
+        private ManySessions() { }
+
+        private static Function findOrNull(String library, String name) {
+            MethodHandle handle = BRIDGE.find(library, name);
+            return handle == null ? null : new Function(handle);
+        }
+    }
+
     /** A function ignores surplus arguments. */
     record Function(MethodHandle handle) {
         int call(long... arguments) {

@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.nio.ByteBuffer;
 
-/** What {@link Caller#poll} lends to its handler. The next reply overwrites it, and its buffers. */
+/** What a poll lends to its handler. The next reply overwrites it, and its buffers. */
 public final class Reply {
     /** EVENT and CONNECTION need {@link CallerOptions#pollEvents}. */
     public enum Kind { CALL, EVENT, CONNECTION, QUERY }
@@ -15,6 +15,10 @@ public final class Reply {
     LeatException error;
     ByteBuffer value;
     ByteBuffer key;
+    /** It also tells a session's open and its close, which have no kind. */
+    int nativeKind;
+    int slot;
+    CallerSession session;
 
     Reply() { }
 
@@ -46,6 +50,8 @@ public final class Reply {
     Reply copy() {
         var copy = new Reply();
         copy.kind = kind;
+        copy.nativeKind = nativeKind;
+        copy.session = session;
         copy.number = number;
         copy.error = error;
         copy.value = ByteBuffer.wrap(array(value)).asReadOnlyBuffer();

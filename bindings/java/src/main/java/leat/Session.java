@@ -6,7 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 
-/** A caller of libleat-service, and its last batch of replies. Only a {@link Caller}'s driver takes replies. */
+/** A caller of libleat-service, and its last batch of replies. Only a {@link Dispatcher}'s driver takes replies. */
 final class Session {
     private static final int REPLIES_MAX = 256;
 
@@ -15,25 +15,32 @@ final class Session {
     /** Why it has ended. No reply follows. */
     volatile LeatException end;
 
-    private final Memory replies = Memory.allocate(REPLIES_MAX * Abi.Reply.SIZEOF);
+    private final boolean hasMany;
+    private final Memory replies = Memory.allocate(REPLIES_MAX * Abi.SessionReply.SIZEOF);
     /** Guarded by the caller's lock. */
-    private final Memory request = Memory.allocate(Abi.Request.SIZEOF);
+    private final Memory request = Memory.allocate(Abi.SessionRequest.SIZEOF);
     private final Staging values = new Staging();
     private final Staging keys = new Staging();
     private final Reply reply = new Reply();
     private int next;
     private int count;
 
-    Session(Path socket, String name, CallerOptions given, long timeoutNs) {
+    Session(Path socket, String name, CallerOptions given, long timeoutNs, boolean hasMany) {
+        if (hasMany && Native.ManySessions.ADD == null) {
+            throw new LeatException(Abi.EVERSION, 0, "Sessions need libleat-service 0.6 or later: upgrade libleat0");
+        }
+        this.hasMany = hasMany;
         try (Scope arena = new Scope()) {
             Memory options = arena.allocate(Abi.CallerRemoteOptions.SIZEOF);
             Memory why = arena.allocate(Native.Services.EXPLANATION_BYTES);
             Memory out = arena.allocate(2 * Long.BYTES);
-            boolean wantsEvents = given.pollsEvents || given.onEvent != null || given.onConnection != null;
+            boolean wantsEvents = given.pollsEvents || given.queuesEvents || given.onEvent != null
+                || given.onConnection != null;
             options.setInt(Abi.CallerOptions.SIZE, Abi.CallerRemoteOptions.SIZEOF);
             options.setInt(Abi.CallerOptions.FLAGS,
                 (wantsEvents ? Abi.CALLER_EVENTS : 0) | (given.isDirect ? Abi.CALLER_DIRECT : 0)
-                | (given.hasTls ? Abi.CALLER_TLS : 0) | (given.isForQueries ? Abi.CALLER_QUERIES_ONLY : 0));
+                | (given.hasTls ? Abi.CALLER_TLS : 0) | (given.isForQueries ? Abi.CALLER_QUERIES_ONLY : 0)
+                | (hasMany ? Abi.CALLER_SESSIONS : 0));
             options.setLong(Abi.CallerRemoteOptions.GATEWAYS, arena.text(given.gateways));
             options.setLong(Abi.CallerRemoteOptions.USER, arena.text(given.user));
             options.setLong(Abi.CallerRemoteOptions.PASSWORD, arena.text(given.password));
@@ -56,12 +63,32 @@ final class Session {
         }
     }
 
-    /** Returns as leat_caller_offer. The deadline 0 is none. */
-    long offer(int flags, long address, int length, long deadlineNs) {
-        if (flags == 0 && deadlineNs == 0) {
+    /** Returns as leat_caller_add without a reply. */
+    long add(SessionOptions given, int slot) {
+        try (Scope arena = new Scope()) {
+            Memory options = arena.allocate(Abi.SessionOptions.SIZEOF);
+            options.setInt(Abi.SessionOptions.SIZE, Abi.SessionOptions.SIZEOF);
+            options.setLong(Abi.SessionOptions.LABEL, arena.name(given.label).address());
+            options.setLong(Abi.SessionOptions.SESSION_TIMEOUT_NS, given.sessionTimeoutNs);
+            options.setLong(Abi.SessionOptions.USER, arena.text(given.user));
+            options.setLong(Abi.SessionOptions.PASSWORD, arena.text(given.password));
+            options.setLong(Abi.SessionOptions.CONTEXT, slot);
+            return Native.ManySessions.ADD.pointer(handle, options.address());
+        }
+    }
+
+    /** Ends the wait of the present fetch, or of the next. Returns false with libleat-service 0.5, which cannot. */
+    boolean wake() {
+        return offer(0, Abi.REQUEST_WAKE, 0, 0, 0) == 0;
+    }
+
+    /** Returns as leat_caller_submit. `member` is a handle from {@link #add}, or 0. The deadline 0 is none. */
+    long offer(long member, int flags, long address, int length, long deadlineNs) {
+        if (!hasMany && flags == 0 && deadlineNs == 0) {
             return Native.Services.OFFER.invoke(handle, address, length, 0, 0, 0, 0);
         }
-        request.setInt(Abi.Request.SIZE, Abi.Request.SIZEOF);
+        request.setInt(Abi.Request.SIZE, hasMany ? Abi.SessionRequest.SIZEOF : Abi.Request.SIZEOF);
+        request.setLong(Abi.SessionRequest.HANDLE, member);
         request.setInt(Abi.Request.FLAGS, flags);
         request.setLong(Abi.Request.DATA, address);
         request.setLong(Abi.Request.LENGTH, length);
@@ -81,7 +108,8 @@ final class Session {
             return;
         }
         next = 0;
-        count = Native.Services.POLL.fast(handle, replies.address(), REPLIES_MAX, timeoutNs, 0, 0);
+        count = hasMany ? Native.ManySessions.POLL.fast(handle, replies.address(), REPLIES_MAX, timeoutNs, 0, 0)
+            : Native.Services.POLL.fast(handle, replies.address(), REPLIES_MAX, timeoutNs, 0, 0);
         if (count < 0) {
             end = new LeatException(count, 0, count == Abi.ENOSESSION ? UTF_8.decode(value(0)).toString() : "");
         }
@@ -92,18 +120,22 @@ final class Session {
         if (next >= count) {
             return null;
         }
-        int at = next++ * Abi.Reply.SIZEOF;
+        int at = next++ * (hasMany ? Abi.SessionReply.SIZEOF : Abi.Reply.SIZEOF);
         int kind = replies.getInt(at + Abi.Reply.KIND);
         int code = replies.getInt(at + Abi.Reply.ERROR);
         long key = replies.getLong(at + Abi.Reply.KEY);
         reply.kind = kind == Abi.REPLY_CALL ? Reply.Kind.CALL : kind == Abi.REPLY_QUERY ? Reply.Kind.QUERY
-            : kind == Abi.REPLY_EVENT ? Reply.Kind.EVENT : Reply.Kind.CONNECTION;
+            : kind == Abi.REPLY_EVENT ? Reply.Kind.EVENT : kind == Abi.REPLY_CONNECTION ? Reply.Kind.CONNECTION : null;
+        reply.nativeKind = kind;
+        reply.slot = hasMany ? (int) replies.getLong(at + Abi.SessionReply.CONTEXT) : 0;
         reply.number = replies.getLong(at + Abi.Reply.NUMBER);
         reply.value = value(at);
         reply.key = key == 0 ? null : keys.load(key, replies.getLong(at + Abi.Reply.KEY_LENGTH));
         reply.error = code == 0 ? null
             : kind == Abi.REPLY_QUERY ? Reply.queryErrorOf(code, Reply.array(reply.value))
-            : kind == Abi.REPLY_CALL ? Reply.errorOf(code, Reply.array(reply.value)) : new LeatException(code, 0, "");
+            : kind == Abi.REPLY_CALL ? Reply.errorOf(code, Reply.array(reply.value))
+            : kind == Abi.REPLY_CONNECTION ? new LeatException(code, 0, "")
+            : new LeatException(code == Abi.EDEADLINE ? Abi.EAGAIN : code, 0, UTF_8.decode(reply.value).toString());
         return reply;
     }
 

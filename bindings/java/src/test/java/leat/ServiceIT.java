@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import leat.LeatException.Reason;
@@ -151,6 +152,71 @@ public final class ServiceIT {
             }
         }
         assertTrue(served + " and " + called + " bytes", served < count && called < count);
+    }
+
+    /** Keeps one call of each session in flight. A session's attachment counts its replies and its events. */
+    private static final class Traders implements Sessions.Handler {
+        private final ByteBuffer command = ByteBuffer.allocate(8);
+        private long replies;
+        private int ends;
+
+        void offer(CallerSession session) {
+            assertTrue(session.offer(command.putLong(0, session.id())) > 0);
+        }
+
+        @Override
+        public void onReply(CallerSession session, Reply reply) {
+            if (reply.kind() != Reply.Kind.CONNECTION) {
+                long[] counts = (long[]) session.attachment();
+                assertEquals(session.id(), reply.value().getLong());
+                if (reply.kind() == Reply.Kind.EVENT) {
+                    counts[1]++;
+                } else {
+                    assertTrue(reply.number() == ++counts[0] && counts[0] == counts[1]);
+                    replies++;
+                }
+            }
+        }
+
+        @Override
+        public void onEnd(CallerSession session, LeatException why) {
+            ends += why == null ? 1 : 0;
+        }
+    }
+
+    @Test
+    public void manySessionsArePolledWithoutAllocating() {
+        var traders = new Traders();
+        try (Sessions sessions = client.sessions("echo", new CallerOptions().pollEvents())) {
+            CallerSession[] all = IntStream.range(0, 200)
+                .mapToObj(i -> sessions.openAsync(new SessionOptions().attachment(new long[2]))).toList()
+                .stream().map(CompletableFuture::join).toArray(CallerSession[]::new);
+            for (int i = 0; i < 300; i++) { // the JVM makes a class for a method handle at about its 128th call
+                sessions.poll(Duration.ZERO, traders);
+            }
+            long bytes = 0;
+            for (int round = 1; round <= 40; round++) {
+                bytes = round == 21 ? -BufferIT.allocated() : bytes; // the first rounds link
+                for (CallerSession session : all) {
+                    traders.offer(session);
+                }
+                while (traders.replies < (long) round * all.length) {
+                    sessions.poll(WAIT, traders);
+                }
+            }
+            bytes += BufferIT.allocated();
+            assertTrue(bytes + " bytes", bytes < 20 * all.length);
+            all[0].pause();
+            traders.offer(all[0]);
+            assertArrayEquals(ByteBuffer.allocate(8).putLong(all[1].id()).array(),
+                all[1].call(ByteBuffer.allocate(8).putLong(all[1].id()).array()));
+            all[0].resume();
+            all[2].close();
+            fails(Reason.CLOSED, () -> traders.offer(all[2]));
+            while (traders.replies <= 40 * all.length || traders.ends == 0) {
+                sessions.poll(WAIT, traders);
+            }
+        }
     }
 
     @Test
