@@ -8,10 +8,12 @@ except ImportError as error:
                       ) from error
 
 from ._blocking import Client, EventReader, Log, Member, Pending, Reader, Topic, Transaction, attach, connect
+from ._blocking import connect_sessions
 from ._caller import Caller
 from ._events import EventRecord, event_of
 from ._server import Role, Server
 from ._service import CloseReason, Command, Context, Event, QueryHandler, Service
+from ._sessions import CallerSession, Sessions
 from ._types import Batch, Level, Message, Placement, Position, Settings, Start
 from .errors import (AlreadyExists, Closed, ConditionFailed, Conflict, Error, FencedOut, Forked, Incomplete, NodeDown,
                      NotFound, OutcomeUnknown, Revoked, RolledBack, Stale, Timeout, Trimmed, Undelivered,
@@ -22,4 +24,5 @@ __all__ = ["LIBRARY_VERSION", "AlreadyExists", "Batch", "Client", "Closed", "Con
            "OutcomeUnknown", "Pending", "Placement", "Position", "Reader", "Record", "Revoked", "RolledBack",
            "Settings", "Stale", "Start", "Timeout", "Topic", "Transaction", "Trimmed", "Undelivered", "attach",
            "Caller", "Command", "Context", "Differs", "Event", "Rejected", "Role", "Server", "Service", "SessionEnded",
-           "CloseReason", "EventReader", "EventRecord", "event_of", "NoProcess", "QueryHandler", "connect"]
+           "CloseReason", "EventReader", "EventRecord", "event_of", "NoProcess", "QueryHandler", "connect",
+           "CallerSession", "Sessions", "connect_sessions"]

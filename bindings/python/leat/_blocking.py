@@ -18,6 +18,7 @@ from ._handles import READ_LIMIT, MemberBase, ReaderBase, StreamBase, Transactio
 from ._native import Record
 from ._server import Role, Server
 from ._service import Event, S
+from ._sessions import Sessions, SharedSession
 from ._threads import ThreadConnection
 from ._types import Batch, Bytes, Item, Level, Placement, Position, Settings, Start
 from .errors import Error, Undelivered
@@ -191,7 +192,7 @@ class Client:
 
     def __init__(self, connection: ThreadConnection) -> None:
         self._connection = connection
-        self._children: weakref.WeakSet[Caller | Server[Any]] = weakref.WeakSet()
+        self._children: weakref.WeakSet[Caller | Sessions | Server[Any]] = weakref.WeakSet()
 
     def __enter__(self) -> Self:
         return self
@@ -210,8 +211,8 @@ class Client:
         """Flushes, and closes the client and all that it has opened. It does so also if it raises Undelivered."""
         with ExitStack() as stack:
             stack.callback(self._connection.close, timeout)
-            for child in sorted(self._children, key=lambda child: isinstance(child, Caller)):
-                stack.callback(child.close if isinstance(child, Caller) else child.stop)
+            for child in sorted(self._children, key=lambda child: not isinstance(child, Server)):
+                stack.callback(child.stop if isinstance(child, Server) else child.close)
 
     def service(self, name: str, *, label: str = "", timeout: float | None = None, session_timeout: float = 10,
                 in_flight_max: int = 4096, on_event: Callable[[Event], object] | None = None,
@@ -226,6 +227,18 @@ class Client:
                                 in_flight_max, Listeners(on_event, on_connection), queries_only))
         self._children.add(caller)
         return caller
+
+    def sessions(self, name: str, *, timeout: float | None = None, session_timeout: float = 10,
+                 in_flight_max: int = 4096, events: bool = False,
+                 on_connection: Callable[[Link], object] | None = None) -> Sessions:
+        """Makes a handle for many sessions with a replicated service. The options hold for each of them. With `events`,
+        each keeps its events for next_event()."""
+        self._connection.check()
+        sessions = Sessions(SharedSession(Route(self._connection.socket), name,
+                                          self._connection.timeout if timeout is None else timeout, session_timeout,
+                                          in_flight_max, events, on_connection))
+        self._children.add(sessions)
+        return sessions
 
     def events(self, name: str, start: EventStart = "first", *, follow: bool = False,
                timeout: float | None = None) -> EventReader:
@@ -332,3 +345,13 @@ def connect(name: str, gateways: str | Iterable[str], *, user: str | None = None
     """
     return Caller(Session(remote_route(gateways, user, password, ca_file, tls), name, label, timeout, session_timeout,
                           in_flight_max, Listeners(on_event, on_connection), queries_only))
+
+
+def connect_sessions(name: str, gateways: str | Iterable[str], *, user: str | None = None,
+                     password: str | None = None, ca_file: str | os.PathLike[str] | None = None,
+                     tls: bool = False, timeout: float = DEFAULT_TIMEOUT, session_timeout: float = 10,
+                     in_flight_max: int = 4096, events: bool = False,
+                     on_connection: Callable[[Link], object] | None = None) -> Sessions:
+    """Client.sessions() through leat-grpc, with the options of connect(). It connects at the first open."""
+    return Sessions(SharedSession(remote_route(gateways, user, password, ca_file, tls), name, timeout, session_timeout,
+                                  in_flight_max, events, on_connection))

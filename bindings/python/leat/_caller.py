@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Calls to a replicated service. Each session has a thread that completes its futures and runs its listeners."""
+"""Calls to a replicated service. A caller has one thread that completes its futures and runs its listeners."""
 from __future__ import annotations
 
 import logging
@@ -23,7 +23,8 @@ from .errors import Closed, Error, Forked, OutcomeUnknown, Undelivered, error_of
 T = TypeVar("T")
 Link: TypeAlias = Literal["up", "down", "ended"]
 RETRY_SECONDS = 0.001
-_POLL_NS = 50_000_000
+_POLL_NS = 50_000_000  # with libleat-service 0.5, whose poll cannot be woken
+_LONG_POLL_NS = 2 ** 62
 _REFUSALS = {_native.ETOOBIG: "", _native.EINVAL: "this caller is only for queries",
              _native.EVERSION: "a deadline needs the service's format 2: see 'leat service upgrade'"}
 
@@ -64,44 +65,71 @@ def _tell(listener: Callable[[T], object] | None, news: T) -> None:
         logging.getLogger("leat").exception("a caller's listener failed")
 
 
+class State:
+    """One session's calls. The handle is 0 for a caller's only session."""
+
+    def __init__(self, handle: int) -> None:
+        self.handle = handle
+        self.futures: dict[int, Future[bytes]] = {}
+        self.end: Error | None = None  # it takes no more calls
+
+
 class Session:
+    """A caller of libleat-service, and its thread. `changed` guards it and its states."""
+
     def __init__(self, route: Route, name: str, label: str, timeout: float, session_timeout: float,
-                 in_flight_max: int, listeners: Listeners, queries_only: bool) -> None:
+                 in_flight_max: int, listeners: Listeners, queries_only: bool, flags: int = 0) -> None:
         self.timeout, self.pid = timeout, os.getpid()
         self.listeners = Listeners(checked("on_event", listeners.on_event),
                                    checked("on_connection", listeners.on_connection))
         self.changed = threading.Condition()
-        self.futures: dict[int, Future[bytes]] = {}
+        self.has_many = bool(flags & _native.CALLER_SESSIONS)
+        self.states = {} if self.has_many else {0: State(0)}
+        self.pending = 0  # the futures of all states
         self.queries: dict[int, Future[bytes]] = {}
         self.offers = self.lost = 0
         self.is_closing = False
         self.end: Error | None = None
-        flags = (_native.CALLER_EVENTS * any(listeners) | _native.CALLER_DIRECT * bool(route.is_direct) |
-                 _native.CALLER_TLS * route.has_tls | _native.CALLER_QUERIES_ONLY * bool(queries_only))
+        flags |= (_native.CALLER_EVENTS * any(listeners) | _native.CALLER_DIRECT * bool(route.is_direct) |
+                  _native.CALLER_TLS * route.has_tls | _native.CALLER_QUERIES_ONLY * bool(queries_only))
         self.handle, self.id = _native.caller_open(
             route.socket, name, label, flags, nanoseconds("timeout", timeout) or 1,
             nanoseconds("session_timeout", session_timeout) or 1, unsigned("in_flight_max", in_flight_max, 32),
             route.gateways, route.user, route.password, route.ca_file)
+        self.poll_ns = _LONG_POLL_NS if self.control(0, _native.REQUEST_WAKE) else _POLL_NS
         self.thread = threading.Thread(target=self.run, name="leat-caller", daemon=True)
         self.thread.start()
 
-    def offer(self, value: Bytes, deadline_ns: int | None, is_query: bool = False) -> Future[bytes] | None:
-        """None: there is no room now."""
+    def control(self, handle: int, flag: int) -> bool:
+        """Under the lock. False: the library has refused it, or the caller has ended."""
+        return not self.end and _native.caller_offer(self.handle, handle, flag, b"", 0) == 0
+
+    def check_process(self) -> None:
         if os.getpid() != self.pid:
             raise Forked(_native.EFORK)
+
+    def check_open(self, state: State | None = None) -> None:
+        if self.is_closing:
+            raise Closed(_native.ECLOSED, 0, "the caller is closed")
+        if end := self.end or state and state.end:
+            raise error_of(end.code, explanation=end.explanation)
+
+    def offer(self, state: State, value: Bytes, deadline_ns: int | None, is_query: bool) -> Future[bytes] | None:
+        """None: there is no room now."""
+        self.check_process()
         future: Future[bytes] = Future()
         future.set_running_or_notify_cancel()  # a call cannot be taken back
         with self.changed:
-            if self.is_closing:
-                raise Closed(_native.ECLOSED, 0, "the caller is closed")
-            if self.end:
-                raise error_of(self.end.code, explanation=self.end.explanation)
-            number = (_native.caller_query(self.handle, value, not self.queries) if is_query else
-                      _native.caller_offer(self.handle, value, deadline_number(deadline_ns)))
+            self.check_open(state)
+            number = (_native.caller_query(self.handle, state.handle, value, not self.queries) if is_query else
+                      _native.caller_offer(self.handle, state.handle, 0, value, deadline_number(deadline_ns)))
             if number > 0:
-                (self.queries if is_query else self.futures)[number] = future
+                (self.queries if is_query else state.futures)[number] = future
+                self.pending += not is_query
             self.offers += number not in _REFUSALS  # the thread also learns why a session has ended
             self.changed.notify()
+        if number == _native.ENOSESSION and self.has_many:  # it may be paused before the reason
+            raise error_of(number)
         if number in _REFUSALS:
             raise error_of(number, explanation=_REFUSALS[number])
         return future if number > 0 else None
@@ -109,7 +137,7 @@ class Session:
     def run(self) -> None:
         try:
             while self.has_work():
-                for row in _native.caller_poll(self.handle, _POLL_NS):
+                for row in _native.caller_poll(self.handle, self.has_many, self.poll_ns):
                     self.deliver(*row)
         except Error as error:
             with self.changed:
@@ -117,27 +145,46 @@ class Session:
             link: Link = "ended"
             _tell(self.listeners.on_connection, link)
         finally:
+            with self.changed:
+                self.end = end = self.end or Closed(_native.ECLOSED, 0, "the caller is closed")
             _native.service_close(self.handle)
-            for future in list(self.futures.values()):
-                future.set_exception(OutcomeUnknown(_native.ECLOSED))
+            for state in list(self.states.values()):
+                self.finish(state, end)
             for future in list(self.queries.values()):
                 future.set_exception(Closed(_native.ECLOSED, 0, "the caller is closed"))
 
+    def finish(self, state: State, why: Error) -> None:
+        for future in list(state.futures.values()):
+            future.set_exception(OutcomeUnknown(_native.ECLOSED))
+
     def has_work(self) -> bool:
         with self.changed:
-            self.changed.wait_for(
-                lambda: self.futures or self.queries or self.offers or self.is_closing or any(self.listeners))
+            self.changed.wait_for(lambda: self.pending or self.queries or self.offers or self.is_closing or
+                                  self.has_many or any(self.listeners))
             self.offers = 0
-            return bool(self.futures or self.queries) or not self.is_closing
+            return bool(self.pending or self.queries) or not self.is_closing
 
-    def deliver(self, kind: int, code: int, number: int, value: bytes, key: bytes | None) -> None:
+    def take(self, state: State, number: int) -> Future[bytes] | None:
+        """Under the lock. None: the call was given up."""
+        future = state.futures.pop(number, None)
+        self.pending -= future is not None
+        return future
+
+    def give_up(self, state: State, future: Future[bytes]) -> None:
+        """So that the close does not wait for it."""
+        with self.changed:
+            self.take(state, next((number for number, kept in state.futures.items() if kept is future), 0))
+            self.control(0, _native.REQUEST_WAKE)
+
+    def deliver(self, handle: int, kind: int, code: int, number: int, value: bytes, key: bytes | None) -> None:
         if kind == _native.REPLY_EVENT:
             return _tell(self.listeners.on_event, Event(value, key, self.id))
         if kind == _native.REPLY_CONNECTION:
             link: Link = "down" if code else "up"
             return _tell(self.listeners.on_connection, link)
         with self.changed:
-            future = (self.queries if kind == _native.REPLY_QUERY else self.futures).pop(number, None) or Future()
+            future = (self.queries.pop(number, None) if kind == _native.REPLY_QUERY else
+                      self.take(self.states[handle], number)) or Future()
         if code == 0:
             return future.set_result(value)
         if kind == _native.REPLY_QUERY:
@@ -151,6 +198,7 @@ class Session:
             return
         with self.changed:
             self.is_closing = True
+            self.control(0, _native.REQUEST_WAKE)
             self.changed.notify()
         if self.thread is not threading.current_thread():
             self.thread.join()
@@ -167,7 +215,7 @@ class Session:
 
 class CallerBase:
     def __init__(self, session: Session) -> None:
-        self._session, self.session = session, session.id
+        self._session, self._state, self.session = session, session.states[0], session.id
         weakref.finalize(self, session.abandon)
 
 
@@ -201,7 +249,7 @@ class Caller(CallerBase):
     def _start(self, value: Bytes, deadline_ns: int | None, is_query: bool) -> Future[bytes]:
         may_wait = self._session.thread is not threading.current_thread()
         deadline = time.monotonic() + self._session.timeout * may_wait
-        while not (future := self._session.offer(value, deadline_ns, is_query)):
+        while not (future := self._session.offer(self._state, value, deadline_ns, is_query)):
             time_left_ns(deadline)
             time.sleep(RETRY_SECONDS)
         return future
@@ -217,8 +265,7 @@ class Caller(CallerBase):
         try:
             return future.result()
         except KeyboardInterrupt as interruption:
-            with self._session.changed:  # so that the close does not wait for it
-                self._session.futures = {n: kept for n, kept in self._session.futures.items() if kept is not future}
+            self._session.give_up(self._state, future)
             raise unknown_after(interruption)
 
     def close(self) -> None:

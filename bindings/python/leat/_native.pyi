@@ -141,6 +141,14 @@ CALLER_EVENTS: int
 CALLER_DIRECT: int
 CALLER_TLS: int
 CALLER_QUERIES_ONLY: int
+CALLER_SESSIONS: int
+REQUEST_WAKE: int
+REQUEST_CLOSE: int
+REQUEST_PAUSE: int
+REQUEST_CONTINUE: int
+REPLY_OPENED: int
+REPLY_CLOSED: int
+ENOSESSION: int
 SERVER_QUERIES: int
 REPLY_QUERY: int
 REPLY_EVENT: int
@@ -184,9 +192,13 @@ def server_feed(server: _Handle, kind: int, code: int, data: bytes, key: bytes |
 def caller_open(socket: str | None, name: str, label: str, flags: int, timeout_ns: int, session_timeout_ns: int,
                 in_flight_max: int, gateways: str | None, user: str | None, password: str | None, ca_file: str | None,
                 /) -> tuple[_Handle, int]: ...
-def caller_offer(caller: _Handle, data: object, deadline_ns: int, /) -> int: ...
-def caller_query(caller: _Handle, data: object, may_connect: bool, /) -> int: ...
-# Each reply's kind, error, number, data and key.
-def caller_poll(caller: _Handle, timeout_ns: int, /) -> list[tuple[int, int, int, bytes, bytes | None]]: ...
+# `handle` is that of caller_add, which returns its errors too, or 0 for a caller with one session.
+def caller_add(caller: _Handle, label: str, session_timeout_ns: int, user: str | None, password: str | None,
+               /) -> int: ...
+def caller_offer(caller: _Handle, handle: int, flags: int, data: object, deadline_ns: int, /) -> int: ...
+def caller_query(caller: _Handle, handle: int, data: object, may_connect: bool, /) -> int: ...
+# Each reply's handle, kind, error, number, data and key.
+def caller_poll(caller: _Handle, has_many: bool, timeout_ns: int,
+                /) -> list[tuple[int, int, int, int, bytes, bytes | None]]: ...
 # The result of leat_output_decode, and the session, the command's offset and the first void offset.
 def output_decode(name: str, value: bytes, /) -> tuple[int, int, int, int]: ...

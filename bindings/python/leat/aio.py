@@ -8,7 +8,7 @@ import time
 import weakref
 from collections.abc import Callable, Iterable
 from concurrent.futures import Future
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, suppress
 from functools import partial
 from typing import Any, Generic, Optional, Self, TypeVar, cast
 
@@ -23,8 +23,9 @@ from ._loop import LoopConnection
 from ._native import Record
 from ._server import Role
 from ._service import Event, S
+from ._sessions import CallerSessionBase, SessionsBase, SharedState, SharedSession
 from ._types import Batch, Bytes, Item, Level, Placement, Position, Settings, Start
-from .errors import Error, Undelivered
+from .errors import Closed, Error, Undelivered
 
 R = TypeVar("R")
 
@@ -174,7 +175,7 @@ class Caller(CallerBase):
     async def _start(self, value: Bytes, deadline_ns: int | None, is_query: bool) -> Future[bytes]:
         deadline = time.monotonic() + self._session.timeout
         async with self._turn:
-            while not (future := self._session.offer(value, deadline_ns, is_query)):
+            while not (future := self._session.offer(self._state, value, deadline_ns, is_query)):
                 time_left_ns(deadline)
                 await asyncio.sleep(RETRY_SECONDS)
         return future
@@ -193,6 +194,68 @@ class Caller(CallerBase):
         await asyncio.sleep(0)  # tasks that were created before start their calls
         async with self._turn:
             await asyncio.to_thread(self._session.close)
+
+
+class CallerSession(CallerSessionBase, Caller):
+    def __init__(self, owner: SessionsBase, state: SharedState) -> None:
+        super().__init__(owner, state)
+        self._turn = asyncio.Lock()
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> Event:
+        with suppress(Closed):
+            if event := await self.next_event():
+                return event
+        raise StopAsyncIteration
+
+    async def next_event(self, *, timeout: float | None = None) -> Event | None:
+        arrived = asyncio.Event()
+        with self._watching(partial(asyncio.get_running_loop().call_soon_threadsafe, arrived.set)):
+            with suppress(TimeoutError):
+                async with asyncio.timeout(timeout):
+                    while not (event := self._take()):
+                        await arrived.wait()
+                        arrived.clear()
+                    return event
+        return None
+
+    async def close(self) -> None:
+        await asyncio.sleep(0)  # tasks that were created before start their calls
+        self._discard_events()  # or those calls might never find room
+        async with self._turn:
+            await asyncio.wrap_future(self._begin_close())
+
+
+class Sessions(SessionsBase):
+    """To open many sessions at once, gather their open()."""
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *details: object) -> None:
+        try:
+            await self.close()
+        except Undelivered as error:
+            reconcile(error, details)
+
+    async def open(self, label: str = "", *, session_timeout: float | None = None, user: str | None = None,
+                   password: str | None = None) -> CallerSession:
+        deadline = time.monotonic() + self._shared.timeout
+        while not (state := self._shared.add(label, session_timeout, user, password)):
+            time_left_ns(deadline)
+            await asyncio.sleep(RETRY_SECONDS)
+        try:
+            await asyncio.wrap_future(state.opened)
+        except asyncio.CancelledError:
+            self._shared.begin_close(state)
+            raise
+        return CallerSession(self, state)
+
+    async def close(self) -> None:
+        await asyncio.sleep(0)  # tasks that were created before start their calls
+        await asyncio.to_thread(self._shared.close)
 
 
 def _listeners_here(on_event: Callable[[Event], object] | None,
@@ -224,7 +287,7 @@ class Server(Generic[S]):
 class Client:
     def __init__(self, connection: LoopConnection) -> None:
         self._connection = connection
-        self._callers: weakref.WeakSet[Caller] = weakref.WeakSet()
+        self._callers: weakref.WeakSet[Caller | Sessions] = weakref.WeakSet()
         self._servers: weakref.WeakSet[Server[Any]] = weakref.WeakSet()
 
     async def __aenter__(self) -> Self:
@@ -261,6 +324,18 @@ class Client:
             queries_only)))
         self._callers.add(caller)
         return caller
+
+    async def sessions(self, name: str, *, timeout: float | None = None, session_timeout: float = 10,
+                       in_flight_max: int = 4096, events: bool = False,
+                       on_connection: Callable[[Link], object] | None = None) -> Sessions:
+        """The listener runs in this event loop."""
+        self._connection.check()
+        listener = _listeners_here(None, on_connection).on_connection
+        sessions = await asyncio.to_thread(lambda: Sessions(SharedSession(
+            Route(self._connection.socket), name, self._connection.timeout if timeout is None else timeout,
+            session_timeout, in_flight_max, events, listener)))
+        self._callers.add(sessions)
+        return sessions
 
     async def events(self, name: str, start: EventStart = "first", *, follow: bool = False,
                      timeout: float | None = None) -> EventReader:
@@ -351,3 +426,13 @@ async def connect(name: str, gateways: str | Iterable[str], *, user: str | None 
     route, listeners = remote_route(gateways, user, password, ca_file, tls), _listeners_here(on_event, on_connection)
     return await asyncio.to_thread(lambda: Caller(Session(
         route, name, label, timeout, session_timeout, in_flight_max, listeners, queries_only)))
+
+
+async def connect_sessions(name: str, gateways: str | Iterable[str], *, user: str | None = None,
+                           password: str | None = None, ca_file: str | os.PathLike[str] | None = None,
+                           tls: bool = False, timeout: float = DEFAULT_TIMEOUT, session_timeout: float = 10,
+                           in_flight_max: int = 4096, events: bool = False,
+                           on_connection: Callable[[Link], object] | None = None) -> Sessions:
+    route, listeners = remote_route(gateways, user, password, ca_file, tls), _listeners_here(None, on_connection)
+    return await asyncio.to_thread(lambda: Sessions(SharedSession(
+        route, name, timeout, session_timeout, in_flight_max, events, listeners.on_connection)))

@@ -6,6 +6,8 @@
  */
 #include "native.h"
 
+#include <dlfcn.h>
+
 #define SERVER  "leat.server"
 #define CALLER  "leat.caller"
 #define REPLIES 256u
@@ -192,6 +194,19 @@ NATIVE(server_feed)
     return rc == LEAT_OK ? Py_NewRef(Py_None) : native_fail(rc);
 }
 
+/* libleat-service 0.5 lacks these, so the first caller with many sessions looks them up. */
+static __typeof__(leat_caller_add) *add_session;
+static __typeof__(leat_caller_poll_sessions) *poll_sessions;
+
+static bool find_sessions(void)
+{
+    if (!add_session) {
+        poll_sessions = dlsym(RTLD_DEFAULT, "leat_caller_poll_sessions");
+        add_session = dlsym(RTLD_DEFAULT, "leat_caller_add");
+    }
+    return add_session && poll_sessions;
+}
+
 NATIVE(caller_open)
 {
     char why[800] = "";
@@ -205,6 +220,9 @@ NATIVE(caller_open)
                           &options->session_timeout_ns, &options->in_flight_max, &remote.gateways,
                           &remote.user, &remote.password, &remote.ca_file))
         return NULL;
+    if (options->flags & LEAT_CALLER_SESSIONS && !find_sessions())
+        return native_explain(LEAT_EVERSION,
+                              "Sessions need libleat-service 0.6 or later: upgrade libleat0");
     PyThreadState *thread = PyEval_SaveThread();
     int rc = leat_caller_open(options, &caller, &session);
     PyEval_RestoreThread(thread);
@@ -213,16 +231,34 @@ NATIVE(caller_open)
     return Py_BuildValue("Nk", PyCapsule_New(caller, CALLER, NULL), session);
 }
 
+NATIVE(caller_add)
+{
+    struct leat_caller *caller;
+    struct leat_session_options options = {.size = sizeof(options)};
+    if (!PyArg_ParseTuple(arguments, "O&skzz", caller_of, &caller, &options.label,
+                          &options.session_timeout_ns, &options.user, &options.password))
+        return NULL;
+    return PyLong_FromLong(add_session(caller, &options, NULL));
+}
+
+static int64_t submit(struct leat_caller *caller, struct leat_session_request *request,
+                      const Py_buffer *data)
+{
+    request->base.size = request->handle != 0 ? sizeof(*request) : sizeof(request->base);
+    request->base.data = data->buf;
+    request->base.length = (size_t)data->len;
+    return leat_caller_submit(caller, &request->base, NULL);
+}
+
 NATIVE(caller_offer)
 {
     struct leat_caller *caller;
-    struct leat_request request = {.size = sizeof(request)};
+    struct leat_session_request request = {0};
     Py_buffer data;
-    if (!PyArg_ParseTuple(arguments, "O&y*k", caller_of, &caller, &data, &request.deadline_ns))
+    if (!PyArg_ParseTuple(arguments, "O&lIy*k", caller_of, &caller, &request.handle,
+                          &request.base.flags, &data, &request.base.deadline_ns))
         return NULL;
-    request.data = data.buf;
-    request.length = (size_t)data.len;
-    int64_t number = leat_caller_submit(caller, &request, NULL);
+    int64_t number = submit(caller, &request, request.base.flags == 0 ? &data : &(Py_buffer){0});
     PyBuffer_Release(&data);
     return PyLong_FromLong(number);
 }
@@ -231,15 +267,14 @@ NATIVE(caller_offer)
 NATIVE(caller_query)
 {
     struct leat_caller *caller;
-    struct leat_request request = {.size = sizeof(request), .flags = LEAT_REQUEST_QUERY};
+    struct leat_session_request request = {.base.flags = LEAT_REQUEST_QUERY};
     Py_buffer data;
     int may_connect;
-    if (!PyArg_ParseTuple(arguments, "O&y*p", caller_of, &caller, &data, &may_connect))
+    if (!PyArg_ParseTuple(arguments, "O&ly*p", caller_of, &caller, &request.handle, &data,
+                          &may_connect))
         return NULL;
-    request.data = data.buf;
-    request.length = (size_t)data.len;
     PyThreadState *thread = may_connect ? PyEval_SaveThread() : NULL;
-    int64_t number = leat_caller_submit(caller, &request, NULL);
+    int64_t number = submit(caller, &request, &data);
     if (thread)
         PyEval_RestoreThread(thread);
     PyBuffer_Release(&data);
@@ -249,20 +284,26 @@ NATIVE(caller_query)
 NATIVE(caller_poll)
 {
     struct leat_caller *caller;
-    struct leat_reply replies[REPLIES];
+    union {
+        struct leat_reply one[REPLIES];
+        struct leat_session_reply many[REPLIES];
+    } replies;
     uint64_t timeout_ns;
-    if (!PyArg_ParseTuple(arguments, "O&k", caller_of, &caller, &timeout_ns))
+    int has_many;
+    if (!PyArg_ParseTuple(arguments, "O&pk", caller_of, &caller, &has_many, &timeout_ns))
         return NULL;
     PyThreadState *thread = PyEval_SaveThread();
-    int count = leat_caller_poll(caller, replies, REPLIES, timeout_ns);
+    int count = has_many ? poll_sessions(caller, replies.many, REPLIES, timeout_ns)
+                         : leat_caller_poll(caller, replies.one, REPLIES, timeout_ns);
     PyEval_RestoreThread(thread);
     if (count < 0)
-        return native_explain(count, count == LEAT_ENOSESSION ? replies[0].data : "");
+        return native_explain(count, count == LEAT_ENOSESSION ? replies.one[0].data : "");
     PyObject *list = PyList_New(count);
     for (int i = 0; list && i < count; i++) {
-        const struct leat_reply *reply = &replies[i];
+        const struct leat_reply *reply = has_many ? &replies.many[i].base : &replies.one[i];
         PyObject *row =
-            Py_BuildValue("Iiky#y#", reply->kind, reply->error, reply->number, reply->data,
+            Py_BuildValue("lIiky#y#", has_many ? replies.many[i].handle : 0, reply->kind,
+                          reply->error, reply->number, reply->data ? reply->data : "",
                           (Py_ssize_t)reply->length, reply->key, (Py_ssize_t)reply->key_length);
         if (!row || PyList_SetItem(list, i, row) != 0)
             Py_CLEAR(list);
@@ -294,6 +335,7 @@ PyMethodDef service_functions[] = {
     {"server_ask", server_ask, METH_VARARGS, NULL},
     {"server_feed", server_feed, METH_VARARGS, NULL},
     {"caller_open", caller_open, METH_VARARGS, NULL},
+    {"caller_add", caller_add, METH_VARARGS, NULL},
     {"caller_offer", caller_offer, METH_VARARGS, NULL},
     {"caller_query", caller_query, METH_VARARGS, NULL},
     {"caller_poll", caller_poll, METH_VARARGS, NULL},

@@ -6,7 +6,7 @@ import queue
 import sys
 import time
 from collections.abc import Awaitable, Callable
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import AsyncExitStack
 from typing import Any, BinaryIO
 
@@ -119,6 +119,7 @@ class Driver:
     def __init__(self) -> None:
         self.news: dict[str, str] = {}
         self.heard: queue.Queue[str] = queue.Queue()
+        self.added: dict[int, tuple[leat.CallerSession, list[Future[bytes]]]] = {}
 
     def serve(self, socket: str, name: str, version: str) -> None:
         Tally.VERSION = int(version)
@@ -141,14 +142,53 @@ class Driver:
     def ended(self) -> None:
         self.serving.result()
 
-    def open(self, socket: str, name: str, label: str, timeout: str, session_timeout: str, *more: str) -> Words:
+    def route(self, socket: str, name: str, more: tuple[str, ...]) -> dict[str, str]:
         given = {key: value for key, _, value in (word.partition("=") for word in more)}
         self.place = socket, name
-        self.options: dict[str, Any] = {"queries_only": "queries" in given}
+        self.options: dict[str, Any] = {}
         if "gateways" in given:
             self.options.update(gateways=given["gateways"], user=given.get("user"), password=given.get("password"),
                                 ca_file=given.get("ca"), tls="tls" in given)
-        else:
+        return given
+
+    def sessions(self, socket: str, name: str, _: str, timeout: str, session_timeout: str, *more: str) -> None:
+        opener: Callable[..., leat.Sessions] = leat.connect_sessions
+        if "gateways" not in self.route(socket, name, more):
+            self.client = leat.attach(socket)
+            opener = self.client.sessions
+        self.handle = opener(name, timeout=int(timeout) / 1000, session_timeout=int(session_timeout) / 1000,
+                             in_flight_max=256, events=True, **self.options)
+
+    def add(self, *words: str) -> Words:
+        logins = [(label, *(login or (None, None))) for label, *login in (word.split(":", 2) for word in words)]
+        opens = [self.handle.submit_open(label, user=user, password=password) for label, user, password in logins]
+        added = [future.result() for future in opens]
+        self.added.update((session.session, (session, [])) for session in added)
+        return [session.session for session in added]
+
+    def on(self, number: str, verb: str, *words: str) -> Words:
+        session, started = self.added[int(number)]
+        if verb in ("call", "query"):
+            return [getattr(session, verb)(" ".join(words).encode()).decode()]
+        if verb == "hear":
+            return list(map(show, itertools.islice(session, int(words[0]))))
+        if verb == "ended":
+            return [sum(future.done() for future in started)]
+        if verb == "finish":
+            return [started.pop(0).result().decode() for _ in range(len(started))]
+        if verb == "close":
+            session.close()
+        for _ in range(int(words[0]) if verb == "start" else 0):
+            started.append(session.submit(f"{' '.join(words[1:])}{len(started)}".encode()))
+        return []
+
+    def close_sessions(self) -> None:
+        self.handle.close()
+
+    def open(self, socket: str, name: str, label: str, timeout: str, session_timeout: str, *more: str) -> Words:
+        given = self.route(socket, name, more)
+        self.options.update(queries_only="queries" in given)
+        if "gateways" not in given:
             self.options.update(direct_replies="direct" in given)
         opener: Callable[..., leat.Caller] = leat.connect
         if "gateways" not in given:

@@ -110,6 +110,25 @@ class Hooks(unittest.TestCase):
             with self.assertLogs("leat"), client.service("echo", on_event=raising(SystemExit())) as caller:
                 self.assertEqual(caller.call(b""), b"")
 
+    def test_tasks_share_many_sessions(self) -> None:
+        async def trade(sessions: leat.aio.Sessions, label: str) -> int:
+            async with await sessions.open(label) as session:
+                self.assertIsNone(await session.next_event(timeout=0))
+                event, _ = await asyncio.gather(anext(session), session.call(label.encode()))
+                self.assertEqual((event.value, event.session), (label.encode(), session.session))
+            self.assertEqual([event async for event in session], [])
+            return session.session
+
+        async def trade_all() -> list[int]:
+            async with await leat.aio.attach(timeout=120) as tasks:
+                sessions = await tasks.sessions("echo", events=True)
+                return await asyncio.gather(*(trade(sessions, str(number)) for number in range(50)))
+        emitting = having(apply=lambda _, command, context: context.emit(command.value, session=context.session))
+        with ThreadPoolExecutor() as pool, leat.attach(timeout=120) as client:
+            server = client.server("echo", emitting)
+            pool.submit(server.run)
+            self.assertEqual(len(set(asyncio.run(trade_all()))), 50)
+
     def test_a_signal_during_a_query_still_ends_the_process(self) -> None:
         def leave(number: int, frame: object) -> None:
             sys.exit(0)
