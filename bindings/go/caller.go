@@ -2,15 +2,7 @@
 
 package leat
 
-/*
-#include "libleat.h"
-
-static int64_t offer(struct leat_caller *caller, uint32_t flags, char *data, size_t length, uint64_t deadline_ns)
-{
-    const struct leat_request request = {.size = sizeof(request), .flags = flags, .data = data, .length = length, .deadline_ns = deadline_ns};
-    return leat_caller_submit(caller, &request, NULL);
-}
-*/
+// #include "libleat.h"
 import "C"
 
 import (
@@ -20,14 +12,10 @@ import (
 	"io"
 	"log/slog"
 	"strings"
-	"sync"
 	"time"
 )
 
-const (
-	callerPoll  = 50 * time.Millisecond
-	callerRetry = 200 * time.Microsecond
-)
+const callerRetry = 200 * time.Microsecond
 
 // CallerOptions configure a session. The listeners may be nil. They run on the caller's own
 // goroutine, so they must not call its methods.
@@ -73,16 +61,13 @@ func (Password) MarshalText() ([]byte, error) { return []byte("[hidden]"), nil }
 type Caller struct {
 	Session uint64
 
-	options CallerOptions
-	raw     *C.struct_leat_caller
-	turns   [2]chan struct{} // of calls and of queries; only a turn's holder waits for room
-	done    chan struct{}
+	dispatcher *dispatcher
+	handle     C.int64_t     // 0, unless it is one of many sessions
+	turn       chan struct{} // only its holder waits for room
 
-	mu      sync.Mutex // guards the rest
-	calls   []*Call    // in flight, oldest first
-	queries []*Call    // likewise
-	end     error      // it starts no more calls
-	lost    UndeliveredError
+	// The dispatcher's mutex guards these.
+	calls []*Call // in flight, oldest first
+	end   error   // it starts no more calls
 }
 
 // A Call is a command or a query that was started.
@@ -95,15 +80,31 @@ type Call struct {
 
 // Service opens a session with a replicated service.
 func (c *Client) Service(ctx context.Context, name string, options CallerOptions) (*Caller, error) {
-	if err := c.locked(func() error { return cmp.Or(checkName(name), checkName(options.Label)) }); err != nil {
+	d, err := c.dispatcher(ctx, name, options, 0)
+	if err != nil {
 		return nil, err
 	}
-	options.Timeout = cmp.Or(options.Timeout, c.timeout)
-	return openCaller(ctx, c.socket, Gateways{}, name, options)
+	return d.only, nil
 }
 
 // Service is [Client.Service] through these gateways. The default timeout is 30 s.
 func (g Gateways) Service(ctx context.Context, name string, options CallerOptions) (*Caller, error) {
+	d, err := g.dispatcher(ctx, name, options, 0)
+	if err != nil {
+		return nil, err
+	}
+	return d.only, nil
+}
+
+func (c *Client) dispatcher(ctx context.Context, name string, options CallerOptions, flags C.uint32_t) (*dispatcher, error) {
+	if err := c.locked(func() error { return cmp.Or(checkName(name), checkName(options.Label)) }); err != nil {
+		return nil, err
+	}
+	options.Timeout = cmp.Or(options.Timeout, c.timeout)
+	return openDispatcher(ctx, c.socket, Gateways{}, name, options, flags)
+}
+
+func (g Gateways) dispatcher(ctx context.Context, name string, options CallerOptions, flags C.uint32_t) (*dispatcher, error) {
 	addresses := strings.Join(g.Addresses, ",")
 	if addresses == "" || strings.ContainsRune(addresses+g.User+string(g.Password)+g.CAFile, 0) {
 		return nil, invalid("Gateways needs an address, and none of its strings may have a zero byte")
@@ -112,30 +113,7 @@ func (g Gateways) Service(ctx context.Context, name string, options CallerOption
 		return nil, err
 	}
 	options.Timeout = cmp.Or(options.Timeout, 30*time.Second)
-	return openCaller(ctx, "", g, name, options)
-}
-
-func openCaller(ctx context.Context, socket string, gateways Gateways, name string, options CallerOptions) (*Caller, error) {
-	options.Timeout = max(options.Timeout, 1)
-	turns := [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}
-	caller := &Caller{options: options, turns: turns, done: make(chan struct{})}
-	opened := make(chan error, 1)
-	go func() {
-		defer close(caller.done)
-		if opened <- caller.open(socket, gateways, name); caller.raw != nil {
-			caller.run()
-		}
-	}()
-	select {
-	case err := <-opened:
-		if err != nil {
-			return nil, err
-		}
-		return caller, nil
-	case <-ctx.Done():
-		caller.refuse(closed("caller"))
-		return nil, expired(ctx.Err())
-	}
+	return openDispatcher(ctx, "", g, name, options, flags)
 }
 
 // Call returns the reply, [ErrRejected], an unknown outcome, or an error for which nothing was sent.
@@ -180,7 +158,16 @@ func (c *Caller) StartQuery(ctx context.Context, request []byte) (*Call, error) 
 }
 
 func (c *Caller) start(ctx context.Context, flags C.uint32_t, deadline C.uint64_t, data []byte) (*Call, error) {
-	waitsUntil, turn := time.Now().Add(c.options.Timeout), c.turns[flags&C.LEAT_REQUEST_QUERY]
+	d, turn := c.dispatcher, c.turn
+	if flags == C.LEAT_REQUEST_QUERY {
+		turn = d.queryTurn
+	}
+	return withRoom(ctx, d.options.Timeout, turn, func() (*Call, error) { return d.offer(c, flags, data, deadline) })
+}
+
+// withRoom waits for its turn, and repeats try until that gives a result or an error.
+func withRoom[T any](ctx context.Context, timeout time.Duration, turn chan struct{}, try func() (*T, error)) (*T, error) {
+	waitsUntil := time.Now().Add(timeout)
 	select {
 	case turn <- struct{}{}:
 		defer func() { <-turn }()
@@ -190,8 +177,8 @@ func (c *Caller) start(ctx context.Context, flags C.uint32_t, deadline C.uint64_
 		if _, err := timeLeft(ctx, waitsUntil); err != nil {
 			return nil, err
 		}
-		if call, err := c.offer(flags, data, deadline); call != nil || err != nil {
-			return call, err
+		if result, err := try(); result != nil || err != nil {
+			return result, err
 		}
 	}
 }
@@ -210,13 +197,7 @@ func (c *Call) Wait(ctx context.Context) ([]byte, error) {
 }
 
 // Close waits for the pending calls, and closes the session. It reports those without a reply.
-func (c *Caller) Close() error {
-	c.refuse(closed("caller"))
-	if <-c.done; c.lost.Count > 0 {
-		return &c.lost
-	}
-	return nil
-}
+func (c *Caller) Close() error { return c.dispatcher.close() }
 
 // logDeadline returns 0 only for no deadline.
 func logDeadline(deadline time.Time) C.uint64_t {
@@ -224,125 +205,6 @@ func logDeadline(deadline time.Time) C.uint64_t {
 		return 0
 	}
 	return max(logTime(deadline), 1)
-}
-
-func (c *Caller) refuse(err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.end = cmp.Or(c.end, err)
-}
-
-func (c *Caller) offer(flags C.uint32_t, command []byte, deadline C.uint64_t) (*Call, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.end != nil {
-		return nil, c.end
-	}
-	switch number := C.offer(c.raw, flags, chars(command), C.size_t(len(command)), deadline); {
-	case number == C.LEAT_EAGAIN || number == C.LEAT_ENOSESSION: // the next poll learns the reason
-		return nil, nil
-	case number == C.LEAT_EVERSION:
-		return nil, &Error{Code: Code(number), text: "a deadline needs the service's format 2: see 'leat service upgrade'"}
-	case number == C.LEAT_EINVAL && c.options.QueriesOnly:
-		return nil, invalid("this caller is only for queries")
-	case number < 0:
-		return nil, errorOf(C.int(number))
-	case flags == C.LEAT_REQUEST_QUERY:
-		c.queries = append(c.queries, &Call{isQuery: true, done: make(chan struct{})})
-		return c.queries[len(c.queries)-1], nil
-	}
-	c.calls = append(c.calls, &Call{done: make(chan struct{})})
-	return c.calls[len(c.calls)-1], nil
-}
-
-func (c *Caller) open(socket string, gateways Gateways, name string) error {
-	var texts cStrings
-	var raw *C.struct_leat_caller
-	var session C.uint64_t
-	defer texts.free()
-	given := C.struct_leat_caller_options{size: C.sizeof_struct_leat_caller_remote_options, socket: texts.add(socket),
-		name: texts.add(name), label: texts.add(c.options.Label), timeout_ns: C.uint64_t(c.options.Timeout),
-		session_timeout_ns: C.uint64_t(c.options.SessionTimeout), in_flight_max: C.uint32_t(c.options.MaxInFlight),
-		explanation: texts.explanation(), explanation_bytes: explanationBytes}
-	if c.options.OnEvent != nil || c.options.OnConnection != nil {
-		given.flags = C.LEAT_CALLER_EVENTS
-	}
-	if c.options.DirectReplies {
-		given.flags |= C.LEAT_CALLER_DIRECT
-	}
-	if c.options.QueriesOnly {
-		given.flags |= C.LEAT_CALLER_QUERIES_ONLY
-	}
-	if gateways.TLS {
-		given.flags |= C.LEAT_CALLER_TLS
-	}
-	remote := C.struct_leat_caller_remote_options{base: given, gateways: texts.add(strings.Join(gateways.Addresses, ",")),
-		user: texts.add(gateways.User), password: texts.add(string(gateways.Password)), ca_file: texts.add(gateways.CAFile)}
-	code := Code(C.leat_caller_open(&remote.base, &raw, &session))
-	if code == C.LEAT_EDEADLINE {
-		code = ErrTimeout
-	}
-	if code < 0 {
-		return &Error{Code: code, text: C.GoString(given.explanation)}
-	}
-	c.raw, c.Session = raw, uint64(session)
-	return nil
-}
-
-func (c *Caller) run() {
-	defer C.leat_caller_close(c.raw)
-	for replies := make([]C.struct_leat_reply, 256); c.hasWork(); {
-		count := C.leat_caller_poll(c.raw, &replies[0], C.uint(len(replies)), C.uint64_t(callerPoll))
-		if count < 0 {
-			err := &Error{Code: Code(count), text: string(copyOf(replies[0].data, replies[0].length))}
-			c.refuse(err)
-			for range len(c.queries) { // nothing is added after the refusal
-				c.endQuery(nil, C.int32_t(count))
-			}
-			for c.hasWork() {
-				c.endCall(nil, C.int32_t(count))
-			}
-			tell[error](c.options.OnEnd, err)
-		}
-		for _, reply := range replies[:max(count, 0)] {
-			switch data := copyOf(reply.data, reply.length); reply.kind {
-			case C.LEAT_REPLY_CALL:
-				c.endCall(data, reply.error)
-			case C.LEAT_REPLY_QUERY:
-				c.endQuery(data, reply.error)
-			case C.LEAT_REPLY_EVENT:
-				tell(c.options.OnEvent, Event{copyOf(reply.key, reply.key_length), data, c.Session})
-			case C.LEAT_REPLY_CONNECTION:
-				tell(c.options.OnConnection, reply.error == 0)
-			}
-		}
-	}
-}
-
-func (c *Caller) hasWork() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.end == nil || len(c.calls)+len(c.queries) > 0
-}
-
-func (c *Caller) endCall(data []byte, code C.int32_t) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	call := c.calls[0]
-	c.calls[0], c.calls = nil, c.calls[1:]
-	if call.reply, call.err = replyOf(data, Code(code)); c.end != nil && code != 0 && Code(code) != ErrRejected {
-		c.lost = UndeliveredError{c.lost.Count + 1, Code(code)}
-	}
-	close(call.done)
-}
-
-func (c *Caller) endQuery(data []byte, code C.int32_t) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	query := c.queries[0]
-	c.queries[0], c.queries = nil, c.queries[1:]
-	query.reply, query.err = answerOf(data, Code(code))
-	close(query.done)
 }
 
 func answerOf(data []byte, code Code) ([]byte, error) {

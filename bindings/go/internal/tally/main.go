@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -150,6 +151,9 @@ var (
 	ended      = make(chan error)
 	role, link atomic.Value
 	caller     *leat.Caller
+	sessions   *leat.Sessions
+	added      = map[uint64]*leat.Session{}
+	started    = map[*leat.Session][]*leat.Call{}
 	heard      = make(chan string, 1000)
 	reader     *leat.EventReader
 	unit       *leat.Harness[*tally]
@@ -186,14 +190,84 @@ func read(w []string) {
 	check(server.Read(limited, func(t *tally) { say(t.total) }))
 }
 
-func open(w []string) {
+func route(w []string) (map[string]string, leat.Gateways) {
 	given := map[string]string{}
 	for _, word := range w[5:] {
 		name, value, _ := strings.Cut(word, "=")
 		given[name] = cmp.Or(value, name)
 	}
-	service := leat.Gateways{Addresses: strings.Split(given["gateways"], ","), User: given["user"],
-		Password: leat.Password(given["password"]), CAFile: given["ca"], TLS: given["tls"] != ""}.Service
+	return given, leat.Gateways{Addresses: strings.Split(given["gateways"], ","), User: given["user"],
+		Password: leat.Password(given["password"]), CAFile: given["ca"], TLS: given["tls"] != ""}
+}
+
+func openSessions(w []string) {
+	given, gateways := route(w)
+	open := gateways.Sessions
+	if given["gateways"] == "" {
+		client := must(leat.Attach(ctx, leat.Options{Socket: w[0]}))
+		defer client.Close()
+		open = client.Sessions
+	}
+	sessions = must(open(ctx, w[1], leat.SessionsOptions{
+		Timeout: duration(w[3]), SessionTimeout: duration(w[4]), MaxInFlight: 256, Events: true}))
+}
+
+func add(w []string) {
+	var openings []*leat.Opening
+	for _, word := range w {
+		label, login, _ := strings.Cut(word, ":")
+		user, password, _ := strings.Cut(login, ":")
+		options := leat.SessionOptions{Label: label, User: user, Password: leat.Password(password)}
+		openings = append(openings, must(sessions.StartOpen(ctx, options)))
+	}
+	for _, opening := range openings {
+		session := must(opening.Wait(ctx))
+		added[session.ID] = session
+		say(session.ID)
+	}
+}
+
+// hasEnded asks often, because a Wait with an ended context may give either the reply or the timeout.
+func hasEnded(call *leat.Call) bool {
+	now, cancel := context.WithCancel(ctx)
+	cancel()
+	for range 64 {
+		if _, err := call.Wait(now); !errors.Is(err, context.Canceled) {
+			return true
+		}
+	}
+	return false
+}
+
+func on(w []string) {
+	switch session := added[number(w[0])]; w[1] {
+	case "call":
+		say(string(must(session.Call(ctx, joined(w[2:])))))
+	case "query":
+		say(string(must(session.Query(ctx, joined(w[2:])))))
+	case "start":
+		for range number(w[2]) {
+			call := must(session.Start(ctx, fmt.Append(joined(w[3:]), len(started[session]))))
+			started[session] = append(started[session], call)
+		}
+	case "ended":
+		say(len(started[session]) - len(slices.DeleteFunc(slices.Clone(started[session]), hasEnded)))
+	case "finish":
+		for ; len(started[session]) > 0; started[session] = started[session][1:] {
+			say(string(must(started[session][0].Wait(ctx))))
+		}
+	case "hear":
+		for range number(w[2]) {
+			say(show(must(session.NextEvent(ctx))))
+		}
+	default:
+		check(session.Close(ctx))
+	}
+}
+
+func open(w []string) {
+	given, gateways := route(w)
+	service := gateways.Service
 	if given["gateways"] == "" {
 		client := must(leat.Attach(ctx, leat.Options{Socket: w[0]}))
 		defer client.Close()
@@ -301,6 +375,7 @@ func testClose(w []string) {
 var commands = map[string]func([]string){
 	"serve": serve, "read": read, "open": open, "pipeline": pipeline, "together": together, "queries": queries,
 	"before": before, "events": events, "take": take, "take-in-group": takeInGroup, "test-close": testClose,
+	"sessions": openSessions, "add": add, "on": on, "close-sessions": func([]string) { check(sessions.Close()) },
 	"role":         func([]string) { say(role.Load()); say(link.Load()) },
 	"bookmark":     func([]string) { say(hex.EncodeToString(must(reader.Bookmark()))) },
 	"ended":        func([]string) { check(<-ended) },
