@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //! Panics that must not end a server. The tests `served_*` need the service "echo" at `$LEAT_SOCKET`.
 use leat::Code;
-use leat::service::{Command, Context, Harness, Outcome, QueryHandler, Service};
+use leat::service::{
+    CallerOptions, Command, Context, Harness, Outcome, QueryHandler, Received, Service, SessionOptions,
+};
 use std::fmt;
 use std::io::{BufRead, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -65,16 +67,37 @@ fn a_query_fails_alone_and_a_command_names_its_offset() -> leat::Result<()> {
 }
 
 #[test]
-fn served_read_fails_alone() -> leat::Result<()> {
+fn served_read_fails_alone_and_sessions_are_polled() -> leat::Result<()> {
     let (server, wait) = (leat::attach()?.server("echo", || Failing)?, Duration::from_secs(120));
     let remote = server.remote();
     let reader = std::thread::spawn(move || {
         let results = (remote.read(wait, |_| fail(b"drop").is_ok()), remote.read(wait, |_| 7));
+        let polled = catch_unwind(|| poll_sessions(&leat::attach()?));
         remote.stop();
+        polled.unwrap().unwrap();
         results
     });
     server.run()?;
     let (failed, next) = reader.join().unwrap();
     assert!(failed.unwrap_err().is(Code::REJECTED) && next? == 7);
     Ok(())
+}
+
+/// The sessions of one thread. The shared scenarios use those for many threads.
+fn poll_sessions(client: &leat::Client) -> leat::Result<()> {
+    let wait = Duration::from_secs(120);
+    let mut sessions = client.sessions("echo", CallerOptions { timeout: wait, ..Default::default() })?;
+    let (ann, ann_id) = sessions.open(SessionOptions::new("ann").context(1))?;
+    let bob = sessions.start_open(SessionOptions::new("bob").context(2))?.unwrap();
+    assert!(matches!(sessions.poll(wait)?, Some((Some(one), Received::Opened(id))) if one == bob && id != ann_id));
+    sessions.pause(ann)?;
+    assert_eq!((sessions.offer(ann, "a")?, sessions.call(bob, "b")?), (Some(1), &b""[..]));
+    sessions.resume(ann)?;
+    assert!(matches!(sessions.poll(wait)?, Some((Some(one), Received::Reply(1, Ok(_)))) if one.context() == 1));
+    sessions.close_session(ann)?;
+    assert!(matches!(sessions.poll(wait)?, Some((Some(one), Received::Closed(Ok(())))) if one == ann));
+    assert!(sessions.offer(ann, "a").unwrap_err().is(Code::SESSION_ENDED));
+    sessions.pause(bob)?;
+    assert_eq!(sessions.offer(bob, "b")?, Some(2));
+    Ok(sessions.close()?)
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //! A session for one thread. It allocates nothing for a command or a reply.
+use super::sessions::{Functions, Session};
 use super::sys::{self, answer_of, c_text, failure, leat_reply, lent, query_of, reply_of, request_of};
 use crate::op::nanoseconds;
 use crate::sys::{EAGAIN, Handle};
@@ -95,12 +96,18 @@ pub enum Received<'a> {
     Connection(bool),
     /// A query's number, and its answer or error. Queries are numbered apart from calls, and end in their order.
     Answer(u64, Result<&'a [u8]>),
+    /// One of many [`super::Sessions`] is open, and the service knows it by this id. Its first events can precede this.
+    Opened(u64),
+    /// The last that one of many [`super::Sessions`] receives. The error says why it has ended, or has never opened.
+    Closed(Result<()>),
 }
 
 /// One session with a service. Its calls are applied in their order, each at most once. Dropping it closes it.
 pub struct Caller {
     pub(super) handle: Option<Handle>,
     pub(super) timeout: Duration,
+    /// `None`: it has one session.
+    pub(super) many: Option<Functions>,
     session: u64,
     pending: usize,
 }
@@ -123,13 +130,14 @@ impl Client {
     }
 }
 
-fn open(
+pub(super) fn open(
     socket: Option<&CStr>,
     gateways: Option<&Gateways>,
     name: &str,
     options: CallerOptions,
     flags: u32,
 ) -> Result<Caller> {
+    let many = (flags & sys::CALLER_SESSIONS != 0).then(Functions::find).transpose()?;
     let own = |text: Option<&str>| text.map(c_text).transpose();
     let pointer = |text: &Option<CString>| text.as_deref().map_or(std::ptr::null(), CStr::as_ptr);
     let (user, password) = gateways.and_then(|remote| remote.login).unzip();
@@ -160,7 +168,7 @@ fn open(
     };
     // SAFETY: the strings outlive the call.
     match unsafe { sys::leat_caller_open(&given, &mut handle, &mut session) } {
-        0 => Ok(Caller { handle: Some(handle), timeout: options.timeout, session, pending: 0 }),
+        0 => Ok(Caller { handle: Some(handle), timeout: options.timeout, many, session, pending: 0 }),
         error => Err(failure(error, &why)),
     }
 }
@@ -188,6 +196,11 @@ impl Drop for Claim {
 }
 
 impl Caller {
+    /// Leaves a closed caller behind.
+    pub(super) fn take(&mut self) -> Caller {
+        Caller { handle: self.handle.take(), pending: std::mem::take(&mut self.pending), ..*self }
+    }
+
     /// As the service knows it.
     pub fn session(&self) -> u64 {
         self.session
@@ -195,20 +208,20 @@ impl Caller {
 
     /// Waits for the reply. The replies of earlier offers stay to be polled.
     pub fn call(&mut self, value: impl AsRef<[u8]>) -> Result<&[u8]> {
-        self.call_with(value.as_ref(), 0)
+        self.call_with(0, value.as_ref(), 0)
     }
 
     /// As [`Caller::call`]. If the call reaches the log after that log time since 1970, it gets [`Code::REJECTED`] and
     /// is not applied.
     pub fn call_before(&mut self, deadline_ns: u64, value: impl AsRef<[u8]>) -> Result<&[u8]> {
-        self.call_with(value.as_ref(), deadline_ns.max(1))
+        self.call_with(0, value.as_ref(), deadline_ns.max(1))
     }
 
-    fn call_with(&mut self, value: &[u8], deadline_ns: u64) -> Result<&[u8]> {
+    pub(super) fn call_with(&mut self, session: i64, value: &[u8], deadline_ns: u64) -> Result<&[u8]> {
         let (handle, mut reply) = (self.handle.ok_or(Code::CLOSED)?, leat_reply::default());
         // SAFETY: the caller is open, and the reply borrows it.
         let data = unsafe {
-            sys::leat_caller_submit(handle, &request_of(value, deadline_ns), Some(&mut reply));
+            sys::submit(handle, session, request_of(value, deadline_ns), Some(&mut reply));
             lent(reply.data, reply.length).unwrap_or_default()
         };
         if reply.number == 0 { Err(failure(reply.error, data)) } else { reply_of(reply.error, data) }
@@ -218,10 +231,14 @@ impl Caller {
     /// appends nothing, so it may be repeated after any error, such as [`Code::REJECTED`], [`Code::NO_PROCESS`] or
     /// [`Code::TIMEOUT`].
     pub fn query(&mut self, request: impl AsRef<[u8]>) -> Result<&[u8]> {
+        self.query_with(0, request.as_ref())
+    }
+
+    pub(super) fn query_with(&mut self, session: i64, request: &[u8]) -> Result<&[u8]> {
         let (handle, mut reply) = (self.handle.ok_or(Code::CLOSED)?, leat_reply::default());
         // SAFETY: the caller is open, and the answer borrows it.
         let data = unsafe {
-            sys::leat_caller_submit(handle, &query_of(request.as_ref()), Some(&mut reply));
+            sys::submit(handle, session, query_of(request), Some(&mut reply));
             lent(reply.data, reply.length).unwrap_or_default()
         };
         answer_of(reply.error, data)
@@ -229,26 +246,30 @@ impl Caller {
 
     /// Starts a query, as [`Caller::offer`] starts a call. It ends with a [`Received::Answer`].
     pub fn offer_query(&mut self, request: impl AsRef<[u8]>) -> Result<Option<u64>> {
+        self.offer_query_with(0, request.as_ref())
+    }
+
+    pub(super) fn offer_query_with(&mut self, session: i64, request: &[u8]) -> Result<Option<u64>> {
         let handle = self.handle.ok_or(Code::CLOSED)?;
         // SAFETY: the caller is open.
-        number_of(unsafe { sys::leat_caller_submit(handle, &query_of(request.as_ref()), None) })
+        number_of(unsafe { sys::submit(handle, session, query_of(request), None) })
     }
 
     /// Starts a call without waiting, and returns its number. `None`: there is no room, so poll and try again.
     pub fn offer(&mut self, value: impl AsRef<[u8]>) -> Result<Option<u64>> {
-        self.offer_with(value.as_ref(), 0)
+        self.offer_with(0, value.as_ref(), 0)
     }
 
     /// As [`Caller::offer`], with the deadline of [`Caller::call_before`].
     pub fn offer_before(&mut self, deadline_ns: u64, value: impl AsRef<[u8]>) -> Result<Option<u64>> {
-        self.offer_with(value.as_ref(), deadline_ns.max(1))
+        self.offer_with(0, value.as_ref(), deadline_ns.max(1))
     }
 
     #[inline]
-    fn offer_with(&mut self, value: &[u8], deadline_ns: u64) -> Result<Option<u64>> {
+    pub(super) fn offer_with(&mut self, session: i64, value: &[u8], deadline_ns: u64) -> Result<Option<u64>> {
         let handle = self.handle.ok_or(Code::CLOSED)?;
         // SAFETY: the caller is open.
-        let number = number_of(unsafe { sys::leat_caller_submit(handle, &request_of(value, deadline_ns), None) })?;
+        let number = number_of(unsafe { sys::submit(handle, session, request_of(value, deadline_ns), None) })?;
         self.pending += usize::from(number.is_some());
         Ok(number)
     }
@@ -273,13 +294,23 @@ impl Caller {
 
     /// Takes what comes next, or `None` after the timeout. [`Code::SESSION_ENDED`] follows the last reply.
     pub fn poll(&mut self, timeout: Duration) -> Result<Option<Received<'_>>> {
-        let (handle, mut reply) = (self.handle.ok_or(Code::CLOSED)?, leat_reply::default());
+        Ok(self.receive(timeout)?.map(|(_, received)| received))
+    }
+
+    /// The session's handle is 0 if it has only one, and for what concerns no session.
+    #[inline]
+    pub(super) fn receive(&mut self, timeout: Duration) -> Result<Option<(Session, Received<'_>)>> {
+        let (handle, mut whole) = (self.handle.ok_or(Code::CLOSED)?, sys::leat_session_reply::default());
         // SAFETY: the caller is open, and the result borrows it.
-        let (count, data, key) = unsafe {
-            let count = sys::leat_caller_poll(handle, &mut reply, 1, nanoseconds(timeout));
-            (count, lent(reply.data, reply.length).unwrap_or_default(), lent(reply.key, reply.key_length))
+        let (count, reply, data, key) = unsafe {
+            let count = match self.many {
+                Some(functions) => (functions.poll)(handle, &mut whole, 1, nanoseconds(timeout)),
+                None => sys::leat_caller_poll(handle, &mut whole.base, 1, nanoseconds(timeout)),
+            };
+            let reply = &whole.base;
+            (count, reply, lent(reply.data, reply.length).unwrap_or_default(), lent(reply.key, reply.key_length))
         };
-        Ok(Some(match (count, reply.kind) {
+        let received = match (count, reply.kind) {
             (..0, _) => return Err(failure(count, data)),
             (0, _) => return Ok(None),
             (_, sys::REPLY_CALL) => {
@@ -288,8 +319,12 @@ impl Caller {
             }
             (_, sys::REPLY_QUERY) => Received::Answer(reply.number, answer_of(reply.error, data)),
             (_, sys::REPLY_EVENT) => Received::Event(key.unwrap_or_default(), data),
+            (_, sys::REPLY_OPENED) => Received::Opened(reply.number),
+            (_, sys::REPLY_CLOSED) if reply.error == 0 => Received::Closed(Ok(())),
+            (_, sys::REPLY_CLOSED) => Received::Closed(Err(failure(reply.error, data))),
             _ => Received::Connection(reply.error == 0),
-        }))
+        };
+        Ok(Some((Session { handle: whole.handle, context: whole.context }, received)))
     }
 
     /// Waits for the pending calls, and closes the session. It reports those that have failed.

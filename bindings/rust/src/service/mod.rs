@@ -10,7 +10,9 @@ mod harness;
 mod machine;
 mod run;
 mod server;
+mod sessions;
 mod shared;
+mod shared_sessions;
 mod sys;
 
 pub use caller::{Caller, CallerOptions, Gateways, Received};
@@ -18,4 +20,6 @@ pub use events::{EventBatch, EventReader, EventRecord};
 pub use harness::{Event, Harness};
 pub use machine::{CloseReason, Command, Context, Outcome, QueryHandler, Service};
 pub use server::{News, Remote, Role, Server};
+pub use sessions::{Session, SessionOptions, Sessions};
 pub use shared::{Call, SharedCaller};
+pub use shared_sessions::{SharedSession, SharedSessions, Waiting};

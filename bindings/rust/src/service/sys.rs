@@ -42,11 +42,18 @@ declare! {
     const CALLER_DIRECT: u32 = 2;
     const CALLER_TLS: u32 = 4;
     const CALLER_QUERIES_ONLY: u32 = 8;
+    const CALLER_SESSIONS: u32 = 16;
     const REQUEST_QUERY: u32 = 1;
+    const REQUEST_WAKE: u32 = 2;
+    const REQUEST_CLOSE: u32 = 4;
+    const REQUEST_PAUSE: u32 = 8;
+    const REQUEST_CONTINUE: u32 = 16;
     const RUN_NO_KEY: u32 = u32::MAX;
     const REPLY_CALL: u32 = 1;
     const REPLY_EVENT: u32 = 2;
     const REPLY_QUERY: u32 = 4;
+    const REPLY_OPENED: u32 = 5;
+    const REPLY_CLOSED: u32 = 6;
 
     struct leat_server_options {
         size: u32, flags: u32, socket: *const c_char, name: *const c_char, version: u64, spin_ns: u64,
@@ -83,6 +90,12 @@ declare! {
         key_length: usize
     }
     struct leat_request { size: u32, flags: u32, data: *const u8, length: usize, deadline_ns: u64 }
+    struct leat_session_options {
+        size: u32, reserved_word: u32, label: *const c_char, session_timeout_ns: u64, user: *const c_char,
+        password: *const c_char, context: u64
+    }
+    struct leat_session_request { base: leat_request, handle: i64 }
+    struct leat_session_reply { base: leat_reply, handle: i64, context: u64 }
     struct leat_header { name: *const u8, name_length: usize, value: *const u8, value_length: usize }
     struct leat_output { size: u32, reserved_word: u32, session: u64, command_offset: u64, void_offset: u64 }
 }
@@ -99,7 +112,7 @@ unsafe extern "C" {
     pub fn leat_caller_offer(caller: Handle, data: *const u8, length: usize) -> i64;
     pub fn leat_caller_claim(caller: Handle, length: usize, bytes: Option<&mut *mut u8>) -> i32;
     pub fn leat_caller_poll(caller: Handle, replies: &mut leat_reply, max: u32, ns: u64) -> i32;
-    pub fn leat_caller_submit(caller: Handle, request: &leat_request, reply: Option<&mut leat_reply>) -> i64;
+    pub fn leat_caller_submit(caller: Handle, request: &leat_session_request, reply: Option<&mut leat_reply>) -> i64;
     pub fn leat_output_decode(header: &leat_header, output: &mut leat_output) -> i32;
 }
 
@@ -126,6 +139,27 @@ pub fn request_of(value: &[u8], deadline_ns: u64) -> leat_request {
 #[inline]
 pub fn query_of(request: &[u8]) -> leat_request {
     leat_request { flags: REQUEST_QUERY, ..request_of(request, 0) }
+}
+
+/// `session` is a handle from `leat_caller_add`, or 0.
+///
+/// # Safety
+/// The caller is open, and the request's data is valid.
+#[inline]
+pub unsafe fn submit(caller: Handle, session: i64, request: leat_request, reply: Option<&mut leat_reply>) -> i64 {
+    let size = if session == 0 { request.size } else { size_of::<leat_session_request>() as u32 };
+    let request = leat_session_request { base: leat_request { size, ..request }, handle: session };
+    // SAFETY: see above.
+    unsafe { leat_caller_submit(caller, &request, reply) }
+}
+
+/// A request without data, such as `REQUEST_WAKE`.
+///
+/// # Safety
+/// The caller is open.
+pub unsafe fn control(caller: Handle, session: i64, flags: u32) -> i64 {
+    // SAFETY: see above.
+    unsafe { submit(caller, session, leat_request { flags, data: std::ptr::null(), ..request_of(&[], 0) }, None) }
 }
 
 pub fn c_text(text: &str) -> Result<CString> {

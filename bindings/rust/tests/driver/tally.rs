@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //! The service of the shared scenarios, and their driver (bindings/README.md).
-use leat::service::{Call, SharedCaller};
+use leat::service::{Call, SessionOptions, SharedCaller, SharedSession, SharedSessions};
 use leat::service::{Caller, CallerOptions, Command, Context, Harness, News, Outcome, Received, Role, Service};
 use leat::service::{EventReader, EventRecord, Gateways, QueryHandler};
 use leat::{Client, Code, Error, Options, Result, Start};
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
+use std::collections::HashMap;
 use std::io::{BufRead, Read, Write};
 use std::pin::pin;
 use std::sync::{Arc, Mutex};
@@ -194,20 +195,36 @@ impl Route {
         pairs.find(|pair| pair.0 == name).map(|pair| pair.1)
     }
 
+    fn attach(&self) -> Result<Client> {
+        Options { socket: Some(self.0[1].clone().into()), ..Default::default() }.attach()
+    }
+
+    fn gateways(&self) -> Option<Gateways<'_>> {
+        let mut gateways = Gateways::new(self.option("gateways")?);
+        gateways =
+            self.option("user").zip(self.option("password")).map_or(gateways, |login| gateways.login(login.0, login.1));
+        gateways = self.option("ca").map_or(gateways, |path| gateways.ca_file(path));
+        Some(self.option("tls").map_or(gateways, |_| gateways.tls()))
+    }
+
+    fn sessions(&self, options: CallerOptions) -> Result<SharedSessions> {
+        let sessions = match self.gateways() {
+            Some(gateways) => gateways.sessions(&self.0[2], options)?,
+            None => self.attach()?.sessions(&self.0[2], options)?,
+        };
+        sessions.share(|_| ())
+    }
+
     fn open(&self, options: CallerOptions) -> Result<Caller> {
         let (name, is_for_queries) = (&self.0[2], self.option("queries").is_some());
-        let Some(mut gateways) = self.option("gateways").map(Gateways::new) else {
-            let client = Options { socket: Some(self.0[1].clone().into()), ..Default::default() }.attach()?;
+        let Some(gateways) = self.gateways() else {
+            let client = self.attach()?;
             return match (is_for_queries, self.option("direct")) {
                 (true, _) => client.service_for_queries(name, options),
                 (_, Some(_)) => client.service_direct(name, options),
                 _ => client.service(name, options),
             };
         };
-        gateways =
-            self.option("user").zip(self.option("password")).map_or(gateways, |login| gateways.login(login.0, login.1));
-        gateways = self.option("ca").map_or(gateways, |path| gateways.ca_file(path));
-        gateways = self.option("tls").map_or(gateways, |_| gateways.tls());
         if is_for_queries { gateways.service_for_queries(name, options) } else { gateways.service(name, options) }
     }
 }
@@ -309,8 +326,55 @@ fn take_in_group(client: &Client, name: &str, group: &str, count: usize) -> Resu
     Ok(words.concat())
 }
 
+/// One of many sessions, the replies that `ended` has taken, and the calls behind them.
+struct Added(SharedSession, Vec<Result<Vec<u8>>>, Vec<Call>);
+
+fn add(sessions: &SharedSessions, added: &mut HashMap<u64, Added>, words: &[&str]) -> Result<String> {
+    let open = |word: &&str| {
+        let (label, login) = word.split_once(':').unwrap_or((word, ""));
+        let options = SessionOptions::new(label);
+        sessions.open(login.split_once(':').map_or(options, |(user, password)| options.login(user, password)))
+    };
+    let mut ids = String::new();
+    for opening in words.iter().map(open).collect::<Vec<_>>() {
+        let session = opening.wait()?;
+        ids += &format!("{} ", session.id());
+        added.insert(session.id(), Added(session, Vec::new(), Vec::new()));
+    }
+    Ok(ids)
+}
+
+fn on(Added(session, ended, started): &mut Added, verb: &str, words: &[&str]) -> Result<String> {
+    let count = || words[0].parse::<usize>().unwrap();
+    let word = |reply: Result<Vec<u8>>| Ok(format!("{} ", text(&reply?)));
+    match verb {
+        "call" => return word(session.call(words.join(" ")).wait()),
+        "query" => return word(session.query(words.join(" ")).wait()),
+        "start" => (0..count()).for_each(|_| {
+            started.push(session.call(format!("{}{}", words[1..].join(" "), ended.len() + started.len())));
+        }),
+        "ended" => {
+            let mut context = std::task::Context::from_waker(Waker::noop());
+            while let Some(Poll::Ready(reply)) = started.first_mut().map(|call| pin!(call).poll(&mut context)) {
+                ended.push(reply);
+                drop(started.remove(0));
+            }
+            return Ok(ended.len().to_string());
+        }
+        "finish" => return ended.drain(..).chain(started.drain(..).map(Call::wait)).map(word).collect(),
+        "hear" => {
+            let next = || session.next_event().wait().map(|event| [&event.key[..], b"=", &event.value].concat());
+            return (0..count()).map(|_| word(next())).collect();
+        }
+        _ => session.close().wait()?,
+    }
+    Ok(String::new())
+}
+
 #[derive(Default)]
 struct Driver {
+    sessions: Option<SharedSessions>,
+    added: HashMap<u64, Added>,
     reading: Option<(EventReader, Client)>,
     serving: Option<Serving>,
     calling: Option<(Route, Caller)>,
@@ -335,10 +399,17 @@ impl Driver {
                 (words[0] == "stop").then(serving.stop);
                 serving.thread.join().unwrap()?;
             }
-            ("open", ..) => {
+            ("add", ..) => return add(self.sessions.as_ref().unwrap(), &mut self.added, &words[1..]),
+            ("on", ..) => return on(self.added.get_mut(&number(1)).unwrap(), words[2], &words[3..]),
+            ("close-sessions", ..) => self.sessions = None,
+            ("open" | "sessions", ..) => {
                 let route = Route(words.iter().map(|word| word.to_string()).collect());
                 let (label, timeout, session_timeout) = (words[3], time(4), time(5));
                 let options = CallerOptions { label, timeout, session_timeout, in_flight_max: 256, events: true };
+                if words[0] == "sessions" {
+                    self.sessions = Some(route.sessions(options)?);
+                    return Ok(String::new());
+                }
                 let caller = route.open(options)?;
                 return Ok(self.calling.insert((route, caller)).1.session().to_string());
             }
