@@ -41,7 +41,7 @@ libservice = shared_library('leat-service', objects: service_objects.extract_all
 install_headers('include/leat/output.h', 'include/leat/service.h', 'include/leat/server.h',
   'include/leat/caller.h', 'include/leat/leat.hpp', subdir: 'leat')
 install_headers('include/leat/cpp/callers.hpp', 'include/leat/cpp/common.hpp', 'include/leat/cpp/logs.hpp',
-  'include/leat/cpp/services.hpp', 'include/leat/cpp/snapshots.hpp', subdir: 'leat/cpp')
+  'include/leat/cpp/services.hpp', 'include/leat/cpp/sessions.hpp', 'include/leat/cpp/snapshots.hpp', subdir: 'leat/cpp')
 import('pkgconfig').generate(libservice, name: 'leat-service', filebase: 'leat-service', requires: 'leat',
   description: 'replicated state machines on a Leat log')
 libdir_to_includedir = run_command('realpath', '--canonicalize-missing', '--no-symlinks',

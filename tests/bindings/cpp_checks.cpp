@@ -4,9 +4,12 @@
  * bookmarks LOG. cpp_numbers.cpp checks the snapshots' numbers.
  */
 #include <atomic>
+#include <filesystem>
 #include <iostream>
 #include <iterator>
 #include <leat/leat.hpp>
+#include <map>
+#include <set>
 #include <thread>
 
 using namespace std::chrono_literals;
@@ -226,6 +229,62 @@ static void call_and_query(const std::string &name)
     CHECK(view == "10004");
 }
 
+static long entries(const char *folder)
+{
+    return std::distance(std::filesystem::directory_iterator(folder), {});
+}
+
+static void many_sessions(const std::string &name)
+{
+    constexpr std::uint64_t count = 100;
+    leat::CallerOptions options;
+    options.flags = LEAT_CALLER_EVENTS;
+    options.timeout = options.session_timeout = 120s;
+    leat::Sessions sessions(name, options);
+    std::vector<leat::Session> all = {sessions.open().first};
+    const long threads = entries("/proc/self/task"), descriptors = entries("/proc/self/fd");
+    std::set<std::uint64_t> ids;
+    std::array<std::uint64_t, count> replies{}, events{};
+    std::map<std::uint64_t, int> ends;
+    auto take = [&](leat::Session session, const leat::Reply &reply) {
+        if (reply.kind == LEAT_REPLY_OPENED)
+            ids.insert(reply.number);
+        else if (reply.kind == LEAT_REPLY_CLOSED)
+            ends[session.context] = reply.error;
+        else if (reply.kind == LEAT_REPLY_CALL)
+            CHECK(reply.error == 0 && reply.number == ++replies.at(session.context));
+        else if (reply.kind == LEAT_REPLY_EVENT && reply.value != "leave")
+            CHECK(++events.at(session.context) &&
+                  std::stoul(std::string(reply.value)) == session.context);
+    };
+    auto offer = [&](std::uint64_t index, const std::string &command) {
+        while (!sessions.offer(all[index], command))
+            sessions.poll(take, 1ms);
+    };
+    for (leat::SessionOptions one; all.size() < count; sessions.poll(take)) {
+        one.context = all.size();
+        if (auto session = sessions.start_open(one))
+            all.push_back(*session);
+    }
+    sessions.pause(all[0]);
+    for (std::uint64_t i = 0; i < count * 3; i++)
+        offer(i % count, std::to_string(i % count) + std::string(i % count ? 0 : 300000, ' '));
+    while (std::count(replies.begin() + 1, replies.end(), 3) < long{count} - 1)
+        sessions.poll(take, 1s);
+    CHECK(replies[0] < 3 && ids.size() == count - 1);
+    CHECK(entries("/proc/self/task") == threads && entries("/proc/self/fd") == descriptors);
+    sessions.resume(all[0]);
+    sessions.close(all[1]);
+    offer(2, "leave");
+    while (replies[0] < 3 || ends.size() < 2)
+        sessions.poll(take, 1s);
+    CHECK(ends.at(1) == 0 && ends.at(2) == LEAT_ENOSESSION);
+    CHECK(std::count(events.begin(), events.end(), 3) == long{count});
+    THROWS(Error, LEAT_ENOSESSION, sessions.call(all[1], "1"));
+    const std::string total(sessions.call(all[3], "3"));
+    CHECK(sessions.query(all[3], "") == total);
+}
+
 static void calls(const std::string &name)
 {
     leat::Server<Counter> server(name);
@@ -237,6 +296,7 @@ static void calls(const std::string &name)
         std::this_thread::sleep_for(1ms);
     try {
         call_and_query(name);
+        many_sessions(name);
     } catch (...) {
         server.stop();
         thread.join();

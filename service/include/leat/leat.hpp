@@ -10,5 +10,6 @@
 #include "leat/cpp/callers.hpp"
 #include "leat/cpp/logs.hpp"
 #include "leat/cpp/services.hpp"
+#include "leat/cpp/sessions.hpp"
 
 #endif

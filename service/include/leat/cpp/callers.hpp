@@ -28,6 +28,79 @@ struct Reply {
     std::optional<Bytes> key;
 };
 
+namespace detail
+{
+
+using CallerPointer = std::unique_ptr<leat_caller, Closer<leat_caller_close>>;
+
+inline CallerPointer open_caller(const std::string &name, const CallerOptions &given,
+                                 std::uint32_t flags, std::uint64_t *ret_session)
+{
+    Explanation why{};
+    leat_caller *caller = nullptr;
+    const leat_caller_remote_options options = {
+        {sizeof(options), given.flags | flags, or_null(given.socket), name.c_str(),
+         given.label.c_str(), ns(given.timeout), ns(given.session_timeout), ns(given.spin),
+         given.in_flight_max, 0, why.data(), why.size()},
+        or_null(given.gateways),
+        or_null(given.user),
+        or_null(given.password),
+        or_null(given.ca_file)};
+    check(leat_caller_open(&options.base, &caller, ret_session), why.data());
+    return CallerPointer(caller);
+}
+
+/* The handle is that of leat_caller_add, or 0. */
+inline std::int64_t submit(leat_caller *caller, std::int64_t handle, std::uint32_t flags,
+                           Bytes data, std::uint64_t deadline_ns, leat_reply *reply)
+{
+    leat_session_request request = {
+        {sizeof(leat_request), flags, data.data(), data.size(), deadline_ns}, handle};
+    if (handle != 0)
+        request.base.size = sizeof(request);
+    return leat_caller_submit(caller, &request.base, reply);
+}
+
+inline Bytes ask(leat_caller *caller, std::int64_t handle, std::uint32_t flags, Bytes data,
+                 std::uint64_t deadline_ns)
+{
+    leat_reply reply{};
+    (void)submit(caller, handle, flags, data, deadline_ns, &reply);
+    const Bytes value = bytes(reply.data, reply.length);
+    check_reply(reply.error, flags == 0 && reply.number != 0, value);
+    return value;
+}
+
+inline std::optional<std::uint64_t> start(leat_caller *caller, std::int64_t handle,
+                                          std::uint32_t flags, Bytes data,
+                                          std::uint64_t deadline_ns)
+{
+    std::int64_t number = submit(caller, handle, flags, data, deadline_ns, nullptr);
+    if (number == LEAT_EAGAIN)
+        return std::nullopt;
+    return static_cast<std::uint64_t>(check(number));
+}
+
+/* `fetch` polls for one reply into `reply`, so that an exception from `take` loses none. */
+template <class Fetch, class Take>
+int poll_replies(const leat_reply &reply, Fetch &&fetch, Take &&take, Duration timeout)
+{
+    int count = 0;
+    for (; count < 64; count++) {
+        int rc = fetch(count == 0 ? ns(timeout) : 0);
+        const Bytes value = bytes(reply.data, reply.length);
+        if (rc < 0 && count == 0)
+            throw Error(rc, rc == LEAT_ENOSESSION ? value : Bytes{});
+        if (rc <= 0)
+            break;
+        take(Reply{static_cast<leat_reply_kind>(reply.kind), reply.error, reply.number,
+                   reply.offset, value, key(reply.key, reply.key_length)});
+    }
+    return count;
+}
+
+} // namespace detail
+
 /** One session with a service. Bytes that it gives are valid until its next call, query or poll. */
 class Caller
 {
@@ -35,25 +108,13 @@ class Caller
     /** Opens a session, and waits until the service has seen it. See leat_caller_open. */
     explicit Caller(const std::string &name, const CallerOptions &given = {})
     {
-        using detail::ns, detail::or_null;
-        detail::Explanation why{};
-        leat_caller *caller = nullptr;
-        const leat_caller_remote_options options = {
-            {sizeof(options), given.flags, or_null(given.socket), name.c_str(), given.label.c_str(),
-             ns(given.timeout), ns(given.session_timeout), ns(given.spin), given.in_flight_max, 0,
-             why.data(), why.size()},
-            or_null(given.gateways),
-            or_null(given.user),
-            or_null(given.password),
-            or_null(given.ca_file)};
-        detail::check(leat_caller_open(&options.base, &caller, &session_), why.data());
-        caller_.reset(caller);
+        caller_ = detail::open_caller(name, given, 0, &session_);
     }
     /** Waits for the reply, or throws Rejected, OutcomeUnknown or another Error. A call that
      * reaches the log after `deadline_ns` is rejected. */
     Bytes call(Bytes command, std::uint64_t deadline_ns = 0) &
     {
-        return ask(0, command, deadline_ns);
+        return detail::ask(get(), 0, 0, command, deadline_ns);
     }
     /** A temporary caller gives a copy of the reply. */
     OwnedBytes call(Bytes command, std::uint64_t deadline_ns = 0) &&
@@ -63,7 +124,7 @@ class Caller
     /** Reads the state, and appends nothing. */
     Bytes query(Bytes request) &
     {
-        return ask(LEAT_REQUEST_QUERY, request, 0);
+        return detail::ask(get(), 0, LEAT_REQUEST_QUERY, request, 0);
     }
     /** A temporary caller gives a copy of the answer. */
     OwnedBytes query(Bytes request) &&
@@ -73,31 +134,20 @@ class Caller
     /** Starts a call, and returns its number. None: poll and try again. */
     [[nodiscard]] std::optional<std::uint64_t> offer(Bytes command, std::uint64_t deadline_ns = 0)
     {
-        return start(0, command, deadline_ns);
+        return detail::start(get(), 0, 0, command, deadline_ns);
     }
     /** Starts a query, as offer() starts a call. */
     [[nodiscard]] std::optional<std::uint64_t> offer_query(Bytes request)
     {
-        return start(LEAT_REQUEST_QUERY, request, 0);
+        return detail::start(get(), 0, LEAT_REQUEST_QUERY, request, 0);
     }
     /** Gives up to 64 of leat::Reply to `take`, which may offer, and waits up to `timeout` for the
      * first. Returns how many. It throws once the session has ended and all are taken. */
     template <class Take> int poll(Take &&take, Duration timeout = {})
     {
         leat_reply reply{};
-        int count = 0;
-        /* One at a time, so that an exception from `take` loses none. */
-        for (; count < 64; count++) {
-            int rc = leat_caller_poll(get(), &reply, 1, count == 0 ? detail::ns(timeout) : 0);
-            const Bytes value = detail::bytes(reply.data, reply.length);
-            if (rc < 0 && count == 0)
-                throw Error(rc, rc == LEAT_ENOSESSION ? value : Bytes{});
-            if (rc <= 0)
-                break;
-            take(Reply{static_cast<leat_reply_kind>(reply.kind), reply.error, reply.number,
-                       reply.offset, value, detail::key(reply.key, reply.key_length)});
-        }
-        return count;
+        auto fetch = [&](std::uint64_t ns) { return leat_caller_poll(get(), &reply, 1, ns); };
+        return detail::poll_replies(reply, fetch, take, timeout);
     }
     /** The number by which the service knows this session. */
     std::uint64_t session() const
@@ -111,27 +161,7 @@ class Caller
     }
 
   private:
-    Bytes ask(std::uint32_t flags, Bytes data, std::uint64_t deadline_ns)
-    {
-        const leat_request request = {sizeof(request), flags, data.data(), data.size(),
-                                      deadline_ns};
-        leat_reply reply{};
-        (void)leat_caller_submit(get(), &request, &reply);
-        const Bytes value = detail::bytes(reply.data, reply.length);
-        detail::check_reply(reply.error, flags == 0 && reply.number != 0, value);
-        return value;
-    }
-    std::optional<std::uint64_t> start(std::uint32_t flags, Bytes data, std::uint64_t deadline_ns)
-    {
-        const leat_request request = {sizeof(request), flags, data.data(), data.size(),
-                                      deadline_ns};
-        std::int64_t number = leat_caller_submit(get(), &request, nullptr);
-        if (number == LEAT_EAGAIN)
-            return std::nullopt;
-        return static_cast<std::uint64_t>(detail::check(number));
-    }
-
-    std::unique_ptr<leat_caller, detail::Closer<leat_caller_close>> caller_;
+    detail::CallerPointer caller_;
     std::uint64_t session_ = 0;
     OwnedBytes copy_; /* so that a view of std::move(caller).call() lasts as long as any other */
 };
