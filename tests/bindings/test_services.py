@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
 import bookmarks
+import many_sessions
 import runs
 from binding import LANGUAGES, ROOT, RUNTIMES, built, check, dev, lack, run, running_cluster, same, tap
 
@@ -351,7 +352,8 @@ def main():
     if len(sys.argv) < 3 or sys.argv[2] not in ("short", "slow"):
         sys.exit(__doc__)
     language, part, *chosen = sys.argv[1:]
-    short = SHORT + [*runs.SCENARIOS, bookmarks.events_are_resumed_at_bookmarks, its_own_tests_pass] * (language != "c")
+    short = SHORT + [*runs.SCENARIOS, bookmarks.events_are_resumed_at_bookmarks,
+                     many_sessions.one_handle_carries_many_sessions, its_own_tests_pass] * (language != "c")
     slow = short + SLOW[:-1] if language in RUNTIMES else SLOW  # their programs use the package already
     tests = [(test.__name__.replace("_", " "), lambda cluster, test=test: test(cluster, language))
              for test in (short if part == "short" else slow)

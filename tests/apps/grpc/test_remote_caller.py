@@ -12,6 +12,7 @@ from remote import (Code, Gateway, Remote, Service, allow, certificate, check, f
                     served, until)
 from gateways import free_port, program
 from rig import HOUR_MS, WAIT_MS, Tally, run
+from many_sessions import each_has_its_own_login
 
 BOM = b"\xef\xbb\xbf"
 PING = 6  # HTTP/2's type of frame
@@ -100,6 +101,13 @@ def calls_survive_gateways(cluster, language="c"):
     until(lambda: str(ann.session) in service.events("closed"), "the session's close")
     labels = service.events("open")  # in Python and Rust, `together` has a caller of its own without a label
     same(labels, ["ann", *[""] * (language in ("python", "rust"))], "the sessions")
+    if language != "c":
+        gateways[2].user("add", "bob", "--uid", "4002", password="b:secret")
+        allow(service, 4001, 4002)
+        probe = Tally(cluster)
+        probe(*opening(service, addresses(gateways[2]), "user=bob", "password=b:secret", login[2], "queries"))
+        until(lambda: probe.answer("query", "total")[0] == "ok", "the gateway to know the user and the grant")
+        each_has_its_own_login(service, ann, addresses(gateways[2]), *login)
 
 
 def outcomes_are_those_of_a_local_caller(cluster):
