@@ -21,7 +21,7 @@ __attribute__((noinline)) static int refuse(struct leat_caller *caller,
     if (error == LEAT_EAGAIN)
         caller_make_room(caller);
     if (error == LEAT_EAGAIN && session->state > CALLER_OPEN)
-        return caller_refusal(caller);
+        return LEAT_ENOSESSION;
     return error;
 }
 
@@ -42,7 +42,7 @@ __attribute__((noinline)) static bool deadlines_grow(struct caller_session *sess
 static inline int call_admit(struct leat_caller *caller, struct caller_session *session)
 {
     if (session->state != CALLER_OPEN)
-        return session->state == CALLER_OPENING ? LEAT_EAGAIN : caller_refusal(caller);
+        return session->state == CALLER_OPENING ? LEAT_EAGAIN : LEAT_ENOSESSION;
     if (caller->claim || session->sent - session->taken >= caller->in_flight_max)
         return LEAT_EAGAIN;
     return session->sent - session->ended <= session->deadline_mask || deadlines_grow(session)
@@ -61,17 +61,23 @@ __attribute__((noinline)) static bool takes_deadlines(struct leat_caller *caller
     return local_format(caller->proxy) >= 2 || caller_has_ended(caller);
 }
 
-/* For a call that is the first to wait, or leaves now. */
-__attribute__((noinline)) static void call_dispatch(struct leat_caller *caller, bool waits)
+/* For a call that is the first to wait, or leaves now. Returns its deadline, which is also that of
+ * the calls that wait with it. */
+__attribute__((noinline)) static uint64_t call_dispatch(struct leat_caller *caller, bool waits)
 {
     caller->sent_ns = system_clock_ns(CLOCK_MONOTONIC_COARSE);
+    const uint64_t deadline_ns = time_after(caller->sent_ns + COARSE_LAG_NS, caller->timeout_ns);
+    const bool is_first = deadline_ns < caller->deadline_ns;
+    caller->deadline_ns = lesser(caller->deadline_ns, deadline_ns);
     if (waits) {
+        caller->call_deadline_ns = deadline_ns;
         caller_hold(caller);
-        return;
+        return deadline_ns;
     }
     caller_flush(caller);
-    if (caller->is_sleeping || caller->watch.descriptor >= 0 || caller->remote)
+    if (is_first || caller->is_sleeping || caller->watch.descriptor >= 0 || caller->remote)
         caller_republish(caller);
+    return deadline_ns;
 }
 
 static inline int64_t call_count(struct leat_caller *caller, struct caller_session *session,
@@ -79,14 +85,9 @@ static inline int64_t call_count(struct leat_caller *caller, struct caller_sessi
 {
     caller->sent++;
     session->sent++;
-    if (!waits || caller->held_ns == 0)
-        call_dispatch(caller, waits);
-    uint64_t deadline_ns = time_after(caller->sent_ns + COARSE_LAG_NS, caller->timeout_ns);
-    session->deadlines_ns[session->sent & session->deadline_mask] = deadline_ns;
-    if (deadline_ns < caller->deadline_ns) {
-        caller->deadline_ns = deadline_ns;
-        caller_republish(caller);
-    }
+    session->deadlines_ns[session->sent & session->deadline_mask] =
+        waits && caller->call_deadline_ns != 0 ? caller->call_deadline_ns
+                                               : call_dispatch(caller, waits);
     return (int64_t)session->sent;
 }
 
@@ -96,24 +97,24 @@ static inline int64_t call_offer(struct leat_caller *caller, struct caller_sessi
     if (deadline_ns != 0 && session->state == CALLER_OPEN && !takes_deadlines(caller))
         return LEAT_EVERSION;
     bool waits = call_may_wait(caller);
-    if (caller->remote && (!waits || caller->held_ns == 0) && caller_is_forked(caller))
-        return LEAT_EFORK;
     int rc = call_admit(caller, session);
     if (rc != LEAT_OK)
         return rc;
-    rc = caller->remote ? remote_call(session->remote, value, deadline_ns, caller->in_flight_max)
-                        : local_call(session->local, value, deadline_ns, waits);
-    if (rc != LEAT_OK)
-        return refuse(caller, session, rc);
-    return call_count(caller, session,
-                      waits && !(caller->remote && remote_has_batch(caller->remote)));
+    if (caller->remote) {
+        rc = remote_call(session->remote, value, deadline_ns, caller->in_flight_max);
+        waits &= !remote_has_batch(caller->remote);
+    } else {
+        rc = waits ? local_hold_call(session->local, value, deadline_ns)
+                   : local_call(session->local, value, deadline_ns);
+    }
+    return rc == LEAT_OK ? call_count(caller, session, waits) : refuse(caller, session, rc);
 }
 
 /* ---- claims ---- */
 
 static void claim_end(struct leat_caller *caller)
 {
-    if (caller->claim != caller->draft.bytes && caller->error != LEAT_EFORK)
+    if (caller->claim != caller->draft.bytes)
         local_abort_claim(caller->proxy);
     caller->claim = NULL;
 }
@@ -197,8 +198,10 @@ static bool awaited_has_ended(const struct leat_caller *caller)
 }
 
 /* Only a poll frees a session, and none runs while this thread waits. */
-static struct leat_reply call_and_wait(struct leat_caller *caller, struct caller_session *session,
-                                       struct span value, uint64_t deadline_ns)
+__attribute__((noinline)) static struct leat_reply call_and_wait(struct leat_caller *caller,
+                                                                 struct caller_session *session,
+                                                                 struct span value,
+                                                                 uint64_t deadline_ns)
 {
     if (caller->is_sleeping)
         return caller_reply_of_error(caller, LEAT_EINVAL, 0);
@@ -233,10 +236,9 @@ int leat_caller_call(struct leat_caller *caller, const void *data, size_t length
 
 /* ---- requests ---- */
 
-static int control_submit(struct leat_caller *caller, struct caller_session *session, uint32_t flag)
+__attribute__((noinline)) static int control_submit(struct leat_caller *caller,
+                                                    struct caller_session *session, uint32_t flag)
 {
-    if (caller_is_forked(caller))
-        return LEAT_EFORK;
     if (flag == LEAT_REQUEST_WAKE) {
         caller->is_woken = true;
         if (caller->is_sleeping)
@@ -264,12 +266,12 @@ static inline int request_session(const struct leat_caller *caller,
                                   const struct leat_request *request,
                                   struct caller_session **ret_session)
 {
-    int64_t handle = request->size >= sizeof(struct leat_session_request) && caller->has_many
+    int64_t handle = caller->has_many && request->size >= sizeof(struct leat_session_request)
                          ? ((const struct leat_session_request *)request)->handle
                          : 0;
     *ret_session = handle > 0 ? caller_find(caller, handle) : caller->sole;
     return *ret_session || handle == 0                                  ? LEAT_OK
-           : handle > 0 && handle / CALLER_SLOTS <= caller->last_serial ? caller_refusal(caller)
+           : handle > 0 && handle / CALLER_SLOTS <= caller->last_serial ? LEAT_ENOSESSION
                                                                         : LEAT_EINVAL;
 }
 
@@ -294,8 +296,9 @@ static inline int64_t submit(struct leat_caller *caller, const struct leat_reque
     return rc;
 }
 
-int64_t leat_caller_submit(struct leat_caller *caller, const struct leat_request *request,
-                           struct leat_reply *reply)
+__attribute__((flatten)) int64_t leat_caller_submit(struct leat_caller *caller,
+                                                    const struct leat_request *request,
+                                                    struct leat_reply *reply)
 {
     bool is_valid = request && request->size >= sizeof(*request);
     if (is_valid && caller_lock(caller)) {

@@ -5,6 +5,7 @@
  */
 #include <stdio.h>
 #include <sys/eventfd.h>
+#include <unistd.h>
 
 #include "caller/caller_private.h"
 #include "leat/async.h"
@@ -168,7 +169,8 @@ int leat_caller_open(const struct leat_caller_options *options, struct leat_call
     if (!caller)
         return LEAT_ENOMEM;
     pthread_mutex_init(&caller->lock, NULL);
-    caller->pid = getpid();
+    system_count_forks();
+    caller->forks = system_forks;
     caller->deadline_ns = UINT64_MAX;
     caller->nobody = (struct caller_session){.state = CALLER_CLOSED, .widen_bytes = INT64_MAX};
     caller->watch.descriptor = -1;
@@ -245,7 +247,7 @@ static void descriptor_close(int descriptor)
 
 unsigned leat_caller_close(struct leat_caller *caller)
 {
-    if (!caller || caller->pid != getpid())
+    if (!caller || caller->forks != system_forks)
         return 0; /* after fork(), the keeper's changes may be half made */
     keeper_stop(caller);
     sessions_close(caller);

@@ -16,7 +16,6 @@
 
 #include <assert.h>
 #include <stdatomic.h>
-#include <unistd.h>
 
 #include "leat/caller.h"
 #include "leat/server.h"
@@ -101,11 +100,12 @@ struct leat_caller {
     uint64_t pumped;      /* `sent` at the last pump */
     bool polls_soon;      /* the program has polled after its last offers, before the keeper came */
     uint64_t sent_ns;     /* of the last call, by the coarse clock */
-    uint64_t held_ns;     /* since then, something waits to be sent; 0: nothing does */
-    uint64_t peeked_ns;   /* of the last poll without a timeout */
-    uint64_t deadline_ns; /* no call, open or close times out earlier */
-    uint64_t opened_ns;   /* of the last session that has opened */
-    void *claim;          /* the room of a claim: in shared memory, or else in `draft` */
+    uint64_t call_deadline_ns; /* of the calls that wait; 0: none does */
+    uint64_t held_ns;          /* since then, something waits to be sent; 0: nothing does */
+    uint64_t peeked_ns;        /* of the last poll without a timeout */
+    uint64_t deadline_ns;      /* no call, open or close times out earlier */
+    uint64_t opened_ns;        /* of the last session that has opened */
+    void *claim;               /* the room of a claim: in shared memory, or else in `draft` */
     size_t claim_length;
     struct queue draft;
 
@@ -121,11 +121,11 @@ struct leat_caller {
     bool is_sleeping;
     struct system_wait sleep; /* what that thread waits for */
     int sleeper_wake;
-    uint64_t pumps;
+    uint64_t pumped_ns;
     bool has_more; /* for the next pump */
     struct caller_watch watch;
 
-    pid_t pid;
+    unsigned forks; /* system_forks at the open */
     bool has_keeper;
     bool is_watched; /* the keeper sleeps on the descriptors */
     pthread_t keeper;
@@ -147,12 +147,6 @@ static inline bool caller_has_ended(const struct leat_caller *caller)
     return caller->error != LEAT_OK;
 }
 
-/* What a function returns once the caller has ended. */
-static inline int caller_refusal(const struct leat_caller *caller)
-{
-    return caller->error == LEAT_EFORK ? LEAT_EFORK : LEAT_ENOSESSION;
-}
-
 /* For answers to queries. */
 static inline bool caller_has_room(const struct leat_caller *caller)
 {
@@ -160,11 +154,14 @@ static inline bool caller_has_room(const struct leat_caller *caller)
            caller->queries.awaited != 0;
 }
 
-/* False: the lock is held by a thread that fork() has not copied. */
+/* False in the child of a fork(), where a thread that was not copied may hold the lock. A child
+ * must not touch its parent's connections and channels either. */
 static inline bool caller_lock(struct leat_caller *caller)
 {
-    return pthread_mutex_trylock(&caller->lock) == 0 ||
-           (caller->pid == getpid() && pthread_mutex_lock(&caller->lock) == 0);
+    if (caller->forks != system_forks)
+        return false;
+    pthread_mutex_lock(&caller->lock);
+    return true;
 }
 
 static inline struct caller_session *caller_find(const struct leat_caller *caller, int64_t handle)
@@ -206,8 +203,6 @@ void session_free(struct caller_session *session);
 void sessions_keep_deadlines(struct leat_caller *caller, uint64_t now_ns);
 /* Ends all sessions, and their pending calls as unknown. `why` is a static text. */
 void caller_end(struct leat_caller *caller, int error, const char *why);
-/* It also ends the caller. A child must not touch its parent's connections and channels. */
-bool caller_is_forked(struct leat_caller *caller);
 
 /* ---- wait.c ---- */
 

@@ -13,8 +13,7 @@
 static inline void post(struct leat_caller *caller, struct queue *queue, struct queued_reply head,
                         struct span key, struct span value)
 {
-    struct queued_reply *reply =
-        caller->has_lost_reply ? NULL : queue_add(queue, sizeof(head) + key.length + value.length);
+    struct queued_reply *reply = queue_add(queue, sizeof(head) + key.length + value.length);
     if (!reply) {
         caller->has_lost_reply = true;
         return;
@@ -44,7 +43,6 @@ static inline void post_reply(struct caller_session *session, int error, uint64_
                                       .error = (int16_t)error,
                                       .number = ++session->ended,
                                       .offset = offset};
-    assert(session->ended <= session->sent);
     caller->ended++;
     post(caller,
          caller->awaited == session && head.number == caller->awaited_number ? &caller->reply
@@ -54,6 +52,7 @@ static inline void post_reply(struct caller_session *session, int error, uint64_
 
 void session_end_call(struct caller_session *session, int error, const char *why)
 {
+    assert(session->ended < session->sent);
     session->taken_bytes -= (int64_t)window_bytes(0, strlen(why));
     post_reply(session, error, UINT64_MAX, (struct span){why, strlen(why)});
 }
@@ -77,7 +76,8 @@ static void take_event(void *owner, uint64_t offset, struct span key, struct spa
     const struct queued_reply head = {
         .session = session, .kind = LEAT_REPLY_EVENT, .offset = offset};
     session->posted_bytes += (int64_t)window_bytes(key.length, value.length);
-    post(session->caller, &session->caller->inbox, head, key, value);
+    if (!session->caller->has_lost_reply)
+        post(session->caller, &session->caller->inbox, head, key, value);
 }
 
 const struct proxy_handlers caller_handlers = {.opened = session_take_opened,
@@ -145,15 +145,19 @@ struct leat_reply caller_take_awaited(struct leat_caller *caller, uint64_t numbe
 struct leat_reply caller_reply_of_error(const struct leat_caller *caller, int error,
                                         uint64_t number)
 {
-    const char *why = error == LEAT_ENOSESSION
-                          ? (caller_has_ended(caller) ? caller->why : "the session has ended")
-                      : error == LEAT_EINVAL && caller->has_many
-                          ? "invalid argument, or a function that a caller with many sessions lacks"
-                      : error == LEAT_EINVAL && !caller->sole
-                          ? "invalid argument, or a call by a caller that is only for queries"
-                      : error == LEAT_EVERSION
-                          ? "a deadline needs the service's format 2: see 'leat service upgrade'"
-                          : leat_error_text(error);
+    const char *why =
+        error == LEAT_ENOSESSION
+            ? (caller_has_ended(caller) ? caller->why : "the session has ended")
+        : error == LEAT_EINVAL && caller->has_many
+            ? "invalid argument, or a function that a caller with many sessions lacks"
+        : error == LEAT_EINVAL && !caller->sole
+            ? "invalid argument, or a call by a caller that is only for queries"
+        : error == LEAT_ETOOBIG
+            ? "too large: a command has at most 1 MiB less 48 bytes, or less 56 with a deadline. A "
+              "query, or a remote caller's command, has at most 1 MiB less 256 bytes"
+        : error == LEAT_EVERSION
+            ? "a deadline needs the service's format 2: see 'leat service upgrade'"
+            : leat_error_text(error);
     return (struct leat_reply){.kind = LEAT_REPLY_CALL,
                                .error = error,
                                .number = number,
@@ -201,7 +205,7 @@ static void given_fill(struct leat_caller *caller, uint64_t timeout_ns)
 static int poll_end(struct leat_caller *caller, unsigned count, struct leat_reply *first)
 {
     if (count == 0 && caller_has_ended(caller)) {
-        *first = caller_reply_of_error(caller, caller_refusal(caller), 0);
+        *first = caller_reply_of_error(caller, LEAT_ENOSESSION, 0);
         return first->error;
     }
     if (count == 0)

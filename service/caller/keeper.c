@@ -44,8 +44,6 @@ static void sleeper_wake(struct leat_caller *caller)
 
 void caller_publish(struct leat_caller *caller, const struct system_wait *wait)
 {
-    if (caller->error == LEAT_EFORK)
-        return;
     if (caller->is_sleeping && caller->sleep.due_ns != 0 &&
         (wait->due_ns == 0 || wait->generation != caller->sleep.generation ||
          (wait->is_blocked && !caller->sleep.is_blocked)))
@@ -84,8 +82,8 @@ void caller_stir(struct leat_caller *caller)
 struct keeper {
     struct leat_caller *caller;
     struct system_wait wait;
-    bool watches;   /* its descriptors, because the program has not pumped since the last turn */
-    uint64_t pumps; /* at the end of that turn */
+    bool watches; /* its descriptors, because the program has not pumped since the last turn */
+    uint64_t pumped_ns; /* in that turn */
     struct pollfd descriptors[SYSTEM_WAIT_DESCRIPTORS + 1];
 };
 
@@ -100,7 +98,7 @@ static void keeper_do_chores(struct leat_caller *caller)
 static void keeper_turn(struct keeper *keeper)
 {
     struct leat_caller *caller = keeper->caller;
-    bool has_rung = keeper->watches && keeper->pumps == caller->pumps;
+    bool has_rung = keeper->watches && keeper->pumped_ns == caller->pumped_ns;
     if (has_rung && !caller->is_sleeping)
         caller_disarm(caller, &keeper->wait, keeper->descriptors);
     keeper->watches = false;
@@ -119,7 +117,7 @@ static void keeper_turn(struct keeper *keeper)
             caller_pump(caller, system_now_ns());
         watch_arm(caller);
         keeper->wait = caller_wait(caller);
-        keeper->pumps = caller->pumps;
+        keeper->pumped_ns = caller->pumped_ns;
         keeper->watches = keeper->wait.needs_watching;
         caller->has_more |= keeper->watches && !caller_arm(caller, &keeper->wait);
     }

@@ -10,12 +10,11 @@
 #define CONNECT_NS    (5 * SECOND)
 
 /* Leaves an asker for the next query, or else says why not. It waits without the lock. */
-static int prepare_asker(struct leat_caller *caller, uint64_t now_ns, const char **ret_why)
+__attribute__((noinline)) static int prepare_asker(struct leat_caller *caller, uint64_t now_ns,
+                                                   const char **ret_why)
 {
     struct caller_queries *queries = &caller->queries;
     struct asker *asker = NULL;
-    if (caller_is_forked(caller))
-        return LEAT_EFORK;
     if (queries->asker)
         queries_pump(caller, now_ns);
     if (queries->asker && !asker_is_old(queries->asker, now_ns))
@@ -33,12 +32,11 @@ static int prepare_asker(struct leat_caller *caller, uint64_t now_ns, const char
     return rc;
 }
 
-static int offer_remotely(struct leat_caller *caller, const struct caller_session *session,
-                          struct span value, uint64_t until_ns)
+__attribute__((noinline)) static int offer_remotely(struct leat_caller *caller,
+                                                    const struct caller_session *session,
+                                                    struct span value, uint64_t until_ns)
 {
     const struct caller_queries *queries = &caller->queries;
-    if (caller_is_forked(caller))
-        return LEAT_EFORK;
     int rc = remote_query(caller->remote, session ? session->remote : NULL, value, until_ns);
     if (rc == LEAT_OK && queries->sent - queries->ended < BURST) {
         caller_flush(caller);
@@ -56,7 +54,7 @@ static void dispatch_locally(struct leat_caller *caller)
     uint64_t waiting = queries->sent - queries->ended;
     if (waiting > BURST && queries->sent % FLUSH_QUERIES != 0 && !caller->is_sleeping)
         caller_hold(caller);
-    else if (waiting == 1 || !caller_is_forked(caller))
+    else
         asker_flush(queries->asker);
     if (waiting == 1 && (caller->is_sleeping || caller->watch.descriptor >= 0)) {
         caller_republish(caller);
@@ -86,11 +84,11 @@ static int64_t query_offer(struct leat_caller *caller, const struct caller_sessi
             rc = prepare_asker(caller, now_ns, &why);
     }
     if (caller_has_ended(caller) || (caller->remote && session && session->state == CALLER_CLOSED))
-        return caller_refusal(caller);
+        return LEAT_ENOSESSION;
     int refusal = caller->remote  ? offer_remotely(caller, session, value, until_ns)
                   : rc == LEAT_OK ? asker_send(queries->asker, queries->sent + 1, 0, value)
                                   : LEAT_OK;
-    if (refusal == LEAT_ENOMEM || refusal == LEAT_EFORK)
+    if (refusal == LEAT_ENOMEM)
         return refusal;
     if (refusal != LEAT_OK) {
         caller_make_room(caller);
@@ -111,8 +109,8 @@ static bool awaited_query_has_ended(const struct leat_caller *caller)
     return caller->queries.ended >= caller->queries.awaited;
 }
 
-static struct leat_reply query_and_wait(struct leat_caller *caller,
-                                        const struct caller_session *session, struct span value)
+__attribute__((noinline)) static struct leat_reply
+query_and_wait(struct leat_caller *caller, const struct caller_session *session, struct span value)
 {
     struct caller_queries *queries = &caller->queries;
     uint64_t until_ns = time_after(system_now_ns(), caller->timeout_ns);
@@ -128,8 +126,9 @@ static struct leat_reply query_and_wait(struct leat_caller *caller,
     return caller_take_awaited(caller, (uint64_t)number);
 }
 
-int64_t query_submit(struct leat_caller *caller, const struct caller_session *session,
-                     struct span value, struct leat_reply *reply)
+__attribute__((flatten)) int64_t query_submit(struct leat_caller *caller,
+                                              const struct caller_session *session,
+                                              struct span value, struct leat_reply *reply)
 {
     bool is_valid = value.data || value.length == 0;
     if (!reply)

@@ -40,7 +40,6 @@ static void session_finish(struct caller_session *session, int error, const char
     slot_free(session);
     if (!caller_has_ended(caller) && (session->is_awaited || !caller->has_many))
         snprintf(caller->why, sizeof(caller->why), "%s", why);
-    caller->has_lost_reply = false; /* these are small, and worth another attempt */
     while (session->ended < session->sent)
         session_end_call(session, LEAT_ENOSESSION, why);
     if (caller->has_many) {
@@ -57,8 +56,6 @@ static void session_finish(struct caller_session *session, int error, const char
 void session_take_ended(void *owner, int error, bool is_resumable, const char *why)
 {
     struct caller_session *session = owner;
-    struct leat_caller *caller = session->caller;
-    bool had_lost_reply = caller->has_lost_reply;
     char text[WHY_BYTES];
     (void)is_resumable;
     snprintf(text, sizeof(text), "the session %s: %.280s",
@@ -68,7 +65,6 @@ void session_take_ended(void *owner, int error, bool is_resumable, const char *w
                        ? error
                        : LEAT_ENOSESSION,
                    text);
-    caller->has_lost_reply |= had_lost_reply;
 }
 
 static void session_leave(struct caller_session *session)
@@ -89,20 +85,10 @@ void caller_end(struct leat_caller *caller, int error, const char *why)
              caller->has_many ? "caller" : "session", why);
     while (caller->slot_end > 0) {
         struct caller_session *session = caller->slots[caller->slot_end - 1];
-        if (error != LEAT_EFORK)
-            session_leave(session);
+        session_leave(session);
         session_finish(session, error, caller->why);
     }
     queries_end(caller, LEAT_ENOSESSION, caller->why);
-}
-
-bool caller_is_forked(struct leat_caller *caller)
-{
-    if (caller->pid == getpid())
-        return false;
-    caller_end(caller, LEAT_EFORK, leat_error_text(LEAT_EFORK));
-    caller->error = LEAT_EFORK;
-    return true;
 }
 
 void session_close(struct caller_session *session)
@@ -248,7 +234,7 @@ static int session_begin(struct leat_caller *caller, const struct leat_session_o
                          struct caller_session **ret_session)
 {
     const uint32_t mask = caller->has_many ? 3 : caller->queries.deadline_mask;
-    int rc = caller_has_ended(caller) ? caller_refusal(caller) : check_options(caller, options);
+    int rc = caller_has_ended(caller) ? LEAT_ENOSESSION : check_options(caller, options);
     if (rc != LEAT_OK)
         return rc;
     struct caller_session *session = malloc(sizeof(*session));
@@ -312,8 +298,7 @@ static int64_t add_locked(struct leat_caller *caller, const struct leat_session_
         return store_explain(&caller->store, LEAT_EINVAL,
                              "invalid argument, a caller without LEAT_CALLER_SESSIONS, or another "
                              "thread waits");
-    int rc = caller_is_forked(caller) ? LEAT_EFORK
-                                      : session_add(caller, options, reply != NULL, &session);
+    int rc = session_add(caller, options, reply != NULL, &session);
     if (rc == LEAT_EAGAIN)
         caller_make_room(caller);
     else if (reply)

@@ -5,10 +5,12 @@
  * tests/apps/service/.
  */
 #include <sys/eventfd.h>
+#include <unistd.h>
 
 #include "caller/caller_private.h"
 
 #define PEEK_HOLD_NS (MILLISECOND / 5)
+#define WATCH_NS     (100 * MILLISECOND)
 #define ASKER        2u /* its place among the descriptors */
 
 /* ---- the pump ---- */
@@ -42,13 +44,12 @@ static void pump(struct leat_caller *caller, uint64_t now_ns, bool holds_run)
 {
     struct caller_session *awaited = caller->awaited;
     caller->has_more = false;
-    if (caller->error == LEAT_EFORK || (caller->remote && caller_is_forked(caller)))
-        return;
     if (awaited && awaited->window - awaited->posted_bytes < caller->window_bytes / 2)
         session_widen(awaited, awaited->posted_bytes); /* its reply is behind all of that */
-    caller->pumps++;
+    caller->pumped_ns = now_ns;
     caller->pumped = caller->sent;
     caller->held_ns = holds_run ? caller->held_ns : 0;
+    caller->call_deadline_ns = 0;
     if (caller->remote)
         caller->has_more = remote_step(caller->remote, now_ns, takes_answers(caller));
     else if (caller->proxy)
@@ -58,7 +59,7 @@ static void pump(struct leat_caller *caller, uint64_t now_ns, bool holds_run)
     if (caller->wants_events && caller->opened_ns != 0 && !caller_has_ended(caller))
         watch_connection(caller);
     if (caller->queries.asker && (queries_are_waiting(caller) || caller->queries.has_rung) &&
-        caller_has_room(caller) && !caller_is_forked(caller))
+        caller_has_room(caller))
         queries_pump(caller, now_ns);
     if (caller->has_lost_reply)
         caller_end(caller, LEAT_ENOMEM, leat_error_text(LEAT_ENOMEM));
@@ -82,15 +83,13 @@ void caller_make_room(struct leat_caller *caller)
 
 void caller_flush(struct leat_caller *caller)
 {
-    if (caller->remote && caller->held_ns != 0 && caller_is_forked(caller))
-        return;
     if (caller->remote)
         remote_flush(caller->remote, system_now_ns());
     else if (caller->proxy)
         local_flush(caller->proxy);
-    if (caller->held_ns != 0 && caller->queries.asker && !caller_is_forked(caller))
+    if (caller->held_ns != 0 && caller->queries.asker)
         asker_flush(caller->queries.asker);
-    caller->held_ns = 0;
+    caller->held_ns = caller->call_deadline_ns = 0;
 }
 
 struct system_wait caller_wait(const struct leat_caller *caller)
@@ -100,8 +99,6 @@ struct system_wait caller_wait(const struct leat_caller *caller)
                                .due_ns = time_after(caller->deadline_ns, 1),
                                .look_ns = UINT64_MAX,
                                .chore_ns = UINT64_MAX};
-    if (caller->error == LEAT_EFORK)
-        return wait;
     if (caller->remote)
         remote_wait(caller->remote, takes_answers(caller), &wait);
     else if (caller->proxy)
@@ -111,6 +108,12 @@ struct system_wait caller_wait(const struct leat_caller *caller)
         wait.due_ns = lesser(wait.due_ns, time_after(queries_deadline_ns(caller), 1));
         wait.needs_watching |= queries_are_waiting(caller);
     }
+    /* No descriptor tells that the node has lost its leader, or has one again. */
+    if (caller->proxy && caller->wants_events && !caller_has_ended(caller))
+        wait.due_ns = lesser(wait.due_ns, caller->pumped_ns + (caller->ended < caller->sent ||
+                                                                       caller->connection != LEAT_OK
+                                                                   ? WATCH_NS
+                                                                   : LOCAL_REST_NS));
     wait.due_ns = caller->has_more ? 0 : wait.due_ns;
     return wait;
 }
@@ -202,7 +205,7 @@ void caller_await(struct leat_caller *caller, bool (*is_done)(const struct leat_
     for (uint64_t now_ns = start_ns;; now_ns = system_now_ns()) {
         uint64_t waited_ns = now_ns - start_ns;
         pump(caller, now_ns, timeout_ns == 0 && may_hold_run(caller, now_ns));
-        if (is_done(caller) || waited_ns >= timeout_ns || caller->error == LEAT_EFORK ||
+        if (is_done(caller) || waited_ns >= timeout_ns ||
             !caller_sleep(caller, now_ns, waited_ns, timeout_ns - waited_ns))
             break;
     }
@@ -236,7 +239,7 @@ static void watch_replace(struct leat_caller *caller, const struct system_wait *
 void watch_arm(struct leat_caller *caller)
 {
     struct caller_watch *watch = &caller->watch;
-    if (watch->descriptor < 0 || caller->is_sleeping || caller_is_forked(caller))
+    if (watch->descriptor < 0 || caller->is_sleeping)
         return;
     const struct system_wait wait = caller_wait(caller);
     if (!watch_has(watch, &wait))
@@ -275,9 +278,7 @@ int leat_caller_fd(struct leat_caller *caller)
 {
     if (!caller_lock(caller))
         return LEAT_EFORK;
-    int rc = caller_is_forked(caller)        ? LEAT_EFORK
-             : caller->watch.descriptor >= 0 ? caller->watch.descriptor
-                                             : watch_open(caller);
+    int rc = caller->watch.descriptor >= 0 ? caller->watch.descriptor : watch_open(caller);
     pthread_mutex_unlock(&caller->lock);
     return rc;
 }

@@ -48,8 +48,7 @@ static int call_end_claim(struct proxy_session *session, uint64_t deadline_ns)
     return LEAT_OK;
 }
 
-__attribute__((noinline)) static int call_alone(struct proxy_session *session, struct span data,
-                                                uint64_t deadline_ns)
+int local_call(struct proxy_session *session, struct span data, uint64_t deadline_ns)
 {
     void *room;
     int rc = send_claim(session->proxy, data.length, deadline_ns, &room);
@@ -59,11 +58,21 @@ __attribute__((noinline)) static int call_alone(struct proxy_session *session, s
     return call_end_claim(session, deadline_ns);
 }
 
-int local_call(struct proxy_session *session, struct span data, uint64_t deadline_ns, bool may_wait)
+/* Without a node, a call is refused rather than kept. */
+__attribute__((noinline)) static int call_join_run(struct proxy_session *session, struct span data,
+                                                   uint64_t deadline_ns)
 {
-    return may_wait && leat_state(session->proxy->client, LEAT_STATE_ATTACHED)
+    const struct proxy *proxy = session->proxy;
+    return proxy->run.count > 0 || leat_state(proxy->client, LEAT_STATE_ATTACHED)
                ? send_call(session, session->sent + 1, data, deadline_ns)
-               : call_alone(session, data, deadline_ns);
+               : local_call(session, data, deadline_ns);
+}
+
+int local_hold_call(struct proxy_session *session, struct span data, uint64_t deadline_ns)
+{
+    return deadline_ns == 0 && run_takes_next(session, data)
+               ? run_add_next(session, data)
+               : call_join_run(session, data, deadline_ns);
 }
 
 int local_claim(struct proxy *proxy, size_t length, void **ret_bytes)
@@ -211,12 +220,9 @@ void local_wait(const struct proxy *proxy, struct system_wait *wait)
         wait->due_ns = lesser(wait->due_ns, again_ns);
     if (proxy->waiting_ns != 0)
         wait->look_ns = lesser(wait->look_ns, again_ns);
-    if (proxy_may_read(proxy))
-        wait->look_ns =
-            lesser(wait->look_ns,
-                   proxy->stepped_ns + (proxy->slot_end > 0
-                                            ? proxy->follow.span_ns
-                                            : lesser(proxy->follow.span_ns, SESSION_TIMEOUT_NS)));
+    /* libleat has timers too, such as the one that gives memory back. */
+    wait->look_ns =
+        lesser(wait->look_ns, proxy->stepped_ns + lesser(proxy->follow.span_ns, LOCAL_REST_NS));
     if (proxy->local.is_direct)
         route_wait(proxy, wait);
 }

@@ -10,11 +10,14 @@
 #ifndef LEAT_SERVICE_PROXY_LOCAL_H
 #define LEAT_SERVICE_PROXY_LOCAL_H
 
+#include "machine/sessions.h"
 #include "proxy/proxy.h"
 #include "store/store.h"
 #include "store/system.h"
 
-#define RING_LOOK_NS (16 * MILLISECOND) /* between two looks at a ring that has nothing new */
+/* The longest time between two steps. It is that between two keepalives, by default. */
+#define LOCAL_REST_NS (SESSION_TIMEOUT_NS / SESSION_KEEPALIVE_SHARE)
+#define RING_LOOK_NS  (16 * MILLISECOND) /* between two looks at a ring that has nothing new */
 
 struct local_options {
     bool has_one_session;
@@ -26,10 +29,10 @@ struct local_options {
 int local_open(struct store *store, const struct local_options *options,
                const struct proxy_handlers *handlers, struct proxy **ret_proxy);
 
-/* Sends the session's next call, or if `may_wait` leaves that to local_flush or local_step. Errors,
- * after which nothing was sent: EAGAIN, ETOOBIG, ENOMEM. */
-int local_call(struct proxy_session *session, struct span data, uint64_t deadline_ns,
-               bool may_wait);
+/* Sends the session's next call. Errors, after which nothing was sent: EAGAIN, ETOOBIG, ENOMEM. */
+int local_call(struct proxy_session *session, struct span data, uint64_t deadline_ns);
+/* The same, but it may leave the call to local_flush or local_step. */
+int local_hold_call(struct proxy_session *session, struct span data, uint64_t deadline_ns);
 /* Gives room for a call in shared memory. Nothing else is sent until one of the next two functions
  * ends the claim. Errors: as local_call. */
 int local_claim(struct proxy *proxy, size_t length, void **ret_bytes);

@@ -178,9 +178,9 @@ bool history_has_forked(const struct proxy *proxy, uint64_t timeout_ns);
 int send_attachment(struct proxy_session *session, const struct proxy_request *request);
 int send_close(struct proxy_session *session, uint64_t reason);
 int send_own(struct proxy_session *session, uint8_t kind, uint64_t number, struct span value);
-/* proxy_call, for a call that does not directly follow its session's last one in the run. */
-int send_first_call(struct proxy_session *session, uint64_t number, struct span data,
-                    uint64_t deadline_ns);
+/* As proxy_call. */
+int send_call(struct proxy_session *session, uint64_t number, struct span data,
+              uint64_t deadline_ns);
 /* These two append one record, behind the run. Errors: EAGAIN, ETOOBIG, ENOMEM. */
 int send_claim(struct proxy *proxy, size_t length, uint64_t deadline_ns, void **ret_bytes);
 int send_claimed(struct proxy *proxy, struct tag tag, uint64_t deadline_ns);
@@ -189,19 +189,25 @@ bool send_flush(struct proxy *proxy);
 /* Appends what is due, and takes the results. Returns when it must run again. */
 uint64_t send_step(struct proxy *proxy, uint64_t now_ns, bool holds_run);
 
-static inline int send_call(struct proxy_session *session, uint64_t number, struct span data,
-                            uint64_t deadline_ns)
+/* A short cut for a call without a deadline that directly follows its session's last one in the
+ * run. Its entry has no flags. */
+static inline bool run_takes_next(const struct proxy_session *session, struct span data)
 {
-    struct proxy *proxy = session->proxy;
-    const struct leat_run_record call = {
-        .tag = {.kind = TAG_CALL, .session = session->id, .number = number},
-        .deadline_ns = deadline_ns,
-        .value = data.data,
-        .value_bytes = data.length};
-    if (proxy->last_call_serial != session->serial || session->state != PROXY_OPEN ||
-        number != session->sent + 1 || !leat_run_add(&proxy->run, LEAT_RUN_OF_COMMANDS, &call))
-        return send_first_call(session, number, data, deadline_ns);
-    session->sent = number;
+    const struct leat_run_writer *run = &session->proxy->run;
+    return session->proxy->last_call_serial == session->serial && run->count < LEAT_RUN_RECORDS &&
+           data.length <= PROXY_RUN_BYTES &&
+           LEAT_RUN_ENTRY_BYTES + data.length <= (size_t)(run->end - run->at);
+}
+
+static inline int run_add_next(struct proxy_session *session, struct span data)
+{
+    struct leat_run_writer *run = &session->proxy->run;
+    const struct leat_run_entry entry = {.value_bytes = (uint16_t)data.length, .kind = TAG_CALL};
+    uint8_t *to = leat_run_put(run->at, &entry, sizeof(entry));
+    run->at = to + data.length;
+    run->count++;
+    run->context.number = ++session->sent;
+    (void)leat_run_put(to, data.data, data.length);
     return LEAT_OK;
 }
 

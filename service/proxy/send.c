@@ -250,8 +250,8 @@ static int send_alone(struct proxy *proxy, struct tag tag, struct span data, uin
 }
 
 /* It has its session's epoch, which is 0 for a local one. */
-int send_first_call(struct proxy_session *session, uint64_t number, struct span data,
-                    uint64_t deadline_ns)
+__attribute__((noinline)) int send_call(struct proxy_session *session, uint64_t number,
+                                        struct span data, uint64_t deadline_ns)
 {
     struct proxy *proxy = session->proxy;
     const struct tag tag = {
@@ -278,7 +278,10 @@ int send_first_call(struct proxy_session *session, uint64_t number, struct span 
 int proxy_call(struct proxy_session *session, uint64_t number, struct span data,
                uint64_t deadline_ns)
 {
-    return send_call(session, number, data, deadline_ns);
+    return deadline_ns == 0 && number == session->sent + 1 && session->state == PROXY_OPEN &&
+                   run_takes_next(session, data)
+               ? run_add_next(session, data)
+               : send_call(session, number, data, deadline_ns);
 }
 
 /* ---- signs of life (SN3) ---- */

@@ -20,6 +20,24 @@
 #define POLLED_NAP_NS  (MILLISECOND / 20)
 #define POLLED_BUSY_NS (50 * MILLISECOND)
 
+unsigned system_forks;
+
+static void fork_count(void)
+{
+    system_forks++;
+}
+
+static void fork_handler_add(void)
+{
+    (void)pthread_atfork(NULL, NULL, fork_count);
+}
+
+void system_count_forks(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    (void)pthread_once(&once, fork_handler_add);
+}
+
 uint64_t system_random_id(void)
 {
     uint64_t id;

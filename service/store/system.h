@@ -37,6 +37,10 @@ struct system_wait {
     bool is_on_ring;     /* replies come through the second descriptor alone */
 };
 
+/* Changes in the child of a fork(), once system_count_forks has run. It spares a getpid(). */
+extern unsigned system_forks;
+void system_count_forks(void);
+
 /* A random number from 1 to INT64_MAX. */
 uint64_t system_random_id(void);
 /* Starts a thread that takes no signals. */

@@ -246,6 +246,12 @@ void world_hang_up(int end)
 
 /* ---- system.h ---- */
 
+unsigned system_forks;
+
+void system_count_forks(void)
+{
+}
+
 uint64_t system_random_id(void)
 {
     return random_between(1, INT64_MAX);
