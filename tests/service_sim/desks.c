@@ -63,7 +63,8 @@ static void take_event(struct seat *seat, const struct leat_reply *reply)
 {
     const struct receipt event = event_receipt(reply), last = seat->event;
     REQUIRE((event.id == GREETING_ID) == (seat->user % 2 != 0 && !seat->is_greeted), "SN2",
-            "user %u: the event of a session's opening %s", seat->user, event.id == GREETING_ID ? "comes twice" : "is lost");
+            "user %u: the event of a session's opening %s", seat->user,
+            event.id == GREETING_ID ? "comes twice" : "is lost");
     seat->is_greeted = true;
     if (event.id == GREETING_ID)
         return;
@@ -77,7 +78,7 @@ static void take_event(struct seat *seat, const struct leat_reply *reply)
     seat->event_count++;
 }
 
-static void take_reply(const struct desk *desk, struct seat *seat, const struct leat_reply *reply)
+static void take_reply(struct seat *seat, const struct leat_reply *reply)
 {
     REQUIRE(reply->number == ++seat->ended, "SN2", "reply %" PRIu64 " comes for call %" PRIu64,
             reply->number, seat->ended);
@@ -85,24 +86,29 @@ static void take_reply(const struct desk *desk, struct seat *seat, const struct 
     uint64_t events =
         call->order.verb == VERB_FLOOD ? call->order.amount : call->order.verb == VERB_TELL;
     call_end(call, reply);
-    REQUIRE(reply->error != LEAT_EDEADLINE || desk->may_lose, "SM2", "a call times out: %.*s",
-            (int)reply->length, (const char *)reply->data);
+    REQUIRE(reply->error != LEAT_EDEADLINE, "SM2", "a call times out: %.*s", (int)reply->length,
+            (const char *)reply->data);
     REQUIRE(events == 0 || reply->error != LEAT_OK ||
                 (seat->event.id == call->order.id && seat->event.value == events - 1),
             "SN2", "call %" PRIu64 " has its reply, but not its events", call->order.id);
 }
 
-static void take_closed(const struct desk *desk, struct seat *seat, const struct leat_reply *reply)
+static bool says(const struct leat_reply *reply, const char *words)
+{
+    return memmem(reply->data, reply->length, words, strlen(words)) != NULL;
+}
+
+static void take_closed(struct seat *seat, const struct leat_reply *reply)
 {
     const int length = (int)reply->length;
     world_note("a session of user %u ends: %.*s", seat->user, length, (const char *)reply->data);
     REQUIRE(seat->ended == seat->sent, "SV7", "a session has ended, and a call has not");
     REQUIRE(reply->error != LEAT_OK || seat->is_closing, "SM1", "a session is closed unasked");
-    REQUIRE(!memmem(reply->data, reply->length, "replies were", strlen("replies were")) ||
-                desk->may_lose,
-            "SN2", "%.*s", length, (const char *)reply->data);
-    REQUIRE(seat->may_end || desk->may_lose || !seat->is_open, "SN3",
-            "a live caller's session ends: %.*s", length, (const char *)reply->data);
+    REQUIRE(!says(reply, "replies were lost"), "SN2", "%.*s", length, (const char *)reply->data);
+    REQUIRE(seat->may_end || !seat->is_open, "SN3", "a live caller's session ends: %.*s", length,
+            (const char *)reply->data);
+    REQUIRE(!says(reply, "has answered") && !says(reply, "no gateway has"), "SM1",
+            "an open or a close times out: %.*s", length, (const char *)reply->data);
     paths_reached[PATH_sessions_full] += reply->error == LEAT_ESESSIONS;
     *seat = (struct seat){.user = seat->user};
 }
@@ -116,9 +122,9 @@ static void desk_take(struct desk *desk, const struct leat_session_reply *reply)
     if (reply->base.kind == LEAT_REPLY_EVENT)
         take_event(seat, &reply->base);
     else if (reply->base.kind == LEAT_REPLY_CALL)
-        take_reply(desk, seat, &reply->base);
+        take_reply(seat, &reply->base);
     else if (reply->base.kind == LEAT_REPLY_CLOSED)
-        take_closed(desk, seat, &reply->base);
+        take_closed(seat, &reply->base);
     else
         seat->is_open = true;
 }
@@ -135,7 +141,7 @@ static int desk_poll_once(struct desk *desk, uint64_t timeout_ns)
         desk_take(desk, desk->has_many ? &replies[i] : &(struct leat_session_reply){own[i], 1, 0});
     REQUIRE(count >= 0 || !desk->has_many, "SM1", "the caller fails with its session");
     if (count < 0) {
-        take_closed(desk, desk->seats, own);
+        take_closed(desk->seats, own);
         leat_caller_close(desk->caller);
         desk->caller = NULL;
     }
@@ -207,7 +213,7 @@ static void seat_act(struct desk *desk, struct seat *seat)
     }
     if (!desk->has_many || seat->handle == 0)
         return;
-    if (one_in(80)) {
+    if (one_in(20)) {
         seat->is_closing = seat->may_end = true;
         desk_request(desk, seat, LEAT_REQUEST_CLOSE);
     } else if (seat->is_open && one_in(seat->is_paused ? 2 : 20)) {
@@ -233,7 +239,7 @@ static void *desk_run(void *context)
             act_ns = world.now_ns + random_below(one_in(40) ? 2 * DESK_TIMEOUT_NS : SECOND / 2);
         if (!desk->is_quiet && one_in(200))
             world_sleep(random_below(2 * DESK_TIMEOUT_NS)); /* the keeper takes over */
-        while (desk->is_away)
+        while ((desk->has_left = desk->is_away))
             world_sleep(SECOND / 10);
         desk_poll(desk, desk->is_quiet && desk_is_served(desk)
                             ? 20 * DESK_TIMEOUT_NS

@@ -29,7 +29,7 @@ struct desk {
     bool has_many, uses_descriptor;
     bool is_quiet; /* it only takes replies, and opens missing sessions */
     bool is_away;  /* it does not even poll */
-    bool may_lose; /* any of its sessions */
+    bool has_left; /* it has seen that */
     struct leat_caller *caller;
     struct seat seats[DESK_SEATS];
     unsigned seat_count;

@@ -231,6 +231,7 @@ int leat_batch_commit_at(struct leat_client *client, uint64_t offset, enum leat_
     while (*link)
         link = &(*link)->next;
     *link = append;
+    client->program->appends++;
     client->open = NULL;
     system_signal(cluster.event);
     return LEAT_OK;

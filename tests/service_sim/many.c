@@ -10,10 +10,10 @@
 #include "machine/sessions.h"
 #include "network.h"
 
-#define PROMPT_NS    (200 * MILLISECOND) /* for a reply, without a fault */
-#define FLOOD_EVENTS 40u                 /* more than any window takes */
+#define PROMPT_NS        (200 * MILLISECOND) /* for a reply, without a fault */
+#define FLOOD_EVENTS     40u                 /* more than any window takes */
 #define KEEPALIVE_SLEEPS 12ull /* of two threads, while the responses come in pieces */
-#define KEEPALIVE_NS (DESK_TIMEOUT_NS / SESSION_KEEPALIVE_SHARE)
+#define KEEPALIVE_NS     (DESK_TIMEOUT_NS / SESSION_KEEPALIVE_SHARE)
 
 static struct desk many, single;
 
@@ -27,6 +27,11 @@ static struct call *offer(struct desk *desk, struct seat *seat, enum verb verb, 
     struct call *call = desk_offer(desk, seat, verb, amount);
     REQUIRE(call, "liveness", "an offer is refused");
     return call;
+}
+
+static void set_quiet(bool is_quiet)
+{
+    many.is_quiet = single.is_quiet = gateways_are_patient = is_quiet;
 }
 
 static void gateway_restart(unsigned node)
@@ -112,6 +117,7 @@ static void require_calls_leave(void)
     many.is_away = true;
     desk_request(&many, NULL, LEAT_REQUEST_WAKE);
     world_sleep(PROMPT_NS);
+    REQUIRE(many.has_left, "SM3", "a poll or its descriptor is not woken");
     for (unsigned i = 0; i < 2 * DESK_SEATS; i++)
         last = offer(&many, &many.seats[i % DESK_SEATS], VERB_ADD, 1);
     world_sleep(15 * MILLISECOND); /* most of it is the way to the log */
@@ -202,11 +208,15 @@ void scene_many(void)
             process_serve((struct build){.node = node + 1, .restarts = true});
         gateway_start(node);
     }
+    set_quiet(true);
     desks_start();
-    world_sleep(SECOND);
+    AWAIT(all_are_served(), 2, "SM1", "an open times out");
+    set_quiet(false);
+    desk_request(&many, NULL, LEAT_REQUEST_WAKE);
+    desk_request(&single, NULL, LEAT_REQUEST_WAKE);
     while (world.now_ns < 45 * SECOND)
         harm_once();
-    many.is_quiet = single.is_quiet = gateways_are_patient = true;
+    set_quiet(true);
     world_sleep(2 * DESK_TIMEOUT_NS); /* a desk comes back, and sessions without one expire */
     for (unsigned i = 0; i < DESK_SEATS; i++) {
         if (many.seats[i].is_paused)

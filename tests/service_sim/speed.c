@@ -58,8 +58,9 @@ static bool finish(struct leat_caller *caller, struct call *call, uint64_t timeo
                    const char *rule)
 {
     const struct leat_reply reply = take(caller, timeout_ns, rule);
-    REQUIRE(reply.kind == LEAT_REPLY_CALL && reply.error == LEAT_OK, rule, "a call ends with %s: %.*s",
-            leat_error_name(reply.error), (int)reply.length, (const char *)reply.data);
+    REQUIRE(reply.kind == LEAT_REPLY_CALL && reply.error == LEAT_OK, rule,
+            "a call ends with %s: %.*s", leat_error_name(reply.error), (int)reply.length,
+            (const char *)reply.data);
     call_end(call, &reply);
     return reply.offset == UINT64_MAX;
 }
@@ -238,9 +239,9 @@ void scene_run(void)
             burst[i] = offer(caller, one_in(6) ? VERB_TIMER : VERB_ADD, random_below(2));
         for (unsigned i = 0; i < BURST; i++)
             finish(caller, burst[i], SECOND, "SR2");
+        uint64_t appends = world_program()->appends;
         burst[0] = offer(caller, VERB_ADD, 1);
-        world_sleep(PROMPT_NS);
-        REQUIRE(call_is_logged(burst[0]), "SR3", "a lone call waits for a poll");
+        REQUIRE(world_program()->appends > appends, "SR3", "a lone call waits");
         finish(caller, burst[0], SECOND, "SR3");
     }
     for (uint64_t count = random_below(80); count > 0; count--)
@@ -256,7 +257,9 @@ void scene_run(void)
             "the skip is refused: %s", operator_store.why);
     process_start((struct build){0});
     const struct leat_reply skipped = take(caller, 5 * SECOND, "SR2");
-    REQUIRE(skipped.error == LEAT_EREJECTED, "SR2", "another call than the failed one is skipped: %.*s", (int)skipped.length, (const char *)skipped.data);
+    REQUIRE(skipped.error == LEAT_EREJECTED, "SR2",
+            "another call than the failed one is skipped: %.*s", (int)skipped.length,
+            (const char *)skipped.data);
     for (uint64_t i = bad + 1; i < BURST; i++)
         finish(caller, burst[i], SECOND, "SR2");
     require_reference_output();
@@ -315,17 +318,19 @@ static void read_late(struct leat_caller *caller)
     finish(caller, call, SECOND, "SD2");
 }
 
-/* An idle caller without events needs nothing of the output that is trimmed behind its back. */
+/* An idle caller without events needs nothing of the output that is trimmed behind its back. That
+ * also holds if it finds out only through its next call. */
 static void miss_trim(struct leat_caller *caller, struct process *local)
 {
     const struct log *output = &cluster.logs[STORE_OUT];
     local->program.paused_until_ns = world.now_ns + 8 * SECOND;
-    cluster.nodes[local->build.node - 1].down_until_ns = world.now_ns + 4 * SECOND;
+    const uint64_t idle_ns = one_in(2) ? 5 * SECOND : 0;
+    cluster.nodes[local->build.node - 1].down_until_ns = world.now_ns + idle_ns * 4 / 5;
     struct leat_caller *busy = open_beside(&processes[0], 0);
     for (unsigned i = 0; i < 50; i++)
         add_once(busy);
     cluster_trim(STORE_OUT, log_position(output, output->committed[LEAT_ACK_DURABLE]));
-    world_sleep(5 * SECOND);
+    world_sleep(idle_ns);
     add_once(caller);
 }
 

@@ -18,7 +18,8 @@ struct program {
     bool is_old;           /* its library cannot read runs */
     uint32_t user;         /* only channels know users */
     uint32_t stamped_user; /* in its commands */
-    uint64_t sleeps;       /* of its threads, in system_poll */
+    uint64_t appends;
+    uint64_t sleeps; /* of its threads, in system_poll */
     uint64_t paused_until_ns;
     uint64_t failing_until_ns; /* some of its appends end as unknown, and are lost or late */
 };
