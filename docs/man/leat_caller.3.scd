@@ -22,16 +22,21 @@ int leat_caller_call(struct leat_caller *caller, const void *data, size_t length
         struct leat_reply *reply);
 int64_t leat_caller_submit(struct leat_caller *caller,
         const struct leat_request *request, struct leat_reply *reply);
+int leat_caller_fd(struct leat_caller *caller);
+int64_t leat_caller_add(struct leat_caller *caller,
+        const struct leat_session_options *options, struct leat_reply *reply);
+int leat_caller_poll_sessions(struct leat_caller *caller,
+        struct leat_session_reply *replies, unsigned max, uint64_t timeout_ns);
 ```
 
 cc ... $(pkg-config --cflags --libs leat-service)
 
 # DESCRIPTION
 
-A caller is one session with a service. Its calls are numbered from 1. Each is applied at most once,
-in that order, and ends with one reply, in that order. A caller uses one of the node's clients, and
-has a thread that keeps the session alive. Any thread may offer. One thread at a time may poll or
-wait for a reply.
+A caller has one session with a service, or many. A session's calls are numbered from 1. Each is
+applied at most once, in that order, and ends with one reply, in that order. A caller uses one of the
+node's clients, and has a thread that keeps its sessions alive. Any thread may offer. One thread at a
+time may poll or wait for a reply.
 
 *leat_caller_open* opens a session with the service _options->name_, and waits until the service
 has seen it. Set _size_ to the size of the struct. _ret_session_ may be NULL. The other options are:
@@ -70,7 +75,10 @@ LEAT_CALLER_QUERIES_ONLY
 	The caller opens no session, appends nothing, and uses none of the node's clients. Calls and
 	claims give LEAT_EINVAL.
 
-*leat_caller_close* closes the session, and waits up to 2 s until that is in the log. It returns how
+LEAT_CALLER_SESSIONS
+	The caller begins without a session. See "Many sessions".
+
+*leat_caller_close* closes the sessions, and waits up to 2 s until that is in the log. It returns how
 many calls had no reply taken. Their outcome is unknown. No other thread may use the caller
 meanwhile. It accepts NULL.
 
@@ -80,8 +88,8 @@ meanwhile. It accepts NULL.
 _reply->number_ is 0, nothing was sent. The replies of other calls stay to be taken.
 
 *leat_caller_offer* starts a call without waiting, and returns its number. After an error nothing
-was sent. A call behind 32 unanswered ones is sent when a poll looks for new replies, or within
-50 ms. With LEAT_CALLER_DIRECT, that can apply to all but the first call after a poll.
+was sent. A lone call leaves at once. Those behind it in a burst may leave together, when a poll looks
+for new replies or within 1 ms.
 
 *leat_caller_claim* gives room for a command in shared memory, which saves a copy. Fill it, and pass
 the same pointer and length to *leat_caller_offer*, which ends the claim even if it fails. Until
@@ -105,6 +113,65 @@ LEAT_REPLY_CONNECTION
 *leat_caller_submit* is *leat_caller_call* with options, or *leat_caller_offer* if _reply_ is NULL,
 and returns as they do. Set _request->size_. A call whose log time, since 1970, is later than
 _request->deadline_ns_ is rejected and not applied. 0 stands for no deadline.
+
+## Event loops
+
+*leat_caller_fd* returns a descriptor for *poll*(2) or *epoll*(7), which the caller owns. When it is
+readable, poll the caller without a timeout until that returns 0. Do so once before the first wait
+too. It can be readable without a reply, for example for the output of other callers.
+
+A request with the flag LEAT_REQUEST_WAKE, and no data or _reply_, ends the wait of the present poll,
+or else of the next one. So a thread can poll with a long timeout, and still be stopped.
+
+## Many sessions
+
+A caller with LEAT_CALLER_SESSIONS takes up to 4,096 sessions. They share its client or connection,
+its thread and its descriptor. Its options hold for each session, but _label_ and LEAT_CALLER_DIRECT
+are ignored. *leat_caller_offer*, *leat_caller_claim*, *leat_caller_call* and *leat_caller_poll* give
+LEAT_EINVAL. A remote one connects at its first session, and needs a gateway of release 0.6.
+
+*leat_caller_add* adds a session, and returns its _handle_, which is above 0 and is never used again.
+Set _options->size_. The other options may be 0:
+
+_label_, _session_timeout_ns_
+	As for a caller. Without a timeout, the session has the caller's.
+
+_user_, _password_
+	The session's own login, for a remote caller. Without one, it has the caller's.
+
+_context_
+	Any value of the program's, such as an index. Each of the session's replies has it.
+
+With a _reply_, it waits until the session is open, and _reply->number_ is the session's id. After an
+error, _reply->data_ says why. Without one, it returns at once, and a poll gives the outcome. An open
+times out when the caller has opened no session for _timeout_ns_, so many logins can take turns at a
+gateway's password check.
+
+To make a call, fill a _struct leat_session_request_ with the handle, set _base.size_ to its size,
+and pass _base_ to *leat_caller_submit*. It gives LEAT_EAGAIN until the session is open. A query takes
+only its login from the handle, which may be 0. These flags take no data and no _reply_:
+
+LEAT_REQUEST_CLOSE
+	Closes the session behind its calls, or cancels its opening.
+
+LEAT_REQUEST_PAUSE, LEAT_REQUEST_CONTINUE
+	For a session whose consumer is slow. After at most 256 KiB more, its replies and events wait in
+	the log. It stays alive, its calls do not time out, and the other sessions go on.
+
+*leat_caller_poll_sessions* is *leat_caller_poll* for all sessions. Each reply has its session's
+_handle_ and _context_, which are 0 for a query or a change of the connection. There are two more
+kinds:
+
+LEAT_REPLY_OPENED
+	The session is open, and _number_ is its id. Events that the service has emitted at the opening
+	can precede this.
+
+LEAT_REPLY_CLOSED
+	The last reply of a session, also of one that never opened. All its calls have ended before.
+	_error_ is 0 after LEAT_REQUEST_CLOSE. Otherwise it is LEAT_ENOSESSION or an error of the open, and
+	_data_ says why.
+
+The poll returns LEAT_ENOSESSION only if the caller itself has failed, as when its service is removed.
 
 ## Queries
 
@@ -157,7 +224,8 @@ LEAT_EINVAL
 
 LEAT_ENONODE, LEAT_EPERM, LEAT_EPROTO, LEAT_EQUOTA, LEAT_EVERSION
 	Through gateways: none answers, the login or a gateway's certificate is wrong, the answer is not
-	understood, a quota is reached, or the service has format 1.
+	understood, a quota is reached, or the service has format 1. For *leat_caller_add*, LEAT_EVERSION
+	also means that every gateway is too old.
 
 After these errors of an offer, a claim or a call, nothing was sent:
 
@@ -193,7 +261,7 @@ LEAT_EDEADLINE
 	No reply came in time, so the outcome is unknown. The session goes on.
 
 LEAT_ENOSESSION
-	The session has ended, so the outcome is unknown. The data says why. Open a new caller.
+	The session has ended, so the outcome is unknown. The data says why. Open a new one.
 
 A query ends with 0 if it was answered, or with one of these:
 
