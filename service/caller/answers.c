@@ -6,14 +6,6 @@
 
 #define LOOK_NS (16 * MILLISECOND) /* for the process's death, without a sleep */
 
-void query_end(void *owner, int error, struct span value)
-{
-    struct leat_caller *caller = owner;
-    const struct queued_reply head = {
-        .kind = LEAT_REPLY_QUERY, .error = (int16_t)error, .number = ++caller->queries.ended};
-    caller_post(caller, head, value);
-}
-
 void queries_disconnect(struct caller_queries *queries)
 {
     asker_close(queries->asker);

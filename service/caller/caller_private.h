@@ -178,6 +178,8 @@ extern const struct proxy_handlers caller_handlers;
 
 /* For a reply that takes nothing of its session's window. */
 void caller_post(struct leat_caller *caller, struct queued_reply head, struct span value);
+/* Ends the oldest query. `owner` is the caller. */
+void query_end(void *owner, int error, struct span value);
 /* Ends the session's oldest call without a reply from the service. */
 void session_end_call(struct caller_session *session, int error, const char *why);
 /* Lets the session get its window's worth beyond this much of what has come. */
@@ -245,8 +247,6 @@ int64_t query_submit(struct leat_caller *caller, const struct caller_session *se
 void queries_pump(struct leat_caller *caller, uint64_t now_ns);
 uint64_t queries_deadline_ns(const struct leat_caller *caller);
 void queries_disconnect(struct caller_queries *queries);
-/* Ends the oldest query. `owner` is the caller. */
-void query_end(void *owner, int error, struct span value);
 void queries_end(struct leat_caller *caller, int error, const char *why);
 
 static inline bool queries_are_waiting(const struct leat_caller *caller)

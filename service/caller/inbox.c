@@ -27,11 +27,22 @@ static inline void post(struct leat_caller *caller, struct queue *queue, struct 
 
 void caller_post(struct leat_caller *caller, struct queued_reply head, struct span value)
 {
-    bool is_awaited = head.kind == LEAT_REPLY_QUERY && head.number == caller->queries.awaited;
     head.offset = UINT64_MAX;
     head.session = head.session ? head.session : &caller->nobody;
     head.session->taken_bytes -= (int64_t)window_bytes(0, value.length);
-    post(caller, is_awaited ? &caller->reply : &caller->inbox, head, (struct span){0}, value);
+    post(caller, &caller->inbox, head, (struct span){0}, value);
+}
+
+void query_end(void *owner, int error, struct span value)
+{
+    struct leat_caller *caller = owner;
+    const struct queued_reply head = {.session = &caller->nobody,
+                                      .kind = LEAT_REPLY_QUERY,
+                                      .error = (int16_t)error,
+                                      .number = ++caller->queries.ended,
+                                      .offset = UINT64_MAX};
+    post(caller, head.number == caller->queries.awaited ? &caller->reply : &caller->inbox, head,
+         (struct span){0}, value);
 }
 
 static inline void post_reply(struct caller_session *session, int error, uint64_t offset,

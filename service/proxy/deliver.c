@@ -119,8 +119,7 @@ static void fail_sessions(struct proxy *proxy, const struct proxy_reader *reader
         if (!session || session->serial > serial)
             continue;
         if (proxy->is_local &&
-            (why == TRIMMED ? route_pass_trim(session)
-                            : !session_is_confirmed(session)))
+            (why == TRIMMED ? route_pass_trim(session) : !session_is_confirmed(session)))
             continue;
         if (is_front && !proxy->is_local && !session_is_confirmed(session))
             session_lose(session, LEAT_EAGAIN, why);

@@ -12,6 +12,7 @@
 #define UNSENT_BYTES   (256u << 10) /* at which further frames wait in their streams */
 #define WINDOW_BYTES   (8 << 20)
 #define TLS_ALERT_BYTE 21
+#define CLOSED_AT_ONCE "it has closed the connection at once: is it at its --max-connections"
 
 /* ---- what nghttp2 calls ---- */
 
@@ -169,9 +170,11 @@ void http_read(struct uplink *link)
         why[0] = 0;
         ssize_t length = transport_read(&link->transport, bytes, sizeof(bytes), why);
         link->has_more = length == (ssize_t)sizeof(bytes);
-        if (length == LEAT_ENONODE && !link->has_settings && !link->gateways->tls &&
-            strstr(why, "closed"))
-            uplink_fail(link, LEAT_ENONODE, "it has closed the connection; does it expect TLS?");
+        if (length == LEAT_ENONODE && !link->has_settings &&
+            (strstr(why, "closed") || strstr(why, "reset")))
+            uplink_fail(link, LEAT_ENONODE,
+                        link->gateways->tls ? CLOSED_AT_ONCE "?"
+                                            : CLOSED_AT_ONCE ", or does it expect TLS?");
         else if (length < 0)
             uplink_fail(link, (int)length, why);
         else if (length > 0 && !link->has_settings && bytes[0] == TLS_ALERT_BYTE)

@@ -2,7 +2,7 @@
  *
  * The messages of the method Sessions, for a caller with many. Each session has its own login and
  * its own window, so the stream itself is always read. Tests: tests/service_sim,
- * tests/apps/grpc/test_remote_sessions.py.
+ * tests/apps/grpc/test_many_sessions.py.
  */
 #include <assert.h>
 

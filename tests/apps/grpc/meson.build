@@ -14,3 +14,13 @@ if get_option('b_sanitize') != 'none'
       protocol: 'tap', timeout: 600, suite: ['nodes', 'unsanitized'])
   endforeach
 endif
+foreach stage : ['short', 'slow']
+  test('apps many_sessions' + (stage == 'slow' ? ', slow' : ''), python, args: files('test_many_sessions.py'),
+    depends: tally_depends + [leat_grpc, traders], env: apps_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap',
+    timeout: 1800, priority: 5, suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
+endforeach
+if get_option('b_sanitize') != 'none'
+  test('sanitized gateways, many_sessions', python, args: [files('test_many_sessions.py'), 'lose'],
+    depends: [tally, service_echo, traders, leat_grpc], protocol: 'tap', timeout: 600, suite: ['nodes', 'unsanitized'],
+    env: {'LEAT_GATEWAYS': meson.project_build_root(), 'MALLOC_PERTURB_': '0', 'LEAT_TEST_STAGE': 'short'})
+endif

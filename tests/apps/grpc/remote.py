@@ -60,10 +60,11 @@ def add_user(gateway, name, uid, service=None):
 
 
 def store_users(gateway: Gateway, uids: dict[str, int], password: str = "secret", iterations: int = 1) -> None:
-    """Appends users as `user add` does, but with a cheap hash. With more iterations, no password fits."""
+    """Appends users as `user add` does, but with a cheap hash. With over a million iterations, no password fits."""
     salt = bytes(16)
     records = [struct.pack("<4sIQQQIII36s16s32s", b"LSv1", 1, 7, 0, 0, 1, uid, iterations, name.encode(), salt,
-                           hashlib.pbkdf2_hmac("sha256", f"{name}'s {password}".encode(), salt, 1))
+                           hashlib.pbkdf2_hmac("sha256", f"{name}'s {password}".encode(), salt,
+                                               iterations if iterations <= 10**6 else 1))
                for name, uid in uids.items()]
     subprocess.run([LEAT, "append", "-q", "--log", "gateway-users", "--raw", "--size", str(len(records[0])), "--socket",
                     gateway.node.socket], input=b"".join(records), check=True, timeout=WAIT)

@@ -2,6 +2,7 @@
 tally = executable('tally', 'tally.c', 'tally_driver.c', dependencies: service_dep)
 service_echo = executable('echo', 'echo.c', dependencies: service_dep,
   c_args: '-fno-lto') # so that the library's instructions are not counted as its own
+traders = executable('traders', 'traders.c', dependencies: service_dep)
 tally_depends = [leatd, leat, libservice, libjni, tally, service_echo, faultcalls]
 foreach name : ['budgets', 'callers', 'containment', 'failover', 'faults', 'loss', 'machine', 'sessions', 'snapshots']
   foreach stage : name == 'loss' ? ['slow'] : ['short', 'slow']
