@@ -7,7 +7,7 @@ import sys
 import folders  # noqa: F401
 import links
 from cluster import check, run_tests
-from members import Load, address, ask, conclude, healthy, run, settings, until
+from members import Load, address, ask, conclude, healthy, lead, run, settings, until
 from test_encryption import start as start_encrypted
 from test_health import problems
 from test_metrics import samples
@@ -65,6 +65,20 @@ def one_direction_with_encryption(cluster):
     conclude(cluster)
 
 
+def unheard_replica(cluster):
+    """Node 2 hears both others, and relays between the leader and node 3, which is therefore not behind."""
+    cluster.start()
+    one, two, _ = cluster.nodes
+    lead(one, 1)
+    healthy(two)
+    try:
+        links.cut(cluster, (1, 3))
+        until(lambda: problems(two) == {"cut_links": [{"nodes": [1, 3]}]}, "node 2 to report the link alone")
+    finally:
+        links.mend()
+    healthy(two)
+
+
 def dead_node_has_no_cut_links(cluster):
     leader = cluster.start()
     healthy(leader)
@@ -108,6 +122,7 @@ def slow_port(cluster):
 TESTS = [
     ("a host appends over a cut link, which health names", cut_link, settings()),
     ("one direction is cut between nodes that encrypt", one_direction_with_encryption, settings()),
+    ("a replica that its leader does not hear directly has a cut link", unheard_replica, settings()),
     ("a dead node has no cut links", dead_node_has_no_cut_links, settings()),
     ("a leader with a lossy port hands over", lossy_port, settings(balance_after="60s") | QUICK),
     ("a leader behind a small MTU hands over", small_mtu, settings(balance_after="60s")),

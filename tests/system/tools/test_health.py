@@ -7,8 +7,7 @@ import sys
 
 import folders  # noqa: F401
 from cluster import check, run_tests
-from members import ask, by_id, create, healthy, lead, move, placement, refused, run, settings, until
-from relay import Relay
+from members import ask, by_id, create, healthy, move, placement, refused, run, settings, until
 from test_encryption import authority, cert, count, put, serials
 from test_encryption import start as start_encrypted
 from test_metrics import get, samples
@@ -61,29 +60,6 @@ def pin_is_kept(cluster):
     check(placement(leader, pinned)["target"] == [1, 2, 4] and ask(leader, "log", "info", pinned)["pinned"], "the pin")
 
 
-class CutRelay(Relay):
-    cut = frozenset()
-
-    def send(self, sender, receiver, datagram):
-        if {sender, receiver} != self.cut:
-            super().send(sender, receiver, datagram)
-
-
-def unheard_replica(cluster):
-    """Node 2 hears both others, and relays between the leader and node 3, which is therefore not behind."""
-    with CutRelay(cluster) as relay:
-        for node in cluster.nodes:
-            cluster.write_config(node, addresses=relay.addresses(node))
-        cluster.start()
-        one, two, _ = cluster.nodes
-        lead(one, 1)
-        healthy(two)
-        relay.cut = {1, 3}
-        until(lambda: problems(two) == {"cut_links": [{"nodes": [1, 3]}]}, "node 2 to report the link alone")
-        relay.cut = frozenset()
-        healthy(two)
-
-
 def undecided_transaction(cluster):
     a, _, _ = committed_but_undecided(cluster, expect=True)
     until(lambda: a in [row["log"] for row in problems(by_id(cluster, 3)).get("blocked", [])], "the locked log")
@@ -131,7 +107,6 @@ TESTS = [
     ("the spread over racks is restored after an outage", racks_are_restored,
      settings(5, racks="abcab", dead_after="1s", mirror_idle="200ms")),
     ("a pinned log stays in a crowded rack, and health reports it", pin_is_kept, settings(5, racks="abcab")),
-    ("a replica that its leader does not hear directly has a cut link", unheard_replica, settings()),
     ("an undecided transaction blocks a log", undecided_transaction, settings()),
     ("a revocation or a CA that would end the quorum is refused", certificates_keep_the_quorum, settings()),
 ]
