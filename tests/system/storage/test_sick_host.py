@@ -37,6 +37,11 @@ def said(process):
         return ""
 
 
+def becomes_healthy(node):
+    """Fails at once if a node crashes while its replicas return."""
+    until(lambda: node.cluster.is_sound() or not problems(node), "the replicas to return")
+
+
 def leaders_disk_hangs(cluster):
     one, _, three = cluster.nodes
     with disks(cluster, [three], 100) as disk_of:
@@ -65,7 +70,7 @@ def leaders_disk_hangs(cluster):
         load.advances()
         disk_of[three].thaw()
         data += append(three, 1, 1, "after")
-        healthy(one)
+        becomes_healthy(one)
         until(lambda: read_file(output, "rb") == data, "the reader that follows")
         check(not three.now(1)["cache"], "a healthy node has a cache for its replica")
         until(lambda: other not in [row["log"] for row in three.answer()["logs"]], "both copies of a log to be deleted")
@@ -115,7 +120,7 @@ def log_is_created_meanwhile(cluster, fail, recover, has_node_table):
               "the missing replica to be reported")
         run(one, "log", "rm", gone, "--yes")
         recover(disk_of[three])
-        healthy(one)
+        becomes_healthy(one)
         until(lambda: [row["log"] for row in three.answer()["logs"] if row["log"] > 1] == [new], "one log to be left")
         check(not three.now(new)["cache"], "a healthy node has a cache for its replica")
         one.kill()
