@@ -40,22 +40,23 @@ def link(objects, version_script, library):
     return library
 
 
-def build_service(root, folder, libleat, include=None):
-    """libleat-service. `include` replaces its header."""
-    library = Path(folder, "libleat-service.so")
+def compile_service(root, folder, include=None, naming=""):
+    """The objects of libleat-service, from the sources that contain `naming`. `include` replaces its header."""
     sources = sorted(str(path.relative_to(root)) for path in root.glob("service/**/*.c"))
-    headers = Path(include or "service/include")
-    headers = headers.relative_to(root) if headers.is_relative_to(root) else headers
-    more, remote = [f"-I{headers}", "-Iservice"], []
+    more = [f"-I{include or 'service/include'}", "-Iservice"]
     if Path(root, "service/remote/leat.proto").exists():  # older releases have no remote caller
         subprocess.run(["protoc-c", "--proto_path=service/remote", f"--c_out={folder}", "leat.proto"], cwd=root,
                        check=True)
         more += [f"-I{folder}", "-Iservice/remote"]
         sources.append(str(Path(folder, "leat.pb-c.c")))
-        remote = ["-lnghttp2", "-lprotobuf-c", "-lssl"]
-    objects = compile_sources(root, sources, folder, more=more)
-    subprocess.run(["gcc", "-shared", "-Wl,-soname,libleat-service.so.0", *objects.values(), libleat, *remote,
-                    "-lcrypto", "-o", library], check=True)
+    chosen = [source for source in sources if naming in Path(root, source).read_text(encoding="utf-8")]
+    return compile_sources(root, chosen, folder, more=more)
+
+
+def link_service(objects, libleat, folder):
+    library = Path(folder, "libleat-service.so")
+    subprocess.run(["gcc", "-shared", "-Wl,-soname,libleat-service.so.0", *objects.values(), libleat,
+                    "-Wl,--as-needed", "-lnghttp2", "-lprotobuf-c", "-lssl", "-lcrypto", "-o", library], check=True)
     return library
 
 

@@ -172,8 +172,8 @@ def main():
     with tempfile.TemporaryDirectory() as folder:
         library = abi.link(abi.compile_library(source, folder), source / "client/libleat.map", f"{folder}/libleat.so")
         abi.describe(library, source / "include", release / "libleat.abi")
-        abi.describe(abi.build_service(source, folder, library), source / "service/include",
-                     release / "libleat-service.abi")
+        service = abi.link_service(abi.compile_service(source, folder), library, folder)
+        abi.describe(service, source / "service/include", release / "libleat-service.abi")
         preload = f"{folder}/boot_id.so"
         subprocess.run(["gcc", "-shared", "-fPIC", "-D_GNU_SOURCE", HERE / "boot_id.c", "-o", preload], check=True)
         record_data(release, preload)

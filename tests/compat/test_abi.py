@@ -4,7 +4,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
-from functools import cache, partial
+from functools import cache, cached_property, partial
 from pathlib import Path
 
 import abi
@@ -21,9 +21,14 @@ SERVICE_RELEASES = [release for release in RELEASES if (release / "libleat-servi
 FIRST, FIRST_WITH_SERVICE = HERE / "b7d519a", HERE / "5ebc2217"
 
 
+@cache
+def description(library, include):
+    return abi.describe(library, include, library.with_suffix(".abi"))
+
+
 def differences(release, library, include=ROOT / "include"):
     """abidiff's report, or nothing if `library` only adds to the release's ABI."""
-    described = abi.describe(library, include, library.with_suffix(".abi"))
+    described = description(library, include)
     done = subprocess.run(["abidiff", "--no-added-syms", "--suppressions", HERE / "libleat.suppr",
                            release / f"{library.stem}.abi", described], capture_output=True, text=True)
     check(done.returncode & 3 == 0, f"abidiff failed: {done.stderr}")
@@ -37,23 +42,40 @@ def symbols(library):
     return {line.split()[-1] for line in listed + [line for line in dynamic if "SONAME" in line]}
 
 
-def is_kept(objects, release, folder):
-    library = abi.link(objects(), MAP, Path(folder, "libleat.so"))
-    report = differences(release, library)
+class Built:
+    """Today's libraries. Each is built once, when a check first needs it."""
+
+    def __init__(self, folder):
+        self.folder = folder
+
+    @cached_property
+    def objects(self):
+        return abi.compile_library(ROOT, self.folder)
+
+    @cached_property
+    def library(self):
+        return abi.link(self.objects, MAP, Path(self.folder, "libleat.so"))
+
+    @cached_property
+    def service_objects(self):
+        return abi.compile_service(ROOT, self.folder)
+
+    @cached_property
+    def service(self):
+        return abi.link_service(self.service_objects, self.library, self.folder)
+
+
+def is_kept(built, release, _):
+    report = differences(release, built.library)
     check(not report, report)
-    other = symbols(library) ^ symbols(Path(BUILD, "client/libleat.so"))
+    other = symbols(built.library) ^ symbols(Path(BUILD, "client/libleat.so"))
     check(not other, f"the library that meson built differs from the one checked in {other}")
 
 
-def service_differences(objects, release, folder, include=SERVICE):
-    library = abi.build_service(ROOT, folder, abi.link(objects(), MAP, Path(folder, "libleat.so")), include)
-    return differences(release, library, include)
-
-
-def service_is_kept(objects, release, folder):
-    report = service_differences(objects, release, folder)
+def service_is_kept(built, release, folder):
+    report = differences(release, built.service, SERVICE)
     check(not report, report)
-    other = symbols(Path(folder, "libleat-service.so")) ^ symbols(Path(BUILD, "service/libleat-service.so"))
+    other = symbols(built.service) ^ symbols(Path(BUILD, "service/libleat-service.so"))
     check(not other, f"the library that meson built differs from the one checked in {other}")
     old = release / "service"
     released = abi.constants(old, old, folder, release / "include")
@@ -61,11 +83,13 @@ def service_is_kept(objects, release, folder):
     check(not changed, f"no longer so: {sorted(changed)}")
 
 
-def changed_callbacks_are_caught(objects, folder):
+def changed_callbacks_are_caught(built, folder):
     header = Path(shutil.copytree(SERVICE, Path(folder, "service")), "leat/service.h")
     header.write_text(header.read_text(encoding="utf-8").replace(
         "struct leat_machine {", "struct leat_machine { void (*inserted)(void);"), encoding="utf-8")
-    report = service_differences(objects, FIRST_WITH_SERVICE, folder, header.parent.parent)
+    users = abi.compile_service(ROOT, folder, header.parent.parent, naming="struct leat_machine")
+    library = abi.link_service(built.service_objects | users, built.library, folder)
+    report = differences(FIRST_WITH_SERVICE, library, header.parent.parent)
     check("leat_machine" in report and "inserted" in report, f"abidiff says: {report}")
 
 
@@ -87,18 +111,19 @@ def edited_headers(folder, old, new):
     return include
 
 
-def changed_struct_is_caught(objects, folder):
+def changed_struct_is_caught(built, folder):
     include = edited_headers(folder, "struct leat_limits {", "struct leat_limits { uint64_t inserted;")
-    users = [source for source in objects() if "struct leat_limits" in (ROOT / source).read_text(encoding="utf-8")]
-    library = abi.link(objects() | abi.compile_sources(ROOT, users, folder, include), MAP, Path(folder, "libleat.so"))
+    users = [source for source in built.objects if "struct leat_limits" in (ROOT / source).read_text(encoding="utf-8")]
+    objects = built.objects | abi.compile_sources(ROOT, users, folder, include)
+    library = abi.link(objects, MAP, Path(folder, "libleat.so"))
     report = differences(FIRST, library, Path(folder, "include"))
     check("leat_limits" in report and "inserted" in report, f"abidiff says: {report}")
 
 
-def removed_function_is_caught(objects, folder):
+def removed_function_is_caught(built, folder):
     script = Path(folder, "libleat.map")
     script.write_text(MAP.read_text(encoding="utf-8").replace("leat_trim;", ""), encoding="utf-8")
-    report = differences(FIRST, abi.link(objects(), script, Path(folder, "libleat.so")))
+    report = differences(FIRST, abi.link(built.objects, script, Path(folder, "libleat.so")))
     check("1 Removed" in report and "leat_trim" in report, f"abidiff says: {report}")
 
 
@@ -148,20 +173,20 @@ def once(name, test, folder):
 def main():
     check(shutil.which("abidiff"), "abidiff is missing: install abigail-tools")
     with tempfile.TemporaryDirectory() as folder:
-        objects = cache(partial(abi.compile_library, ROOT, folder))
+        built = Built(folder)
         return run_tests([(name, partial(once, name, test)) for name, test in [
-            *[(f"the ABI of {r.name} is kept", partial(is_kept, objects, r)) for r in RELEASES],
+            *[(f"the ABI of {r.name} is kept", partial(is_kept, built, r)) for r in RELEASES],
             *[(f"the constants of {r.name} are kept", partial(constants_are_kept, r)) for r in RELEASES],
-            *[(f"the ABI of {r.name}'s libleat-service is kept", partial(service_is_kept, objects, r))
+            *[(f"the ABI of {r.name}'s libleat-service is kept", partial(service_is_kept, built, r))
               for r in SERVICE_RELEASES],
             *[(f"the leat.proto of {r.name} is kept", partial(messages_are_kept, r))
               for r in RELEASES if (r / "leat.proto").exists()],
             *[(f"the C++ program of {r.name} compiles", partial(cpp_program_compiles, r))
               for r in RELEASES if (r / "cpp_checks.cpp").exists()],
             ("a changed field of leat.proto is caught", changed_field_is_caught),
-            ("a changed table of callbacks is caught", partial(changed_callbacks_are_caught, objects)),
-            ("a changed struct is caught", partial(changed_struct_is_caught, objects)),
-            ("a removed function is caught", partial(removed_function_is_caught, objects)),
+            ("a changed table of callbacks is caught", partial(changed_callbacks_are_caught, built)),
+            ("a changed struct is caught", partial(changed_struct_is_caught, built)),
+            ("a removed function is caught", partial(removed_function_is_caught, built)),
             ("changed constant is caught", changed_constant_is_caught),
             ("changed string is caught", changed_string_is_caught)]])
 

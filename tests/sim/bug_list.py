@@ -174,6 +174,7 @@ class Source:
     def __init__(self, root: Path = ROOT) -> None:
         self.root = root
         self.texts = {path: path.read_text(encoding="utf-8") for path in product_files(root)}
+        self.names = {path: set(re.findall(r"\w+", text)) for path, text in self.texts.items()}
 
     def locate(self, edit: Edit) -> tuple[Path, int, int]:
         """The file and the character range of `old`. Static functions may share a name: one match counts."""
@@ -181,7 +182,7 @@ class Source:
         if not old or old == words_of(edit.new):
             raise BugError(f"{edit.function}(): 'old' must not be empty or equal to 'new'")
         bodies = {path: functions_of(text)[edit.function] for path, text in self.texts.items()
-                  if edit.function in text and edit.function in functions_of(text)}
+                  if edit.function in self.names[path] and edit.function in functions_of(text)}
         if not bodies:
             raise BugError(f"no file defines {edit.function}(); update 'function'")
         places = []
