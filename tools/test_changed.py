@@ -29,7 +29,7 @@ TESTS_BY_PREFIX = {
     "storage/write/": [*STORAGE_TESTS, "system write_path", "system disk"],
     "storage/background/": [*STORAGE_TESTS, "system repair", "system space"],
     "storage/": STORAGE_TESTS,
-    "node/txn/": [*NODE_TESTS, "system txn*", "system bank"],
+    "node/txn/": [*NODE_TESTS, "system txn*"],
     "node/secure/": [*NODE_TESTS, "sim encryption", "system encryption"],
     "node/": [*NODE_TESTS, "system logs", "system membership"],
     "client/group/": ["layers", "client group_state", "sim topics", "system groups"],

@@ -35,7 +35,7 @@ SUITES = ("apps kafka*", "apps kv*", "apps sql*", "bindings *", "service in *", 
           "apps grpc released", "pci-guest*", "bench compare", "bench paired")
 SHORT_STAGES = "first", "short"
 # LEAT_TEST_LIGHT of the short tests (tests/system/cluster.py). The others have "small udp".
-LIGHT = {f"system {name}": "small" for name in ("append", "bad_input", "bank", "block", "encryption",
+LIGHT = {f"system {name}": "small" for name in ("append", "bad_input", "block", "encryption",
                                                 "environment", "failure", "namespaces", "network", "packets", "udp")}
 LIGHT |= {"system copies": "", "system typed_input": "udp", "system write_path": "udp"}
 

@@ -27,10 +27,13 @@ foreach pair : [['abi', 'short'], ['data', 'short'], ['data', 'slow'], ['interfa
     protocol: 'tap', timeout: 240, priority: 6, suite: ['compat', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
 endforeach
 compat_env = {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}
-test('compat gateways', python, args: files('test_gateways.py'),
-  depends: [leatd, leat, leat_kv, leat_sql, leat_kafka, leat_grpc, libleat.get_shared_lib(), compat_counters,
-            compat_programs],
-  env: compat_env, protocol: 'tap', timeout: 240, suite: ['compat', 'unsanitized'])
+foreach stage : ['short', 'slow']
+  test('compat gateways' + (stage == 'slow' ? ', slow' : ''), python, args: files('test_gateways.py'),
+    depends: [leatd, leat, leat_kv, leat_sql, leat_kafka, leat_grpc, libleat.get_shared_lib(), compat_counters,
+              compat_programs],
+    env: compat_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap', timeout: 240,
+    suite: ['compat', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
+endforeach
 test('compat sql upgrade', python, args: files('test_sql_upgrade.py'),
   depends: [leatd, leat, leat_sql, libleat.get_shared_lib()],
   env: compat_env, protocol: 'tap', timeout: 1800, suite: ['compat', 'unsanitized', 'slow'])

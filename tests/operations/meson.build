@@ -2,7 +2,7 @@
 pipeline_stage = executable('stage', 'stage.c', dependencies: client_dep)
 foreach name, row : {'operations, every action': [['--load', 'subjects', '--seed', '1'], ['slow']],
     'operations, fresh seed': [['--load', 'subjects', '--steps', '30'], ['slow']],
-    'operations, pipeline': [['--load', 'pipeline', '--seed', '1', '--only', 'grow', 'crash'], []],
+    'operations, pipeline': [['--load', 'pipeline', '--seed', '1', '--only', 'grow', 'crash'], ['slow']],
     'operations, pipeline with a fresh seed': [['--load', 'pipeline'], ['slow']]}
   test(name, find_program('test_operations.py'), args: row[0],
     depends: [apps_depends, leat_kafka, leat_keeper, leat_kv, leat_sql, pipeline_stage],

@@ -55,7 +55,8 @@ foreach name, bound : {'bookmarks': 900, 'caches': 400, 'client_nodes': 600, 'ti
     'encryption': 600, 'cert': 240, 'txn': 400, 'txn_links': 300, 'bad_links': 400, 'backup_txn': 400, 'backup_cut': 400, 'bank': 600,
     'membership': 600, 'placement': 600, 'recover': 400, 'backup': 400, 'setup': 200, 'cards': 300, 'metrics': 400,
     'copies': 300, 'top': 300, 'async': 240, 'health': 400, 'space': 400, 'write_path': 300, 'topic_rows': 400, 'groups': 600, 'compaction': 900}
-  foreach stage : slow_tests.contains('test_' + name + '.py: ') ? ['short', 'slow'] : ['short']
+  stages = slow_tests.contains('test_' + name + '.py: ') ? ['short', 'slow'] : ['short']
+  foreach stage : name == 'bank' ? ['slow'] : stages
     test('system ' + name + (stage == 'slow' ? ', slow' : ''), python, args: script_of[name],
       depends: system_depends, protocol: 'tap', timeout: bound, is_parallel: name not in alone[stage], priority: 5,
       env: {'LEAT_BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0', 'LEAT_TEST_STAGE': stage,

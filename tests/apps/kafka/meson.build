@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 kafka_depends = [apps_depends, leat_kafka, owner]
-foreach name, suite : {'protocol': [], 'rules': [], 'format': [], 'cut': [], 'forks': [],
+foreach name, suite : {'protocol': [], 'rules': [], 'format': [], 'forks': [],
     'faults': ['slow'], 'operations': ['slow'], 'corners': ['slow'], 'clients': ['slow'], 'suites': ['slow']}
   program = files('test_' + name + '.py')
   test('apps kafka ' + name, python, args: program, depends: kafka_depends, env: apps_env, protocol: 'tap',
     timeout: 1800, priority: 5, suite: ['apps', 'unsanitized'] + suite)
-  if name not in ['rules', 'format', 'cut', 'forks', 'faults', 'operations']
+  if name not in ['rules', 'format', 'forks', 'faults', 'operations']
     test('apps kafka ' + name + ' on Kafka', python, args: [program, '--kafka'], env: apps_env, protocol: 'tap',
       timeout: 1800, suite: ['apps', 'unsanitized', 'slow'])
   endif
-  if get_option('b_sanitize') != 'none' and name not in ['cut', 'operations', 'corners', 'clients', 'suites']
+  if get_option('b_sanitize') != 'none' and name not in ['operations', 'corners', 'clients', 'suites']
     test('sanitized gateways, kafka ' + name, python, args: program, depends: leat_kafka, protocol: 'tap',
       env: {'LEAT_GATEWAYS': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}, timeout: 900,
       suite: ['nodes', 'unsanitized'])
@@ -36,5 +36,10 @@ foreach name, row : {'compressed': [[files('test_compressed.py'), 'cb5', 'cb3', 
 endforeach
 lag_survey = executable('lag_survey', 'lag_survey.c', include_directories: inc_leat, dependencies: [base_dep, lag_dep],
   link_with: libleat.get_static_lib())
-test('apps kafka lag', python, args: files('test_lag.py'), env: apps_env, protocol: 'tap', timeout: 600, priority: 5,
-  depends: [kafka_depends, lag_survey, leat_keeper, leat_grpc, leat_kv, leat_sql], suite: ['apps', 'unsanitized'])
+foreach name, programs : {'cut': kafka_depends, 'lag': [kafka_depends, lag_survey, leat_keeper, leat_grpc, leat_kv, leat_sql]}
+  foreach stage : ['short', 'slow']
+    test('apps kafka ' + name + (stage == 'slow' ? ', slow' : ''), python, args: files('test_' + name + '.py'),
+      depends: programs, env: apps_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap', timeout: 1800, priority: 5,
+      suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
+  endforeach
+endforeach
