@@ -145,7 +145,8 @@ def messages_are_kept(release, folder):
 
 def changed_field_is_caught(folder):
     edited = Path(folder, "leat.proto")
-    edited.write_text(PROTO.read_text(encoding="utf-8").replace("bool close = 5", "bool close = 99"), encoding="utf-8")
+    text = PROTO.read_text(encoding="utf-8")
+    edited.write_text(text.replace("bool close = 5", "bool close = 99", 1), encoding="utf-8")
     changed = abi.messages(PROTO, folder) - abi.messages(edited, folder)
     check(len(changed) == 1 and 'SessionRequest name: "close"' in min(changed), f"{changed}")
 
