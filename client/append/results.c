@@ -6,8 +6,8 @@
  * answer or by its deadline), it was answered (the node is done with it), it was taken (the
  * application has the result). Its place in the table is free after all three.
  *
- * Completions and results are taken in runs of ordinary appends that lie side by side in the table
- * (table.h). Anything else is a run of one, and takes the general steps.
+ * Completions and results are taken in ranges of ordinary appends that lie side by side in the
+ * table (table.h). Anything else is a range of one, and takes the general steps.
  */
 #include <string.h>
 
@@ -160,10 +160,10 @@ static inline uint64_t smaller(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* A run from `append` has at most `most` entries. It ends with the newest append, and where the
+/* A range from `append` has at most `most` entries. It ends with the newest append, and where the
  * table wraps. */
-static inline const struct client_append *run_end(const struct leat_client *client,
-                                                  const struct client_append *append, uint64_t most)
+static inline const struct client_append *
+range_end(const struct leat_client *client, const struct client_append *append, uint64_t most)
 {
     uint64_t index = (uint64_t)(append - client->appends);
     uint64_t to_newest = ((client->next - 1 - index) & (client->table_count - 1)) + 1;
@@ -278,11 +278,11 @@ append_prefetch(const struct leat_client *client, const struct leat_completion *
 
 /* Takes the ordinary ends of `append` and of its log's appends right behind it in the table, from
  * at most `most` completions. Returns how many. They have one level, and consecutive sequences. */
-static inline uint64_t completions_take_run(struct leat_client *client,
-                                            const struct client_log *log,
-                                            struct client_append *append,
-                                            const struct leat_completion *completion, uint64_t most,
-                                            uint64_t now_ns)
+static inline uint64_t completions_take_range(struct leat_client *client,
+                                              const struct client_log *log,
+                                              struct client_append *append,
+                                              const struct leat_completion *completion,
+                                              uint64_t most, uint64_t now_ns)
 {
     const uint32_t place = log->place, log_id = log->log_id;
     const uint8_t level = completion->level;
@@ -290,7 +290,7 @@ static inline uint64_t completions_take_run(struct leat_client *client,
         append->sequence == log->chain.sequence)
         return 0;
     most = smaller(most, log->chain.sequence - append->sequence); /* a chain needs that answer */
-    const struct client_append *first = append, *end = run_end(client, append, most);
+    const struct client_append *first = append, *end = range_end(client, append, most);
     while (append->course == CLIENT_ORDINARY && completion->error == LEAT_OK) {
         append->latency_ns = now_ns - append->start_ns;
         append->position = completion->position;
@@ -325,7 +325,7 @@ static inline uint64_t completions_take(struct leat_client *client,
         return 1; /* ended with a former ring */
     if (most > APPENDS_AHEAD)
         append_prefetch(client, &completions[APPENDS_AHEAD]);
-    uint64_t count = completions_take_run(client, log, append, completions, most, now_ns);
+    uint64_t count = completions_take_range(client, log, append, completions, most, now_ns);
     if (count > 0)
         return count;
     completion_take(client, log, append, completions, now_ns);
@@ -389,12 +389,12 @@ void client_append_take(struct leat_client *client, struct client_log *log,
 
 /* Takes the result of `append`, which has ended, and the ordinary ones of its log right behind it
  * in the table. Returns how many. */
-static inline unsigned results_take_run(struct leat_client *client, struct client_log *log,
-                                        struct client_append *append, struct leat_result *results,
-                                        unsigned max)
+static inline unsigned results_take_range(struct leat_client *client, struct client_log *log,
+                                          struct client_append *append, struct leat_result *results,
+                                          unsigned max)
 {
     const uint32_t place = log->place, log_id = log->log_id;
-    const struct client_append *first = append, *end = run_end(client, append, max);
+    const struct client_append *first = append, *end = range_end(client, append, max);
     if (append->course != CLIENT_STORED) {
         *results = *append_outcome(client, append);
         append->taken = CLIENT_TAKEN;
@@ -422,7 +422,7 @@ static unsigned results_take(struct leat_client *client, struct client_log *log,
         struct client_append *append = log_first_untaken(client, log);
         if (!append || !append->ended || count == max)
             return count;
-        unsigned taken = results_take_run(client, log, append, results + count, max - count);
+        unsigned taken = results_take_range(client, log, append, results + count, max - count);
         log->deliver += taken;
         count += taken;
     }
