@@ -14,10 +14,11 @@ if get_option('b_sanitize') != 'none'
       protocol: 'tap', timeout: 600, suite: ['nodes', 'unsanitized'])
   endforeach
 endif
-foreach stage : ['short', 'slow']
-  test('apps many_sessions' + (stage == 'slow' ? ', slow' : ''), python, args: files('test_many_sessions.py'),
-    depends: tally_depends + [leat_grpc, traders], env: apps_env + {'LEAT_TEST_STAGE': stage}, protocol: 'tap',
-    timeout: 1800, priority: 5, suite: ['apps', 'unsanitized'] + (stage == 'slow' ? ['slow'] : []))
+foreach part, words : {'': [], ', system calls': ['system calls'], ', real hashes': ['real hashes']}
+  test('apps many_sessions' + part, python, args: [files('test_many_sessions.py'), words],
+    depends: tally_depends + [leat_grpc, traders], env: apps_env + {'LEAT_TEST_STAGE': part == '' ? 'short' : 'slow'},
+    protocol: 'tap', timeout: 1800, priority: 5, is_parallel: part != ', system calls',
+    suite: ['apps', 'unsanitized'] + (part == '' ? [] : ['slow']) + (part == ', system calls' ? ['quiet'] : []))
 endforeach
 if get_option('b_sanitize') != 'none'
   test('sanitized gateways, many_sessions', python, args: [files('test_many_sessions.py'), 'lose'],

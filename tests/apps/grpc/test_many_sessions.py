@@ -104,7 +104,8 @@ def system_calls(cluster, pids):
 
 
 def a_remote_call_takes_few_system_calls(cluster):
-    """Of three nodes, three processes, the gateway and the caller."""
+    """Of three nodes, three processes, the gateway and the caller. It needs a quiet host, because their timers make
+    system calls too, for as long as the calls take."""
     service, gateway = echo_service(cluster, 1)
     programs = [service.process, gateway.process, *(node.process for node in cluster.nodes)]
     for node in cluster.nodes[1:]:

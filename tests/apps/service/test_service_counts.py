@@ -41,7 +41,7 @@ def call(service, route, *more, callers=1, in_flight=4096, calls=CALLS, length=B
 
 
 def within(counts, budgets):
-    print("#", ", ".join(f"{name} {count:.2f}" for name, count in counts.items()))
+    print("#", ", ".join(f"{name} {count:.3f}" for name, count in counts.items()))
     check(all(0 < counts[name] <= budget for name, budget in budgets.items()), f"that exceeds {budgets}")
 
 
