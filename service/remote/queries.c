@@ -43,7 +43,7 @@ int remote_queries_add(struct remote_queries *queries, struct span value, const 
     queries->last = query;
     queries->unstarted = queries->unstarted ? queries->unstarted : query;
     queries->bytes += value.length;
-    queries->link.is_wanted = true;
+    queries->link.is_wanted = queries->link.is_waiting = true;
     return LEAT_OK;
 }
 

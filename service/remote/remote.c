@@ -219,6 +219,16 @@ static void admit_deferred(struct remote_link *remote)
     }
 }
 
+/* Each of many sessions may once have had a burst. */
+static void sessions_shrink(struct remote_link *remote)
+{
+    for (uint32_t slot = 0; slot < remote->slot_end && remote->method == &shared_stream; slot++) {
+        struct remote_session *session = remote->slots[slot];
+        if (session && session->calls.capacity > BATCH_BYTES + QUEUE_FIRST_BYTES)
+            queue_shrink(&session->calls);
+    }
+}
+
 /* The sessions take turns, so that one with many calls delays the others by one batch at most. */
 static void sessions_send(struct remote_link *remote, uint64_t now_ns)
 {
@@ -238,8 +248,10 @@ static void sessions_send(struct remote_link *remote, uint64_t now_ns)
         uplink_end_message(link, stream);
     /* An empty request is due a response, which also moves the positions of idle sessions. */
     bool is_asking = is_new ? stream->id > 0 : now_ns >= keepalive_ns(remote);
-    if (is_asking && !is_new)
+    if (is_asking && !is_new) {
         uplink_end_message(link, stream);
+        sessions_shrink(remote);
+    }
     if (is_asking) {
         remote->signed_ns = now_ns;
         remote->asked_ns = remote->asked_ns != 0 ? remote->asked_ns : now_ns;
