@@ -20,6 +20,8 @@ def sv3_a_paused_publisher_repeats_nothing(cluster):
     finally:  # repeated output halts the service, which a caller sees only as a timeout
         totals = service.events("total")
         check(len(totals) == len(set(totals)), "an event is repeated")
+        events = [output._replace(offset=0) for output in service.outputs() if output.key]  # also before any total
+        check(len(events) == len(set(events)), "an event is repeated")
     same([process.total() for process in processes], [2000, 2000], "the totals")
     service.has_totals(range(1, 2001))
 
