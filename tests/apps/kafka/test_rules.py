@@ -133,7 +133,8 @@ def kcat_logs_in_over_tls(cluster):
                                    f"-Xssl.ca.location={chain}", f"-Xsasl.mechanism={mechanism}",
                                    f"-Xsasl.username={user}", f"-Xsasl.password={password}"], input=user + password,
                                   capture_output=True, text=True, timeout=60 * PATIENCE, check=False)
-            equal("password is wrong" in done.stderr, (user, password) != ("ann", "secret"))
+            check(("password is wrong" in done.stderr) == ((user, password) != ("ann", "secret")),
+                  f"{mechanism}, {user} with '{password}': {done.stderr[-1000:]}")
     equal(run(cluster.nodes[0], "tail", "--topic", "t").stdout, b"annsecret" * 2)
 
 
