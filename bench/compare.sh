@@ -4,7 +4,8 @@
 # of them if they are missing (some start a service of their own: systemctl disable --now etcd redis-server nats-server mariadb),
 # builds Leat and the load clients, and measures. --set streams adds Aeron Cluster and Kafka, which Maven fetches, and
 # --set loss drops datagrams. --set services and --set brokers measure the gateways.
-# --set paired, --set echo (Aeron Cluster), --set replay (Kafka), --set partitions and --set bypass alternate short windows on RAM disks, and need root.
+# --set paired, --set echo and --set sessions (Aeron Cluster), --set replay (Kafka), --set partitions and --set bypass
+# alternate short windows on RAM disks, and need root.
 # Usage: bench/compare.sh [options]; --help lists them.
 set -euo pipefail
 cd "$(dirname "$0")/.."

@@ -25,7 +25,7 @@ fi
 build=${LEAT_COMPARE_BUILD:-build-compare}
 rounds=(--rounds 3 --seconds 2 --warm 0.5)
 failed=()
-headline=' paired paired-again agreement partitions echo '
+headline=' paired paired-again agreement partitions echo sessions '
 engine_only=' paired paired-again agreement partitions bypass streams loss network others failover failover-rack
   transactions many cache rack cipher backup cut '
 
@@ -68,6 +68,7 @@ measure agreement bench/compare/agree.py "$out/paired.json" "$out/paired-again.j
 measure partitions bench/compare.sh --set partitions --json "$out/partitions.json"
 measure bypass bench/compare.sh --set bypass --json "$out/bypass.json"
 measure echo bench/compare.sh --set echo --json "$out/echo.json"
+measure sessions bench/compare.sh --set sessions --json "$out/sessions.json"
 measure streams bench/compare.sh --set streams "${rounds[@]}" \
   --systems leat-durable,leat-udp,leat-encrypted,aeron-durable,kafka,leat-replicated,aeron-memory
 measure loss tools/test_ramdisk.sh bench/compare.sh --set loss --rounds 3 --seconds 1 --warm 0.25 \

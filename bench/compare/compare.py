@@ -159,11 +159,11 @@ def arguments():
     parser.add_argument("--only-options", action="store_true", help=argparse.SUPPRESS)  # are looked at
     parser.add_argument("--rounds", type=int, default=5, metavar="N", help="of all systems, one after another [5]")
     parser.add_argument("--seconds", type=float, default=3, metavar="S", help="measured, each [3; in pairs: 0.5]")
-    parser.add_argument("--warm", type=float, default=1, metavar="S", help="before it [1; paired, echo: 0.1; partitions: 0.8]")
+    parser.add_argument("--warm", type=float, default=1, metavar="S", help="before it [1; paired, echo, sessions: 0.1; partitions: 0.8]")
     parser.add_argument("--size", type=numbers, default=[64], metavar="B,...", help="payloads in bytes [64]")
     parser.add_argument("--inflight", type=numbers, default=[1, 4096], metavar="N,...", help="appends not ended at one time [1,4096]")
     parser.add_argument("--set", choices=[*paired_sets.SETS, *sets.SETS],
-                        help="fixed rows instead. In pairs on RAM disks: paired or echo (Aeron Cluster), replay (Kafka), partitions or bypass. "
+                        help="fixed rows instead. In pairs on RAM disks: paired, echo or sessions (Aeron Cluster), replay (Kafka), partitions or bypass. "
                         "In rounds: streams (Aeron Cluster, Kafka), loss (Aeron Cluster), brokers (leat-kafka, Kafka) or services (Galera, Redis, etcd's locks)")
     parser.add_argument("--pairs", type=int, metavar="N",
                         help="of windows, for each row of a paired set [16]; tripled for rates against Aeron")

@@ -92,6 +92,7 @@ class Book(Echo):
 class LeatEcho(Echo, LeatOnRam):
     """Processes 4 to 6 are the service's."""
     name, mtu, is_direct, cpu_s = "leat-direct", 9000, True, 0.0
+    caller_class = "LeatEcho"
     durability = "a majority has flushed the command, and the process on the caller's node has answered"
 
     def java(self, *words: str) -> list[str]:
@@ -121,7 +122,7 @@ class LeatEcho(Echo, LeatOnRam):
             self.spawn(number + len(NODES), *self.java("LeatEcho", self.socket(number)))
         self.wait(self.is_served, "the service's processes")
         self.known_leader = self.wait(self.leader, "one leader of the commands and the output")
-        self.start_driver("LeatEcho", self.socket(self.host()), os.path.join(self.build, "tools", "leat"))
+        self.start_driver(self.caller_class, self.socket(self.host()), os.path.join(self.build, "tools", "leat"))
 
     def is_served(self) -> bool:
         return all(self.role(number + len(NODES)) in ("STANDBY", "PUBLISHER") for number in NODES)

@@ -18,10 +18,11 @@ import paired
 import pairs
 import partitions
 import replay
+import sessions
 from systems import Failed, NotUp
 
 SETS: dict[str, Any] = {"paired": paired, "partitions": partitions, "replay": replay, "echo": echo,
-                        "bypass": bypass}
+                        "sessions": sessions, "bypass": bypass}
 DEFAULTS = {"pairs": 16, "seconds": .5}
 WINDOW_S_MAX = 5  # all tries of a window must end within the timeouts of a stopped Aeron
 

@@ -16,10 +16,12 @@ sys.path[:0] = [str(Path(__file__).resolve().parents[1]), str(COMPARE)]
 import echo  # noqa: E402
 import paired  # noqa: E402
 import ramdisk  # noqa: E402
+import sessions  # noqa: E402
 import tap  # noqa: E402
 
-PAIRED_BYTES, ECHO_BYTES = (6 * part.DISK_BYTES + part.NODES_BYTES for part in (paired, echo))
+PAIRED_BYTES, ECHO_BYTES, SESSIONS_BYTES = (6 * part.DISK_BYTES + part.NODES_BYTES for part in (paired, echo, sessions))
 ECHO_OBSTACLE = ramdisk.obstacle(ECHO_BYTES)  # before any run, because the kernel frees a run's disks after its end
+SESSIONS_OBSTACLE = ramdisk.obstacle(SESSIONS_BYTES)
 
 
 def command(folder: str, *words: str) -> list[str]:
@@ -66,6 +68,17 @@ def the_echo_set_measures_each_target(folder: str) -> None:
     assert os.listdir(folder) == ["json"] and not users_of(folder)
 
 
+def the_sessions_set_measures_each_target(folder: str) -> None:
+    if SESSIONS_OBSTACLE:
+        raise tap.Skip(SESSIONS_OBSTACLE)
+    wait(lambda: not ramdisk.obstacle(SESSIONS_BYTES))
+    subprocess.run(command(folder, "--set", "sessions", "--pairs", "1", "--json", f"{folder}/json"), stdout=sys.stderr,
+                   check=True)
+    ratios = {row["row"]: row["ratios"] for row in json.loads(Path(folder, "json").read_bytes())["rows"]}
+    assert all(ratios[row][figure]["median"] > 0 for row, _ in sessions.TARGETS for figure in ("rate", "cpu")), ratios
+    assert os.listdir(folder) == ["json"] and not users_of(folder)
+
+
 def a_signal_leaves_no_process_or_device(folder: str) -> None:
     for number in (signal.SIGTERM, signal.SIGKILL):
         wait(lambda: not ramdisk.obstacle(PAIRED_BYTES))
@@ -82,4 +95,5 @@ def a_signal_leaves_no_process_or_device(folder: str) -> None:
 if __name__ == "__main__":
     lacking = "needs root" if os.geteuid() else ramdisk.obstacle(PAIRED_BYTES)
     sys.exit(tap.run_tests([a_run_has_figures_and_a_chart, the_echo_set_measures_each_target,
-                            a_signal_leaves_no_process_or_device], lacking=lacking))
+                            the_sessions_set_measures_each_target, a_signal_leaves_no_process_or_device],
+                           lacking=lacking))

@@ -27,7 +27,7 @@ import org.agrona.concurrent.UnsafeBuffer;
 /**
  * A member of an Aeron Cluster whose service answers each message with its first eight bytes.
  * With the property "echo" it is the service of {@link Echo}. Member 0 leads, unless "leader" is -1.
- * The tuning comes from system properties (jvm.py).
+ * The tuning comes from system properties (jvm.py). "twoThreads" chooses {@link AeronAgents}.
  *
  * <p>The file "retain" in its directory makes it purge the log's recording down to so many bytes. A
  * real service would take a snapshot first. The file "count" makes it print how many messages it has
@@ -42,6 +42,7 @@ public final class AeronNode implements ClusteredService {
     private final AtomicLong applied = new AtomicLong();
     private final AtomicLong appliedPosition = new AtomicLong();
     private Cluster cluster;
+    private boolean hasJoined;
     private byte[] state = {};
     private final OrderBook book = new OrderBook();
     private final UnsafeBuffer message = new UnsafeBuffer(book.message);
@@ -88,6 +89,7 @@ public final class AeronNode implements ClusteredService {
     @Override
     public void onNewLeadershipTermEvent(long term, long position, long timestamp, long termPosition,
                                          int leader, int logSession, TimeUnit unit, int version) {
+        hasJoined = true;
         System.out.println("joined");
     }
 
@@ -156,23 +158,29 @@ public final class AeronNode implements ClusteredService {
         AeronArchive.Context archiveClient = new AeronArchive.Context()
             .controlRequestChannel(local).controlResponseChannel(local)
             .aeronDirectoryName(aeronDirectory);
-        ClusteredMediaDriver.launch(
-            new MediaDriver.Context().aeronDirectoryName(aeronDirectory).dirDeleteOnStart(true),
-            new Archive.Context().aeronDirectoryName(aeronDirectory)
-                .archiveDir(new File(arguments[1], "archive"))
-                .controlChannel("aeron:udp?endpoint=" + archiveEndpoint).localControlChannel(local)
-                .replicationChannel(anyPort).recordingEventsEnabled(false),
-            new ConsensusModule.Context().aeronDirectoryName(aeronDirectory)
-                .clusterDir(clusterDirectory).clusterMemberId(id).clusterMembers(members)
-                .appointedLeaderId(Integer.getInteger("leader", 0))
-                .ingressChannel("aeron:udp?term-length=64k")
-                .isIpcIngressAllowed(true).replicationChannel(anyPort)
-                .archiveContext(archiveClient.clone()));
+        var driver = new MediaDriver.Context().aeronDirectoryName(aeronDirectory).dirDeleteOnStart(true);
+        var archive = new Archive.Context().aeronDirectoryName(aeronDirectory)
+            .archiveDir(new File(arguments[1], "archive"))
+            .controlChannel("aeron:udp?endpoint=" + archiveEndpoint).localControlChannel(local)
+            .replicationChannel(anyPort).recordingEventsEnabled(false);
+        var consensus = new ConsensusModule.Context().aeronDirectoryName(aeronDirectory)
+            .clusterDir(clusterDirectory).clusterMemberId(id).clusterMembers(members)
+            .appointedLeaderId(Integer.getInteger("leader", 0))
+            .ingressChannel("aeron:udp?term-length=64k")
+            .isIpcIngressAllowed(true).replicationChannel(anyPort)
+            .archiveContext(archiveClient.clone());
         AeronNode node = new AeronNode();
-        ClusteredServiceContainer.launch(
-            new ClusteredServiceContainer.Context().aeronDirectoryName(aeronDirectory)
-                .clusterDir(clusterDirectory).archiveContext(archiveClient.clone())
-                .clusteredService(node));
+        var service = new ClusteredServiceContainer.Context().aeronDirectoryName(aeronDirectory)
+            .clusterDir(clusterDirectory).archiveContext(archiveClient.clone())
+            .clusteredService(node);
+        if (Boolean.getBoolean("twoThreads")) {
+            AeronAgents agents = new AeronAgents(() -> node.hasJoined);
+            agents.launch(driver, archive, consensus,
+                () -> ClusteredServiceContainer.launch(service.idleStrategySupplier(() -> agents)));
+        } else {
+            ClusteredMediaDriver.launch(driver, archive, consensus);
+            ClusteredServiceContainer.launch(service);
+        }
         try {
             node.serveFiles(Path.of(arguments[1]), archiveClient.clone());
         } catch (RuntimeException error) {
