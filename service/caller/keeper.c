@@ -132,7 +132,12 @@ static bool keeper_sleep(struct keeper *keeper, bool has_worked)
     struct leat_caller *caller = keeper->caller;
     struct pollfd *descriptors = keeper->descriptors, *wake = &descriptors[SYSTEM_WAIT_DESCRIPTORS];
     uint64_t now_ns = system_now_ns(), until_ns = atomic_load(&caller->due_ns);
+    const uint64_t planned_ns = atomic_load(&caller->keeper_ns);
     bool has_rung = false;
+    /* It keeps the time that it was woken for, also if the program sleeps again by now and so has
+     * none. Otherwise the end of each of the program's waits would wake it anew. */
+    if (now_ns < planned_ns)
+        until_ns = lesser(until_ns, planned_ns);
     if (now_ns < atomic_load_explicit(&caller->alert_ns, memory_order_relaxed))
         until_ns = lesser(until_ns, now_ns + HOLD_NS);
     atomic_store(&caller->keeper_ns, until_ns);

@@ -215,7 +215,7 @@ static inline int run_add_next(struct proxy_session *session, struct span data)
 
 /* For an output of the only session. False: it is an ordinary one. */
 bool route_take_output(struct proxy *proxy, const struct output *output, uint64_t offset);
-/* Delivers the ring's new items, or leaves the ring. False: neither was due. */
+/* Delivers the ring's new items, or leaves the ring. False: nothing more is due at once. */
 bool route_read(struct proxy *proxy, uint64_t now_ns);
 /* For output that was trimmed unread. False: the session may have needed it. */
 bool route_pass_trim(struct proxy_session *session);

@@ -190,7 +190,8 @@ bool route_read(struct proxy *proxy, uint64_t now_ns)
         route_leave(proxy, now_ns);
     }
     take_items(proxy);
-    return true;
+    return route->stream.route != ROUTE_RING || route->backlog_ns != 0 || rc != LEAT_OK ||
+           state != RING_OPEN || route->has_hung_up;
 }
 
 /* A ring that was only silent still has its replies kept in every machine, however long ago its

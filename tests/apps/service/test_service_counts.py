@@ -138,11 +138,19 @@ def a_caller_among_128_sleeps_once_for_a_call(cluster):
     service = Service(cluster)
     serve(service)
     report = call(service, "direct", callers=128, in_flight=1, calls=200)
-    within({"sleeps": report["sleeps"] / (128 * 200)}, {"sleeps": 1.3})
+    within({"sleeps": report["sleeps"] / (128 * 200)}, {"sleeps": 1.1})
+
+
+def a_lone_caller_sleeps_once_for_a_call(cluster):
+    """The end of its wait must not wake its background thread. With logged replies, the append's result wakes it too."""
+    service = Service(cluster)
+    serve(service)
+    budgets = {"direct": 1.1, "logged": 2.2}
+    within({way: call(service, way, callers=1, in_flight=1, calls=2000)["sleeps"] / 2000 for way in budgets}, budgets)
 
 
 if __name__ == "__main__":
     main(*((test, nodes(1) | {"idle": "block"}) for test in (
         a_call_logs_few_bytes, a_call_takes_few_instructions, a_remote_call_takes_few_instructions,
         a_call_among_1000_sessions_takes_few_instructions, idle_remote_sessions_do_not_slow_a_call,
-        a_caller_among_128_sleeps_once_for_a_call)))
+        a_caller_among_128_sleeps_once_for_a_call, a_lone_caller_sleeps_once_for_a_call)))
