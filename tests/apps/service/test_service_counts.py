@@ -142,7 +142,7 @@ def a_caller_among_128_sleeps_once_for_a_call(cluster):
 
 
 def a_lone_caller_sleeps_once_for_a_call(cluster):
-    """The end of its wait must not wake its background thread. With logged replies, the append's result wakes it too."""
+    """Its background thread must stay asleep. With logged replies, the append's result wakes the caller too."""
     service = Service(cluster)
     serve(service)
     budgets = {"direct": 1.1, "logged": 2.2}
