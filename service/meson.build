@@ -12,8 +12,8 @@ single_log_sources = files('single_log/append.c', 'single_log/barrier.c', 'singl
   'single_log/limit.c', 'single_log/replay.c', 'single_log/snapshot.c', 'single_log/witness.c')
 # tests/service_sim builds these again, over a model of libleat and of the system.
 service_runtime_sources = files(
-  'caller/answers.c', 'caller/call.c', 'caller/caller.c', 'caller/inbox.c', 'caller/keeper.c', 'caller/query.c',
-  'caller/session.c', 'caller/wait.c',
+  'caller/add.c', 'caller/answers.c', 'caller/call.c', 'caller/caller.c', 'caller/due.c', 'caller/inbox.c',
+  'caller/keeper.c', 'caller/poll.c', 'caller/query.c', 'caller/session.c', 'caller/wait.c',
   'machine/actions.c', 'machine/direct.c',
   'machine/fault.c', 'machine/image.c', 'machine/machine.c', 'machine/remote.c', 'machine/sessions.c',
   'machine/timers.c',

@@ -20,14 +20,6 @@ void queries_end(struct leat_caller *caller, int error, const char *why)
     queries_disconnect(&caller->queries);
 }
 
-uint64_t queries_deadline_ns(const struct leat_caller *caller)
-{
-    const struct caller_queries *queries = &caller->queries;
-    return queries_are_waiting(caller)
-               ? queries->deadlines_ns[(queries->ended + 1) & queries->deadline_mask]
-               : UINT64_MAX;
-}
-
 void queries_pump(struct leat_caller *caller, uint64_t now_ns)
 {
     static const char late[] = "no answer came in time: see 'leat service info'";

@@ -4,10 +4,11 @@
  * proxy (proxy/local.h) or a link to gateways (remote/remote.h) carries them. A caller without
  * LEAT_CALLER_SESSIONS is the same with one session, and ends with that.
  *
- *   caller.c    opening and closing        session.c   a session's life, and its deadlines
- *   call.c      offers and claims          inbox.c     replies, and the polls that take them
- *   wait.c      the pump and the wait      keeper.c    the thread that pumps when nobody else does
- *   query.c, answers.c                     queries
+ *   caller.c, add.c, call.c, poll.c, query.c    the program's functions
+ *   keeper.c                                    the thread that pumps when nobody else does
+ *   wait.c                                      the pump, and the ways to wait for it
+ *   session.c, inbox.c, answers.c               what the pump finds: ends, deadlines, replies
+ *   due.c                                       when the next pump is needed
  *
  * `lock` guards everything. While the program's thread sleeps in a wait, no other one pumps.
  */
@@ -32,6 +33,7 @@
 #define INBOX_BYTES   SERVICE_LIMIT(16u << 20, 512u)
 #define SESSION_BYTES SERVICE_LIMIT(256u << 10, 256u) /* the same for one of many sessions */
 #define CALLER_SLOTS  SERVICE_LIMIT(4096u, 8u)
+#define ASKER         2u /* its place among the descriptors of a wait */
 #define WHY_BYTES     320u
 
 struct caller_session {
@@ -164,6 +166,11 @@ static inline bool caller_lock(struct leat_caller *caller)
     return true;
 }
 
+static inline bool caller_takes_answers(const struct leat_caller *caller)
+{
+    return !caller_has_ended(caller) && caller_has_room(caller);
+}
+
 static inline struct caller_session *caller_find(const struct leat_caller *caller, int64_t handle)
 {
     uint32_t slot = (uint32_t)((uint64_t)handle % CALLER_SLOTS);
@@ -184,6 +191,9 @@ void query_end(void *owner, int error, struct span value);
 void session_end_call(struct caller_session *session, int error, const char *why);
 /* Lets the session get its window's worth beyond this much of what has come. */
 void session_widen(struct caller_session *session, int64_t beyond_bytes);
+
+/* ---- poll.c ---- */
+
 /* The reply that a call or a query has waited for. */
 struct leat_reply caller_take_awaited(struct leat_caller *caller, uint64_t number);
 struct leat_reply caller_reply_of_error(const struct leat_caller *caller, int error,
@@ -191,16 +201,21 @@ struct leat_reply caller_reply_of_error(const struct leat_caller *caller, int er
 /* Frees the sessions whose last reply nobody has taken. Returns how many calls they had left. */
 uint64_t inbox_release(struct leat_caller *caller);
 
-/* ---- session.c ---- */
+/* ---- add.c ---- */
 
 /* If it `waits`, it returns 0 once the session is open. It explains an error in the store. After
  * one it may still have given a session, which is closed. */
 int session_add(struct leat_caller *caller, const struct leat_session_options *options, bool waits,
                 struct caller_session **ret_session);
+
+/* ---- session.c ---- */
+
 void session_take_opened(void *owner, uint64_t id, uint64_t last_number);
 void session_take_ended(void *owner, int error, bool is_resumable, const char *why);
 void session_close(struct caller_session *session);
 void session_free(struct caller_session *session);
+/* Of its oldest call, or else of its open or its close. */
+uint64_t session_deadline_ns(const struct caller_session *session);
 /* Ends the calls, opens and closes that are late. */
 void sessions_keep_deadlines(struct leat_caller *caller, uint64_t now_ns);
 /* Ends all sessions, and their pending calls as unknown. `why` is a static text. */
@@ -214,7 +229,6 @@ void caller_pump(struct leat_caller *caller, uint64_t now_ns);
 void caller_make_room(struct leat_caller *caller);
 /* Sends what waits. */
 void caller_flush(struct leat_caller *caller);
-struct system_wait caller_wait(const struct leat_caller *caller);
 /* Asks the processes to ring those descriptors. False: pump again instead of sleeping. */
 bool caller_arm(struct leat_caller *caller, const struct system_wait *wait);
 /* After the sleep, with the descriptors' results. */
@@ -230,6 +244,11 @@ void watch_arm(struct leat_caller *caller);
 
 int keeper_start(struct leat_caller *caller);
 void keeper_stop(struct leat_caller *caller);
+
+/* ---- due.c ---- */
+
+struct system_wait caller_wait(const struct leat_caller *caller);
+void sleeper_wake(struct leat_caller *caller);
 /* After anything that changes what the caller waits for. Tells the keeper, and a sleeper. */
 void caller_publish(struct leat_caller *caller, const struct system_wait *wait);
 void caller_republish(struct leat_caller *caller);
@@ -245,13 +264,20 @@ int64_t query_submit(struct leat_caller *caller, const struct caller_session *se
                      struct span value, struct leat_reply *reply);
 /* Sends queries, takes their answers, and keeps their deadlines. It needs an asker. */
 void queries_pump(struct leat_caller *caller, uint64_t now_ns);
-uint64_t queries_deadline_ns(const struct leat_caller *caller);
 void queries_disconnect(struct caller_queries *queries);
 void queries_end(struct leat_caller *caller, int error, const char *why);
 
 static inline bool queries_are_waiting(const struct leat_caller *caller)
 {
     return caller->queries.ended < caller->queries.sent;
+}
+
+static inline uint64_t queries_deadline_ns(const struct leat_caller *caller)
+{
+    const struct caller_queries *queries = &caller->queries;
+    return queries_are_waiting(caller)
+               ? queries->deadlines_ns[(queries->ended + 1) & queries->deadline_mask]
+               : UINT64_MAX;
 }
 
 #endif

@@ -2,82 +2,12 @@
  *
  * The keeper is a caller's own thread. It does what is due while the program does not: it sends
  * calls that have waited for HOLD_NS, keeps the sessions alive, and follows a failover. It also
- * does the chores that block.
- *
- * Whoever holds the lock publishes when that is. A busy program keeps moving the time on, so the
- * keeper then only looks at it, and leaves the lock alone. It is woken only for an earlier time
- * than the one at which it will look. Each side stores its own time before it loads the other's, so
- * one of them sees both. Tests: tests/service_sim, tests/apps/service/test_service_counts.py.
+ * does the chores that block. due.c says when. Tests: tests/service_sim,
+ * tests/apps/grpc/test_many_sessions.py.
  */
 #include "caller/caller_private.h"
 
-#define ALERT_NS (4 * HOLD_NS)      /* after a call has had to wait, the next one is likely to */
 #define PAUSE_NS (MILLISECOND / 20) /* between two turns, so that the program gets the lock */
-
-/* ---- publishing ---- */
-
-static void due_set(struct leat_caller *caller, uint64_t due_ns)
-{
-    if (due_ns != atomic_load_explicit(&caller->due_ns, memory_order_relaxed))
-        atomic_store(&caller->due_ns, due_ns);
-    if (due_ns >= atomic_load(&caller->keeper_ns))
-        return;
-    atomic_store(&caller->keeper_ns, due_ns);
-    system_signal(caller->keeper_wake);
-}
-
-/* A sleeper watches the descriptors, and keeps the times that it has known. */
-static uint64_t keeper_due_ns(const struct leat_caller *caller, const struct system_wait *wait)
-{
-    uint64_t due_ns = !caller->is_sleeping                  ? lesser(wait->due_ns, wait->look_ns)
-                      : wait->due_ns < caller->sleep.due_ns ? wait->due_ns
-                                                            : UINT64_MAX;
-    return lesser(lesser(due_ns, wait->chore_ns),
-                  caller->held_ns != 0 ? caller->held_ns + HOLD_NS : UINT64_MAX);
-}
-
-static void sleeper_wake(struct leat_caller *caller)
-{
-    caller->sleep.due_ns = 0;
-    system_signal(caller->sleeper_wake);
-}
-
-void caller_publish(struct leat_caller *caller, const struct system_wait *wait)
-{
-    if (caller->is_sleeping && caller->sleep.due_ns != 0 &&
-        (wait->due_ns == 0 || wait->generation != caller->sleep.generation ||
-         (wait->is_blocked && !caller->sleep.is_blocked)))
-        sleeper_wake(caller);
-    /* Only the keeper would see that a socket has room again. */
-    due_set(caller, !caller->is_sleeping && wait->is_blocked && !caller->is_watched
-                        ? lesser(keeper_due_ns(caller, wait), system_now_ns() + HOLD_NS)
-                        : keeper_due_ns(caller, wait));
-}
-
-void caller_republish(struct leat_caller *caller)
-{
-    const struct system_wait wait = caller_wait(caller);
-    caller_publish(caller, &wait);
-}
-
-void caller_hold(struct leat_caller *caller)
-{
-    if (caller->held_ns != 0)
-        return;
-    caller->held_ns = system_now_ns();
-    atomic_store_explicit(&caller->alert_ns, caller->held_ns + ALERT_NS, memory_order_relaxed);
-    due_set(caller, lesser(atomic_load_explicit(&caller->due_ns, memory_order_relaxed),
-                           caller->held_ns + HOLD_NS));
-}
-
-void caller_stir(struct leat_caller *caller)
-{
-    caller_hold(caller);
-    if (caller->is_sleeping && caller->sleep.due_ns != 0)
-        sleeper_wake(caller);
-}
-
-/* ---- the thread ---- */
 
 struct keeper {
     struct leat_caller *caller;

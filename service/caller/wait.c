@@ -10,8 +10,6 @@
 #include "caller/caller_private.h"
 
 #define PEEK_HOLD_NS (MILLISECOND / 5)
-#define WATCH_NS     (100 * MILLISECOND)
-#define ASKER        2u /* its place among the descriptors */
 
 /* ---- the pump ---- */
 
@@ -23,11 +21,6 @@ static void watch_connection(struct leat_caller *caller)
     if (connection != caller->connection)
         caller_post(caller, head, (struct span){0});
     caller->connection = connection;
-}
-
-static bool takes_answers(const struct leat_caller *caller)
-{
-    return !caller_has_ended(caller) && caller_has_room(caller);
 }
 
 static void proxy_pump(struct leat_caller *caller, uint64_t now_ns, bool holds_run)
@@ -51,7 +44,7 @@ static void pump(struct leat_caller *caller, uint64_t now_ns, bool holds_run)
     caller->held_ns = holds_run ? caller->held_ns : 0;
     caller->call_deadline_ns = 0;
     if (caller->remote)
-        caller->has_more = remote_step(caller->remote, now_ns, takes_answers(caller));
+        caller->has_more = remote_step(caller->remote, now_ns, caller_takes_answers(caller));
     else if (caller->proxy)
         proxy_pump(caller, now_ns, holds_run);
     if (now_ns > caller->deadline_ns && !caller->has_more)
@@ -90,32 +83,6 @@ void caller_flush(struct leat_caller *caller)
     if (caller->held_ns != 0 && caller->queries.asker)
         asker_flush(caller->queries.asker);
     caller->held_ns = caller->call_deadline_ns = 0;
-}
-
-struct system_wait caller_wait(const struct leat_caller *caller)
-{
-    struct system_wait wait = {.descriptors = {{-1, POLLIN, 0}, {-1, POLLIN, 0}, {-1, POLLIN, 0}},
-                               .generation = caller->queries.connections,
-                               .due_ns = time_after(caller->deadline_ns, 1),
-                               .look_ns = UINT64_MAX,
-                               .chore_ns = UINT64_MAX};
-    if (caller->remote)
-        remote_wait(caller->remote, takes_answers(caller), &wait);
-    else if (caller->proxy)
-        local_wait(caller->proxy, &wait);
-    if (caller->queries.asker && caller_has_room(caller)) {
-        wait.descriptors[ASKER].fd = asker_descriptor(caller->queries.asker);
-        wait.due_ns = lesser(wait.due_ns, time_after(queries_deadline_ns(caller), 1));
-        wait.needs_watching |= queries_are_waiting(caller);
-    }
-    /* No descriptor tells that the node has lost its leader, or has one again. */
-    if (caller->proxy && caller->wants_events && !caller_has_ended(caller))
-        wait.due_ns = lesser(wait.due_ns, caller->pumped_ns + (caller->ended < caller->sent ||
-                                                                       caller->connection != LEAT_OK
-                                                                   ? WATCH_NS
-                                                                   : LOCAL_REST_NS));
-    wait.due_ns = caller->has_more ? 0 : wait.due_ns;
-    return wait;
 }
 
 bool caller_arm(struct leat_caller *caller, const struct system_wait *wait)

@@ -11,7 +11,7 @@
 bool history_check(struct proxy *proxy)
 {
     struct leat_log_info info;
-    if (leat_log_info(proxy->client, proxy_command_log(proxy), &info) != LEAT_OK)
+    if (leat_log_info(proxy->client, proxy->store->logs[STORE_IN], &info) != LEAT_OK)
         return false;
     if (info.history != 0 && info.history != proxy->history && proxy->error == LEAT_OK)
         proxy->error = LEAT_EROLLBACK;
@@ -26,6 +26,6 @@ bool history_has_forked(const struct proxy *proxy, uint64_t timeout_ns)
     if (timeout_is_stamped(timeout_ns))
         return timeout_ns % MILLISECOND != stamp_of_history(proxy->history);
     /* A gateway of 0.5.0 has opened it, so most likely before any fork that the node knows. */
-    return leat_log_info(proxy->client, proxy_command_log(proxy), &info) == LEAT_OK &&
+    return leat_log_info(proxy->client, proxy->store->logs[STORE_IN], &info) == LEAT_OK &&
            info.history != 0 && info.fork_offset != UINT64_MAX;
 }
