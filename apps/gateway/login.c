@@ -24,6 +24,7 @@
 
 #define HASHING_MAX  2u
 #define REFUSALS_MAX 8u /* of a connection; each attempt renews its time for logging in */
+#define LOOKUPS_KEPT 256u
 #define PEER_BUCKETS 4096u
 #define FORGIVE_MS   60000u /* after its last refusal, an address counts as any other */
 
@@ -305,12 +306,23 @@ static bool digest_matches(struct login *login)
     return !user->is_doubted;
 }
 
-/* On a thread of the pool. */
+/* On a thread of the pool. A lookup can take a millisecond, and after a failover hundreds of these
+ * logins are the same user's. */
 static void lookup_run(uv_work_t *work)
 {
+    const struct gateway_identity *found[LOOKUPS_KEPT] = {0};
     for (struct login *login = work->data; login; login = login->next) {
-        if (login->is_accepted)
-            groups_find(&login->identity);
+        struct gateway_identity *identity = &login->identity;
+        const struct gateway_identity **known = &found[identity->uid % LOOKUPS_KEPT];
+        if (!login->is_accepted)
+            continue;
+        if (*known && (*known)->uid == identity->uid) {
+            identity->group_count = (*known)->group_count;
+            memcpy(identity->groups, (*known)->groups, sizeof(identity->groups));
+        } else {
+            groups_find(identity);
+        }
+        *known = identity;
     }
 }
 

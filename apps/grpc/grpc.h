@@ -184,7 +184,7 @@ struct session {
     struct session *prev, *next;
     const struct proxy_handlers *handlers; /* NULL: it has no owner, and only waits for its end */
     void *owner;
-    uint64_t id; /* 0 until it is open */
+    uint64_t id; /* of a new one: 0 until it is open */
     struct share *share;
     uint64_t sent, answered;   /* the highest numbers */
     uint64_t first_after_drop; /* its first call after the share's `drop_count` got this value */

@@ -14,7 +14,16 @@
 #define LABEL_BYTES_MAX 255u
 #define TIMEOUT_MAX_NS  (3600 * SECOND)
 
+#define COPIES_MAX 2u /* of a session, which a further resume may replace */
+
 static struct session *sessions;
+
+/* Of the login's sessions. Those without a login are counted too, but have no limit. */
+static uint32_t *count_of(const struct gateway_identity *identity)
+{
+    static uint32_t counts[SHARES / 2 + 1];
+    return &counts[identity->is_user ? identity->slot % (SHARES / 2) : SHARES / 2];
+}
 
 static void session_free(struct session *session)
 {
@@ -25,6 +34,8 @@ static void session_free(struct session *session)
     share->dropped = (uint32_t)lesser((uint64_t)share->dropped + waiting, INT32_MAX);
     share->drop_count += waiting > 0;
     DL_DELETE(sessions, session);
+    LEAT_ASSERT(*count_of(&session->identity) > 0);
+    --*count_of(&session->identity);
     grpc.counters.sessions--;
     session->target->users--;
     explicit_bzero(&session->token, sizeof(session->token));
@@ -79,24 +90,30 @@ static void on_ended(void *owner, int error, bool is_resumable, const char *why)
     session_free(session);
 }
 
-/* Which option refuses another session, or NULL. One that is being resumed gives its place up. */
+/* The stream that has had a session may be dead without the gateway's knowing, and so may one that
+ * has begun to resume it. A resume takes their place. */
+static bool has_place(const struct target *target, const struct gateway_identity *identity,
+                      uint64_t resumed)
+{
+    const struct session *session;
+    unsigned copies = 0;
+    DL_FOREACH (sessions, session) {
+        copies += session->id == resumed && session->target == target &&
+                  session->identity.version == identity->version;
+    }
+    return copies > 0 && copies <= COPIES_MAX;
+}
+
+/* Which option refuses another session, or NULL. */
 static const char *limit_reached(const struct target *target,
                                  const struct gateway_identity *identity, uint64_t resumed)
 {
-    const struct session *session;
-    uint64_t all = 0, own = 0;
-    DL_FOREACH (sessions, session) {
-        bool is_own = session->identity.version == identity->version;
-        if (is_own && resumed != 0 && session->id == resumed && session->target == target)
-            continue;
-        all++;
-        own += is_own;
-    }
-    if (identity->is_user && own >= grpc.options.user_sessions_max)
-        return "this login has as many sessions as the gateway's --user-sessions allows";
-    return all >= grpc.options.sessions_max
-               ? "the gateway has as many sessions as its --max-sessions allows"
-               : NULL;
+    const char *why = NULL;
+    if (identity->is_user && *count_of(identity) >= grpc.options.user_sessions_max)
+        why = "this login has as many sessions as the gateway's --user-sessions allows";
+    else if (grpc.counters.sessions >= grpc.options.sessions_max)
+        why = "the gateway has as many sessions as its --max-sessions allows";
+    return why && resumed != 0 && has_place(target, identity, resumed) ? NULL : why;
 }
 
 const char *open_problem(const Leat__V1__Open *open)
@@ -133,6 +150,7 @@ int session_start(const struct stream *stream, const struct gateway_identity *id
                                 .handlers = handlers,
                                 .owner = owner,
                                 .identity = *identity,
+                                .id = request.session,
                                 .share = &target->shares[login_share(stream->client, identity)]};
     if (request.session != 0 || !identity->is_user ||
         !gateway_token_draw(identity, &session->token))
@@ -145,6 +163,7 @@ int session_start(const struct stream *stream, const struct gateway_identity *id
         return rc;
     }
     DL_APPEND(sessions, session);
+    ++*count_of(identity);
     grpc.counters.sessions++;
     target->users++;
     target->is_due = true;

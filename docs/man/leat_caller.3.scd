@@ -152,7 +152,7 @@ and pass _base_ to *leat_caller_submit*. It gives LEAT_EAGAIN until the session 
 only its login from the handle, which may be 0. These flags take no data and no _reply_:
 
 LEAT_REQUEST_CLOSE
-	Closes the session behind its calls, or cancels its opening.
+	Closes the session behind its calls, whose replies still come. Or it cancels the opening.
 
 LEAT_REQUEST_PAUSE, LEAT_REQUEST_CONTINUE
 	For a session whose consumer is slow. After at most 256 KiB more, its replies and events wait in
@@ -168,10 +168,11 @@ LEAT_REPLY_OPENED
 
 LEAT_REPLY_CLOSED
 	The last reply of a session, also of one that never opened. All its calls have ended before.
-	_error_ is 0 after LEAT_REQUEST_CLOSE. Otherwise it is LEAT_ENOSESSION or an error of the open, and
-	_data_ says why.
+	_error_ is 0 after LEAT_REQUEST_CLOSE. Otherwise _data_ says why it has ended, and _error_ is
+	LEAT_ENOSESSION, an error of the open, or the one that has failed an append, such as LEAT_ENOSPACE.
 
-The poll returns LEAT_ENOSESSION only if the caller itself has failed, as when its service is removed.
+The poll returns LEAT_ENOSESSION only if the caller itself has failed, as a local one does when its
+service is removed. A remote caller then only loses its sessions.
 
 ## Queries
 

@@ -213,6 +213,8 @@ static void sessions_close(struct leat_caller *caller)
             session_widen(session, INT64_MAX / 2);
         if (session)
             session_close(session);
+        if (caller->remote && caller->slots[slot]) /* the program takes no more replies */
+            remote_end(session->remote, false);
     }
     for (uint64_t now_ns; !is_settled(caller) && (now_ns = system_now_ns()) < deadline_ns;)
         caller_await(caller, is_settled,

@@ -102,7 +102,7 @@ void session_close(struct caller_session *session)
         caller->deadline_ns =
             lesser(caller->deadline_ns, time_after(session->changed_ns, caller->timeout_ns));
         if (caller->remote)
-            remote_end(session->remote);
+            remote_end(session->remote, true);
         else
             proxy_end(session->local);
     }
@@ -129,8 +129,10 @@ static void session_time_out(struct caller_session *session, bool has_gateway)
     char why[WHY_BYTES];
     if (has_gateway)
         snprintf(why, sizeof(why),
-                 "no process of the service '%.200s' has answered: see 'leat service info'",
-                 caller->store.name);
+                 "no process of the service '%.200s' has answered%s: see 'leat service info'",
+                 caller->store.name,
+                 caller->remote && session->id == 0 ? ", or the gateway still checks passwords"
+                                                    : "");
     else
         snprintf(why, sizeof(why), "no gateway has %s the session: %s",
                  session->id != 0 ? "closed" : "opened", remote_why(caller->remote));

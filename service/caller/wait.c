@@ -215,9 +215,9 @@ void watch_arm(struct leat_caller *caller)
                     caller_has_ended(caller) || caller->is_woken || caller->has_more ||
                     !caller_arm(caller, &wait);
     caller->queries.has_rung |= caller->queries.asker != NULL; /* nobody will tell */
-    if (has_work && !watch->is_set)
+    if (has_work) /* also if it is set, for an edge-triggered loop */
         system_signal(watch->event);
-    else if (!has_work && watch->is_set)
+    else if (watch->is_set)
         system_clear(watch->event);
     watch->is_set = has_work;
 }

@@ -101,9 +101,10 @@ static void review_new_session(struct remote_session *session, uint64_t now_ns)
 static void leave_gateway(struct remote_link *remote, uint64_t now_ns)
 {
     struct uplink *link = &remote->link;
+    remote->old_count = link->error == LEAT_EVERSION ? remote->old_count + 1 : 0;
     bool is_lasting = link->error == LEAT_EPERM || link->error == LEAT_EPROTO ||
                       link->error == LEAT_EQUOTA || link->error == LEAT_ESESSIONS ||
-                      link->error == LEAT_EVERSION;
+                      remote->old_count >= remote->gateways.endpoints.count;
     if (is_lasting || !remote->was_refused)
         remote->error = remote_explain(remote->why, link->error, "%s", link->why);
     remote->was_refused |= is_lasting;
@@ -162,7 +163,8 @@ static bool stream_is_held(const struct remote_link *remote)
 
 static void note_waiting(struct remote_link *remote)
 {
-    remote->link.is_waiting = remote->open_count < remote->count || remote->unanswered > 0 ||
+    remote->link.is_waiting = remote->open_count + remote->refused_count < remote->count ||
+                              remote->unanswered > 0 ||
                               remote->sent_ns >= remote->link.heard_ns; /* it must arrive too */
 }
 
@@ -219,13 +221,15 @@ static void admit_deferred(struct remote_link *remote)
     }
 }
 
-/* Each of many sessions may once have had a burst. */
-static void sessions_shrink(struct remote_link *remote)
+/* At each keepalive. Each of many sessions may once have had a burst, or may have been refused. */
+static void sessions_tidy(struct remote_link *remote)
 {
     for (uint32_t slot = 0; slot < remote->slot_end && remote->method == &shared_stream; slot++) {
         struct remote_session *session = remote->slots[slot];
         if (session && session->calls.capacity > BATCH_BYTES + QUEUE_FIRST_BYTES)
             queue_shrink(&session->calls);
+        if (session && session->is_refused)
+            remote_session_detach(session);
     }
 }
 
@@ -250,7 +254,7 @@ static void sessions_send(struct remote_link *remote, uint64_t now_ns)
     bool is_asking = is_new ? stream->id > 0 : now_ns >= keepalive_ns(remote);
     if (is_asking && !is_new) {
         uplink_end_message(link, stream);
-        sessions_shrink(remote);
+        sessions_tidy(remote);
     }
     if (is_asking) {
         remote->signed_ns = now_ns;
@@ -344,7 +348,8 @@ bool remote_is_settled(const struct remote_link *remote)
 
 int remote_connection(const struct remote_link *remote)
 {
-    return remote->open_count == remote->resumable_count ? LEAT_OK : LEAT_ENONODE;
+    return remote->open_count + remote->refused_count == remote->resumable_count ? LEAT_OK
+                                                                                 : LEAT_ENONODE;
 }
 
 const char *remote_why(const struct remote_link *remote)

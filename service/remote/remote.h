@@ -37,8 +37,9 @@ int remote_add(struct remote_link *remote, const struct proxy_request *request, 
  * bytes are not applied yet. */
 int remote_call(struct remote_session *session, struct span value, uint64_t deadline_ns,
                 uint64_t count_max);
-/* As proxy_end, proxy_widen and local_leave. */
-void remote_end(struct remote_session *session);
+/* Closes it behind its calls, or behind their replies. */
+void remote_end(struct remote_session *session, bool awaits_replies);
+/* As proxy_widen and local_leave. */
 void remote_widen(struct remote_session *session, uint64_t window);
 void remote_leave(struct remote_session *session);
 /* Copies a query, which has the session's login, or with NULL the caller's. Errors: as a call. */

@@ -36,7 +36,10 @@ struct remote_session {
 
     uint64_t id; /* 0: it has never been open */
     bool wants_events, wants_close, has_sent_close;
-    bool was_asked; /* a gateway has got its request to open */
+    bool awaits_replies; /* before its close */
+    bool may_be_closed;  /* through a gateway that has failed before it said so */
+    bool is_refused;     /* by a limit of the present gateway */
+    bool was_asked;      /* a gateway has got its request to open */
     uint64_t timeout_ns, added_ns;
     char *label, *token;
     struct login login; /* none: it has the caller's */
@@ -70,14 +73,16 @@ struct remote_link {
     uint32_t open_count;                 /* on the present stream */
     uint32_t resumable_count;            /* that have been open */
     uint32_t opening_count;              /* new ones whose request is on the stream */
-    bool has_deferred;                   /* further new ones wait for those */
-    uint64_t unanswered;                 /* calls */
-    size_t unsent_bytes;                 /* of calls that were offered since the last flush */
-    uint64_t timeout_ns;                 /* the shortest that a session has had */
-    uint64_t sent_ns, signed_ns;         /* of the last request, and of the last empty one */
-    uint64_t asked_ns; /* of the first request that is due a response and has none; 0: none */
-    bool was_refused;  /* by a gateway, for a cause that is likely to last */
-    int error;         /* why the last gateway has failed */
+    uint32_t refused_count;
+    bool has_deferred;           /* further new ones wait for those */
+    uint64_t unanswered;         /* calls */
+    size_t unsent_bytes;         /* of calls that were offered since the last flush */
+    uint64_t timeout_ns;         /* the shortest that a session has had */
+    uint64_t sent_ns, signed_ns; /* of the last request, and of the last empty one */
+    uint64_t asked_ns;  /* of the first request that is due a response and has none; 0: none */
+    unsigned old_count; /* gateways in a row that lack the method */
+    bool was_refused;   /* by a gateway, for a cause that is likely to last */
+    int error;          /* why the last gateway has failed */
     char why[REMOTE_WHY_BYTES];
 
     /* The slots that may have something to send, in the order of their turns. */
@@ -109,12 +114,14 @@ static inline void session_note_due(const struct remote_session *session)
     remote->due[remote->due_tail++ % ENTRY_SLOTS] = (uint16_t)session->slot;
 }
 
-/* Its close follows its calls. One without an owner has no more use for those. */
+/* Its close follows its calls. A closed session cannot be resumed, so a gateway that failed then
+ * would take their replies with it. One without an owner has no more use for either. */
 static inline bool session_owes_close(const struct remote_session *session)
 {
     return session->wants_close && !session->has_sent_close &&
            (!session->owner ||
-            (session->state == ATTACHMENT_OPEN && session->sent == session->offered));
+            (session->state == ATTACHMENT_OPEN &&
+             (session->awaits_replies ? session->answered : session->sent) == session->offered));
 }
 
 /* ---- session.c. A function that takes something may free the session ---- */

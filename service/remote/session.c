@@ -81,6 +81,7 @@ static void session_free(struct remote_session *session)
     if (session->state != ATTACHMENT_NONE)
         session_move(session, ATTACHMENT_NONE);
     remote->count--;
+    remote->refused_count -= session->is_refused;
     remote->resumable_count -= session->id != 0;
     remote->unanswered -= session->offered - session->answered;
     remote->slots[session->slot] = NULL;
@@ -98,9 +99,10 @@ void remote_session_conclude(struct remote_session *session, int error, const ch
     session_free(session);
 }
 
-void remote_end(struct remote_session *session)
+void remote_end(struct remote_session *session, bool awaits_replies)
 {
     session->wants_close = true;
+    session->awaits_replies = awaits_replies;
     session_note_due(session);
 }
 
@@ -111,7 +113,7 @@ void remote_leave(struct remote_session *session)
     if (session->state == ATTACHMENT_NONE)
         session_free(session);
     else
-        remote_end(session);
+        remote_end(session, false);
 }
 
 /* For a gateway that contradicts what the session knows. A shared stream goes on. */
@@ -128,6 +130,9 @@ static void session_refuse(struct remote_session *session, int error, const char
 
 void remote_session_detach(struct remote_session *session)
 {
+    session->remote->refused_count -= session->is_refused;
+    session->is_refused = false;
+    session->may_be_closed |= session->has_sent_close;
     if (session->state != ATTACHMENT_NONE)
         session_move(session, ATTACHMENT_NONE);
     session->has_sent_close = false;
@@ -171,6 +176,8 @@ static void session_attach(struct remote_session *session)
 {
     struct remote_link *remote = session->remote;
     Leat__V1__Open open = LEAT__V1__OPEN__INIT;
+    if (session->is_refused)
+        return;
     if (session->id == 0 && remote->opening_count >= OPENING_MAX) {
         remote->has_deferred = true;
         return;
@@ -243,16 +250,29 @@ void remote_session_take_opened(struct remote_session *session, const Leat__V1__
         remote->handlers.opened(session->owner, session->id, 0);
 }
 
-/* A resume that an abandoned stream has sent can still take the session from this one. */
+/* A resume that an abandoned stream has sent can still take the session from this one. One session
+ * that meets a limit tries again at the next keepalive, since the others are served here (SN5). */
 void remote_session_take_closed(struct remote_session *session, const Leat__V1__Closed *closed)
 {
-    if (!closed->can_resume)
+    struct remote_link *remote = session->remote;
+    bool is_limit = closed->error == LEAT_ESESSIONS || closed->error == LEAT_EQUOTA;
+    if (!closed->can_resume && session->state == ATTACHMENT_ASKED && session->may_be_closed) {
+        remote_session_conclude(session, LEAT_ENOSESSION,
+                                "its gateway has failed during the close. All its calls have their "
+                                "replies, but later events may be missing");
+    } else if (!closed->can_resume) {
         remote_session_conclude(session, closed->error, closed->reason);
-    else if (closed->error == LEAT_EFENCEDOUT || !session->owner)
+    } else if (closed->error == LEAT_EFENCEDOUT || !session->owner) {
         remote_session_detach(session);
-    else
-        uplink_fail(&session->remote->link, closed->error < 0 ? closed->error : LEAT_ENONODE,
+    } else if (is_limit && remote->refused_count + 1 < remote->resumable_count) {
+        remote->error = remote_explain(remote->why, closed->error, "%s", closed->reason);
+        remote_session_detach(session);
+        session->is_refused = true;
+        remote->refused_count++;
+    } else {
+        uplink_fail(&remote->link, closed->error < 0 ? closed->error : LEAT_ENONODE,
                     closed->reason);
+    }
 }
 
 bool remote_session_take_reply(struct remote_session *session, uint64_t number, uint64_t offset,
@@ -269,6 +289,8 @@ bool remote_session_take_reply(struct remote_session *session, uint64_t number, 
     session->received_bytes += window_bytes(0, value.length);
     session->remote->unanswered--;
     forget_applied(session, number);
+    if (session->wants_close)
+        session_note_due(session);
     session->remote->handlers.reply(session->owner, number, offset, error, value);
     return true;
 }

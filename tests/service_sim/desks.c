@@ -44,7 +44,8 @@ struct call *desk_offer(struct desk *desk, struct seat *seat, enum verb verb, ui
     }
     REQUIRE((uint64_t)number == ++seat->sent && !seat->is_closing, "SM1",
             "a session's calls are not numbered in order, or follow its close");
-    seat->may_end |= verb == VERB_LEAVE;
+    seat->is_leaving |= verb == VERB_LEAVE;
+    seat->may_end |= seat->is_leaving;
     return seat->pending[seat->sent % SEAT_CALLS] = call;
 }
 
@@ -88,6 +89,8 @@ static void take_reply(struct seat *seat, const struct leat_reply *reply)
     call_end(call, reply);
     REQUIRE(reply->error != LEAT_EDEADLINE, "SM2", "a call times out: %.*s", (int)reply->length,
             (const char *)reply->data);
+    REQUIRE(reply->error != LEAT_ENOSESSION || seat->is_leaving, "SN2",
+            "a call loses its reply: %.*s", (int)reply->length, (const char *)reply->data);
     REQUIRE(events == 0 || reply->error != LEAT_OK ||
                 (seat->event.id == call->order.id && seat->event.value == events - 1),
             "SN2", "call %" PRIu64 " has its reply, but not its events", call->order.id);

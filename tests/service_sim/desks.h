@@ -16,7 +16,7 @@
 struct seat {
     uint32_t user;
     int64_t handle; /* 0: it has no session */
-    bool is_open, is_closing, may_end, is_greeted, is_paused;
+    bool is_open, is_closing, is_leaving, may_end, is_greeted, is_paused;
     uint64_t sent, ended;
     struct call *pending[SEAT_CALLS];
     struct receipt event; /* the last */

@@ -138,6 +138,12 @@ static void take_open(struct connection *connection, unsigned slot, const Leat__
     REQUIRE(token == open->session, "SN6", "a resume has to wait for its password's hash");
     connection->answers_early =
         (connection->is_shared || open->answers_early) && !is_old(connection);
+    if (open->session != 0 && user == network.refused_user) {
+        static struct stream refused;
+        connection->slots[slot] = &refused;
+        respond(connection, slot, &(struct message){.kind = MESSAGE_LOST, .error = LEAT_ESESSIONS});
+        return;
+    }
     connection->slots[slot] =
         stream_open(connection->gateway->node, request, connection->gateway->wake);
     if (open->session != 0 && one_in(12)) { /* as from a stream that the caller has given up */

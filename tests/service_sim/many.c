@@ -110,6 +110,20 @@ static void require_resume_behind_backlog(void)
     AWAIT(all_are_served(), 2, "SN5", "a caller does not resume behind a backlog");
 }
 
+/* SN5: for a while, the gateways have no room for one of the desk's sessions. */
+static void require_refusal_is_contained(void)
+{
+    network.refused_user = many.seats[1].user;
+    for (unsigned node = 0; node < NODES; node++)
+        gateway_restart(node);
+    const struct call *call = offer(&many, many.seats, VERB_TELL, 1);
+    (void)offer(&many, &many.seats[1], VERB_TELL, 1);
+    AWAIT(call->has_ended, 3, "SN5", "a session that is refused holds the others up");
+    world_sleep(KEEPALIVE_NS);
+    network.refused_user = 0;
+    AWAIT(all_are_served(), 3, "SN5", "a session that was refused does not try again");
+}
+
 /* SM3: the program offers a burst, and does not come back. */
 static void require_calls_leave(void)
 {
@@ -229,6 +243,7 @@ void scene_many(void)
         require_slow_ones_wait();
     } else if (ending == 1) {
         require_resume_behind_backlog();
+        require_refusal_is_contained();
     } else {
         require_idle_ones_sleep();
         require_calls_leave();

@@ -35,9 +35,10 @@ struct connection {
 };
 
 struct network {
-    bool has_proxy;    /* which answers the pings for a gateway that hangs */
-    unsigned old_node; /* from 1: its gateway is of release 0.5; 0: none is */
-    unsigned moved_by; /* a name now resolves to the node that many further on */
+    bool has_proxy;        /* which answers the pings for a gateway that hangs */
+    unsigned old_node;     /* from 1: its gateway is of release 0.5; 0: none is */
+    unsigned moved_by;     /* a name now resolves to the node that many further on */
+    uint32_t refused_user; /* whose resumes meet a limit at every gateway; 0: none */
     uint64_t connections;
 };
 

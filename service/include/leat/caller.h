@@ -214,8 +214,8 @@ LEAT_API int64_t leat_caller_add(struct leat_caller *caller,
                                  const struct leat_session_options *options,
                                  struct leat_reply *reply);
 
-/* leat_caller_poll for all sessions. ENOSESSION means that the caller itself has failed, as when
- * its service is removed. Every session has had its LEAT_REPLY_CLOSED by then. */
+/* leat_caller_poll for all sessions. ENOSESSION means that the caller itself has failed, as a local
+ * one does when its service is removed. Every session has had its LEAT_REPLY_CLOSED by then. */
 LEAT_API int leat_caller_poll_sessions(struct leat_caller *caller,
                                        struct leat_session_reply *replies, unsigned max,
                                        uint64_t timeout_ns);

@@ -9,11 +9,12 @@ import signal
 import subprocess
 from pathlib import Path
 
-from remote import WAIT, Gateway, Remote, Service, Shared, check, main, nodes, same, store_users, until
+from remote import WAIT, Gateway, Remote, Service, Shared, check, main, nodes, same, served, store_users, until
 from rig import BUILD, ask
 from test_service_counts import serve, within
 
 SESSIONS = 1000
+ESESSIONS = -9
 ENDLESS = 2**31 - 1  # iterations of a hash that outlasts the test
 HASH_ITERATIONS = 200_000  # as `user add` has them
 
@@ -153,6 +154,22 @@ def an_idle_caller_wakes_only_for_its_keepalive(cluster):
            {"local": 6, "remote": 6})
 
 
+def sessions_replace_their_copies_on_a_dead_stream(cluster):
+    """The gateway still has all of them on a stream that will never be read again, and is at both its limits."""
+    service, gateway = served(cluster, "--max-sessions", "50", "--user-sessions", "50")
+    store_users(gateway, {"ann": 4001})
+    service.do("allow", "everyone:invoke")
+    dead, new, slots = Shared(Remote(gateway, service)), Shared(Remote(gateway, service)), range(50)
+    dead.send(*(dead.attach(slot, "ann") for slot in slots))
+    opened = [dead.take(slot, "opened") for slot in slots]
+    with service.process.paused():  # so that all resumes are there together
+        new.send(*(new.attach(slot, "ann", token=each.token, session=each.session, position=dead.positions[slot])
+                   for slot, each in enumerate(opened)))
+        until(lambda: gateway.metric("sessions") == 100, "the resumes to be admitted")
+    same([new.take(slot, "opened").session for slot in slots], [each.session for each in opened], "the sessions")
+    new.send(new.attach(50, "ann")).closed(50, ESESSIONS, "--user-sessions")
+
+
 def lose_gateway(cluster, iterations):
     """The second gateway has seen none of the logins, and both its places for hashes are taken for ever."""
     service, first, second = echo_service(cluster, 2)
@@ -188,4 +205,5 @@ if __name__ == "__main__":
     main(*((test, nodes(3 if test is a_remote_call_takes_few_system_calls else 1) | {"idle": "block"}) for test in (
         a_further_session_costs_no_thread_descriptor_or_frame, a_remote_call_takes_few_system_calls,
         a_slow_or_absent_program_delays_no_session, an_idle_caller_wakes_only_for_its_keepalive,
-        a_thousand_logins_lose_their_gateway_under_load, so_do_logins_with_real_hashes)))
+        sessions_replace_their_copies_on_a_dead_stream, a_thousand_logins_lose_their_gateway_under_load,
+        so_do_logins_with_real_hashes)))
