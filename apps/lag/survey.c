@@ -22,7 +22,7 @@
 
 const char *const lag_kinds[3] = {"consumer", "group", "kafka"};
 
-struct run {
+struct surveyor {
     const char *socket;
     const struct lag_limits *limits;
     struct lag_survey *survey;
@@ -66,9 +66,9 @@ struct lag lag_of_partition(struct leat_topic *topic, uint32_t partition, uint64
     return (struct lag){.left = end - least(next, end), .trimmed = least(kept, end) - offset};
 }
 
-static bool is_late(const struct run *run)
+static bool is_late(const struct surveyor *surveyor)
 {
-    return leat_now_ns(CLOCK_MONOTONIC) >= run->deadline_ns;
+    return leat_now_ns(CLOCK_MONOTONIC) >= surveyor->deadline_ns;
 }
 
 static int log_compare(const void *left, const void *right)
@@ -78,69 +78,74 @@ static int log_compare(const void *left, const void *right)
 }
 
 /* A question about such a log would wait for seconds, and leave no time for the other readers. */
-static void leaderless_find(struct run *run)
+static void leaderless_find(struct surveyor *surveyor)
 {
     cJSON *view = NULL;
-    (void)leat_json_ask(leat_cluster_status, run->socket, &view);
+    (void)leat_json_ask(leat_cluster_status, surveyor->socket, &view);
     const cJSON *logs = cJSON_GetObjectItemCaseSensitive(view, "logs");
-    run->leaderless = calloc((size_t)cJSON_GetArraySize(logs) + 1, sizeof(*run->leaderless));
-    for (const cJSON *log = logs ? logs->child : NULL; log && run->leaderless; log = log->next) {
+    surveyor->leaderless =
+        calloc((size_t)cJSON_GetArraySize(logs) + 1, sizeof(*surveyor->leaderless));
+    for (const cJSON *log = logs ? logs->child : NULL; log && surveyor->leaderless;
+         log = log->next) {
         if (leat_json_number(log, "leader") == 0)
-            run->leaderless[run->leaderless_count++] = (uint32_t)leat_json_number(log, "id");
+            surveyor->leaderless[surveyor->leaderless_count++] =
+                (uint32_t)leat_json_number(log, "id");
     }
     cJSON_Delete(view);
 }
 
-static bool lacks_leader(const struct run *run, uint32_t log)
+static bool lacks_leader(const struct surveyor *surveyor, uint32_t log)
 {
-    return run->leaderless_count > 0 &&
-           bsearch(&log, run->leaderless, run->leaderless_count, sizeof(log), log_compare);
+    return surveyor->leaderless_count > 0 &&
+           bsearch(&log, surveyor->leaderless, surveyor->leaderless_count, sizeof(log),
+                   log_compare);
 }
 
-static int attach(struct run *run)
+static int attach(struct surveyor *surveyor)
 {
-    if (run->client)
+    if (surveyor->client)
         return LEAT_OK;
-    int rc = leat_attach(&(struct leat_options){.socket = run->socket}, &run->client);
+    int rc = leat_attach(&(struct leat_options){.socket = surveyor->socket}, &surveyor->client);
     if (rc == LEAT_OK)
-        leaderless_find(run);
+        leaderless_find(surveyor);
     return rc;
 }
 
 /* When the time is up nobody is asked, and the reader counts as omitted. */
-static bool is_wanted(const struct run *run, uint32_t log)
+static bool is_wanted(const struct surveyor *surveyor, uint32_t log)
 {
-    return !run->limits->wants || is_late(run) || run->limits->wants(run->socket, log);
+    return !surveyor->limits->wants || is_late(surveyor) ||
+           surveyor->limits->wants(surveyor->socket, log);
 }
 
 /* NULL: it is beyond the limits. */
-static struct lag_row *row_add(struct run *run, enum lag_kind kind, const char *name,
+static struct lag_row *row_add(struct surveyor *surveyor, enum lag_kind kind, const char *name,
                                const char *topic)
 {
-    struct lag_survey *survey = run->survey;
-    if (survey->count == run->limits->rows_max || is_late(run)) {
+    struct lag_survey *survey = surveyor->survey;
+    if (survey->count == surveyor->limits->rows_max || is_late(surveyor)) {
         survey->omitted++;
         return NULL;
     }
     struct lag_row *row = &survey->rows[survey->count++];
-    *row = (struct lag_row){.kind = kind, .error = attach(run)};
+    *row = (struct lag_row){.kind = kind, .error = attach(surveyor)};
     lag_printable(name, row->name);
     lag_printable(topic, row->topic);
     return row;
 }
 
-static int row_sum(const struct run *run, struct lag_row *row, struct leat_topic *topic,
+static int row_sum(const struct surveyor *surveyor, struct lag_row *row, struct leat_topic *topic,
                    const uint64_t *offsets)
 {
     for (uint32_t i = 0; i < leat_topic_partitions(topic); i++) {
         uint64_t end = 0;
         if (offsets[i] == LAG_NO_OFFSET)
             continue;
-        if (lacks_leader(run, leat_topic_log(topic, i)))
+        if (lacks_leader(surveyor, leat_topic_log(topic, i)))
             return LEAT_ENOLEADER;
-        int rc = is_late(run)
+        int rc = is_late(surveyor)
                      ? LEAT_EDEADLINE
-                     : leat_topic_offset(topic, i, LEAT_FROM_END, 0, run->question_ns, &end);
+                     : leat_topic_offset(topic, i, LEAT_FROM_END, 0, surveyor->question_ns, &end);
         if (rc != LEAT_OK)
             return rc;
         lag_add(&row->lag, lag_of_partition(topic, i, offsets[i], end));
@@ -148,70 +153,71 @@ static int row_sum(const struct run *run, struct lag_row *row, struct leat_topic
     return LEAT_OK;
 }
 
-static int consumer_measure(const struct run *run, const struct leat_consumer_entry *consumer,
-                            struct lag_row *row)
+static int consumer_measure(const struct surveyor *surveyor,
+                            const struct leat_consumer_entry *consumer, struct lag_row *row)
 {
     struct leat_topic *topic = NULL;
     uint64_t offsets[LEAT_TOPIC_PARTITIONS_MAX];
-    int rc = consumer->source_log ? leat_topic_open_log(run->client, consumer->source_log, &topic)
-                                  : leat_topic_open(run->client, consumer->source, &topic);
+    int rc = consumer->source_log
+                 ? leat_topic_open_log(surveyor->client, consumer->source_log, &topic)
+                 : leat_topic_open(surveyor->client, consumer->source, &topic);
     if (rc == LEAT_OK)
-        rc = leat_consumer_describe(topic, consumer->name, run->question_ns, offsets,
+        rc = leat_consumer_describe(topic, consumer->name, surveyor->question_ns, offsets,
                                     LEAT_TOPIC_PARTITIONS_MAX);
     if (rc == LEAT_OK)
-        rc = row_sum(run, row, topic, offsets);
+        rc = row_sum(surveyor, row, topic, offsets);
     leat_topic_close(topic);
     return rc;
 }
 
-static int consumers_survey(struct run *run)
+static int consumers_survey(struct surveyor *surveyor)
 {
     size_t count = 0, most = leat_limits()->logs_max;
     struct leat_consumer_entry *all = calloc(most, sizeof(*all));
-    int rc = all ? leat_consumers(run->socket, all, most, &count) : LEAT_ENOMEM;
+    int rc = all ? leat_consumers(surveyor->socket, all, most, &count) : LEAT_ENOMEM;
     for (size_t i = 0; rc == LEAT_OK && i < count; i++) {
-        struct lag_row *row = all[i].source[0] && is_wanted(run, all[i].log)
-                                  ? row_add(run, LAG_CONSUMER, all[i].name, all[i].source)
+        struct lag_row *row = all[i].source[0] && is_wanted(surveyor, all[i].log)
+                                  ? row_add(surveyor, LAG_CONSUMER, all[i].name, all[i].source)
                                   : NULL;
         if (row)
             row->is_of_log = all[i].source_log != 0;
         if (row && row->error == LEAT_OK)
-            row->error = consumer_measure(run, &all[i], row);
+            row->error = consumer_measure(surveyor, &all[i], row);
     }
     free(all);
     return rc;
 }
 
-static int group_measure(const struct run *run, const struct leat_group_entry *group,
+static int group_measure(const struct surveyor *surveyor, const struct leat_group_entry *group,
                          struct lag_row *row)
 {
     struct leat_topic *topic = NULL;
     struct leat_group_member members[LEAT_GROUP_MEMBERS];
     struct leat_group_partition partitions[LEAT_TOPIC_PARTITIONS_MAX] = {0};
     uint64_t offsets[LEAT_TOPIC_PARTITIONS_MAX] = {0};
-    int rc = leat_topic_open(run->client, group->topic, &topic);
+    int rc = leat_topic_open(surveyor->client, group->topic, &topic);
     if (rc == LEAT_OK)
-        rc = leat_group_describe(topic, group->name, run->question_ns, members, LEAT_GROUP_MEMBERS,
-                                 partitions);
+        rc = leat_group_describe(topic, group->name, surveyor->question_ns, members,
+                                 LEAT_GROUP_MEMBERS, partitions);
     for (uint32_t i = 0; rc >= 0 && i < leat_topic_partitions(topic); i++)
         offsets[i] = partitions[i].offset;
     if (rc >= 0)
-        rc = row_sum(run, row, topic, offsets);
+        rc = row_sum(surveyor, row, topic, offsets);
     leat_topic_close(topic);
     return rc;
 }
 
-static int groups_survey(struct run *run)
+static int groups_survey(struct surveyor *surveyor)
 {
     size_t count = 0, most = leat_limits()->logs_max;
     struct leat_group_entry *all = calloc(most, sizeof(*all));
-    int rc = all ? leat_groups(run->socket, all, most, &count) : LEAT_ENOMEM;
+    int rc = all ? leat_groups(surveyor->socket, all, most, &count) : LEAT_ENOMEM;
     for (size_t i = 0; rc == LEAT_OK && i < count; i++) {
-        struct lag_row *row = all[i].topic[0] && is_wanted(run, all[i].log)
-                                  ? row_add(run, LAG_GROUP, all[i].name, all[i].topic)
+        struct lag_row *row = all[i].topic[0] && is_wanted(surveyor, all[i].log)
+                                  ? row_add(surveyor, LAG_GROUP, all[i].name, all[i].topic)
                                   : NULL;
         if (row && row->error == LEAT_OK)
-            row->error = group_measure(run, &all[i], row);
+            row->error = group_measure(surveyor, &all[i], row);
     }
     free(all);
     return rc;
@@ -219,42 +225,43 @@ static int groups_survey(struct run *run)
 
 static void kafka_measure(void *context, const struct lag_kafka_group *group)
 {
-    struct run *run = context;
+    struct surveyor *surveyor = context;
     struct leat_topic *topic = NULL;
     struct lag_row *row =
-        group->topic[0] ? row_add(run, LAG_KAFKA, group->name, group->topic) : NULL;
-    if (row && (row->error = leat_topic_open(run->client, group->topic, &topic)) == LEAT_OK)
-        row->error = row_sum(run, row, topic, group->offsets);
+        group->topic[0] ? row_add(surveyor, LAG_KAFKA, group->name, group->topic) : NULL;
+    if (row && (row->error = leat_topic_open(surveyor->client, group->topic, &topic)) == LEAT_OK)
+        row->error = row_sum(surveyor, row, topic, group->offsets);
     leat_topic_close(topic);
 }
 
-static int kafka_survey(struct run *run)
+static int kafka_survey(struct surveyor *surveyor)
 {
     struct leat_log_entry entry;
-    int rc = leat_log_find(run->socket, LEAT_DECISIONS_LOG, &entry);
-    if (rc == LEAT_ENOTFOUND || rc == LEAT_ENOLOG || (rc == LEAT_OK && !is_wanted(run, entry.log)))
+    int rc = leat_log_find(surveyor->socket, LEAT_DECISIONS_LOG, &entry);
+    if (rc == LEAT_ENOTFOUND || rc == LEAT_ENOLOG ||
+        (rc == LEAT_OK && !is_wanted(surveyor, entry.log)))
         return LEAT_OK;
     if (rc == LEAT_OK)
-        rc = is_late(run) ? LEAT_EDEADLINE : attach(run);
+        rc = is_late(surveyor) ? LEAT_EDEADLINE : attach(surveyor);
     return rc != LEAT_OK ? rc
-                         : lag_kafka_groups(run->socket, run->client, entry.log,
-                                            2 * run->question_ns, kafka_measure, run);
+                         : lag_kafka_groups(surveyor->socket, surveyor->client, entry.log,
+                                            2 * surveyor->question_ns, kafka_measure, surveyor);
 }
 
 int lag_survey(const char *socket, const struct lag_limits *limits, struct lag_survey *survey)
 {
-    struct run run = {.socket = socket,
-                      .limits = limits,
-                      .survey = survey,
-                      .deadline_ns = leat_now_ns(CLOCK_MONOTONIC) + limits->timeout_ns,
-                      .question_ns = limits->timeout_ns / QUESTION_SHARE};
+    struct surveyor surveyor = {.socket = socket,
+                                .limits = limits,
+                                .survey = survey,
+                                .deadline_ns = leat_now_ns(CLOCK_MONOTONIC) + limits->timeout_ns,
+                                .question_ns = limits->timeout_ns / QUESTION_SHARE};
     *survey = (struct lag_survey){.rows = calloc(limits->rows_max + 1, sizeof(*survey->rows))};
-    int rc = survey->rows ? groups_survey(&run) : LEAT_ENOMEM;
+    int rc = survey->rows ? groups_survey(&surveyor) : LEAT_ENOMEM;
     if (rc == LEAT_OK)
-        rc = consumers_survey(&run);
+        rc = consumers_survey(&surveyor);
     if (rc == LEAT_OK)
-        survey->kafka_error = kafka_survey(&run);
-    leat_detach(run.client);
-    free(run.leaderless);
+        survey->kafka_error = kafka_survey(&surveyor);
+    leat_detach(surveyor.client);
+    free(surveyor.leaderless);
     return rc;
 }

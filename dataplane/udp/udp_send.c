@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The sending side of a kernel UDP port. Messages are copied into their peer's queue. A flush hands
- * a queue to the kernel in one sendmmsg. A run of datagrams of equal length to one worker becomes
- * one packet, which the kernel or the card segments. What a full socket does not take stays
+ * a queue to the kernel in one sendmmsg. A series of datagrams of equal length to one worker
+ * becomes one packet, which the kernel or the card segments. What a full socket does not take stays
  * queued. See udp.h.
  */
 #include <errno.h>
@@ -37,28 +37,29 @@ static void flush_choose_offloads(const struct udp_port *port, struct udp_peer *
 }
 
 /* How many datagrams from `first` on make one packet. Only the last may be shorter. */
-static unsigned flush_run(const struct udp_peer *peer, unsigned first)
+static unsigned flush_series(const struct udp_peer *peer, unsigned first)
 {
-    const struct udp_datagram *run = &peer->queue[first];
-    unsigned count = 1, bytes = run->length_bytes;
+    const struct udp_datagram *series = &peer->queue[first];
+    unsigned count = 1, bytes = series->length_bytes;
     while (peer->offloads && first + count < peer->queued && count < UDP_SEGMENTS_MAX &&
-           run[count].worker == run->worker && run[count - 1].length_bytes == run->length_bytes &&
-           run[count].length_bytes <= run->length_bytes &&
-           bytes + run[count].length_bytes <= UDP_PAYLOAD_MAX)
-        bytes += run[count++].length_bytes;
+           series[count].worker == series->worker &&
+           series[count - 1].length_bytes == series->length_bytes &&
+           series[count].length_bytes <= series->length_bytes &&
+           bytes + series[count].length_bytes <= UDP_PAYLOAD_MAX)
+        bytes += series[count++].length_bytes;
     return count;
 }
 
 static void flush_add_packet(struct send_batch *batch, const struct udp_peer *peer, unsigned first,
                              unsigned count)
 {
-    const struct udp_datagram *run = &peer->queue[first];
+    const struct udp_datagram *series = &peer->queue[first];
     unsigned at = batch->count++;
     struct msghdr *message = &batch->messages[at].msg_hdr;
     for (unsigned i = 0; i < count; i++)
-        batch->vectors[first + i] = (struct iovec){run[i].bytes, run[i].length_bytes};
+        batch->vectors[first + i] = (struct iovec){series[i].bytes, series[i].length_bytes};
     batch->targets[at] = (struct sockaddr_in){.sin_family = AF_INET,
-                                              .sin_port = htons(peer->port_base + run->worker),
+                                              .sin_port = htons(peer->port_base + series->worker),
                                               .sin_addr.s_addr = htonl(peer->ipv4)};
     *message = (struct msghdr){.msg_name = &batch->targets[at],
                                .msg_namelen = sizeof(batch->targets[at]),
@@ -72,8 +73,8 @@ static void flush_add_packet(struct send_batch *batch, const struct udp_peer *pe
     struct cmsghdr *control = (struct cmsghdr *)batch->controls[at];
     control->cmsg_level = SOL_UDP;
     control->cmsg_type = UDP_SEGMENT;
-    control->cmsg_len = CMSG_LEN(sizeof(run->length_bytes));
-    memcpy(CMSG_DATA(control), &run->length_bytes, sizeof(run->length_bytes));
+    control->cmsg_len = CMSG_LEN(sizeof(series->length_bytes));
+    memcpy(CMSG_DATA(control), &series->length_bytes, sizeof(series->length_bytes));
 }
 
 /* Takes `count` datagrams off the queue's front. Slots are swapped, so each keeps one owner. */
@@ -132,9 +133,9 @@ static void flush_peer(struct udp_port *port, struct udp_peer *peer)
     flush_choose_offloads(port, peer);
     while (peer->queued > 0) {
         batch.count = 0;
-        unsigned first_count = flush_run(peer, 0), taken = 0;
+        unsigned first_count = flush_series(peer, 0), taken = 0;
         for (unsigned first = 0, count; first < peer->queued; first += count) {
-            count = flush_run(peer, first);
+            count = flush_series(peer, first);
             flush_add_packet(&batch, peer, first, count);
         }
         int sent = sendmmsg(peer->fd, batch.messages, batch.count, MSG_DONTWAIT);

@@ -19,7 +19,7 @@
 #define PIECE_BYTES   256u         /* of the source; the compiler may rest between two */
 #define GC_PAUSE      300          /* percent of the live memory at which a collection begins */
 
-struct run {
+struct evaluation {
     struct call *call;
     char name[NAME_BYTES + 1]; /* the SHA-1 of the source, in hex */
     struct text source;
@@ -30,7 +30,7 @@ struct run {
     unsigned db;
 };
 
-static struct run *running;
+static struct evaluation *running;
 static struct reply inner_reply;
 static struct gateway_buffer outbox;
 static struct image globals_image;
@@ -256,71 +256,72 @@ static struct text shebang_of(struct text source)
 /* The collector is off, because the parser of Lua 5.1 holds objects that it would free. */
 static void source_compile(void *argument)
 {
-    struct run *run = argument;
-    size_t skipped = shebang_of(run->source).length;
-    struct text rest = {run->source.bytes + skipped, run->source.length - skipped};
-    run->lua = image_restore(&globals_image);
-    lua_gc(run->lua, LUA_GCSTOP, 0);
-    run->has_failed = lua_load(run->lua, piece_read, &rest, "@user_script") != 0;
-    lua_gc(run->lua, LUA_GCSETPAUSE, GC_PAUSE);
-    lua_gc(run->lua, LUA_GCCOLLECT, 0);
+    struct evaluation *eval = argument;
+    size_t skipped = shebang_of(eval->source).length;
+    struct text rest = {eval->source.bytes + skipped, eval->source.length - skipped};
+    eval->lua = image_restore(&globals_image);
+    lua_gc(eval->lua, LUA_GCSTOP, 0);
+    eval->has_failed = lua_load(eval->lua, piece_read, &rest, "@user_script") != 0;
+    lua_gc(eval->lua, LUA_GCSETPAUSE, GC_PAUSE);
+    lua_gc(eval->lua, LUA_GCCOLLECT, 0);
 }
 
-static bool limit_check(const struct run *run, enum sandbox_end end)
+static bool limit_check(const struct evaluation *eval, enum sandbox_end end)
 {
     if (end == SANDBOX_STEPS)
-        reply_error(run->call->reply,
+        reply_error(eval->call->reply,
                     "ERR the script exceeded the limit of %u instructions, and changed nothing",
                     SCRIPT_STEPS);
     else if (end == SANDBOX_MEMORY)
-        reply_error(run->call->reply,
+        reply_error(eval->call->reply,
                     "ERR the script exceeded the memory limit of %u MiB, and changed nothing",
                     SCRIPT_MEMORY_BYTES >> 20);
     else if (end == SANDBOX_BUDGET)
-        reply_error(run->call->reply, "OOM command not allowed when used memory > 'maxmemory', and "
-                                      "the script changed nothing");
+        reply_error(eval->call->reply,
+                    "OOM command not allowed when used memory > 'maxmemory', and "
+                    "the script changed nothing");
     return end == SANDBOX_DONE;
 }
 
 /* Lua does not check precompiled code, which begins with an escape. */
-static bool source_is_legal(const struct run *run)
+static bool source_is_legal(const struct evaluation *eval)
 {
-    struct text source = run->source, shebang = shebang_of(source);
+    struct text source = eval->source, shebang = shebang_of(source);
     if (source.length > SCRIPT_SOURCE_BYTES)
-        reply_error(run->call->reply, "ERR a script has at most %u bytes", SCRIPT_SOURCE_BYTES);
+        reply_error(eval->call->reply, "ERR a script has at most %u bytes", SCRIPT_SOURCE_BYTES);
     else if (source.length > 0 && source.bytes[0] == LUA_SIGNATURE[0])
-        reply_error(run->call->reply,
+        reply_error(eval->call->reply,
                     "ERR Error compiling script: expected source, not precompiled code");
     else if (shebang.length > 0 && !text_is(shebang, "#!lua") &&
              !text_matches(text_of("#!lua flags=*"), shebang))
-        reply_error(run->call->reply, "ERR expected #!lua, or #!lua flags=FLAG,...");
+        reply_error(eval->call->reply, "ERR expected #!lua, or #!lua flags=FLAG,...");
     else
         return true;
     return false;
 }
 
-static bool script_compile(struct run *run)
+static bool script_compile(struct evaluation *eval)
 {
-    struct store *store = run->call->store;
+    struct store *store = eval->call->store;
     size_t slot = 0;
     for (unsigned i = 0; i < 8; i++)
-        slot = (slot * 31 + (uint8_t)run->name[i]) % IMAGE_COUNT;
-    if (images[slot].image.copy && memcmp(images[slot].name, run->name, NAME_BYTES) == 0) {
-        run->lua = image_restore(&images[slot].image);
+        slot = (slot * 31 + (uint8_t)eval->name[i]) % IMAGE_COUNT;
+    if (images[slot].image.copy && memcmp(images[slot].name, eval->name, NAME_BYTES) == 0) {
+        eval->lua = image_restore(&images[slot].image);
         return true;
     }
-    if (!source_is_legal(run) ||
-        (!globals_image.copy && !limit_check(run, sandbox_run(store, globals_create, NULL))) ||
-        !limit_check(run, sandbox_run(store, source_compile, run)))
+    if (!source_is_legal(eval) ||
+        (!globals_image.copy && !limit_check(eval, sandbox_run(store, globals_create, NULL))) ||
+        !limit_check(eval, sandbox_run(store, source_compile, eval)))
         return false;
-    if (run->has_failed) {
-        reply_error(run->call->reply, "ERR Error compiling script (new function): %s",
-                    lua_tostring(run->lua, -1));
+    if (eval->has_failed) {
+        reply_error(eval->call->reply, "ERR Error compiling script (new function): %s",
+                    lua_tostring(eval->lua, -1));
         return false;
     }
     if (sandbox_bytes() <= IMAGE_BYTES) {
-        memcpy(images[slot].name, run->name, NAME_BYTES);
-        image_take(&images[slot].image, run->lua);
+        memcpy(images[slot].name, eval->name, NAME_BYTES);
+        image_take(&images[slot].image, eval->lua);
     }
     return true;
 }
@@ -344,21 +345,21 @@ static void sources_forget(struct store *store, uint64_t kept_bytes)
         store_remove(store, heap_top(&store->heaps[HEAP_SCRIPTS]), CHANGE_DEL);
 }
 
-static void source_keep(const struct run *run)
+static void source_keep(const struct evaluation *eval)
 {
-    struct store *store = run->call->store;
-    if (!store_find(store, text_of(run->name), ENTRY_SCRIPT) &&
-        store_put(store, text_of(run->name), run->source, NEVER_MS, ENTRY_SCRIPT))
+    struct store *store = eval->call->store;
+    if (!store_find(store, text_of(eval->name), ENTRY_SCRIPT) &&
+        store_put(store, text_of(eval->name), eval->source, NEVER_MS, ENTRY_SCRIPT))
         sources_forget(store, SOURCES_BYTES);
 }
 
 void run_script_load(struct call *call)
 {
-    struct run run = {.call = call, .source = call->arguments[0]};
-    name_make(run.source, run.name);
-    if (script_compile(&run)) {
-        source_keep(&run);
-        reply_string(call->reply, run.name);
+    struct evaluation eval = {.call = call, .source = call->arguments[0]};
+    name_make(eval.source, eval.name);
+    if (script_compile(&eval)) {
+        source_keep(&eval);
+        reply_string(call->reply, eval.name);
     }
     sandbox_trim();
 }
@@ -393,19 +394,19 @@ static void array_set(lua_State *lua, const char *name, const struct text *texts
 
 static void function_call(void *argument)
 {
-    struct run *run = argument;
-    const struct text *keys = run->call->arguments + 2;
-    array_set(run->lua, "KEYS", keys, run->key_count);
-    array_set(run->lua, "ARGV", keys + run->key_count, run->call->count - 2 - run->key_count);
-    run->has_failed = lua_pcall(run->lua, 0, 1, 0) != 0;
+    struct evaluation *eval = argument;
+    const struct text *keys = eval->call->arguments + 2;
+    array_set(eval->lua, "KEYS", keys, eval->key_count);
+    array_set(eval->lua, "ARGV", keys + eval->key_count, eval->call->count - 2 - eval->key_count);
+    eval->has_failed = lua_pcall(eval->lua, 0, 1, 0) != 0;
 }
 
 static void result_write(void *argument)
 {
-    const struct run *run = argument;
-    lua_State *lua = run->lua;
-    if (!run->has_failed) {
-        convert_value(lua, run->call->reply, run->is_resp3);
+    const struct evaluation *eval = argument;
+    lua_State *lua = eval->lua;
+    if (!eval->has_failed) {
+        convert_value(lua, eval->call->reply, eval->is_resp3);
         return;
     }
     const char *error = (const char *)convert_tag(lua, "err").bytes;
@@ -413,19 +414,19 @@ static void result_write(void *argument)
                        : lua_isstring(lua, -1) ? lua_tostring(lua, -1)
                                                : "unknown error";
     reply_line(
-        run->call->reply, '-',
-        text_of(lua_pushfstring(lua, "%s%s script: %s", error ? "" : "ERR ", text, run->name)));
+        eval->call->reply, '-',
+        text_of(lua_pushfstring(lua, "%s%s script: %s", error ? "" : "ERR ", text, eval->name)));
 }
 
 /* An error keeps the earlier writes, as in Redis. Only a limit undoes them. */
-static bool script_run(struct run *run)
+static bool script_run(struct evaluation *eval)
 {
-    struct call *call = run->call;
+    struct call *call = eval->call;
     size_t replied_bytes = call->reply->buffer.length;
-    running = run;
+    running = eval;
     library_seed(call->offset << 32 ^ call->store->head.revision);
     store_undo_begin(call->store);
-    bool is_done = limit_check(run, sandbox_run(call->store, function_call, run));
+    bool is_done = limit_check(eval, sandbox_run(call->store, function_call, eval));
     store_undo_end(call->store, is_done);
     running = NULL;
     struct text rest = {outbox.bytes, outbox.length}, channel, message;
@@ -434,20 +435,20 @@ static bool script_run(struct run *run)
     gateway_buffer_drop(&outbox, outbox.length);
     gateway_buffer_drop(&inner_reply.buffer, inner_reply.buffer.length);
     if (is_done && !call->reply->is_muted &&
-        sandbox_run(call->store, result_write, run) != SANDBOX_DONE) {
+        sandbox_run(call->store, result_write, eval) != SANDBOX_DONE) {
         call->reply->buffer.length = replied_bytes;
         reply_error(call->reply, "ERR the script ran, but its result is too large");
     }
     return is_done;
 }
 
-static const char *write_refusal_of(const struct run *run)
+static const char *write_refusal_of(const struct evaluation *eval)
 {
-    enum code code = run->call->code;
+    enum code code = eval->call->code;
     if (code == CODE_EVAL_READER || code == CODE_EVALSHA_READER)
         return "NOPERM the script's user may not append to the log; see leat log allow";
     if (!(commands[code].flags & WRITES) ||
-        text_matches(text_of("*no-writes*"), shebang_of(run->source)))
+        text_matches(text_of("*no-writes*"), shebang_of(eval->source)))
         return "ERR Write commands are not allowed from read-only scripts.";
     return NULL;
 }
@@ -455,22 +456,22 @@ static const char *write_refusal_of(const struct run *run)
 /* EVAL and EVALSHA, and their read-only forms. */
 void run_eval(struct call *call)
 {
-    struct run run = {.call = call, .source = call->arguments[0], .db = call->db};
+    struct evaluation eval = {.call = call, .source = call->arguments[0], .db = call->db};
     int64_t key_count;
     bool has_source = call->code == CODE_EVAL || (commands[call->code].flags & KEEPS);
     if (has_source) {
-        name_make(run.source, run.name);
+        name_make(eval.source, eval.name);
         call->met_due |=
-            !store_find(call->store, text_of(run.name), ENTRY_SCRIPT); /* to store it */
+            !store_find(call->store, text_of(eval.name), ENTRY_SCRIPT); /* to store it */
         if (call->met_due && !call->is_logged)
             return;
     } else {
-        const struct entry *entry = source_find(call, call->arguments[0], run.name);
+        const struct entry *entry = source_find(call, call->arguments[0], eval.name);
         if (!entry) {
             reply_error(call->reply, "NOSCRIPT No matching script. Please use EVAL.");
             return;
         }
-        run.source = entry_value(entry);
+        eval.source = entry_value(entry);
     }
     if (!call_integer(call, call->arguments[1], &key_count))
         return;
@@ -479,10 +480,10 @@ void run_eval(struct call *call)
                     key_count < 0 ? "negative" : "greater than number of args");
         return;
     }
-    run.key_count = (unsigned)key_count;
-    run.write_refusal = write_refusal_of(&run);
-    if (script_compile(&run) && script_run(&run) && has_source && call->is_logged)
-        source_keep(&run);
+    eval.key_count = (unsigned)key_count;
+    eval.write_refusal = write_refusal_of(&eval);
+    if (script_compile(&eval) && script_run(&eval) && has_source && call->is_logged)
+        source_keep(&eval);
     sandbox_trim();
-    store_breathe(call->store, run.source.length / SCRIPT_SCAN_BYTES + 256);
+    store_breathe(call->store, eval.source.length / SCRIPT_SCAN_BYTES + 256);
 }

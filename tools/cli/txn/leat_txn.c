@@ -60,7 +60,7 @@ struct txn_record {
     size_t length;
 };
 
-struct txn_run {
+struct txn_job {
     const struct cli_common *common;
     uint64_t timeout_ns;
     bool quiet;
@@ -90,36 +90,36 @@ __attribute__((format(printf, 3, 4))) static int refuse(int exit_code, int error
 
 /* ---- the input ---- */
 
-static void refuse_unknown_log(const struct txn_run *run, const char *where, const char *name)
+static void refuse_unknown_log(const struct txn_job *job, const char *where, const char *name)
 {
-    if (cli_is_topic(run->common, name))
+    if (cli_is_topic(job->common, name))
         refuse(CLI_FAILED, LEAT_ENOLOG,
                "%s: '%s' is a topic, expected one of its partitions, such as %s.0", where, name,
                name);
     else
         refuse(CLI_FAILED, LEAT_ENOLOG, "%s: no log is named '%s'%s: see leat log ls", where, name,
-               cli_log_suggestion(run->common, name));
+               cli_log_suggestion(job->common, name));
 }
 
 /* Finds a log by its name or number. Returns NULL after a message that begins with `where`. */
-static struct txn_log *log_find(struct txn_run *run, const char *where, const char *name)
+static struct txn_log *log_find(struct txn_job *job, const char *where, const char *name)
 {
     uint64_t number = UINT64_MAX;
-    const struct leat_log_entry *entry = run->catalogue, *end = entry + run->catalogue_count;
+    const struct leat_log_entry *entry = job->catalogue, *end = entry + job->catalogue_count;
     (void)cli_number(name, UINT32_MAX, &number);
     while (entry < end && entry->log != number && strcmp(entry->name, name) != 0)
         entry++;
-    for (unsigned i = 0; entry < end && i < run->log_count; i++) {
-        if (run->logs[i].entry.log == entry->log)
-            return &run->logs[i];
+    for (unsigned i = 0; entry < end && i < job->log_count; i++) {
+        if (job->logs[i].entry.log == entry->log)
+            return &job->logs[i];
     }
-    if (entry < end && entry->log != 0 && run->log_count < LEAT_TXN_LOGS) {
-        run->ring_bytes += PART_ROOM;
-        run->logs[run->log_count] = (struct txn_log){.entry = *entry};
-        return &run->logs[run->log_count++];
+    if (entry < end && entry->log != 0 && job->log_count < LEAT_TXN_LOGS) {
+        job->ring_bytes += PART_ROOM;
+        job->logs[job->log_count] = (struct txn_log){.entry = *entry};
+        return &job->logs[job->log_count++];
     }
     if (entry >= end)
-        refuse_unknown_log(run, where, name);
+        refuse_unknown_log(job, where, name);
     else if (entry->log == 0)
         refuse(CLI_FAILED, LEAT_EINVAL,
                "%s: log 0 is the cluster's catalogue, expected another log", where);
@@ -129,31 +129,31 @@ static struct txn_log *log_find(struct txn_run *run, const char *where, const ch
     return NULL;
 }
 
-static int line_take(struct txn_run *run, const char *line, size_t length)
+static int line_take(struct txn_job *job, const char *line, size_t length)
 {
     char where[32], name[2 * LEAT_LOG_NAME_BYTES];
     const char *tab = memchr(line, '\t', length);
-    (void)snprintf(where, sizeof(where), "line %" PRIu32, run->record_count + 1);
+    (void)snprintf(where, sizeof(where), "line %" PRIu32, job->record_count + 1);
     if (!tab || memchr(line, 0, (size_t)(tab - line)))
         return refuse(CLI_FAILED, LEAT_EINVAL,
                       "%s has no tab behind a log's name, expected LOG<TAB>RECORD", where);
     (void)snprintf(name, sizeof(name), "%.*s", (int)(tab - line), line);
-    struct txn_log *log = log_find(run, where, name);
+    struct txn_log *log = log_find(job, where, name);
     if (!log)
         return CLI_FAILED;
     length -= (size_t)(tab + 1 - line);
-    run->ring_bytes += length + RECORD_ROOM;
+    job->ring_bytes += length + RECORD_ROOM;
     if (++log->record_count > LEAT_TXN_RECORDS)
         return refuse(CLI_FAILED, LEAT_ETOOBIG,
                       "%s: a transaction has at most %u records for one log ('%s')", where,
                       LEAT_TXN_RECORDS, log->entry.name);
-    if (run->ring_bytes > leat_limits()->ring_bytes_max)
+    if (job->ring_bytes > leat_limits()->ring_bytes_max)
         return refuse(CLI_FAILED, LEAT_ETOOBIG, "%s: a transaction has at most %" PRIu64 " MiB",
                       where, leat_limits()->ring_bytes_max >> 20);
     char *bytes = malloc(length + 1);
     if (!bytes)
         return refuse(CLI_FAILED, LEAT_ENOMEM, "%s: out of memory", where);
-    run->records[run->record_count++] =
+    job->records[job->record_count++] =
         (struct txn_record){log, memcpy(bytes, tab + 1, length), length};
     return CLI_OK;
 }
@@ -167,7 +167,7 @@ static bool wait_for_input(void *context, int descriptor)
     return !cli_interrupted;
 }
 
-static int input_read(struct txn_run *run, struct cli_input *input)
+static int input_read(struct txn_job *job, struct cli_input *input)
 {
     size_t length;
     int exit_code = CLI_OK;
@@ -177,8 +177,8 @@ static int input_read(struct txn_run *run, struct cli_input *input)
         if (cli_input_is_blank(input))
             continue;
         /* Only the last lines may be blank: another one may be meant to separate transactions. */
-        bool follows_blank = input->record_count > run->record_count + 1u;
-        exit_code = line_take(run, input->record, follows_blank ? 0 : length);
+        bool follows_blank = input->record_count > job->record_count + 1u;
+        exit_code = line_take(job, input->record, follows_blank ? 0 : length);
     }
     if (exit_code != CLI_OK)
         return exit_code;
@@ -186,15 +186,15 @@ static int input_read(struct txn_run *run, struct cli_input *input)
         return cli_say(CLI_INTERRUPTED, "txn: interrupted; nothing was appended");
     if (input->broken[0])
         return refuse(CLI_FAILED, LEAT_EIO, "%s", input->broken);
-    if (run->record_count == 0)
+    if (job->record_count == 0)
         return refuse(CLI_FAILED, LEAT_EINVAL,
                       "the input is empty, expected lines of LOG<TAB>RECORD");
     return CLI_OK;
 }
 
-static int input_take(struct txn_run *run)
+static int input_take(struct txn_job *job)
 {
-    const struct cli_common *common = run->common;
+    const struct cli_common *common = job->common;
     struct cli_input input = {.descriptor = STDIN_FILENO,
                               .name = "stdin",
                               .cut = CLI_LINES,
@@ -208,27 +208,27 @@ static int input_take(struct txn_run *run)
     if (input.descriptor < 0)
         return refuse(CLI_FAILED, LEAT_EIO, "cannot open the input file '%s': %s", input.name,
                       strerror(errno));
-    int exit_code = input_read(run, &input);
+    int exit_code = input_read(job, &input);
     if (input.descriptor > STDIN_FILENO)
         close(input.descriptor);
     cli_input_end(&input);
     return exit_code;
 }
 
-static int condition_take(struct txn_run *run, const char *text)
+static int condition_take(struct txn_job *job, const char *text)
 {
     char name[2 * LEAT_LOG_NAME_BYTES];
     uint64_t offset;
     const char *equals = strchr(text, '=');
     if (!equals || !cli_number(equals + 1, UINT64_MAX - 1, &offset))
-        return cli_usage(run->common, "--if-offset is '%s', expected LOG=N, such as orders=7",
+        return cli_usage(job->common, "--if-offset is '%s', expected LOG=N, such as orders=7",
                          text);
     (void)snprintf(name, sizeof(name), "%.*s", (int)(equals - text), text);
-    struct txn_log *log = log_find(run, "--if-offset", name);
+    struct txn_log *log = log_find(job, "--if-offset", name);
     if (!log)
         return CLI_FAILED;
     if (log->has_condition && log->condition != offset)
-        return cli_usage(run->common, "--if-offset is given twice for '%s'", log->entry.name);
+        return cli_usage(job->common, "--if-offset is given twice for '%s'", log->entry.name);
     log->has_condition = true;
     log->condition = offset;
     return CLI_OK;
@@ -236,26 +236,26 @@ static int condition_take(struct txn_run *run, const char *text)
 
 /* ---- committing ---- */
 
-static int txn_try(struct txn_run *run, struct leat_result *result)
+static int txn_try(struct txn_job *job, struct leat_result *result)
 {
     *result = (struct leat_result){0};
-    run->failed_line = 0;
-    int rc = leat_txn_begin(run->client);
-    for (unsigned i = 0; i < run->log_count && rc == LEAT_OK; i++) {
-        result->log = run->logs[i].entry.log;
-        if (run->logs[i].has_condition)
-            rc = leat_txn_expect(run->client, result->log, run->logs[i].condition);
+    job->failed_line = 0;
+    int rc = leat_txn_begin(job->client);
+    for (unsigned i = 0; i < job->log_count && rc == LEAT_OK; i++) {
+        result->log = job->logs[i].entry.log;
+        if (job->logs[i].has_condition)
+            rc = leat_txn_expect(job->client, result->log, job->logs[i].condition);
     }
-    for (uint32_t i = 0; i < run->record_count && rc == LEAT_OK; i++) {
-        const struct txn_record *record = &run->records[i];
+    for (uint32_t i = 0; i < job->record_count && rc == LEAT_OK; i++) {
+        const struct txn_record *record = &job->records[i];
         result->log = record->log->entry.log;
-        rc = leat_txn_add(run->client, result->log, record->bytes, record->length);
-        run->failed_line = rc == LEAT_OK ? 0 : i + 1;
+        rc = leat_txn_add(job->client, result->log, record->bytes, record->length);
+        job->failed_line = rc == LEAT_OK ? 0 : i + 1;
     }
-    run->was_sent = rc == LEAT_OK;
+    job->was_sent = rc == LEAT_OK;
     if (rc == LEAT_OK)
-        return leat_txn_commit(run->client, run->timeout_ns, result);
-    leat_txn_abort(run->client);
+        return leat_txn_commit(job->client, job->timeout_ns, result);
+    leat_txn_abort(job->client);
     return rc;
 }
 
@@ -269,16 +269,16 @@ static void pause_at_random(uint32_t most_ns)
 }
 
 /* Each attempt has the whole timeout, so that a last short one cannot turn "no" into "unknown". */
-static int txn_commit(struct txn_run *run, struct leat_result *result)
+static int txn_commit(struct txn_job *job, struct leat_result *result)
 {
-    uint64_t deadline_ns = leat_clock_monotonic_ns() + run->timeout_ns;
+    uint64_t deadline_ns = leat_clock_monotonic_ns() + job->timeout_ns;
     for (uint32_t pause_ns = PAUSE_FIRST_NS;; pause_ns *= pause_ns < PAUSE_LAST_NS ? 2 : 1) {
-        int rc = txn_try(run, result);
+        int rc = txn_try(job, result);
         if (rc != LEAT_ECONFLICT && rc != LEAT_EAGAIN)
             return rc;
-        run->conflicts += rc == LEAT_ECONFLICT;
+        job->conflicts += rc == LEAT_ECONFLICT;
         pause_at_random(pause_ns);
-        (void)leat_poll(run->client, NULL, 0); /* it attaches again */
+        (void)leat_poll(job->client, NULL, 0); /* it attaches again */
         if (cli_interrupted || leat_clock_monotonic_ns() >= deadline_ns)
             return rc;
     }
@@ -286,40 +286,40 @@ static int txn_commit(struct txn_run *run, struct leat_result *result)
 
 /* ---- reporting ---- */
 
-static const struct leat_log_entry *log_entry(const struct txn_run *run, uint32_t log)
+static const struct leat_log_entry *log_entry(const struct txn_job *job, uint32_t log)
 {
-    for (unsigned i = 0; i < run->log_count; i++) {
-        if (run->logs[i].entry.log == log)
-            return &run->logs[i].entry;
+    for (unsigned i = 0; i < job->log_count; i++) {
+        if (job->logs[i].entry.log == log)
+            return &job->logs[i].entry;
     }
     return NULL;
 }
 
-static int fail_unknown(const struct txn_run *run, int error)
+static int fail_unknown(const struct txn_job *job, int error)
 {
     char cause[CLI_QUORUM_BYTES];
     bool has_cause = false;
-    for (unsigned i = 0; i < run->log_count && !has_cause && !cli_interrupted; i++)
-        has_cause = cli_quorum_problem(run->common, run->logs[i].entry.log, cause);
+    for (unsigned i = 0; i < job->log_count && !has_cause && !cli_interrupted; i++)
+        has_cause = cli_quorum_problem(job->common, job->logs[i].entry.log, cause);
     return cli_fail(CLI_UNKNOWN, error,
                     "txn: %s%s%s; either all records will be appended or none: see leat txn ls",
                     leat_error_text(error), has_cause ? "; " : "", has_cause ? cause : "");
 }
 
-static int fail_commit(const struct txn_run *run, int error, const struct leat_result *result)
+static int fail_commit(const struct txn_job *job, int error, const struct leat_result *result)
 {
     char where[96] = "";
-    const struct leat_log_entry *entry = log_entry(run, result->log);
+    const struct leat_log_entry *entry = log_entry(job, result->log);
     int length = 0;
-    if (run->was_sent && leat_outcome(error) == LEAT_END_UNKNOWN)
-        return fail_unknown(run, error);
-    if (run->failed_line > 0)
-        length = snprintf(where, sizeof(where), "line %" PRIu32 ": ", run->failed_line);
+    if (job->was_sent && leat_outcome(error) == LEAT_END_UNKNOWN)
+        return fail_unknown(job, error);
+    if (job->failed_line > 0)
+        length = snprintf(where, sizeof(where), "line %" PRIu32 ": ", job->failed_line);
     if (entry) {
         (void)snprintf(where + length, sizeof(where) - (size_t)length, "log '%s': ", entry->name);
         cli_about_log = entry->log;
     }
-    const char *refusal = cli_service_refusal(run->common, result->log, error);
+    const char *refusal = cli_service_refusal(job->common, result->log, error);
     if (refusal)
         return refuse(CLI_FAILED, error, "%s%s", where, refusal);
     if (error == LEAT_ETOOBIG && entry)
@@ -335,26 +335,26 @@ static int fail_commit(const struct txn_run *run, int error, const struct leat_r
         return refuse(CLI_FAILED, error,
                       "%sconflicted with other transactions %" PRIu64
                       " times: see leat txn ls, or raise --timeout",
-                      where, run->conflicts);
+                      where, job->conflicts);
     int exit_code = cli_exit_for(error);
     return refuse(exit_code == CLI_UNKNOWN ? CLI_FAILED : exit_code, error, "%s%s%s", where,
                   leat_error_text(error),
                   cli_level_advice(error)[0] ? cli_level_advice(error) : cli_advice(error));
 }
 
-static void report_json(const struct txn_run *run, const struct leat_txn_part *parts, int count,
+static void report_json(const struct txn_job *job, const struct leat_txn_part *parts, int count,
                         int error, const char *why)
 {
     cJSON *object = cJSON_CreateObject();
     cJSON_AddBoolToObject(object, "committed", true);
-    cli_add_number(object, "appended", run->record_count);
-    cli_add_number(object, "conflicts", run->conflicts);
+    cli_add_number(object, "appended", job->record_count);
+    cli_add_number(object, "conflicts", job->conflicts);
     cJSON *logs = cJSON_AddArrayToObject(object, "logs");
     for (int i = 0; i < count; i++) {
         cJSON *one = cJSON_CreateObject();
         cJSON_AddItemToArray(logs, one);
         cli_add_number(one, "log", parts[i].log);
-        cJSON_AddStringToObject(one, "name", log_entry(run, parts[i].log)->name);
+        cJSON_AddStringToObject(one, "name", log_entry(job, parts[i].log)->name);
         cli_add_number(one, "appended", parts[i].record_count);
         if (parts[i].offset == UINT64_MAX)
             continue;
@@ -368,92 +368,92 @@ static void report_json(const struct txn_run *run, const struct leat_txn_part *p
     cli_put_json(object);
 }
 
-static void report_text(const struct txn_run *run, const struct leat_txn_part *parts, int count)
+static void report_text(const struct txn_job *job, const struct leat_txn_part *parts, int count)
 {
-    (void)fprintf(stderr, "committed %" PRIu32 " record%s", run->record_count,
-                  run->record_count == 1 ? "" : "s");
+    (void)fprintf(stderr, "committed %" PRIu32 " record%s", job->record_count,
+                  job->record_count == 1 ? "" : "s");
     for (int i = 0; i < count; i++) {
         if (parts[i].offset != UINT64_MAX)
-            (void)fprintf(stderr, ", %s from offset %" PRIu64, log_entry(run, parts[i].log)->name,
+            (void)fprintf(stderr, ", %s from offset %" PRIu64, log_entry(job, parts[i].log)->name,
                           parts[i].offset);
     }
     (void)fputc('\n', stderr);
 }
 
-static int txn_await(const struct txn_run *run)
+static int txn_await(const struct txn_job *job)
 {
     struct leat_txn_part parts[LEAT_TXN_LOGS];
     char why[256];
-    uint64_t deadline_ns = leat_clock_monotonic_ns() + run->timeout_ns;
+    uint64_t deadline_ns = leat_clock_monotonic_ns() + job->timeout_ns;
     int count;
     do
-        count = leat_txn_wait(run->client, CLI_SECOND_NS / 10, parts, LEAT_TXN_LOGS);
+        count = leat_txn_wait(job->client, CLI_SECOND_NS / 10, parts, LEAT_TXN_LOGS);
     while (count == LEAT_EDEADLINE && !cli_interrupted && leat_clock_monotonic_ns() < deadline_ns);
     (void)snprintf(why, sizeof(why),
                    "txn: the transaction is committed, but its records are not readable on this "
                    "node yet (%s): do not repeat it",
                    leat_error_name(count < 0 ? count : LEAT_OK));
-    if (run->common->json)
-        report_json(run, parts, count, count < 0 ? count : LEAT_OK, why);
-    else if (count >= 0 && !run->quiet)
-        report_text(run, parts, count);
+    if (job->common->json)
+        report_json(job, parts, count, count < 0 ? count : LEAT_OK, why);
+    else if (count >= 0 && !job->quiet)
+        report_text(job, parts, count);
     return count < 0 ? cli_say(CLI_UNKNOWN, "%s", why) : CLI_OK;
 }
 
-static int txn_send(struct txn_run *run)
+static int txn_send(struct txn_job *job)
 {
-    struct leat_options attach = {.socket = run->common->socket,
+    struct leat_options attach = {.socket = job->common->socket,
                                   .ring_bytes = leat_limits()->ring_bytes_min,
                                   .in_flight_max = 4 * LEAT_TXN_LOGS};
     struct leat_result result;
-    while (attach.ring_bytes < run->ring_bytes && attach.ring_bytes < leat_limits()->ring_bytes_max)
+    while (attach.ring_bytes < job->ring_bytes && attach.ring_bytes < leat_limits()->ring_bytes_max)
         attach.ring_bytes *= 2;
-    int rc = cli_attach_within(&attach, run->timeout_ns, &run->client);
+    int rc = cli_attach_within(&attach, job->timeout_ns, &job->client);
     if (rc != LEAT_OK)
-        return cli_fail_look(run->common, rc);
-    rc = txn_commit(run, &result);
-    int exit_code = rc == LEAT_OK ? txn_await(run) : fail_commit(run, rc, &result);
-    leat_detach(run->client);
+        return cli_fail_look(job->common, rc);
+    rc = txn_commit(job, &result);
+    int exit_code = rc == LEAT_OK ? txn_await(job) : fail_commit(job, rc, &result);
+    leat_detach(job->client);
     return exit_code;
 }
 
-static int txn_run(struct txn_run *run, const struct cli_list *conditions)
+static int txn_run(struct txn_job *job, const struct cli_list *conditions)
 {
     size_t most = leat_limits()->logs_max;
     int exit_code = CLI_OK;
-    run->catalogue = calloc(most, sizeof(*run->catalogue));
-    run->records = calloc((size_t)RECORDS_MAX, sizeof(*run->records));
-    if (!run->catalogue || !run->records)
+    job->catalogue = calloc(most, sizeof(*job->catalogue));
+    job->records = calloc((size_t)RECORDS_MAX, sizeof(*job->records));
+    if (!job->catalogue || !job->records)
         return refuse(CLI_FAILED, LEAT_ENOMEM, "out of memory");
-    int rc = leat_logs(run->common->socket, run->catalogue, most, &run->catalogue_count);
+    int rc = leat_logs(job->common->socket, job->catalogue, most, &job->catalogue_count);
     if (rc != LEAT_OK)
-        return cli_fail_look(run->common, rc);
+        return cli_fail_look(job->common, rc);
     for (unsigned i = 0; i < conditions->count && exit_code == CLI_OK; i++)
-        exit_code = condition_take(run, conditions->items[i]);
+        exit_code = condition_take(job, conditions->items[i]);
     if (exit_code == CLI_OK)
-        exit_code = input_take(run);
-    return exit_code == CLI_OK ? txn_send(run) : exit_code;
+        exit_code = input_take(job);
+    return exit_code == CLI_OK ? txn_send(job) : exit_code;
 }
 
 int cli_txn(int count, char **arguments)
 {
     struct cli_common common = {.name = "txn", .help = help};
-    struct txn_run run = {.common = &common, .timeout_ns = 10 * CLI_SECOND_NS};
+    struct txn_job job = {.common = &common, .timeout_ns = 10 * CLI_SECOND_NS};
     struct cli_list conditions = {0};
     const struct cli_option options[] = {
         {"if-offset", CLI_LIST, &conditions, NULL},
-        {"timeout", CLI_SECONDS, &run.timeout_ns, NULL},
-        {"quiet", CLI_FLAG, &run.quiet, NULL},
+        {"timeout", CLI_SECONDS, &job.timeout_ns, NULL},
+        {"quiet", CLI_FLAG, &job.quiet, NULL},
     };
     int exit_code = cli_read(&common, options, 3, count, arguments);
     if (common.done)
         return exit_code;
     exit_code = cli_operands_at_most(&common, 1, "one FILE");
     if (exit_code == CLI_OK)
-        exit_code = txn_run(&run, &conditions);
-    for (uint32_t i = 0; i < run.record_count; i++)
-        free(run.records[i].bytes);
-    free(run.records);
-    free(run.catalogue);
+        exit_code = txn_run(&job, &conditions);
+    for (uint32_t i = 0; i < job.record_count; i++)
+        free(job.records[i].bytes);
+    free(job.records);
+    free(job.catalogue);
     return exit_code;
 }
