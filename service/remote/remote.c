@@ -228,8 +228,10 @@ static void sessions_tidy(struct remote_link *remote)
         struct remote_session *session = remote->slots[slot];
         if (session && session->calls.capacity > BATCH_BYTES + QUEUE_FIRST_BYTES)
             queue_shrink(&session->calls);
-        if (session && session->is_refused)
-            remote_session_detach(session);
+        if (session && session->awaits_keepalive) {
+            session->awaits_keepalive = false;
+            session_note_due(session);
+        }
     }
 }
 

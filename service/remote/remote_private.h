@@ -36,10 +36,11 @@ struct remote_session {
 
     uint64_t id; /* 0: it has never been open */
     bool wants_events, wants_close, has_sent_close;
-    bool awaits_replies; /* before its close */
-    bool may_be_closed;  /* through a gateway that has failed before it said so */
-    bool is_refused;     /* by a limit of the present gateway */
-    bool was_asked;      /* a gateway has got its request to open */
+    bool awaits_replies;   /* before its close */
+    bool may_be_closed;    /* through a gateway that has failed before it said so */
+    bool is_refused;       /* by a limit of the present gateway */
+    bool awaits_keepalive; /* before it tries there again */
+    bool was_asked;        /* a gateway has got its request to open */
     uint64_t timeout_ns, added_ns;
     char *label, *token;
     struct login login; /* none: it has the caller's */

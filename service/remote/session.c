@@ -128,10 +128,15 @@ static void session_refuse(struct remote_session *session, int error, const char
     remote_leave(session);
 }
 
+static void session_set_refused(struct remote_session *session, bool is_refused)
+{
+    session->remote->refused_count += (uint32_t)is_refused - session->is_refused;
+    session->is_refused = session->awaits_keepalive = is_refused;
+}
+
 void remote_session_detach(struct remote_session *session)
 {
-    session->remote->refused_count -= session->is_refused;
-    session->is_refused = false;
+    session_set_refused(session, false);
     session->may_be_closed |= session->has_sent_close;
     if (session->state != ATTACHMENT_NONE)
         session_move(session, ATTACHMENT_NONE);
@@ -176,7 +181,7 @@ static void session_attach(struct remote_session *session)
 {
     struct remote_link *remote = session->remote;
     Leat__V1__Open open = LEAT__V1__OPEN__INIT;
-    if (session->is_refused)
+    if (session->awaits_keepalive)
         return;
     if (session->id == 0 && remote->opening_count >= OPENING_MAX) {
         remote->has_deferred = true;
@@ -237,6 +242,7 @@ void remote_session_take_opened(struct remote_session *session, const Leat__V1__
     }
     forget_applied(session, opened->last_number);
     session_move(session, ATTACHMENT_OPEN);
+    session_set_refused(session, false);
     session->id = opened->session;
     session->position = position;
     session->sent = opened->last_number;
@@ -264,11 +270,10 @@ void remote_session_take_closed(struct remote_session *session, const Leat__V1__
         remote_session_conclude(session, closed->error, closed->reason);
     } else if (closed->error == LEAT_EFENCEDOUT || !session->owner) {
         remote_session_detach(session);
-    } else if (is_limit && remote->refused_count + 1 < remote->resumable_count) {
+    } else if (is_limit && remote->refused_count + !session->is_refused < remote->resumable_count) {
         remote->error = remote_explain(remote->why, closed->error, "%s", closed->reason);
         remote_session_detach(session);
-        session->is_refused = true;
-        remote->refused_count++;
+        session_set_refused(session, true);
     } else {
         uplink_fail(&remote->link, closed->error < 0 ? closed->error : LEAT_ENONODE,
                     closed->reason);

@@ -119,6 +119,7 @@ static void take_closed(struct seat *seat, const struct leat_reply *reply)
 static void desk_take(struct desk *desk, const struct leat_session_reply *reply)
 {
     struct seat *seat = &desk->seats[reply->context];
+    desk->connection_changes += reply->base.kind == LEAT_REPLY_CONNECTION;
     if (reply->base.kind == LEAT_REPLY_CONNECTION)
         return;
     REQUIRE(reply->handle == seat->handle, "SM1", "a reply has another session's handle");

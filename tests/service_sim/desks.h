@@ -33,6 +33,7 @@ struct desk {
     struct leat_caller *caller;
     struct seat seats[DESK_SEATS];
     unsigned seat_count;
+    uint64_t connection_changes;
 };
 
 void desk_start(struct desk *desk);

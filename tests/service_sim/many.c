@@ -119,9 +119,26 @@ static void require_refusal_is_contained(void)
     const struct call *call = offer(&many, many.seats, VERB_TELL, 1);
     (void)offer(&many, &many.seats[1], VERB_TELL, 1);
     AWAIT(call->has_ended, 3, "SN5", "a session that is refused holds the others up");
+    world_sleep(SECOND);
+    const uint64_t changes = many.connection_changes;
     world_sleep(KEEPALIVE_NS);
+    REQUIRE(many.connection_changes == changes, "SN5", "one refused session looks like an outage");
     network.refused_user = 0;
     AWAIT(all_are_served(), 3, "SN5", "a session that was refused does not try again");
+}
+
+/* SN2: the connection that has taken a close is lost. */
+static void require_close_is_repeated(void)
+{
+    struct seat *seat = &many.seats[DESK_SEATS - 1];
+    const int64_t handle = seat->handle;
+    for (unsigned node = 0; node < NODES; node++) {
+        for (struct connection *each = gateways[node]->connections; each; each = each->next)
+            each->is_lost = true;
+    }
+    seat->is_closing = seat->may_end = true;
+    desk_request(&many, seat, LEAT_REQUEST_CLOSE);
+    AWAIT(seat->handle != handle, 8, "SM1", "a close times out");
 }
 
 /* SM3: the program offers a burst, and does not come back. */
@@ -241,6 +258,7 @@ void scene_many(void)
     uint64_t ending = random_below(4);
     if (ending == 0) {
         require_slow_ones_wait();
+        require_close_is_repeated();
     } else if (ending == 1) {
         require_resume_behind_backlog();
         require_refusal_is_contained();
