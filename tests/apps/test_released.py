@@ -32,7 +32,9 @@ JOBS = {
 # subtests runs. Each row has the reason, the file, the old text and the new one.
 CORRECTED: list[tuple[str, str, str, str]] = [
     ("version 4 of the keyspace exists now", "test_kv_features.py", f'UPGRADE, b"4", bytes(16))){rest}',
-     f'UPGRADE, b"5", bytes(16))){rest}') for rest in (",", "\n")]
+     f'UPGRADE, b"5", bytes(16))){rest}') for rest in (",", "\n")] + [
+    ("a request beyond a connection's 32 MiB waits for its window now", "grpc/test_grpc_limits.py",
+     'range(9)]\n    raw.ends(unfinished[-1], Code.RESOURCE_EXHAUSTED, "32 MiB")', "range(8)]")]
 
 
 def unpack(folder: Path) -> None:

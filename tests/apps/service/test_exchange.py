@@ -21,11 +21,12 @@ import links
 from cluster import BUILD, LEAT, Cluster, Node, skip_unless_root, watched
 from members import add_client, by_id, healthy, run, until
 from test_released import lack_of
-from test_released_services import RELEASE, binding_program
+from test_released_services import binding_program
 
 sys.path.insert(0, str(binding.ROOT / "tests/apps"))
 from gateways import Gateway  # noqa: E402
 
+RELEASE = "03b9be44"  # 0.4.0, whose callers cannot read runs
 ORDERS, STRIDE = 1_000_000, 5000
 NAME = "exchange"
 Replies = dict[tuple[int, int], bytes]  # by session and number
@@ -52,7 +53,7 @@ class Trader:
         """The kind is direct, logged, or released: the program and the binding of 0.4.0."""
         self.node, self.kind, self.path = node, kind, Path(node.cluster.dir, f"trader-{kind}")
         self.process = java(node, "Trader", NAME, *["logged"] * (kind == "logged"), out=self.path,
-                            programs=binding_program("java", False).parent if kind == "released" else None)
+                            programs=binding_program(RELEASE, "java", False).parent if kind == "released" else None)
         self.sent: list[int] = []  # the quantities
         self.placed = self.seen_bytes = self.goal = 0
         self.finishing = threading.Event()
@@ -319,7 +320,7 @@ if __name__ == "__main__":
     if not binding.lack("java"):
         built("java")  # Maven needs the network
         if not lack_of(RELEASE):
-            binding_program("java", False)
+            binding_program(RELEASE, "java", False)
     links.enter_namespace()
     main((a_million_orders_survive_faults_an_upgrade_and_a_restore, nodes()),
          (the_demo_loses_nothing_and_leaves_nothing, {"count": 0}))
