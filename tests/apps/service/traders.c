@@ -173,9 +173,9 @@ static void count_frames(uint32_t log, uint64_t offset)
     struct leat_reader *reader;
     struct leat_record record;
     uint64_t position = UINT64_MAX;
-    require(leat_attach(&(struct leat_options){0}, &client) == LEAT_OK &&
-                leat_reader_open(client, log, LEAT_FROM_OFFSET, offset, LEAT_ACK_DURABLE,
-                                 &reader) == LEAT_OK,
+    require(leat_attach(&(struct leat_options){0}, &client) == LEAT_OK, "no node answers");
+    require(leat_reader_open(client, log, LEAT_FROM_OFFSET, offset, LEAT_ACK_DURABLE, &reader) ==
+                LEAT_OK,
             "the log cannot be read");
     for (frames = 0; leat_reader_next(reader, &record) == LEAT_OK; position = record.position)
         frames += record.position != position;
