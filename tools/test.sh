@@ -76,6 +76,7 @@ done
 
 export LEAT_TEST_PATIENCE=4 # multiplies every timeout, for slow machines
 export ASAN_OPTIONS=detect_leaks=1:detect_stack_use_after_return=0 UBSAN_OPTIONS=halt_on_error=1
+export LSAN_OPTIONS=suppressions=$PWD/tests/foreign-leaks.txt:print_suppressions=0
 build_root=$(realpath -m "${LEAT_BUILD_ROOT:-build-test}")
 export XDG_STATE_HOME=$build_root/state # tests must not find the developer's own `leat cluster`
 unset LEAT_SOCKET

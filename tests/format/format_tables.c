@@ -317,5 +317,8 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: format_tables [--rewrite] docs/internals/format.md\n");
         return 2;
     }
-    return compare(file_read(argv[1]));
+    char *text = file_read(argv[1]);
+    int status = compare(text);
+    free(text);
+    return status;
 }

@@ -40,14 +40,30 @@ int node_boot_id(struct leat_uuid *ret_boot)
     return LEAT_OK;
 }
 
+/* Two threads use these places. A creation that is under way at the stop keeps its log. */
+static _Atomic(struct node_log *) unfinished[LOGS + 1];
+
+static bool unfinished_replace(struct node_log *old, struct node_log *new)
+{
+    for (unsigned i = 0; i <= LOGS; i++) {
+        if (atomic_compare_exchange_strong(&unfinished[i], &(struct node_log *){old}, new))
+            return true;
+    }
+    return false;
+}
+
 struct node_log *log_new(struct log_table *table)
 {
     (void)table;
-    return calloc(1, sizeof(struct node_log));
+    struct node_log *log = calloc(1, sizeof(*log));
+    if (!unfinished_replace(NULL, log))
+        abort(); /* failed creations leak their logs */
+    return log;
 }
 
 void log_free(struct node_log *log)
 {
+    (void)unfinished_replace(log, NULL);
     free(log);
 }
 
@@ -84,7 +100,7 @@ static bool worker_turn(const struct node_catalogue *catalogue)
     if (creates && !can_be_made(command->log_id))
         command->error = LEAT_ENOSPACE;
     else if (creates) {
-        free(command->log);
+        log_free(command->log);
         makes = true;
     }
     atomic_store_explicit(&command->done, true, memory_order_release);
@@ -129,6 +145,8 @@ static void stop(void)
     lifecycle_stop(life);
     lifecycle_free(life);
     free(worker);
+    for (unsigned i = 0; i <= LOGS; i++)
+        log_free(unfinished[i]);
 }
 
 /* ---- the tests ---- */
