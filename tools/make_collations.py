@@ -63,8 +63,8 @@ def primaries(character: int) -> list[int]:
     return [weight for weight in found if weight]
 
 
-def ranges(weights: dict[int, int]) -> list[list[int]]:
-    """Each range is a first character, a count, the first weight, and the step between weights."""
+def runs(weights: dict[int, int]) -> list[list[int]]:
+    """Each run is a first character, a count, the first weight, and the step between weights."""
     found: list[list[int]] = []
     for character, weight in sorted(weights.items()):
         first, count, start, step = found[-1] if found else (-2, 0, 0, 0)
@@ -90,9 +90,9 @@ def main() -> None:
     ranks = {weight: rank for rank, weight in enumerate(sorted({w for key in keys.values() for w in key}), 1)}
     print("/* SPDX-License-Identifier: Apache-2.0 AND Unicode-DFS-2016\n *\n"
           " * Written by tools/make_collations.py. It is part of the storage format: never change it.\n */")
-    print_table("weight_range general_ranges", ranges({c: general_weight(c) for c in known if general_weight(c) != c}))
-    print_table("weight_range unicode_ranges",
-                ranges({c: ranks[key[0]] if key else 0 for c, key in keys.items() if len(key) < 2}))
+    print_table("weight_run general_runs", runs({c: general_weight(c) for c in known if general_weight(c) != c}))
+    print_table("weight_run unicode_runs",
+                runs({c: ranks[key[0]] if key else 0 for c, key in keys.items() if len(key) < 2}))
     print_table("expansion expansions", ([c, *(ranks[weight] for weight in key), *[0] * (EXPANSION_MAX - len(key))]
                                          for c, key in keys.items() if len(key) > 1))
 

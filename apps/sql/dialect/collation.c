@@ -13,7 +13,7 @@
 #define UNLISTED_WEIGHT 0x10000u /* plus the code point */
 #define NO_WEIGHT       UINT32_MAX
 
-struct weight_range {
+struct weight_run {
     uint32_t first, count, weight, step;
 };
 
@@ -102,11 +102,11 @@ static uint32_t old_weight(uint32_t c)
     return is_within(c, 0x139, 0x148) ? (c - 1) | 1 : c;
 }
 
-static int compare_range(const void *key, const void *element)
+static int compare_run(const void *key, const void *element)
 {
-    const struct weight_range *range = element;
+    const struct weight_run *run = element;
     uint32_t character = *(const uint32_t *)key;
-    return character < range->first ? -1 : character >= range->first + range->count;
+    return character < run->first ? -1 : character >= run->first + run->count;
 }
 
 static int compare_expansion(const void *key, const void *element)
@@ -114,11 +114,10 @@ static int compare_expansion(const void *key, const void *element)
     return (int)*(const uint32_t *)key - (int)((const struct expansion *)element)->character;
 }
 
-static uint32_t listed_weight(const struct weight_range *ranges, size_t count, uint32_t character)
+static uint32_t listed_weight(const struct weight_run *runs, size_t count, uint32_t character)
 {
-    const struct weight_range *range =
-        bsearch(&character, ranges, count, sizeof(*ranges), compare_range);
-    return range ? range->weight + (character - range->first) * range->step : NO_WEIGHT;
+    const struct weight_run *run = bsearch(&character, runs, count, sizeof(*runs), compare_run);
+    return run ? run->weight + (character - run->first) * run->step : NO_WEIGHT;
 }
 
 /* Returns the number of weights. An accent or a control character has none. */
@@ -129,7 +128,7 @@ static unsigned unicode_weights(uint32_t character, uint32_t *weights)
         weights[0] = ascii[character];
         return 1;
     }
-    weights[0] = listed_weight(unicode_ranges, COUNT_OF(unicode_ranges), character);
+    weights[0] = listed_weight(unicode_runs, COUNT_OF(unicode_runs), character);
     if (weights[0] != NO_WEIGHT) {
         if (character < COUNT_OF(ascii))
             ascii[character] = weights[0];
@@ -192,7 +191,7 @@ static unsigned weights_of(enum folding folding, uint32_t character, uint32_t *w
         weights[0] = latin1_weight(folding, character);
     else if (folding == FOLD_OLD || character < 0x80)
         weights[0] = old_weight(character);
-    else if ((weights[0] = listed_weight(general_ranges, COUNT_OF(general_ranges), character)) ==
+    else if ((weights[0] = listed_weight(general_runs, COUNT_OF(general_runs), character)) ==
              NO_WEIGHT)
         weights[0] = character;
     return 1;
