@@ -20,6 +20,7 @@ struct node;
 struct node_lane {
     struct node *node;
     struct node_worker *worker;
+    struct handover_queue *queues[LEAT_WORKERS_MAX]; /* a pair for each worker before it */
     struct leat_idle idle;
     struct node_sleep sleep;
     uint64_t restless_ns; /* it could rest since then; 0: it could not */

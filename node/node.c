@@ -176,11 +176,12 @@ static int node_make_queues(struct node *node, uint32_t number)
     struct node_worker *worker = node->lanes[number].worker;
     for (uint32_t i = 0; i < number; i++) {
         struct node_worker *other = node->lanes[i].worker;
-        struct handover_queue *queues = aligned_alloc(128, 2 * sizeof(*queues)); /* until the end */
+        struct handover_queue *queues = aligned_alloc(128, 2 * sizeof(*queues));
         if (!queues)
             return LEAT_ENOMEM;
         for (unsigned q = 0; q < 2; q++)
             queues[q].head = queues[q].tail = queues[q].notes.head = queues[q].notes.tail = 0;
+        node->lanes[number].queues[i] = queues;
         worker->clients.outbox[i] = other->clients.inbox[number] = &queues[0];
         worker->clients.inbox[i] = other->clients.outbox[number] = &queues[1];
         worker->txns.outbox[i] = other->txns.inbox[number] = &queues[0].notes;
@@ -403,6 +404,9 @@ int leat_node_run(const struct leat_config *config)
         sleep_close(&node->lanes[i].sleep);
         worker_shut(node->lanes[i].worker);
     }
+    for (uint32_t i = 0; i < node->lane_count; i++)
+        for (uint32_t before = 0; before < i; before++)
+            free(node->lanes[i].queues[before]);
     lifecycle_free(node->lifecycle);
     for (unsigned i = 0; i < NODE_BACKGROUND_THREADS; i++)
         node_pause_close(&node->background[i]);

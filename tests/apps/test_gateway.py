@@ -132,7 +132,10 @@ def change_during_a_prompt(gateway, *words):
     terminal, slave = os.openpty()
     with subprocess.Popen([program("kv"), "user", "add", "ann", "--config", gateway.node.config], stdin=slave,
                           stderr=subprocess.PIPE) as waiting:
-        expect(waiting.stderr.read(10), b"Password: ")
+        said = b""
+        while not said.endswith(b"Password: "):  # under ASan, its warning about swapcontext() comes first
+            said += (byte := waiting.stderr.read(1))
+            check(byte, f"no prompt: {said}")
         gateway.user(*words, password="other")
         os.write(terminal, b"secret\n")
         code = waiting.wait(60 * PATIENCE)

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The libraries' own caller, through leat-grpc."""
 import contextlib
+import re
 import socket
 import subprocess
 import sys
@@ -71,7 +72,7 @@ def files_may_have_a_mark_and_crlf(cluster):
     for line in longest + b"\n", BOM + longest + b"\r\n":
         same(query("ann", line).stdout, b"4001\n", "the login")
     check(b"wrong user name or password" in query("ann", BOM + longest[1:]).stderr, "a wrong password")
-    said = add("\x1b[2J\nforged", b"").stderr
+    said = re.sub(rb"==\d+==WARNING: ASan .*swapcontext.*\n", b"", add("\x1b[2J\nforged", b"").stderr)
     check(said.count(b"\n") == 1 and b"\\x1b[2J\\nforged" in said, f"a gateway's message: {said}")
 
 
