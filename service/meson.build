@@ -17,7 +17,8 @@ service_runtime_sources = files(
   'machine/actions.c', 'machine/direct.c',
   'machine/fault.c', 'machine/image.c', 'machine/machine.c', 'machine/remote.c', 'machine/sessions.c',
   'machine/timers.c',
-  'proxy/deliver.c', 'proxy/history.c', 'proxy/local.c', 'proxy/proxy.c', 'proxy/route.c', 'proxy/send.c',
+  'proxy/deliver.c', 'proxy/history.c', 'proxy/local.c', 'proxy/proxy.c', 'proxy/reply_ring.c', 'proxy/route.c',
+  'proxy/send.c',
   'remote/queries.c', 'remote/remote.c', 'remote/session.c', 'remote/shared_stream.c', 'remote/single_stream.c',
   'remote/uplink.c',
   'protocol/control_record.c', 'protocol/direct_stream.c', 'protocol/members.c', 'protocol/publisher.c',
@@ -25,7 +26,7 @@ service_runtime_sources = files(
   'query/asker.c', 'query/link.c', 'server/answers.c', 'server/queries.c',
   'server/agent.c', 'server/dispute.c', 'server/file.c', 'server/harness.c', 'server/live.c', 'server/load.c',
   'server/membership.c', 'server/publish.c', 'server/reads.c', 'server/replay.c', 'server/server.c', 'server/take.c',
-  'server/notify.c', 'server/rings.c', 'server/runs.c', 'server/tick.c',
+  'server/notify.c', 'server/rings.c', 'server/runs.c', 'server/shared_rings.c', 'server/tick.c',
   'store/register.c', 'store/resume.c', 'store/session_steps.c', 'store/snapshots.c', 'store/step_common.c',
   'store/steps.c', 'store/store.c', 'store/survey.c', 'store/trim.c')
 service_sources = single_log_sources + service_runtime_sources + files('output/decode.c', 'server/guard.c', 'store/files.c',

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """bench/compare.sh --set sessions: many sessions with one call in flight each, on Leat and on Aeron Cluster.
 
-The clusters and services are those of echo.py, and jvm/ManySessions.java is the caller. Needs root."""
+The clusters and services are those of echo.py, and jvm/ManySessions.java is the caller. Leat's local sessions get
+direct replies, and its remote ones logged replies. Needs root."""
 import argparse
 import functools
 import math
@@ -38,12 +39,11 @@ class ManyOrders(Book):
 
 class LeatMany(Many, LeatEcho):
     name, caller_class = "leat-sessions", "LeatSessions"
-    durability = "a majority has flushed the command, and has the reply in memory"
 
 
 class LeatManyRemote(LeatMany, LeatRemote):
-    name = "leat-remote"
-    durability = "as leat-sessions, through one stream of leat-grpc in cleartext"
+    name, is_direct = "leat-remote", False
+    durability = "a majority has flushed the command, and has the reply in memory; one cleartext stream of leat-grpc"
 
     def check_stored(self) -> None:
         LeatEcho.check_stored(self)

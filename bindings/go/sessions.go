@@ -24,6 +24,7 @@ type SessionsOptions struct {
 	Timeout        time.Duration
 	SessionTimeout time.Duration
 	MaxInFlight    uint32
+	DirectReplies  bool
 	OnConnection   func(isUp bool)
 	OnEnd          func(error) // the whole handle has failed
 }
@@ -84,7 +85,7 @@ func (o SessionsOptions) open(ctx context.Context, name string,
 		flags |= C.LEAT_CALLER_EVENTS
 	}
 	d, err := dispatch(ctx, name, CallerOptions{Timeout: o.Timeout, SessionTimeout: o.SessionTimeout,
-		MaxInFlight: o.MaxInFlight, OnConnection: o.OnConnection, OnEnd: o.OnEnd}, flags)
+		MaxInFlight: o.MaxInFlight, DirectReplies: o.DirectReplies, OnConnection: o.OnConnection, OnEnd: o.OnEnd}, flags)
 	if err != nil {
 		return nil, err
 	}

@@ -126,8 +126,9 @@ or else of the next one. So a thread can poll with a long timeout, and still be 
 ## Many sessions
 
 A caller with LEAT_CALLER_SESSIONS takes up to 4,096 sessions. They share its client or connection,
-its thread and its descriptor. Its options hold for each session, but _label_ and LEAT_CALLER_DIRECT
-are ignored. *leat_caller_offer*, *leat_caller_claim*, *leat_caller_call* and *leat_caller_poll* give
+its thread and its descriptor. Its options hold for each session, but _label_ is ignored. With
+LEAT_CALLER_DIRECT, they share one ring of memory, and a session's first replies may still be logged.
+*leat_caller_offer*, *leat_caller_claim*, *leat_caller_call* and *leat_caller_poll* give
 LEAT_EINVAL. A remote one connects at its first session, and needs a gateway of release 0.6.
 
 *leat_caller_add* adds a session, and returns its _handle_, which is above 0 and is never used again.
@@ -155,7 +156,7 @@ LEAT_REQUEST_CLOSE
 	Closes the session behind its calls, whose replies still come. Or it cancels the opening.
 
 LEAT_REQUEST_PAUSE, LEAT_REQUEST_CONTINUE
-	For a session whose consumer is slow. After at most 256 KiB more, its replies and events wait in
+	For a session whose consumer is slow. After about 256 KiB more, its replies and events wait in
 	the log. It stays alive, its calls do not time out, and the other sessions go on.
 
 *leat_caller_poll_sessions* is *leat_caller_poll* for all sessions. Each reply has its session's

@@ -40,8 +40,7 @@ static int take_options(struct leat_caller *caller, const struct leat_caller_opt
     caller->in_flight_max = options->in_flight_max != 0 ? options->in_flight_max : IN_FLIGHT;
     caller->wants_events = options->flags & LEAT_CALLER_EVENTS;
     caller->has_many = options->flags & LEAT_CALLER_SESSIONS;
-    caller->is_direct =
-        (options->flags & LEAT_CALLER_DIRECT) && !caller->has_many && !remote->gateways;
+    caller->is_direct = (options->flags & LEAT_CALLER_DIRECT) && !remote->gateways;
     caller->window_bytes = caller->has_many ? SESSION_BYTES : INBOX_BYTES;
     if (caller->has_many && (options->flags & LEAT_CALLER_QUERIES_ONLY))
         return store_explain(store, LEAT_EINVAL,

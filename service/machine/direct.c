@@ -45,6 +45,7 @@ void direct_forget(struct machine *machine, struct session *session)
     free(session->kept.bytes);
     session->kept = (struct queue){0};
     session->route = (struct route){0};
+    session->copied_pos = 0;
 }
 
 __attribute__((noinline)) int direct_end(struct machine *machine, struct session *session)
@@ -72,6 +73,8 @@ static inline int keep_item(struct machine *machine, struct session *session,
     item.key_bytes = (uint32_t)key.length;
     item.value_bytes = value.length;
     size_t extent = stream_item_extent(&item);
+    if (session->copied_pos == session->kept.tail_pos)
+        bits_set(machine->sessions.grown, (uint32_t)(session - machine->sessions.items));
     struct stream_item *kept = queue_add(&session->kept, extent);
     if (!kept)
         return out_of_memory(machine);

@@ -36,6 +36,11 @@ void sessions_clear(struct sessions *sessions)
     sessions->old_count = 0;
 }
 
+static void note_move(struct sessions *sessions)
+{
+    memset(sessions->grown, 0xff, sizeof(sessions->grown));
+}
+
 struct session *sessions_insert(struct sessions *sessions, const struct session *session)
 {
     assert(sessions->count < SESSIONS_MAX && !sessions_find(sessions, session->id));
@@ -43,6 +48,7 @@ struct session *sessions_insert(struct sessions *sessions, const struct session 
     memmove(&sessions->items[place + 1], &sessions->items[place],
             (sessions->count++ - place) * sizeof(*session));
     sessions->items[place] = *session;
+    note_move(sessions);
     sessions->old_count += !session->reads_runs;
     sessions->safe_ns =
         lesser(sessions->safe_ns, time_after(session->heard_ns, session->timeout_ns));
@@ -58,6 +64,7 @@ void sessions_remove(struct sessions *sessions, struct session *session)
     assert(session->reads_runs || sessions->old_count > 0);
     sessions->old_count -= !session->reads_runs;
     memmove(session, session + 1, (--sessions->count - place) * sizeof(*session));
+    note_move(sessions);
     sessions->shortest_ns = UINT64_MAX;
     for (uint32_t i = 0; i < sessions->count; i++)
         sessions->shortest_ns = lesser(sessions->shortest_ns, sessions->items[i].timeout_ns);

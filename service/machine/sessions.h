@@ -9,6 +9,7 @@
 #ifndef LEAT_SERVICE_SESSIONS_H
 #define LEAT_SERVICE_SESSIONS_H
 
+#include "machine/bits.h"
 #include "machine/queue.h"
 #include "machine/remote.h"
 
@@ -39,7 +40,8 @@ struct session {
     uint64_t heard_ns;
     uint64_t user;
     struct route route;
-    struct queue kept; /* the part of its stream that is not acknowledged */
+    struct queue kept;   /* the part of its stream that is not acknowledged */
+    uint64_t copied_pos; /* the driver's: a shared ring has got the stream up to here */
     uint64_t timeout_ns, opened_ns;
     bool reads_runs;
     uint8_t label_bytes;
@@ -54,6 +56,8 @@ struct sessions {
     /* For each hash of an id, where the last two such sessions were found. A wrong place only costs
      * a binary search, so neither a move of the sessions nor chosen ids need any care. */
     uint16_t places[1u << SESSION_HASH_BITS][2];
+    /* For the driver: the places of the sessions whose streams may have grown beyond copied_pos. */
+    uint64_t grown[BITS_WORDS(SESSIONS_MAX)];
     struct session items[SESSIONS_MAX];
 };
 

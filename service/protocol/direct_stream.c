@@ -60,6 +60,8 @@ static void take_ring_bytes(struct direct_stream *stream, uint64_t position, str
 bool stream_take_output(struct direct_stream *stream, const struct output *output, uint64_t offset)
 {
     const struct tag *tag = &output->head.tag;
+    if (stream->route == ROUTE_RING && (tag->kind == TAG_RING_BYTES || tag->kind == TAG_RING_END))
+        stream_leave_ring(stream); /* the service has ended it, and a shared ring does not tell */
     if (stream->route == ROUTE_JOINING && tag->kind == TAG_RING_BEGIN &&
         tag->number == stream->read.ring) {
         route_move(&stream->route, ROUTE_RING);
@@ -74,7 +76,7 @@ bool stream_take_output(struct direct_stream *stream, const struct output *outpu
         stream_doubt(stream, tag->number);
     } else {
         /* Until the TAG_RING_END, the stream has this event too (SD3). */
-        return tag->kind == TAG_EVENT && stream->route == ROUTE_LEAVING;
+        return tag->kind == TAG_EVENT && stream->route >= ROUTE_RING;
     }
     return true;
 }

@@ -29,10 +29,11 @@ void stream_doubt(struct direct_stream *stream, uint64_t checked_number);
 /* For each new output of the session. False: it does not concern the stream. */
 bool stream_take_output(struct direct_stream *stream, const struct output *output, uint64_t offset);
 
-/* Takes the next item. NULL: it is not complete yet, or the stream has failed. */
-static inline const struct stream_item *stream_take_item(struct direct_stream *stream)
+/* Takes the next item of `bytes`, which are stream->bytes or else continue the stream. NULL: it is
+ * not complete yet, or the stream has failed. */
+static inline const struct stream_item *stream_take_item(struct direct_stream *stream,
+                                                         struct queue *bytes)
 {
-    struct queue *bytes = &stream->bytes;
     if (queue_bytes(bytes) < sizeof(struct stream_item) || stream->failure)
         return NULL;
     const struct stream_item *item = queue_at(bytes, bytes->head_pos);

@@ -27,7 +27,8 @@ struct ring_header {
     _Atomic uint64_t output_offset;  /* no TAG_RING_BYTES or TAG_RING_END of this ring lies below */
     _Atomic uint64_t checked_number; /* RING_DOUBTED: the replies up to this call were published */
     _Atomic uint64_t end_pos;        /* of the stream; above the tail while the rest does not fit */
-    uint64_t reserved[2];
+    _Atomic uint64_t is_shared;      /* 1: the process will write chunks */
+    _Atomic uint64_t checked_pos;    /* of a shared ring: the chunks below it were published */
     /* The caller writes: */
     _Atomic uint64_t head_pos;
     _Atomic uint64_t ticket; /* a new number for each sleep; 0: it is awake */
@@ -35,6 +36,33 @@ struct ring_header {
 };
 
 _Static_assert(sizeof(struct ring_header) == 128, "a cache line for each side");
+
+/* The first word of a shared ring's name, where any other ring has its session's id (SD6). */
+#define RING_SHARED      UINT64_MAX
+#define RING_SERIAL_BITS 16
+#define RING_CHUNK_BYTES SERVICE_LIMIT(32u << 10, 88u)
+
+/* A shared ring has a list of these. Each is followed by the next bytes of one session's stream. */
+struct ring_chunk {
+    uint64_t session;
+    uint32_t position; /* of those bytes in the stream, modulo 2^32 */
+    uint16_t serial;
+    uint16_t bytes;
+};
+
+_Static_assert(sizeof(struct ring_chunk) == 16, "shared with other releases");
+
+/* A session may leave a shared ring and join it again, with a new stream. So it names the ring by
+ * this id plus a serial number, which tells the chunks of those streams apart. */
+static inline uint64_t ring_shared_id(uint64_t random)
+{
+    return random << RING_SERIAL_BITS | 1ull << 63;
+}
+
+static inline bool ring_ids_match(uint64_t named, uint64_t shared)
+{
+    return (named ^ shared) >> RING_SERIAL_BITS == 0;
+}
 
 struct ring {
     struct ring_header *header;

@@ -41,6 +41,7 @@ void session_seat(struct proxy_session *session, struct proxy_reader *reader)
     if (session->reader)
         session->reader->session_count--;
     session->reader = reader;
+    session->proxy->route.needs_review = true;
     if (reader)
         reader->session_count++;
 }
@@ -116,14 +117,15 @@ static void fail_sessions(struct proxy *proxy, const struct proxy_reader *reader
     bool is_front = reader == &proxy->front;
     for (uint64_t slot = 0, serial = proxy->serial; slot < proxy->slot_end; slot++) {
         struct proxy_session *session = proxy->slots[slot];
-        if (!session || session->serial > serial)
+        if (!session || session->serial > serial ||
+            !(is_front || (session->reader == reader && session->position < reader->offset)))
             continue;
         if (proxy->is_local &&
             (why == TRIMMED ? route_pass_trim(session) : !session_is_confirmed(session)))
             continue;
         if (is_front && !proxy->is_local && !session_is_confirmed(session))
             session_lose(session, LEAT_EAGAIN, why);
-        else if (is_front || (session->reader == reader && session->position < reader->offset))
+        else
             session_fail(session, why);
     }
 }
@@ -136,7 +138,7 @@ static bool confirm(struct proxy_session *session, uint64_t offset)
     struct proxy *proxy = session->proxy;
     proxy_move(&session->state, PROXY_OPEN);
     session->opened_offset = offset;
-    proxy->has_worked = true;
+    proxy->has_worked = proxy->route.needs_review = true;
     if (session->is_ending)
         proxy_end(session);
     proxy->served = session;
@@ -211,7 +213,8 @@ static void deliver(struct proxy *proxy, struct proxy_reader *reader, struct pro
     bool is_wanted = tag->kind == TAG_REPLY || (tag->kind == TAG_EVENT && session->wants_events);
     if (offset < session->position)
         return;
-    if (session->reader == reader && is_wanted && session_is_held(session)) {
+    if (session->reader == reader && (is_wanted || tag->kind == TAG_RING_BYTES) &&
+        session_is_held(session)) {
         session_seat(session, NULL);
         session->position = offset;
     }
@@ -224,7 +227,7 @@ static void deliver(struct proxy *proxy, struct proxy_reader *reader, struct pro
     proxy->has_worked = true;
     if (tag->kind == TAG_REPLY) {
         take_replies(proxy, reader, session, output);
-    } else if (proxy->local.is_direct && route_take_output(proxy, output, offset)) {
+    } else if (proxy->local.is_direct && route_take_output(session, output, offset)) {
         return;
     } else if (tag->kind == TAG_OPENED && session->state == PROXY_OPENING) {
         proxy->format = greater(proxy->format, greater(tag->number, 1));
@@ -430,7 +433,7 @@ bool deliver_step(struct proxy *proxy, uint64_t now_ns)
 {
     struct proxy_reader *rear = &proxy->rear;
     bool has_more = proxy_may_read(proxy) && read_some(proxy, &proxy->front, now_ns);
-    if (proxy->route.stream.route == ROUTE_RING) /* so that the others' output wakes nobody */
+    if (sole_is_on_ring(proxy)) /* so that the others' output wakes nobody */
         cursor_close(&proxy->front.cursor);
     if (turn_is_over(proxy, now_ns) &&
         (proxy->has_waiting || rear->session_count > 0 || rear->cursor.reader))

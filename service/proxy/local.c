@@ -17,10 +17,10 @@ int local_open(struct store *store, const struct local_options *options,
     struct proxy *proxy = proxy_new(store, handlers);
     if (!proxy)
         return LEAT_ENOMEM;
-    assert(options->has_one_session || !options->is_direct);
     proxy->is_local = true;
     proxy->local = *options;
-    proxy->route.connect_ns = UINT64_MAX; /* the first attempt follows the open */
+    if (options->has_one_session)
+        proxy->route.connect_ns = UINT64_MAX; /* the first attempt follows the open */
     int rc = proxy_begin(proxy);
     proxy->follow.offset = proxy->front.offset;
     if (rc == LEAT_OK)
@@ -43,7 +43,8 @@ static int call_end_claim(struct proxy_session *session, uint64_t deadline_ns)
     if (rc != LEAT_OK)
         return rc;
     session->sent_ns = proxy->stepped_ns;
-    if (route_unacknowledged(proxy) >= ACK_BYTES && route_acknowledge(proxy))
+    proxy->route.may_await = true;
+    if (routes_owe_acknowledgements(proxy) && routes_acknowledge(proxy))
         (void)send_flush(proxy);
     return LEAT_OK;
 }
@@ -133,8 +134,7 @@ static void keepalives_send(struct proxy *proxy, uint64_t now_ns)
         if (!needs_keepalives(session) ||
             now_ns - session->sent_ns < session->timeout_ns / SESSION_KEEPALIVE_SHARE / 2)
             continue;
-        if (route_unacknowledged(proxy) > 0)
-            (void)route_acknowledge(proxy);
+        (void)route_acknowledge(session);
         if (send_own(session, TAG_KEEPALIVE, session->sent, (struct span){0}) != LEAT_OK)
             return;
     }
@@ -173,13 +173,14 @@ bool local_step(struct proxy *proxy, uint64_t now_ns, bool holds_run)
     bool has_more = false;
     proxy->stepped_ns = now_ns;
     if (proxy->error == LEAT_OK) {
-        if (proxy->run.count > 0 && !holds_run && route_unacknowledged(proxy) >= ACK_BYTES)
-            (void)route_acknowledge(proxy);
+        if (proxy->run.count > 0 && !holds_run && routes_owe_acknowledgements(proxy))
+            (void)routes_acknowledge(proxy);
         (void)send_step(proxy, now_ns, holds_run);
     }
-    if (proxy->error == LEAT_OK)
-        has_more = proxy->route.stream.route == ROUTE_RING ? route_read(proxy, now_ns)
-                                                           : deliver_step(proxy, now_ns);
+    if (proxy->error == LEAT_OK && !sole_is_on_ring(proxy))
+        has_more = deliver_step(proxy, now_ns);
+    if (proxy->error == LEAT_OK && proxy_reads_ring(proxy))
+        has_more |= reply_ring_read(proxy, now_ns);
     sessions_review(proxy, now_ns);
     if (proxy->error != LEAT_OK)
         return false;
@@ -224,7 +225,7 @@ void local_wait(const struct proxy *proxy, struct system_wait *wait)
     wait->look_ns =
         lesser(wait->look_ns, proxy->stepped_ns + lesser(proxy->follow.span_ns, LOCAL_REST_NS));
     if (proxy->local.is_direct)
-        route_wait(proxy, wait);
+        reply_ring_wait(proxy, wait);
 }
 
 bool local_has_backlog(const struct proxy_session *session, uint64_t now_ns)

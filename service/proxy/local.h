@@ -21,7 +21,7 @@
 
 struct local_options {
     bool has_one_session;
-    bool is_direct; /* with one session */
+    bool is_direct;
     uint32_t in_flight_max;
 };
 

@@ -34,6 +34,7 @@ static void session_remove(struct proxy_session *session)
         *link = session->next;
     session_seat(session, NULL);
     proxy_move(&session->state, PROXY_ENDED);
+    free(session->route.stream.bytes.bytes);
     proxy->slots[session->slot] = NULL;
     proxy->heard[session->slot / 8] &= (uint8_t) ~(1u << session->slot % 8);
     proxy->free_slot = (uint32_t)lesser(proxy->free_slot, session->slot);
@@ -93,7 +94,7 @@ static void session_begin_local(struct proxy_session *session)
     proxy->sole = proxy->local.has_one_session ? session : NULL;
     proxy->keepalive_ns = lesser(proxy->keepalive_ns,
                                  session->sent_ns + session->timeout_ns / SESSION_KEEPALIVE_SHARE);
-    session->is_announced = true;
+    session->is_announced = proxy->route.needs_review = true;
     session->reader = &proxy->front;
     proxy->front.session_count++;
 }
@@ -221,7 +222,7 @@ void proxy_close(struct proxy *proxy)
     cursor_close(&proxy->front.cursor);
     cursor_close(&proxy->rear.cursor);
     leat_channel_close(&proxy->route.channel);
-    free(proxy->route.stream.bytes.bytes);
+    free(proxy->route.chunks.bytes);
     if (!proxy->is_local) {
         store_close(proxy->store);
         free(proxy->store);

@@ -23,14 +23,28 @@
 #define PROXY_RUN_BYTES SERVICE_LIMIT(32u << 10, 400u)
 
 #define LOOK_AGAIN_NS (50 * MILLISECOND) /* for what no descriptor announces */
-/* Of a ring's stream, after which an acknowledgement goes with the next call. */
-#define ACK_BYTES SERVICE_LIMIT(16u << 10, 200u)
+/* Of direct replies, after which the acknowledgements go with the next call. Each session needs its
+ * own, so many of them wait for ACK_EACH_BYTES on average. One of them may have all the bytes, so
+ * ACK_MAX_BYTES is half of what a machine keeps for a session. */
+#define ACK_BYTES      SERVICE_LIMIT(16u << 10, 200u)
+#define ACK_EACH_BYTES SERVICE_LIMIT(2u << 10, 150u)
+#define ACK_MAX_BYTES  SERVICE_LIMIT(2u << 20, 400u)
 
 struct proxy_reader {
     struct cursor cursor;
     uint64_t offset; /* everything below it was seen. After a rollback, the cursor is lower */
     uint64_t reopen_ns, misses;
     uint32_t session_count;
+};
+
+struct session_route {
+    bool is_cut;       /* it takes no more from the ring, and leaves that as soon as it can */
+    bool owes_request; /* TAG_USE_LOG is not sent yet */
+    uint64_t acknowledged_pos;
+    /* With a shared ring. Its replies up to checked_number were published, and those up to
+     * mark_number lie below mark_pos in the ring. Its last chunk ends at chunk_pos. */
+    uint64_t checked_number, mark_number, mark_pos, chunk_pos;
+    struct direct_stream stream;
 };
 
 struct proxy_session {
@@ -52,21 +66,31 @@ struct proxy_session {
     uint64_t opened_offset; /* of the output that has confirmed it */
     uint64_t window, delivered_bytes;
     uint64_t sent_ns; /* its last record is no older */
+    struct session_route route;
 };
 
+/* A local caller's ring, and what its sessions' routes have in common. */
 struct proxy_route {
-    struct direct_stream stream;
     struct leat_channel channel; /* its memory is NULL while there is no ring */
     struct ring ring;
+    struct queue chunks; /* of a shared ring, which are not taken yet */
     bool has_hung_up, is_armed;
-    bool was_silent;   /* the ring that it has left last */
-    bool owes_request; /* TAG_USE_LOG is not sent yet */
+    bool is_ready;     /* sessions may join it */
+    bool was_silent;   /* the ring that the only session has left last */
+    bool wants_events; /* a session that has joined does */
+    bool may_await;    /* false: no session awaits a reply from a shared ring */
+    bool needs_review; /* a session has changed since the next two were set */
+    bool needs_ring;   /* a session would join one */
+    bool needs_log;    /* a session expects something there */
     uint32_t overdue_looks, idle_looks;
     uint64_t beats, looked_ns;
-    uint64_t acknowledged_pos;
     uint64_t backlog_ns; /* until then, replies are coming that did not fit into the ring */
     uint64_t joined_ns;  /* 0: the ring is not used yet */
     uint64_t connect_ns, pause_ns, connections;
+    /* What has come since the last acknowledgements, and the slots of its sessions. */
+    uint64_t owed_bytes;
+    uint32_t owing_count;
+    uint64_t owing[BITS_WORDS(PROXY_SLOTS)];
 };
 
 struct proxy_follow {
@@ -134,11 +158,29 @@ static inline bool session_is_held(const struct proxy_session *session)
     return session->is_paused || session->delivered_bytes >= session->window;
 }
 
+static inline bool session_uses_ring(const struct proxy_session *session)
+{
+    const struct session_route *own = &session->route;
+    return own->stream.route == ROUTE_RING || (own->stream.route == ROUTE_JOINING && !own->is_cut);
+}
+
+/* Then the proxy reads no output. With many sessions it always does. */
+static inline bool sole_is_on_ring(const struct proxy *proxy)
+{
+    return proxy->sole && proxy->sole->route.stream.route == ROUTE_RING;
+}
+
+static inline bool proxy_reads_ring(const struct proxy *proxy)
+{
+    return proxy->local.has_one_session ? sole_is_on_ring(proxy) && !session_is_held(proxy->sole)
+                                        : proxy->route.joined_ns != 0;
+}
+
 /* A caller's only session is never left behind: its output waits, or comes through a ring. */
 static inline bool proxy_may_read(const struct proxy *proxy)
 {
-    return !proxy->local.has_one_session || (proxy->sole && !session_is_held(proxy->sole) &&
-                                             proxy->route.stream.route != ROUTE_RING);
+    return !proxy->local.has_one_session ||
+           (proxy->sole && !session_is_held(proxy->sole) && !sole_is_on_ring(proxy));
 }
 
 static inline struct proxy_session *proxy_find(const struct proxy *proxy, uint64_t id)
@@ -213,24 +255,37 @@ static inline int run_add_next(struct proxy_session *session, struct span data)
 
 /* ---- route.c ---- */
 
-/* For an output of the only session. False: it is an ordinary one. */
-bool route_take_output(struct proxy *proxy, const struct output *output, uint64_t offset);
-/* Delivers the ring's new items, or leaves the ring. False: nothing more is due at once. */
-bool route_read(struct proxy *proxy, uint64_t now_ns);
+/* For an output of a session with direct replies. False: it is an ordinary one. */
+bool route_take_output(struct proxy_session *session, const struct output *output, uint64_t offset);
+/* Delivers the whole items of `bytes`, which continue its stream. False: the session has ended. */
+bool route_take_items(struct proxy_session *session, struct queue *bytes);
+/* For the chunk that ends at the head of route.chunks. `checked_pos` is the ring's. */
+void route_take_chunk(struct proxy *proxy, struct ring_chunk *chunk, uint64_t checked_pos);
+/* Fails its stream if it has got a chunk beyond that position. */
+void route_doubt(struct proxy_session *session, uint64_t checked_pos);
+/* The ring has nothing more for this session. */
+void route_leave(struct proxy_session *session);
 /* For output that was trimmed unread. False: the session may have needed it. */
 bool route_pass_trim(struct proxy_session *session);
-/* These two add what is due to the run. */
+/* These add what is due to the run. False: it had no room. */
 void route_step(struct proxy *proxy, uint64_t now_ns);
-bool route_acknowledge(struct proxy *proxy);
-void route_wait(const struct proxy *proxy, struct system_wait *wait);
+bool route_acknowledge(struct proxy_session *session);
+bool routes_acknowledge(struct proxy *proxy);
 
-static inline uint64_t route_unacknowledged(const struct proxy *proxy)
+static inline bool routes_owe_acknowledgements(const struct proxy *proxy)
 {
     const struct proxy_route *route = &proxy->route;
-    return route->stream.route == ROUTE_RING && proxy->sole
-               ? route->stream.read.position - route->acknowledged_pos
-               : 0;
+    return route->owed_bytes >= ACK_BYTES &&
+           route->owed_bytes >=
+               lesser((uint64_t)route->owing_count * ACK_EACH_BYTES, ACK_MAX_BYTES);
 }
+
+/* ---- reply_ring.c ---- */
+
+void reply_ring_await_process(struct proxy *proxy, uint64_t now_ns);
+/* Delivers the ring's new items, or leaves the ring. False: nothing more is due at once. */
+bool reply_ring_read(struct proxy *proxy, uint64_t now_ns);
+void reply_ring_wait(const struct proxy *proxy, struct system_wait *wait);
 
 /* ---- deliver.c ---- */
 

@@ -213,8 +213,7 @@ int send_close(struct proxy_session *session, uint64_t reason)
 {
     const struct tag tag = {
         .kind = TAG_CLOSE, .error = session->epoch, .session = session->id, .number = reason};
-    if (route_unacknowledged(session->proxy) > 0 && !session->proxy->route.stream.failure)
-        (void)route_acknowledge(session->proxy); /* or those replies would be logged */
+    (void)route_acknowledge(session); /* or those replies would be logged */
     if (session->proxy->is_local)
         return send_own(session, TAG_CLOSE, reason, (struct span){0});
     assert(session_is_confirmed(session));
@@ -233,7 +232,7 @@ static void send_owed_close(struct proxy_session *session)
 
 void proxy_end(struct proxy_session *session)
 {
-    session->is_ending = true;
+    session->is_ending = session->proxy->route.needs_review = true;
     if (session->state == PROXY_OPEN)
         proxy_move(&session->state, PROXY_OWES_CLOSE);
     send_owed_close(session);
@@ -271,6 +270,7 @@ __attribute__((noinline)) int send_call(struct proxy_session *session, uint64_t 
     }
     session->sent = number;
     session->sent_ns = proxy->stepped_ns;
+    proxy->route.may_await = true;
     proxy->last_call_serial = is_large ? 0 : session->serial;
     return LEAT_OK;
 }

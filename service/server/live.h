@@ -51,10 +51,20 @@ struct served_ring {
      * below next_offset. */
     struct stream_mark checked, next;
     uint64_t next_offset, next_output_offset;
+    /* Of a shared ring, whose stream is its chunks: */
+    struct queue chunks; /* that are not written yet */
+    uint64_t begun;      /* machine.rings_begun, at the last search for a session */
+    uint32_t turn;       /* the place of the session whose chunk is next */
+    uint64_t waiting[BITS_WORDS(SESSIONS_MAX)]; /* the places of those that may have one */
 };
 
+static inline bool ring_is_shared(const struct served_ring *served)
+{
+    return served->channel.name[0] == RING_SHARED;
+}
+
 struct rings {
-    uint32_t count;
+    uint32_t count, shared_count;
     bool has_kept_up; /* with the commands or the published output, since the last beat */
     bool is_watching; /* the listener is in queries.watch */
     uint64_t beats, beat_ns;
@@ -128,6 +138,17 @@ struct live {
     struct agent agent;
     uint8_t run[BATCH_BYTES];
 };
+
+/* ---- shared_rings.c ---- */
+
+/* Any session that uses the ring, or NULL. */
+const struct session *shared_ring_session(const struct machine *machine,
+                                          struct served_ring *served);
+/* Tells each shared ring which of its sessions have new bytes. */
+void shared_rings_sort(struct rings *rings, struct sessions *sessions);
+/* Adds those to served->chunks, until that has more than the ring can take. False: the ring is to
+ * be closed. */
+bool shared_ring_gather(struct sessions *sessions, struct served_ring *served);
 
 /* ---- rings.c ---- */
 

@@ -20,7 +20,9 @@ static void ring_remove(struct rings *rings, struct served_ring *served, enum ri
     atomic_store(&served->ring.header->checked_number, served->checked.number);
     atomic_store(&served->ring.header->state, state);
     system_channel_wake(served->channel.descriptor); /* a forked child would prevent the hang-up */
+    rings->shared_count -= ring_is_shared(served);
     leat_channel_close(&served->channel);
+    free(served->chunks.bytes);
     *served = rings->items[--rings->count];
 }
 
@@ -39,8 +41,25 @@ void rings_release(struct live *live)
     int listener = atomic_exchange(&live->agent.listener, -1);
     if (listener >= 0)
         close(listener);
-    while (live->rings.count > 0) /* without a write, since this may be a forked child */
-        leat_channel_close(&live->rings.items[--live->rings.count].channel);
+    while (live->rings.count > 0) { /* without a write, since this may be a forked child */
+        struct served_ring *served = &live->rings.items[--live->rings.count];
+        leat_channel_close(&served->channel);
+        free(served->chunks.bytes);
+    }
+    live->rings.shared_count = 0;
+}
+
+static void ring_add(struct rings *rings, struct leat_channel *channel, uint64_t now_ns)
+{
+    struct ring ring;
+    if (rings->count == RINGS_MAX || !ring_init(&ring, channel->memory, channel->bytes)) {
+        leat_channel_close(channel);
+        return;
+    }
+    struct served_ring *served = &rings->items[rings->count++];
+    *served = (struct served_ring){.channel = *channel, .ring = ring, .moved_ns = now_ns};
+    rings->shared_count += ring_is_shared(served);
+    atomic_store(&ring.header->is_shared, ring_is_shared(served));
 }
 
 static void rings_accept(struct live *live)
@@ -50,17 +69,13 @@ static void rings_accept(struct live *live)
     if (listener >= 0 && !rings->is_watching)
         rings->is_watching = system_watch_add(live->queries.watch, listener, NULL);
     for (unsigned i = 0; i < ACCEPTED_MAX && rc == 1; i++) {
-        struct served_ring served = {.channel.size = sizeof(served.channel),
-                                     .moved_ns = live->now_ns};
-        if ((rc = leat_channel_accept(listener, &served.channel)) != 1)
+        struct leat_channel channel = {.size = sizeof(channel)};
+        if ((rc = leat_channel_accept(listener, &channel)) != 1)
             break;
-        if (served.channel.name[0] == 0)
-            queries_accept(live, &served.channel);
-        else if (rings->count < RINGS_MAX &&
-                 ring_init(&served.ring, served.channel.memory, served.channel.bytes))
-            rings->items[rings->count++] = served;
+        if (channel.name[0] == 0)
+            queries_accept(live, &channel);
         else
-            leat_channel_close(&served.channel);
+            ring_add(rings, &channel, live->now_ns);
     }
     if (rc >= 0)
         return;
@@ -84,7 +99,7 @@ static const struct session *session_of(struct sessions *sessions, struct served
 /* Follows how much of the stream has been compared with the log. That takes the digest which covers
  * it, and then the confirmation of all output up to there. */
 static void note_checked(struct served_ring *served, const struct machine *machine,
-                         const struct session *session)
+                         struct stream_mark end)
 {
     const struct direct *direct = &machine->direct;
     if (served->next_output_offset == UINT64_MAX &&
@@ -93,7 +108,8 @@ static void note_checked(struct served_ring *served, const struct machine *machi
     if (outbox_offset(machine) < served->next_output_offset)
         return;
     served->checked = served->next;
-    served->next = (struct stream_mark){session->kept.tail_pos, session->number};
+    served->next = end;
+    atomic_store(&served->ring.header->checked_pos, served->checked.position);
     served->next_offset = machine->progress.offset;
     served->next_output_offset = UINT64_MAX;
 }
@@ -103,9 +119,14 @@ static bool ring_serve(struct live *live, struct served_ring *served, bool is_be
 {
     struct machine *machine = &live->server.first;
     struct ring *ring = &served->ring;
-    const struct session *session = session_of(&machine->sessions, served);
+    const bool is_shared = ring_is_shared(served);
+    const struct session *session =
+        is_shared ? shared_ring_session(machine, served) : session_of(&machine->sessions, served);
+    const struct queue *stream = session && !is_shared ? &session->kept : &served->chunks;
     uint64_t position = ring->position;
-    if (live->server.error != LEAT_OK && (!session || position == session->kept.tail_pos))
+    if (is_shared && !shared_ring_gather(&machine->sessions, served))
+        return false;
+    if (live->server.error != LEAT_OK && (!session || position == stream->tail_pos))
         return false; /* the process stops, and this caller has all that it can get */
     if (is_beat)      /* only once, until the ring is used */
         atomic_store(&ring->header->beats, session ? live->rings.beats : 1);
@@ -115,25 +136,25 @@ static bool ring_serve(struct live *live, struct served_ring *served, bool is_be
         served->checked.number = served->next.number = session->route.checked_number;
     served->is_used = true;
     if (is_beat)
-        note_checked(served, machine, session);
-    if (is_beat || position != session->kept.tail_pos)
+        note_checked(served, machine, (struct stream_mark){stream->tail_pos, session->number});
+    if (is_beat || position != stream->tail_pos)
         atomic_store_explicit(&ring->header->output_offset, outbox_offset(machine),
                               memory_order_relaxed);
-    if (position == session->kept.tail_pos)
+    if (position == stream->tail_pos)
         return true;
     /* A process that stops records its failure, which protects these replies from a skip too. */
     if (!live->instructions.may_fill_rings && live->server.error == LEAT_OK) {
         live_wake_at(live, live->now_ns + MILLISECOND);
         return true;
     }
-    if (!ring_write(ring, &session->kept))
+    if (!ring_write(ring, stream))
         return false;
     if (ring->position != position) {
         served->moved_ns = live->now_ns;
         if (ring_must_wake(ring))
             system_channel_wake(served->channel.descriptor);
     }
-    if (ring->position < session->kept.tail_pos)
+    if (ring->position < stream->tail_pos)
         live_wake_at(live,
                      live->now_ns + lesser(FULL_NS + (live->now_ns - served->moved_ns), BEAT_NS));
     return true;
@@ -159,6 +180,8 @@ void rings_step(struct live *live)
         rings->beats++;
         rings->has_kept_up = false;
     }
+    if (rings->shared_count > 0)
+        shared_rings_sort(rings, &live->server.first.sessions);
     for (uint32_t i = rings->count; i-- > 0;) {
         if (!ring_serve(live, &rings->items[i], is_beat))
             ring_remove(rings, &rings->items[i], RING_CLOSED);

@@ -238,7 +238,7 @@ static void many_sessions(const std::string &name)
 {
     constexpr std::uint64_t count = 100;
     leat::CallerOptions options;
-    options.flags = LEAT_CALLER_EVENTS;
+    options.flags = LEAT_CALLER_EVENTS | LEAT_CALLER_DIRECT;
     options.timeout = options.session_timeout = 120s;
     leat::Sessions sessions(name, options);
     std::vector<leat::Session> all = {sessions.open().first};

@@ -9,7 +9,7 @@ from pathlib import Path
 from binding import ROOT, check, same
 
 sys.path.insert(0, str(ROOT / "tests/apps/service"))
-from rig import HOUR_MS, WAIT_MS, Service, Tally, until  # noqa: E402
+from rig import HOUR_MS, REPLY, RING_BEGIN, WAIT_MS, Service, Tally, until  # noqa: E402
 
 LARGE = "x" * 16000  # 17 such events fill a session's queue
 QUIET_SECONDS = 0.12  # more than two of the polls that a library of 0.5 needs
@@ -67,6 +67,20 @@ def each_ends_alone(service, driver, leaving, kicked, staying):
     until(lambda: leaving in service.events("closed"), "the close")
 
 
+def each_gets_direct_replies(service, driver):
+    def count(session, kind):
+        return sum(output.kind == kind and output.session == int(session) for output in service.outputs())
+
+    def is_direct(session):
+        logged = count(session, REPLY)
+        same(driver("on", session, "call", "tell news") + driver("on", session, "hear", 1), ["told=news"], "the event")
+        return count(session, RING_BEGIN) > 0 and count(session, REPLY) == logged
+    driver("sessions", service.node.socket, service.name, "-", WAIT_MS, HOUR_MS, "direct")
+    sessions = driver("add", "ann", "bob")
+    until(lambda: all(map(is_direct, sessions)), "direct replies")
+    driver("close-sessions")
+
+
 def wakes(driver):
     """Of a JVM, only Leat's thread counts."""
     states = [path.read_text() for path in Path(f"/proc/{driver.process.pid}/task").glob("*/status")]
@@ -96,6 +110,7 @@ def one_handle_carries_many_sessions(cluster, language):
     driver("on", ann, "finish")
     driver.fails("ECLOSED", "on", bob, "call", "echo")
     until(lambda: {ann, bob, *traders[2:]} <= set(service.events("closed")), "the closes")
+    each_gets_direct_replies(service, driver)
     for one in driver, process:
         one.finish()
 

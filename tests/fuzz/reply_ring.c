@@ -15,7 +15,7 @@ enum step { STEP_BYTES, STEP_ITEM, STEP_DAMAGE, STEP_WRITE, STEP_READ, STEP_LOG,
 static uint64_t take_items(struct direct_stream *stream)
 {
     uint64_t replies = 0;
-    for (const struct stream_item *item; (item = stream_take_item(stream));) {
+    for (const struct stream_item *item; (item = stream_take_item(stream, &stream->bytes));) {
         LEAT_ASSERT(stream->bytes.head_pos <= stream->bytes.tail_pos);
         fuzz_touch(item + 1, item->key_bytes + item->value_bytes);
         replies += item->kind == TAG_REPLY;

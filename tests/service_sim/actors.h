@@ -141,7 +141,14 @@ void scene_run(void);
 void scene_direct(void);
 void scene_answered(void);
 void scene_doubt(void);
+void scene_shared(void);
 void scene_queries(void);
 void scene_queried_checks(void);
+
+/* ---- speed.c ---- */
+
+/* A process on each of the first nodes. The last one has the flaws, and the first publishes. */
+struct process *serve_nodes(unsigned count, unsigned flaws);
+uint64_t outputs_of_kind(uint8_t kind);
 
 #endif

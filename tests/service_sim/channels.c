@@ -6,6 +6,7 @@
 
 #include "cluster.h"
 #include "leat/channel.h"
+#include "protocol/ring.h"
 
 #define QUEUED_MAX 4u
 
@@ -69,6 +70,8 @@ int leat_channel_connect(const char *socket, uint32_t log, uint64_t timeout_ns,
     channel->memory = calloc(1, channel->bytes);
     channel->descriptor = world_pair(chosen->program);
     cluster.last_channel = chosen->queued[chosen->count] = *channel;
+    if (cluster.lacks_shared_rings && channel->name[0] == RING_SHARED)
+        chosen->queued[chosen->count].name[0]--; /* it takes the name for a session that is gone */
     chosen->queued[chosen->count++].descriptor = world_peer(channel->descriptor);
     system_signal(chosen->descriptor);
     world_step();

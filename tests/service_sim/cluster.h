@@ -79,6 +79,7 @@ struct cluster {
     int event;
     bool takes_runs; /* its feature level allows them */
     struct leat_channel last_channel;
+    bool lacks_shared_rings; /* its processes are of release 0.5 */
     /* The checks hear of these: */
     void (*on_control)(const struct entry *entry);
     void (*on_trim)(uint64_t begin);

@@ -170,7 +170,8 @@ static void desk_connect(struct desk *desk)
     snprintf(user, sizeof(user), "%u", desk->seats[0].user);
     const struct leat_caller_remote_options options = {
         .base = {.size = sizeof(options),
-                 .flags = LEAT_CALLER_EVENTS | (desk->has_many ? LEAT_CALLER_SESSIONS : 0),
+                 .flags = LEAT_CALLER_EVENTS | (desk->has_many ? LEAT_CALLER_SESSIONS : 0) |
+                          (desk->is_direct ? LEAT_CALLER_DIRECT : 0),
                  .socket = "1",
                  .name = "ledger",
                  .label = "trader",

@@ -26,7 +26,7 @@ struct seat {
 struct desk {
     struct program program;
     char gateways[NODES + 1]; /* empty: it is local */
-    bool has_many, uses_descriptor;
+    bool has_many, is_direct, uses_descriptor;
     bool is_quiet; /* it only takes replies, and opens missing sessions */
     bool is_away;  /* it does not even poll */
     bool has_left; /* it has seen that */

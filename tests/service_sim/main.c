@@ -43,6 +43,7 @@ static const struct scene {
     {"run", scene_run, 2},
     {"direct", scene_direct, 4},
     {"doubt", scene_doubt, 2},
+    {"shared", scene_shared, 4},
     {"answered", scene_answered, 1},
     {"queries", scene_queries, 2},
     {"queried-checks", scene_queried_checks, 1},

@@ -13,6 +13,7 @@
 #define PROMPT_NS        (200 * MILLISECOND) /* for a reply, without a fault */
 #define FLOOD_EVENTS     40u                 /* more than any window takes */
 #define KEEPALIVE_SLEEPS 12ull /* of two threads, while the responses come in pieces */
+#define KEEPALIVE_LOOKS  7u    /* at a ring, four times a second */
 #define KEEPALIVE_NS     (DESK_TIMEOUT_NS / SESSION_KEEPALIVE_SHARE)
 
 static struct desk many, single;
@@ -164,9 +165,12 @@ static void require_idle_ones_sleep(void)
     world_sleep(KEEPALIVE_NS);
     many.program.sleeps = single.program.sleeps = 0;
     world_sleep(keepalives * KEEPALIVE_NS);
-    uint64_t sleeps = greater(many.program.sleeps, single.program.sleeps);
-    REQUIRE(sleeps <= KEEPALIVE_SLEEPS * keepalives, "SM4",
-            "an idle caller wakes %" PRIu64 " times for %u keepalives", sleeps, keepalives);
+    for (struct desk *const *desk = (struct desk *[]){&many, &single, NULL}; *desk; desk++) {
+        uint64_t sleeps = (*desk)->program.sleeps;
+        uint64_t looks = (*desk)->is_direct ? KEEPALIVE_LOOKS : 0;
+        REQUIRE(sleeps <= (KEEPALIVE_SLEEPS + looks) * keepalives, "SM4",
+                "an idle caller wakes %" PRIu64 " times for %u keepalives", sleeps, keepalives);
+    }
 }
 
 /* The only gateway that a busy caller knows is replaced at another address. */
@@ -209,7 +213,7 @@ static void require_limits(void)
 
 static void desks_start(void)
 {
-    const bool is_remote = !one_in(3);
+    const bool is_remote = one_in(2);
     const uint64_t first = random_below(NODES);
     for (unsigned i = 0; i < NODES; i++) {
         single.gateways[i] = (char)('0' + i);
@@ -218,6 +222,7 @@ static void desks_start(void)
     for (unsigned i = 0; i < DESK_SEATS; i++)
         many.seats[i].user = is_remote ? 1000 + i : 0;
     many.has_many = true;
+    many.is_direct = !is_remote && !one_in(3);
     many.seat_count = DESK_SEATS;
     single.seat_count = 1;
     single.seats[0].user = 1000 + DESK_SEATS;

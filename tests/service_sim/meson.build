@@ -12,7 +12,8 @@ small_service = static_library('service-small', service_runtime_sources, grpc_me
   include_directories: service_includes, build_by_default: false)
 service_sim = executable('leat-service-sim', 'callers.c', 'channels.c', 'checks.c', 'cluster.c', 'desks.c',
   'faults.c', 'front.c', 'gateways.c', 'ledger.c', 'libleat.c', 'main.c', 'many.c', 'mistakes.c', 'network.c',
-  'processes.c', 'queries.c', 'remote.c', 'speed.c', 'world.c', grpc_messages[1], c_args: small_service_arguments,
+  'processes.c', 'queries.c', 'remote.c', 'shared.c', 'speed.c', 'world.c', grpc_messages[1],
+  c_args: small_service_arguments,
   include_directories: service_includes, link_with: small_service,
   dependencies: [base_dep, dependency('libprotobuf-c')],
   link_args: wrap_arguments + ['-Wl,--gc-sections'])

@@ -17,8 +17,7 @@
 #define TIMERS_TOGETHER 300u
 #define BURST           12u
 
-/* A process on each of the first nodes. The last one has the flaws, and the first publishes. */
-static struct process *serve_nodes(unsigned count, unsigned flaws)
+struct process *serve_nodes(unsigned count, unsigned flaws)
 {
     static const struct control settings = {.format = 2, .snapshot_bytes = NO_LIMIT};
     service_create(&settings);
@@ -70,7 +69,7 @@ static bool add_once(struct leat_caller *caller)
     return finish(caller, offer(caller, VERB_ADD, 1), FALLBACK_NS, "SD2");
 }
 
-static uint64_t outputs_of_kind(uint8_t kind)
+uint64_t outputs_of_kind(uint8_t kind)
 {
     const struct log *log = &cluster.logs[STORE_OUT];
     uint64_t count = 0;

@@ -68,6 +68,7 @@ public final class LeatSessions extends ManySessions implements Sessions.Handler
 
     public static void main(String[] arguments) throws Exception {
         CallerOptions options = IS_BOOK ? new CallerOptions().pollEvents() : new CallerOptions();
+        options = Boolean.getBoolean("direct") ? options.directReplies() : options;
         String gateway = System.getProperty("gateway");
         new LeatSessions(gateway != null ? Sessions.connect("echo", options.gateways(gateway))
             : Client.attach(Path.of(arguments[0])).sessions("echo", options)).serve(arguments[2]);

@@ -230,11 +230,11 @@ class Client:
 
     def sessions(self, name: str, *, timeout: float | None = None, session_timeout: float = 10,
                  in_flight_max: int = 4096, events: bool = False,
-                 on_connection: Callable[[Link], object] | None = None) -> Sessions:
-        """Makes a handle for many sessions with a replicated service. The options hold for each of them. With `events`,
-        each keeps its events for next_event()."""
+                 on_connection: Callable[[Link], object] | None = None, direct_replies: bool = False) -> Sessions:
+        """Makes a handle for many sessions with a replicated service. The options are those of service(), and hold for
+        each session. With `events`, each keeps its events for next_event()."""
         self._connection.check()
-        sessions = Sessions(SharedSession(Route(self._connection.socket), name,
+        sessions = Sessions(SharedSession(Route(self._connection.socket, direct_replies), name,
                                           self._connection.timeout if timeout is None else timeout, session_timeout,
                                           in_flight_max, events, on_connection))
         self._children.add(sessions)

@@ -327,13 +327,14 @@ class Client:
 
     async def sessions(self, name: str, *, timeout: float | None = None, session_timeout: float = 10,
                        in_flight_max: int = 4096, events: bool = False,
-                       on_connection: Callable[[Link], object] | None = None) -> Sessions:
+                       on_connection: Callable[[Link], object] | None = None, direct_replies: bool = False) -> Sessions:
         """The listener runs in this event loop."""
         self._connection.check()
         listener = _listeners_here(None, on_connection).on_connection
         sessions = await asyncio.to_thread(lambda: Sessions(SharedSession(
-            Route(self._connection.socket), name, self._connection.timeout if timeout is None else timeout,
-            session_timeout, in_flight_max, events, listener)))
+            Route(self._connection.socket, direct_replies), name,
+            self._connection.timeout if timeout is None else timeout, session_timeout, in_flight_max, events,
+            listener)))
         self._callers.add(sessions)
         return sessions
 

@@ -156,6 +156,7 @@ class Driver:
         if "gateways" not in self.route(socket, name, more):
             self.client = leat.attach(socket)
             opener = self.client.sessions
+            self.options.update(direct_replies="direct" in more)
         self.handle = opener(name, timeout=int(timeout) / 1000, session_timeout=int(session_timeout) / 1000,
                              in_flight_max=256, events=True, **self.options)
 

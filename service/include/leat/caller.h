@@ -36,7 +36,7 @@ enum leat_caller_flag {
      * none of the node's clients, and its session is 0. */
     LEAT_CALLER_QUERIES_ONLY = 8,
     /* Begins without a session, and takes up to 4,096 from leat_caller_add. They share one client
-     * or connection. The options hold for each of them, but `label` and LEAT_CALLER_DIRECT are
+     * or connection. The options hold for each of them, but `label` is
      * ignored. Use leat_caller_submit and leat_caller_poll_sessions; offers, claims, calls and
      * leat_caller_poll give LEAT_EINVAL. A remote caller connects at its first session. */
     LEAT_CALLER_SESSIONS = 16,
@@ -151,7 +151,7 @@ enum leat_request_flag {
     /* With LEAT_CALLER_SESSIONS. Closes the session behind its calls, or cancels its opening. Their
      * replies and LEAT_REPLY_CLOSED follow, also if it was paused. */
     LEAT_REQUEST_CLOSE = 4,
-    /* Likewise, for a session whose consumer is slow. After at most 256 KiB more, its replies and
+    /* Likewise, for a session whose consumer is slow. After about 256 KiB more, its replies and
      * events wait in the log. It stays alive, its calls do not time out, and the others go on. */
     LEAT_REQUEST_PAUSE = 8,
     LEAT_REQUEST_CONTINUE = 16,

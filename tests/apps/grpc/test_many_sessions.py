@@ -20,10 +20,10 @@ HASH_ITERATIONS = 200_000  # as `user add` has them
 
 
 class Traders:
-    def __init__(self, service, *gateways, way="poll"):
+    def __init__(self, service, *gateways, way="poll", route="logged"):
         addresses = [",".join(f"127.0.0.1:{gateway.port}" for gateway in gateways)] * bool(gateways)
-        self.process = subprocess.Popen([Path(BUILD, "tests/apps/service/traders"), service.name, way, *addresses],
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1,
+        command = [Path(BUILD, "tests/apps/service/traders"), service.name, way, route, *addresses]
+        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1,
                                         env={**os.environ, "LEAT_SOCKET": service.node.socket})
         service.cluster.helpers.append(self.process)
 
@@ -43,6 +43,9 @@ class Traders:
         """Ends a `load` or a `wait`."""
         self.begin("stop")
         return self.report() | self.report()
+
+    def await_direct_replies(self):
+        until(lambda: self("call", 1)["logged"] == self("call", 1, "events")["logged"], "direct replies")
 
     def close(self):
         self.process.stdin.close()
@@ -137,6 +140,36 @@ def a_slow_or_absent_program_delays_no_session(cluster):
         traders.close()
 
 
+def sessions_share_a_ring(cluster):
+    """SD6. The budgets hold for the least of three loads, because a stall of the host sends replies through the log."""
+    service, = echo_service(cluster)
+    traders, rounds = Traders(service, way="descriptor", route="direct"), 100
+
+    def ends():
+        return [ask(service.node, "tail-position", f"{service.name}.{log}.0")["position"] for log in ("in", "out")]
+
+    def log_bytes():
+        traders.await_direct_replies()
+        before = ends()
+        traders("call", rounds)
+        return [(end - begin) / (rounds * SESSIONS) for begin, end in zip(before, ends())]
+    traders("open", SESSIONS)
+    command, reply = map(min, zip(*(log_bytes() for _ in range(3))))
+    within({"command": command, "direct reply": reply}, {"command": 89, "direct reply": 1})
+    traders("flood", 100)
+    report = traders("call", 2, "events")
+    check(report["unanswered"] >= 85, f"a paused session has got more than its window: {report}")
+    traders("settle")
+    for fault in service.snapshot, lambda: (service.process.kill(), serve(service, "runs")):
+        traders.await_direct_replies()
+        traders.begin("load")
+        fault()
+        traders.stop()
+    traders.await_direct_replies()
+    same(sum(row["calls"] for row in sessions_of(service)), traders("settle")["replies"], "the calls that were applied")
+    traders.close()
+
+
 def an_idle_caller_wakes_only_for_its_keepalive(cluster):
     """A remote keepalive has a response, which wakes both of the caller's threads."""
     service, gateway = echo_service(cluster, 1)
@@ -204,6 +237,6 @@ def so_do_logins_with_real_hashes(cluster):
 if __name__ == "__main__":
     main(*((test, nodes(3 if test is a_remote_call_takes_few_system_calls else 1) | {"idle": "block"}) for test in (
         a_further_session_costs_no_thread_descriptor_or_frame, a_remote_call_takes_few_system_calls,
-        a_slow_or_absent_program_delays_no_session, an_idle_caller_wakes_only_for_its_keepalive,
+        a_slow_or_absent_program_delays_no_session, sessions_share_a_ring, an_idle_caller_wakes_only_for_its_keepalive,
         sessions_replace_their_copies_on_a_dead_stream, a_thousand_logins_lose_their_gateway_under_load,
         so_do_logins_with_real_hashes)))

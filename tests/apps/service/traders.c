@@ -2,7 +2,7 @@
  *
  * One caller with many sessions of echo.c's service, for tests/apps/grpc/test_many_sessions.py.
  *
- *     traders NAME poll|descriptor [GATEWAYS]
+ *     traders NAME poll|descriptor logged|direct [GATEWAYS]
  *
  * It takes one order from each line of its input, and answers with a line of JSON.
  *
@@ -44,7 +44,7 @@ struct trader {
 static struct leat_caller *caller;
 static struct trader traders[TRADERS_MAX];
 static unsigned count, open_count;
-static uint64_t unanswered, replies_taken, events_taken, outages, frames;
+static uint64_t unanswered, replies_taken, replies_logged, events_taken, outages, frames;
 static bool wants_events, uses_descriptor;
 
 static void require(bool holds, const char *why)
@@ -95,6 +95,7 @@ static void take_output(struct trader *trader, const struct leat_reply *reply)
     require(!request.wants_event || trader->event_number == request.number, "an event is lost");
     unanswered--;
     replies_taken++;
+    replies_logged += reply->offset != UINT64_MAX;
     if (trader->sent < trader->goal)
         offer(trader, CALL_BYTES);
 }
@@ -212,15 +213,16 @@ static void obey(const char *verb, unsigned number, const char *word)
 int main(int argc, char **argv)
 {
     char line[64], why[400] = "";
-    require(argc == 3 || argc == 4, "see the head of traders.c");
+    require(argc == 4 || argc == 5, "see the head of traders.c");
     const struct leat_caller_remote_options options = {
         .base = {.size = sizeof(options),
-                 .flags = LEAT_CALLER_SESSIONS | LEAT_CALLER_EVENTS,
+                 .flags = LEAT_CALLER_SESSIONS | LEAT_CALLER_EVENTS |
+                          (strcmp(argv[3], "direct") == 0 ? LEAT_CALLER_DIRECT : 0),
                  .name = argv[1],
                  .timeout_ns = 120 * SECOND,
                  .explanation = why,
                  .explanation_bytes = sizeof(why)},
-        .gateways = argv[3]};
+        .gateways = argv[4]};
     uses_descriptor = strcmp(argv[2], "descriptor") == 0;
     setvbuf(stdin, NULL, _IONBF, 0);
     setvbuf(stdout, NULL, _IOLBF, 0);
@@ -232,8 +234,8 @@ int main(int argc, char **argv)
         memcpy(verb, line, (size_t)(end - line) % sizeof(verb));
         obey(verb, number, rest);
         printf("{\"replies\": %lu, \"events\": %lu, \"unanswered\": %lu, \"outages\": %lu, "
-               "\"frames\": %lu}\n",
-               replies_taken, events_taken, unanswered, outages, frames);
+               "\"frames\": %lu, \"logged\": %lu}\n",
+               replies_taken, events_taken, unanswered, outages, frames, replies_logged);
     }
     require(leat_caller_close(caller) == unanswered, "the close counts other calls as unknown");
     return 0;

@@ -209,7 +209,8 @@ func openSessions(w []string) {
 		open = client.Sessions
 	}
 	sessions = must(open(ctx, w[1], leat.SessionsOptions{
-		Timeout: duration(w[3]), SessionTimeout: duration(w[4]), MaxInFlight: 256, Events: true}))
+		Timeout: duration(w[3]), SessionTimeout: duration(w[4]), MaxInFlight: 256, Events: true,
+		DirectReplies: given["direct"] != ""}))
 }
 
 func add(w []string) {

@@ -132,6 +132,12 @@ impl Client {
     pub fn sessions(&self, name: &str, options: CallerOptions) -> Result<Sessions> {
         Ok(Sessions::new(open(self.socket()?, None, name, options, sys::CALLER_SESSIONS)?, options))
     }
+
+    /// As [`Client::sessions`], with the direct replies of [`Client::service_direct`].
+    pub fn sessions_direct(&self, name: &str, options: CallerOptions) -> Result<Sessions> {
+        let flags = sys::CALLER_SESSIONS | sys::CALLER_DIRECT;
+        Ok(Sessions::new(open(self.socket()?, None, name, options, flags)?, options))
+    }
 }
 
 impl Gateways<'_> {
@@ -211,7 +217,7 @@ impl Sessions {
         Ok(Some(((session.handle != 0).then_some(session), received)))
     }
 
-    /// For a session whose consumer is slow. After at most 256 KiB more, its replies and events wait in the log. It
+    /// For a session whose consumer is slow. After about 256 KiB more, its replies and events wait in the log. It
     /// stays alive, its calls do not time out, and the others go on.
     pub fn pause(&mut self, session: Session) -> Result<()> {
         self.control(session.handle, sys::REQUEST_PAUSE)?;

@@ -210,6 +210,7 @@ impl Route {
     fn sessions(&self, options: CallerOptions) -> Result<SharedSessions> {
         let sessions = match self.gateways() {
             Some(gateways) => gateways.sessions(&self.0[2], options)?,
+            None if self.option("direct").is_some() => self.attach()?.sessions_direct(&self.0[2], options)?,
             None => self.attach()?.sessions(&self.0[2], options)?,
         };
         sessions.share(|_| ())

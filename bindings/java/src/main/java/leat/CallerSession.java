@@ -129,7 +129,7 @@ public final class CallerSession implements AutoCloseable {
     }
 
     /**
-     * For a session whose consumer is slow. After at most 256 KiB more, its replies and events wait in the log. It
+     * For a session whose consumer is slow. After about 256 KiB more, its replies and events wait in the log. It
      * stays alive, its calls do not time out, and the other sessions go on.
      */
     public void pause() {

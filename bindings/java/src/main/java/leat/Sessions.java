@@ -11,9 +11,9 @@ import java.util.function.Consumer;
  * Up to 4,096 sessions with a replicated service, which share one connection and one poll. A further session costs no
  * thread and no descriptor. Threads may share it, as they share a {@link Caller}. It must be closed.
  *
- * <p>Its {@link CallerOptions} hold for each session, but the label and direct replies are ignored. Its listener for
- * the end learns why the whole handle has failed. One thread at a time runs the handlers, listeners and dependent
- * actions of all sessions, so these must be brief.
+ * <p>Its {@link CallerOptions} hold for each session, but the label is ignored. Its listener for the end learns why the
+ * whole handle has failed. One thread at a time runs the handlers, listeners and dependent actions of all sessions, so
+ * these must be brief.
  */
 public final class Sessions implements AutoCloseable {
     private final Dispatcher dispatcher;
