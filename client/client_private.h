@@ -225,7 +225,9 @@ struct leat_client {
     int wake;       /* epoll: what follows, and the socket; -1: never asked for */
     int wake_event; /* the node's eventfd; -1 */
     int wake_timer;
-    uint64_t wake_timer_ns;     /* it is set to; 0: not set */
+    uint64_t wake_timer_ns; /* it is set to; 0: not set */
+    uint64_t wake_look_ns;
+    uint64_t wake_look_count;   /* how often the timer was set for that look */
     uint64_t wake_attach_count; /* that wake_event is of */
     uint64_t wake_armed;
     struct leat_spin spin;

@@ -168,6 +168,19 @@ static bool wake_has_results(const struct leat_client *client)
             client_load(&rings->answers->closed.value) != 0);
 }
 
+/* The node may have died since the last look, and an edge-triggered loop is told that only once. So
+ * the timer covers the next look while appends are in flight. If that comes about twice before the
+ * same look, the timer stays. Otherwise each append of a busy client would set it and clear it. */
+static bool wake_times_look(struct leat_client *client, uint64_t look_ns)
+{
+    bool is_needed = client->in_flight > 0 && client->driven_ns > client->looked_ns;
+    if (client->wake_look_ns != look_ns)
+        client->wake_look_count = 0;
+    client->wake_look_ns = look_ns;
+    client->wake_look_count += is_needed && client->wake_timer_ns != look_ns;
+    return is_needed || client->wake_look_count > 1;
+}
+
 /* When something is due that the node does not know of. */
 static void wake_set_timer(struct leat_client *client, uint64_t now_ns)
 {
@@ -182,10 +195,9 @@ static void wake_set_timer(struct leat_client *client, uint64_t now_ns)
         due_ns = client->linger.due_ns;
     if (client->ready_first != 0 || wake_has_results(client))
         due_ns = now_ns; /* leat_append and leat_flush left results to be taken */
-    /* The node may have died since the last look. An edge-triggered loop is told that only once. */
-    if (client->state == CLIENT_UP && client->in_flight > 0 &&
-        client->driven_ns > client->looked_ns && client->looked_ns + CLIENT_LOOK_NS < due_ns)
-        due_ns = client->looked_ns + CLIENT_LOOK_NS;
+    const uint64_t look_ns = client->looked_ns + CLIENT_LOOK_NS;
+    if (client->state == CLIENT_UP && look_ns < due_ns && wake_times_look(client, look_ns))
+        due_ns = look_ns;
     if (client->state == CLIENT_DOWN && client->retry_ns < due_ns)
         due_ns = client->retry_ns;
     if (client->state == CLIENT_UP && client->rings.extension.due_ns < due_ns)

@@ -149,8 +149,19 @@ def a_lone_caller_sleeps_once_for_a_call(cluster):
     within({way: call(service, way, callers=1, in_flight=1, calls=2000)["sleeps"] / 2000 for way in budgets}, budgets)
 
 
+def a_lone_caller_sets_few_timers(cluster):
+    """Its client looks at the node every 10 ms, and sets its timer up to four times for each look."""
+    service, path = Service(cluster), Path(cluster.dir, "calls")
+    serve(service)
+    report = call(service, "direct", in_flight=1, calls=500,
+                  under=["strace", "-f", "--seccomp-bpf", "-e", "trace=timerfd_settime", "-o", path])
+    looks = report["seconds"] / 0.01 + 10  # with those of the open and the close
+    within({"timers for a look": path.read_text("utf-8").count("timerfd_settime(") / looks}, {"timers for a look": 4})
+
+
 if __name__ == "__main__":
     main(*((test, nodes(1) | {"idle": "block"}) for test in (
         a_call_logs_few_bytes, a_call_takes_few_instructions, a_remote_call_takes_few_instructions,
         a_call_among_1000_sessions_takes_few_instructions, idle_remote_sessions_do_not_slow_a_call,
-        a_caller_among_128_sleeps_once_for_a_call, a_lone_caller_sleeps_once_for_a_call)))
+        a_caller_among_128_sleeps_once_for_a_call, a_lone_caller_sleeps_once_for_a_call,
+        a_lone_caller_sets_few_timers)))
