@@ -567,7 +567,9 @@ __attribute__((flatten)) int machine_next_call(struct machine *machine,
     machine->caller = session;
     machine->input_id = command->tag.session = session->id;
     command->tag.number = ++session->number;
-    command->tag.error = call->epoch;
+    /* After such a narrow store, the hash's load of the tag would wait for all earlier stores. */
+    if (command->tag.error != call->epoch)
+        command->tag.error = call->epoch;
     command->value = (struct span){call->value, call->value_bytes};
     command->deadline_ns = call->deadline_ns;
     command->offset++;
