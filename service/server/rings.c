@@ -140,6 +140,8 @@ static bool ring_serve(struct live *live, struct served_ring *served, bool is_be
     if (is_beat || position != stream->tail_pos)
         atomic_store_explicit(&ring->header->output_offset, outbox_offset(machine),
                               memory_order_relaxed);
+    if (is_beat && live->now_ns - served->moved_ns > UNUSED_NS)
+        queue_shrink(&served->chunks);
     if (position == stream->tail_pos)
         return true;
     /* A process that stops records its failure, which protects these replies from a skip too. */

@@ -84,7 +84,5 @@ bool shared_ring_gather(struct sessions *sessions, struct served_ring *served)
             bits_clear(served->waiting, place);
         served->turn = place + 1;
     }
-    if (queue_bytes(chunks) == 0 && chunks->capacity > served->ring.bytes)
-        queue_shrink(chunks);
     return true;
 }
