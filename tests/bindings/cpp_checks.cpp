@@ -238,7 +238,7 @@ static void many_sessions(const std::string &name)
 {
     constexpr std::uint64_t count = 100;
     leat::CallerOptions options;
-    options.flags = LEAT_CALLER_EVENTS | LEAT_CALLER_DIRECT;
+    options.flags = LEAT_CALLER_EVENTS;
     options.timeout = options.session_timeout = 120s;
     leat::Sessions sessions(name, options);
     std::vector<leat::Session> all = {sessions.open().first};
@@ -285,6 +285,26 @@ static void many_sessions(const std::string &name)
     CHECK(sessions.query(all[3], "") == total);
 }
 
+static void sessions_get_direct_replies(const std::string &name)
+{
+    leat::CallerOptions options;
+    options.flags = LEAT_CALLER_DIRECT;
+    options.timeout = options.session_timeout = 120s;
+    leat::Sessions sessions(name, options);
+    const auto deadline = std::chrono::steady_clock::now() + 120s;
+    for (leat::Session session : {sessions.open().first, sessions.open().first}) {
+        for (std::uint64_t offset = 0; offset != UINT64_MAX;) {
+            CHECK(std::chrono::steady_clock::now() < deadline && sessions.offer(session, "0"));
+            auto take = [&](leat::Session, const leat::Reply &reply) {
+                CHECK(reply.error == 0);
+                offset = reply.offset;
+            };
+            while (sessions.poll(take, 1s) == 0)
+                continue;
+        }
+    }
+}
+
 static void calls(const std::string &name)
 {
     leat::Server<Counter> server(name);
@@ -297,6 +317,7 @@ static void calls(const std::string &name)
     try {
         call_and_query(name);
         many_sessions(name);
+        sessions_get_direct_replies(name);
     } catch (...) {
         server.stop();
         thread.join();
