@@ -193,7 +193,7 @@ static void pass_role_changed(struct node_log *log, const struct leat_core_effec
     logs_note_reign(log, core->role == LEAT_LEADER ? core->term : 0);
     log_tell_leadership(log);
     log->leading.preferred_ns = log->leading.unfit_ns = 0;
-    log->leading.stuck_pos = log->leading.append_limit = 0;
+    log->leading.hosts = log->leading.append_limit = 0;
     uint32_t leader = peers_node_id(log->peers, core->leader);
     logger_line(log->env->out, LEAT_LOG_INFO,
                 "log %u: %s in term %u, leader %u, end %lu, durable %lu, commit %lu%s%s", log->id,
@@ -313,7 +313,7 @@ static unsigned pass_log(struct node_worker *worker, struct node_log *log, bool 
     const struct leat_core_effects *effects = &worker->effects;
     if (log->core.role == LEAT_LEADER) {
         pass_expire(worker, log);
-        slow_disk_watch(log);
+        balance_watch_disk(log);
         retention_tick(log);
         log_publish(log);
         tail_lead(&worker->requests, log);
@@ -427,7 +427,6 @@ static bool pass_defers_timers(struct node_worker *worker, unsigned work)
 static void pass_timers(struct node_worker *worker)
 {
     const struct log_table *logs = &worker->logs;
-    slow_disk_look(&worker->logs);
     peers_tick(&worker->logs);
     for (enum wait_kind kind = 0; kind < WAIT_CUT; kind++) { /* cuts and copies come later */
         if (worker->env.waits[kind].first)

@@ -219,6 +219,8 @@ pass_take_message(struct node_worker *worker, const struct leat_packet *packet,
     }
     if (view->header->kind == LEAT_WIRE_HEARTBEAT) {
         link->heartbeats_heard += is_direct;
+        if (is_direct)
+            monitor_hear_heartbeat(&worker->peers.all[index].monitor, worker->env.now_ns);
         worker->peers.all[index].monitor.was_heard |= is_direct;
         heartbeat_take(&worker->logs, index, view);
         return false;

@@ -37,6 +37,7 @@ void core_follow(struct leat_core *core, uint32_t term, uint8_t leader, uint64_t
     }
     core_set_role(core, LEAT_FOLLOWER);
     core->role_changed = true;
+    core->is_candidacy_open = false;
     core->leader = leader;
     core->leader_incarnation = incarnation;
     core->leader_heard_ns = leader == LEAT_CORE_NOBODY ? 0 : core->now_ns;

@@ -15,9 +15,9 @@ static uint64_t core_random(struct leat_core *core)
     return core->random >> 33;
 }
 
-/* A candidacy waits for disks, the candidate's and its voters'. Where these take longer than the
- * timeout no candidacy would ever end but by the next one; so after two terms in a row without a
- * leader each further one doubles the wait, on whoever saw it. */
+/* Where messages take longer than the timeout, no candidacy would ever end but by the next one; so
+ * after two terms in a row without a leader each further one doubles the wait, on whoever saw it.
+ */
 void election_reset_timer(struct leat_core *core)
 {
     uint64_t spread = core->config.election_max_ns - core->config.election_min_ns;
@@ -31,6 +31,13 @@ void election_note_term(struct leat_core *core)
 {
     if (core->leaderless_terms < LEADERLESS_TERMS_MAX)
         core->leaderless_terms++;
+}
+
+/* EL1: a replica that is writing its vote begins no candidacy, and supports none. So a term cannot
+ * end before a majority has written, however slow their disks are. */
+static bool election_is_writing(const struct leat_core *core)
+{
+    return core->vote_done_seq < core->vote_next_seq;
 }
 
 static bool log_is_up_to_date(uint32_t term, uint64_t end, uint32_t own_term, uint64_t own_end)
@@ -201,6 +208,18 @@ void election_campaign(struct leat_core *core, bool transfer)
     core->counters.elections++;
     election_clear_votes(core);
     election_reset_timer(core);
+    core->is_candidacy_open = true;
+}
+
+/* EL2: a vote that comes after the timeout still counts. The candidate has followed nobody since,
+ * so it asks again in the same term, and those who have written their vote answer at once. */
+static void election_resume(struct leat_core *core)
+{
+    LEAT_ASSERT(core->voted_for == core->config.self && !election_is_writing(core));
+    core_set_role(core, LEAT_CANDIDATE);
+    election_clear_votes(core);
+    election_reset_timer(core);
+    election_grant_self(core);
 }
 
 /* It looks again soon, at a time of its own: followers still do not campaign all at once. */
@@ -238,7 +257,7 @@ void election_tick(struct leat_core *core)
     if (core->role == LEAT_LEADER || core->now_ns < core->election_deadline_ns ||
         election_waits_on(core))
         return;
-    if (election_may_campaign(core)) {
+    if (election_may_campaign(core) && !election_is_writing(core)) {
         election_pre_campaign(core);
     } else {
         leat_core_miss_leader(core);
@@ -291,7 +310,7 @@ static void election_reply(struct leat_core *core, const struct leat_message *re
 static void election_pre_vote_request(struct leat_core *core, const struct leat_message *request)
 {
     bool granted = request->term > core->term && !election_is_sticky(core, request) &&
-                   election_log_is_up_to_date(core, request);
+                   !election_is_writing(core) && election_log_is_up_to_date(core, request);
     election_reply(core, request, granted, 0);
 }
 
@@ -329,6 +348,12 @@ __attribute__((noinline)) void election_vote_reply(struct leat_core *core,
         core_follow(core, reply->term, LEAT_CORE_NOBODY, 0);
         return;
     }
+    if (core->role == LEAT_PRE_CANDIDATE && !pre && (reply->flags & LEAT_MESSAGE_GRANTED) &&
+        core->is_candidacy_open && reply->term == core->term && !election_is_writing(core) &&
+        election_may_campaign(core)) {
+        election_resume(core);
+        return;
+    }
     uint32_t asked_term = pre ? core->term + 1 : core->term;
     if (core->role != (pre ? LEAT_PRE_CANDIDATE : LEAT_CANDIDATE) ||
         reply->request != core->request || reply->from_name != peer->name ||
@@ -346,6 +371,8 @@ __attribute__((noinline)) void election_vote_reply(struct leat_core *core,
 
 void election_vote_persisted(struct leat_core *core)
 {
+    if (core->role != LEAT_LEADER && core->leader == LEAT_CORE_NOBODY)
+        election_reset_timer(core); /* EL1: the answers can only come from now on */
     if (core->role != LEAT_CANDIDATE || core->vote_done_seq < core->own_vote_seq ||
         core->peers[core->config.self].vote_granted)
         return;

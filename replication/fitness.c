@@ -7,9 +7,6 @@
 #include "core_private.h"
 
 #define TRAIN_FIRST_BYTES (4u << 10) /* the link may be very slow */
-#define LOSS_SHARE        25u        /* one heartbeat in so many, */
-#define LOSS_MARGIN       4u         /* and so many more, are a bad sample */
-#define MILLION           1000000u
 
 /* FT3. A rating that may not change yet waits one sample before it. */
 static void rating_take(struct leat_rating *rating, bool contradicts, bool may_change)
@@ -109,36 +106,12 @@ void leat_train_end(struct leat_link_health *health, uint64_t now_ns, uint64_t s
     train->asked_ns = 0;
 }
 
-/* ---- loss ---- */
-
-void leat_health_take_loss(struct leat_link_health *health, uint32_t sent, uint32_t heard,
-                           uint32_t reference_ppm)
-{
-    LEAT_ASSERT(sent >= LEAT_LOSS_SAMPLE_MIN);
-    uint32_t lost = sent > heard ? sent - heard : 0, limit = LOSS_MARGIN + sent / LOSS_SHARE;
-    health->loss_ppm =
-        (uint32_t)((3 * (uint64_t)health->loss_ppm + (uint64_t)lost * MILLION / sent) / 4);
-    rating_take(&health->lossy, health->lossy.is_bad ? lost < limit / 2 : lost >= limit, true);
-    uint64_t times = health->loses_more ? LEAT_FITNESS_TIMES / 2 : LEAT_FITNESS_TIMES;
-    health->loses_more = health->lossy.is_bad && health->loss_ppm >= times * reference_ppm;
-}
-
 /* ---- the result ---- */
-
-static unsigned avoidance_of(const struct leat_rating *rating)
-{
-    if (!rating->is_bad)
-        return 0;
-    return LEAT_TROUBLE_AVOID | (rating->against == 0 ? LEAT_TROUBLE_CONFIRMED : 0u);
-}
 
 unsigned leat_health_troubles(const struct leat_link_health *health, bool may_be_slower)
 {
-    unsigned troubles = avoidance_of(&health->slow) | avoidance_of(&health->small_mtu);
-    if (health->loses_more)
-        troubles |= avoidance_of(&health->lossy);
+    unsigned troubles = health->slow.is_bad ? LEAT_TROUBLE_AVOID : 0;
     if (health->slow.is_bad && (!may_be_slower || health->was_faster))
         troubles |= LEAT_TROUBLE_SLOW;
-    return troubles | (health->lossy.is_bad ? LEAT_TROUBLE_LOSSY : 0u) |
-           (health->small_mtu.is_bad ? LEAT_TROUBLE_SMALL_MTU : 0u);
+    return troubles | (health->small_mtu.is_bad ? LEAT_TROUBLE_SMALL_MTU | LEAT_TROUBLE_AVOID : 0u);
 }

@@ -69,7 +69,7 @@ struct leat_link_entry *leat_link_track(struct leat_link *link, uint64_t now_ns,
     struct leat_link_sender *out = &link->out;
     if (out->next == out->floor) {
         out->origin = out->next;
-        out->waited_ns = now_ns;
+        out->waited_ns = out->busy_ns = now_ns;
     } else if (out->next - out->floor == LEAT_LINK_MESSAGES_MAX) {
         return NULL;
     }

@@ -8,9 +8,7 @@
 
 #define WINDOW_INITIAL_BYTES (16u << 10)
 #define WINDOW_BYTES_MAX     (32u << 20)
-#define WINDOW_STEP_BYTES    1024u       /* for each round trip, beside a 64th of the window */
-#define HARMLESS_BYTES       (16u << 10) /* in flight: they cause no delay that matters */
-#define LOSS_TOLERANCE       64u         /* one byte in so many */
+#define WINDOW_STEP_BYTES    1024u /* for each round trip, beside a 64th of the window */
 #define CREDIT_DATAGRAMS     12
 #define DEBT_DATAGRAMS       2
 #define PERIOD_NS            5000000000u
@@ -95,12 +93,12 @@ void leat_window_update_rtt(struct leat_window *window, uint64_t now_ns, uint64_
     } else if (now_ns - latest_rtt_ns >= window->queued_ns) {
         window->queued_ns = now_ns;
         if (max_u64(bytes_in_flight, window->queued_bytes) <=
-            HARMLESS_BYTES + window->datagram_bytes) {
+            LEAT_HARMLESS_BYTES + window->datagram_bytes) {
             window->excused_ns = latest_rtt_ns;
         } else {
             window->recovery_start_ns = now_ns;
             window->bytes = (uint32_t)max_u64(window->bytes / 10 * 7ULL,
-                                              min_u64(window->bytes, HARMLESS_BYTES));
+                                              min_u64(window->bytes, LEAT_HARMLESS_BYTES));
         }
         window->queued_bytes = bytes_in_flight;
     }
@@ -111,7 +109,7 @@ void leat_window_on_acked(struct leat_window *window, uint64_t sent_ns, uint32_t
                           bool was_limit)
 {
     int32_t most = CREDIT_DATAGRAMS * (int32_t)window->datagram_bytes;
-    window->credit_bytes += (int32_t)(bytes / LOSS_TOLERANCE);
+    window->credit_bytes += (int32_t)(bytes / LEAT_LOSS_TOLERANCE);
     if (window->credit_bytes > most)
         window->credit_bytes = most;
     if (!was_limit || sent_ns < window->recovery_start_ns || window->queued_ns != 0)

@@ -297,6 +297,15 @@ static bool wire_conflict_is_valid(const struct leat_wire_conflict *conflict,
                (conflict->finding == LEAT_CONFLICT_OUTDATED ? sizeof(struct leat_uuid) : 0);
 }
 
+static bool wire_fitness_is_valid(const struct leat_wire_header *header)
+{
+    size_t times_bytes = sizeof(struct leat_wire_times);
+    if (header->version < LEAT_WIRE_VERSION_TIMES)
+        return header->payload_bytes % sizeof(struct leat_wire_route) == 0;
+    return header->payload_bytes >= times_bytes &&
+           (header->payload_bytes - times_bytes) % sizeof(struct leat_wire_way) == 0;
+}
+
 static bool wire_relay_is_valid(const struct leat_wire_relay *relay, uint32_t payload_bytes)
 {
     return relay->reserved == 0 && relay->hops >= 1 && relay->hops <= LEAT_RELAY_HOPS_MAX &&
@@ -357,7 +366,7 @@ static bool wire_body_is_valid(const struct leat_wire_header *header, const void
     case LEAT_WIRE_LINK:
         return header->version == LEAT_WIRE_VERSION_LINK;
     case LEAT_WIRE_FITNESS:
-        return header->payload_bytes % sizeof(struct leat_wire_route) == 0;
+        return wire_fitness_is_valid(header);
     case LEAT_WIRE_TRAIN:
         return true;
     case LEAT_WIRE_RELAY:

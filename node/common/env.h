@@ -18,6 +18,7 @@
 #include "logger.h"
 #include "node/config.h"
 #include "storage/storage.h"
+#include "verdict.h"
 #include "waiting.h"
 
 #define NODE_LOGS_MAX    LEAT_LOGS_MAX
@@ -62,6 +63,7 @@ struct node_env {
     struct leat_waitset *waitset; /* NULL: the worker does not block */
     struct wait_queue waits[WAIT_KINDS];
 
+    struct node_verdict disk;
     struct node_pager *pager;
     struct leat_uuid instance;
     struct leat_uuid cluster;

@@ -142,7 +142,7 @@ static int parked_verdict(struct node_wait *wait, int reason)
     if (!log && atomic_load_explicit(&parked->led_log, memory_order_relaxed) == 0 &&
         mirrors_hear_leader(worker, command->log_id, LEAT_FEATURE_LEVEL_STAND_INS))
         atomic_store_explicit(&parked->led_log, command->log_id, memory_order_relaxed);
-    if (is_late && worker->logs.disk_full && !worker->peers.is_client &&
+    if (is_late && (worker->env.disk.flags & LEAT_FITNESS_DISK_FULL) && !worker->peers.is_client &&
         worker->env.config->placement.mirrors == LEAT_MIRRORS_FULL)
         return command_explain(
             command, LEAT_ENOSPACE,

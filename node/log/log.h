@@ -203,14 +203,13 @@ struct log_leading {
     uint64_t timed_pos;       /* the end whose durable commit is being timed; 0: none */
     uint64_t timed_ns;        /* when it was published */
     uint64_t expired_ns;      /* when sessions were last looked through */
-    uint64_t stuck_pos;       /* its end when this leader's disk was found stuck; 0: it is not */
-    uint64_t outrun_ns;       /* when the others had committed that; 0: not yet */
+    uint64_t hosts;           /* members whose clients have appended in this term */
     uint64_t transfer_request; /* the last that began a transfer here, */
     uint32_t transfer_tries;   /* and how often */
     uint64_t preferred_ns;     /* since when the preferred leader could take over; 0: it cannot */
-    uint64_t unfit_ns;   /* since when this leader is unfit, and a fit voter could take over */
-    uint32_t unfit_term; /* in which it has tried a transfer for that reason */
-    uint64_t left_ns;    /* when it last stepped down for that reason */
+    uint64_t unfit_ns;         /* since when a better voter could take over */
+    uint32_t unfit_term;       /* in which it has tried a transfer for that reason */
+    uint64_t left_ns;          /* when it last stepped down for that reason */
     struct node_tail tail_asked;
 };
 

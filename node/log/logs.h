@@ -10,7 +10,6 @@
  *   fitness.c      which voter should lead
  *   balance.c      leaders that hand over to a fitter voter, or to spread the load
  *   absence.c      what follows when a pass comes late
- *   slow_disk.c    and when a leader's disk does
  *   stand_in.c     and when a follower's disk takes no more
  *   repair.c       damaged segments, fetched from peers
  *   reports.c      damage and rebuilds, for the cluster view of other nodes
@@ -114,8 +113,6 @@ struct log_table {
     uint64_t spoken_ns;     /* when a peer last spoke for all logs at once (heartbeats.c) */
     uint64_t prompted_ns;   /* when a worker that blocks last received a heartbeat */
     bool send_backwards;    /* changes when the port was full: another member is the first */
-    bool disk_stuck;        /* a write is in flight for longer than a disk may take */
-    bool disk_full;         /* as of the last usage_tick() */
     bool led_changed;
     bool reigns_changed;
     uint64_t round_trip_ns; /* with many logs: the recent peak of the heartbeats'; else 0 */
@@ -227,16 +224,21 @@ bool logs_lack_leader(struct log_table *logs);
 /* balance.c: for the survey (walks.h) */
 void balance_begin(struct log_table *logs);
 bool balance_visit(struct log_table *logs, uint32_t index);
+void balance_for_disk(struct node_log *log);
+
+/* For each log that a pass leads. */
+static inline void balance_watch_disk(struct node_log *log)
+{
+    if (log->env->disk.hangs || log->env->disk.lacks_space ||
+        log->core.memory_pos - log->core.durable_pos > log->arena.arena_bytes / 2)
+        balance_for_disk(log);
+}
 
 /* absence.c. This pass comes `absence_ns` after the last: long beside an election timeout. */
 void absence_note(struct log_table *logs, uint64_t absence_ns);
 /* For leat_core_be_patient(): 0 where the worker spins and no pass was late, or the link to the
  * leader is down. */
 uint64_t absence_patience_ns(const struct node_log *log);
-
-/* slow_disk.c: once in a pass, then for each log that is gone over. */
-void slow_disk_look(struct log_table *logs);
-void slow_disk_watch(struct node_log *log);
 
 /* links.c */
 void peers_tick(struct log_table *logs);

@@ -9,13 +9,9 @@
 #include "base/compare.h"
 #include "transport.h"
 
-#define TICK_NS_MIN    25000000u
-#define TICK_NS_MAX    250000000u
-#define FRESH_TICKS    2u
-#define WRITE_FRESH_NS 2000000000u
-#define DISTANT_NS     1000000u /* of round trip */
-#define RELAPSE_NS     600000000000u
-#define RELAPSES_MAX   3u
+#define TICK_NS_MIN 25000000u
+#define TICK_NS_MAX 250000000u
+#define FRESH_TICKS 2u
 
 uint64_t monitor_tick_ns(const struct peer_table *peers)
 {
@@ -27,8 +23,9 @@ void monitor_forget(struct peer_table *peers, unsigned index)
 {
     struct monitor_peer *monitor = &peers->all[index].monitor;
     monitor->health = (struct leat_link_health){0};
-    monitor->hold = (struct monitor_hold){0};
-    monitor->counted_ns = monitor->report.heard_ns = 0;
+    monitor->meter = (struct leat_link_meter){0};
+    monitor->is_counted = monitor->was_direct = false;
+    monitor->report.heard_ns = 0;
 }
 
 /* Loss is counted on heartbeats. Those that take a relay leave a short message to the link. */
@@ -57,7 +54,8 @@ static int median_link(const struct peer_table *peers, bool by_loss, uint32_t *r
         const struct leat_link_health *health = &peer->monitor.health;
         if (!monitor_report_of(peers, peer) || peer->is_client || (!by_loss && !health->most_ns))
             continue;
-        uint64_t key = (uint64_t)(by_loss ? health->loss_ppm : health->most_ns) << 8 | i;
+        uint32_t figure = by_loss ? leat_meter_loss_ppm(&peer->monitor.meter) : health->most_ns;
+        uint64_t key = (uint64_t)figure << 8 | i;
         unsigned at = count++;
         for (; at > 0 && sorted[at - 1] > key; at--)
             sorted[at] = sorted[at - 1];
@@ -67,27 +65,17 @@ static int median_link(const struct peer_table *peers, bool by_loss, uint32_t *r
     return count > 0 ? (uint8_t)sorted[(count - 1) / 2] : -1;
 }
 
-/* The mean of this tick's writes, or the age of the oldest one in flight. */
-static void measure_disk(struct peer_table *peers)
+static uint32_t bytes_in_flight(const struct peer_table *peers)
 {
-    struct node_monitor *monitor = &peers->monitor;
-    const struct node_env *env = peers->env;
-    const struct leat_histogram *latency = leat_storage_latency(env->storage);
-    uint64_t floor_ns = env->config->election_min_ns;
-    uint64_t count = latency->count - monitor->write_count;
-    uint64_t write_ns = larger(count > 0 ? (latency->sum_ns - monitor->write_sum_ns) / count : 0,
-                               leat_storage_oldest_write_ns(env->storage, env->now_ns));
-    monitor->write_count = latency->count;
-    monitor->write_sum_ns = latency->sum_ns;
-    if (count > 0 || write_ns >= floor_ns) {
-        monitor->written_ns = env->now_ns;
-        monitor->own.write_us = (uint32_t)least(write_ns / 1000 + 1, UINT32_MAX);
-        leat_rating_compare(&monitor->slow_disk, monitor->own.write_us,
-                            (uint32_t)least(floor_ns / 1000, UINT32_MAX), monitor->write_reference);
-    } else if (env->now_ns - monitor->written_ns > WRITE_FRESH_NS) {
-        monitor->own.write_us = 0;
-        monitor->slow_disk = (struct leat_rating){0}; /* an idle disk delays nothing */
+    uint64_t bytes = 0;
+    for (unsigned i = 0; i < peers->count; i++) {
+        const struct node_peer *peer = &peers->all[i];
+        for (unsigned other = 0; other < peer->worker_count; other++) {
+            if (peer->links[other].layer && !(peer->monitor.both & LEAT_TROUBLE_CUT))
+                bytes += peer->links[other].layer->out.bytes_in_flight;
+        }
     }
+    return (uint32_t)least(bytes, UINT32_MAX);
 }
 
 /* ---- the references ---- */
@@ -105,8 +93,8 @@ static uint32_t references_gather(struct peer_table *peers)
 {
     struct node_monitor *monitor = &peers->monitor;
     uint32_t flags = monitor->own.flags;
-    monitor->train_reference = monitor->write_reference = (struct leat_reference){0};
-    monitor->loss_reference_ppm = monitor->own.loss_ppm;
+    struct leat_reference writes = {0};
+    monitor->train_reference = (struct leat_reference){0};
     reference_add(&monitor->train_reference, monitor->own.train_ns, flags & LEAT_FITNESS_FRESH);
     for (unsigned i = 0; i < peers->count; i++) {
         const struct monitor_report *report = monitor_report_of(peers, &peers->all[i]);
@@ -118,175 +106,77 @@ static uint32_t references_gather(struct peer_table *peers)
             continue;
         reference_add(&monitor->train_reference, figures->train_ns,
                       figures->flags & LEAT_FITNESS_FRESH);
-        reference_add(&monitor->write_reference, figures->write_us, true);
-        monitor->loss_reference_ppm =
-            (uint32_t)least(monitor->loss_reference_ppm, figures->loss_ppm);
+        reference_add(&writes, figures->write_us, false);
     }
+    monitor->others_write_us = writes.value;
     return flags;
 }
 
-/* ---- the links ---- */
+/* ---- the ways ---- */
 
-/* Ticks are counted, so that a stall of this worker is not its peers' silence. */
-static bool link_is_silent(struct peer_table *peers, struct monitor_peer *monitor)
+/* A peer of a release before 0.5.0 reports nothing, and is taken to be sound. */
+struct leat_estimate monitor_way(const struct peer_table *peers, unsigned from, unsigned to)
 {
-    if (monitor->was_heard) {
-        monitor->was_heard = false;
-        monitor->silent_ticks = 0;
-        monitor->direct_ns = peers->env->now_ns;
-    } else if (monitor->silent_ticks < MONITOR_SILENT_TICKS) {
-        monitor->silent_ticks++;
-    }
-    return monitor->silent_ticks == MONITOR_SILENT_TICKS &&
-           peers->env->now_ns - monitor->direct_ns >= 2 * peers->env->config->election_max_ns;
-}
-
-/* Nothing has come from it lately, by any way. */
-static bool peer_is_dead(const struct peer_table *peers, const struct node_peer *peer,
-                         unsigned inbound)
-{
-    return (inbound & LEAT_TROUBLE_CUT) &&
-           peers_silent_ns(peers, peer) > 2 * peers->env->config->heartbeat_ns;
-}
-
-/* FT10. A link that loses only under load looks sound as soon as it is avoided. So if it fails
- * again soon after it was trusted, it keeps counting as lossy for a while. Returns its troubles. */
-static unsigned link_hold(const struct peer_table *peers, struct node_peer *peer, unsigned inbound)
-{
-    const unsigned lossy = LEAT_TROUBLE_LOSSY | LEAT_TROUBLE_AVOID;
-    struct monitor_hold *hold = &peer->monitor.hold;
-    uint64_t now_ns = peers->env->now_ns, after_ns = peers->env->config->placement.balance_after_ns;
-    /* A rate limit drops long datagrams first, so it can also look like a small MTU. */
-    if (!(inbound & (LEAT_TROUBLE_CUT | LEAT_TROUBLE_SMALL_MTU)) && (inbound & lossy) != lossy) {
-        hold->is_failing = false;
-        return now_ns < hold->until_ns ? inbound | lossy : inbound;
-    }
-    if (peer_is_dead(peers, peer, inbound))
-        return inbound;
-    if (!hold->is_failing) {
-        bool is_soon = hold->until_ns != 0 && now_ns < hold->until_ns + after_ns;
-        hold->relapses = is_soon ? (uint8_t)least(hold->relapses + 1u, RELAPSES_MAX) : 0;
-    }
-    LEAT_ASSERT(hold->relapses <= RELAPSES_MAX);
-    hold->is_failing = true;
-    hold->until_ns = now_ns + (after_ns << hold->relapses) - after_ns;
-    return inbound;
-}
-
-static void link_judge(struct peer_table *peers, unsigned index)
-{
-    const unsigned cut = LEAT_TROUBLE_CUT | LEAT_TROUBLE_AVOID | LEAT_TROUBLE_CONFIRMED;
-    struct node_peer *peer = &peers->all[index];
-    struct monitor_peer *monitor = &peer->monitor;
+    if (from == to)
+        return (struct leat_estimate){0};
+    const struct node_peer *peer =
+        &peers->all[peers->of_member[from == peers->env->self ? to : from]];
+    if (from == peers->env->self)
+        return peer->monitor.way;
     const struct monitor_report *report = monitor_report_of(peers, peer);
-    bool is_distant = transport_min_rtt_ns(&peer->links[monitor_worker(peers, peer)]) > DISTANT_NS;
-    unsigned inbound =
-        leat_health_troubles(&monitor->health, is_distant || peer->is_client || peers->is_client);
-    if (link_is_silent(peers, monitor))
-        inbound = cut;
-    inbound = link_hold(peers, peer, inbound);
-    if (!relay_is_possible(peers, index))
-        inbound |= LEAT_TROUBLE_NO_RELAY;
-    unsigned outbound = report ? report->routes[peers->env->self].inbound : 0;
-    /* A peer that has never heard this node cannot report that. It still takes a relay. */
-    if (!report && monitor->relayed_ns != 0 &&
-        peers->env->now_ns - monitor->relayed_ns < 2ULL * MONITOR_SILENT_TICKS * TICK_NS_MAX)
-        outbound = cut;
-    monitor->inbound = (uint8_t)inbound;
-    monitor->both = (uint8_t)(inbound | outbound);
-}
-
-static const char *trouble_text(unsigned troubles)
-{
-    return troubles & LEAT_TROUBLE_CUT         ? "is cut"
-           : troubles & LEAT_TROUBLE_SMALL_MTU ? "loses long datagrams: check the path's MTU"
-           : troubles & LEAT_TROUBLE_SLOW      ? "is much slower than the cluster's other links"
-                                               : "loses many datagrams";
-}
-
-/* A dead node has no link to speak of. */
-static void link_log_change(struct peer_table *peers, struct node_peer *peer)
-{
-    uint8_t named = peer->monitor.both & LEAT_TROUBLE_NAMED;
-    bool is_dead = peer_is_dead(peers, peer, peer->monitor.inbound);
-    if (peers->env->number != 0 || is_dead || named == peer->monitor.logged)
-        return;
-    peer->monitor.logged = named;
-    if (named == 0)
-        logger_line(peers->env->out, LEAT_LOG_INFO, "the link to node %u works again",
-                    peer->node_id);
-    else if (peer->via != 0)
-        logger_line(peers->env->out, LEAT_LOG_WARNING,
-                    "the link to node %u %s; sending through node %u", peer->node_id,
-                    trouble_text(named), peers->all[peer->via - 1].node_id);
-    else
-        logger_line(peers->env->out, LEAT_LOG_WARNING, "the link to node %u %s", peer->node_id,
-                    trouble_text(named));
+    if (report && !(report->figures.flags & LEAT_FITNESS_INCOMPLETE))
+        return report->routes[to].way;
+    return (struct leat_estimate){.most_us = LEAT_ESTIMATE_UNKNOWN,
+                                  .is_troubled = peer->wire_version >= LEAT_WIRE_VERSION_FITNESS};
 }
 
 /* Returns true if a rating is in doubt. */
 static bool links_judge(struct peer_table *peers)
 {
-    struct node_monitor *monitor = &peers->monitor;
     bool is_in_doubt = false;
-    monitor->avoided = monitor->confirmed = 0;
     for (unsigned i = 0; i < peers->count; i++) {
         struct node_peer *peer = &peers->all[i];
         if (!peer_is_watched(peers, peer))
             continue;
-        link_judge(peers, i);
-        if (peer->monitor.both & LEAT_TROUBLE_AVOID)
-            monitor->avoided |= leat_member_bit(peer->member);
-        if (peer->monitor.both & LEAT_TROUBLE_CONFIRMED)
-            monitor->confirmed |= leat_member_bit(peer->member);
+        monitor_judge_link(peers, i);
         is_in_doubt |= !(peer->monitor.both & LEAT_TROUBLE_CUT) &&
                        leat_health_is_in_doubt(&peer->monitor.health);
     }
     return is_in_doubt;
 }
 
-/* ---- the tick ---- */
-
-/* Its disk is bad, or most of its links are. */
-static bool worker_is_sick(const struct peer_table *peers)
-{
-    unsigned links = 0, bad = 0;
-    for (unsigned i = 0; i < peers->count; i++) {
-        const struct node_peer *peer = &peers->all[i];
-        if (peer->node_id == 0 || peer->is_client)
-            continue;
-        links++;
-        bad += (peer->monitor.both & LEAT_TROUBLE_AVOID) != 0;
-    }
-    return 2 * bad > links || (peers->monitor.own.flags & LEAT_FITNESS_DISK_TROUBLES);
-}
-
-/* FT7. A fault that returns before the balancer could have acted is still the same one. */
-static void relapses_count(struct peer_table *peers)
+/* Returns true if most links to the other voters are troubled. */
+static bool routes_choose(struct peer_table *peers)
 {
     struct node_monitor *monitor = &peers->monitor;
-    uint64_t now_ns = peers->env->now_ns, after_ns = peers->env->config->placement.balance_after_ns;
-    uint64_t well_ns = now_ns - monitor->sick_ns;
-    if (worker_is_sick(peers)) {
-        if (monitor->sick_ns == 0 || well_ns > RELAPSE_NS + (after_ns << RELAPSES_MAX))
-            monitor->relapses = 0;
-        else if (well_ns >= after_ns && monitor->relapses < RELAPSES_MAX)
-            monitor->relapses++;
-        monitor->sick_ns = now_ns;
-        monitor->relapsed_until_ns = now_ns + (after_ns << monitor->relapses) - after_ns;
+    unsigned links = 0, troubled = 0;
+    monitor->is_sound = peers->env->disk.flags == 0;
+    for (unsigned i = 0; i < peers->count; i++) {
+        struct node_peer *peer = &peers->all[i];
+        if (!peer_is_watched(peers, peer))
+            continue;
+        relay_choose_route(peers, i);
+        monitor_log_link(peers, peer);
+        if (peer->is_client)
+            continue;
+        links++;
+        troubled += peer->monitor.link.is_troubled;
+        monitor->is_sound &= !leat_estimate_is_better((struct leat_estimate){0}, peer->monitor.way,
+                                                      monitor_noise_us(peers));
     }
-    if (now_ns < monitor->relapsed_until_ns)
-        monitor->own.flags |= LEAT_FITNESS_RELAPSED;
+    return 2 * troubled > links;
 }
 
-static void disk_log_change(struct peer_table *peers, uint32_t former_flags)
+/* ---- the tick ---- */
+
+/* FT7. The balancer adds its own wait to the time for which the flag is set. */
+static uint32_t relapse_flag(struct peer_table *peers, bool is_sick)
 {
-    static _Thread_local struct logger_rate rate;
-    if (peers->monitor.own.flags & ~former_flags & LEAT_FITNESS_DISK_SLOW)
-        logger_limited(peers->env->out, &rate, peers->env->now_ns, LEAT_LOG_WARNING,
-                       "a write to this node's disk takes %u ms, and another node's takes %u ms",
-                       peers->monitor.own.write_us / 1000,
-                       peers->monitor.write_reference.value / 1000);
+    uint64_t now_ns = peers->env->now_ns, after_ns = peers->env->config->placement.balance_after_ns;
+    if (is_sick)
+        leat_memory_note(&peers->monitor.sickness, now_ns, after_ns);
+    return leat_memory_holds(&peers->monitor.sickness, now_ns + after_ns) ? LEAT_FITNESS_RELAPSED
+                                                                          : 0;
 }
 
 /* The reports that take one relay would share a long datagram with the relay's own. If that link's
@@ -310,31 +200,25 @@ static void reports_send(struct peer_table *peers, uint64_t trains)
     }
 }
 
-__attribute__((noinline)) void monitor_tick(struct peer_table *peers, uint32_t disk_flags)
+__attribute__((noinline)) void monitor_tick(struct peer_table *peers)
 {
     struct node_monitor *monitor = &peers->monitor;
+    const struct node_verdict *disk = &peers->env->disk;
     uint64_t now_ns = peers->env->now_ns, tick_ns = monitor_tick_ns(peers);
-    uint32_t former_flags = monitor->own.flags;
     monitor->due_ns = now_ns + tick_ns;
     monitor->trains_sent = 0;
     if (peers->env->draining) /* a node that stops no longer takes every message */
         return;
-    measure_disk(peers);
+    verdict_take_writes(peers->env, monitor->others_write_us);
+    monitor->own.write_us = disk->write_us;
+    monitor->in_flight_bytes = bytes_in_flight(peers);
     (void)median_link(peers, true, &monitor->own.loss_ppm);
     int median = median_link(peers, false, &monitor->own.train_ns);
     bool is_fresh = median >= 0 &&
                     now_ns - peers->all[median].monitor.health.measured_ns <= FRESH_TICKS * tick_ns;
-    monitor->own.flags = disk_flags | (links_judge(peers) ? LEAT_FITNESS_TESTING : 0u) |
-                         (is_fresh ? LEAT_FITNESS_FRESH : 0u) |
-                         (monitor->slow_disk.is_bad ? LEAT_FITNESS_DISK_SLOW : 0u);
-    relapses_count(peers);
-    disk_log_change(peers, former_flags);
+    monitor->own.flags = disk->flags | (links_judge(peers) ? LEAT_FITNESS_TESTING : 0u) |
+                         (is_fresh ? LEAT_FITNESS_FRESH : 0u);
+    monitor->own.flags |= relapse_flag(peers, routes_choose(peers) || disk->flags != 0);
     bool anyone_tests = references_gather(peers) & LEAT_FITNESS_TESTING;
-    for (unsigned i = 0; i < peers->count; i++) {
-        if (!peer_is_watched(peers, &peers->all[i]))
-            continue;
-        relay_choose_route(peers, i);
-        link_log_change(peers, &peers->all[i]);
-    }
     reports_send(peers, monitor_choose_trains(peers, median, anyone_tests));
 }

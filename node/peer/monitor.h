@@ -1,26 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Each worker measures its disk and the links to it, tells its peers, and routes around the links
- * that are bad (docs/internals/fitness.md).
+ * Each worker measures the links to it, tells its peers, and takes a relay where that is
+ * better (docs/internals/fitness.md).
  *
- *   monitor.c         the tick, references and ratings
+ *   monitor.c         the tick and the references
+ *   monitor_link.c    samples and troubles of one link
  *   monitor_report.c  FITNESS messages
  *   monitor_train.c   packet trains
  *   route.c           the way to each peer
  *   relay.c           RELAY messages
  *
  * No record's safety depends on any of it. Worker's thread. Tests: tests/sim/test_sick.py,
- * tests/system/test_links.py.
+ * tests/sim/test_cures.py, tests/system/network/test_bad_links.py.
  */
 #ifndef LEAT_NODE_MONITOR_H
 #define LEAT_NODE_MONITOR_H
 
 #include "base/limits.h"
 #include "dataplane/wire_fitness.h"
-#include "replication/fitness.h"
+#include "replication/meter.h"
 
-#define MONITOR_SILENT_TICKS 4u /* without a direct message: the link is cut */
-#define MONITOR_TRAINS_MAX   4u /* asked for in a tick, and sent */
+#define MONITOR_SILENT_TICKS 4u                  /* without a direct message: the link is cut */
+#define MONITOR_TRAINS_MAX   4u                  /* asked for in a tick, and sent */
+#define MONITOR_REPORT_NS    (2 * LEAT_WHILE_NS) /* for which a report counts */
 
 struct peer_table;
 struct node_peer;
@@ -29,56 +31,82 @@ struct node_peer;
 struct monitor_report {
     uint64_t heard_ns; /* 0: there is none of its present incarnation */
     struct leat_wire_fitness figures;
-    uint64_t avoided; /* its links with LEAT_TROUBLE_AVOID */
+    struct leat_estimate link; /* to this worker, as the peer measures it */
     struct monitor_route {
-        uint8_t inbound, both, cost, hops;
+        struct leat_estimate way;
+        uint16_t inbound, both;
+        uint8_t hops;
+        bool is_offered;
     } routes[LEAT_NODES_MAX];
 };
 
 struct monitor_peer {
     bool was_heard;                 /* directly, since the last tick */
     uint8_t silent_ticks;           /* up to MONITOR_SILENT_TICKS */
-    uint8_t inbound, both, logged;  /* enum leat_link_trouble */
-    uint8_t cost, hops;             /* of the route */
+    uint16_t inbound, both, logged; /* enum leat_link_trouble */
+    uint8_t logged_via;
+    uint8_t hops;                   /* of the route */
     uint64_t direct_ns, relayed_ns; /* when a message last came each way */
-    uint64_t counted_ns;            /* when the present sample of loss began; 0: none has */
+    uint64_t heartbeat_ns;          /* when the last direct one came, */
+    uint64_t silence_ns;            /* and the longest time without one since the last report */
+    bool is_counted;                /* the next two are those of a report */
     uint32_t counted_sent, counted_heard;
-    struct monitor_hold { /* FT10: a link that fails again at once stays avoided */
-        bool is_failing;
-        uint8_t relapses;
-        uint64_t until_ns; /* 0: the link has never failed */
-    } hold;
+    bool was_direct; /* the link was the route, and was heard, when the next two were noted */
+    uint32_t layer_sent, layer_lost;
     struct leat_link_health health;
+    struct leat_link_meter meter;
+    struct leat_estimate measured; /* the link, by this worker's samples */
+    struct leat_estimate link;     /* and by the peer's too */
+    struct leat_estimate way;      /* the route in use */
+    uint64_t rerouted_ns;          /* since when another route has been wanted */
     struct monitor_report report;
 };
 
 struct node_monitor {
     uint64_t due_ns;
     uint64_t backlog_ns; /* the last pass that received a full burst */
-    uint64_t avoided;    /* members whose links have LEAT_TROUBLE_AVOID, */
-    uint64_t confirmed;  /* and LEAT_TROUBLE_CONFIRMED */
+    bool is_sound;       /* no other node could be a better leader for its disk's or links' sake */
+    uint32_t in_flight_bytes;
     struct leat_wire_fitness own;
-    struct leat_reference train_reference, write_reference;
-    uint32_t loss_reference_ppm;
-    uint32_t turn; /* the index that was last asked for a train in turn */
+    struct leat_reference train_reference;
+    uint32_t others_write_us; /* the shortest; 0: not known */
+    uint32_t turn;            /* the index that was last asked for a train in turn */
     uint64_t turn_ns;
-    uint32_t trains_sent; /* in this tick */
-    struct leat_rating slow_disk;
-    uint64_t write_count, write_sum_ns, written_ns;
-    uint64_t sick_ns, relapsed_until_ns; /* the last tick at which it was sick; FT7 */
-    uint32_t relapses;
-    uint64_t relayed;     /* messages of other nodes */
-    uint64_t train_bytes; /* the padding of the trains that this worker has sent */
+    uint32_t trains_sent;        /* in this tick */
+    struct leat_memory sickness; /* FT7 */
+    uint64_t relayed;            /* messages of other nodes */
+    uint64_t train_bytes;        /* the padding of the trains that this worker has sent */
 };
+
+static inline void monitor_hear_heartbeat(struct monitor_peer *monitor, uint64_t now_ns)
+{
+    if (now_ns - monitor->heartbeat_ns > monitor->silence_ns)
+        monitor->silence_ns = now_ns - monitor->heartbeat_ns;
+    monitor->heartbeat_ns = now_ns;
+}
 
 /* monitor.c */
 uint64_t monitor_tick_ns(const struct peer_table *peers);
-/* Due at monitor.due_ns. `disk_flags`: LEAT_FITNESS_DISK_FULL and LEAT_FITNESS_DISK_STUCK. */
-void monitor_tick(struct peer_table *peers, uint32_t disk_flags);
+/* Due at monitor.due_ns. */
+void monitor_tick(struct peer_table *peers);
+/* The round trip on the route between two members, of which either may be this node. */
+struct leat_estimate monitor_way(const struct peer_table *peers, unsigned from, unsigned to);
 /* The peer has a new incarnation. */
 void monitor_forget(struct peer_table *peers, unsigned index);
 /* A heartbeat or a reply is about to be sent. */
 void monitor_count_heartbeat(struct peer_table *peers, unsigned index, unsigned other);
+
+/* monitor_link.c */
+/* A difference in time that the hosts' scheduling alone may cause. */
+uint32_t monitor_noise_us(const struct peer_table *peers);
+void monitor_take_round_trip(struct peer_table *peers, struct node_peer *peer,
+                             uint64_t round_trip_ns, uint32_t peer_in_flight_bytes);
+/* The heartbeats that the peer says it has sent so far, and those that have come. */
+void monitor_take_counts(struct peer_table *peers, struct monitor_peer *monitor,
+                         uint32_t sent_total, uint32_t heard_total);
+/* Once in a tick, before and after the choice of its route. */
+void monitor_judge_link(struct peer_table *peers, unsigned index);
+void monitor_log_link(struct peer_table *peers, struct node_peer *peer);
 
 /* monitor_report.c */
 /* NULL: the peer has not reported lately. */

@@ -2,56 +2,104 @@
  *
  * FITNESS messages. Each worker sends one on each of its links at every tick. See monitor.h.
  */
+#include <string.h>
+
+#include "base/compare.h"
 #include "peers.h"
 
-#define REPORT_NS      2000000000u /* for which a report counts */
-#define LOSS_SAMPLE_NS 250000000u
-
-static const struct monitor_route usual_route = {.cost = 1, .hops = 1};
+struct report_payload {
+    struct leat_wire_times times;
+    union {
+        struct leat_wire_way ways[LEAT_PORT_PEERS_MAX];
+        struct leat_wire_route routes[LEAT_PORT_PEERS_MAX]; /* alone, for release 0.5.0 */
+    };
+};
 
 const struct monitor_report *monitor_report_of(const struct peer_table *peers,
                                                const struct node_peer *peer)
 {
     const struct monitor_report *report = &peer->monitor.report;
     bool is_current = report->heard_ns != 0 && !(peer->monitor.inbound & LEAT_TROUBLE_CUT) &&
-                      peers->env->now_ns - report->heard_ns < REPORT_NS;
+                      peers->env->now_ns - report->heard_ns < MONITOR_REPORT_NS;
     return is_current ? report : NULL;
 }
 
 /* ---- sending ---- */
 
-/* FT5: the receiver is offered no route that leads through itself. */
-static struct leat_wire_route route_for(const struct node_peer *peer, unsigned receiver)
+static uint8_t troubles_for_wire(unsigned troubles)
+{
+    return (uint8_t)(troubles | (troubles & LEAT_TROUBLE_AVOID ? LEAT_TROUBLE_CONFIRMED : 0u));
+}
+
+/* FT5: the receiver is offered no route that leads through itself. Release 0.5.0 chooses by the
+ * cost, in which a trouble outweighs any number of hops. */
+static struct leat_wire_way way_for(const struct node_peer *peer, unsigned receiver)
 {
     const struct monitor_peer *monitor = &peer->monitor;
     bool is_offered =
-        peer->via != 0 ? peer->via != receiver + 1 : !(monitor->both & LEAT_TROUBLE_NO_RELAY);
-    return (struct leat_wire_route){.node_id = peer->node_id,
-                                    .inbound = monitor->inbound,
-                                    .both = monitor->both,
-                                    .cost = is_offered ? monitor->cost : LEAT_ROUTE_NONE,
-                                    .hops = monitor->hops};
+        !leat_estimate_is_never(monitor->way) &&
+        (peer->via != 0 ? peer->via != receiver + 1 : !(monitor->both & LEAT_TROUBLE_NO_RELAY));
+    unsigned cost = monitor->hops + (monitor->way.is_troubled ? LEAT_RELAY_HOPS_MAX : 0);
+    return (struct leat_wire_way){.route = {.node_id = peer->node_id,
+                                            .inbound = troubles_for_wire(monitor->inbound),
+                                            .both = troubles_for_wire(monitor->both),
+                                            .cost = is_offered ? (uint8_t)cost : LEAT_ROUTE_NONE,
+                                            .hops = monitor->hops},
+                                  .least_us = monitor->way.least_us,
+                                  .most_us = monitor->way.most_us,
+                                  .inbound = (uint8_t)(monitor->inbound >> 8),
+                                  .both = (uint8_t)(monitor->both >> 8),
+                                  .is_troubled = monitor->way.is_troubled};
+}
+
+/* Returns the number of ways. That to the receiver comes first, so that it always fits. */
+static uint32_t ways_list(const struct peer_table *peers, unsigned receiver,
+                          struct report_payload *payload)
+{
+    bool has_times = peers->all[receiver].wire_version >= LEAT_WIRE_VERSION_TIMES;
+    uint32_t count = 0;
+    for (unsigned turn = 0; turn < peers->count; turn++) {
+        const struct node_peer *peer = &peers->all[(receiver + turn) % peers->count];
+        const struct monitor_peer *monitor = &peer->monitor;
+        if (peer->node_id == 0)
+            continue;
+        if (monitor->both == 0 && peer->via == 0 &&
+            (!has_times || monitor->way.most_us <= monitor_noise_us(peers)))
+            payload->times.usual_us =
+                (uint32_t)larger(payload->times.usual_us, monitor->way.most_us);
+        else if (has_times)
+            payload->ways[count++] = way_for(peer, receiver);
+        else
+            payload->routes[count++] = way_for(peer, receiver).route;
+    }
+    return count;
+}
+
+static struct leat_wire_times times_for(const struct peer_table *peers,
+                                        const struct monitor_peer *monitor)
+{
+    const struct monitor_report *report = &monitor->report;
+    uint64_t held_ns = peers->env->now_ns - report->heard_ns;
+    bool is_recent = report->heard_ns != 0 && held_ns < MONITOR_REPORT_NS;
+    return (struct leat_wire_times){.echo_ns = is_recent ? report->figures.sent_ns + held_ns : 0,
+                                    .least_us = monitor->measured.least_us,
+                                    .most_us = monitor->measured.most_us,
+                                    .in_flight_bytes = peers->monitor.in_flight_bytes};
 }
 
 void monitor_send_reports(struct peer_table *peers, unsigned index, uint32_t train_bytes)
 {
     const struct node_peer *receiver = &peers->all[index];
-    struct leat_wire_route routes[LEAT_PORT_PEERS_MAX];
+    bool has_times = receiver->wire_version >= LEAT_WIRE_VERSION_TIMES;
     struct leat_wire_fitness body = peers->monitor.own;
-    uint32_t count = 0, room = (path_datagram_bytes(peers, index) -
-                                (uint32_t)(sizeof(struct leat_wire_header) + sizeof(body))) /
-                               (uint32_t)sizeof(routes[0]);
-    for (unsigned i = 0; i < peers->count; i++) {
-        if (peers->all[i].node_id == 0 || peers->all[i].monitor.both == 0)
-            continue;
-        routes[count] = route_for(&peers->all[i], index);
-        if (i == index) { /* it comes first, so that it always fits */
-            const struct leat_wire_route first = routes[0];
-            routes[0] = routes[count];
-            routes[count] = first;
-        }
-        count++;
-    }
+    struct report_payload payload;
+    payload.times = times_for(peers, &receiver->monitor);
+    uint32_t count = ways_list(peers, index, &payload);
+    uint32_t head_bytes = has_times ? sizeof(payload.times) : 0;
+    uint32_t entry_bytes = has_times ? sizeof(payload.ways[0]) : sizeof(payload.routes[0]);
+    uint32_t room = (path_datagram_bytes(peers, index) - head_bytes -
+                     (uint32_t)(sizeof(struct leat_wire_header) + sizeof(body))) /
+                    entry_bytes;
     body.sent_ns = peers->env->now_ns;
     body.flags |= count > room ? LEAT_FITNESS_INCOMPLETE : 0u;
     for (unsigned other = 0; other < receiver->worker_count; other++) {
@@ -63,50 +111,61 @@ void monitor_send_reports(struct peer_table *peers, unsigned index, uint32_t tra
         body.heartbeats = link->heartbeats_sent;
         body.train_bytes = other == monitor_worker(peers, receiver) ? train_bytes : 0;
         peers_header(peers, index, LEAT_WIRE_FITNESS, &header);
-        header.version = LEAT_WIRE_VERSION_FITNESS;
-        peers_send_link(peers, index, other, &header, &body, sizeof(body), routes,
-                        (count < room ? count : room) * (uint32_t)sizeof(routes[0]));
+        header.version = has_times ? LEAT_WIRE_VERSION_TIMES : LEAT_WIRE_VERSION_FITNESS;
+        peers_send_link(peers, index, other, &header, &body, sizeof(body),
+                        has_times ? (const void *)&payload : payload.routes,
+                        head_bytes + (count < room ? count : room) * entry_bytes);
     }
 }
 
 /* ---- receiving ---- */
 
-static void report_store(const struct peer_table *peers, struct monitor_report *report,
-                         const struct leat_wire_view *view)
+static void report_store_way(const struct peer_table *peers, struct monitor_report *report,
+                             const struct leat_wire_way *way)
 {
-    const struct leat_wire_route *routes = (const void *)view->payload;
-    report->heard_ns = peers->env->now_ns;
-    report->figures = *(const struct leat_wire_fitness *)view->body;
-    report->avoided = 0;
-    for (unsigned member = 0; member < LEAT_NODES_MAX; member++)
-        report->routes[member] = usual_route;
-    for (uint32_t i = 0; i < view->payload_bytes / sizeof(*routes); i++) {
-        int member = routes[i].node_id != 0 ? peers_member_of(peers, routes[i].node_id) : -1;
-        if (member < 0)
-            continue;
-        report->routes[member] = (struct monitor_route){routes[i].inbound, routes[i].both,
-                                                        routes[i].cost, routes[i].hops};
-        if (routes[i].both & LEAT_TROUBLE_AVOID)
-            report->avoided |= leat_member_bit((unsigned)member);
-    }
+    int member = way->route.node_id != 0 ? peers_member_of(peers, way->route.node_id) : -1;
+    if (member < 0)
+        return;
+    report->routes[member] = (struct monitor_route){
+        .way = {way->least_us, (uint32_t)larger(way->least_us, way->most_us), way->is_troubled},
+        .inbound = (uint16_t)(way->route.inbound | way->inbound << 8),
+        .both = (uint16_t)(way->route.both | way->both << 8),
+        .hops = way->route.hops,
+        .is_offered = way->route.cost != LEAT_ROUTE_NONE};
 }
 
-/* A report travels behind the heartbeats that it counts. A late one counts fewer than the last. */
-static void report_count_loss(struct peer_table *peers, struct monitor_peer *monitor,
-                              uint32_t sent_total, uint32_t heard_total)
+/* Release 0.5.0 says which of its ways are bad, but not how long any takes. */
+static struct leat_wire_way way_of_route(const struct leat_wire_route *route)
 {
-    int32_t sent = (int32_t)(sent_total - monitor->counted_sent);
-    if (monitor->counted_ns != 0) {
-        if (sent < (int32_t)LEAT_LOSS_SAMPLE_MIN ||
-            peers->env->now_ns - monitor->counted_ns < LOSS_SAMPLE_NS)
-            return;
-        leat_health_take_loss(&monitor->health, (uint32_t)sent,
-                              heard_total - monitor->counted_heard,
-                              peers->monitor.loss_reference_ppm);
+    bool is_troubled = route->cost == LEAT_ROUTE_NONE ? (route->both & LEAT_TROUBLE_AVOID) != 0
+                                                      : route->cost > route->hops;
+    return (struct leat_wire_way){
+        .route = *route, .most_us = LEAT_ESTIMATE_UNKNOWN, .is_troubled = is_troubled};
+}
+
+static struct leat_wire_times report_store(const struct peer_table *peers,
+                                           struct monitor_report *report,
+                                           const struct leat_wire_view *view)
+{
+    bool has_times = view->header->version >= LEAT_WIRE_VERSION_TIMES;
+    struct leat_wire_times times = {.usual_us = LEAT_ESTIMATE_UNKNOWN};
+    if (has_times)
+        memcpy(&times, view->payload, sizeof(times));
+    report->heard_ns = peers->env->now_ns;
+    report->figures = *(const struct leat_wire_fitness *)view->body;
+    report->link = (struct leat_estimate){.least_us = times.least_us, .most_us = times.most_us};
+    for (unsigned member = 0; member < LEAT_NODES_MAX; member++)
+        report->routes[member] = (struct monitor_route){
+            .way = {.most_us = times.usual_us}, .hops = 1, .is_offered = true};
+    size_t entry_bytes = has_times ? sizeof(struct leat_wire_way) : sizeof(struct leat_wire_route);
+    for (size_t at = has_times ? sizeof(times) : 0; at < view->payload_bytes; at += entry_bytes) {
+        struct leat_wire_way way = {0};
+        memcpy(&way, view->payload + at, entry_bytes);
+        if (!has_times)
+            way = way_of_route(&way.route);
+        report_store_way(peers, report, &way);
     }
-    monitor->counted_ns = peers->env->now_ns;
-    monitor->counted_sent = sent_total;
-    monitor->counted_heard = heard_total;
+    return times;
 }
 
 void monitor_take_report(struct peer_table *peers, unsigned index,
@@ -124,10 +183,14 @@ void monitor_take_report(struct peer_table *peers, unsigned index,
         return;
     peer->monitor.was_heard = true;
     link->fitness_flags = body->flags;
+    link->write_us = (uint32_t)least(body->write_us, LEAT_ESTIMATE_UNKNOWN);
     if (body->train_bytes != 0)
         monitor_send_train(peers, index, other, body);
     if (other != monitor_worker(peers, peer))
         return;
-    report_store(peers, &peer->monitor.report, view);
-    report_count_loss(peers, &peer->monitor, body->heartbeats, link->heartbeats_heard);
+    struct leat_wire_times times = report_store(peers, &peer->monitor.report, view);
+    if (times.echo_ns != 0 && times.echo_ns <= peers->env->now_ns)
+        monitor_take_round_trip(peers, peer, peers->env->now_ns - times.echo_ns,
+                                times.in_flight_bytes);
+    monitor_take_counts(peers, &peer->monitor, body->heartbeats, link->heartbeats_heard);
 }

@@ -8,14 +8,10 @@
 #include "seal.h"
 #include "transport.h"
 
-#define TURN_NS         1000000000u /* between trains while nothing is in doubt */
-#define TURN_TIMES      100u        /* as long as the last train took, if that is more */
-#define TRAIN_PARTS     8u
-#define LOST_TICKS      8u /* without its last message: a train is lost */
-#define LOST_NS_MAX     1000000000u
-#define BUDGET_NS_MAX   4000000u
-#define FLOOR_NS        128000u  /* for a unit: 2 Gbit/s */
-#define FLOOR_SHARED_NS 1600000u /* 160 Mbit/s, where the scheduler also spaces datagrams */
+#define TURN_NS       1000000000u /* between trains while nothing is in doubt */
+#define TURN_TIMES    100u        /* as long as the last train took, if that is more */
+#define TRAIN_PARTS   8u
+#define BUDGET_NS_MAX 4000000u
 
 struct train_head {
     struct leat_wire_header header;
@@ -27,7 +23,9 @@ struct train_head {
 static bool train_may_be_asked(const struct peer_table *peers, const struct node_peer *peer)
 {
     const struct leat_train *train = &peer->monitor.health.train;
-    uint64_t lost_ns = least(LOST_TICKS * monitor_tick_ns(peers), LOST_NS_MAX);
+    /* A train is lost if its last message takes as long as a cut link needs to be noticed. */
+    uint64_t lost_ns = MONITOR_SILENT_TICKS * monitor_tick_ns(peers) +
+                       peer->monitor.measured.least_us * UINT64_C(1000);
     return monitor_report_of(peers, peer) && !(peer->monitor.both & LEAT_TROUBLE_CUT) &&
            (train->asked_ns == 0 || peers->env->now_ns - train->asked_ns >= lost_ns);
 }
@@ -130,11 +128,11 @@ static void train_end(struct peer_table *peers, struct node_peer *peer,
                       const struct node_link *link, uint64_t sending_ns)
 {
     const struct leat_config *config = peers->env->config;
-    const struct leat_train_limits limits = {
-        .reference = peers->monitor.train_reference,
-        .floor_ns = config->idle == LEAT_IDLE_SPIN ? FLOOR_NS : FLOOR_SHARED_NS,
-        .budget_ns = least(config->election_min_ns / 8, BUDGET_NS_MAX),
-        .min_rtt_ns = transport_min_rtt_ns(link)};
+    const struct leat_train_limits limits = {.reference = peers->monitor.train_reference,
+                                             .floor_ns = monitor_noise_us(peers) * 1000,
+                                             .budget_ns =
+                                                 least(config->election_min_ns / 8, BUDGET_NS_MAX),
+                                             .min_rtt_ns = transport_min_rtt_ns(link)};
     leat_train_end(&peer->monitor.health, peers->env->now_ns, sending_ns, &limits);
 }
 
@@ -147,6 +145,7 @@ void monitor_take_train(struct peer_table *peers, unsigned index, const struct l
     if (!peers_take_once(peers, link, view->header))
         return;
     peer->monitor.was_heard = true;
+    monitor_hear_heartbeat(&peer->monitor, peers->env->now_ns);
     if (body->asked_ns == 0)
         link->heartbeats_heard++;
     else if (body->asked_ns == train->asked_ns && view->payload_bytes > 0)

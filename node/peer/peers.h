@@ -54,7 +54,7 @@ struct node_link {
     uint64_t heartbeat_sent_ns;
     uint64_t heard_ns;
     uint32_t heartbeats_sent, heartbeats_heard; /* directly, for the monitor */
-    uint32_t fitness_flags;                     /* of its newest FITNESS message */
+    uint32_t fitness_flags, write_us;           /* of its newest FITNESS message */
     uint64_t pinned_ns;
     uint32_t mark_given; /* to be written there and said back (marks.c); 0: none */
     uint64_t mark_given_ns;

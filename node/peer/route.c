@@ -1,19 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Chooses the way to each peer, by distance vectors. See monitor.h.
+ * Chooses the way to each peer, by distance vectors of estimates. See monitor.h.
  */
 #include "base/assert.h"
 #include "peers.h"
 
-#define COST_AVOIDED (LEAT_RELAY_HOPS_MAX + 1) /* any way over good links is cheaper */
-
-static unsigned link_cost(const struct node_peer *peer)
-{
-    unsigned troubles = peer->monitor.both;
-    return troubles & LEAT_TROUBLE_CUT     ? LEAT_ROUTE_NONE
-           : troubles & LEAT_TROUBLE_AVOID ? COST_AVOIDED
-                                           : 1;
-}
+struct route {
+    unsigned via; /* as node_peer.via */
+    unsigned hops;
+    struct leat_estimate way;
+};
 
 /* NULL: the peer cannot be a relay. */
 static const struct monitor_report *relay_report(const struct peer_table *peers,
@@ -25,26 +21,64 @@ static const struct monitor_report *relay_report(const struct peer_table *peers,
     return is_usable ? report : NULL;
 }
 
-/* FT4: the cheapest way. Among equals that is the link itself, and then the present relay. */
+static struct route route_through(const struct peer_table *peers, const struct node_peer *peer,
+                                  unsigned via)
+{
+    if (via == 0)
+        return (struct route){.hops = 1, .way = peer->monitor.link};
+    const struct node_peer *relay = &peers->all[via - 1];
+    const struct monitor_report *report = relay == peer ? NULL : relay_report(peers, relay);
+    const struct monitor_route *onward = report ? &report->routes[peer->member] : NULL;
+    if (!onward || !onward->is_offered || onward->hops >= LEAT_RELAY_HOPS_MAX)
+        return (struct route){.via = via, .way = LEAT_NO_WAY};
+    return (struct route){via, onward->hops + 1u,
+                          leat_estimate_add(relay->monitor.link, onward->way)};
+}
+
+/* Among relays that are alike, the present one stays, unless another has fewer hops. */
+static struct route route_best_relay(const struct peer_table *peers, const struct node_peer *peer,
+                                     uint32_t noise_us)
+{
+    struct route best = {.way = LEAT_NO_WAY};
+    if (peer->via != 0)
+        best = route_through(peers, peer, peer->via);
+    for (unsigned via = 1; via <= peers->count; via++) {
+        struct route other = route_through(peers, peer, via);
+        if (leat_estimate_is_better(other.way, best.way, noise_us) ||
+            (other.hops < best.hops && !leat_estimate_is_better(best.way, other.way, noise_us)))
+            best = other;
+    }
+    return best;
+}
+
+/* FT4: the link itself, unless a relay is better. */
+static struct route route_wanted(const struct peer_table *peers, const struct node_peer *peer,
+                                 uint32_t noise_us)
+{
+    struct route direct = route_through(peers, peer, 0);
+    if (!leat_estimate_is_better((struct leat_estimate){0}, direct.way, noise_us))
+        return direct;
+    struct route relayed = route_best_relay(peers, peer, noise_us);
+    return leat_estimate_is_better(relayed.way, direct.way, noise_us) ? relayed : direct;
+}
+
 void relay_choose_route(struct peer_table *peers, unsigned index)
 {
     struct node_peer *peer = &peers->all[index];
-    unsigned cost = link_cost(peer), hops = 1, via = 0;
-    for (unsigned i = 0; i < peers->count && link_cost(peer) > 1; i++) {
-        const struct monitor_report *report = relay_report(peers, &peers->all[i]);
-        if (i == index || !report || report->routes[peer->member].hops >= LEAT_RELAY_HOPS_MAX)
-            continue;
-        unsigned through = link_cost(&peers->all[i]) + report->routes[peer->member].cost;
-        if (through < cost || (through == cost && via != 0 && i + 1 == peer->via)) {
-            cost = through;
-            hops = report->routes[peer->member].hops + 1u;
-            via = i + 1;
-        }
-    }
-    LEAT_ASSERT(via != index + 1 && cost <= LEAT_ROUTE_NONE);
-    if (via != peer->via)
+    uint32_t noise_us = monitor_noise_us(peers);
+    struct route route = route_through(peers, peer, peer->via);
+    struct route wanted = route_wanted(peers, peer, noise_us);
+    /* A detour that is worse than the link must end at once, as after an outage. */
+    bool is_urgent = leat_estimate_is_never(route.way) ||
+                     (wanted.via == 0 && leat_estimate_is_better(wanted.way, route.way, noise_us));
+    if (leat_has_lasted(&peer->monitor.rerouted_ns, wanted.via != route.via, peers->env->now_ns,
+                        is_urgent ? 0 : LEAT_WHILE_NS)) {
+        route = wanted;
+        peer->monitor.rerouted_ns = 0;
         peer->short_until_ns = 0; /* that was another path */
-    peer->via = (uint8_t)via;
-    peer->monitor.cost = (uint8_t)cost;
-    peer->monitor.hops = (uint8_t)hops;
+    }
+    LEAT_ASSERT(route.via != index + 1 && route.hops <= LEAT_RELAY_HOPS_MAX);
+    peer->via = (uint8_t)route.via;
+    peer->monitor.way = route.way;
+    peer->monitor.hops = (uint8_t)route.hops;
 }

@@ -346,6 +346,7 @@ static uint32_t forward_submit(struct client_table *clients, struct node_log *lo
                            (forward->flags & LEAT_FORWARD_OLDEST) != 0, &row, &error)) {
     case APPEND_SEALED:
         log->counters.forwards_in += append->records;
+        log->leading.hosts |= leat_member_bit(log->peers->all[peer].member);
         return append->records;
     case APPEND_RECORDED: {
         uint64_t recorded = row.last_sequence - append->sequence + 1;

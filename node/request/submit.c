@@ -260,6 +260,7 @@ static uint32_t client_seal(struct client_table *clients, uint32_t owner, struct
     switch (session_append(clients, log, &client->rings->client, append, log->applied.position,
                            oldest, &row, &error)) {
     case APPEND_SEALED:
+        log->leading.hosts |= leat_member_bit(clients->env->self);
         return append->records;
     case APPEND_RECORDED: { /* completes with its commit, unless that has passed */
         uint32_t session = leat_sessions_find(log->committed.sessions, &client->rings->client);

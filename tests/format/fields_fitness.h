@@ -26,6 +26,25 @@ static const struct field leat_wire_route_fields[] = {
     F(leat_wire_route, hops, "links of that route"),
 };
 
+static const struct field leat_wire_times_fields[] = {
+    F(leat_wire_times, echo_ns, "the receiver's newest sent_ns, plus the time since it came; or 0"),
+    F(leat_wire_times, least_us,
+      "lower bound of this link's round trip, as the sender measures it"),
+    F(leat_wire_times, most_us, "upper bound; 2^32 - 2: not known"),
+    F(leat_wire_times, usual_us, "upper bound of every way that is not listed"),
+    F(leat_wire_times, in_flight_bytes, "on all links of the sender"),
+};
+
+static const struct field leat_wire_way_fields[] = {
+    F(leat_wire_way, route, "as above"),
+    F(leat_wire_way, least_us, "lower bound of the route's round trip; 2^32 - 1: there is none"),
+    F(leat_wire_way, most_us, "upper bound"),
+    F(leat_wire_way, inbound, "1 LATE, 2 FLAPPING, 4 LIMITED"),
+    F(leat_wire_way, both, "likewise, for both directions"),
+    F(leat_wire_way, is_troubled, "1 if a link of the route has AVOID"),
+    F(leat_wire_way, reserved, "zero"),
+};
+
 static const struct field leat_wire_train_fields[] = {
     F(leat_wire_train, asked_ns, "the request's sent_ns; 0: it stands for a relayed heartbeat"),
     F(leat_wire_train, sending_ns, "in the last message: the time that sending the others took"),

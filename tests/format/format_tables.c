@@ -132,6 +132,8 @@ static const struct table tables[] = {
     TABLE(leat_link_report),
     TABLE(leat_wire_fitness),
     TABLE(leat_wire_route),
+    TABLE(leat_wire_times),
+    TABLE(leat_wire_way),
     TABLE(leat_wire_train),
     TABLE(leat_wire_relay),
     TABLE(leat_wire_cut),

@@ -2,9 +2,9 @@
 # Alone with the sources that they test; the others with all of a node.
 alone = {'catalogue': ['catalogue/catalogue', 'catalogue/tally'], 'replay': ['peer/replay'], 'held': ['common/held'],
   'lifecycle': ['lifecycle/lifecycle', 'catalogue/catalogue', 'catalogue/tally', 'common/held'], 'heartbeats': ['log/replicate/heartbeats', 'log/worker_logs', 'log/leaders/campaigns'],
-  'absence': ['log/leaders/absence'], 'slow_disk': ['log/leaders/slow_disk'], 'pages': [], 'probe': ['peer/probe'],
+  'absence': ['log/leaders/absence'], 'pages': [], 'probe': ['peer/probe'],
   'items': ['peer/items'], 'waits': ['txn/waits']}
-stubs = {'absence': 'stub_logger.c', 'lifecycle': 'stub_logger.c', 'slow_disk': 'stub_logger.c',
+stubs = {'absence': 'stub_logger.c', 'lifecycle': 'stub_logger.c',
   'heartbeats': ['stub_logger.c', 'stub_peers.c'], 'probe': 'stub_peers.c', 'items': 'stub_transport.c'}
 # What leaves the node, the test takes.
 wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram_bytes_max',
@@ -19,13 +19,14 @@ wraps = {'forward': ['-Wl,--wrap=leat_port_send', '-Wl,--wrap=leat_port_datagram
   'cut': ['-Wl,--wrap=leat_storage_room_bytes'], 'rounds': ['-Wl,--wrap=leat_core_round_is_answered'],
   'trims': ['-Wl,--wrap=log_append', '-Wl,--wrap=log_publish', '-Wl,--wrap=leat_port_recall',
     '-Wl,--wrap=log_use_config', '-Wl,--wrap=leat_storage_cut'],
-  'membership': ['-Wl,--wrap=log_append', '-Wl,--wrap=peers_send_hello', '-Wl,--wrap=heartbeat_send'],
+  'membership': ['-Wl,--wrap=log_append', '-Wl,--wrap=peers_send_hello', '-Wl,--wrap=heartbeat_send',
+    '-Wl,--wrap=verdict_renew'],
   'sparse': ['-Wl,--wrap=leat_storage_placed_pos', '-Wl,--wrap=leat_storage_free_below', '-Wl,--wrap=pages_open'],
   'waiting': ['-Wl,--wrap=worker_log'], 'gather': ['-Wl,--wrap=session_append'], 'part_fetch': ['-Wl,--wrap=leat_storage_read']}
 with_core = [node_dep.partial_dependency(compile_args: true, includes: true), replication_dep, base_dep]
-needs = {'lifecycle': node_dep, 'heartbeats': with_core, 'absence': with_core, 'slow_disk': with_core,
+needs = {'lifecycle': node_dep, 'heartbeats': with_core, 'absence': with_core,
   'probe': with_core, 'items': with_core, 'waits': with_core}
-foreach name : ['catalogue', 'resend', 'replay', 'receive', 'doubt', 'forward', 'gather', 'lifecycle', 'budget', 'held', 'access', 'heartbeats', 'absence', 'slow_disk', 'pages', 'part_fetch', 'probe', 'items', 'placement', 'preferred_racks', 'pool', 'forced', 'forks', 'topics', 'reassembly', 'repair', 'cut', 'dispatch', 'rounds', 'sparse', 'trims', 'segments', 'waits', 'waiting', 'membership']
+foreach name : ['catalogue', 'resend', 'replay', 'receive', 'doubt', 'forward', 'gather', 'lifecycle', 'budget', 'held', 'access', 'heartbeats', 'absence', 'pages', 'part_fetch', 'probe', 'items', 'placement', 'preferred_racks', 'pool', 'forced', 'forks', 'topics', 'reassembly', 'repair', 'cut', 'dispatch', 'rounds', 'sparse', 'trims', 'segments', 'waits', 'waiting', 'membership']
   sources = ['test_' + name + '.c']
   foreach source : alone.get(name, [])
     sources += '../../node/' + source + '.c'

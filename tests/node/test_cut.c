@@ -116,7 +116,7 @@ static void test_a_hold_keeps_nothing_on_a_full_disk(void **state)
     led.shape.segment_bytes = led.committed.trim_pos = LEAT_SEGMENT_BYTES_MIN;
     logs.holds.leases[0].until_ns = UINT64_MAX;
     leat_hold_add(&logs.holds.leases[0].hold, led.id);
-    logs.disk_full = true;
+    logs.env->disk.flags = LEAT_FITNESS_DISK_FULL;
     assert_int_equal(holds_limit(&led, LEAT_SEGMENT_BYTES_MIN), LEAT_SEGMENT_BYTES_MIN);
 }
 

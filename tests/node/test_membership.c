@@ -61,6 +61,12 @@ static void mb9_a_leader_follows_only_a_newer_placement(void **state)
     assert_int_equal(frames, 1);
 }
 
+void __wrap_verdict_renew(struct node_env *env);
+void __wrap_verdict_renew(struct node_env *env)
+{
+    (void)env; /* it would need a disk */
+}
+
 static void mb12_a_silent_peer_is_greeted(void **state)
 {
     (void)state;

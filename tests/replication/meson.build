@@ -19,7 +19,7 @@ if traces.length() > 0
     suite: 'replication')
 endif
 
-foreach name : ['sessions', 'cluster_clock', 'leases', 'parts', 'hold', 'members', 'away', 'damage', 'history', 'install', 'link', 'fitness']
+foreach name : ['sessions', 'cluster_clock', 'leases', 'parts', 'hold', 'members', 'away', 'damage', 'history', 'install', 'link', 'fitness', 'estimate', 'meter']
   test('replication_' + name,
     executable('test_' + name, 'test_' + name + '.c', name in ['hold', 'away'] ? replication_harness : [],
       dependencies: [replication_dep, cmocka_dep]),

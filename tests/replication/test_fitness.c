@@ -15,7 +15,7 @@
 #define MS        1000000u
 #define DATAGRAM  1024u
 #define DATAGRAMS 16u
-#define AVOIDED   (LEAT_TROUBLE_AVOID | LEAT_TROUBLE_CONFIRMED)
+#define AVOIDED   LEAT_TROUBLE_AVOID
 
 static const struct leat_reference fresh = {.value = 100, .fresh = 100};
 static const struct leat_train_limits limits = {
@@ -141,22 +141,6 @@ static void a_last_message_alone_shows_a_small_mtu(void **state)
     assert_int_equal(leat_health_troubles(&health, false), 0);
 }
 
-static unsigned troubles_after_loss(uint32_t lost, uint32_t reference_ppm)
-{
-    struct leat_link_health health = {0};
-    for (unsigned i = 0; i < 2 * LEAT_FITNESS_SAMPLES; i++)
-        leat_health_take_loss(&health, 100, 100 - lost, reference_ppm);
-    return leat_health_troubles(&health, false);
-}
-
-static void loss_is_named_always_and_avoided_if_others_lose_less(void **state)
-{
-    (void)state;
-    assert_int_equal(troubles_after_loss(7, 0), 0);
-    assert_int_equal(troubles_after_loss(20, 0), LEAT_TROUBLE_LOSSY | AVOIDED);
-    assert_int_equal(troubles_after_loss(20, 150000), LEAT_TROUBLE_LOSSY);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -169,7 +153,6 @@ int main(void)
         cmocka_unit_test(a_slow_sender_is_not_the_links),
         cmocka_unit_test(a_backlog_is_not_the_links),
         cmocka_unit_test(a_last_message_alone_shows_a_small_mtu),
-        cmocka_unit_test(loss_is_named_always_and_avoided_if_others_lose_less),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

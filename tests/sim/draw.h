@@ -220,7 +220,8 @@
     X(sick_all, "profile sick: 1 if every node has it")                                            \
     X(sick_then, "profile sick: 1 the fault comes back, 2 the leader dies, 3 the relay dies")      \
     X(sick_follower, "profile sick: 1 if a follower has it")                                       \
-    X(counts_sickness, "1: the run is that of the profile sick")                                   \
+    X(counts_sickness, "the run is that of the profile sick (1) or cures (2)")                     \
+    X(cures, "profile cures: 1 none; 2 the node dies; 3 then the client's node leads")             \
     X(loose, "1: about a fourth of the scene's numbers are drawn instead")                         \
     X(clients_sleep, "1: clients sleep until they are woken, also beside workers that poll")
 

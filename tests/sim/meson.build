@@ -22,6 +22,7 @@ sim_sources = files(
   'fakes/epoll.c', 'fakes/store.c', 'fakes/syncfs.c', 'fakes/thread.c', 'fakes/tls.c',
   'faults/aim.c', 'faults/detours.c', 'faults/disaster.c', 'faults/dishonest.c', 'faults/faults.c', 'faults/former.c',
   'faults/garble.c', 'faults/hurt.c', 'faults/loss.c', 'faults/notes.c', 'faults/rot.c', 'faults/scribble.c',
+  'faults/drawn_sickness.c', 'checks/cures.c',
   'faults/sickness.c', 'checks/recovery_rate.c', 'actors/sick_client.c', 'faults/starts.c', 'faults/window.c',
   'checks/check.c', 'checks/check_base.c', 'checks/check_frames.c', 'checks/check_journal.c', 'checks/check_lives.c',
   'checks/check_names.c', 'checks/check_rules.c', 'checks/check_said.c', 'checks/check_txn.c', 'checks/check_words.c',

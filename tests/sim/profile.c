@@ -8,6 +8,7 @@
 #include "draw.h"
 #include "scenes.h"
 #include "sealing.h"
+#include "drawn_sickness.h"
 #include "sickness.h"
 #include "streams.h"
 #include "tiers.h"
@@ -117,6 +118,7 @@ static const struct {
     {"traffic", "bare, but streams cross a switch with finite queues, and are counted", 0},
     {"load", "three nodes in a rack, with only what --set adds: their messages are counted", 0},
     {"sick", "a rack in which one node falls sick: its rate and leader changes are counted", 0},
+    {"cures", "one or three sites with one or two drawn faults: rate and latency are counted", 0},
 };
 #define PROFILES (sizeof(profiles) / sizeof(profiles[0]))
 
@@ -205,6 +207,8 @@ void profile_apply(unsigned profile)
         costs_draw();
     if (!strcmp(profiles[profile].name, "sick"))
         recovery_rate_draw();
+    if (!strcmp(profiles[profile].name, "cures"))
+        cures_draw();
     if (profile_encrypts(profile))
         sealing_draw();
     if (!strcmp(profiles[profile].name, "topics"))

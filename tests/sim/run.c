@@ -18,6 +18,7 @@
 #include "reader.h"
 #include "reshape.h"
 #include "roster.h"
+#include "drawn_sickness.h"
 #include "sickness.h"
 #include "stand_ins.h"
 #include "streams.h"
@@ -351,7 +352,7 @@ static void run_phases(void)
         return;
     }
     if (draw.counts_sickness) {
-        recovery_rate_run();
+        (draw.counts_sickness == 1 ? recovery_rate_run : cures_run)();
         return;
     }
     operators_begin();

@@ -56,7 +56,8 @@
 #define LEAT_WIRE_VERSION_CUT     16u /* adds CUT */
 #define LEAT_WIRE_VERSION_LINK    17u /* adds LINK and the trailer */
 #define LEAT_WIRE_VERSION_FITNESS 18u /* adds FITNESS, TRAIN, RELAY and FIGURES */
-#define LEAT_WIRE_VERSION_MAX     LEAT_WIRE_VERSION_FITNESS
+#define LEAT_WIRE_VERSION_TIMES   19u /* adds estimates to FITNESS */
+#define LEAT_WIRE_VERSION_MAX     LEAT_WIRE_VERSION_TIMES
 #define LEAT_WIRE_NUMBER_BITS     48u
 #define LEAT_WIRE_ALIGN           8u /* where a message in a datagram begins: a multiple of it */
 #define LEAT_WIRE_TEXT_BYTES_MAX  256u
@@ -401,6 +402,7 @@ enum leat_wire_disk_flag {
     LEAT_DISK_FULL = 1,    /* it has no room for the next segment of some log */
     LEAT_DISK_STUCK = 2,   /* a write has been in flight for seconds */
     LEAT_DISK_DAMAGED = 4, /* some replica on it is damaged or has diverged */
+    LEAT_DISK_SLOW = 8,    /* its writes take much longer than they did, or than another node's */
 };
 
 /* A node's disk, from its worker 0 to the other nodes' worker 0. A long list is sent in parts. */

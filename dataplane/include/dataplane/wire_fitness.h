@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The messages with which workers measure their links, and route around bad ones
- * (docs/internals/fitness.md). They have version 18, and are never relayed themselves.
+ * (docs/internals/fitness.md). They have version 18 or 19, and are never relayed themselves.
  *
  *   kind     body                      payload
  *   FITNESS  struct leat_wire_fitness  struct leat_wire_route for each peer that is not as usual
+ *            version 19:               struct leat_wire_times, and struct leat_wire_way for each
  *   TRAIN    struct leat_wire_train    padding; none in a train's last message
  *   RELAY    struct leat_wire_relay    one whole message
  */
@@ -50,6 +51,26 @@ struct leat_wire_route {
     uint8_t hops;
 };
 _Static_assert(sizeof(struct leat_wire_route) == 8, "no padding");
+
+/* Times are round trips, as in replication/estimate.h. */
+struct leat_wire_times {
+    uint64_t echo_ns;  /* the receiver's newest sent_ns, plus the time since it came; 0: none has */
+    uint32_t least_us; /* of this link, as the sender measures it */
+    uint32_t most_us;
+    uint32_t usual_us;        /* no way that is not listed takes longer */
+    uint32_t in_flight_bytes; /* on all links of the sender */
+};
+_Static_assert(sizeof(struct leat_wire_times) == 24, "no padding");
+
+struct leat_wire_way {
+    struct leat_wire_route route;
+    uint32_t least_us; /* of the sender's way there, also if it offers none */
+    uint32_t most_us;
+    uint8_t inbound, both; /* the upper bytes of the route's fields */
+    uint8_t is_troubled;
+    uint8_t reserved;
+};
+_Static_assert(sizeof(struct leat_wire_way) == 20, "no padding");
 
 struct leat_wire_train {
     uint64_t asked_ns;   /* 0: it stands for a heartbeat that was relayed */

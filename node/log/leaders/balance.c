@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Moves leaders by the ranks of fitness.h. A drained or unfit node hands over all of its logs at
- * once. Other leaders go where the placement prefers them, one log a second. Worker's thread.
- * Tests: tests/system/changes/test_placement.py, tests/sim/test_sick.py.
+ * Every handover that no operator has asked for. A drained leader, or one for which fitness.h knows
+ * a better voter, hands over all of its logs at once. Other leaders go where the placement prefers
+ * them, one log a second. Worker's thread.
+ * Tests: tests/node/test_balance.c, tests/sim/test_cures.py,
+ * tests/system/changes/test_placement.py.
  */
 #include "base/compare.h"
 #include "fitness.h"
@@ -10,8 +12,6 @@
 
 #define BALANCE_INTERVAL_NS 1000000000u
 #define BALANCE_SHARE       128u /* one log in so many may change its leader in an interval */
-#define UNFIT_TICKS         8u   /* of the monitor, in which the other nodes renew their ratings */
-#define UNFIT_NS_MIN        UINT64_C(1000000000)
 
 /* The preferred node if it is among them, or else the one that is furthest. -1: there is none. */
 static int balance_target(const struct node_log *log, uint64_t members)
@@ -30,40 +30,13 @@ static void balance_transfer(struct node_log *log, int member)
     log_transfer(log, member);
 }
 
-/* True if `holds` has been true at every visit for so long. */
-static bool has_lasted(uint64_t *since_ns, bool holds, uint64_t now_ns, uint64_t wanted_ns)
-{
-    if (!holds || *since_ns == 0)
-        *since_ns = holds ? now_ns : 0;
-    return holds && now_ns - *since_ns >= wanted_ns;
-}
-
-/* FT9: a transfer needs the successor to have every byte, which a bad link may never achieve. So
- * the second attempt steps down, and the others elect a leader as if this node had died. */
-static void balance_give_up(struct node_log *log, struct fitness_choice choice)
-{
-    static _Thread_local struct logger_rate rates[2];
-    bool has_tried = log->leading.unfit_term == log->core.term;
-    logger_limited(log->env->out, &rates[has_tried], log->env->now_ns, LEAT_LOG_WARNING,
-                   "log %u: another node has a better disk or better links: %s", log->id,
-                   has_tried ? "stepping down" : "transferring leadership");
-    log->leading.unfit_term = log->core.term;
-    if (!has_tried) {
-        balance_transfer(log,
-                         balance_target(log, choice.members & leat_core_caught_up(&log->core)));
-        return;
-    }
-    worker_wake(log);
-    log_publish(log);
-    log->leading.left_ns = log->env->now_ns;
-    leat_core_step_down(&log->core, log->env->now_ns);
-}
+/* ---- a better leader ---- */
 
 /* Voters that hold what is committed. A bad link may have kept them from being heard just now. */
 static uint64_t balance_successors(const struct node_log *log)
 {
     uint64_t members = 0;
-    for (uint64_t left = log->core.voters.mask & log->core.followers; left != 0;) {
+    for (uint64_t left = fitness_candidates(log); left != 0;) {
         uint8_t member = leat_member_take(&left);
         const struct leat_core_peer *peer = &log->core.peers[member];
         if (leat_core_peer_counts(peer) && !peer->amnesiac && !peer->damaged &&
@@ -73,48 +46,161 @@ static uint64_t balance_successors(const struct node_log *log)
     return members;
 }
 
-/* True: a fitter node is about to get the log. With balance_after 0, an operator places leaders. */
-static bool balance_unfit(struct node_log *log, enum fitness_rank own)
+/* Those of `members` under which the hosts that append would be served about as fast as by `hosts`
+ * (FT14). */
+static uint64_t balance_as_good(const struct node_log *log, uint64_t members,
+                                struct leat_estimate hosts)
 {
-    struct fitness_choice choice = {.rank = FITNESS_UNFIT};
-    if (own == FITNESS_UNFIT && log->env->config->placement.balance_after_ns != 0)
-        choice = fitness_choose(log, balance_successors(log));
-    uint64_t wanted_ns = larger(UNFIT_TICKS * monitor_tick_ns(log->peers), UNFIT_NS_MIN);
-    bool has_better = choice.rank < FITNESS_UNFIT;
-    if (!has_better)
-        log->leading.unfit_term = 0;
-    if (has_lasted(&log->leading.unfit_ns, has_better, log->env->now_ns, wanted_ns))
-        balance_give_up(log, choice);
-    return has_better;
+    for (uint64_t left = members; left != 0;) {
+        uint8_t member = leat_member_take(&left);
+        struct leat_estimate other = fitness_for_hosts(log, member, fitness_of(log, member).commit);
+        if (!leat_estimate_is_as_good(other, hosts, monitor_noise_us(log->peers)))
+            members &= ~leat_member_bit(member);
+    }
+    return members;
 }
 
-/* -1: the log stays. Equal trouble moves nothing, so an unfit node is no target. */
-static int balance_wanted(struct node_log *log, enum fitness_rank own)
+/* The fittest of them, and among those the nearest to the hosts that append. */
+static uint64_t balance_best(const struct node_log *log, uint64_t members)
 {
-    struct fitness_choice choice = fitness_choose(log, leat_core_caught_up(&log->core));
-    if (choice.rank > own || choice.rank >= FITNESS_UNFIT)
+    members = fitness_choose(log, members);
+    for (uint64_t left = members; left != 0; left &= members) {
+        uint8_t member = leat_member_take(&left);
+        members = balance_as_good(log, members,
+                                  fitness_for_hosts(log, member, fitness_of(log, member).commit));
+    }
+    return members;
+}
+
+/* The best of the voters that are better than this leader. 0: there is none. A voter that only has
+ * a better rank waits for the balancer. */
+static uint64_t balance_better(const struct node_log *log, struct fitness own)
+{
+    uint32_t noise_us = monitor_noise_us(log->peers);
+    uint64_t better = 0;
+    for (uint64_t left = balance_successors(log); left != 0;) {
+        uint8_t member = leat_member_take(&left);
+        struct fitness other = fitness_of(log, member);
+        if (fitness_is_better(log, other, own) &&
+            leat_estimate_is_better(other.commit, own.commit, noise_us))
+            better |= leat_member_bit(member);
+    }
+    struct leat_estimate hosts = fitness_for_hosts(log, log->env->self, own.commit);
+    hosts.most_us = hosts.least_us; /* a troubled leader's upper bound would excuse any successor */
+    return balance_best(log, balance_as_good(log, better, hosts));
+}
+
+/* FT9: a transfer needs the successor to have every byte, which a bad link may never achieve. So
+ * the second attempt steps down, and the others elect a leader as if this node had died. */
+static void balance_give_up(struct node_log *log, uint64_t better)
+{
+    static _Thread_local struct logger_rate rates[2];
+    bool has_tried = log->leading.unfit_term == log->core.term;
+    logger_limited(log->env->out, &rates[has_tried], log->env->now_ns, LEAT_LOG_WARNING,
+                   "log %u: another node has a better disk or better links: %s", log->id,
+                   has_tried ? "stepping down" : "transferring leadership");
+    log->leading.unfit_term = log->core.term;
+    heartbeat_catch_up(log);
+    if (!has_tried) {
+        balance_transfer(log, balance_target(log, better));
+        return;
+    }
+    worker_wake(log);
+    log_publish(log);
+    log->leading.left_ns = log->env->now_ns;
+    leat_core_step_down(&log->core, log->env->now_ns);
+}
+
+/* True: a better node is about to get the log. With balance_after 0, an operator places leaders. */
+static bool balance_unfit(struct node_log *log)
+{
+    uint64_t better = 0;
+    if (!log->peers->monitor.is_sound && log->env->config->placement.balance_after_ns != 0)
+        better = balance_better(log, fitness_of(log, log->env->self));
+    if (better == 0)
+        log->leading.unfit_term = 0;
+    if (leat_has_lasted(&log->leading.unfit_ns, better != 0, log->env->now_ns, LEAT_WHILE_NS))
+        balance_give_up(log, better);
+    return better != 0;
+}
+
+/* CM9: the others commit without this leader's disk, and its arena will fill. Where they cannot
+ * commit, an election would only wait too (ADR 0102). */
+static bool balance_disk_blocks(const struct node_log *log, struct leat_estimate commit)
+{
+    const struct leat_core *core = &log->core;
+    const struct node_verdict *disk = &log->env->disk;
+    uint64_t unwritten_bytes = core->memory_pos - core->durable_pos;
+    if (unwritten_bytes > log->arena.arena_bytes / 2 &&
+        core->commit_d - core->durable_pos > unwritten_bytes / 2)
+        return true;
+    if (disk->lacks_space && leat_storage_lacks_space(log->env->storage, log->index))
+        return true;
+    return disk->hangs && (disk->flags & LEAT_FITNESS_DISK_SLOW) &&
+           disk->write_us / LEAT_FITNESS_TIMES > commit.least_us;
+}
+
+/* Such a fault has lasted already, and cannot wait for the next survey. */
+__attribute__((noinline)) void balance_for_disk(struct node_log *log)
+{
+    static _Thread_local struct logger_rate rate;
+    const struct leat_core *core = &log->core;
+    if (core->commit_d <= core->durable_pos || !leat_core_may_append(core))
+        return;
+    struct fitness own = fitness_of(log, log->env->self);
+    if (!balance_disk_blocks(log, own.commit))
+        return;
+    uint64_t ahead = 0;
+    for (uint64_t left = balance_successors(log); left != 0;) {
+        uint8_t member = leat_member_take(&left);
+        if (core->peers[member].durable_pos > core->durable_pos)
+            ahead |= leat_member_bit(member);
+    }
+    if (ahead == 0)
+        return;
+    logger_limited(log->env->out, &rate, log->env->now_ns, LEAT_LOG_WARNING,
+                   "log %u: this node's disk is %lu KiB behind: transferring leadership", log->id,
+                   (unsigned long)((core->memory_pos - core->durable_pos) >> 10));
+    balance_transfer(log, balance_target(log, balance_best(log, ahead)));
+}
+
+/* ---- the placement's leader ---- */
+
+/* -1: the log stays. A voter with a trouble is no target, and neither is one that would soon have
+ * to hand the log on. */
+static int balance_wanted(struct node_log *log)
+{
+    uint64_t members = fitness_candidates(log) & leat_core_caught_up(&log->core);
+    int target = balance_target(log, fitness_choose(log, members));
+    if (target < 0 || (fitness_flags(log, (unsigned)target) &
+                       (LEAT_FITNESS_RELAPSED | LEAT_FITNESS_DISK_TROUBLES)))
         return -1;
-    int target = balance_target(log, choice.members);
-    bool is_preferred =
-        target >= 0 && peers_node_id(log->peers, (uint8_t)target) == log->group.placement.leader_id;
-    if (target < 0 || (choice.rank == own && !is_preferred))
+    struct fitness own = fitness_of(log, log->env->self), other = fitness_of(log, (unsigned)target);
+    if (other.commit.is_troubled || other.rank > own.rank)
         return -1;
-    return fitness_has_relapsed(log, (unsigned)target) ? -1 : target;
+    bool is_placed = peers_node_id(log->peers, (uint8_t)target) == log->group.placement.leader_id;
+    return other.rank < own.rank ||
+                   (is_placed && leat_estimate_is_as_good(other.commit, own.commit,
+                                                          monitor_noise_us(log->peers)))
+               ? target
+               : -1;
 }
 
 static void balance_spread(struct node_log *log, enum fitness_rank own)
 {
     struct log_table *logs = log->table;
     bool is_placed =
-        own == FITNESS_FIT && log->group.placement.leader_id == log->env->config->node_id;
+        own == FITNESS_PREFERRED && log->group.placement.leader_id == log->env->config->node_id;
     int target = -1;
     if (logs->walks.balances && !is_placed && !log->group.changes) {
         heartbeat_catch_up(log);
-        target = balance_wanted(log, own);
+        target = balance_wanted(log);
     }
-    if (!has_lasted(&log->leading.preferred_ns, target >= 0, log->env->now_ns,
-                    log->env->config->placement.balance_after_ns) ||
-        logs->walks.transfers_left == 0 || fitness_is_in_doubt(log, (unsigned)target))
+    /* A voter that suspects one of its links will know within a few ticks. */
+    if (!leat_has_lasted(&log->leading.preferred_ns, target >= 0, log->env->now_ns,
+                         log->env->config->placement.balance_after_ns) ||
+        logs->walks.transfers_left == 0 ||
+        (fitness_flags(log, (unsigned)target) & LEAT_FITNESS_TESTING))
         return;
     logs->walks.transfers_left--;
     logs->balanced_ns = log->env->now_ns;
@@ -123,9 +209,11 @@ static void balance_spread(struct node_log *log, enum fitness_rank own)
 
 static void balance_drain(struct node_log *log)
 {
-    struct fitness_choice choice = fitness_choose(log, leat_core_caught_up(&log->core));
-    if (choice.rank < FITNESS_DRAINED)
-        balance_transfer(log, balance_target(log, choice.members));
+    heartbeat_catch_up(log);
+    uint64_t members = fitness_candidates(log) & leat_core_caught_up(&log->core);
+    int target = balance_target(log, fitness_choose(log, members));
+    if (target >= 0 && fitness_rank(log, (unsigned)target) != FITNESS_DRAINED)
+        balance_transfer(log, target);
 }
 
 void balance_begin(struct log_table *logs)
@@ -145,12 +233,10 @@ bool balance_visit(struct log_table *logs, uint32_t index)
         return false;
     if (!leat_core_may_append(&log->core))
         return true;
-    enum fitness_rank own = fitness_of_leader(log);
-    if (own >= FITNESS_UNFIT)
-        heartbeat_catch_up(log);
+    enum fitness_rank own = fitness_rank(log, logs->env->self);
     if (own == FITNESS_DRAINED)
         balance_drain(log);
-    else if (!balance_unfit(log, own))
+    else if (!balance_unfit(log))
         balance_spread(log, own);
     return true;
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * One measure of who should lead a log (docs/internals/fitness.md). Handovers, the balancer and
- * elections all use it. Worker's thread. Tests: tests/sim/test_sick.py.
+ * One measure of who should lead a log (docs/internals/fitness.md): the operator's ranks, and the
+ * estimate of a commit under each voter. Handovers, the balancer and elections all use it.
+ * Worker's thread. Tests: tests/node/test_balance.c, tests/sim/test_cures.py.
  */
 #include "fitness.h"
 
@@ -12,102 +13,156 @@
 #define DISK_CANNOT_WRITE (LEAT_FITNESS_DISK_FULL | LEAT_FITNESS_DISK_STUCK)
 #define DEFERRED_TIMEOUTS 4u
 
-/* ---- ranks ---- */
+/* ---- estimates ---- */
 
-static enum fitness_rank rank_of(const struct node_log *log, uint32_t node_id, bool has_bad_disk,
-                                 uint64_t bad_links)
+uint32_t fitness_flags(const struct node_log *log, unsigned member)
 {
-    const struct leat_node_row *row = peers_row(log->peers, node_id);
-    const struct leat_core_half *voters = &log->core.voters;
-    unsigned reached = (unsigned)__builtin_popcountll(voters->mask & ~bad_links);
-    if (row && (row->flags & LEAT_NODE_DRAINED))
-        return FITNESS_DRAINED;
-    if (has_bad_disk || (bad_links != 0 && reached < leat_quorum_size(voters->count)))
-        return FITNESS_UNFIT;
-    return log->peers->directory.has_preferred_racks && !leat_node_is_preferred(row)
-               ? FITNESS_REMOTE
-               : FITNESS_FIT;
-}
-
-static uint32_t flags_of(const struct node_log *log, unsigned member)
-{
+    if (member == log->env->self)
+        return log->env->disk.flags;
     const struct node_link *link = log_link(log, member);
     return link->fitness_flags | (link->no_space ? LEAT_FITNESS_DISK_FULL : 0u);
 }
 
-/* A peer of an older release reports nothing, and is taken to be fit. */
-static enum fitness_rank rank_of_peer(const struct node_log *log, unsigned member)
+static struct leat_estimate write_of(const struct node_log *log, unsigned member)
 {
-    const struct node_peer *peer = &log->peers->all[log->peers->of_member[member]];
-    const struct monitor_report *report = monitor_report_of(log->peers, peer);
-    bool is_unknown = report ? (report->figures.flags & LEAT_FITNESS_INCOMPLETE) != 0
-                             : peer->wire_version >= LEAT_WIRE_VERSION_FITNESS;
-    uint64_t bad_links = is_unknown ? UINT64_MAX : report ? report->avoided : 0;
-    return rank_of(log, peer->node_id, flags_of(log, member) & LEAT_FITNESS_DISK_TROUBLES,
-                   bad_links);
+    uint32_t write_us =
+        member == log->env->self ? log->env->disk.write_us : log_link(log, member)->write_us;
+    return (struct leat_estimate){write_us, write_us,
+                                  fitness_flags(log, member) & LEAT_FITNESS_DISK_TROUBLES};
 }
 
-/* FT3: a leader is accused only by what its newest samples confirm. Whether its disk is full or
- * stuck alone, slow_disk.c finds out. */
-enum fitness_rank fitness_of_leader(const struct node_log *log)
+enum fitness_rank fitness_rank(const struct node_log *log, unsigned member)
 {
-    const struct node_monitor *monitor = &log->peers->monitor;
-    return rank_of(log, log->env->config->node_id,
-                   monitor->slow_disk.is_bad && monitor->slow_disk.against == 0,
-                   monitor->confirmed);
+    const struct leat_node_row *row = peers_row(log->peers, log->peers->node_ids[member]);
+    if (row && (row->flags & LEAT_NODE_DRAINED))
+        return FITNESS_DRAINED;
+    return log->peers->directory.has_preferred_racks && !leat_node_is_preferred(row)
+               ? FITNESS_REMOTE
+               : FITNESS_PREFERRED;
 }
 
-bool fitness_has_relapsed(const struct node_log *log, unsigned member)
+/* A commit need not wait for its leader's disk. A bad one is a trouble all the same, because the
+ * leader's arena fills. FT2: a disk that has not written lately is no proof of a better one. */
+struct fitness fitness_of(const struct node_log *log, unsigned member)
 {
-    return flags_of(log, member) & LEAT_FITNESS_RELAPSED;
+    struct leat_estimate votes[LEAT_MEMBERS_MAX];
+    unsigned count = 0, proven = 0;
+    for (uint64_t left = log->core.voters.mask; left != 0; count++) {
+        unsigned voter = leat_member_take(&left);
+        if (log->peers->node_ids[voter] == 0) {
+            votes[count] = LEAT_NO_WAY;
+            continue;
+        }
+        struct leat_estimate write = write_of(log, voter);
+        votes[count] = leat_estimate_add(monitor_way(log->peers, member, voter), write);
+        proven += !write.is_troubled && write.least_us != 0;
+    }
+    struct fitness fitness = {fitness_rank(log, member), leat_estimate_commit(votes, count)};
+    if (write_of(log, member).is_troubled && proven >= leat_quorum_size(count))
+        fitness.commit.is_troubled = true;
+    return fitness;
 }
 
-bool fitness_is_in_doubt(const struct node_log *log, unsigned member)
+/* Distance alone never takes a log out of the preferred racks. */
+bool fitness_is_better(const struct node_log *log, struct fitness other, struct fitness present)
 {
-    return flags_of(log, member) & LEAT_FITNESS_TESTING;
+    uint32_t noise_us = monitor_noise_us(log->peers);
+    if (other.rank == present.rank)
+        return leat_estimate_is_better(other.commit, present.commit, noise_us);
+    if (other.rank == FITNESS_DRAINED || present.rank == FITNESS_DRAINED)
+        return present.rank == FITNESS_DRAINED;
+    struct leat_estimate preferred =
+        other.rank == FITNESS_PREFERRED ? other.commit : present.commit;
+    struct leat_estimate remote = other.rank == FITNESS_REMOTE ? other.commit : present.commit;
+    bool remote_wins =
+        preferred.is_troubled && leat_estimate_is_better(remote, preferred, noise_us);
+    return remote_wins == (other.rank == FITNESS_REMOTE);
+}
+
+/* A host that this leader no longer reaches does not count. */
+struct leat_estimate fitness_for_hosts(const struct node_log *log, unsigned member,
+                                       struct leat_estimate commit)
+{
+    uint64_t least_us = 0, most_us = 0, count = 0;
+    for (uint64_t left = log->leading.hosts; left != 0;) {
+        unsigned host = leat_member_take(&left);
+        if (log->peers->node_ids[host] == 0 ||
+            leat_estimate_is_never(monitor_way(log->peers, log->env->self, host)))
+            continue;
+        struct leat_estimate way = monitor_way(log->peers, member, host);
+        least_us += way.least_us;
+        most_us += way.most_us;
+        count++;
+    }
+    const struct leat_estimate mean = {.least_us = (uint32_t)(least_us / larger(count, 1)),
+                                       .most_us = (uint32_t)(most_us / larger(count, 1))};
+    return leat_estimate_add(mean, commit);
 }
 
 /* ---- successors ---- */
 
-struct fitness_choice fitness_choose(const struct node_log *log, uint64_t among)
+uint64_t fitness_candidates(const struct node_log *log)
 {
-    struct fitness_choice choice = {.rank = FITNESS_DRAINED};
-    for (uint64_t left = among & log->core.voters.mask & log->core.followers; left != 0;) {
+    uint64_t members = 0;
+    for (uint64_t left = log->core.voters.mask & log->core.followers; left != 0;) {
         uint8_t member = leat_member_take(&left);
-        enum fitness_rank rank = rank_of_peer(log, member);
-        if (rank > choice.rank || (flags_of(log, member) & DISK_CANNOT_WRITE) ||
-            !peers_is_live(log->peers, &log->peers->all[log->peers->of_member[member]]))
-            continue;
-        choice.members = (rank == choice.rank ? choice.members : 0) | leat_member_bit(member);
-        choice.rank = rank;
+        if (peers_is_live(log->peers, &log->peers->all[log->peers->of_member[member]]) &&
+            !(fitness_flags(log, member) & DISK_CANNOT_WRITE))
+            members |= leat_member_bit(member);
     }
-    return choice;
+    return members;
+}
+
+uint64_t fitness_choose(const struct node_log *log, uint64_t among)
+{
+    struct fitness all[LEAT_MEMBERS_MAX];
+    uint8_t members[LEAT_MEMBERS_MAX];
+    unsigned count = 0;
+    uint64_t chosen = among & log->core.voters.mask, beaten = 0;
+    for (uint64_t left = chosen; left != 0; count++) {
+        members[count] = leat_member_take(&left);
+        all[count] = fitness_of(log, members[count]);
+    }
+    for (unsigned i = 0; i < count * count; i++) {
+        if (fitness_is_better(log, all[i / count], all[i % count]))
+            beaten |= leat_member_bit(members[i % count]);
+    }
+    return beaten == chosen ? chosen : chosen & ~beaten; /* three can beat each other in a circle */
 }
 
 int log_best_follower(const struct node_log *log)
 {
-    int best = leat_core_best_voter(&log->core, fitness_choose(log, UINT64_MAX).members);
+    int best = leat_core_best_voter(&log->core, fitness_choose(log, fitness_candidates(log)));
     return best >= 0 ? best : leat_core_best_voter(&log->core, UINT64_MAX);
 }
 
 /* ---- elections ---- */
 
-/* FT8. The delay is bounded, because this replica may be the only one that can win. */
+/* FT8. The delay is bounded, because this replica may be the only one that can win. It includes
+ * the time in which the better voter can be elected. */
 __attribute__((noinline)) void fitness_defer_campaign(struct node_log *log)
 {
     struct leat_core *core = &log->core;
-    const struct node_monitor *monitor = &log->peers->monitor;
     const struct leat_config *config = log->env->config;
     uint64_t now_ns = log->env->now_ns,
              led_ns = larger(core->leader_heard_ns, log->leading.left_ns);
-    enum fitness_rank own = rank_of(
-        log, config->node_id, monitor->own.flags & LEAT_FITNESS_DISK_TROUBLES, monitor->avoided);
-    if (own == FITNESS_FIT || core->role != LEAT_FOLLOWER || !core->is_voter || led_ns == 0 ||
-        now_ns - led_ns >= DEFERRED_TIMEOUTS * config->election_max_ns + config->patience_ns)
+    if (core->role != LEAT_FOLLOWER || !core->is_voter || led_ns == 0 ||
+        (log->peers->monitor.is_sound && fitness_rank(log, log->env->self) == FITNESS_PREFERRED))
         return;
-    uint64_t others =
-        core->leader == LEAT_CORE_NOBODY ? UINT64_MAX : ~leat_member_bit(core->leader);
-    if (fitness_choose(log, others).rank >= own)
+    uint64_t others = fitness_candidates(log);
+    if (core->leader != LEAT_CORE_NOBODY)
+        others &= ~leat_member_bit(core->leader);
+    struct fitness own = fitness_of(log, log->env->self);
+    bool defers = false;
+    while (others != 0 && !defers) {
+        unsigned member = leat_member_take(&others);
+        uint64_t way_ns = monitor_way(log->peers, log->env->self, member).least_us * UINT64_C(1000);
+        defers = now_ns - led_ns <
+                     DEFERRED_TIMEOUTS * (config->election_max_ns + least(way_ns, LEAT_WHILE_NS)) +
+                         config->patience_ns &&
+                 fitness_is_better(log, fitness_of(log, member), own);
+    }
+    if (!defers)
         return;
     leat_core_excuse(core, now_ns, now_ns - core->election_deadline_ns + config->election_min_ns);
     leat_core_miss_leader(core);

@@ -6,28 +6,34 @@
 #define LEAT_NODE_FITNESS_H
 
 #include "log.h"
+#include "replication/estimate.h"
 
-/* The lowest should lead. */
+/* What the operator has said of a node. The lowest should lead. */
 enum fitness_rank {
-    FITNESS_FIT,
+    FITNESS_PREFERRED,
     FITNESS_REMOTE, /* outside the racks that should lead */
-    FITNESS_UNFIT,  /* its disk is bad, or it has good links to no majority of the voters */
     FITNESS_DRAINED,
 };
 
-struct fitness_choice {
-    uint64_t members; /* 0: nobody can take over */
+/* Of one voter as the leader of one log. */
+struct fitness {
     enum fitness_rank rank;
+    struct leat_estimate commit;
 };
 
-enum fitness_rank fitness_of_leader(const struct node_log *log);
-/* The other voters of the lowest rank, among those that are live and can write. */
-struct fitness_choice fitness_choose(const struct node_log *log, uint64_t among);
-/* FT7: the balancer leaves that voter alone for now. */
-bool fitness_has_relapsed(const struct node_log *log, unsigned member);
-/* That voter suspects one of its links, and will know within a few ticks. */
-bool fitness_is_in_doubt(const struct node_log *log, unsigned member);
-/* For a follower whose election timeout has passed: it waits if a fitter voter could win. */
+enum fitness_rank fitness_rank(const struct node_log *log, unsigned member);
+struct fitness fitness_of(const struct node_log *log, unsigned member);
+bool fitness_is_better(const struct node_log *log, struct fitness other, struct fitness present);
+/* The mean time of an append under that voter, on the hosts that have appended in this term. */
+struct leat_estimate fitness_for_hosts(const struct node_log *log, unsigned member,
+                                       struct leat_estimate commit);
+/* The other voters that are live and can write. */
+uint64_t fitness_candidates(const struct node_log *log);
+/* Those of `among` than which none of them is better. */
+uint64_t fitness_choose(const struct node_log *log, uint64_t among);
+/* enum leat_wire_fitness_flag, of the voter's worker that hosts the log. */
+uint32_t fitness_flags(const struct node_log *log, unsigned member);
+/* For a follower whose election timeout has passed: it waits if a better voter could win. */
 void fitness_defer_campaign(struct node_log *log);
 
 #endif

@@ -9,7 +9,6 @@
 #include "logs.h"
 
 #define USAGE_AGAIN_NS       1000000000u
-#define USAGE_STUCK_NS       2000000000u
 #define MIB_BITS             20u
 #define SPACE_CLEARED_AS_ONE 32u /* logs' figures, for the cost of adding one copy */
 
@@ -45,19 +44,17 @@ static void usage_end_round(struct usage_worker *own)
     own->round_has_damage = false;
 }
 
-/* A disk counts as full before a write finds it so: an idle log would never notice. */
 static void usage_measure(struct log_table *logs)
 {
-    const struct leat_storage *storage = logs->env->storage;
     struct usage_worker *own = &logs->usage->workers[logs->env->number];
-    uint64_t room_bytes = leat_storage_room_bytes(storage);
     atomic_store_explicit(&own->count, logs->count, memory_order_relaxed);
-    logs->disk_full =
-        leat_storage_is_full(storage) || (room_bytes != 0 && room_bytes < own->segment_bytes);
-    bool is_stuck = leat_storage_oldest_write_ns(storage, logs->env->now_ns) > USAGE_STUCK_NS;
+    logs->env->disk.segment_bytes = own->segment_bytes;
+    verdict_renew(logs->env);
+    uint32_t verdict = logs->env->disk.flags;
     atomic_store_explicit(&own->flags,
-                          (logs->disk_full ? LEAT_DISK_FULL : 0U) |
-                              (is_stuck ? LEAT_DISK_STUCK : 0U) |
+                          (verdict & LEAT_FITNESS_DISK_FULL ? LEAT_DISK_FULL : 0U) |
+                              (verdict & LEAT_FITNESS_DISK_STUCK ? LEAT_DISK_STUCK : 0U) |
+                              (verdict & LEAT_FITNESS_DISK_SLOW ? LEAT_DISK_SLOW : 0U) |
                               (own->has_damage ? LEAT_DISK_DAMAGED : 0U),
                           memory_order_relaxed);
 }

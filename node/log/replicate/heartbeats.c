@@ -194,7 +194,7 @@ void heartbeat_send(struct log_table *logs, unsigned index, unsigned other, uint
         .heard_counter = link->set_is_held ? link->set_counter : 0,
         .sent_ns = sent_ns,
         .flags = flags | (full ? LEAT_HEARTBEAT_FULL : 0) |
-                 (leat_storage_is_full(logs->env->storage) ? LEAT_HEARTBEAT_NO_SPACE : 0),
+                 (logs->env->disk.lacks_space ? LEAT_HEARTBEAT_NO_SPACE : 0),
     };
     marks_say(logs->peers, index, other, &heartbeat);
     uint32_t room = (path_datagram_bytes(logs->peers, index) - (uint32_t)sizeof(header) -

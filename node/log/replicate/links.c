@@ -215,6 +215,7 @@ void peers_tick(struct log_table *logs)
     heartbeat_update_led(logs);
     if (logs->env->now_ns < logs->links_due_ns && logs->prompted_ns != logs->env->now_ns)
         return;
+    verdict_renew(logs->env);
     for (unsigned i = 0; i < logs->peers->count; i++) {
         unsigned count = logs->peers->all[i].worker_count ? logs->peers->all[i].worker_count : 1;
         for (unsigned other = 0; other < count; other++) {
@@ -223,8 +224,7 @@ void peers_tick(struct log_table *logs)
         }
     }
     if (logs->env->now_ns >= logs->peers->monitor.due_ns)
-        monitor_tick(logs->peers, (logs->disk_full ? LEAT_FITNESS_DISK_FULL : 0u) |
-                                      (logs->disk_stuck ? LEAT_FITNESS_DISK_STUCK : 0u));
+        monitor_tick(logs->peers);
     logs->links_due_ns = links_next_ns(logs);
 }
 

@@ -28,7 +28,7 @@ static bool space_is_short(const struct log_table *logs)
 {
     const struct leat_storage *storage = logs->env->storage;
     uint64_t room_bytes = leat_storage_room_bytes(storage);
-    return logs->disk_full || leat_storage_is_full(storage) ||
+    return (logs->env->disk.flags & LEAT_FITNESS_DISK_FULL) || leat_storage_is_full(storage) ||
            (room_bytes != 0 &&
             room_bytes < min_u64(leat_storage_disk_bytes(storage) / 10, RESERVE_BYTES_MAX));
 }

@@ -345,6 +345,7 @@ struct leat_core {
     uint64_t candidacy_ns;
     uint64_t recovery_deadline_ns; /* end of the wait of U1; 0: no election waits */
     uint8_t leaderless_terms;      /* in a row, up to a limit */
+    bool is_candidacy_open;        /* it has campaigned in this term, and followed nobody since */
     uint64_t votes_asked_ns;
     uint64_t own_vote_seq;
     uint64_t request;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Judges one direction of a link, or a disk, from samples (docs/internals/fitness.md). Slowness is
- * relative: it needs a reference, which is the best figure that any node reports. Pure.
+ * Judges the rate of one direction of a link, or a disk, from samples (docs/internals/fitness.md).
+ * Slowness is relative: it needs a reference, which is the best figure that any node reports. Pure.
  * Tests: tests/replication/test_fitness.c, tests/sim/test_sick.py.
  */
 #ifndef LEAT_REPLICATION_FITNESS_H
@@ -22,10 +22,14 @@ enum leat_link_trouble {
     LEAT_TROUBLE_SLOW = 2,
     LEAT_TROUBLE_LOSSY = 4,
     LEAT_TROUBLE_SMALL_MTU = 8,
-    LEAT_TROUBLE_NAMED = 15,     /* the causes that health lists */
-    LEAT_TROUBLE_AVOID = 16,     /* it is cut, or much worse than other links */
-    LEAT_TROUBLE_CONFIRMED = 32, /* and the newest sample says so too */
+    LEAT_TROUBLE_NAMED = 15,     /* the causes that health lists as problems */
+    LEAT_TROUBLE_AVOID = 16,     /* its estimate is troubled */
+    LEAT_TROUBLE_CONFIRMED = 32, /* only sent: release 0.5.0 hands a log over if both are set */
     LEAT_TROUBLE_NO_RELAY = 64,  /* the peer has an older release, or the link lacks encryption */
+    LEAT_TROUBLE_LATE = 256,     /* its round trip has more than doubled */
+    LEAT_TROUBLE_FLAPPING = 512,
+    LEAT_TROUBLE_LIMITED = 1024, /* it loses more than the link layer tolerates */
+    LEAT_TROUBLE_WARNED = 1792,  /* the causes of which health warns */
 };
 
 /* All zeros: good. */
@@ -50,15 +54,13 @@ struct leat_train {
 
 /* All zeros at first. */
 struct leat_link_health {
-    struct leat_rating slow, lossy, small_mtu;
-    bool loses_more;         /* than the reference */
+    struct leat_rating slow, small_mtu;
     bool was_faster;         /* than the newest sample, by LEAT_FITNESS_TIMES */
     uint32_t train_bytes;    /* to ask for next; 0: the first size */
     uint32_t least_ns;       /* the newest train took at least so long for each unit, */
     uint32_t most_ns;        /* and at most so long; 0: there was none */
     uint32_t best_ns;        /* the lowest most_ns so far */
     uint32_t datagram_bytes; /* the longest that has arrived */
-    uint32_t loss_ppm;       /* smoothed */
     uint64_t measured_ns;
     struct leat_train train;
 };
@@ -82,10 +84,6 @@ void leat_train_arrive(struct leat_train *train, uint64_t now_ns, uint32_t bytes
 /* `sending_ns`: how long the sender took to hand the train to its port. */
 void leat_train_end(struct leat_link_health *health, uint64_t now_ns, uint64_t sending_ns,
                     const struct leat_train_limits *limits);
-
-#define LEAT_LOSS_SAMPLE_MIN 64u /* heartbeats */
-void leat_health_take_loss(struct leat_link_health *health, uint32_t sent, uint32_t heard,
-                           uint32_t reference_ppm);
 
 /* Bits of enum leat_link_trouble. `may_be_slower`: the link is distant, or a client node's. Its
  * slowness is then named only if it once was faster. */

@@ -72,6 +72,7 @@ struct leat_link_sender {
     uint32_t pto_count; /* probe timeouts without an answer */
     uint64_t first_probe_ns;
     uint64_t waited_ns; /* the last progress, repair or ping */
+    uint64_t busy_ns;   /* since when some message has been unacknowledged */
     uint64_t paced_ns;
     uint64_t loss_time_ns; /* 0: no entry is MISSED */
     uint64_t reorder_window_ns;

@@ -9,6 +9,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define LEAT_HARMLESS_BYTES (16u << 10) /* in flight: they cause no delay that matters */
+#define LEAT_LOSS_TOLERANCE 64u         /* one byte in so many */
+
 /* All zeros before the first sample. */
 struct leat_rtt {
     uint64_t smoothed_ns, variation_ns, latest_ns;

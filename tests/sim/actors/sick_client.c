@@ -10,7 +10,8 @@
 #include "leat/leat.h"
 #include "sickness.h"
 
-#define RECORD_BYTES 1000u
+#define RECORD_BYTES  1000u
+#define IN_FLIGHT_MAX 1024u
 
 struct sick_load sick_load;
 
@@ -29,6 +30,18 @@ void *sick_creator_main(void *context)
     return context;
 }
 
+void *sick_placer_main(void *context)
+{
+    const struct sim_node *node = context;
+    while (sick_leader(SICK_LOG) != (int)node->host.number) {
+        (void)leat_transfer(cluster_socket(node->host.number), SICK_LOG, node->host.number + 1,
+                            NULL, 0);
+        thread_sleep(20 * SIM_MS);
+    }
+    sick_load.is_placing = false;
+    return NULL;
+}
+
 void *sick_client_main(void *context)
 {
     static const uint8_t record[SICK_RECORD_BYTES_MAX];
@@ -37,6 +50,7 @@ void *sick_client_main(void *context)
     const struct leat_options options = {.socket = cluster_socket(node->host.number)};
     struct leat_client *client = NULL;
     struct leat_result result;
+    uint64_t started_ns[IN_FLIGHT_MAX];
     if (leat_attach(&options, &client) != LEAT_OK)
         return NULL;
     for (uint64_t started = 0;; thread_sleep(sick_load.gap_ns)) {
@@ -45,6 +59,10 @@ void *sick_client_main(void *context)
                                         : result.error != LEAT_EUNKNOWN)
                 world_fail("C1", "append %" PRIu64 " ends with error %d at offset %" PRIu64,
                            sick_load.ended, result.error, result.offset);
+            if (sick_load.time_count < sizeof(sick_load.times_us) / sizeof(sick_load.times_us[0]))
+                sick_load.times_us[sick_load.time_count++] =
+                    (uint32_t)((world.now_ns - started_ns[sick_load.ended % IN_FLIGHT_MAX]) /
+                               SIM_US);
         }
         /* A sliding window splits into rounds by chance, so whole batches give a steadier rate. */
         if (!draw.sick_sliding && started != sick_load.ended)
@@ -52,7 +70,9 @@ void *sick_client_main(void *context)
         for (; started - sick_load.ended < sick_load.in_flight &&
                leat_append_start(client, SICK_LOG, record, length, LEAT_ACK_DURABLE, SICK_WAIT_NS,
                                  0, NULL) == LEAT_OK;
-             started++)
+             started++) {
+            started_ns[started % IN_FLIGHT_MAX] = world.now_ns;
             process_wake_workers(node->process);
+        }
     }
 }

@@ -43,6 +43,8 @@ static uint32_t layer_look(unsigned node, struct leat_link *link)
 
 static bool network_only_delays(void)
 {
+    if (draw.counts_sickness == 2) /* a rate limit drops long datagrams first */
+        return false;
     return draw.loss_ppm <= 100000 && draw.damage_ppm + draw.mtu_ppm + draw.small_ms +
                                               draw.bad_link_ms + draw.old_nodes + draw.reorder_ppm +
                                               draw.bandwidth_kib_ms ==

@@ -37,8 +37,7 @@ void recovery_rate_draw(void)
     draw.sick_ms = 9000;
 }
 
-/* By the highest term. -1: nobody leads. */
-static int leader_of(uint32_t id)
+int sick_leader(uint32_t id)
 {
     int leader = -1;
     uint32_t term = 0;
@@ -52,8 +51,7 @@ static int leader_of(uint32_t id)
     return leader;
 }
 
-/* Returns the appends that ended meanwhile. */
-static uint64_t run_for(uint64_t span_ns, uint64_t in_flight, uint64_t gap_ns)
+uint64_t sick_run_for(uint64_t span_ns, uint64_t in_flight, uint64_t gap_ns)
 {
     uint64_t ended = sick_load.ended;
     sick_load.in_flight = in_flight;
@@ -61,7 +59,7 @@ static uint64_t run_for(uint64_t span_ns, uint64_t in_flight, uint64_t gap_ns)
     for (uint64_t until_ns = world.now_ns + span_ns; !world.ending && world.now_ns < until_ns;) {
         world_run(world.now_ns + SIM_MS);
         for (uint32_t id = 0; id <= SICK_LOG; id++) {
-            int leader = leader_of(id);
+            int leader = sick_leader(id);
             all.changes[id] += leader >= 0 && (unsigned)leader != all.leaders[id];
             all.leaders[id] = leader >= 0 ? (unsigned)leader : all.leaders[id];
         }
@@ -71,14 +69,15 @@ static uint64_t run_for(uint64_t span_ns, uint64_t in_flight, uint64_t gap_ns)
 
 static uint64_t run_lightly(uint64_t span_ns)
 {
-    return run_for(span_ns, 1, 10 * SIM_MS);
+    return sick_run_for(span_ns, 1, 10 * SIM_MS);
 }
 
 static bool leaders_are_preferred(void)
 {
     for (uint32_t id = 0; id <= SICK_LOG; id++) {
-        if (draw.balance_after_ms == 0 ? leader_of(id) < 0
-                                       : leader_of(id) + 1 != (int)roster.placements[id].leader_id)
+        if (draw.balance_after_ms == 0
+                ? sick_leader(id) < 0
+                : sick_leader(id) + 1 != (int)roster.placements[id].leader_id)
             return false;
     }
     return sick_load.is_created;
@@ -106,7 +105,7 @@ static unsigned troubles_named(unsigned sick)
     return troubles & LEAT_TROUBLE_NAMED;
 }
 
-static uint64_t most_changes(void)
+uint64_t sick_most_changes(void)
 {
     uint64_t most = 0;
     for (uint32_t id = 0; id <= SICK_LOG; id++) {
@@ -122,10 +121,10 @@ static void kill_leader(unsigned leader, unsigned sick)
     sickness_begin(SICK_DEAD, leader, leader);
     for (unsigned i = 0; i < 1000 && !world.ending; i++) {
         (void)run_lightly(SIM_MS);
-        if (leader_of(SICK_LOG) == (int)sick)
+        if (sick_leader(SICK_LOG) == (int)sick)
             world_fail("FT8", "node %u is sick, and was elected before a sound node", sick + 1);
     }
-    if (leader_of(SICK_LOG) < 0)
+    if (sick_leader(SICK_LOG) < 0)
         world_fail("L1", "nobody leads a second after the leader's death");
 }
 
@@ -166,22 +165,22 @@ void recovery_rate_run(void)
     unsigned sick = is_link ? host : (leader + 2 * (unsigned)draw.sick_follower) % cluster.count;
     process_start(&cluster.nodes[host].host, sick_client_main, &cluster.nodes[host]);
     (void)run_lightly(SETTLE_NS);
-    (void)run_for(WINDOW_NS, draw.in_flight, 50 * SIM_US);
-    (void)most_changes();
+    (void)sick_run_for(WINDOW_NS, draw.in_flight, 50 * SIM_US);
+    (void)sick_most_changes();
     for (unsigned node = 0; node < cluster.count; node++) {
         if (node == sick || draw.sick_all)
             sickness_begin((enum sickness)draw.sickness, node, leader);
     }
     /* This much saturates a sick port, and costs the simulator less. */
-    (void)run_for(AFTER_NS - WINDOW_NS, draw.in_flight, 8 * SIM_MS);
-    (void)run_for(WINDOW_NS, draw.in_flight, 50 * SIM_US);
-    uint64_t appends = run_for(WINDOW_NS, draw.in_flight, 50 * SIM_US);
+    (void)sick_run_for(AFTER_NS - WINDOW_NS, draw.in_flight, 8 * SIM_MS);
+    (void)sick_run_for(WINDOW_NS, draw.in_flight, 50 * SIM_US);
+    uint64_t appends = sick_run_for(WINDOW_NS, draw.in_flight, 50 * SIM_US);
     bool is_local = all.leaders[SICK_LOG] == host;
     (void)run_lightly(draw.sick_ms * SIM_MS - AFTER_NS - WINDOW_NS);
     bool has_stayed = all.changes[SICK_LOG] == 0;
-    uint64_t changes = most_changes();
+    uint64_t changes = sick_most_changes();
     unsigned troubles = troubles_named(sick);
-    bool leads = leader_of(SICK_LOG) == (int)sick;
+    bool leads = sick_leader(SICK_LOG) == (int)sick;
     if (draw.sick_then == THEN_LEADER_DIES)
         kill_leader(leader, sick);
     sickness_end();
@@ -189,7 +188,7 @@ void recovery_rate_run(void)
         sickness_begin(SICK_DEAD, (leader + 2) % cluster.count, leader);
         for (unsigned i = 0; i < 500 && !world.ending; i++) {
             (void)run_lightly(SIM_MS);
-            if (leader_of(SICK_LOG) != (int)leader)
+            if (sick_leader(SICK_LOG) != (int)leader)
                 world_fail("FT4", "the death of a relay that is not needed deposes the leader");
         }
     }
@@ -197,7 +196,7 @@ void recovery_rate_run(void)
         await_preferred_leaders("after the fault");
         await_sound_links(sick);
     }
-    uint64_t changes_afterwards = most_changes();
+    uint64_t changes_afterwards = sick_most_changes();
     uint64_t relapse_ns = draw.sick_then == THEN_RELAPSE ? relapse(sick, leader, is_link) : 0;
     printf("sick: {\"rate\": %" PRIu64 ", \"changes\": %" PRIu64 ", \"troubles\": %u, "
            "\"leads\": %d, \"stayed\": %d, \"local\": %d, \"changes_afterwards\": %" PRIu64

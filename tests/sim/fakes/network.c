@@ -84,6 +84,7 @@ static uint64_t link_delay(struct sim_link *link, uint32_t bytes)
     }
     at_ns +=
         network.delay_ns + world_exponential(STREAM_NETWORK, network.jitter_ns) + link_lag(link);
+    at_ns += link->far_ns;
     if (link->clogged_until_ns > at_ns)
         at_ns = link->clogged_until_ns;
     if (link->last_ns > at_ns)
@@ -105,7 +106,8 @@ static bool link_is_full(const struct sim_link *link)
 
 static bool link_loses(struct sim_link *link, uint32_t bytes)
 {
-    if (link->cut || link->burst_until_ns > world.now_ns)
+    if (link->cut || link->burst_until_ns > world.now_ns ||
+        (link->period_ns != 0 && world.now_ns % link->period_ns < link->down_ns))
         return true;
     if (link->bytes_max > 0 && bytes > link->bytes_max)
         return ++fault_counts.too_long;
@@ -132,7 +134,7 @@ static uint64_t port_wait_ns(struct sim_port *port, uint32_t bytes)
     if (queued_ns * port->mbit / 8000 + bytes > PORT_QUEUE_BYTES)
         return UINT64_MAX;
     port->free_ns = world.now_ns + queued_ns + bytes * 8000ULL / port->mbit;
-    return port->free_ns - world.now_ns;
+    return port->drops ? 0 : port->free_ns - world.now_ns;
 }
 
 static void repeat(const struct datagram *datagram, uint64_t at_ns, uint32_t *counts)
@@ -154,6 +156,7 @@ void network_transmit(struct datagram *datagram)
     uint64_t wait_ns =
         larger(port_wait_ns(&network.ports[datagram->from][0], datagram->length_bytes),
                port_wait_ns(&network.ports[datagram->to][1], datagram->length_bytes));
+    wait_ns = larger(wait_ns, port_wait_ns(&link->limit, datagram->length_bytes));
     if (wait_ns == UINT64_MAX || link_loses(link, datagram->length_bytes)) {
         network.lost++;
         datagram_free(datagram);

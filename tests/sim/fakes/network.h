@@ -11,6 +11,13 @@
 /* Node 1's. The others have the next ones. A host that moves gets the one SIM_HOSTS_MAX higher. */
 #define SIM_IPV4_FIRST 0x0a000001u
 
+/* One direction of a host's port, which all its links share; or a rate limit of one link. */
+struct sim_port {
+    uint64_t mbit; /* 0: no bound */
+    uint64_t free_ns;
+    bool drops; /* it lets a queue's worth pass at once, and drops the rest */
+};
+
 struct sim_link {
     bool cut;
     uint32_t bytes_max;              /* longer datagrams are lost; 0: no bound */
@@ -19,14 +26,11 @@ struct sim_link {
     uint64_t bad_until_ns, loss_ppm; /* so much is lost until then, beside what all links lose */
     uint64_t lag_from_ns, lag_to_ns; /* it becomes longer and longer meanwhile, by lag_ns at most */
     uint64_t lag_ns;
+    uint64_t far_ns;             /* that it always takes more */
+    uint64_t down_ns, period_ns; /* it is down for so long in each period; 0: never */
+    struct sim_port limit;
     uint64_t free_ns; /* when the last datagram had left, at its bandwidth */
     uint64_t last_ns; /* when the last one arrives: none comes before, but for reordering */
-};
-
-/* One direction of a host's port, which all its links share. */
-struct sim_port {
-    uint64_t mbit; /* 0: no bound */
-    uint64_t free_ns;
 };
 
 /* Of all links, as the run drew them; the healing turns all off. */

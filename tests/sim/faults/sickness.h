@@ -40,6 +40,12 @@ void sickness_phase_watch(void);
 /* The profile. The run takes the place of a run's faults and audits. */
 void recovery_rate_draw(void);
 void recovery_rate_run(void);
+/* By the highest term. -1: nobody leads. */
+int sick_leader(uint32_t id);
+/* Returns the appends that ended meanwhile. */
+uint64_t sick_run_for(uint64_t span_ns, uint64_t in_flight, uint64_t gap_ns);
+/* Of one log's leader, since the last call. */
+uint64_t sick_most_changes(void);
 
 #define SICK_LOG              2u /* an id that the ledger does not know */
 #define SICK_WAIT_NS          (60 * SIM_S)
@@ -47,11 +53,15 @@ void recovery_rate_run(void);
 
 /* actors/sick_client.c. The client fills its window after each `gap_ns`. */
 struct sick_load {
-    bool is_created;
+    bool is_created, is_placing;
     uint64_t in_flight, gap_ns, ended;
+    uint32_t time_count;
+    uint32_t times_us[1u << 18]; /* of the appends that have ended */
 };
 extern struct sick_load sick_load;
 void *sick_creator_main(void *context);
+/* `context` is the node that shall lead. */
+void *sick_placer_main(void *context);
 /* `context` is its node. */
 void *sick_client_main(void *context);
 

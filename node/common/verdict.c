@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See verdict.h.
+ */
+#include "base/compare.h"
+#include "env.h"
+#include "replication/estimate.h"
+
+#define HANGS_NS (LEAT_WHILE_NS / 2)
+#define STUCK_NS (2 * LEAT_WHILE_NS)
+
+/* A disk counts as full before a write finds it so: an idle log would never notice. */
+void verdict_renew(struct node_env *env)
+{
+    struct node_verdict *disk = &env->disk;
+    uint64_t oldest_ns = leat_storage_oldest_write_ns(env->storage, env->now_ns);
+    uint64_t room_bytes = leat_storage_room_bytes(env->storage);
+    disk->lacks_space = leat_storage_is_full(env->storage);
+    disk->hangs = oldest_ns > HANGS_NS;
+    bool is_full = disk->lacks_space || (room_bytes != 0 && room_bytes < disk->segment_bytes);
+    disk->flags = (is_full ? LEAT_FITNESS_DISK_FULL : 0u) |
+                  (oldest_ns > STUCK_NS ? LEAT_FITNESS_DISK_STUCK : 0u) |
+                  (disk->slow.is_bad ? LEAT_FITNESS_DISK_SLOW : 0u);
+}
+
+static void verdict_rate(struct node_env *env, uint32_t others_us)
+{
+    static _Thread_local struct logger_rate rate;
+    struct node_verdict *disk = &env->disk;
+    bool was_slow = disk->slow.is_bad;
+    if (disk->best_us == 0 || disk->write_us < disk->best_us)
+        disk->best_us = disk->write_us;
+    uint32_t usual_us = others_us != 0 && others_us < disk->best_us ? others_us : disk->best_us;
+    leat_rating_compare(&disk->slow, disk->write_us,
+                        (uint32_t)least(env->config->election_min_ns / 1000, UINT32_MAX),
+                        (struct leat_reference){usual_us, usual_us});
+    if (disk->slow.is_bad && !was_slow)
+        logger_limited(env->out, &rate, env->now_ns, LEAT_LOG_WARNING,
+                       "a write to this node's disk takes %u ms, and a usual one takes %u ms",
+                       disk->write_us / 1000, usual_us / 1000);
+}
+
+/* The sample is the mean of this tick's writes, or the age of the oldest one in flight. */
+void verdict_take_writes(struct node_env *env, uint32_t others_us)
+{
+    struct node_verdict *disk = &env->disk;
+    const struct leat_histogram *latency = leat_storage_latency(env->storage);
+    uint64_t count = latency->count - disk->write_count;
+    uint64_t write_ns = larger(count > 0 ? (latency->sum_ns - disk->write_sum_ns) / count : 0,
+                               leat_storage_oldest_write_ns(env->storage, env->now_ns));
+    disk->write_count = latency->count;
+    disk->write_sum_ns = latency->sum_ns;
+    if (count > 0 || write_ns >= env->config->election_min_ns) {
+        disk->written_ns = env->now_ns;
+        /* A young write does not show that the disk is faster than its last one did. */
+        write_ns = count > 0 ? write_ns : larger(write_ns, disk->write_us * UINT64_C(1000));
+        disk->write_us = (uint32_t)least(write_ns / 1000 + 1, LEAT_ESTIMATE_UNKNOWN);
+        verdict_rate(env, others_us);
+    } else if (env->now_ns - disk->written_ns > STUCK_NS) {
+        disk->write_us = 0;
+        disk->slow = (struct leat_rating){0}; /* an idle disk delays nothing */
+    }
+    verdict_renew(env);
+}

@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The profile "cures" (drawn_sickness.h). One client keeps appends in flight to one log. Faults
+ * begin once the leaders have settled, and five seconds later the run counts the rate and the
+ * median latency. `cures` says what the nodes may do, so that test_cures.py can compare the runs of
+ * one seed, which are equal until the faults begin.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "check_private.h"
+#include "drawn_sickness.h"
+#include "faults.h"
+#include "client.h"
+#include "sickness.h"
+
+#define SETTLE_NS   (4 * SIM_S) /* for every link's first train, and the balancer */
+#define LEFT_OUT_NS (5 * SIM_S)
+
+enum { CURES_ON, CURES_OFF, CURES_DEAD_REMOTE, CURES_DEAD_LOCAL };
+
+static bool are_off;
+
+/* ---- the switch ---- */
+
+/* NOLINTBEGIN(bugprone-reserved-identifier) */
+bool __real_leat_estimate_is_better(struct leat_estimate other, struct leat_estimate present,
+                                    uint32_t noise_us);
+bool __wrap_leat_estimate_is_better(struct leat_estimate other, struct leat_estimate present,
+                                    uint32_t noise_us);
+void __real_log_transfer(struct node_log *log, int member);
+void __wrap_log_transfer(struct node_log *log, int member);
+
+bool __wrap_leat_estimate_is_better(struct leat_estimate other, struct leat_estimate present,
+                                    uint32_t noise_us)
+{
+    return !are_off && __real_leat_estimate_is_better(other, present, noise_us);
+}
+
+void __wrap_log_transfer(struct node_log *log, int member)
+{
+    if (!are_off || sick_load.is_placing)
+        __real_log_transfer(log, member);
+}
+/* NOLINTEND(bugprone-reserved-identifier) */
+
+/* ---- the run ---- */
+
+void cures_draw(void)
+{
+    static const uint64_t in_flight[] = {1, 8, 32};
+    recovery_rate_draw();
+    draw.counts_sickness = 2;
+    draw.balance_after_ms = 200;
+    draw.rack_timers = world_draw(STREAM_SICKNESS, 2);
+    draw.in_flight = in_flight[world_draw(STREAM_SICKNESS, 3)];
+}
+
+/* A limit that drops cannot be seen without load, so a node gets its logs back for a new attempt
+ * after this time. Such runs have the default, and all others a time that they reach. */
+static void set_balance_after(const struct drawn_sickness *sickness)
+{
+    uint64_t after_ns = 3 * SIM_S;
+    for (unsigned i = 0; i < sickness->count; i++)
+        after_ns = sickness->faults[i].kind == DRAWN_POLICER ? 30 * SIM_S : after_ns;
+    for (unsigned node = 0; node < DRAWN_NODES; node++) {
+        cluster.nodes[node].config.placement.balance_after_ns = after_ns;
+        cluster.nodes[node].started_with.placement.balance_after_ns = after_ns;
+    }
+}
+
+/* A client on the leader's host is faster, so the dead node's run gets the leader that is asked
+ * for. */
+static void kill_and_place(unsigned sick, unsigned host)
+{
+    unsigned wanted = draw.cures == CURES_DEAD_LOCAL ? host : DRAWN_NODES - sick - host;
+    sickness_begin(SICK_DEAD, sick, sick);
+    sick_load.is_placing = true;
+    process_start(&cluster.nodes[host].host, sick_placer_main, &cluster.nodes[wanted]);
+    for (uint64_t until_ns = world.now_ns + SICK_WAIT_NS; !world.ending && sick_load.is_placing;) {
+        if (world.now_ns > until_ns)
+            world_fail("L1", "node %u does not come to lead", wanted + 1);
+        (void)sick_run_for(100 * SIM_MS, draw.in_flight, 8 * SIM_MS);
+    }
+    (void)sick_run_for(SIM_S, draw.in_flight, 8 * SIM_MS);
+}
+
+static int time_order(const void *one, const void *other)
+{
+    uint32_t first = *(const uint32_t *)one, second = *(const uint32_t *)other;
+    return (first > second) - (first < second);
+}
+
+/* Whole periods of a flapping link, and enough appends for a steady figure on three sites. */
+static uint64_t counted_ns(const struct drawn_sickness *sickness)
+{
+    uint64_t span_ns = sickness->far_us[0] != 0 ? 4 * SIM_S : SIM_S / 2, period_ns = 1;
+    for (unsigned i = 0; i < sickness->count; i++) {
+        if (sickness->faults[i].kind == DRAWN_FLAPPING)
+            period_ns = sickness->faults[i].period_us * SIM_US;
+        if (sickness->faults[i].kind == DRAWN_SLOW_DISK && sickness->count == 2)
+            span_ns = 4 * SIM_S + 8 * sickness->faults[i].amount * SIM_US;
+    }
+    return (span_ns + period_ns - 1) / period_ns * period_ns;
+}
+
+static void count_and_print(const struct drawn_sickness *sickness, unsigned first, unsigned host)
+{
+    uint64_t span_ns = counted_ns(sickness);
+    (void)sick_run_for(100 * SIM_MS, draw.in_flight, 100 * SIM_US);
+    sick_load.time_count = 0;
+    uint64_t appends = sick_run_for(span_ns, draw.in_flight, 100 * SIM_US);
+    qsort(sick_load.times_us, sick_load.time_count, sizeof(sick_load.times_us[0]), time_order);
+    printf("cures: {\"rate\": %" PRIu64 ", \"median_us\": %u, \"changes\": %" PRIu64
+           ", \"first_leader\": %u, \"leader\": %d, \"host\": %u, \"rack_timers\": %" PRIu64
+           ", \"in_flight\": %" PRIu64 ", ",
+           (uint64_t)(appends * SIM_S / span_ns),
+           sick_load.time_count > 0 ? sick_load.times_us[sick_load.time_count / 2] : UINT32_MAX,
+           sick_most_changes(), first, sick_leader(SICK_LOG), host, draw.rack_timers,
+           draw.in_flight);
+    drawn_print(sickness);
+    printf("}\n");
+    (void)fflush(stdout);
+}
+
+void cures_run(void)
+{
+    faults_begin(); /* none is drawn, but this gives the links and disks their times */
+    struct drawn_sickness sickness = drawn_sites();
+    unsigned host = (unsigned)world_draw(STREAM_SICKNESS, DRAWN_NODES);
+    operators_begin();
+    process_start(&cluster.nodes[0].host, sick_creator_main, NULL);
+    while (!world.ending && !(sick_load.is_created && sick_leader(SICK_LOG) >= 0)) {
+        if (world.now_ns > 2 * SICK_WAIT_NS)
+            world_fail("L1", "the log is not created");
+        (void)sick_run_for(100 * SIM_MS, 1, 10 * SIM_MS);
+    }
+    process_start(&cluster.nodes[host].host, sick_client_main, &cluster.nodes[host]);
+    (void)sick_run_for(SETTLE_NS, 1, 10 * SIM_MS);
+    (void)sick_run_for(300 * SIM_MS, draw.in_flight, 2 * SIM_MS);
+    int first = sick_leader(SICK_LOG);
+    if (first < 0) {
+        world_fail("L1", "nobody leads before the first fault");
+        return;
+    }
+    drawn_faults(&sickness, (unsigned)first);
+    set_balance_after(&sickness);
+    (void)sick_most_changes();
+    are_off = draw.cures != CURES_ON;
+    if (draw.cures >= CURES_DEAD_REMOTE) {
+        kill_and_place(sickness.faults[0].node, host);
+    } else {
+        drawn_begin(&sickness);
+        /* This much saturates a sick port, and costs the simulator less. */
+        (void)sick_run_for(LEFT_OUT_NS - 100 * SIM_MS, draw.in_flight, 2 * SIM_MS);
+    }
+    count_and_print(&sickness, (unsigned)first, host);
+}

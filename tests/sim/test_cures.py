@@ -1,0 +1,51 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""A cure is never worse than the sickness, counted in the simulator (TAP).
+
+Usage: test_cures.py [--fresh COUNT | SEED...]. The run is described in checks/cures.c.
+"""
+import functools
+import json
+import os
+import random
+import subprocess
+import sys
+
+sys.path.append(os.path.join(os.path.dirname(__file__), ".."))
+import tap  # noqa: E402
+
+# `planted` names the folder of a program with a bug in LEAT_GATEWAYS.
+SIM = os.path.join(os.environ.get("LEAT_GATEWAYS", os.environ["LEAT_BUILD"]), "tests", "sim", "leat-sim")
+ON, OFF, DEAD_REMOTE, DEAD_LOCAL = range(4)
+SHORT = [1]
+
+
+def run(seed, cures):
+    done = subprocess.run([SIM, "--seed", str(seed), "--profile", "cures", "--no-shrink", "--set", f"cures={cures}"],
+                          capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout[:600] + done.stderr
+    return json.loads(done.stdout.split("cures: ")[1].splitlines()[0])
+
+
+def cure(_, seed):
+    cured = run(seed, ON)
+    print(f"# {cured}")
+    left = run(seed, OFF)
+    print(f"# without handovers and relays: rate {left['rate']}, median {left['median_us']} us")
+    assert cured["rate"] >= 0.8 * left["rate"]
+    assert cured["median_us"] <= 1.25 * left["median_us"]
+    assert cured["changes"] <= len(cured["faults"])
+    fault = cured["faults"][0]
+    if len(cured["faults"]) == 1 and fault["node"] == fault["partner"] != cured["host"]:
+        dead = run(seed, DEAD_LOCAL if cured["leader"] == cured["host"] else DEAD_REMOTE)
+        print(f"# with that node dead: rate {dead['rate']}")
+        assert cured["rate"] >= 0.8 * dead["rate"]
+
+
+if __name__ == "__main__":
+    if sys.argv[1:2] == ["--fresh"]:
+        FIRST = random.randrange(1 << 32)
+        SEEDS = list(range(FIRST, FIRST + int(sys.argv[2])))
+    else:
+        SEEDS = [int(word) for word in sys.argv[1:]] or SHORT
+    sys.exit(tap.run_tests([(f"seed {seed}", functools.partial(cure, seed=seed)) for seed in SEEDS]))
