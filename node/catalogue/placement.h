@@ -41,13 +41,14 @@ struct node_space {
 /* What the leader of log 0 has heard of the nodes. */
 struct node_health {
     uint64_t live;
-    uint64_t dead;                    /* silent for placement.dead_after */
-    uint64_t unwritable;              /* live, but the disk is full or stuck */
-    uint64_t full;                    /* those of them whose disk is full */
-    uint64_t damaged;                 /* some replica there is damaged or has diverged */
-    uint64_t locked_out;              /* heard a moment ago, but without a valid certificate now */
-    uint64_t steady;                  /* usable for placement.balance_after */
-    bool balances;                    /* that setting is not 0 */
+    uint64_t dead;       /* silent for placement.dead_after, or live and stuck for as long */
+    uint64_t unwritable; /* live, but the disk is full or stuck */
+    uint64_t full;       /* those of them whose disk is full */
+    uint64_t stuck;      /* and those whose disk is stuck */
+    uint64_t damaged;    /* some replica there is damaged or has diverged */
+    uint64_t locked_out; /* heard a moment ago, but without a valid certificate now */
+    uint64_t steady;     /* usable for placement.balance_after */
+    bool balances;       /* that setting is not 0 */
     const struct node_space *space;   /* NULL: nothing is known */
     uint64_t serials[LEAT_NODES_MAX]; /* of the certificates in use; 0: none */
 };

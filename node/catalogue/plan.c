@@ -32,6 +32,16 @@ static uint64_t plan_overfull(const struct plan *plan, const struct leat_placeme
     return placement_nodes(row, row->target & ~row->settled) & plan->health->full;
 }
 
+/* PL7: a move needs a majority that can write. Until it has one, the disk may yet recover. */
+static uint64_t plan_dead(const struct plan *plan, const struct leat_placement_row *row)
+{
+    const struct node_health *health = plan->health;
+    bool keeps_stuck =
+        (plan->dead & health->stuck) != 0 &&
+        !node_set_has_majority(placement_nodes(row, row->settled), health_usable(health));
+    return keeps_stuck ? plan->dead & ~health->stuck : plan->dead;
+}
+
 /* A dead, leaving or overfull node stays in the target until another node can take its place. */
 static uint64_t plan_target(const struct plan *plan, uint32_t index)
 {
@@ -39,7 +49,8 @@ static uint64_t plan_target(const struct plan *plan, uint32_t index)
     const struct node_loads *loads = &plan->loads;
     const struct leat_placement_row *row = &catalogue->placements[index];
     uint64_t target = placement_nodes(row, row->target);
-    uint64_t next = target & plan->staying & ~plan->dead & ~plan_overfull(plan, row);
+    uint64_t dead = plan_dead(plan, row);
+    uint64_t next = target & plan->staying & ~dead & ~plan_overfull(plan, row);
     uint64_t usable = plan->receivers & health_usable(plan->health);
     uint64_t successors = plan_successors(plan, target & ~next);
     unsigned want = node_set_count(plan->staying);
@@ -48,7 +59,7 @@ static uint64_t plan_target(const struct plan *plan, uint32_t index)
         return target;
     /* the nodes that still have the data come first */
     next = planner_choose(catalogue, loads, next,
-                          placement_nodes(row, row->settled) & plan->receivers, want);
+                          placement_nodes(row, row->settled) & plan->receivers & ~dead, want);
     next = planner_choose_fitting(catalogue, loads, index, next, successors & usable, want);
     next = planner_choose_fitting(catalogue, loads, index, next, usable, want);
     next = planner_choose(catalogue, loads, next, target & plan->staying, want);
@@ -123,14 +134,22 @@ static void plan_leader(struct plan *plan, uint32_t index)
 
 /* ---- nodes ---- */
 
+static bool are_many(uint64_t nodes, uint64_t among)
+{
+    return 3 * node_set_count(nodes & among) > node_set_count(among);
+}
+
+/* PL7: disks that hang together have a common cause. They hold up no silent node's healing. */
 static bool plan_sort_nodes(struct plan *plan)
 {
     const struct node_health *health = plan->health;
     plan->staying = planner_staying(plan->catalogue);
     uint64_t active = catalogue_nodes_in(plan->catalogue, LEAT_NODE_ACTIVE) & plan->staying;
-    plan->many_silent = 3 * node_set_count(active & ~health->live) > node_set_count(active);
+    plan->many_silent = are_many(~health->live, active);
     plan->receivers = active & health->live;
     plan->dead = plan->many_silent ? 0 : health->dead;
+    if (are_many(~health->live | health->stuck, active))
+        plan->dead &= ~health->stuck;
     return false;
 }
 

@@ -220,6 +220,9 @@ bool life_is_misfit(const struct node_lifecycle *life, const struct life_running
     const struct node_log *log = running->log;
     if (running->stand_in)
         return running->stands_in && !log->stand_in.is_wanted;
+    if (log->stand_in
+            .is_wanted) /* its deletion would wait for the disk, and so would its clients */
+        return false;
     if (running->is_interim) {
         if (life_aside_is_ready(life, running->log_id))
             return true;

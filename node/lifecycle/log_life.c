@@ -115,7 +115,7 @@ static bool life_may_drop(struct node_worker *worker, struct node_log *log,
         age_ns < worker->env.config->placement.mirror_idle_ns)
         return false;
     if (command->converts)
-        return caches_vacate(worker, log);
+        return !log->stand_in.is_wanted && caches_vacate(worker, log);
     return log->core.name == LEAT_NAME_MIRROR && log->core.name_wanted == LEAT_NAME_MIRROR &&
            log->core.role != LEAT_LEADER &&
            (command->evicts ? unused_ns != 0

@@ -24,7 +24,8 @@ static bool cluster_hears(const struct peer_table *peers, uint32_t node_id)
     return node_id == peers->env->config->node_id || (peer && peers_is_live(peers, peer));
 }
 
-/* A node stays live for a moment after its certificate was revoked. */
+/* A node stays live for a moment after its certificate was revoked. One that is heard only through
+ * a relay may have no session here, and the relay has checked its certificate (FT6). */
 static void health_add_certificate(struct node_health *health, struct peer_table *peers,
                                    const struct leat_node_row *row, unsigned index)
 {
@@ -35,22 +36,29 @@ static void health_add_certificate(struct node_health *health, struct peer_table
                       : keys ? atomic_load(&keys->serial)
                              : 0;
     health->serials[index] = serial;
-    if (serial != 0 ? serial < row->serial_min : atomic_load(&keyring->required))
+    bool is_relayed = peer && peer->via != 0 && peer->monitor.relayed_ns > peer->monitor.direct_ns;
+    if (serial != 0 ? serial < row->serial_min : atomic_load(&keyring->required) && !is_relayed)
         health->locked_out |= node_bit(index);
 }
 
+static void note_since(uint64_t *since_ns, bool holds, uint64_t now_ns)
+{
+    *since_ns = !holds ? 0 : *since_ns != 0 ? *since_ns : now_ns;
+}
+
 /* Runs on every node, so that a new leader of log 0 need not begin to count. */
-static void cluster_note_steady(const struct request_table *requests)
+static void cluster_note_disks(const struct request_table *requests)
 {
     const struct node_catalogue *catalogue = requests->logs->catalogue->committed;
     for (unsigned i = 0; i < LEAT_NODES_MAX; i++) {
         uint32_t node_id = catalogue->nodes[i].node_id;
-        uint64_t *since_ns = &requests->admin->steady_since_ns[i];
-        if (!cluster_hears(requests->logs->peers, node_id) ||
-            !disk_is_writable(usage_disk(requests->logs, node_id)))
-            *since_ns = 0;
-        else if (*since_ns == 0)
-            *since_ns = requests->env->now_ns;
+        bool is_heard = cluster_hears(requests->logs->peers, node_id);
+        struct node_disk disk =
+            is_heard ? usage_disk(requests->logs, node_id) : (struct node_disk){0};
+        note_since(&requests->admin->steady_since_ns[i], is_heard && disk_is_writable(disk),
+                   requests->env->now_ns);
+        note_since(&requests->admin->stuck_since_ns[i], disk.flags & LEAT_DISK_STUCK,
+                   requests->env->now_ns);
     }
 }
 
@@ -77,6 +85,10 @@ static struct node_health health_of_nodes(const struct request_table *requests,
         health.live |= node_bit(i);
         health.unwritable |= disk_is_writable(disk) ? 0 : node_bit(i);
         health.full |= disk.flags & LEAT_DISK_FULL ? node_bit(i) : 0;
+        health.stuck |= disk.flags & LEAT_DISK_STUCK ? node_bit(i) : 0;
+        if (dead_ns != 0 && has_settled && admin->stuck_since_ns[i] != 0 &&
+            now_ns - admin->stuck_since_ns[i] >= dead_ns)
+            health.dead |= node_bit(i) & health.stuck;
         health.damaged |= disk.flags & LEAT_DISK_DAMAGED ? node_bit(i) : 0;
         if (peers->sealer)
             health_add_certificate(&health, peers, &catalogue->nodes[i], i);
@@ -352,8 +364,9 @@ static void plan_report(const struct request_table *requests,
     if (dead != 0)
         logger_line(requests->env->out, LEAT_LOG_WARNING,
                     "log %" PRIu32 ": node %" PRIu32
-                    " is silent for longer than placement.dead_after: moving its replica",
-                    next->log_id, catalogue->nodes[__builtin_ctzll(dead)].node_id);
+                    " %s for longer than placement.dead_after: moving its replica",
+                    next->log_id, catalogue->nodes[__builtin_ctzll(dead)].node_id,
+                    health->stuck >> __builtin_ctzll(dead) & 1 ? "has a stuck disk" : "is silent");
     else if ((gone & planner_staying(catalogue)) != 0 && come != 0)
         logger_line(requests->env->out, LEAT_LOG_INFO,
                     "log %" PRIu32 ": moving a replica from node %" PRIu32 " to node %" PRIu32
@@ -388,7 +401,7 @@ static bool plan_is_wanted(struct request_table *requests)
             .level != 0;
     admin->plan_due_ns =
         requests->env->now_ns + (admin->is_founding ? PLAN_FOUND_NS : PLAN_INTERVAL_NS);
-    cluster_note_steady(requests);
+    cluster_note_disks(requests);
     if (!log_rules(log) || admin->led_term != log->core.term) {
         admin->led_since_ns = requests->env->now_ns;
         admin->led_term = log->core.term;

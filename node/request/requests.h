@@ -58,6 +58,7 @@ struct node_admin {
     uint64_t census_judged_ns;
     uint32_t given_up; /* founders, by index, that a request has removed or replaced */
     uint64_t steady_since_ns[LEAT_NODES_MAX]; /* by row: heard, with a sound disk; 0: it is not */
+    uint64_t stuck_since_ns[LEAT_NODES_MAX];  /* likewise: heard, with a stuck disk */
     struct node_space space;                  /* scratch */
     struct node_catalogue raised; /* scratch: the tail at feature level 2, or with a topic's logs */
     struct topic_frame topic_frame; /* scratch */

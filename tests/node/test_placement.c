@@ -73,6 +73,48 @@ static void healing_needs_a_spare_and_few_silent_nodes(void **state)
     assert_int_not_equal(catalogue_placement(&catalogue, 1)->leader_id, 1);
 }
 
+static void hang(uint64_t for_long, uint64_t lately, uint64_t silent)
+{
+    uint64_t stuck = for_long | lately;
+    health = (struct node_health){
+        .live = ~silent, .dead = for_long | silent, .unwritable = stuck, .stuck = stuck};
+    settle();
+}
+
+static void a_hung_disk_is_healed_like_a_dead_node(void **state)
+{
+    (void)state;
+    found("abcdefg");
+    settle();
+    assert_int_equal(target(0), 0x1f);
+    assert_int_equal(create(3, 2 * MIB), LEAT_OK);
+    assert_int_equal(move(2, 1, 2, 4), LEAT_OK);
+    hang(0, 0x1, 0);
+    assert_int_equal(target(2), 0xb);
+    hang(0x1, 0x20, 0);
+    assert_int_equal(target(0), 0x5e);
+    assert_int_equal(node_set_count(target(2)), 3);
+    assert_int_equal(target(2) & 0x2b, 0xa);
+}
+
+static void a_hung_disk_stays_where_healing_would_not_help(void **state)
+{
+    (void)state;
+    found("abcdefg");
+    settle();
+    assert_int_equal(create(3, 2 * MIB), LEAT_OK);
+    assert_int_equal(move(2, 1, 2, 3), LEAT_OK);
+    hang(0x7f, 0, 0);
+    assert_int_equal(target(2), 0x7);
+    hang(0x1, 0x60, 0); /* more than a third */
+    assert_int_equal(target(2), 0x7);
+    hang(0x1, 0x2, 0); /* the log has no majority */
+    assert_int_equal(target(2), 0x7);
+    hang(0x60, 0, 0x1); /* a silent node is healed all the same */
+    assert_int_equal(node_set_count(target(2)), 3);
+    assert_int_equal(target(2) & 0x67, 0x6);
+}
+
 static void a_removal_must_leave_a_quorum(void **state)
 {
     (void)state;
@@ -427,6 +469,8 @@ int main(void)
         cmocka_unit_test(a_thousand_logs_spread_over_racks_and_nodes),
         cmocka_unit_test(a_node_receives_two_replicas_at_a_time),
         cmocka_unit_test(healing_needs_a_spare_and_few_silent_nodes),
+        cmocka_unit_test(a_hung_disk_is_healed_like_a_dead_node),
+        cmocka_unit_test(a_hung_disk_stays_where_healing_would_not_help),
         cmocka_unit_test(a_removal_must_leave_a_quorum),
         cmocka_unit_test(a_replica_that_returns_has_a_new_name),
         cmocka_unit_test(each_node_has_its_own_budget),
