@@ -289,8 +289,11 @@ static unsigned pass_send(struct node_log *log, const struct leat_core_effects *
     for (uint32_t i = 0; i < effects->message_count; i++)
         log_send_message(log, &effects->messages[i]);
     unsigned work = log_send_burst(log);
-    if (effects->message_count > 0 && log->core.role == LEAT_FOLLOWER &&
-        peers_flush_early(log->peers))
+    if (effects->message_count == 0 || log->core.role != LEAT_FOLLOWER)
+        return work;
+    if (log->stand_in.cache)
+        catch_up_ask(log, effects);
+    if (peers_flush_early(log->peers))
         peers_flush(log->peers);
     return work;
 }

@@ -38,6 +38,8 @@ pass_step_message(struct node_worker *worker, struct node_log *log,
     if (!carries) {
         if (message->kind == LEAT_MESSAGE_RECONCILE_REPLY && log->core.reconciled)
             history_reconciled(log);
+        if (message->kind == LEAT_MESSAGE_RECONCILE_REPLY && log->stand_in.replica)
+            catch_up_take_reply(log->stand_in.replica, message, input.runs);
         if (message->kind == LEAT_MESSAGE_APPEND_ACK && pass_commits_early(log) &&
             (message->durable_pos > log->core.commit_d ||
              (message->memory_pos > log->core.commit_r && worker->env.await_memory > 0)))
@@ -271,7 +273,11 @@ __attribute__((noinline)) static bool pass_take_monitoring(struct node_worker *w
     const struct node_link *link = &worker->peers.all[packet->peer].links[view->header->worker];
     if (view->header->kind == LEAT_WIRE_RELAY) {
         struct leat_wire_view inner;
-        int origin = relay_take(&worker->peers, packet->peer, packet->was_sealed, view, &inner);
+        bool is_lost = logs_lack_leader(&worker->logs);
+        int origin =
+            relay_take(&worker->peers, packet->peer, packet->was_sealed, is_lost, view, &inner);
+        if (is_lost)
+            logs_follow_peers(&worker->logs); /* a HELLO may have added a peer */
         const struct leat_packet relayed = {.peer = (uint16_t)origin};
         if (origin >= 0 && inner.header->kind == LEAT_WIRE_FIGURES)
             return pass_take_figures(worker, (unsigned)origin, &inner);

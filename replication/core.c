@@ -373,14 +373,14 @@ void leat_core_retire(struct leat_core *core)
 void leat_core_hand_over(struct leat_core *from, struct leat_core *to, uint64_t now_ns)
 {
     LEAT_ASSERT(from->role == LEAT_FOLLOWER && to->role == LEAT_FOLLOWER);
-    LEAT_ASSERT(to->leader == LEAT_CORE_NOBODY && now_ns >= max_u64(from->now_ns, to->now_ns));
+    LEAT_ASSERT(now_ns >= max_u64(from->now_ns, to->now_ns));
     from->now_ns = to->now_ns = now_ns;
     core_follow(from, from->term, LEAT_CORE_NOBODY, 0);
     from->retired = true;
     to->retired = false;
     /* TC6: a late reply to the other copy tells an old end of the leader's log. */
     to->request = max_u64(to->request, from->request);
-    election_reset_timer(to);
+    core_follow(to, to->term, LEAT_CORE_NOBODY, 0);
 }
 
 void leat_core_step_down(struct leat_core *core, uint64_t now_ns)

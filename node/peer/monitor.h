@@ -141,8 +141,8 @@ bool relay_is_better(const struct peer_table *peers, unsigned index);
 int relay_send(struct peer_table *peers, unsigned index, unsigned to_worker,
                const struct leat_wire_header *header, const void *payload);
 /* A RELAY message from the peer at `index`. Returns the index of the node whose message is in
- * *ret_view, or -1 if that was passed on or dropped. */
-int relay_take(struct peer_table *peers, unsigned index, bool was_sealed,
+ * *ret_view, or -1 if that was passed on or dropped. `is_lost` is as for peers_take_stranger(). */
+int relay_take(struct peer_table *peers, unsigned index, bool was_sealed, bool is_lost,
                const struct leat_wire_view *view, struct leat_wire_view *ret_view);
 
 #endif

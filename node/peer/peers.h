@@ -307,6 +307,9 @@ int peers_take_stranger(struct peer_table *peers, const struct leat_packet *pack
  * addresses at which a silent node is tried in turn, or an outsider's. */
 void peers_propose_address(struct peer_table *peers, const struct leat_packet *packet,
                            uint32_t node_id, uint8_t worker_count, bool is_lost);
+/* The same for a HELLO that came through a relay, while log 0 has no leader here. Its sender has no
+ * address until the node table lists it. */
+void peers_admit_relayed(struct peer_table *peers, uint32_t node_id);
 /* -1: the node has no index. */
 int peers_member_of(const struct peer_table *peers, uint32_t node_id);
 /* NULL: the node table does not list it. */

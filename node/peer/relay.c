@@ -94,7 +94,7 @@ static int relay_judge(struct peer_table *peers, const struct node_peer *peer, b
     return peer->is_client && inner->from_node != peer->node_id ? LEAT_WIRE_DROP_FROM : -1;
 }
 
-static int relay_unwrap(struct peer_table *peers, const struct leat_wire_view *view,
+static int relay_unwrap(struct peer_table *peers, bool is_lost, const struct leat_wire_view *view,
                         struct leat_wire_view *ret_view)
 {
     const struct node_env *env = peers->env;
@@ -107,16 +107,18 @@ static int relay_unwrap(struct peer_table *peers, const struct leat_wire_view *v
         return LEAT_WIRE_DROP_WORKER;
     if (LEAT_WIRE_DIRECT_KINDS >> ret_view->header->kind & 1)
         return LEAT_WIRE_DROP_KIND;
+    if (is_lost && ret_view->header->kind == LEAT_WIRE_HELLO)
+        peers_admit_relayed(peers, ret_view->header->from_node);
     return index_of(peers, ret_view->header->from_node) < 0 ? LEAT_WIRE_DROP_FROM : -1;
 }
 
-int relay_take(struct peer_table *peers, unsigned index, bool was_sealed,
+int relay_take(struct peer_table *peers, unsigned index, bool was_sealed, bool is_lost,
                const struct leat_wire_view *view, struct leat_wire_view *ret_view)
 {
     const struct leat_wire_relay *body = view->body;
     int drop = relay_judge(peers, &peers->all[index], was_sealed, view);
     if (drop < 0 && body->to_node == peers->env->config->node_id) {
-        drop = relay_unwrap(peers, view, ret_view);
+        drop = relay_unwrap(peers, is_lost, view, ret_view);
         if (drop < 0) {
             int origin = index_of(peers, ret_view->header->from_node);
             peers->all[origin].monitor.relayed_ns = peers->env->now_ns;

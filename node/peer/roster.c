@@ -397,6 +397,13 @@ int peers_take_stranger(struct peer_table *peers, const struct leat_packet *pack
     return (int)(peer - peers->all);
 }
 
+void peers_admit_relayed(struct peer_table *peers, uint32_t node_id)
+{
+    if (peers->admits_strangers && node_id != 0 && peers_member_of(peers, node_id) < 0 &&
+        !peers_is_retired(peers, node_id) && roster_add(peers, node_id))
+        roster_count(peers);
+}
+
 static unsigned roster_proposed_count(const struct peer_table *peers)
 {
     unsigned count = 0;

@@ -152,6 +152,8 @@ void log_send_message(struct node_log *log, const struct leat_message *message)
     }
     if (message->kind == LEAT_MESSAGE_APPEND && send_will_tell(log, message))
         return;
+    if (log->stand_in.cache) /* only the tail cache speaks for this node (TC12) */
+        return;
     if (message->kind == LEAT_MESSAGE_VOTE_REQUEST && !campaign_may_ask(log))
         return;
     if (message->request != 0 &&

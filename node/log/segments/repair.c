@@ -165,6 +165,8 @@ void repair_take_data(struct log_table *logs, struct node_log *log, unsigned pee
     struct node_repair *repair = &logs->repair;
     history_take_data(log, view);
     fetch_take_data(log, peer, view);
+    if (log->stand_in.replica)
+        catch_up_take_data(log->stand_in.replica, peer, view);
     if (!repair->asking || peer != repair->peer || log->id != repair->queue[0].log_id)
         return;
     log = repair_log(logs, log->id);

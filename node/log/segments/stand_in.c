@@ -25,7 +25,7 @@ static bool copy_hears_leader(const struct leat_core *core)
 static bool replica_is_left_behind(const struct node_log *log)
 {
     const struct leat_core *core = &log->core;
-    if (!copy_hears_leader(core) || !replica_awaits_disk(core) ||
+    if (!copy_hears_leader(core) ||
         log->peers->all[log->peers->of_member[core->leader]].feature_level <
             LEAT_FEATURE_LEVEL_STAND_INS)
         return false;
@@ -49,6 +49,15 @@ static bool has_lasted(struct node_log *log, bool holds, uint64_t duration_ns)
     return holds && log->env->now_ns - *since_ns >= duration_ns;
 }
 
+/* TC11: it took the place of a cache without catching up, because it is new or its vote was needed.
+ */
+static bool replica_is_outrun(const struct node_log *log)
+{
+    const struct leat_core *core = &log->core;
+    return !log->stand_in.has_caught_up && core->is_voter && core->reconciled &&
+           core->memory_pos + core->config.window_bytes < log->stand_in.served_pos;
+}
+
 static bool replica_needs_cache(struct node_log *log)
 {
     struct log_stand_in *state = &log->stand_in;
@@ -56,17 +65,36 @@ static bool replica_needs_cache(struct node_log *log)
         state->since_ns = 0;
     state->memory_pos = log->core.memory_pos;
     state->durable_pos = log->core.durable_pos;
-    return has_lasted(log, replica_is_left_behind(log), STILL_NS) && !log->env->draining &&
+    bool is_left_behind = replica_is_left_behind(log);
+    bool is_held_up = has_lasted(log, is_left_behind && replica_awaits_disk(&log->core), STILL_NS);
+    return (is_held_up || (is_left_behind && replica_is_outrun(log))) && !log->env->draining &&
            (state->is_wanted || copy_is_used(log));
 }
 
-/* TC7. A log without a leader may need the replica's vote. */
+/* It was rebuilt elsewhere meanwhile, and a tail cache is about to replace it. */
+static bool replica_is_obsolete(const struct node_log *log)
+{
+    return log->core.name_wanted == LEAT_NAME_MIRROR &&
+           log->env->config->placement.mirrors == LEAT_MIRRORS_CACHE;
+}
+
+/* TC7. A log without a leader may need the replica's vote. Clients wait for a cache that is behind,
+ * and do not use it yet. */
 static bool replica_keeps_cache(struct node_log *log)
 {
     struct node_log *cache = log->stand_in.cache;
     bool is_served = copy_hears_leader(&cache->core) && cache->core.reconciled;
-    return !has_lasted(cache, !is_served, STILL_NS + log->env->config->election_max_ns) &&
-           replica_awaits_disk(&log->core) && copy_is_used(cache);
+    if (has_lasted(cache, !is_served, STILL_NS + log->env->config->election_max_ns) ||
+        !(copy_is_used(cache) || stand_in_is_behind(cache)))
+        return false;
+    if (!is_served)
+        return true;
+    if (!replica_awaits_disk(&log->core) && (replica_is_obsolete(log) || !catch_up_goes_on(log))) {
+        log->stand_in.has_caught_up = true;
+        return false;
+    }
+    catch_up_visit(log);
+    return true;
 }
 
 /* TC8: a trim may be what frees a full disk (ADR 0079). */
@@ -115,12 +143,14 @@ void stand_in_begin(struct node_log *cache)
     worker_wake(replica);
     leat_core_hand_over(&replica->core, &cache->core, replica->env->now_ns);
     replica->stand_in.cache = cache;
+    replica->stand_in.has_caught_up = false;
+    replica->stand_in.catch_up = (struct log_catch_up){0};
     stand_in_note_end(replica);
     cache->stand_in.served_pos = replica->stand_in.served_pos;
     worker_hide_log(replica->table, replica);
     logger_line(replica->env->out, LEAT_LOG_WARNING,
-                "log %u: this node's disk takes no more at position %lu: a tail cache serves the "
-                "host's clients until it does",
+                "log %u: this node's disk has fallen behind at position %lu: a tail cache serves "
+                "the host's clients until it has caught up",
                 replica->id, (unsigned long)replica->core.durable_pos);
 }
 

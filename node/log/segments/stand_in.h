@@ -2,7 +2,8 @@
  *
  * A tail cache stands in for a replica whose disk is stuck or full, so that its host's clients go
  * on (TC5 to TC8 in docs/internals/tiering.md). The replica keeps its index, its arena and its
- * writes in flight. It follows no leader, and the log's id leads to the cache.
+ * writes in flight. No other node hears it, and the log's id leads to the cache. When the disk
+ * works again, it catches up before it returns (catch_up.h).
  *
  * The worker decides here, in its survey. The lifecycle thread creates and deletes the cache.
  * Tests: tests/sim/, tests/system/storage/test_sick_host.py.
@@ -13,6 +14,8 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
+
+#include "catch_up.h"
 
 struct node_log;
 
@@ -27,6 +30,8 @@ struct log_stand_in {
      * the lifecycle thread sets it aside (TC9). */
     _Atomic bool is_claimed;
     uint64_t genesis_end; /* not 0: it was set aside, and has its files now */
+    bool has_caught_up;   /* behind its last cache, as far as it could */
+    struct log_catch_up catch_up;
 };
 
 /* For the survey. */
